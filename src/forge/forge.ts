@@ -117,6 +117,8 @@ export interface Forge {
   openPullRequest(draft: NewPullRequest): Promise<TaskResult>;
   /** Replies to the reviewers of a pull request. Skips replies that were already posted. */
   postReplies?(pull: number, replies: readonly ReviewReply[]): Promise<void>;
+  /** Takes a pull request out of the merge queue, which refuses pushes. */
+  dequeue?(pull: number): Promise<void>;
   /** Keeps the forge from merging a commit. Call it before the push. */
   hold?(pull: number, hold: Hold): Promise<void>;
   /** Replaces the mesh's section of the description: see `text/description.ts`. */

@@ -1,13 +1,16 @@
 /**
- * A hold keeps a bad commit from being merged: auto-merge goes off, and the mesh's own pull request becomes a draft.
+ * A hold keeps a bad commit from being merged: a person's auto-merge goes off, and the mesh's own pull request becomes a draft.
  *
  * The comment that says why is also the record of the hold. The mesh may use a person's login, so only that comment
- * tells what the mesh has switched, and may switch back. If the comment is lost, the pull request waits for a person.
+ * tells what the mesh has switched, and may switch back. It is posted first, so that no crash leaves a draft without it.
  */
-import type { CommitId, WallMs } from '../protocol/values/ids.ts';
+
+import type { HoldCause } from '../protocol/merging.ts';
+import { type CommitId, type WallMs, wallMs } from '../protocol/values/ids.ts';
 import type { MeshComments } from './comments.ts';
 import { ForgeError, nullIfRefused } from './errors.ts';
 import type { Pull, Reviews } from './reviews.ts';
+import { hasHoldCause } from './text/description.ts';
 import { holdMarkerPrefix } from './text/marker.ts';
 import type { Comment } from './tracker.ts';
 
@@ -15,49 +18,61 @@ export interface Hold {
   readonly commit: CommitId;
   /** A sentence in Markdown. */
   readonly reason: string;
+  readonly cause?: HoldCause | null;
   /** False for a person's pull request. */
   readonly mayDraft: boolean;
 }
 
 export interface PastHolds {
   readonly commits: readonly string[];
-  /** When the mesh last made the pull request a draft, and when it last turned auto-merge off. */
+  /** When the mesh last made the pull request a draft. */
   readonly draftedAt?: WallMs | undefined;
-  readonly disabledAt?: WallMs | undefined;
 }
+
+/** After a record that was never completed, a draft counts as the mesh's own if it began within this time. */
+const maxHoldDurationMs = 10 * 60_000;
 
 /** @throws ForgeError, also if the forge could still merge the pull request by itself. */
 export async function holdPull(
   reviews: Reviews,
   comments: MeshComments,
-  { number, isDraft, isAutoMergeEnabled }: Pick<Pull, 'number' | 'isDraft' | 'isAutoMergeEnabled'>,
-  { commit, reason, mayDraft }: Hold,
+  { number, body, isDraft, autoMergeBy }: Pick<Pull, 'number' | 'body' | 'isDraft' | 'autoMergeBy'>,
+  { commit, reason, cause, mayDraft }: Hold,
 ): Promise<void> {
-  // Gitea lets a writer cancel only their own auto-merge, and some plans of GitHub have no drafts. Either step suffices.
-  const isDisabled = isAutoMergeEnabled && (await nullIfRefused(reviews.disableAutoMerge(number))) !== null;
-  const isDrafted = mayDraft && !isDraft && (await nullIfRefused(reviews.markDraft(number))) !== null;
-  if (isAutoMergeEnabled && !isDisabled && !isDraft && !isDrafted)
-    throw new ForgeError('invalid', `auto-merge would take a bad commit into #${number}`, 'turn it off', null);
-  // The comment is never edited, so its words must stay true after the hold has ended.
-  const steps = [isDisabled && 'turned auto-merge off', isDrafted && 'made this a draft'].filter(Boolean);
-  const effect =
-    steps.length === 0
-      ? ''
-      : `\n\nIt ${steps.join(' and ')} for that commit. The first later commit that passes ends this.`;
   const marker = `${holdMarkerPrefix}${commit}`;
-  const record = `${marker}${isDrafted ? ' draft' : ''}${isDisabled ? ' auto-merge' : ''} -->`;
-  const body = `${record}\n**issue-mesh** advises against merging ${commit.slice(0, 7)}: ${reason}${effect}`;
+  const [earlier] = (await comments.list(number, marker)).map(parseRecord);
+  const wasCutShort = earlier?.switches.includes('drafting') === true;
+  const isFinal = earlier !== undefined && !wasCutShort;
   // A locked conversation must not keep the work from being published.
-  await nullIfRefused(comments.ensure(number, { marker, body, isFinal: true }));
+  const record = (switches: readonly string[], effect: string) => {
+    const text = `${[marker, ...switches].join(' ')} -->\n**issue-mesh** advises against merging ${commit.slice(0, 7)}: ${reason}${effect}`;
+    return nullIfRefused(comments.ensure(number, { marker, body: text, isFinal }));
+  };
+  // If an earlier head had the same cause and this is no draft, somebody has called it ready all the same.
+  const needsDraft = mayDraft && !isDraft && !isFinal && !(cause && hasHoldCause(body, cause));
+  if (needsDraft) await record(['drafting'], '');
+  // Gitea lets a writer cancel only their own auto-merge, and some plans of GitHub have no drafts. Either step suffices.
+  const isDisabled = autoMergeBy !== null && (await nullIfRefused(reviews.disableAutoMerge(number))) !== null;
+  const isDrafted = needsDraft ? (await nullIfRefused(reviews.markDraft(number))) !== null : wasCutShort && isDraft;
+  if (autoMergeBy !== null && !isDisabled && !isDraft && !isDrafted)
+    throw new ForgeError('invalid', `auto-merge would take a bad commit into #${number}`, 'turn it off', null);
+  // These words must stay true after the hold has ended.
+  const steps = [isDisabled && 'turned auto-merge off', isDrafted && 'made this a draft, until its checks pass'].filter(
+    Boolean,
+  );
+  await record(isDrafted ? ['draft'] : [], steps.length === 0 ? '' : `\n\nIt ${steps.join(' and ')}.`);
+}
+
+function parseRecord({ body, editedAt }: Comment) {
+  const [commit = '', ...switches] = body.slice(holdMarkerPrefix.length, body.indexOf(' -->')).split(' ');
+  return { commit, switches, at: wallMs(editedAt + (switches.includes('drafting') ? maxHoldDurationMs : 0)) };
 }
 
 /** Reads the records in a pull request's conversation. */
 export async function findHolds(comments: MeshComments, conversation: readonly Comment[]): Promise<PastHolds> {
-  const holds = (await comments.filter(conversation, holdMarkerPrefix)).map(({ body, at }) => {
-    const [commit = '', ...switches] = body.slice(holdMarkerPrefix.length, body.indexOf(' -->')).split(' ');
-    return { commit, switches, at };
-  });
-  const lastTimeOf = (name: string) => holds.findLast(({ switches }) => switches.includes(name))?.at;
-  const commits = holds.map(({ commit }) => commit);
-  return { commits, draftedAt: lastTimeOf('draft'), disabledAt: lastTimeOf('auto-merge') };
+  const holds = (await comments.filter(conversation, holdMarkerPrefix)).map(parseRecord);
+  return {
+    commits: holds.flatMap(({ commit, switches }) => (switches.includes('drafting') ? [] : commit)),
+    draftedAt: holds.findLast(({ switches }) => switches.includes('draft') || switches.includes('drafting'))?.at,
+  };
 }

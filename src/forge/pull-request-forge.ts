@@ -183,6 +183,11 @@ export class PullRequestForge implements Forge {
     }
   }
 
+  async dequeue(pull: number): Promise<void> {
+    const { mergeQueue } = (await this.#current()).reviews;
+    if (mergeQueue !== undefined) await nullIfInaccessible(mergeQueue.dequeue(pull));
+  }
+
   async hold(pull: number, hold: Hold): Promise<void> {
     const current = await this.#current();
     await holdPull(current.reviews, new MeshComments(current), await current.reviews.fetchPull(pull), hold);

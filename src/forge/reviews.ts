@@ -19,7 +19,8 @@ export interface Pull {
   /** Null if the branch is in the repository itself. `pushedAt` is never before the last push to the branch. */
   readonly fork: (Fork & { readonly pushedAt: WallMs; readonly isWritable: boolean }) | 'deleted' | null;
   readonly isDraft: boolean;
-  readonly isAutoMergeEnabled: boolean;
+  /** The login that has told the forge to merge by itself. The mesh never does, but its older versions did. */
+  readonly autoMergeBy: string | null;
   /** False only for a conflict. Null while the forge is computing it: the poller then asks again at every poll. */
   readonly isMergeable: boolean | null;
   /** Whether the branch is behind a base that requires up-to-date branches. */
@@ -37,7 +38,17 @@ export interface Review {
   readonly body: string;
   readonly at: WallMs;
   readonly verdict: 'approved' | 'changes-requested' | 'commented' | 'dismissed';
+  /** The head that was reviewed. */
+  readonly commit?: string | undefined;
 }
+
+/** Returns the latest decision of each reviewer. */
+export const latestDecisions = (reviews: readonly Review[]): readonly Review[] => [
+  ...new Map(reviews.filter(({ verdict }) => verdict !== 'commented').map((review) => [review.by, review])).values(),
+];
+
+export const countApprovals = (reviews: readonly Review[]): number =>
+  latestDecisions(reviews).filter(({ verdict }) => verdict === 'approved').length;
 
 export interface LineComment {
   readonly id: number;
@@ -96,14 +107,25 @@ export interface MergeRules {
 export interface PullFingerprint {
   readonly state: Pull['state'];
   readonly head: CommitId;
+  /** The tip of the base branch. It is no part of `value`. */
+  readonly baseTip: string | null;
   /** JSON that is the same on every PC. It changes with the head, a comment, a review or a conflict. */
   readonly value: unknown;
   /** Whether `value` also changes with the checks, if only minutes later. If not, only passed checks let it be idle. */
   readonly coversChecks: boolean;
 }
 
-/** `removed`: the queue itself has removed the pull request, in the event with this id. */
-export type QueueState = { readonly type: 'none' | 'queued' } | { readonly type: 'removed'; readonly eventId: number };
+/** `removed`: the queue itself has removed the pull request, in the event with this id. `withdrawn`: a login has. */
+export type QueueState =
+  | { readonly type: 'none' }
+  | { readonly type: 'queued'; readonly by: string }
+  | { readonly type: 'removed' | 'withdrawn'; readonly eventId: number; readonly at: WallMs };
+
+/**
+ * What the base branch's rules say about a pull request, apart from `isBehind`. They are `met`, or they want a `review`,
+ * `ci`, or something else (`rules`). `unprotected`: they demand no review and no check. `forge`: ask again.
+ */
+export type RuleState = 'met' | 'review' | 'ci' | 'rules' | 'unprotected' | 'forge';
 
 export interface QueueRemoval {
   /** The forge's code, such as `failed_checks` or `merge_conflict`. */
@@ -151,13 +173,13 @@ export interface Reviews {
   replyInThread(pull: number, thread: number, body: string): Promise<void>;
   /** Merges the base into the branch, whose tip is `head`. */
   updateBranch(pull: number, head: CommitId): Promise<void>;
+  /** The answer does not depend on whether this login may bypass the rules. */
+  fetchRuleState(pull: number): Promise<RuleState>;
   /**
-   * Lets the forge merge `head` once the base's rules are met. Throws `forbidden`, and merges nothing, unless a rule
-   * demands a review or checks. Does nothing if a user has turned it off. Returns true if it has merged at once.
-   * `hasFixedChecks` says that the mesh has pushed a fix, which allows a second try in a merge queue. If it was
-   * turned off up to `heldAt`, the mesh itself did that.
+   * Merges `head` now, or adds it to the merge queue. It may bypass rules, so call it only if they are `met`. Returns
+   * false if the forge is not ready yet, or if the pull request turns out to be behind.
    */
-  enableAutoMerge(pull: number, head: CommitId, hasFixedChecks: boolean, heldAt?: WallMs): Promise<boolean>;
+  merge(pull: number, head: CommitId): Promise<boolean>;
   disableAutoMerge(pull: number): Promise<void>;
   /** Runs failed jobs again, unless they have run twice. Returns whether it started any. */
   rerunChecks?(checks: readonly PullCheck[]): Promise<boolean>;
@@ -165,6 +187,8 @@ export interface Reviews {
   listMissingCodeOwners?(pull: number): Promise<readonly string[]>;
   readonly mergeQueue?: {
     fetchState(pull: number): Promise<QueueState>;
+    /** Does nothing unless the pull request is in the queue. */
+    dequeue(pull: number): Promise<void>;
     /** Returns null if the pull request was merged, or if someone has pushed since. */
     findRemoval(pull: number): Promise<QueueRemoval | null>;
   };

@@ -4,11 +4,12 @@ import { formatUsd } from '../protocol/values/money.ts';
 import { joinWords } from '../view/cause-text.ts';
 import { taskSubjectOf } from '../view/follow-ups.ts';
 import { groupHeadings, groupWork } from '../view/groups.ts';
+import { mergeWaitLabel } from '../view/merge-text.ts';
 import { lostPeerText, peerActivity, titlesByWorker } from '../view/peer-text.ts';
 import { stateTexts, type Tone } from '../view/status-label.ts';
 import type { Status } from '../view/statuses.ts';
 import { createNameLookup, failureText, type PeerNameLookup } from '../view/task-text.ts';
-import { removesTests, type Work } from '../view/work.ts';
+import { findMergeWait, removesTests, type Work } from '../view/work.ts';
 import { Line } from './text.tsx';
 
 /** Enough for the work of one night. */
@@ -28,11 +29,14 @@ const badges: Readonly<Record<Status, readonly [string, Tone]>> = {
   newer: ['Unknown', 'quiet'],
 };
 
-function badgeOf({ status, waitsFor, head, current }: Work): readonly [string, Tone] {
+function badgeOf(work: Work): readonly [string, Tone] {
+  const { status, waitsFor, head, current } = work;
   if (waitsFor === 'approval') return ['Plan', 'warn'];
   if (waitsFor === 'help') return ['Blocked', 'act'];
   if (waitsFor === 'fix' && head && removesTests(head)) return ['Removes tests', 'act'];
   if (waitsFor === 'fix') return [head?.verdict === 'failed' ? 'Checks fail' : 'CI fails', 'act'];
+  const wait = waitsFor === 'review' ? findMergeWait(work) : null;
+  if (wait !== null) return [mergeWaitLabel(wait), 'warn'];
   return current.result?.nothingToDo ? ['Nothing to do', 'good'] : badges[status];
 }
 

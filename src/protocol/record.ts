@@ -95,7 +95,7 @@ const forkSchema = z.object({
 });
 export type Fork = z.infer<typeof forkSchema>;
 
-const FollowUpReasons = ['reviews', 'checks', 'conflict'] as const;
+const FollowUpReasons = ['reviews', 'checks', 'conflict', 'recheck'] as const;
 
 const branchSchema = z.string().min(1).max(250);
 
@@ -156,7 +156,10 @@ const knownSourceSchema = z.discriminatedUnion('type', [
     number: z.int().positive(),
     url: z.string().max(1_000),
     branch: branchSchema,
-    /** The reason for the follow-up. `conflict`: the branch cannot be merged into its base. */
+    /**
+     * The reason for the follow-up. `conflict`: the branch cannot be merged into its base. `recheck`: see `isRecheck`.
+     * An older peer declines a reason that it does not know, so it never starts an agent for a recheck.
+     */
     why: openEnum(FollowUpReasons),
     threads: z.array(z.int().positive()).max(Limits.reviewThreads),
     /** Ids of the reviews whose summary text needs a reply in the pull request's conversation. */

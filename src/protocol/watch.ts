@@ -1,6 +1,8 @@
 import { sha256 } from '@noble/hashes/sha2.js';
 import { bytesToHex, utf8ToBytes } from '@noble/hashes/utils.js';
 import { z } from 'zod';
+import { baseDigits } from './checks.ts';
+import { MergeWaits } from './merging.ts';
 import { extensible } from './values/bounds.ts';
 import { editSchema } from './values/edits.ts';
 import { commitIdSchema, wallMsSchema } from './values/ids.ts';
@@ -59,7 +61,7 @@ export const watchSchema = extensible({
   budgetUsd: budgetSchema.nullable(),
   /** The base branch for pull requests. Absent: the default branch. */
   base: watchBaseSchema.optional(),
-  /** Whether GitHub merges the mesh's pull requests once the repository's rules allow it. Absent: no. */
+  /** Whether the mesh merges its pull requests once the repository's rules allow it. Absent: no. */
   autoMerge: z.boolean().optional(),
   /** GitHub's repository id, which survives renames. Absent until a peer has polled the repository. */
   id: z.int().positive().optional(),
@@ -106,6 +108,10 @@ export const pullStatusSchema = extensible({
   isStopped: z.boolean(),
   /** The head commit. Absent if it is not known. */
   head: commitIdSchema.optional(),
+  /** The first digits of the base branch's tip. It may lag once the head's verdict is about another commit. */
+  base: z.string().max(baseDigits).optional(),
+  /** What the merge waits for. `waitsFor` may have the details. */
+  merge: z.enum(MergeWaits).optional().catch(undefined),
   /** Whether a person has asked for a change, and no task works on it yet. */
   hasRequest: z.boolean().optional().catch(undefined),
   /**

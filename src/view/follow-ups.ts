@@ -1,9 +1,19 @@
 import { formatTaskKey, parsePullKey } from '../protocol/values/task-key.ts';
 import type { TaskJson } from './task-json.ts';
 
-const followUpLabels = { review: 'review', checks: 'failed checks', conflict: 'merge conflict' } as const;
+const followUpLabels = {
+  review: 'review',
+  checks: 'failed checks',
+  conflict: 'merge conflict',
+  recheck: 'recheck',
+} as const;
 
-const followUpGoals = { review: 'answering comments', checks: 'fixing CI', conflict: 'resolving a conflict' } as const;
+const followUpGoals = {
+  review: 'answering comments',
+  checks: 'fixing CI',
+  conflict: 'resolving a conflict',
+  recheck: 'checking again',
+} as const;
 
 /** Returns what a follow-up is for, such as `fixing CI`. Null for other tasks. */
 export function followUpGoalOf({ key }: Pick<TaskJson, 'key'>): string | null {
@@ -21,6 +31,8 @@ export function taskSubjectOf({ key, repository }: Pick<TaskJson, 'key' | 'repos
   return `${followUp.repository} PR #${followUp.number}: ${followUpLabels[followUp.event.kind]}`;
 }
 
+export const recheckHint = 'For a recheck without an agent, comment `/peer retry` on a watched pull request';
+
 /**
  * Returns a warning if repeating the task opens another pull request, or null. A follow-up stays on its pull request,
  * and so does the retry of a draft. `--again` repeats a draft too.
@@ -33,5 +45,5 @@ export function warnAboutRepeating({ id, key, result, status }: TaskJson, repeat
   const staysOnBranch = parsePullKey(key) !== null || (result.verified === false && !repeatsDraft);
   if (pull === null || status !== 'in-review' || staysOnBranch) return null;
   const alternative = `\`peer answer ${id.slice(0, 8)} TEXT\` continues it instead`;
-  return `pull request #${pull.number} stays as it is, and this work opens another one: ${alternative}`;
+  return `pull request #${pull.number} stays as it is, and this work opens another one, without its follow-ups: ${alternative}. ${recheckHint}`;
 }

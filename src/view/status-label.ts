@@ -41,13 +41,13 @@ export function stateTexts(work: Work, nameOf: PeerNameLookup, nowMs: number): r
   const { current, waitsFor, pull, head, published } = work;
   if (waitsFor === null) return [];
   // A row names only the verdicts that call for a closer look.
-  const verdictTexts = head && (isBad(head) || head.verdict === 'unchecked') ? [verdictText(head)] : [];
+  const verdictTexts = head && (isBad(head) || head.isOld || head.verdict === 'unchecked') ? [verdictText(head)] : [];
   if (waitsFor === 'request') return ['a request waits', ...verdictTexts];
   if (waitsFor !== 'review' && waitsFor !== 'fix') {
     const texts = [followUpGoalOf(current), stepText(work, nameOf, nowMs), pull?.requestWaiting && 'a request waits'];
     return texts.filter((text) => typeof text === 'string');
   }
-  const agentReview = head?.checkedBy?.result?.secondLook;
+  const agentReview = work.steps.find(({ result }) => result?.commit === head?.commit)?.result?.secondLook;
   return [
     pull === null && `branch ${published?.result?.branch}`,
     ...verdictTexts,
@@ -56,7 +56,10 @@ export function stateTexts(work: Work, nameOf: PeerNameLookup, nowMs: number): r
   ].flatMap((text) => text || []);
 }
 
-export function verdictText(head: Head): string {
+export const verdictText = (head: Head): string =>
+  head.isOld && !isBad(head) ? 'checked with an older base' : findingText(head);
+
+function findingText(head: Head): string {
   const { verdict, checkedBy } = head;
   const result = checkedBy?.result;
   if (removesTests(head)) return 'it removes tests';

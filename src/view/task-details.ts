@@ -36,7 +36,12 @@ export function taskDetails(
   const head = work?.head;
   return [
     ['result', result && resultText(task)],
-    ['head', head?.commit && head.checkedBy?.id !== id ? `${head.commit.slice(0, 10)}: ${verdictText(head)}` : null],
+    [
+      'head',
+      head?.commit && (head.checkedBy?.id !== id || head.isOld)
+        ? `${head.commit.slice(0, 10)}: ${verdictText(head)}`
+        : null,
+    ],
     resolutionRow(task, nowMs),
     ['next', nextStepText(task, nameOf) ?? fixHint(task, work)],
     [statusWord(task), explainWait(task)],

@@ -1,6 +1,7 @@
 import { z } from 'zod';
 import { declineGroupSchema, localApiCauseSchema } from '../protocol/causes.ts';
 import { OldTestResults, Proofs } from '../protocol/checks.ts';
+import { MergeWaits } from '../protocol/merging.ts';
 import { ResolutionStates } from '../protocol/resolution.ts';
 import { commitIdSchema, peerIdSchema, taskIdSchema } from '../protocol/values/ids.ts';
 import { Priorities, TriggerEvents } from '../protocol/values/names.ts';
@@ -92,6 +93,10 @@ const pullJsonSchema = z.object({
   unknownSince: timestampSchema.exactOptional(),
   /** The head commit at the last poll. Absent if no PC has polled the pull request since this task pushed. */
   head: commitIdSchema.exactOptional(),
+  /** The first digits of the base branch's tip. A verdict with another `base` is old. */
+  base: z.string().exactOptional(),
+  /** What the merge waits for. docs/merging.md lists the values. */
+  merge: z.enum(MergeWaits).exactOptional(),
   /** Set if a person has asked for a change, and no task works on it yet. */
   requestWaiting: z.literal(true).exactOptional(),
   /** Set if a person has stopped the follow-ups. */
@@ -169,6 +174,8 @@ export const taskJsonSchema = z.object({
       nothingToDo: z.literal(true).exactOptional(),
       /** Whether the repository's checks passed, or null if they prove nothing. */
       verified: z.boolean().nullable(),
+      /** The first digits of the base branch's commit that the checks ran with. Absent if unknown. */
+      base: z.string().exactOptional(),
       /**
        * Why the change is not verified, although it breaks no check. `code` is a `result` or a `reason` of a check.
        * `subject` names the command, host, path, version, service or variable concerned.

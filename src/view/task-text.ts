@@ -8,6 +8,7 @@ import {
 } from '../base/console-text.ts';
 import { majorityOf } from '../election/majority.ts';
 import { formatUsd } from '../protocol/values/money.ts';
+import { mergeWaitText } from './merge-text.ts';
 import type { PullJson, TaskJson } from './task-json.ts';
 import { testProblemText } from './test-problem-text.ts';
 
@@ -216,11 +217,11 @@ const reviewTexts = { approved: 'approved', 'changes-requested': 'changes reques
  * Describes a pull request's state, such as `merged` or `waits for a review by @acme/web, CI passed`. Empty if
  * there is nothing to report.
  */
-export function pullStateText({ state, checks, review, waitsFor }: PullJson): string {
+export function pullStateText(pull: PullJson): string {
+  const { state, checks, review } = pull;
   if (state !== 'open') return state;
-  const waitsForText = waitsFor === undefined ? null : `waits for ${sanitizeLine(waitsFor)}`;
-  // Put `waitsFor` first: it is the only part that asks the user to act, and callers may truncate the end.
-  return [waitsForText, review && reviewTexts[review], checks && `CI ${checks}`].filter(Boolean).join(', ');
+  // Put the wait first: it is the only part that asks the user to act, and callers may truncate the end.
+  return [mergeWaitText(pull), review && reviewTexts[review], checks && `CI ${checks}`].filter(Boolean).join(', ');
 }
 
 /** Like `pullStateText`, but reports a stale state as unknown, because the pull request may have been merged since. */

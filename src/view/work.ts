@@ -2,9 +2,12 @@
  * An issue with its questions, retries, pull request and follow-ups is one piece of work, and tasks are its steps.
  * `piecesOfWork` is the only code that decides which task speaks for the work. Every PC computes the same result.
  */
+
+import { needsApproval } from '../protocol/checks.ts';
+import { findHoldCause, type HoldCause, type MergeWait } from '../protocol/merging.ts';
 import type { CommitId } from '../protocol/values/ids.ts';
 import { addUsd } from '../protocol/values/money.ts';
-import { parsePullKey } from '../protocol/values/task-key.ts';
+import { isRecheck, parsePullKey } from '../protocol/values/task-key.ts';
 import type { Status } from './statuses.ts';
 import type { PullJson, TaskJson } from './task-json.ts';
 import { isEnded } from './task-text.ts';
@@ -26,6 +29,8 @@ export interface Head {
   readonly verdict: 'passed' | 'failed' | 'unverified' | 'unchecked';
   /** The step whose result has the checks of this commit. Null if it is `unchecked`. */
   readonly checkedBy: TaskJson | null;
+  /** Set if the base branch has moved since those checks. */
+  readonly isOld?: true;
 }
 
 export interface Work {
@@ -33,7 +38,7 @@ export interface Work {
   readonly id: string;
   /** The step that names the work: its title, key and trigger are those of the work. */
   readonly origin: TaskJson;
-  /** The step that `status` is about, and that a person's answer, retry or cancellation goes to. */
+  /** The step that `status` is about, and that a person's answer, retry or cancellation goes to. Not a recheck. */
   readonly current: TaskJson;
   /** Oldest first, without duplicates. */
   readonly steps: readonly TaskJson[];
@@ -123,13 +128,15 @@ export function placeOf({ key, repository, result, continues }: TaskJson): strin
 export const lastChangeTimeOf = ({ resolution, attempts, createdAt }: TaskJson): string =>
   resolution?.at ?? attempts.at(-1)?.endedAt ?? createdAt;
 
-/** `steps` share one place, and there is at least one. */
-function stateOf(steps: readonly TaskJson[]): Omit<Work, 'id' | 'steps' | 'costUsd'> {
+/** The steps share one place, and there is at least one. */
+function stateOf(allSteps: readonly TaskJson[]): Omit<Work, 'id' | 'steps' | 'costUsd'> {
+  // A recheck only renews the verdict of the head.
+  const steps = allSteps.every(isRecheck) ? allSteps : allSteps.filter((step) => !isRecheck(step));
   const last = steps.at(-1) as TaskJson;
   const origin = steps.findLast((step) => !addsToBranch(step)) ?? steps[0] ?? last;
   const published = steps.findLast(({ result }) => result !== null && !result.nothingToDo) ?? null;
   const pull = published?.result?.pullRequest ?? null;
-  const head = published && headOf(steps, published);
+  const head = published && headOf(allSteps, published);
   const changedAt = steps.map(lastChangeTimeOf).toSorted().at(-1) ?? last.createdAt;
   const facts = { origin, published, pull, head, changedAt, failures: [] };
   const end = steps.find(({ status }) => status === 'merged') ?? steps.find(({ status }) => status === 'closed');
@@ -148,10 +155,30 @@ function stateOf(steps: readonly TaskJson[]): Omit<Work, 'id' | 'steps' | 'costU
   return { ...facts, failures, current, status, waitsFor: needOf(status, current, headFails) };
 }
 
-export const removesTests = ({ checkedBy }: Head): boolean => checkedBy?.result?.testProblem?.code === 'removed';
+export const holdCauseOf = (step: TaskJson | null | undefined): HoldCause | null => findHoldCause(step?.result ?? {});
+
+export const removesTests = ({ checkedBy }: Head): boolean => holdCauseOf(checkedBy) === 'removed';
 
 /** Whether the mesh advises against merging this head. */
-export const isBad = (head: Head | null): boolean => head !== null && (head.verdict === 'failed' || removesTests(head));
+export const isBad = (head: Head | null): boolean => holdCauseOf(head?.checkedBy) !== null;
+
+/**
+ * Returns why a merge now is not safe or not possible, or null if the published work is ready. The poller's decision
+ * may be missing, as in an unwatched repository, so the facts that every PC has count too.
+ */
+export function findMergeWait({ pull, head }: Work): MergeWait | null {
+  if (pull === null) return null;
+  const { merge, stopped, review, checks, waitsFor, unknownSince } = pull;
+  if (stopped) return 'stopped';
+  if (merge !== undefined && merge !== 'person' && merge !== 'unprotected') return merge;
+  if (head?.isOld || head?.verdict === 'unchecked') return 'recheck';
+  if (unknownSince !== undefined) return 'forge';
+  if (checks === 'running') return 'ci';
+  if (merge !== undefined) return null;
+  if (review === 'changes-requested') return 'changes';
+  if (review === null && needsApproval(head?.checkedBy?.result?.oldTests)) return 'expectations';
+  return waitsFor === undefined ? null : 'rules';
+}
 
 function needOf(status: Status, current: TaskJson, headFails: boolean): Need | null {
   switch (status) {
@@ -178,12 +205,17 @@ function headOf(steps: readonly TaskJson[], { result }: TaskJson): Head | null {
   const checkedBy = steps.findLast((step) => step.result?.commit === commit && hasRunChecks(step)) ?? null;
   if (checkedBy === null) return { commit, verdict: 'unchecked', checkedBy };
   const verified = checkedBy.result?.verified;
-  return { commit, verdict: verified ? 'passed' : verified === false ? 'failed' : 'unverified', checkedBy };
+  const verdict = verified ? 'passed' : verified === false ? 'failed' : 'unverified';
+  const isOld = pull?.base !== undefined && pull.base !== checkedBy.result?.base;
+  return { commit, verdict, checkedBy, ...(isOld && { isOld }) };
 }
 
 /** A follow-up that only replies names the head as its commit too, but says nothing about it. */
-const hasRunChecks = (step: TaskJson): boolean =>
-  !addsToBranch(step) || (step.result?.verified ?? step.result?.checks ?? step.result?.testProblem) !== undefined;
+export function hasRunChecks(step: TaskJson): boolean {
+  if (step.result === null) return false;
+  const { verified, checks, testProblem, base } = step.result;
+  return !addsToBranch(step) || (verified ?? checks ?? testProblem ?? base) !== undefined;
+}
 
 /** Whether a person asked for the task. The mesh itself starts the follow-ups for failed checks and conflicts. */
 export const isRequested = ({ key }: TaskJson): boolean => (parsePullKey(key)?.event.kind ?? 'review') === 'review';

@@ -2,6 +2,7 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { assign, cancel, endAttempt, initialState } from '../../src/protocol/state.ts';
 import { type TaskKey, wallMs } from '../../src/protocol/values/ids.ts';
 import type { WatchKey } from '../../src/protocol/watch.ts';
+import { recheckHint } from '../../src/view/follow-ups.ts';
 import { alpha, endedAs, FakeService, makeView } from '../peer/control/fake-service.ts';
 import { World } from './world.ts';
 
@@ -100,7 +101,7 @@ it('`peer retry` says beforehand that it opens another pull request', async () =
   service.change({ ...first, state: published() });
   await world.run(['retry', old]);
   expect(world.stderr).toEqual([
-    `note: pull request #12 stays as it is, and this work opens another one: \`peer answer ${old} TEXT\` continues it instead`,
+    `note: pull request #12 stays as it is, and this work opens another one, without its follow-ups: \`peer answer ${old} TEXT\` continues it instead. ${recheckHint}`,
     'peer: no peer answered',
   ]);
 });

@@ -5,6 +5,7 @@ import type { Advert } from '../../src/protocol/mesh/hello.ts';
 import type { Draft } from '../../src/protocol/record.ts';
 import { cancel, initialState } from '../../src/protocol/state.ts';
 import { type TaskKey, wallMs } from '../../src/protocol/values/ids.ts';
+import { recheckHint } from '../../src/view/follow-ups.ts';
 import { endedAs, FakeService, makeView } from '../peer/control/fake-service.ts';
 import { type FakeGitHub, startFakeGitHub } from '../support/fake-github/server.ts';
 import { startGitServer } from '../support/git-server.ts';
@@ -171,7 +172,7 @@ it.each([true, false])('--again warns that it opens a second pull request, if ve
   service.views.set(done.task.id, done);
   expect(await submit('7 --repo acme/widgets --again')).toBe(0);
   expect(world.stderr).toContain(
-    `note: pull request #12 stays as it is, and this work opens another one: \`peer answer ${done.task.id.slice(0, 8)} TEXT\` continues it instead`,
+    `note: pull request #12 stays as it is, and this work opens another one, without its follow-ups: \`peer answer ${done.task.id.slice(0, 8)} TEXT\` continues it instead. ${recheckHint}`,
   );
   expect(service.commands).toMatchObject([{ type: 'submit', again: true }]);
 });

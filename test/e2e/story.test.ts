@@ -104,8 +104,10 @@ it('a blocked issue becomes a merged pull request, and its agent hears the corre
   await tell(examples['check_suite completed']);
   const isRepeated = () => discussion.checks.get(commit)?.some(({ conclusion }) => conclusion === null);
   await waitFor('the failed check runs once more', isRepeated);
-  expect(github.pulls()).toMatchObject([{ state: 'open', autoMerge: 'merge' }]);
+  expect(github.pulls()).toMatchObject([{ state: 'open' }]);
   discussion.check(commit, [...superseded, { ...test, attempt: 2, conclusion: 'success' }]);
+  await tell(examples['check_suite completed']);
+  await waitFor('the merge', () => github.pulls()[0]?.state === 'merged', tasks);
   expect(github.pulls()).toMatchObject([{ head: branch, state: 'merged', commit }]);
   await tell(examples['pull_request closed']);
   await waitFor('every PC knows that it is merged', async () => {

@@ -114,7 +114,8 @@ export class FollowUps implements Observer {
       conversation: [],
       areChecksComplete: true,
       isDraft: false,
-      isAutoMergeEnabled: false,
+      autoMergeBy: null,
+      decisions: [],
       fork: null,
 
       branch: place.slice(place.indexOf(':') + 1),

@@ -20,6 +20,7 @@ import type { Checkpoint } from '../../protocol/checkpoint.ts';
 import { planQuestion } from '../../protocol/plan.ts';
 import { eventIdOf, existingBranchOf, isPlanning } from '../../protocol/record.ts';
 import { Limits } from '../../protocol/values/limits.ts';
+import { isRecheck } from '../../protocol/values/task-key.ts';
 import { ProcessTree } from '../../sandbox/processes/process-tree.ts';
 import { whileSuspended } from '../../sandbox/processes/suspend.ts';
 import type { Sandbox } from '../../sandbox/sandbox.ts';
@@ -43,6 +44,7 @@ import { NewBranchPublisher } from '../publish/new-branch.ts';
 import { preflight } from '../publish/preflight.ts';
 import { type FinishedWork, publishWork } from '../publish/publish-work.ts';
 import type { Publisher, PublisherDeps, PublishOutcome } from '../publish/publisher.ts';
+import { runRecheck } from '../recheck/recheck.ts';
 import { chooseSpecialist } from '../specialists/catalogue.ts';
 import { hasFailedBefore } from '../specialists/model.ts';
 import type { Specialist } from '../specialists/specialist.ts';
@@ -110,7 +112,8 @@ export class JobRun {
       this.#signal.aborted && result.type !== 'done'
         ? stoppedResult(this.#costUsd)
         : this.#withUnsavedWorkFolder(result);
-    this.#reporter.close(`ended: ${describeAttemptResult(finalResult)}`);
+    const isRechecked = finalResult.type === 'done' && isRecheck(this.#job.task.body);
+    this.#reporter.close(`ended: ${isRechecked ? 'checked' : describeAttemptResult(finalResult)}`);
     return finalResult;
   }
 
@@ -151,6 +154,7 @@ export class JobRun {
     const { repository } = task.body;
     const forge = forgeFor(repository, existingBranchOf(task.body)?.followUp?.fork);
     if ('noAccess' in forge) return refusedResult(forge.noAccess);
+    if (isRecheck(task.body)) return runRecheck(this.#viewContext, this.#job, forge);
     const publisher = this.#createPublisher(forge);
     const earlierResult = await publisher.resumeEarlierPublish();
     if (earlierResult !== null) return this.#withCost(earlierResult);
@@ -288,7 +292,10 @@ export class JobRun {
       fetchResult,
       review: workLoop.review,
     });
-    return withSummary(withVerdict(result, outcome.verdict), outcome.summary);
+    // The branch may have got another commit, such as that of a duplicate task. Without a base, it gets a recheck.
+    const { base: _, ...withoutBase } = outcome.verdict;
+    const isAsChecked = result.type === 'done' && result.result.commit === commit;
+    return withSummary(withVerdict(result, isAsChecked ? outcome.verdict : withoutBase), outcome.summary);
   }
 
   /** Installs the clone's dependencies, and gathers everything that the agent needs. */

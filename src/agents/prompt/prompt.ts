@@ -143,7 +143,7 @@ function formatIssue({ title, prompt }: Task['body'], source: IssueSource, taskI
   ].join('\n');
 }
 
-const followUpInstructions: Readonly<Record<PullSource['why'], string>> = {
+const followUpInstructions: Readonly<Partial<Record<PullSource['why'], string>>> = {
   reviews: `Reviewers have commented on it. ${replyFormatPrompt}`,
   checks: 'Its checks have failed. Find out why, and fix the cause. Do not weaken or remove tests to get there.',
   conflict: 'Bring it up to date with its base branch.',

@@ -4,7 +4,7 @@ import { buildExplanation, buildReplies, splitReplies } from '../../forge/text/r
 import { WorkspaceError } from '../../git/errors.ts';
 import { isAncestor } from '../../git/git-queries.ts';
 import type { Mirror } from '../../git/mirror.ts';
-import { createVerdict, toVerifiedFlag } from '../../project/testing/verdict.ts';
+import { createVerdict, holdCauseOfVerdict, toVerifiedFlag } from '../../project/testing/verdict.ts';
 import type { ExistingBranch } from '../../protocol/record.ts';
 import type { CommitId } from '../../protocol/values/ids.ts';
 import { failedResult, unchangedResult } from '../attempt-result.ts';
@@ -70,6 +70,7 @@ export class ExistingBranchPublisher implements Publisher {
     const { branch, pull, isAdopted } = this.#target;
     const { publishDir: gitDir, tipAtStart: start } = workspace;
     const reason = findHoldReason(await description);
+    const cause = holdCauseOfVerdict((await description).verdict);
     let tipCommit = commit;
     let tipChecks: PublishedWork['checks'] = null;
     const push = async (): Promise<PublishOutcome | null> => {
@@ -85,8 +86,10 @@ export class ExistingBranchPublisher implements Publisher {
         if (!(await isAncestor(start, commit, { gitDir, signal })))
           throw new Error(`bug: the work lacks \`${branch}\``);
         await this.#requireOpenPull();
-        // Auto-merge may take the commit as soon as it is pushed.
-        if (pull !== null && reason !== null) await forge.hold?.(pull.number, { commit, reason, mayDraft: !isAdopted });
+        if (pull !== null) await forge.dequeue?.(pull.number);
+        // A person's auto-merge may take the commit as soon as it is pushed.
+        if (pull !== null && reason !== null)
+          await forge.hold?.(pull.number, { commit, reason, cause, mayDraft: !isAdopted });
         await acquireGrant(this.#deps, 'push', commit, start);
         if ((await forge.push({ gitDir, commit, branch, expectedTip: start })).type === 'pushed') return null;
       }

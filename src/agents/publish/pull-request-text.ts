@@ -3,7 +3,7 @@ import { fenceFor, toCodeBlock } from '../../forge/text/code-block.ts';
 import { formatSection, type VerdictSection } from '../../forge/text/description.ts';
 import { withWarningOf } from '../../forge/text/warning.ts';
 import type { ExcludedChanges } from '../../git/commit/workflows.ts';
-import type { Verdict } from '../../project/testing/verdict.ts';
+import { holdCauseOfVerdict, type Verdict } from '../../project/testing/verdict.ts';
 import type { Task } from '../../protocol/record.ts';
 import { type CommitId, shortTaskId } from '../../protocol/values/ids.ts';
 import { formatUsd } from '../../protocol/values/money.ts';
@@ -114,7 +114,12 @@ export function toVerdictSection(commit: CommitId, description: WorkDescription)
     paragraphs.flatMap((part) => part || []),
     maxVerdictLength,
   ).join('\n\n');
-  return { commit, verdict: verdict.type === 'not-run' ? 'unverified' : verdict.type, text };
+  return {
+    commit,
+    verdict: verdict.type === 'not-run' ? 'unverified' : verdict.type,
+    cause: holdCauseOfVerdict(verdict),
+    text,
+  };
 }
 
 /** Lists the tests that the work takes away, and the changes that are not published. */

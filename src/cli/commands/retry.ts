@@ -6,7 +6,8 @@ import type { ControlClient } from '../../peer/control/client.ts';
 import type { RetryRequest } from '../../peer/control/schemas.ts';
 import { parseDurationOption, parseUsdOption } from '../../peer/home/settings/flag-parsers.ts';
 import { Limits } from '../../protocol/values/limits.ts';
-import { warnAboutRepeating } from '../../view/follow-ups.ts';
+import { isRecheck } from '../../protocol/values/task-key.ts';
+import { recheckHint, warnAboutRepeating } from '../../view/follow-ups.ts';
 import type { TaskJson } from '../../view/task-json.ts';
 import { isEnded } from '../../view/task-text.ts';
 import { placeOf } from '../../view/work.ts';
@@ -49,6 +50,8 @@ is repeated on a new branch: to add to it instead, use \`peer answer\`.
 
 The number of a pull request means the newest follow-up on it that failed, if
 there is one. A follow-up stays on the branch of its pull request.
+
+To run only the checks again, comment /peer retry on a watched pull request.
 
 Examples:
   peer retry 3f9a --follow
@@ -150,7 +153,12 @@ async function findRepeatWarning(client: ControlClient, taskRef: string): Promis
   if (task === null) return null;
   const isNamedByPull = parseReference(taskRef)?.number === task.result?.pullRequest?.number;
   const isRetriedInstead = (other: TaskJson): boolean =>
-    placeOf(other) === placeOf(task) && other.retriedAs === null && (other.state === 'failed' || !isEnded(other));
+    placeOf(other) === placeOf(task) &&
+    !isRecheck(other) &&
+    other.retriedAs === null &&
+    (other.state === 'failed' || !isEnded(other));
+  if (task.status === 'in-review' && task.result?.verified === false && task.result.pullRequest && !isRecheck(task))
+    return `an agent continues pull request #${task.result.pullRequest.number}. ${recheckHint}`;
   const warning = warnAboutRepeating(task);
   if (warning === null || (isNamedByPull && (await client.tasks()).some(isRetriedInstead))) return null;
   // The peer refuses to repeat work that builds on a person's.

@@ -3,6 +3,7 @@ import { pluralize, sanitizeLine } from '../../base/console-text.ts';
 import { type CliError, failedError, usageError } from '../../base/exit.ts';
 import type { ControlClient } from '../../peer/control/client.ts';
 import type { LogChunkJson } from '../../peer/control/schemas.ts';
+import { isRecheck } from '../../protocol/values/task-key.ts';
 import type { TaskJson } from '../../view/task-json.ts';
 import { createNameLookup, isEnded, outcomeText, statusWord, wasRefusedBeforeStart } from '../../view/task-text.ts';
 import { explainWait } from '../../view/wait-reason.ts';
@@ -89,7 +90,7 @@ export class LogStream {
   /** An issue's number names its own task, also when the work has gone on in a follow-up. */
   async #printLaterStep({ id }: TaskJson): Promise<void> {
     const steps = workWithStep(piecesOfWork(await this.#client.tasks()), id)?.steps;
-    const newest = steps?.findLast((step) => step.attempt > 0 || step.id === id);
+    const newest = steps?.findLast((step) => (step.attempt > 0 && !isRecheck(step)) || step.id === id);
     if (newest === undefined || newest.id === id) return;
     this.#printOnce(`the work went on: \`peer logs ${newest.id.slice(0, 8)}\` shows its newest step`);
   }

@@ -2,7 +2,8 @@ import { formatDateTime, formatLocalTime, sanitizeLine } from '../../base/consol
 import { parseIssueKey } from '../../protocol/values/task-key.ts';
 import { causeText } from '../../view/cause-text.ts';
 import { checkResultText, foldChecks, oldTestsTexts, proofTexts } from '../../view/check-text.ts';
-import { stateTexts } from '../../view/status-label.ts';
+import { mergeWaitLabel } from '../../view/merge-text.ts';
+import { stateTexts, verdictText } from '../../view/status-label.ts';
 import { type DetailRow, taskDetails } from '../../view/task-details.ts';
 import type { BidJson, TaskJson } from '../../view/task-json.ts';
 import {
@@ -19,7 +20,7 @@ import {
   submitterText,
   triggerText,
 } from '../../view/task-text.ts';
-import { piecesOfWork, type Work, withHeadOf, workWithStep } from '../../view/work.ts';
+import { findMergeWait, isBad, piecesOfWork, type Work, withHeadOf, workWithStep } from '../../view/work.ts';
 import { formatTable, joinSections, wrapLines } from './table.ts';
 
 /**
@@ -35,14 +36,14 @@ export function describeTask(
 ): string {
   const work = workWithStep(piecesOfWork(allTasks), step.id) ?? null;
   const task = withHeadOf(work, step);
-  const reason = failureText(task);
+  const checked = withHeadOf(work, work?.head?.checkedBy ?? task);
   const steps = work !== null && work.steps.length > 1 ? work.steps : [];
   const agentText = task.plan ?? task.summary;
   const details = [
     ...(task.summary === undefined ? agentMessageRows(task) : []),
     latestStepRow(task, work, nameOf),
     ...taskDetails(task, work, nameOf),
-    ...testRows(task),
+    ...testRows(checked),
     savedWorkRow(task),
     ...submissionRows(task, nameOf, isVerbose),
   ];
@@ -50,16 +51,17 @@ export function describeTask(
     rows.length === 0 ? [] : [formatTable(head, rows, { terminalWidth: columns, overflow: 'wrap' })];
   const wrapWithIndent = (indent: number) => (line: string) => wrapLines(sanitizeLine(line), columns, indent);
   return joinSections(
-    [`${task.id.slice(0, 16)}  ${statusWord(task)}${reason === null ? '' : `: ${reason}`}`, task.title].map(
-      wrapWithIndent(0),
-    ),
+    [`${task.id.slice(0, 16)}  ${headingOf(task, work)}`, task.title].map(wrapWithIndent(0)),
     details.flatMap(([label, text]) => (text === null ? [] : [`${label.padEnd(10)} ${text}`])).map(wrapWithIndent(11)),
     agentText === undefined ? [] : planLines(agentText, columns),
     formatTableSection(
-      [hasNewerCommits(task) ? 'CHECK OF AN EARLIER COMMIT' : 'CHECK', 'RESULT'],
-      checkRows(task, isVerbose),
+      [hasNewerCommits(checked) ? 'CHECK OF AN EARLIER COMMIT' : 'CHECK', 'RESULT'],
+      checkRows(checked, isVerbose),
     ),
-    formatTableSection(['ATTEMPT', 'WORKER', 'OUTCOME', 'COST', ''], task.attempts.map(attemptRow(task, nameOf))),
+    formatTableSection(
+      ['ATTEMPT', 'WORKER', 'OUTCOME', 'COST', ''],
+      task.attempts.map(attemptRow(task, nameOf, work?.published ? work.current : task)),
+    ),
     formatTableSection(['STEP', 'AT', 'STATE', 'WORKER', ''], steps.map(stepRow(task, nameOf))),
     formatTableSection(['BIDDER', 'SCORE', ''], isVerbose ? task.bids.map(bidRow(nameOf)) : []),
     formatTableSection(
@@ -71,6 +73,15 @@ export function describeTask(
       .map(({ at, event, detail }) => `${formatExactTaskTime(task, at).padEnd(12)}  ${event.padEnd(10)} ${detail}`)
       .map(wrapWithIndent(25)),
   );
+}
+
+/** Once something is published, the heading is about the piece of work as it is now, whichever step was named. */
+function headingOf(task: TaskJson, work: Work | null): string {
+  if (!work?.published) return [statusWord(task), failureText(task)].filter(Boolean).join(': ');
+  const { current, status, waitsFor, head } = work;
+  if (waitsFor === 'fix') return `not ready: ${head && isBad(head) ? verdictText(head) : 'CI fails'}`;
+  const wait = waitsFor === 'review' ? findMergeWait(work) : null;
+  return wait === null ? headingOf({ ...current, status }, null) : mergeWaitLabel(wait).toLowerCase();
 }
 
 /** Marks the lines of a plan, so that none can pass for this program's own. */
@@ -159,13 +170,13 @@ function checkRows({ id, result }: TaskJson, isVerbose: boolean): readonly (read
 
 type Attempt = TaskJson['attempts'][number];
 
-const attemptRow = (task: TaskJson, nameOf: PeerNameLookup) => (attempt: Attempt) => [
+const attemptRow = (task: TaskJson, nameOf: PeerNameLookup, headed: TaskJson) => (attempt: Attempt) => [
   String(attempt.number),
   nameOf(attempt.worker),
   outcomeText(attempt, task) ?? 'running',
   costText(attempt.costUsd),
   // Omit the reason if it is also the task's failure reason, which the heading shows.
-  attempt.reason === task.reason ? '' : (attempt.reason ?? ''),
+  attempt.reason === headed.reason ? '' : (attempt.reason ?? ''),
 ];
 
 /** Returns a row for each checkpoint of an attempt. The next attempt continues from the last checkpoint. */

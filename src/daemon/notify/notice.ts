@@ -1,11 +1,13 @@
 import { sanitizeLine } from '../../base/console-text.ts';
 import { clip } from '../../base/lines.ts';
+import { isRecheck } from '../../protocol/values/task-key.ts';
 import { followUpGoalOf, taskSubjectOf } from '../../view/follow-ups.ts';
+import { mergeWaitLabel } from '../../view/merge-text.ts';
 import { verdictText } from '../../view/status-label.ts';
 import type { TaskJson } from '../../view/task-json.ts';
 import { answerHint } from '../../view/task-text.ts';
 import { explainWait } from '../../view/wait-reason.ts';
-import { isBad, isRequested, type Work } from '../../view/work.ts';
+import { findMergeWait, holdCauseOf, isBad, isRequested, type Work } from '../../view/work.ts';
 
 /**
  * The events that trigger a notification. Each is sent at most once per topic, and only in this order. `failed` also
@@ -47,6 +49,8 @@ export interface News {
   readonly detail: string;
   /** Set if the mesh often ends this state by itself. It is reported only if it lasts. */
   readonly mayPass?: true;
+  /** Names a cause that several pieces of work share. One notification covers all of them. */
+  readonly sharedCause?: string;
 }
 
 /** Returns what needs the person, or that the work is ready or has ended. Null while the mesh is at work. */
@@ -75,9 +79,20 @@ export function newsOf(work: Work): News | null {
     case 'fix':
     case 'review': {
       const subject = pull === null ? 'A branch' : 'A pull request';
-      const news = { ...about(lastResultOfNote(work)), event: 'finished' } as const;
-      if (head && isBad(head)) return { ...news, title: `${subject} needs you: ${verdictText(head)}` };
-      if (waitsFor === 'review') return { ...news, title: `${subject} is ready` };
+      if (head?.checkedBy && hasBaseTurnedRed(work)) {
+        const shared = { topic: `base ${lastResultOfNote(work, true).id}`, sharedCause: current.repository };
+        return { ...about(head.checkedBy), ...shared, event: 'failed', title: 'The checks of a base branch fail' };
+      }
+      const step = lastResultOfNote(work);
+      const topic = isRecheck(step) ? `${step.result?.commit} ${holdCauseOf(step)}` : step.id;
+      const news = { ...about(step), topic, event: 'finished' } as const;
+      if (head && isBad(head))
+        return {
+          ...news,
+          title: `${subject} needs you: ${verdictText(head)}`,
+          ...(isRecheck(step) && { mayPass: true }),
+        };
+      if (waitsFor === 'review') return { ...news, title: `${subject} ${readinessOf(work)}` };
       const title = `${subject} needs you: CI fails`;
       return { ...about(current), topic: `ci ${head?.commit}`, event: 'failed', title, mayPass: true };
     }
@@ -88,16 +103,28 @@ export function newsOf(work: Work): News | null {
   }
 }
 
+/** A notification is sent once, so it leaves out the waits that end by themselves. */
+function readinessOf(work: Work): string {
+  const wait = findMergeWait(work);
+  const needsPerson = wait === 'stopped' || wait === 'changes' || wait === 'expectations';
+  return needsPerson ? `waits for you: ${mergeWaitLabel(wait).toLowerCase()}` : 'is ready';
+}
+
+const foundRedBase = (step: TaskJson): boolean => isRecheck(step) && holdCauseOf(step) === 'base';
+
+const hasBaseTurnedRed = (work: Work): boolean =>
+  holdCauseOf(work.head?.checkedBy) === 'base' && foundRedBase(lastResultOfNote(work, true));
+
 /**
  * Returns the last result that a person waits for: one that they asked for, or that turned the verdict. A conflict that
- * the mesh resolves by itself leaves the work as ready as it was.
+ * the mesh resolves by itself leaves the work as ready as it was. So does a base branch that breaks and is repaired.
  */
-function lastResultOfNote({ steps, current }: Work): TaskJson {
-  const results = steps.filter(({ result }) => result !== null);
-  const failedBefore = (index: number): boolean =>
-    results.slice(0, index).findLast(({ result }) => result?.verified !== null)?.result?.verified === false;
+function lastResultOfNote({ steps, current }: Work, withRedBase = false): TaskJson {
+  const results = steps.filter((step) => step.result !== null && (withRedBase || !foundRedBase(step)));
+  const wasBadBefore = (index: number): boolean =>
+    holdCauseOf(results.slice(0, index).findLast((step) => step.result?.verified || holdCauseOf(step))) !== null;
   const isOfNote = (step: TaskJson, index: number): boolean =>
-    isRequested(step) || step.round > 1 || failedBefore(index) !== failedBefore(index + 1);
+    isRequested(step) || step.round > 1 || wasBadBefore(index) !== wasBadBefore(index + 1);
   return results.findLast(isOfNote) ?? current;
 }
 

@@ -55,11 +55,11 @@ export async function startNotifier(
     return by != null && by === (origin.trigger?.by ?? (await options.fetchLogin?.().catch(() => null)));
   };
 
-  const send = async (work: Work, news: News): Promise<void> => {
+  const send = async (work: Work, news: News, isRepeat: boolean): Promise<void> => {
     if (shutdown.signal.aborted) return;
     // Persist before sending: after a crash, a missed notification is better than a duplicate.
     await sentNotifications.save().catch((error) => log('warn', 'notify', { reason: messageOf(error) }));
-    if (await isOwnDoing(work)) return;
+    if (isRepeat || (await isOwnDoing(work))) return;
     const notice = toNotice(work, news, options.pageOf?.(work.current.id) ?? null);
     const { desktop, custom } = channels;
     const [desktopError, customChannelError] = await Promise.all([
@@ -85,8 +85,10 @@ export async function startNotifier(
   /** Sends what is due. The state `lastingTopic` was already there a while ago. */
   const notify = (lastingTopic: string | null): void => {
     const view = service.view();
-    for (const work of piecesOfWork(tasksJson(view))) {
-      const news = newsOf(work);
+    const pieces = piecesOfWork(tasksJson(view)).map((work) => ({ work, news: newsOf(work) }));
+    const wasTold = (cause: string): boolean =>
+      pieces.some(({ news }) => news?.sharedCause === cause && sentNotifications.lastSent(news.topic) !== null);
+    for (const { work, news } of pieces) {
       const step = news && view.task(news.step.id);
       if (news === null || step === null) continue;
       const { topic, event } = news;
@@ -97,8 +99,9 @@ export async function startNotifier(
         notifyAfter(options.waitNoticeDelayMs ?? defaultWaitNoticeDelayMs, topic);
         continue;
       }
+      const isRepeat = news.sharedCause !== undefined && wasTold(news.sharedCause);
       sentNotifications.record(topic, event);
-      const delivery = sendQueue.then(() => send(work, news));
+      const delivery = sendQueue.then(() => send(work, news, isRepeat));
       spawnJob('sending a notification', () => delivery);
       sendQueue = delivery.catch(() => {});
     }

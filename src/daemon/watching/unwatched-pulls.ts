@@ -1,10 +1,12 @@
-import { ForgeError } from '../../forge/errors.ts';
+import { ForgeError, nullIfInaccessible } from '../../forge/errors.ts';
 import type { RepositoryName } from '../../forge/names.ts';
 import type { ForgeRepository, ForgeServer } from '../../forge/server.ts';
 import type { PeerService } from '../../peer/service.ts';
+import { baseDigits } from '../../protocol/checks.ts';
 import type { WallMs } from '../../protocol/values/ids.ts';
 import { watchKeyOf } from '../../protocol/watch.ts';
 import { readOpenPull } from '../../watch/follow-up/open-pull.ts';
+import { isVerdictCurrent } from '../../watch/follow-up/plan/recheck.ts';
 import { PullPoller } from '../../watch/follow-up/pull-poller.ts';
 import { underCurrentNames } from './renamed-view.ts';
 import type { WatchedIssues } from './watched-issues.ts';
@@ -15,7 +17,7 @@ import type { WatchedIssues } from './watched-issues.ts';
  */
 export function unwatchedPullsPoll(
   service: PeerService,
-  issues: Pick<WatchedIssues, 'listMeshPulls' | 'broadcastPulls'>,
+  issues: Pick<WatchedIssues, 'listMeshPulls' | 'broadcastPulls' | 'findWork'>,
   server: ForgeServer,
   now: () => WallMs,
 ): () => Promise<void> {
@@ -30,11 +32,20 @@ export function unwatchedPullsPoll(
       const forge = known.get(key)?.forge ?? server.repository(repository);
       const poller = known.get(key)?.poller ?? new PullPoller(forge, issues, now);
       known.set(key, { forge, poller });
-      await poller.poll(pulls, () => ({
-        ownState: () => 'unwatched',
-        onOpen: async (read) => {
+      await poller.poll(pulls, ({ number }) => ({
+        ownState: ({ head, baseTip }) => [
+          'unwatched',
+          isVerdictCurrent(issues.findWork(repository, number, head), baseTip),
+        ],
+        onOpen: async (read, fingerprint) => {
           const pull = await readOpenPull(forge, read, now());
-          return { pull, isIdle: pull.checks.every(({ state }) => state !== 'running' && state !== 'waiting') };
+          const baseTip = fingerprint?.baseTip ?? (await nullIfInaccessible(forge.host.findBranch(pull.base)))?.commit;
+          return {
+            pull,
+            isIdle: pull.checks.every(({ state }) => state !== 'running' && state !== 'waiting'),
+            ...(baseTip && { base: baseTip.slice(0, baseDigits) }),
+            ...((pull.isDraft || pull.isMergeable === false) && { merge: pull.isDraft ? 'draft' : 'conflict' }),
+          };
         },
         onError: (error) => {
           if (!(error instanceof ForgeError) || error.status === null) throw error;

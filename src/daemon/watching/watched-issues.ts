@@ -25,7 +25,13 @@ import { type CommitId, type TaskId, type TaskKey, type WallMs, wallMs } from '.
 import { Limits } from '../../protocol/values/limits.ts';
 import { addUsd, remainingUsd } from '../../protocol/values/money.ts';
 import { commentKey, parseCommentKey } from '../../protocol/values/notes.ts';
-import { extractPullKeyPrefix, issueKey, parseIssueKey, pullKeyPrefix } from '../../protocol/values/task-key.ts';
+import {
+  extractPullKeyPrefix,
+  isRecheck,
+  issueKey,
+  parseIssueKey,
+  pullKeyPrefix,
+} from '../../protocol/values/task-key.ts';
 import { type PullRequestStatus, watchKeyOf } from '../../protocol/watch.ts';
 import { pullTrackingMs } from '../../view/groups.ts';
 import { piecesOfWork, type Work } from '../../view/work.ts';
@@ -261,6 +267,7 @@ export class WatchedIssues implements WatcherMesh {
         task: task.id,
         issue,
         acknowledgedCommentIds: noteCommentIds(state),
+        ...(body.writesChecks === true && { needsPerson: true }),
         lastStatus: pull,
       });
     }
@@ -268,7 +275,7 @@ export class WatchedIssues implements WatcherMesh {
   }
 
   listFollowUps(prefix: string): readonly FollowUpTask[] {
-    return this.#tasksOnPull(prefix).map(({ task: { body }, state }) => ({
+    return this.#agentTasksOnPull(prefix).map(({ task: { body }, state }) => ({
       key: body.key,
       hasEnded: isTerminal(state),
       isDone: state.phase.name === 'done',
@@ -328,6 +335,10 @@ export class WatchedIssues implements WatcherMesh {
     const originalTask = originalTaskId === null ? null : this.#lookup().task(originalTaskId);
     const baseDraft =
       originalTask === null ? await this.#draftForExternalPull(draft, repository) : draftOfTask(originalTask.task);
+    if (isRecheck(draft)) {
+      const { specialist: _, ...requires } = baseDraft.requires;
+      return { ...baseDraft, ...draft, requires, answers: [], limits: { ...baseDraft.limits, budgetUsd: null } };
+    }
     const { budgetUsd } = baseDraft.limits;
     // The task that opened the pull request and all its follow-up tasks share one budget.
     const tasks = [
@@ -345,7 +356,7 @@ export class WatchedIssues implements WatcherMesh {
 
   /** Returns the drafts of the unfinished tasks on a pull request. Submitting one again returns its task. */
   listOpenDrafts(prefix: string): Draft[] {
-    return this.#tasksOnPull(prefix).flatMap(({ task, state }) => (isTerminal(state) ? [] : [draftOfTask(task)]));
+    return this.#agentTasksOnPull(prefix).flatMap(({ task, state }) => (isTerminal(state) ? [] : [draftOfTask(task)]));
   }
 
   /** Builds the default task draft for a follow-up on a pull request that the mesh did not open. */
@@ -378,7 +389,11 @@ export class WatchedIssues implements WatcherMesh {
 
   #tasksWithPrefix(prefix: string): readonly TaskView[] {
     const tasks = this.#lookup().tasks();
-    return tasks.filter(({ task }) => task.body.key.startsWith(prefix));
+    return tasks.filter(({ task }) => task.body.key.startsWith(prefix) && !isRecheck(task.body));
+  }
+
+  #agentTasksOnPull(prefix: string): readonly TaskView[] {
+    return this.#tasksOnPull(prefix).filter(({ task }) => !isRecheck(task.body));
   }
 
   /** Returns the follow-ups with this key prefix, and the tasks in which people asked for more on their pull request. */

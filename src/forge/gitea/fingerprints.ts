@@ -28,10 +28,10 @@ export class Fingerprints {
     for (const commit of this.#checks.keys())
       if (!pulls.some(({ head }) => head.sha === commit)) this.#checks.delete(commit);
     const fingerprints = new Map<number, PullFingerprint>();
-    for (const { number, head, updated_at, mergeable } of settled) {
+    for (const { number, head, base, updated_at, mergeable } of settled) {
       const commit = head.sha as CommitId;
       const value = [commit, updated_at, mergeable, await this.#listCheckStates(commit, updated_at)];
-      fingerprints.set(number, { state: 'open', head: commit, value, coversChecks: true });
+      fingerprints.set(number, { state: 'open', head: commit, baseTip: base.sha, value, coversChecks: true });
     }
     return fingerprints;
   }

@@ -1,7 +1,17 @@
 import { z } from 'zod';
 import { type CommitId, wallMs } from '../../protocol/values/ids.ts';
-import { ForgeError, nullIfNotFound, nullOn } from '../errors.ts';
-import type { MergeRules, NewPull, Pull, PullCheck, Reviews, ThreadStatus } from '../reviews.ts';
+import { ForgeError, nullIfNotFound } from '../errors.ts';
+import {
+  countApprovals,
+  type MergeRules,
+  type NewPull,
+  type Pull,
+  type PullCheck,
+  type Reviews,
+  type RuleState,
+  type ThreadStatus,
+} from '../reviews.ts';
+import { loginOf } from '../tracker.ts';
 import { encodePath, type GiteaApi } from './api.ts';
 import { fetchFailureDetails, listChecks } from './checks.ts';
 import { Fingerprints } from './fingerprints.ts';
@@ -13,10 +23,13 @@ import { fetchTimeline, type Timeline } from './timeline.ts';
 const draftPrefix = /^(?:WIP:|\[WIP\])\s*/i;
 /** How long Gitea gets to look for conflicts. It reports a pull request as not mergeable until it has finished. */
 const conflictSearchMs = 20_000;
+/** A writer learns only from a refused merge that a branch must be up to date. That is believed for this long. */
+const strictnessTtlMs = 3_600_000;
 const mergeScheduled = 'pull_scheduled_merge';
 const isAboutAutoMerge = ({ type }: { readonly type: string }): boolean => type.endsWith('_scheduled_merge');
 
 const commitSchema = z.object({ commit: z.object({ message: z.string() }) });
+const comparisonSchema = z.object({ total_commits: z.int() });
 const mergeStyleSchema = z.object({ default_merge_style: z.string() });
 
 export class GiteaReviews implements Reviews {
@@ -25,6 +38,8 @@ export class GiteaReviews implements Reviews {
   /** Since when each open pull request is not mergeable, with these commits as its head and its base. */
   readonly #unmergeable = new Map<number, { readonly commits: string; readonly since: number }>();
   readonly #fingerprints: Fingerprints;
+  /** Until when each base branch counts as one that takes only up-to-date branches. */
+  readonly #strictUntil = new Map<string, number>();
 
   constructor(api: GiteaApi, path: string) {
     this.#api = api;
@@ -35,14 +50,16 @@ export class GiteaReviews implements Reviews {
   async fetchPull(number: number): Promise<Pull> {
     const pull = await this.#api.get(pullSchema, `${this.#path}/pulls/${number}`);
     const timeline = await this.#fetchTimeline(number);
-    const isAutoMergeEnabled = timeline.findLast(isAboutAutoMerge)?.type === mergeScheduled;
+    const order = timeline.findLast(isAboutAutoMerge);
+    const autoMergeBy = order?.type === mergeScheduled ? loginOf(order.user) : null;
+    const ownPull = { ...this.#toPull(pull), autoMergeBy, isBehind: await this.#isBehind(pull) };
     const { repo, label: branch, sha } = pull.head;
-    if (repo == null || repo.id === pull.base.repo_id) return { ...this.#toPull(pull), isAutoMergeEnabled };
+    if (repo == null || repo.id === pull.base.repo_id) return ownPull;
     // A push appears in the timeline some time after the pull request shows its commit.
     const push = timeline.findLast(({ type }) => type === 'pull_push');
     const pushedAt = push?.body.includes(sha) ? push.created_at : wallMs(this.#api.answeredAt + 1_000);
     const fork = { owner: repo.owner.login, name: repo.name, branch, pushedAt, isWritable: pull.allow_maintainer_edit };
-    return { ...this.#toPull(pull), isAutoMergeEnabled, fork };
+    return { ...ownPull, fork };
   }
 
   /** Gitea cannot filter by branch. Of the closed pull requests, this reads only the 100 that changed last. */
@@ -149,26 +166,42 @@ export class GiteaReviews implements Reviews {
     await nullIfNotFound(this.#api.write('DELETE', `${this.#path}/pulls/${number}/merge`));
   }
 
-  async enableAutoMerge(number: number, head: CommitId, _: boolean, heldAt = wallMs(0)): Promise<boolean> {
-    const last = (await this.#fetchTimeline(number)).findLast(isAboutAutoMerge);
-    // It is on already, or a user has turned it off.
-    if (last !== undefined && (last.type === mergeScheduled || last.created_at > heldAt)) return false;
-    const { base, isMergeable } = await this.fetchPull(number);
-    const branch = await this.#findBranch(base);
-    if (!branch?.required_approvals && requiredChecksOf(branch).length === 0) {
-      const fix = `require an approval or a status check for ${base}, or merge it yourself`;
-      throw new ForgeError('forbidden', 'Gitea would merge it at once', fix, null);
-    }
-    // The commit that resolves the conflict brings the next try.
-    if (isMergeable === false) return false;
-    if (isMergeable === null) throw new ForgeError('network', 'Gitea still looks for conflicts', 'wait', 405);
+  /** A writer cannot read the other rules. Gitea applies them to every merge that is not forced, also to an owner's. */
+  async fetchRuleState(number: number): Promise<RuleState> {
+    const { base, head } = await this.#api.get(pullSchema, `${this.#path}/pulls/${number}`);
+    const branch = await this.#findBranch(base.label);
+    const [approvals, patterns] = [branch?.required_approvals ?? 0, requiredChecksOf(branch)];
+    if (approvals + patterns.length === 0) return 'unprotected';
+    if (countApprovals(await this.listReviews(number)) < approvals) return 'review';
+    const checks = patterns.length === 0 ? [] : (await this.listChecks(head.sha as CommitId)).checks;
+    return patterns.every((pattern) => havePassed(pattern, checks)) ? 'met' : 'ci';
+  }
+
+  async merge(number: number, head: CommitId): Promise<boolean> {
+    const path = `${this.#path}/pulls/${number}`;
     const { default_merge_style: style } = await this.#api.get(mergeStyleSchema, this.#path);
-    const merge = (options: object) =>
-      this.#api.write('POST', `${this.#path}/pulls/${number}/merge`, { Do: style, head_commit_id: head, ...options });
-    // Forgejo looks at a scheduled merge only after the next status or review. This is refused unless all rules are met.
-    if ((await nullOn(['invalid'], merge({}))) !== null) return true;
-    await merge({ merge_when_checks_succeed: true });
-    return false;
+    try {
+      await this.#api.write('POST', `${path}/merge`, { Do: style, head_commit_id: head });
+      return true;
+    } catch (error) {
+      if (!(error instanceof ForgeError) || error.status !== 405) throw error;
+      // Gitea's refusals have no codes, and it does not translate them.
+      if (/try again later/i.test(error.fix)) return false;
+      if (!/behind the base branch/i.test(error.fix)) throw error;
+      this.#strictUntil.set((await this.#api.get(pullSchema, path)).base.label, this.#api.now() + strictnessTtlMs);
+      return false;
+    }
+  }
+
+  async #isBehind({ state, base, head, merge_base }: GiteaPull): Promise<boolean> {
+    const isStrict = this.#api.now() < (this.#strictUntil.get(base.label) ?? 0);
+    if (!isStrict || state !== 'open' || merge_base === base.sha) return false;
+    // `merge_base` lags after a push.
+    const comparison = this.#api.get(
+      comparisonSchema,
+      `${this.#path}/compare/${encodePath(head.label)}...${encodePath(base.label)}`,
+    );
+    return ((await nullIfNotFound(comparison))?.total_commits ?? 0) > 0;
   }
 
   #toPull(pull: GiteaPull): Pull {
@@ -189,9 +222,9 @@ export class GiteaReviews implements Reviews {
       isDraft: pull.draft,
       isMergeable: this.#isMergeable(pull),
       isEmpty: pull.changed_files === 0,
-      isAutoMergeEnabled: false,
-      // These serve only to update a branch and to name code owners. A writer cannot read the rules for either.
+      autoMergeBy: null,
       isBehind: false,
+      // This serves only to name code owners. A writer cannot read the rule for them.
       pendingReviewerCount: 0,
     };
   }
@@ -232,6 +265,13 @@ export class GiteaReviews implements Reviews {
 
 const withDraftPrefix = (title: string, isDraft: boolean): string =>
   `${isDraft ? 'WIP: ' : ''}${title.replace(draftPrefix, '')}`;
+
+/** A pattern is a glob such as `CI / *`. Its rarer forms are read as `*`, so more checks may have to pass. */
+function havePassed(pattern: string, checks: readonly PullCheck[]): boolean {
+  const literals = pattern.split(/(?:[*?]|\[.*?\]|\{.*?\}|\\.)+/).map((text) => text.replaceAll(/\W/g, '\\$&'));
+  const matching = checks.filter(({ name }) => new RegExp(`^${literals.join('.*')}$`).test(name));
+  return matching.length > 0 && matching.every(({ state }) => state === 'passed');
+}
 
 const requiredChecksOf = (branch: z.infer<typeof branchSchema> | null): readonly string[] =>
   branch?.enable_status_check ? branch.status_check_contexts : [];

@@ -59,12 +59,13 @@ export class Threads {
   }
 
   async listReviews(): Promise<readonly Review[]> {
-    return (await this.#fetchReviews()).flatMap(({ id, user: by, body, state, dismissed, submitted_at, html_url }) => {
+    return (await this.#fetchReviews()).flatMap((review) => {
+      const { id, user: by, body, state, dismissed, submitted_at, html_url, commit_id: commit } = review;
       const verdict = verdicts[state];
       if (verdict === undefined) return [];
       // A review also has an id among the comments. Its own id may be that of a comment, and an agent replies by id.
       const commentId = Number(/#issuecomment-(\d+)$/.exec(html_url)?.[1] ?? id);
-      return { id: commentId, by, body, at: submitted_at, verdict: dismissed ? 'dismissed' : verdict };
+      return { id: commentId, by, body, at: submitted_at, verdict: dismissed ? 'dismissed' : verdict, commit };
     });
   }
 

@@ -174,12 +174,13 @@ const fingerprintSchema = z
     updatedAt: z.string(),
     totalCommentsCount: z.int().nullable(),
     headRefOid: commitIdSchema,
+    baseRef: z.object({ target: z.object({ oid: commitIdSchema }).nullable() }).nullable(),
     mergeable: z.string(),
     isInMergeQueue: z.boolean(),
     mergeStateStatus: z.string().optional(),
     commits: nodes(z.object({ commit: z.object({ statusCheckRollup: z.object({ state: z.string() }).nullable() }) })),
   })
-  .transform(({ state, commits, mergeable, mergeStateStatus, ...fields }): PullFingerprint => {
+  .transform(({ state, commits, mergeable, mergeStateStatus, baseRef, ...fields }): PullFingerprint => {
     // Null if there are no checks, or if the token may not see them.
     const checks = commits[0]?.commit.statusCheckRollup?.state ?? null;
     // Both fields are `UNKNOWN` for a while after each push to the base. As booleans, they rarely change for that.
@@ -187,6 +188,7 @@ const fingerprintSchema = z
     return {
       state,
       head: fields.headRefOid,
+      baseTip: baseRef?.target?.oid ?? null,
       coversChecks: checks !== null,
       value: { ...fields, state, checks, ...merging },
     };
@@ -200,7 +202,7 @@ export const fingerprintsQuery = (numbers: readonly number[]) => ({
     }
   }
   fragment Fields on PullRequest {
-    state updatedAt totalCommentsCount headRefOid mergeable isInMergeQueue
+    state updatedAt totalCommentsCount headRefOid mergeable isInMergeQueue baseRef { target { oid } }
     mergeStateStatus @include(if: $isMerging)
     commits(last: 1) { nodes { commit { statusCheckRollup { state } } } }
   }`,
@@ -237,21 +239,37 @@ export const markReadyMutation = pullMutation('markPullRequestReadyForReview', '
 export const markDraftMutation = pullMutation('convertPullRequestToDraft', 'make the pull request a draft');
 export const disableAutoMergeMutation = pullMutation('disablePullRequestAutoMerge', 'switch off auto-merge');
 
-const mergingText = (name: string, mutation: string): string =>
-  `mutation ${name}($id: ID!, $how: PullRequestMergeMethod!, $head: GitObjectID!) {
-    ${mutation}(input: { pullRequestId: $id, mergeMethod: $how, expectedHeadOid: $head }) { pullRequest { isDraft } }
-  }`;
+export const mergeStateQuery = queryAbout(
+  'pullRequest',
+  {
+    name: 'MergeState',
+    fields: 'reviewDecision mergeStateStatus isMergeQueueEnabled',
+    problem: 'whether the pull request may be merged',
+  },
+  z.object({ reviewDecision: z.string().nullable(), mergeStateStatus: z.string(), isMergeQueueEnabled: z.boolean() }),
+);
 
-export const autoMergeMutation = {
-  text: mergingText('AutoMerge', 'enablePullRequestAutoMerge'),
+export const enqueueMutation = {
+  text: `mutation Enqueue($id: ID!, $head: GitObjectID!) {
+    enqueuePullRequest(input: { pullRequestId: $id, expectedHeadOid: $head }) { clientMutationId }
+  }`,
   schema: z.unknown(),
-  problem: 'GitHub does not switch on auto-merge',
-  fix: 'if nothing is left to wait for, merge it yourself, or require a review or checks',
+  problem: 'GitHub does not add it to the merge queue',
+  fix: 'add it yourself',
+};
+
+export const dequeueMutation = {
+  text: 'mutation Dequeue($id: ID!) { dequeuePullRequest(input: { id: $id }) { clientMutationId } }',
+  schema: z.unknown(),
+  problem: 'GitHub does not remove it from the merge queue',
+  fix: 'remove it yourself',
 };
 
 /** With an administrator's token, this mutation bypasses branch rules. */
 export const mergeMutation = {
-  text: mergingText('Merge', 'mergePullRequest'),
+  text: `mutation Merge($id: ID!, $how: PullRequestMergeMethod!, $head: GitObjectID!) {
+    mergePullRequest(input: { pullRequestId: $id, mergeMethod: $how, expectedHeadOid: $head }) { clientMutationId }
+  }`,
   schema: z.unknown(),
   problem: 'GitHub does not merge it',
   fix: 'merge it yourself',

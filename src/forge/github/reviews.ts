@@ -2,9 +2,9 @@ import { z } from 'zod';
 import { nullIfInaccessible, nullIfNotFound, nullIfRefused, nullOn } from '../errors.ts';
 import type { PullFingerprint, Reviews, ThreadStatus } from '../reviews.ts';
 import { quotasOf } from './api/quota.ts';
-import { createMergeQueue, enableAutoMerge } from './auto-merge.ts';
 import { Checks } from './checks.ts';
 import type { RepositoryClient } from './client.ts';
+import { createMergeQueue, fetchRuleState, merge } from './merging.ts';
 import {
   disableAutoMergeMutation,
   fingerprintsQuery,
@@ -81,7 +81,8 @@ export function createReviews(client: RepositoryClient): Reviews {
     async updateBranch(pull, head) {
       await client.write('PUT', `/pulls/${pull}/update-branch`, { expected_head_sha: head });
     },
-    enableAutoMerge: (...request) => enableAutoMerge(client, checks, ...request),
+    fetchRuleState: (pull) => fetchRuleState(client, checks, pull),
+    merge: (pull, head) => merge(client, pull, head),
     disableAutoMerge: (pull) => mutate(pull, disableAutoMergeMutation),
     listMissingCodeOwners: (pull) => listMissingCodeOwners(client, pull),
     mergeQueue: createMergeQueue(client),

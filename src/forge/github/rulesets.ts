@@ -20,6 +20,7 @@ const parseRuleParameters = <T>(rules: readonly BranchRule[], type: string, sche
 
 const statusChecksRuleSchema = z.object({ required_status_checks: z.array(z.object({ context: z.string() })) });
 const pullRuleSchema = z.object({
+  required_approving_review_count: z.int().optional(),
   required_review_thread_resolution: z.boolean().optional(),
   allowed_merge_methods: z.array(z.string()).optional(),
 });
@@ -39,6 +40,12 @@ export async function fetchMergeRules(client: RepositoryClient, branch: string):
     requiredChecks: new Set([...rulesetChecks, ...(level === 'off' ? [] : contexts)]),
     requiresResolvedThreads: pullRules.some((rule) => rule.required_review_thread_resolution),
   };
+}
+
+/** Of classic protection, only a pull request's `reviewDecision` shows this. */
+export async function fetchRequiredApprovals(client: RepositoryClient, branch: string): Promise<number> {
+  const rules = parseRuleParameters(await fetchBranchRules(client, branch), 'pull_request', pullRuleSchema);
+  return Math.max(0, ...rules.map((rule) => rule.required_approving_review_count ?? 0));
 }
 
 /** Returns the first allowed method, in the order in which GitHub offers them. */

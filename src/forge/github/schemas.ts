@@ -150,7 +150,7 @@ export const apiPullSchema = z.object({
   head: sideSchema,
   base: sideSchema,
   draft: z.boolean().default(false),
-  auto_merge: z.object({}).nullish(),
+  auto_merge: z.object({ enabled_by: actorSchema }).nullish(),
   maintainer_can_modify: z.boolean().default(false),
   mergeable: z.boolean().nullable().default(null),
   mergeable_state: z.string().default('unknown'),
@@ -185,7 +185,7 @@ export const pullSchema = apiPullSchema.transform(
     base: pull.base.ref,
     fork: forkOf(pull),
     isDraft: pull.draft,
-    isAutoMergeEnabled: pull.auto_merge != null,
+    autoMergeBy: pull.auto_merge ? loginOf(pull.auto_merge.enabled_by) : null,
     isMergeable: pull.mergeable,
     isBehind: pull.mergeable_state === 'behind',
     isEmpty: pull.changed_files === 0,
@@ -202,10 +202,19 @@ const verdicts: Readonly<Record<string, Review['verdict']>> = {
 
 /** Null for a pending review. */
 export const reviewSchema = z
-  .object({ id: z.int(), user: actorSchema, body: bodySchema, state: z.string(), submitted_at: timeSchema.nullish() })
-  .transform(({ id, user, body, state, submitted_at: at }): Review | null => {
+  .object({
+    id: z.int(),
+    user: actorSchema,
+    body: bodySchema,
+    state: z.string(),
+    submitted_at: timeSchema.nullish(),
+    commit_id: z.string().nullish(),
+  })
+  .transform(({ id, user, body, state, submitted_at: at, commit_id }): Review | null => {
     const verdict = verdicts[state];
-    return verdict === undefined ? null : { id, by: loginOf(user), body, at: at ?? wallMs(0), verdict };
+    return verdict === undefined
+      ? null
+      : { id, by: loginOf(user), body, at: at ?? wallMs(0), verdict, commit: commit_id ?? undefined };
   });
 
 const positionSchema = z.object({

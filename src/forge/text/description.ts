@@ -1,4 +1,6 @@
 /** The mesh owns one marked section of its pull request's description, with the verdict of the head commit. */
+
+import type { HoldCause } from '../../protocol/merging.ts';
 import type { CommitId } from '../../protocol/values/ids.ts';
 import { withoutWarning, withWarningOf } from './warning.ts';
 
@@ -7,10 +9,13 @@ export interface VerdictSection {
   /** As `verdict` in `view/work.ts`. */
   readonly verdict: 'passed' | 'failed' | 'unverified' | 'unchecked';
   readonly text: string;
+  readonly cause?: HoldCause | null;
+  /** The id of the recheck that the verdict comes from. It replaces an earlier verdict about the same commit. */
+  readonly recheck?: string | undefined;
 }
 
-const startOf = (commit: CommitId, verdict: VerdictSection['verdict']): string =>
-  `<!-- issue-mesh:verdict ${commit} ${verdict} -->`;
+const startOf = ({ commit, verdict, cause, recheck }: Omit<VerdictSection, 'text'>): string =>
+  `<!-- issue-mesh:verdict ${[commit, verdict, cause, recheck].filter(Boolean).join(' ')} -->`;
 const end = '<!-- issue-mesh:end -->';
 
 /** A code block may quote a marker. Only one at the start of a line counts. */
@@ -24,9 +29,12 @@ const unmarkedPattern =
 
 export const hasSection = (body: string): boolean => sectionPattern.test(body);
 
+export const hasHoldCause = (body: string, cause: HoldCause): boolean =>
+  /^<!-- issue-mesh:verdict \w+ \w+ (\w+)/m.exec(body)?.[1] === cause;
+
 export const formatSection = (section: VerdictSection): string =>
   [
-    startOf(section.commit, section.verdict),
+    startOf(section),
     indentMarkers(withoutWarning(section.text)),
     `<sub>This is about commit ${section.commit.slice(0, 7)}.</sub>`,
     end,
@@ -38,8 +46,10 @@ export const formatSection = (section: VerdictSection): string =>
  */
 export function withSection(body: string, section: VerdictSection): string {
   const [current] = sectionPattern.exec(body) ?? [];
-  const getsVerdict = section.verdict !== 'unchecked' && current?.startsWith(startOf(section.commit, 'unchecked'));
-  if (current?.startsWith(`<!-- issue-mesh:verdict ${section.commit} `) && !getsVerdict) return body;
+  const getsVerdict =
+    section.verdict !== 'unchecked' && current?.startsWith(startOf({ commit: section.commit, verdict: 'unchecked' }));
+  const isRenewed = section.recheck !== undefined && !current?.startsWith(startOf(section));
+  if (current?.startsWith(`<!-- issue-mesh:verdict ${section.commit} `) && !getsVerdict && !isRenewed) return body;
   const updated = body.replace(current === undefined ? unmarkedPattern : sectionPattern, () => formatSection(section));
   // A warning stays until checks have run again.
   return updated === body || section.verdict === 'unchecked' ? updated : withWarningOf(section.text, updated);

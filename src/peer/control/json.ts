@@ -345,6 +345,7 @@ const resultJson = (
     branch,
     commit,
     pullRequest,
+    base,
     nothingToDo,
     verified,
     testProblem,
@@ -364,6 +365,7 @@ const resultJson = (
   pullRequest: pullRequest && pullJson(pullRequest, pull, commit, endedAt),
   ...(nothingToDo && { nothingToDo }),
   verified: verified ?? null,
+  ...(base !== undefined && { base }),
   ...(testProblem !== undefined && { testProblem: { code: testProblem.code, subject: testProblem.subject } }),
   ...(checks !== undefined && { checks: unpackChecks({ checks, testCounts, skips }) }),
   ...(omittedChecks !== undefined && { omittedChecks }),
@@ -389,7 +391,7 @@ function pullJson(
   const seenAt = poll?.at ?? endedAt;
   // A poll from before the push is about another commit.
   const isBeforePush = poll?.head !== undefined && poll.head !== commit && poll.at < (endedAt ?? 0);
-  const { checks = null, head, hasRequest } = (!isBeforePush && poll) || {};
+  const { checks = null, head, base, merge, hasRequest } = (!isBeforePush && poll) || {};
   return {
     number,
     url,
@@ -401,6 +403,8 @@ function pullJson(
       seenAt !== null &&
       Date.now() - seenAt > pullStaleAfterMs && { unknownSince: toIsoTime(seenAt) }),
     ...(head !== undefined && { head }),
+    ...(base !== undefined && { base }),
+    ...(merge !== undefined && { merge }),
     ...(hasRequest && { requestWaiting: true }),
     ...(poll?.isStopped && { stopped: true }),
   };

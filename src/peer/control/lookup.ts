@@ -5,7 +5,7 @@ import { type ContinuedBranch, existingBranchOf } from '../../protocol/record.ts
 import { isTerminal, type TaskState } from '../../protocol/state.ts';
 import type { Tombstone } from '../../protocol/tombstone.ts';
 import { compareStrings, shortTaskId, type TaskId } from '../../protocol/values/ids.ts';
-import { formatTaskKey, parseIssueKey, parsePullKey } from '../../protocol/values/task-key.ts';
+import { formatTaskKey, isRecheck, parseIssueKey, parsePullKey } from '../../protocol/values/task-key.ts';
 import type { TaskView } from '../core/step/io.ts';
 import type { View } from '../core/view.ts';
 
@@ -164,7 +164,7 @@ function createFollowUpFinder(predicate: (state: TaskState) => boolean): TaskFin
   return (view, reference) => {
     const newestRoundIds = new Set(newestRoundOfEachKey(listEntries(view)));
     const matches = view.tasks().flatMap(({ task: { id, body }, state }) => {
-      const pull = parsePullKey(body.key);
+      const pull = isRecheck(body) ? null : parsePullKey(body.key);
       const isMatch = pull?.number === reference.number && matchesRepository(pull.repository, reference);
       return isMatch && newestRoundIds.has(id) && predicate(state) ? [{ id, createdAt: body.createdAt, pull }] : [];
     });

@@ -61,7 +61,7 @@ export function dispatchMessage(machines: Machines, from: PeerId, message: Recei
       return worker.onAssign(
         from,
         message,
-        { mayStart: bidder.canStartAttempt(step.wallMs), mustTest: bidder.mustTest(message.task) },
+        { mayStart: bidder.canStartAttempt(message.task, step.wallMs), mustTest: bidder.mustTest(message.task) },
         step,
       );
     case 'report':

@@ -6,6 +6,7 @@ import { compareNullableStamps } from '../../protocol/summary.ts';
 import { type Tombstone, tombstoneOf } from '../../protocol/tombstone.ts';
 import type { MonoMs, TaskId } from '../../protocol/values/ids.ts';
 import { Limits } from '../../protocol/values/limits.ts';
+import { extractPullKeyPrefix, isRecheck } from '../../protocol/values/task-key.ts';
 import type { ElectorDeps } from './electors/deps.ts';
 import type { Seats } from './electors/seats.ts';
 import type { Leaders } from './leader/leaders.ts';
@@ -31,6 +32,8 @@ interface TaskDataOwners {
 
 /** Time for all online peers to learn that a task has ended. Until then, `#pruneSurplus` ignores the task. */
 const endPropagationMs = 60_000;
+/** The poller counts this many to see that the rechecks of a pull request keep failing. */
+const keptRechecksPerPull = 3;
 
 /**
  * Garbage-collects tasks. Pruning replaces an ended task with a tombstone, a small record of how the task ended.
@@ -84,13 +87,16 @@ export class Pruning {
       const hasPropagated = endedAt !== null && step.wallMs - endedAt >= endPropagationMs;
       return hasPropagated ? [{ id: entry.task.id, endedAt, entry }] : [];
     });
+    const rechecks = endedTasks.filter(({ entry }) => isRecheck(entry.task.body)).sort((a, b) => b.endedAt - a.endedAt);
+    const rechecksByPull = Map.groupBy(rechecks, ({ entry }) => extractPullKeyPrefix(entry.task.body.key));
+    const superseded = new Set([...rechecksByPull.values()].flatMap((ofPull) => ofPull.slice(keptRechecksPerPull)));
     const surplus = findSurplusTasks(
-      endedTasks,
+      endedTasks.map((task) => ({ ...task, isSuperseded: superseded.has(task) })),
       config.endedKept ?? Limits.endedTasks,
-      ({ id, entry }) =>
+      ({ id, entry, isSuperseded }) =>
         tasksWithSessions.has(entry) ||
         shouldKeepWork(id, catalogue, step, config.timing) ||
-        this.#pullRequests.isUnderReview(entry, step),
+        (!isSuperseded && this.#pullRequests.isUnderReview(entry, step)),
     );
     for (const { entry } of surplus) this.#prune(entry, step);
   }

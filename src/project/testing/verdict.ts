@@ -2,6 +2,7 @@ import { oneLine } from '../../base/lines.ts';
 import type { Base } from '../../git/mirror.ts';
 import { maxSubjectBytes, type TestProblem } from '../../protocol/causes.ts';
 import type { CheckResult, OldTestResult, Proof } from '../../protocol/checks.ts';
+import { findHoldCause, type HoldCause } from '../../protocol/merging.ts';
 import type { EnvironmentReport } from '../environment/view-environment.ts';
 import type { CheckCause } from './check.ts';
 
@@ -73,6 +74,9 @@ export const isChangeAtFault = ({ type, problem }: Verdict): boolean => type ===
 /** Returns the flag `verified` that commits and task results store. */
 export const toVerifiedFlag = (verdict: Verdict): boolean | null =>
   verdict.type === 'not-run' ? null : verdict.type === 'passed';
+
+export const holdCauseOfVerdict = (verdict: Verdict): HoldCause | null =>
+  findHoldCause({ verified: toVerifiedFlag(verdict), testProblem: verdict.problem, checks: verdict.checks });
 
 /** Rebuilds a verdict from the `verified` flag in a commit trailer. The trailer does not record the checks. */
 export const verdictFromTrailer = (verified: boolean | null): Verdict =>

@@ -12,14 +12,14 @@ export type ParsedTaskKey =
 
 /**
  * A pull request event that needs a follow-up task. For a review, `id` is the review's id. For failed checks or a
- * conflict, `id` is the head commit.
+ * conflict, `id` is the head commit. For a recheck, it is the head commit and the start of the base branch's commit.
  */
 export interface PullEvent {
   readonly kind: (typeof PullEventKinds)[number];
   readonly id: string;
 }
 
-const PullEventKinds = ['review', 'checks', 'conflict'] as const;
+const PullEventKinds = ['review', 'checks', 'conflict', 'recheck'] as const;
 
 interface RepositoryName {
   readonly owner: string;
@@ -72,6 +72,13 @@ export function parsePullKey(key: string): Extract<ParsedTaskKey, { type: 'pull'
   const parsed = parseTaskKey(key);
   return parsed?.type === 'pull' ? parsed : null;
 }
+
+/** A recheck runs the checks on the merge of a pull request, without an agent. It changes nothing on the forge. */
+export const isRecheck = ({ key }: { readonly key: string }): boolean => parsePullKey(key)?.event.kind === 'recheck';
+
+/** Returns the only head commit that a recheck may run. */
+export const recheckedHeadOf = ({ key }: { readonly key: string }): string | undefined =>
+  parsePullKey(key)?.event.id.split('-')[0];
 
 export const extractPullKeyPrefix = (key: TaskKey): string => key.slice(0, key.indexOf(':', key.indexOf('!')) + 1);
 

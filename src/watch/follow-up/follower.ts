@@ -9,22 +9,27 @@ import type { ForgeRepository } from '../../forge/server.ts';
 import { eventMarkerPrefix, onceMarker } from '../../forge/text/marker.ts';
 import { parseAnsweredRequest } from '../../forge/text/replies.ts';
 import type { Comment } from '../../forge/tracker.ts';
+import { baseDigits } from '../../protocol/checks.ts';
 import { type CommitId, type WallMs, wallMs } from '../../protocol/values/ids.ts';
-import { pullKeyPrefix } from '../../protocol/values/task-key.ts';
+import { isRecheck, pullKeyPrefix } from '../../protocol/values/task-key.ts';
 import { type OpenPull, readChecks, readOpenPull } from './open-pull.ts';
+import { findWaitingRequest } from './plan/context.ts';
 import { describeDroppedRequests } from './plan/dropped-requests.ts';
 import { runPlan } from './plan/loop.ts';
-import { describeMergeBlockers, planThreadQuery } from './plan/merge-blockers.ts';
-import { findWaitingRequest, isNextInLineToMerge } from './plan/plan.ts';
+import { decideMerge, isInLine, keepsTurn, type MergeDecision, ownerOfOrder, planRuleQuery } from './plan/merge.ts';
+import { describeMergeBlockers, planThreadQuery, toWaitText } from './plan/merge-blockers.ts';
+import { findOpenRecheck, recheckStateOf } from './plan/recheck.ts';
 import {
   type ActionResult,
   emptyPullCache,
+  type PlanInput,
   type PullAction,
   type PullCache,
   type PullQuery,
   type PullQueryResults,
   type PullSnapshot,
   recordQueryResult,
+  recordRefusal,
 } from './plan/state.ts';
 import {
   type FollowedRepository,
@@ -61,6 +66,8 @@ export interface FollowerDeps {
   readonly lastResumedAt: (issue: number) => WallMs | null;
   /** Returns when a user last asked for work on the issue. That does not change its pull request's fingerprint. */
   readonly lastAskedAt?: (issue: number) => WallMs | null;
+  /** Whether this PC may still merge, and has handled all that people have said on these issues and pull requests. */
+  readonly mayStillMerge?: (numbers: readonly number[]) => Promise<boolean>;
 }
 
 const rulesTtlMs = 5 * 60_000;
@@ -73,8 +80,10 @@ interface FollowState {
   cache: PullCache;
   /** The error message of the last poll. Null if that poll succeeded. */
   lastError: string | null;
-  /** Whether the forge is expected to merge this pull request as soon as its checks and reviews pass. */
-  isNextInLine: boolean;
+  base?: string;
+  decision?: MergeDecision;
+  /** Each base branch merges one pull request at a time. */
+  hasTurn: boolean;
 }
 
 /** Follows the open pull requests of one repository: reacts to reviews, failed checks and conflicts. */
@@ -84,6 +93,8 @@ export class Follower {
   readonly #comments: MeshComments;
   readonly #states = new Map<number, FollowState>();
   readonly #rulesByBase = new Map<string, { readonly at: number; readonly rules: MergeRules }>();
+  /** Read once in each poll, and again around a merge. */
+  readonly #tipsByBase = new Map<string, CommitId | null>();
   /** Why auto-merge is unavailable in the repository although the user enabled it. */
   autoMergeProblem: string | null = null;
   /** The forge's time of the last opening, comment or review of a followed pull request. */
@@ -105,7 +116,8 @@ export class Follower {
     const problem = repository.autoMerge ? findAutoMergeProblem(await forge.host.fetchInfo()) : null;
     if (problem !== null && problem !== this.autoMergeProblem) mesh.warnAutoMergeProblem(repository, problem);
     this.autoMergeProblem = problem;
-    const pulls = [...mesh.listMeshPulls(repository), ...listAdoptedPulls()];
+    const pulls = [...mesh.listMeshPulls(repository), ...listAdoptedPulls()].sort((a, b) => a.number - b.number);
+    this.#tipsByBase.clear();
     for (const number of this.#states.keys())
       if (!pulls.some((pull) => pull.number === number)) this.#states.delete(number);
     await this.#poller.poll(pulls, (tracked) => this.#handlerOf(repository, tracked), repository.autoMerge);
@@ -128,19 +140,14 @@ export class Follower {
     const notes: string[] = [];
     // A person asks now, so nothing waits for reviewers to be quiet.
     const afterAllDelays = wallMs(Number.MAX_SAFE_INTEGER);
-    await runPlan(
-      { ...snapshot, trackedPull, canAutoMerge: false, isMeshFull: false },
-      { cache: emptyPullCache },
-      afterAllDelays,
-      {
-        runQuery: (query) => this.#runQuery(snapshot.pull, query),
-        perform: async (action) => {
-          if (action.type === 'submit') followUps.push(action.draft);
-          if (action.type === 'say') notes.push(action.text);
-          return 'done';
-        },
+    await runPlan({ ...snapshot, trackedPull, isMeshFull: false }, { cache: emptyPullCache }, afterAllDelays, {
+      runQuery: (query) => this.#runQuery(snapshot.pull, query),
+      perform: async (action) => {
+        if (action.type === 'submit' && !isRecheck(action.draft)) followUps.push(action.draft);
+        if (action.type === 'say') notes.push(action.text);
+        return action.type === 'cancel' ? 'later' : 'done';
       },
-    );
+    });
     return { followUps, notes };
   }
 
@@ -156,48 +163,46 @@ export class Follower {
 
   #handlerOf(repository: FollowedRepository, tracked: TrackedPull): PullHandler {
     const { mesh, isStopped, lastResumedAt, now } = this.#deps;
-    const state = this.#states.get(tracked.number) ?? { cache: emptyPullCache, lastError: null, isNextInLine: false };
+    const state = this.#states.get(tracked.number) ?? { cache: emptyPullCache, lastError: null, hasTurn: false };
     this.#states.set(tracked.number, state);
     const { lastError } = state;
     state.lastError = null;
     const prefix = pullKeyPrefix(repository, tracked.number);
     const tasks = mesh.listFollowUps(prefix);
     const issue = stopResumeIssueOf(tracked);
-    const canAutoMerge = repository.autoMerge === true && tracked.task !== null && this.autoMergeProblem === null;
     return {
-      ownState: () => [
+      ownState: ({ head, baseTip }) => [
         tasks.map(({ key, hasEnded, commit }) => `${key} ${hasEnded} ${commit}`).sort(),
         [isStopped(issue), lastResumedAt(issue.number), this.#deps.lastAskedAt?.(issue.number)],
-        canAutoMerge,
+        this.#canAutoMerge(tracked, repository),
+        recheckStateOf(mesh.findWork(repository, tracked.number, head), baseTip, now()),
+        this.#wakeUpStateOf(tracked, state),
       ],
       onOpen: async (read, fingerprint) => {
-        const snapshot = { ...(await this.#readSnapshot(tracked, read, tasks, fingerprint)), canAutoMerge };
+        const snapshot = await this.#readSnapshot(tracked, read, tasks, fingerprint, repository);
         const { pull } = snapshot;
         const times = [...pull.conversation, ...pull.comments].map(({ at }) => at);
         this.activeAt = Math.max(this.activeAt, read.openedAt, pull.reviewedAt ?? 0, ...times);
-        state.isNextInLine = isNextInLineToMerge(pull);
+        state.base = pull.base;
         const isIdle = await runPlan(snapshot, state, now(), {
           runQuery: (query) => this.#runQuery(pull, query),
           perform: (action) => this.#perform(repository, snapshot, state, action),
         });
         const input = { ...snapshot, cache: state.cache, now: now() };
-        const waitsFor = describeMergeBlockers(input);
-        const hasRequest = !snapshot.isStopped && !pull.pushObstacle && findWaitingRequest(input) !== null;
-        return {
-          pull,
-          isIdle,
-          isStopped: snapshot.isStopped,
-          ...(hasRequest && { hasRequest }),
-          ...(waitsFor !== '' && { waitsFor }),
-        };
+        state.decision = decideMerge(input);
+        state.hasTurn = isInLine(input) || (state.hasTurn && keepsTurn(input));
+        // The next one in line must not wait for a slow poll.
+        if (state.decision === 'merge') this.activeAt = Math.max(this.activeAt, now());
+        return { pull, isIdle: isIdle && !state.hasTurn, ...toStatus(input, state.decision) };
       },
       onEnded: async (end, read) => {
-        state.isNextInLine = false;
-        if (tasks.some(({ hasEnded }) => !hasEnded)) await mesh.cancelFollowUps(prefix, `the pull request was ${end}`);
+        state.hasTurn = false;
+        const work = read ? mesh.findWork(repository, read.number, read.head) : null;
+        if (tasks.some(({ hasEnded }) => !hasEnded) || findOpenRecheck(work))
+          await mesh.cancelFollowUps(prefix, `the pull request was ${end}`);
         if (read === undefined) return true;
-        // Auto-merge may have taken the commit of a task that has yet to reply.
-        if (mesh.findWork(repository, read.number, read.head)?.steps.some((step) => step.state === 'publishing'))
-          return false;
+        // The merge may have taken the commit of a task that has yet to reply.
+        if (work?.steps.some((step) => step.state === 'publishing')) return false;
         await nullIfRefused(this.#reportDroppedRequests(tracked, read, mesh.listFollowUps(prefix)));
         return true;
       },
@@ -205,6 +210,7 @@ export class Follower {
         state.lastError = lastError;
         if (isTransient(error) && error instanceof ForgeError && (error.status === null || error.waitMs > 0))
           throw error;
+        if (lastError !== null) state.hasTurn = false;
         state.lastError = messageOf(error);
         if (state.lastError !== lastError) mesh.warnFollowUpProblem(repository, tracked.number, state.lastError);
         return true;
@@ -212,12 +218,35 @@ export class Follower {
     };
   }
 
+  #canAutoMerge({ task, needsPerson }: TrackedPull, repository?: FollowedRepository): boolean {
+    return repository?.autoMerge === true && task !== null && !needsPerson && this.autoMergeProblem === null;
+  }
+
+  #isAnotherPullNext(pull: number, base: string | undefined): boolean {
+    return [...this.#states].some(([number, state]) => state.hasTurn && state.base === base && number !== pull);
+  }
+
+  /** Changes when a wait may have ended that no fingerprint shows. */
+  #wakeUpStateOf({ number, lastStatus }: TrackedPull, { decision = lastStatus?.merge, base }: FollowState): unknown {
+    if (decision === 'unprotected') return Math.floor(this.#deps.now() / (2 * rulesTtlMs));
+    return decision === 'turn' && !this.#isAnotherPullNext(number, base);
+  }
+
+  async #tipOf(base: string): Promise<CommitId | null> {
+    const tip =
+      this.#tipsByBase.get(base) ?? (await nullIfInaccessible(this.#deps.forge.host.findBranch(base)))?.commit ?? null;
+    this.#tipsByBase.set(base, tip);
+    return tip;
+  }
+
+  /** Without `repository`, the snapshot leads to no merge. */
   async #readSnapshot(
     trackedPull: TrackedPull,
     read: Pull,
     tasks: readonly FollowUpTask[],
     fingerprint: PullFingerprint | undefined,
-  ): Promise<Omit<PullSnapshot, 'canAutoMerge'>> {
+    repository?: FollowedRepository,
+  ): Promise<PullSnapshot> {
     const { forge, mesh, now, canRequestWork, isWorkRequest, isStopped, lastResumedAt } = this.#deps;
     const issue = stopResumeIssueOf(trackedPull);
     const withCommands = await readOpenPull(
@@ -228,25 +257,36 @@ export class Follower {
       trackedPull.issue,
     );
     const pull = await this.#applyAndStripCommands(withCommands, issue.number);
-    const commenters = [...pull.comments, ...pull.reviews].map(({ by }) => by);
+    const commenters = [...pull.comments, ...pull.reviews, ...pull.decisions].map(({ by }) => by);
     const writers = new Set<string>();
     for (const login of new Set(pull.fork === null ? commenters : [...commenters, pull.author]))
       if (await canRequestWork(login)) writers.add(login);
+    const work = mesh.findWork(forge.name, pull.number, pull.head);
+    const queueState = (await forge.reviews.mergeQueue?.fetchState(pull.number)) ?? { type: 'none' };
+    // Work of an older version, whose verdict has no base, may have an order from before `--no-auto-merge`.
+    const mayHaveOrdered =
+      repository?.autoMerge || (repository?.autoMerge === false && work?.origin.result?.base === undefined);
+    const orderedBy = mayHaveOrdered && trackedPull.task !== null ? ownerOfOrder({ pull, queueState }) : null;
     return {
       pull,
       trackedPull,
       tasks,
-      work: mesh.findWork(forge.name, pull.number, pull.head),
+      work,
+      baseTip: await this.#tipOf(pull.base),
       holds: await findHolds(this.#comments, pull.conversation),
       lastReply: (await this.#comments.filter(pull.conversation, eventMarkerPrefix)).at(-1)?.body,
       writers,
       mergeRules: await this.#mergeRulesOf(pull.base),
-      queueState: (await forge.reviews.mergeQueue?.fetchState(pull.number)) ?? { type: 'none' },
+      queueState,
+      hasOwnOrder:
+        orderedBy !== null && (orderedBy === pull.author || orderedBy === (await forge.server.fetchLoginName())),
       areChecksInFingerprint: fingerprint?.coversChecks === true,
       isStopped: isStopped(issue),
       resumedAt: lastResumedAt(issue.number),
       isMeshFull: mesh.isFull(),
-      isAnotherPullNext: [...this.#states].some(([number, { isNextInLine }]) => isNextInLine && number !== pull.number),
+      askedAt: this.#deps.lastAskedAt?.(issue.number) ?? null,
+      canAutoMerge: this.#canAutoMerge(trackedPull, repository),
+      isAnotherPullNext: this.#isAnotherPullNext(pull.number, pull.base),
     };
   }
 
@@ -254,7 +294,7 @@ export class Follower {
   async #reportDroppedRequests(tracked: TrackedPull, read: Pull, tasks: readonly FollowUpTask[]): Promise<void> {
     const snapshot = await this.#readSnapshot(tracked, read, tasks, undefined);
     if (snapshot.isStopped) return;
-    const input = { ...snapshot, canAutoMerge: false, cache: emptyPullCache, now: this.#deps.now() };
+    const input = { ...snapshot, cache: emptyPullCache, now: this.#deps.now() };
     const query = planThreadQuery(input, 0);
     const cache = query && recordQueryResult(input.cache, query, await this.#runQuery(input.pull, query), input.now);
     const text = describeDroppedRequests({ ...input, cache: cache ?? input.cache }, read);
@@ -284,16 +324,18 @@ export class Follower {
     { number, base }: OpenPull,
     { topic, checks }: PullQuery,
   ): Promise<PullQueryResults[keyof PullQueryResults]> {
-    const { host, reviews } = this.#deps.forge;
+    const { reviews } = this.#deps.forge;
     const checksOf = async (commit?: CommitId | null) =>
       commit ? (await readChecks(reviews, commit, this.#deps.now())).checks : [];
     switch (topic) {
+      case 'rules':
+        return (await nullIfInaccessible(reviews.fetchRuleState(number))) ?? 'rules';
       case 'owners':
         return reviews.listMissingCodeOwners?.(number) ?? [];
       case 'conversations':
         return nullIfInaccessible(reviews.fetchThreadStatus(number));
       case 'baseChecks':
-        return checksOf((await nullIfInaccessible(host.findBranch(base)))?.commit);
+        return checksOf(await this.#tipOf(base));
       case 'failures':
         return Promise.all(checks.map(async (check) => ({ ...check, ...(await reviews.fetchFailureDetails(check)) })));
       case 'removal': {
@@ -329,7 +371,7 @@ export class Follower {
           return outcome === 'later' ? 'later' : 'changed';
         }
         case 'cancel':
-          await mesh.cancelFollowUps(pullKeyPrefix(repository, number), action.reason);
+          await mesh.cancelFollowUps(action.key ?? pullKeyPrefix(repository, number), action.reason);
           // Retry at the next poll: a task that is being published cannot be cancelled.
           return 'later';
         case 'warn':
@@ -343,10 +385,15 @@ export class Follower {
         case 'retitle':
           await forge.reviews.retitle(number, action.title);
           return 'changed';
-        case 'auto-merge':
-          return (await forge.reviews.enableAutoMerge(number, head, action.hasFixedChecks, holds.disabledAt))
-            ? 'changed'
-            : 'done';
+        case 'merge':
+          await this.#merge(repository, trackedPull, state);
+          return 'later';
+        case 'take-back':
+          await (action.order === 'queue'
+            ? forge.reviews.mergeQueue?.dequeue(number)
+            : forge.reviews.disableAutoMerge(number));
+          await say(action.id, action.text);
+          return 'changed';
         case 'hold':
           await holdPull(forge.reviews, this.#comments, pull, action.hold);
           return 'changed';
@@ -358,16 +405,60 @@ export class Follower {
           return 'done';
         case 'update-branch':
           await forge.reviews.updateBranch(number, head);
-          state.isNextInLine = true;
           return 'changed';
       }
     } catch (error) {
       if (!(error instanceof ForgeError) || isTransient(error) || error.code === 'unauthorized') throw error;
+      if (action.type === 'merge' || action.type === 'update-branch') {
+        const reason = error.code === 'invalid' ? error.fix : error.message;
+        if (state.cache.refusal?.reason !== reason)
+          mesh.warnAutoMergeProblem(repository, `#${number}: ${error.message}`);
+        state.cache = recordRefusal(state.cache, head, reason, this.#deps.now());
+        return 'later';
+      }
       // Warn and continue with the other actions. A locked conversation is a typical cause.
-      const isMergeAction = action.type === 'auto-merge' || action.type === 'update-branch';
-      if (isMergeAction) mesh.warnAutoMergeProblem(repository, `#${number}: ${error.message}`);
-      else mesh.warnFollowUpProblem(repository, number, error.message);
+      mesh.warnFollowUpProblem(repository, number, error.message);
       return 'done';
     }
   }
+
+  /** Reads everything once more, the tip of the base branch last, and merges if the decision stands. */
+  async #merge(repository: FollowedRepository, tracked: TrackedPull, state: FollowState): Promise<void> {
+    const { forge, mesh, now, mayStillMerge } = this.#deps;
+    const { number } = tracked;
+    const tasks = mesh.listFollowUps(pullKeyPrefix(repository, number));
+    const read = await forge.reviews.fetchPull(number);
+    if (read.state !== 'open') return;
+    const snapshot = await this.#readSnapshot(tracked, read, tasks, undefined, repository);
+    const query = planRuleQuery({
+      ...snapshot,
+      cache: { ...state.cache, queryResults: withoutRules(state.cache) },
+      now: now(),
+    });
+    if (query === null) return;
+    state.cache = recordQueryResult(state.cache, query, await this.#runQuery(snapshot.pull, query), now());
+    if (!(await mayStillMerge?.([number, stopResumeIssueOf(tracked).number]))) return;
+    this.#tipsByBase.clear();
+    const baseTip = (await forge.host.findBranch(read.base))?.commit ?? null;
+    const work = mesh.findWork(repository, number, read.head);
+    if (decideMerge({ ...snapshot, work, baseTip, cache: state.cache, now: now() }) !== 'merge') return;
+    if (!(await forge.reviews.merge(number, read.head)))
+      state.cache = recordRefusal(state.cache, read.head, null, now());
+  }
+}
+
+const withoutRules = ({ queryResults: { rules: _, ...others } }: PullCache): PullCache['queryResults'] => others;
+
+/** Returns what every PC shows about an open pull request, beside its checks and reviews. */
+function toStatus(input: PlanInput, decision: MergeDecision) {
+  const { pull, isStopped, baseTip, cache } = input;
+  const waitsFor = decision === 'refused' ? cache.refusal?.reason : describeMergeBlockers(input);
+  const hasRequest = !isStopped && !pull.pushObstacle && findWaitingRequest(input) !== null;
+  return {
+    isStopped,
+    merge: decision === 'merge' ? 'forge' : decision,
+    ...(baseTip && { base: baseTip.slice(0, baseDigits) }),
+    ...(hasRequest && { hasRequest }),
+    ...(waitsFor && { waitsFor: toWaitText(waitsFor) }),
+  };
 }

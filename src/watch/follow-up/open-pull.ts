@@ -1,5 +1,13 @@
 import type { RepositoryName } from '../../forge/names.ts';
-import type { FailureDetails, LineComment, Pull, PullCheck, Review, Reviews } from '../../forge/reviews.ts';
+import {
+  type FailureDetails,
+  type LineComment,
+  latestDecisions,
+  type Pull,
+  type PullCheck,
+  type Review,
+  type Reviews,
+} from '../../forge/reviews.ts';
 import type { ForgeRepository } from '../../forge/server.ts';
 import { parseAnsweredThread } from '../../forge/text/replies.ts';
 import { type Comment, loginOf } from '../../forge/tracker.ts';
@@ -18,7 +26,7 @@ export interface PullFeedback extends Omit<Review, 'verdict'> {
 export type FailedCheck = PullCheck & FailureDetails;
 
 type PullFacts = 'number' | 'title' | 'body' | 'url' | 'author' | 'head' | 'base' | 'pendingReviewerCount';
-type PullFlags = 'isDraft' | 'isAutoMergeEnabled' | 'isMergeable' | 'isBehind' | 'isEmpty';
+type PullFlags = 'isDraft' | 'autoMergeBy' | 'isMergeable' | 'isBehind' | 'isEmpty';
 
 /** An open pull request with its feedback and checks. */
 export interface OpenPull extends Pick<Pull, PullFacts | PullFlags> {
@@ -35,6 +43,8 @@ export interface OpenPull extends Pick<Pull, PullFacts | PullFlags> {
   readonly conversation: readonly Comment[];
   readonly checks: readonly PullCheck[];
   readonly areChecksComplete: boolean;
+  /** The latest decision of each reviewer. */
+  readonly decisions: readonly Review[];
   readonly reviewDecision: 'approved' | 'changes-requested' | null;
   /** When a reviewer last submitted a verdict or a text. A forge wraps a loose line comment in a review without both. */
   readonly reviewedAt?: WallMs | undefined;
@@ -86,6 +96,7 @@ export async function readOpenPull(
     conversation,
     reviews: [...allReviews.filter(requestsWork), ...requests],
     reviewedAt: allReviews.findLast(({ verdict, body }) => verdict !== 'commented' || body !== '')?.at,
+    decisions: latestDecisions(allReviews),
     reviewDecision: reviewDecisionOf(allReviews),
     checks,
     areChecksComplete: isComplete,
@@ -111,8 +122,7 @@ export function findPushObstacle({ number, fork }: Pull): string | null {
 
 /** Combines the latest decision of each reviewer. */
 function reviewDecisionOf(reviews: readonly Review[]): OpenPull['reviewDecision'] {
-  const decisions = reviews.filter(({ verdict }) => verdict !== 'commented');
-  const latest = [...new Map(decisions.map(({ by, verdict }) => [by, verdict])).values()];
+  const latest = latestDecisions(reviews).map(({ verdict }) => verdict);
   return (['changes-requested', 'approved'] as const).find((verdict) => latest.includes(verdict)) ?? null;
 }
 

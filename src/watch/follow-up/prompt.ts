@@ -38,6 +38,9 @@ function promptSections(pull: OpenPull, need: FollowUpNeed, failedChecks: readon
               `These checks pass on the branch alone. They failed in the merge queue, together with the newest \`${pull.base}\`.`,
             ]
           : []),
+        ...(need.recheckReport === undefined
+          ? []
+          : [`The checks fail on the merge with the newest \`${pull.base}\`.`, need.recheckReport]),
         ...failedChecks.map(formatFailedCheck),
         ...(need.baseFailureNames.length === 0
           ? []
@@ -77,7 +80,10 @@ const titlePrefixes = {
   reviews: 'Answer the comments on',
   checks: 'Fix the checks of',
   conflict: 'Resolve the conflicts of',
+  recheck: 'Recheck',
 } as const;
 
-export const followUpTitle = ({ number, title }: OpenPull, { kind }: FollowUpNeed): string =>
-  oneLine(stripInvisible(`${titlePrefixes[kind]} #${number}: ${title}`), Limits.title);
+export const followUpTitle = (
+  { number, title }: OpenPull,
+  { kind }: { readonly kind: keyof typeof titlePrefixes },
+): string => oneLine(stripInvisible(`${titlePrefixes[kind]} #${number}: ${title}`), Limits.title);

@@ -18,6 +18,8 @@ export interface TrackedPull {
   readonly acknowledgedCommentIds?: readonly number[];
   /** For an adopted pull request: when a user last asked the mesh to follow it. */
   readonly askedAt?: WallMs;
+  /** Set if only a person may merge it. */
+  readonly needsPerson?: boolean;
   readonly lastStatus?: PullRequestStatus | null;
 }
 
@@ -44,6 +46,8 @@ export interface FollowUpDraft {
   readonly prompt: string;
   readonly source: Extract<TaskSource, { type: 'pull' }>;
   readonly base: string;
+  /** Default: that of the original task. */
+  readonly priority?: 'low' | 'high';
 }
 
 export type FollowedRepository = Pick<Watch, 'owner' | 'name' | 'budgetUsd' | 'autoMerge'>;
@@ -53,6 +57,7 @@ export interface FollowUpMesh {
   listMeshPulls(repository: RepositoryName): readonly TrackedPull[];
   /** Whether the mesh has reached its limit of open tasks. */
   isFull(): boolean;
+  /** Leaves out rechecks. */
   listFollowUps(prefix: string): readonly FollowUpTask[];
   /** Returns the piece of work that a pull request belongs to, given its head commit. */
   findWork(repository: RepositoryName, pull: number, head: CommitId): Work | null;

@@ -10,13 +10,13 @@ import type { FollowUpMesh, TrackedPull } from './pull-mesh.ts';
 /** What the caller does with one pull request in one poll. */
 export interface PullHandler {
   /** The caller's own state, as JSON. An idle pull request is skipped until this or its fingerprint changes. */
-  ownState(): unknown;
+  ownState(fingerprint: PullFingerprint): unknown;
   onOpen(
     pull: Pull,
     fingerprint: PullFingerprint | undefined,
   ): Promise<
     { readonly pull: OpenPull; readonly isIdle: boolean } & Partial<
-      Pick<PullRequestStatus, 'waitsFor' | 'isStopped' | 'hasRequest'>
+      Pick<PullRequestStatus, 'waitsFor' | 'isStopped' | 'hasRequest' | 'base' | 'merge'>
     >
   >;
   /** `pull` is given when the end is news. Returns false to be told that news again at the next poll. */
@@ -29,7 +29,7 @@ export interface PullHandler {
  * How often to reread a closed pull request, which may be reopened. Also how long idle pull requests are skipped while
  * fingerprints are unavailable. Otherwise one failed request could cause thousands of reads.
  */
-const recheckIntervalMs = 5 * 60_000;
+const rereadIntervalMs = 5 * 60_000;
 /** How often to rebroadcast an unchanged state, because gossip can get lost. */
 const rebroadcastIntervalMs = 5 * 60_000;
 /** A fingerprint misses some changes, such as new rules or permissions. */
@@ -69,7 +69,7 @@ export class PullPoller {
     const unmerged = pulls.flatMap(({ tracked, last }) => (last?.state === 'merged' ? [] : tracked.number));
     const fingerprints = await nullOn(['network'], this.#forge.reviews.fetchFingerprints(unmerged, isMerging));
     this.#fingerprintsFailSince = fingerprints === null ? (this.#fingerprintsFailSince ?? this.#now()) : null;
-    const skipsIdle = this.#now() - (this.#fingerprintsFailSince ?? Number.NEGATIVE_INFINITY) < recheckIntervalMs;
+    const skipsIdle = this.#now() - (this.#fingerprintsFailSince ?? Number.NEGATIVE_INFINITY) < rereadIntervalMs;
     const updates = new Map<PollState, PullRequestStatus>();
     try {
       for (const { tracked, state, last } of pulls) {
@@ -100,9 +100,10 @@ export class PullPoller {
     handler: PullHandler,
     fingerprint: PullFingerprint | undefined,
   ): Promise<PullRequestStatus | undefined> {
-    const digest = () => fingerprint && digestOf(number, [fingerprint.value, handler.ownState()], this.#now());
+    const digest = () =>
+      fingerprint && digestOf(number, [fingerprint.value, handler.ownState(fingerprint)], this.#now());
     if (last?.digest !== undefined && last.digest === digest()) return { ...last, at: this.#now() };
-    const isRecent = this.#now() - pollState.lastReadAt < recheckIntervalMs;
+    const isRecent = this.#now() - pollState.lastReadAt < rereadIntervalMs;
     // A fingerprint lacks the end time, so a merged or closed pull request is read once.
     if (
       last?.state === 'merged' ||
@@ -132,7 +133,8 @@ export class PullPoller {
     const { checks, reviewDecision: review, head } = pull;
     const status = { ...common, ...details, at: this.#now(), checks: summarizeChecks(checks), review, head };
     // The two answers come from different APIs, one of which may lag.
-    return isIdle && fingerprint?.head === head ? { ...status, digest: digest() } : status;
+    const isSame = fingerprint?.head === head && fingerprint.baseTip?.startsWith(details.base ?? '') !== false;
+    return isIdle && isSame ? { ...status, digest: digest() } : status;
   }
 }
 

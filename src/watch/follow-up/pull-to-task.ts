@@ -34,6 +34,8 @@ export interface ChecksNeed {
   readonly baseFailureNames: readonly string[];
   /** Set if the checks failed only in the merge queue, against the latest base. */
   readonly isFromQueue?: true;
+  /** What the mesh's own checks have said, if they failed on the merge. */
+  readonly recheckReport?: string;
 }
 
 /** A review thread, oldest comment first. */
@@ -235,10 +237,10 @@ function findChecksNeed(pull: OpenPull, { checkFixCount }: FollowUpContext): Che
 }
 
 /**
- * Like `findChecksNeed`, but for checks in the merge queue. Returns null if the mesh already tried to fix this commit,
- * or has reached the attempt limit.
+ * Like `findChecksNeed`, but for the merge queue or a recheck. Returns null if the mesh already tried to fix this
+ * commit, or has reached the attempt limit.
  */
-export function findQueueChecksNeed(
+export function findMergeChecksNeed(
   pull: OpenPull,
   failedChecks: readonly PullCheck[],
   context: FollowUpContext,
@@ -249,7 +251,10 @@ export function findQueueChecksNeed(
     : { kind: 'checks', key, failedChecks, baseFailureNames: [] };
 }
 
-export const toPullSource = ({ number, url, branch, fork }: OpenPull, need: FollowUpNeed): PullSource => ({
+export const toPullSource = (
+  { number, url, branch, fork }: OpenPull,
+  need: FollowUpNeed | { readonly kind: 'recheck' },
+): PullSource => ({
   type: 'pull',
   number,
   url,

@@ -76,6 +76,7 @@ export class RepositoryWatcher {
       listAdoptedPulls: () => this.#pullCommands.listAdoptedPulls(),
       lastResumedAt: (issue) => this.#history.resumedAt(issue),
       lastAskedAt: (issue) => this.#history.startedAt(issue),
+      mayStillMerge: (numbers) => this.#mayStillMerge(numbers),
       isStopped: ({ number, askedAt }) => (this.#history.stoppedSince(number) ?? 0) > askedAt,
     });
     this.#pullCommands = new PullCommands({ forge, mesh, history: this.#history, now });
@@ -190,6 +191,17 @@ export class RepositoryWatcher {
     const unblockedIssues = this.#mesh.isFull() ? [] : await this.#blockedIssues.recheckAll();
     for (const issue of unblockedIssues) await this.#startUnblocked(issue);
     return currentWatch;
+  }
+
+  /** A poll may take a while. A stop may have come since it began, or another PC may poll by now. */
+  async #mayStillMerge(numbers: readonly number[]): Promise<boolean> {
+    const since = relevantSince(this.watch, this.#now());
+    const { items: events } = await this.#issueEventFeed.read(since);
+    const comments = (await this.#commentFeed.read(since)).items.filter(({ body }) => !isMeshComment(body));
+    if ([...events, ...comments].some(({ issue }) => numbers.includes(issue))) return false;
+    return this.#mesh
+      .watches()
+      .some(({ watch, isOurs }) => isOurs && watch.autoMerge && this.#isWatchedRepository(watch));
   }
 
   #isWatchedRepository(repository: RepositoryName): boolean {

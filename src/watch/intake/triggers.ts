@@ -159,7 +159,9 @@ export function findPullFor({ at, text }: Said, rounds: readonly IssueRound[]): 
   const last = earlier.at(-1);
   if (last === undefined || last.requestedAt === at) return null;
   if (!hasEndedBefore(at, last)) return last.pull;
-  return last.hasAsked ? null : (earlier.findLast(({ pull }) => pull !== null)?.pull ?? null);
+  // A bare `/peer` answers nothing. It would start afresh, beside the pull request that the question is about.
+  const isForQuestion = last.hasAsked && (last.pull === null || last.isPlanning || parseMessage(text).text !== '');
+  return isForQuestion ? null : (earlier.findLast(({ pull }) => pull !== null)?.pull ?? null);
 }
 
 /**

@@ -1,5 +1,6 @@
 import { formatWarning } from '../../forge/text/warning.ts';
 import { needsApproval } from '../../protocol/checks.ts';
+import { isRecheck } from '../../protocol/values/task-key.ts';
 import { formatCheckTable, oldTestsTexts, proofTexts } from '../../view/check-text.ts';
 import type { Head } from '../../view/work.ts';
 
@@ -10,8 +11,9 @@ const headlines: Readonly<Record<Head['verdict'], string>> = {
   unchecked: 'Not checked by the mesh.',
 };
 
-/** Says for a description what every PC knows about the head commit. Only the worker has the logs. */
+/** Says for a description what every PC knows about the head commit. A recheck's summary also has the logs. */
 export function describeHead({ verdict, checkedBy }: Head): string {
+  if (checkedBy?.summary && isRecheck(checkedBy)) return checkedBy.summary;
   const { checks = [], omittedChecks, proof, oldTests } = checkedBy?.result ?? {};
   const warning = formatWarning(needsApproval(oldTests) ? [oldTestsTexts[oldTests]] : []);
   return `${warning}${headlines[verdict]}${proof ? ` ${proofTexts[proof]}` : ''}\n\n${formatCheckTable(checks, omittedChecks)}`.trim();

@@ -4,7 +4,8 @@ import { sanitizePlan, sanitizeSummary } from '../../forge/text/summary.ts';
 import type { Draft } from '../../protocol/record.ts';
 import { formatUsd } from '../../protocol/values/money.ts';
 import { type PullEvent, parsePullKey } from '../../protocol/values/task-key.ts';
-import type { TaskJson } from '../../view/task-json.ts';
+import { mergeWaitText } from '../../view/merge-text.ts';
+import type { PullJson, TaskJson } from '../../view/task-json.ts';
 import { isEnded, modelsText } from '../../view/task-text.ts';
 import { isBad, removesTests, type Work } from '../../view/work.ts';
 
@@ -75,11 +76,18 @@ function formatResult(work: Work): string {
     `${state}${problem || ''}: ${reference}`,
     head?.verdict === 'unchecked' && 'Its last commit is not checked by the mesh.',
     pull?.requestWaiting && 'A request for a change waits for its turn.',
+    waitsFor === 'review' && pull && formatMergeWait(pull),
     pull?.stopped &&
       `The work on ${reference} was stopped. To continue it, put the label on again or comment \`/peer\`.`,
   ]
     .filter(Boolean)
     .join('\n\n');
+}
+
+/** Names only the waits that last and that the forge does not show itself, because each change edits the comment. */
+function formatMergeWait(pull: PullJson): string | null {
+  const isNews = ['consent', 'expectations', 'unprotected', 'outrun', 'refused'].includes(pull.merge ?? '');
+  return isNews ? `Not merged: ${sanitizeLine(mergeWaitText(pull) ?? '')}.` : null;
 }
 
 /**
@@ -191,6 +199,7 @@ const followUpGoals: Readonly<Record<PullEvent['kind'], string>> = {
   review: 'answer the comments on',
   checks: 'fix the checks of',
   conflict: 'resolve the conflicts of',
+  recheck: 'recheck',
 };
 
 /** Sanitizes text into a single line without mentions or HTML. */

@@ -6,7 +6,7 @@
 import type { RepositoryInfo } from '../../forge/code-host.ts';
 import type { RepositoryName } from '../../forge/names.ts';
 import { findingsMarkerPrefix, onceMarker, progressMarker } from '../../forge/text/marker.ts';
-import { parseIssueKey, parseTaskKey } from '../../protocol/values/task-key.ts';
+import { isRecheck, parseIssueKey, parseTaskKey } from '../../protocol/values/task-key.ts';
 import { type Watch, watchKeyOf } from '../../protocol/watch.ts';
 import type { TaskJson } from '../../view/task-json.ts';
 import { isEnded } from '../../view/task-text.ts';
@@ -61,7 +61,7 @@ export function listWantedComments(
   const noticeOf = (work: Work, step: TaskJson): readonly WantedComment[] => {
     const place = parseTaskKey(step.key);
     if (place === null || place.type === 'prompt' || place.repository !== watchKeyOf(repository)) return [];
-    if (step.state !== 'failed' || (place.type === 'issue' && !wasAskedHere(step))) return [];
+    if (step.state !== 'failed' || isRecheck(step) || (place.type === 'issue' && !wasAskedHere(step))) return [];
     const isOpen = work.failures.includes(step);
     const next = work.steps.find(({ key, round }) => key === step.key && round === step.round + 1);
     const answer = findAnswer(byId.get(step.id), next && byId.get(next.id));

@@ -9,8 +9,8 @@ import type { Notice } from '../../../src/daemon/notify/notice.ts';
 import { type Channels, startNotifier } from '../../../src/daemon/notify/notifier.ts';
 import type { TaskView } from '../../../src/peer/core/step/io.ts';
 import { initialState } from '../../../src/protocol/state.ts';
-import type { PeerId, TaskKey } from '../../../src/protocol/values/ids.ts';
-import { wallMs } from '../../../src/protocol/values/ids.ts';
+import { type CommitId, type PeerId, type TaskKey, wallMs } from '../../../src/protocol/values/ids.ts';
+import { pullKey } from '../../../src/protocol/values/task-key.ts';
 import { beta, FakeService, makeView } from '../../peer/control/fake-service.ts';
 import { cleanEnv } from '../../support/cli.ts';
 import { standIn } from '../../support/stand-in.ts';
@@ -233,4 +233,35 @@ describe('a pull request with a follow-up', () => {
   ])('is not reported as merged to the person who %s and merged it', async (_, by, isLabelled) => {
     expect(await eventsAfter(steps('open', '', isLabelled), steps('merged', by, isLabelled))).toEqual(['finished']);
   });
+});
+
+it('a base branch that turns red is one notification for all its pull requests', async () => {
+  const titles: string[] = [];
+  const commit = 'c'.repeat(40) as CommitId;
+  const repository = { type: 'github', owner: 'acme', name: 'widgets' } as const;
+  const done = (number: number, at: number, findings: object) => {
+    const result = { branch: 'b', commit, pullRequest: { number, url: 'u', state: 'open' }, ...findings } as const;
+    return { state: { ...initialState, phase: { name: 'done', result }, endedAt: wallMs(at) } } as const;
+  };
+  const service = new FakeService(
+    ...[1, 2].map((pull) => makeView(`${pull}`, done(pull, 1_000, { verified: true }), { repository })),
+  );
+  await start(service, {
+    custom: async ({ title }) => {
+      titles.push(title);
+      return null;
+    },
+  });
+  for (const pull of [1, 2]) {
+    const red = done(pull, Date.now() + 1_000, {
+      verified: false,
+      testProblem: { code: 'fails-on-base', subject: 't' },
+    });
+    service.change(
+      makeView('Recheck', red, { repository, key: pullKey(repository, pull, { kind: 'recheck', id: commit }) }),
+    );
+    service.change(failedNow(`after ${pull}`));
+    await waitFor('the later failure', () => titles.length > pull);
+  }
+  expect(titles.toSorted()).toEqual(['A task has failed', 'A task has failed', 'The checks of a base branch fail']);
 });

@@ -1,76 +1,242 @@
-import { expect, test } from 'vitest';
-import { noSpecialists } from '../../../src/agents/specialists/specialist.ts';
-import { WatchedIssues } from '../../../src/daemon/watching/watched-issues.ts';
-import { assign, endAttempt, initialState } from '../../../src/protocol/state.ts';
-import { type CommitId, type PeerId, wallMs } from '../../../src/protocol/values/ids.ts';
-import { RepositoryWatcher } from '../../../src/watch/intake/repository-watcher.ts';
-import { World } from '../../cli/world.ts';
-import { name, Setup } from '../../forge/github/setup.ts';
-import { pollingForge } from '../../forge/polling.ts';
-import { FakeService, makeView } from '../../peer/control/fake-service.ts';
+import { describe, expect, test, vi } from 'vitest';
+import { PullRequestForge } from '../../../src/forge/pull-request-forge.ts';
+import { formatSection } from '../../../src/forge/text/description.ts';
+import { OldTestResults } from '../../../src/protocol/checks.ts';
+import { splitPlan } from '../../../src/protocol/plan.ts';
+import { assign, endAttempt, initialState, isTerminal, type TaskResult } from '../../../src/protocol/state.ts';
+import type { CommitId } from '../../../src/protocol/values/ids.ts';
+import { alpha } from '../../peer/control/fake-service.ts';
 import type { FakeRepository } from '../../support/fake-github/given.ts';
 import { git } from '../../support/repository.ts';
+import { watchedMesh } from './polling-pc.ts';
 
-/** A mesh that has opened pull request 1. Somebody else has opened the second. */
-async function start(repository: Pick<FakeRepository, 'settings' | 'requiredChecks'>, autoMerge = true) {
-  const world = new World();
-  const setup = await Setup.start(repository);
-  const commit = git(setup.bare, 'commit-tree', 'main^{tree}', '-p', 'main', '-m', 'work') as CommitId;
-  for (const head of ['work', 'other']) {
-    git(setup.bare, 'update-ref', `refs/heads/${head}`, commit);
-    setup.github.openPull({ title: head, head, base: 'main' });
-  }
-  const result = { branch: 'work', commit, pullRequest: { number: 1, url: 'u', state: 'open' } } as const;
-  const at = wallMs(Date.now());
-  const state = endAttempt(assign(initialState, 'w' as PeerId, at), { type: 'done', result }, at);
-  const service = new FakeService(makeView('Fix it', { state }, { repository: { type: 'github', ...name } }));
-  service.reply = () => ({ type: 'pulls-noted' });
-  const logged: unknown[] = [];
-  const log = (_: string, __: string, facts: { readonly reason?: unknown }) => void logged.push(facts.reason);
-  const issues = new WatchedIssues(world.context(setup.env()), service, noSpecialists, log);
-  const watch = { ...name, label: 'peer', since: wallMs(0), bots: [], budgetUsd: null, autoMerge };
-  const client = pollingForge(setup.env()).repository(name);
-  const watcher = new RepositoryWatcher(
-    watch,
-    client,
-    issues,
-    () => wallMs(Date.now()),
-    () => {},
-  );
-  const methods = () => setup.github.pulls().map((pull) => pull.autoMerge ?? null);
-  const end = async () => {
-    world[Symbol.dispose]();
-    await setup[Symbol.asyncDispose]();
+const branch = 'peer/issue-7';
+const redBase = { verified: false, testProblem: { code: 'fails-on-base', subject: 'npm test' } };
+
+/** Issue 7 has a verified pull request. `main` requires the check `test`, but the mesh's token may bypass all rules. */
+async function start(rules: Partial<FakeRepository> = {}, autoMerge = true) {
+  const mesh = await watchedMesh([{ number: 7, title: 'Fix it' }], undefined, autoMerge, {
+    requiredChecks: ['test'],
+    mayBypass: true,
+    ...rules,
+  });
+  const { github, bare, service, clock } = mesh;
+  const number = mesh.publish(7, formatSection({ commit: mesh.commit, verdict: 'passed', text: 'Verified.' }), true);
+  const poll = mesh.start('alpha');
+  await clock.pass(1_000);
+  const head = () => git(bare, 'rev-parse', branch) as CommitId;
+  const openTask = () => service.tasks().find(({ state }) => !isTerminal(state));
+  const pull = () => github.pulls()[0] ?? expect.unreachable();
+  return {
+    ...mesh,
+    number,
+    head,
+    pull,
+    openStep: () => openTask()?.task.body,
+    said: () => github.comments(number).map(({ body }) => body),
+    push: (to: string) =>
+      git(bare, 'update-ref', `refs/heads/${to}`, git(bare, 'commit-tree', 'main^{tree}', '-p', to, '-m', 'more')),
+    passCi: () => github.discussion().check(head(), [{ name: 'test', step: 'Run', log: '', conclusion: 'success' }]),
+    approve: (author = 'anna', commit = head()) =>
+      github.discussion().review({ pull: number, author, state: 'APPROVED', body: '', commit }),
+    /** Polls, and returns what the merge waits for. */
+    async settle() {
+      for (const _ of ['act', 'see']) await poll();
+      return pull().state === 'merged' ? 'merged' : service.tasks()[0]?.pull?.merge;
+    },
+    /** Ends the open task. By default, it has checked the head with the tip of main. */
+    endStep(findings: Partial<TaskResult> = {}, summary = '') {
+      const pullRequest = { number, url: 'u', state: 'open' } as const;
+      const result = { branch, commit: head(), pullRequest, verified: true, base: mesh.tip(), ...findings };
+      const state = endAttempt(assign(initialState, alpha, clock.now()), { type: 'done', result }, clock.now());
+      const story = splitPlan(summary, { at: clock.now(), by: alpha, attempt: 1 });
+      service.change({ ...(openTask() ?? expect.unreachable()), state, story });
+    },
   };
-  return { github: setup.github, watcher, logged, methods, [Symbol.asyncDispose]: end };
 }
 
-test('GitHub merges the mesh’s own pull request with an allowed method, unless a person switches that off', async () => {
-  await using mesh = await start({ settings: { allow_auto_merge: true, allow_merge_commit: false } });
-  await mesh.watcher.poll();
-  expect([mesh.methods(), mesh.logged]).toEqual([['squash', null], []]);
-  mesh.github.keepOpen(1);
-  await mesh.watcher.poll();
-  expect(mesh.methods()).toEqual([null, null]);
+describe('the merge', () => {
+  test('waits for every rule, although the token may bypass them, and uses an allowed method', async () => {
+    await using mesh = await start({
+      codeOwners: ['anna'],
+      settings: { allow_auto_merge: true, allow_merge_commit: false },
+    });
+    expect(await mesh.settle()).toBe('rules');
+    expect(await mesh.forge.reviews.fetchRuleState(mesh.number)).toBe('review');
+    mesh.approve();
+    expect(await mesh.settle()).toBe('ci');
+    mesh.passCi();
+    expect(await mesh.settle()).toBe('merged');
+    expect([mesh.pull().mergeMethod, mesh.submitted()]).toEqual(['SQUASH', []]);
+  });
+
+  test.each([
+    ['without `--auto-merge`', {}, false],
+    ['if the repository does not allow it', { settings: { allow_auto_merge: false } }, true],
+  ])('is left to a person %s', async (_, rules, autoMerge) => {
+    await using mesh = await start(rules, autoMerge);
+    mesh.passCi();
+    expect(await mesh.settle()).toBe('person');
+  });
+
+  test('is called off by a stop or by `--no-auto-merge` in the middle of the poll', async () => {
+    await using mesh = await start();
+    const { service } = mesh;
+    const { watched } = service;
+    mesh.passCi();
+    service.watched = watched.map((one) => ({ ...one, watch: { ...one.watch, autoMerge: false } }));
+    expect(await mesh.settle()).not.toBe('merged');
+    service.watched = watched;
+    vi.spyOn(service, 'peersAtTaskLimit').mockImplementationOnce(() => {
+      mesh.github.comment(mesh.number, 'anna', '/peer stop');
+      return [];
+    });
+    expect(await mesh.settle()).toBe('stopped');
+  });
+
+  test('needs a new approval after a request that brought no commit', async () => {
+    await using mesh = await start();
+    mesh.approve();
+    mesh.passCi();
+    mesh.github.comment(mesh.number, 'anna', '/peer use cents');
+    expect(await mesh.settle()).toBe('step');
+    mesh.endStep({ verified: null, base: undefined });
+    expect(await mesh.settle()).toBe('consent');
+    mesh.approve();
+    expect(await mesh.settle()).toBe('merged');
+  });
+
+  test.each(['fail', 'unknown'] as const)(
+    'needs a writer’s approval of the head if the old tests say: %s',
+    async (result) => {
+      await using mesh = await start();
+      mesh.approve();
+      mesh.push(branch);
+      mesh.passCi();
+      mesh.approve('eve');
+      await mesh.settle();
+      mesh.endStep({ oldTests: OldTestResults.indexOf(result) });
+      expect(await mesh.settle()).toBe('expectations');
+      mesh.approve();
+      expect(await mesh.settle()).toBe('merged');
+    },
+  );
+
+  test('goes through the merge queue, which a stop leaves', async () => {
+    await using mesh = await start({ hasMergeQueue: true });
+    mesh.passCi();
+    expect(await mesh.settle()).toBe('queue');
+    mesh.github.comment(mesh.number, 'anna', '/peer stop');
+    await mesh.settle();
+    expect(await mesh.forge.reviews.mergeQueue?.fetchState(mesh.number)).toMatchObject({ type: 'withdrawn' });
+  });
+
+  test('that the mesh’s account has ordered is taken back once, and a person’s stays', async () => {
+    await using mesh = await start();
+    for (const [by, left] of [
+      ['anna', 'merge'],
+      ['mesh-bot', null],
+      ['mesh-bot', 'merge'],
+    ] as const) {
+      mesh.github.enableAutoMerge(mesh.number, by);
+      await mesh.settle();
+      expect(mesh.pull().autoMerge).toBe(left);
+    }
+  });
 });
 
-test('without `--auto-merge`, nothing is merged', async () => {
-  await using mesh = await start({}, false);
-  await mesh.watcher.poll();
-  expect(mesh.methods()).toEqual([null, null]);
+describe('a recheck', () => {
+  test('that nobody waits for comes after an hour, at the lowest priority and without a budget', async () => {
+    await using mesh = await start({}, false);
+    mesh.push('main');
+    expect([await mesh.settle(), mesh.openStep()]).toEqual(['recheck', undefined]);
+    await mesh.clock.pass(3_600_000);
+    await mesh.settle();
+    const key = expect.stringContaining(`:recheck:${mesh.head()}-${mesh.tip()}`);
+    expect(mesh.openStep()).toMatchObject({ key, priority: 'low', limits: { budgetUsd: null } });
+  });
+
+  test('says so if main moves faster', async () => {
+    await using mesh = await start();
+    mesh.passCi();
+    for (const wait of ['recheck', 'recheck', 'outrun']) {
+      mesh.push('main');
+      expect(await mesh.settle()).toBe(wait);
+      mesh.endStep();
+    }
+    expect(await mesh.settle()).toBe('merged');
+  });
+
+  test('that fails starts a follow-up with its output, and a person’s passing push ends the draft', async () => {
+    await using mesh = await start();
+    mesh.passCi();
+    mesh.push('main');
+    await mesh.settle();
+    mesh.endStep({ verified: false }, 'total is not a function');
+    await mesh.settle();
+    const output = expect.stringContaining('total is not a function');
+    expect([mesh.openStep(), mesh.pull()]).toMatchObject([
+      { source: { why: 'checks' }, prompt: output },
+      { draft: true, body: output },
+    ]);
+    mesh.endStep({ verified: null, base: undefined });
+    mesh.push(branch);
+    await mesh.settle();
+    mesh.endStep();
+    expect([await mesh.settle(), mesh.pull().draft]).toEqual(['ci', false]);
+  });
 });
 
-test.each([
-  [
-    'the repository does not allow it',
-    { settings: { allow_auto_merge: false } },
-    /^Acme\/Widgets gets no auto-merge: .* in its settings/,
-  ],
-  ['nothing is required', { requiredChecks: [] }, /#1: .*clean status.*: if nothing is left to wait for/],
-])('the log says once why a pull request is not merged: %s', async (_, repository, reason) => {
-  await using mesh = await start(repository);
-  await mesh.watcher.poll();
-  await mesh.watcher.poll();
-  expect(mesh.logged).toEqual([expect.stringMatching(reason)]);
-  expect(mesh.watcher.mergeProblem === null).toBe(!('settings' in repository));
+describe('a draft for a red base', () => {
+  async function drafted() {
+    const mesh = await start();
+    mesh.github.comment(mesh.number, 'anna', '/peer use cents');
+    await mesh.settle();
+    mesh.push(branch);
+    mesh.endStep(redBase);
+    expect(await mesh.settle()).toBe('draft');
+    return mesh;
+  }
+
+  test.each(['/peer retry', 'a push to main'])('gets a recheck after %s, and ends if that passes', async (event) => {
+    await using mesh = await drafted();
+    if (event.startsWith('/')) mesh.github.comment(mesh.number, 'anna', event);
+    else mesh.push('main');
+    await mesh.settle();
+    expect(mesh.openStep()).toMatchObject({ source: { why: 'recheck' }, priority: 'high' });
+    mesh.endStep();
+    expect([await mesh.settle(), mesh.openStep()]).toEqual(['ci', undefined]);
+  });
+
+  test('ends when CI passes, but is not merged', async () => {
+    await using mesh = await drafted();
+    mesh.passCi();
+    expect([await mesh.settle(), mesh.pull().draft]).toEqual(['fix', false]);
+  });
+
+  test('that a person has ended comes back only for a new reason', async () => {
+    await using mesh = await drafted();
+    await mesh.forge.reviews.markReady(mesh.number, mesh.clock.now());
+    for (const cause of ['base', 'change'] as const) {
+      mesh.push(branch);
+      await new PullRequestForge(mesh.forge).hold(mesh.number, {
+        commit: mesh.head(),
+        reason: 'it fails.',
+        cause,
+        mayDraft: true,
+      });
+      expect(mesh.pull().draft).toBe(cause === 'change');
+    }
+  });
+});
+
+test('a review after the issue was closed and reopened is told how to continue', async () => {
+  await using mesh = await start();
+  for (const event of ['closed', 'reopened'] as const) mesh.github.change(event, 7, 'anna');
+  mesh.github.discussion().review({ pull: mesh.number, author: 'anna', state: 'COMMENTED', body: 'Rename it.' });
+  await mesh.settle();
+  expect(mesh.said()).toEqual([expect.stringContaining('its issue was closed. To continue, comment `/peer`')]);
+  mesh.github.comment(mesh.number, 'anna', '/peer');
+  await mesh.settle();
+  expect(mesh.openStep()?.prompt).toContain('Rename it.');
 });

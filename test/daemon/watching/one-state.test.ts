@@ -17,7 +17,7 @@ const issues = [{ number: 7, title: 'Fix it' }];
 const oldBody =
   'Closes #7.\n\nVerified: 3 checks pass.\n\n| check | result |\n| --- | --- |\n| `a` | passes |\n\n### Summary by the agent\n\nI fixed it.';
 
-/** Issue 7 has a verified pull request, which an older PC has opened, and auto-merge is on. */
+/** Issue 7 has a verified pull request, which an older PC has opened. */
 async function published() {
   const mesh = await watchedMesh(issues, undefined, true);
   const { service, clock, bare, github } = mesh;
@@ -54,7 +54,8 @@ describe('the poller', () => {
   test('holds a failing commit of an older PC, and releases only a later head that passes', async () => {
     await using mesh = await published();
     const { pull, settle, said, github } = mesh;
-    expect(pull()).toMatchObject({ autoMerge: 'merge', body: oldBody });
+    expect(pull()).toMatchObject({ body: oldBody });
+    github.enableAutoMerge(mesh.number, 'anna');
     mesh.followUp(false);
     await settle();
     expect(pull()).toMatchObject({ autoMerge: null, draft: true });
@@ -71,19 +72,21 @@ describe('the poller', () => {
     await mesh.forge.reviews.editDescription(mesh.number, `Mine.\r\n${pull().body}\r\nAlso mine.`);
     mesh.followUp(true);
     await settle();
-    expect(pull()).toMatchObject({ autoMerge: 'merge', draft: false });
+    expect(pull()).toMatchObject({ autoMerge: null, draft: false });
     expect(pull().body).toMatch(/^Mine\.\r\n.*Verified: its checks pass.*\r\nAlso mine\.$/s);
 
     const before = github.requests.length;
     await mesh.start('beta')();
-    expect(github.requests.slice(before).filter(({ method }) => method !== 'GET')).toEqual([]);
+    // The one query asks whether the rules of main are met.
+    expect(github.requests.slice(before).filter(({ method }) => method !== 'GET')).toMatchObject([
+      { operation: 'graphql' },
+    ]);
   });
 
   test('leaves what a person has switched, before or after a hold', async () => {
     await using mesh = await published();
     const { github, number, settle } = mesh;
-    github.keepOpen(number);
-    github.change('auto_merge_disabled', number, 'mesh-bot');
+    github.enableAutoMerge(number, 'anna');
     mesh.followUp(false);
     await settle();
     await mesh.forge.reviews.markReady(number, mesh.clock.now());
@@ -144,7 +147,7 @@ describe('a request on the issue', () => {
     await using mesh = await published();
     mesh.github.comment(7, 'anna', '/peer');
     await mesh.settle();
-    expect(mesh.submitted()).toEqual([]);
+    expect(mesh.submitted()).toMatchObject([{ why: 'recheck' }]);
     expect(mesh.said(7).at(-1)).toContain(`#${mesh.number} is open already`);
   });
 

@@ -3,28 +3,34 @@ import { toReportedTask } from '../../../src/daemon/progress-reporter.ts';
 import { WatchedIssues } from '../../../src/daemon/watching/watched-issues.ts';
 import { openForge } from '../../../src/forge/open.ts';
 import type { Command, Reply } from '../../../src/peer/core/step/io.ts';
+import { baseDigits } from '../../../src/protocol/checks.ts';
 import { assign, endAttempt, initialState } from '../../../src/protocol/state.ts';
 import { type CommitId, wallMs } from '../../../src/protocol/values/ids.ts';
 import { issueKey } from '../../../src/protocol/values/task-key.ts';
-import type { Watch } from '../../../src/protocol/watch.ts';
+import { type Watch, watchKeyOf } from '../../../src/protocol/watch.ts';
 import { RepositoryWatcher } from '../../../src/watch/intake/repository-watcher.ts';
 import { ProgressComments } from '../../../src/watch/report/progress-comments.ts';
 import { World } from '../../cli/world.ts';
 import { name, Setup } from '../../forge/github/setup.ts';
 import { pollingForge } from '../../forge/polling.ts';
 import { alpha, FakeService, makeView } from '../../peer/control/fake-service.ts';
-import type { FakeIssue } from '../../support/fake-github/given.ts';
+import type { FakeIssue, FakeRepository } from '../../support/fake-github/given.ts';
 import { git } from '../../support/repository.ts';
 import { VirtualClock } from '../../watch/intake/virtual-clock.ts';
 
 /** A watched repository in virtual time, and a mesh whose tasks a test ends by hand. `anna` may write. */
-export async function watchedMesh(issues: readonly FakeIssue[], base?: string, autoMerge = false) {
+export async function watchedMesh(
+  issues: readonly FakeIssue[],
+  base?: string,
+  autoMerge = false,
+  rules: Partial<FakeRepository> = {},
+) {
   const world = new World();
   const clock = new VirtualClock();
   // Tasks count as recent by the real clock. The digests of pull requests depend on the time of day.
   const dayMs = 24 * 3_600_000;
   await clock.pass(Math.floor(Date.now() / dayMs) * dayMs - clock.now());
-  const setup = await Setup.start({ issues, people: { anna: 'write' } }, undefined, clock.now);
+  const setup = await Setup.start({ issues, people: { anna: 'write' }, ...rules }, undefined, clock.now);
   const { github } = setup;
   const watch: Watch = {
     ...name,
@@ -38,6 +44,8 @@ export async function watchedMesh(issues: readonly FakeIssue[], base?: string, a
   if (base !== undefined) git(setup.bare, 'branch', base, 'main');
   const commit = git(setup.bare, 'commit-tree', 'main^{tree}', '-p', 'main', '-m', 'work') as CommitId;
   const service = new FakeService();
+  service.watched = [{ key: watchKeyOf(watch), watch, poller: null, isOurs: true }];
+  const tip = (): string => git(setup.bare, 'rev-parse', base ?? 'main').slice(0, baseDigits);
   service.reply = (command: Command): Reply => {
     if (command.type === 'submit') {
       const view = makeView(command.draft.title, {}, command.draft, clock.now());
@@ -63,7 +71,7 @@ export async function watchedMesh(issues: readonly FakeIssue[], base?: string, a
     const branch = `peer/issue-${issue}`;
     git(setup.bare, 'update-ref', `refs/heads/${branch}`, commit);
     const number = github.openPull({ title: 'Work', body, head: branch, base: base ?? 'main', author: 'mesh-bot' });
-    const result = { branch, commit, verified, pullRequest: { number, url: 'u', state: 'open' } } as const;
+    const result = { branch, commit, verified, base: tip(), pullRequest: { number, url: 'u', state: 'open' } } as const;
     const state = endAttempt(assign(initialState, alpha, clock.now()), { type: 'done', result }, clock.now());
     service.views.set(view.task.id, { ...view, state });
     return number;
@@ -100,6 +108,7 @@ export async function watchedMesh(issues: readonly FakeIssue[], base?: string, a
     service,
     clock,
     commit,
+    tip,
     publish,
     start,
     submitted,

@@ -1,7 +1,5 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { describe, expect, test } from 'vitest';
-import { MeshComments } from '../../../src/forge/comments.ts';
-import { findHolds } from '../../../src/forge/hold.ts';
 import { PullRequestForge } from '../../../src/forge/pull-request-forge.ts';
 import type { CommitId } from '../../../src/protocol/values/ids.ts';
 import { wallMs } from '../../../src/protocol/values/ids.ts';
@@ -280,17 +278,18 @@ function reviewsContract(start: () => Promise<ForgeWorld>): void {
     expect(details).toMatchObject([{ log: null, annotations: [] }]);
   });
 
-  test('a hold turns auto-merge off and makes a draft, and the mesh can undo both', async () => {
+  test('a hold turns auto-merge off and makes a draft, which the mesh can end', async () => {
     await using world = await start();
     const { reviews, tracker, head, number } = await openPull(world);
     const untilMergeable = () =>
       waitFor('the search for conflicts', async () => (await reviews.fetchPull(number)).isMergeable === true);
     await world.requireCheck('test');
     await untilMergeable();
-    await reviews.enableAutoMerge(number, head, false);
+    await world.enableAutoMerge(number);
+    expect(await reviews.fetchPull(number)).toMatchObject({ autoMergeBy: world.logins.mesh });
     const forge = new PullRequestForge(world.forge);
     for (const _ of ['first', 'again']) await forge.hold(number, { commit: head, reason: 'it fails.', mayDraft: true });
-    expect(await reviews.fetchPull(number)).toMatchObject({ isDraft: true, isAutoMergeEnabled: false });
+    expect(await reviews.fetchPull(number)).toMatchObject({ isDraft: true, autoMergeBy: null });
     const conversation = await tracker.listComments(number);
     expect(conversation).toMatchObject([
       { body: expect.stringMatching(/it fails.*auto-merge off and made this a draft/s) },
@@ -299,10 +298,7 @@ function reviewsContract(start: () => Promise<ForgeWorld>): void {
     await forge.markReady(number, head);
     expect(await reviews.fetchPull(number)).toMatchObject({ isDraft: true });
     await forge.markReady(number, 'f'.repeat(40) as CommitId);
-    await untilMergeable();
-    const { disabledAt } = await findHolds(new MeshComments(world.forge), conversation);
-    await reviews.enableAutoMerge(number, head, false, disabledAt);
-    expect(await reviews.fetchPull(number)).toMatchObject({ ...newPull, isDraft: false, isAutoMergeEnabled: true });
+    expect(await reviews.fetchPull(number)).toMatchObject({ ...newPull, isDraft: false });
     await reviews.editDescription(number, 'New.');
     expect(await reviews.fetchPull(number)).toMatchObject({ title: newPull.title, body: 'New.' });
   });
@@ -324,13 +320,17 @@ function reviewsContract(start: () => Promise<ForgeWorld>): void {
     expect(await forge.fetchAttachment(url)).toEqual(world.forge.host.removePicture ? null : bytes);
   });
 
-  test('auto-merge is refused while no rule demands anything', async () => {
+  test('says whether the rules are met, and then merges only the given head', async () => {
     await using world = await start();
     const { reviews, head, number } = await openPull(world);
-    await expect(reviews.enableAutoMerge(number, head, false)).rejects.toMatchObject({ code: 'forbidden' });
+    expect(await reviews.fetchRuleState(number)).toBe('unprotected');
     await world.requireCheck('test');
+    expect(await reviews.fetchRuleState(number)).toBe('ci');
+    await world.setStatus(head, 'test', 'success');
+    expect(await reviews.fetchRuleState(number)).toBe('met');
     await waitFor('the search for conflicts', async () => (await reviews.fetchPull(number)).isMergeable === true);
-    expect(await reviews.enableAutoMerge(number, head, false)).toBe(false);
-    expect(await reviews.fetchPull(number)).toMatchObject({ state: 'open', isAutoMergeEnabled: true });
+    await expect(reviews.merge(number, 'f'.repeat(40) as CommitId)).rejects.toMatchObject({ name: 'ForgeError' });
+    expect(await reviews.merge(number, head)).toBe(true);
+    expect(await reviews.fetchPull(number)).toMatchObject({ state: 'merged' });
   });
 }

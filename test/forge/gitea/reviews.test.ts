@@ -1,4 +1,4 @@
-import { describe, expect, test, vi } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import type { CommitId } from '../../../src/protocol/values/ids.ts';
 import { GiteaRepository, workflow } from '../../support/gitea/repository.ts';
 import { lacksGitea, onGitea, useGitea } from '../../support/gitea/server.ts';
@@ -139,28 +139,27 @@ describe.skipIf(lacksGitea)(onGitea('pull requests on Gitea'), () => {
     expect((await reviews.listLineComments(number)).at(-1)).toMatchObject({ thread, body });
   });
 
-  test('auto-merge needs more than a protected branch', async () => {
-    const { repository, number, head, reviews } = await start();
+  test('a protection that demands nothing is no rule', async () => {
+    const { repository, number, reviews } = await start();
     await repository.protect('main', {});
-    await expect(reviews.enableAutoMerge(number, head, false)).rejects.toMatchObject({ code: 'forbidden' });
-    expect(await repository.timeline(number)).not.toContain('pull_scheduled_merge');
+    expect(await reviews.fetchRuleState(number)).toBe('unprotected');
   });
 
-  test('a pull request that meets all rules is merged on a server that, like Forgejo, only notes a scheduled merge', async () => {
-    const { repository, number, head, reviews, untilMergeable } = await start();
-    await repository.protect('main', { required_approvals: 1 });
+  test('an owner’s token merges nothing before all rules are met', async () => {
+    const { repository, number, head, untilMergeable } = await start();
+    const { reviews } = clientOf(gitea, repository, gitea.ann);
+    const checks = { enable_status_check: true, status_check_contexts: ['CI / *'] };
+    await repository.protect('main', { required_approvals: 1, block_on_outdated_branch: true, ...checks });
     await untilMergeable();
-    const { fetch } = globalThis;
-    using _ = vi
-      .spyOn(globalThis, 'fetch')
-      .mockImplementation(async (url, init) =>
-        String(init?.body).includes('merge_when_checks_succeed') ? new Response('', { status: 201 }) : fetch(url, init),
-      );
-    // Not even an owner's token gets around the rule.
-    expect(await clientOf(gitea, repository, gitea.ann).reviews.enableAutoMerge(number, head, false)).toBe(false);
+    expect(await reviews.fetchRuleState(number)).toBe('review');
+    await expect(reviews.merge(number, head)).rejects.toMatchObject({ code: 'invalid' });
     await repository.review(number, { event: 'APPROVED' });
-    expect(await reviews.enableAutoMerge(number, head, false)).toBe(true);
-    expect(await repository.pull(number)).toMatchObject({ merged: true });
+    expect(await reviews.listReviews(number)).toMatchObject([{ commit: head }]);
+    await repository.setStatus(head, 'other', 'success');
+    expect(await reviews.fetchRuleState(number)).toBe('ci');
+    await repository.setStatus(head, 'CI / test (pull_request)', 'success');
+    expect(await reviews.fetchRuleState(number)).toBe('met');
+    expect(await reviews.merge(number, head)).toBe(true);
   });
 
   test('a warning has not passed, because Forgejo does not merge on it', async () => {
@@ -180,17 +179,6 @@ describe.skipIf(lacksGitea)(onGitea('pull requests on Gitea'), () => {
     await repository.merge(number);
     const [file] = await clientOf(gitea, repository).host.listFolder('docs', 'main');
     expect((await file?.read())?.changedAt).toBeGreaterThan(later - 1_000);
-  });
-
-  test('auto-merge stays off after a person has turned it off', async () => {
-    const { repository, number, head, reviews, untilMergeable } = await start();
-    await repository.protect('main', { required_approvals: 1 });
-    await untilMergeable();
-    await reviews.enableAutoMerge(number, head, false);
-    await gitea.ann.send('DELETE', `${repository.path}/pulls/${number}/merge`);
-    await reviews.enableAutoMerge(number, head, true);
-    const merges = (await repository.timeline(number)).filter((type) => type.endsWith('_merge'));
-    expect(merges).toEqual(['pull_scheduled_merge', 'pull_cancel_scheduled_merge']);
   });
 
   test('the last push to a fork is never dated too early', async () => {

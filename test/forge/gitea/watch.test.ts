@@ -2,6 +2,7 @@ import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { noSpecialists } from '../../../src/agents/specialists/specialist.ts';
 import { WatchedIssues } from '../../../src/daemon/watching/watched-issues.ts';
 import { openForge } from '../../../src/forge/open.ts';
+import { baseDigits } from '../../../src/protocol/checks.ts';
 import { assign, endAttempt, initialState } from '../../../src/protocol/state.ts';
 import type { CommitId } from '../../../src/protocol/values/ids.ts';
 import { issueKey } from '../../../src/protocol/values/task-key.ts';
@@ -60,6 +61,7 @@ describe.skipIf(lacksGitea)(onGitea('a watch on Gitea'), () => {
     const { owner, name } = repository;
     await repository.commit('work', 'greeting.txt', 'hello\n', 'main');
     const clone = repository.clone();
+    const base = git(clone, 'rev-parse', 'main').slice(0, baseDigits);
     const heads = Array.from({ length: 50 }, (_, i) =>
       git(clone, 'commit-tree', 'origin/work^{tree}', '-p', 'main', '-m', `Work ${i}`),
     );
@@ -78,7 +80,12 @@ describe.skipIf(lacksGitea)(onGitea('a watch on Gitea'), () => {
         repository: { type: 'github' as const, owner, name, server: gitea.url },
       };
       const view = makeView(branch, {}, draft, clock.now());
-      const result = { branch, commit: commit as CommitId, pullRequest: { number, url: 'u', state: 'open' } } as const;
+      const result = {
+        branch,
+        base,
+        commit: commit as CommitId,
+        pullRequest: { number, url: 'u', state: 'open' },
+      } as const;
       const state = endAttempt(assign(initialState, alpha, clock.now()), { type: 'done', result }, clock.now());
       service.views.set(view.task.id, { ...view, state });
     }

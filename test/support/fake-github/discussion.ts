@@ -60,6 +60,7 @@ export interface ReviewState {
   readonly author: string;
   readonly body: string;
   readonly state: 'APPROVED' | 'CHANGES_REQUESTED' | 'COMMENTED';
+  readonly commit?: string;
   readonly at: string;
 }
 
@@ -137,7 +138,8 @@ export class Discussion {
   /** Of several checks with one name, the latest counts. */
   hasPassed(commit: string, name: string): boolean {
     const last = this.checks.get(commit)?.findLast((check) => check.name === name);
-    return last?.conclusion === 'success';
+    const status = this.statuses.get(commit)?.findLast(({ context }) => context === name);
+    return (last?.conclusion ?? status?.state) === 'success';
   }
 
   status(commit: string, status: Omit<StatusState, 'at'>): void {

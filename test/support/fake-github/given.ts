@@ -69,6 +69,7 @@ export interface FakeRepository {
   readonly requiredChecks?: readonly string[];
   /** Whether pull requests must contain the newest commit of their base. */
   readonly isStrict?: boolean;
+  readonly hasMergeQueue?: boolean;
   /** More required checks, from the older protection of branches instead of a ruleset. */
   readonly protectedChecks?: readonly string[];
   /** What demands that all conversations are resolved: a ruleset, or the older protection of branches. */

@@ -10,10 +10,11 @@ const schema = buildSchema(readFileSync(new URL('../openapi/github-cut.graphql',
 /** GitHub refuses a valid question. */
 class Refusal extends Error {}
 
-interface AutoMergeInput {
-  readonly pullRequestId: string;
-  readonly mergeMethod: string;
-  readonly expectedHeadOid: string;
+interface PullInput {
+  readonly id?: string;
+  readonly pullRequestId?: string;
+  readonly mergeMethod?: string;
+  readonly expectedHeadOid?: string;
 }
 
 interface Question {
@@ -28,12 +29,14 @@ export async function answerGraphql(
   all: readonly RepositoryState[],
 ): Promise<{ readonly body: unknown; readonly faults: readonly string[] }> {
   const mutation =
-    (change: (repository: RepositoryState, pull: PullState) => void) =>
-    ({ input }: { readonly input: { readonly pullRequestId: string } }) => {
-      const repository = all.find(({ pulls }) => pulls.some((one) => nodeIdOf(one) === input.pullRequestId));
-      const pull = repository?.pulls.find((one) => nodeIdOf(one) === input.pullRequestId);
+    (change: (repository: RepositoryState, pull: PullState, input: PullInput) => void) =>
+    ({ input }: { readonly input: PullInput }) => {
+      const id = input.pullRequestId ?? input.id;
+      const repository = all.find(({ pulls }) => pulls.some((one) => nodeIdOf(one) === id));
+      const pull = repository?.pulls.find((one) => nodeIdOf(one) === id);
       if (repository === undefined || pull === undefined) throw new Error('Could not resolve to a node');
-      change(repository, pull);
+      if ((input.expectedHeadOid ?? pull.commit) !== pull.commit) throw new Refusal('Head branch was modified.');
+      change(repository, pull, input);
       return { pullRequest: { isDraft: pull.draft } };
     };
   const rootValue = {
@@ -60,25 +63,19 @@ export async function answerGraphql(
       pull.autoMerge = null;
       repository.changeIssue('auto_merge_disabled', pull.number, 'mesh-bot');
     }),
-    mergePullRequest: ({ input }: { readonly input: AutoMergeInput }) => {
-      const repository = all.find(({ pulls }) => pulls.some((one) => nodeIdOf(one) === input.pullRequestId));
-      const pull = repository?.pulls.find((one) => nodeIdOf(one) === input.pullRequestId);
-      if (repository === undefined || pull?.commit !== input.expectedHeadOid)
-        throw new Error('Could not resolve to a node');
-      if (!repository.isClean(pull)) throw new Refusal('Pull request is not mergeable');
+    mergePullRequest: mutation((repository, pull, { mergeMethod }) => {
+      if (!repository.mayBypass && (repository.hasMergeQueue || !repository.isClean(pull)))
+        throw new Refusal('Pull request is not mergeable');
+      pull.mergeMethod = mergeMethod;
       repository.merge(pull.number);
-      return { pullRequest: { isDraft: false } };
-    },
-    enablePullRequestAutoMerge: ({ input }: { readonly input: AutoMergeInput }) => {
-      const repository = all.find(({ pulls }) => pulls.some((one) => nodeIdOf(one) === input.pullRequestId));
-      const pull = repository?.pulls.find((one) => nodeIdOf(one) === input.pullRequestId);
-      if (repository === undefined || pull?.commit !== input.expectedHeadOid)
-        throw new Error('Could not resolve to a node');
-      if (repository.isClean(pull)) throw new Refusal('Pull request Pull request is in clean status');
-      pull.autoMerge = input.mergeMethod.toLowerCase() as 'merge' | 'squash' | 'rebase';
-      repository.changeIssue('auto_merge_enabled', pull.number, 'mesh-bot');
-      return { pullRequest: { isDraft: pull.draft } };
-    },
+    }),
+    enqueuePullRequest: mutation((repository, pull) => {
+      if (!repository.hasMergeQueue || !repository.isClean(pull)) throw new Refusal('Pull request is not mergeable');
+      repository.changeIssue('added_to_merge_queue', pull.number, 'mesh-bot');
+    }),
+    dequeuePullRequest: mutation((repository, { number }) =>
+      repository.changeIssue('removed_from_merge_queue', number, 'mesh-bot'),
+    ),
   };
   const answer = await graphql({ schema, source: query, variableValues: variables, rootValue });
   const faults = (answer.errors ?? []).filter(({ originalError }) => !(originalError instanceof Refusal));
@@ -111,7 +108,11 @@ function pullIn(repository: RepositoryState, number: number): unknown {
       : { __typename: 'PullRequestCommit' };
   return {
     ...overviewOf(repository, pull),
-    baseRef: { refUpdateRule: { requiresConversationResolution: repository.resolvedBy === 'protection' } },
+    isMergeQueueEnabled: repository.hasMergeQueue,
+    baseRef: {
+      target: () => ({ __typename: 'Commit', oid: repository.branch(pull.base) }),
+      refUpdateRule: { requiresConversationResolution: repository.resolvedBy === 'protection' },
+    },
     reviewThreads: threadsIn(repository, number),
     reviewDecision: owners.length > 0 ? 'REVIEW_REQUIRED' : null,
     reviewRequests: { nodes: owners.map((owner) => ({ asCodeOwner: true, requestedReviewer: reviewer(owner) })) },
@@ -138,7 +139,7 @@ function overviewOf(repository: RepositoryState, pull: PullState) {
     totalCommentsCount: said.length,
     headRefOid: commit,
     mergeable: () => (isMergeable(repository, pull) ? 'MERGEABLE' : 'CONFLICTING'),
-    mergeStateStatus: () => (repository.isBehind(pull) ? 'BEHIND' : 'BLOCKED'),
+    mergeStateStatus: () => (repository.isBehind(pull) ? 'BEHIND' : repository.isClean(pull) ? 'CLEAN' : 'BLOCKED'),
     isInMergeQueue: events.findLast(({ event }) => event.endsWith('_merge_queue'))?.event === 'added_to_merge_queue',
     commits: { nodes: [{ commit: { statusCheckRollup: results.length === 0 ? null : { state } } }] },
   };

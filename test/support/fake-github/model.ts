@@ -45,6 +45,8 @@ export interface PullState {
   draft: boolean;
   /** How GitHub merges it once it may. */
   autoMerge?: 'merge' | 'squash' | 'rebase' | null;
+  autoMergeBy?: string;
+  mergeMethod?: string | undefined;
   readonly labels: string[];
   /** The head's commit. It stays the same once the pull request has ended. */
   commit: string;
@@ -111,6 +113,7 @@ export class RepositoryState {
   readonly forkOf: string | null;
   readonly lacksRules: boolean;
   readonly isStrict: boolean;
+  readonly hasMergeQueue: boolean;
   readonly protectedChecks: readonly string[];
   readonly requiredChecks: readonly string[] | null;
   readonly resolvedBy: FakeRepository['resolvedBy'];
@@ -137,6 +140,7 @@ export class RepositoryState {
     this.codeOwners = given.codeOwners ?? [];
     this.forkOf = given.forkOf ?? null;
     this.lacksRules = given.lacksRules === true;
+    this.hasMergeQueue = given.hasMergeQueue === true;
     this.isStrict = given.isStrict === true;
     this.pictures = { ...given.pictures };
     this.files = given.files ?? {};

@@ -56,9 +56,8 @@ export class People {
     this.#find(slug).pushedAt = this.#find(slug).time();
   }
 
-  /** Somebody switches off GitHub's auto-merge. */
-  keepOpen(number: number, slug?: string): void {
-    this.#find(slug).pull(number).autoMerge = null;
+  enableAutoMerge(number: number, by: string, slug?: string): void {
+    Object.assign(this.#find(slug).pull(number), { autoMerge: 'merge', autoMergeBy: by });
   }
 
   /** The author of a pull request from a fork does not let maintainers push to it any more. */

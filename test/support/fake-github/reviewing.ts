@@ -155,7 +155,7 @@ const commentJson = ({ shapes, url }: RepositoryCall, comment: LineCommentState)
     ...(comment.replyTo !== null && { in_reply_to_id: comment.replyTo }),
   });
 
-const reviewJson = ({ shapes, url }: RepositoryCall, { id, body, state, author, at }: ReviewState): Json =>
+const reviewJson = ({ shapes, url }: RepositoryCall, { id, body, state, author, at, commit }: ReviewState): Json =>
   fill(shapes.description, 'pull-request-review', {
     id,
     body,
@@ -163,4 +163,5 @@ const reviewJson = ({ shapes, url }: RepositoryCall, { id, body, state, author, 
     state,
     user: accountOf(author),
     submitted_at: at,
+    commit_id: commit ?? null,
   });

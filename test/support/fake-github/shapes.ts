@@ -155,7 +155,12 @@ export class Shapes {
       body: pull.body,
       draft: pull.draft,
       auto_merge: pull.autoMerge
-        ? { enabled_by: accountOf('mesh-bot'), merge_method: pull.autoMerge, commit_title: '', commit_message: '' }
+        ? {
+            enabled_by: accountOf(pull.autoMergeBy ?? 'mesh-bot'),
+            merge_method: pull.autoMerge,
+            commit_title: '',
+            commit_message: '',
+          }
         : null,
       node_id: nodeIdOf(pull),
       state: pull.state === 'open' ? 'open' : 'closed',

@@ -1,14 +1,17 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { baseDigits } from '../../../src/protocol/checks.ts';
 import { type CommitId, type TaskId, type WallMs, wallMs } from '../../../src/protocol/values/ids.ts';
 import type { PullRequestStatus } from '../../../src/protocol/watch.ts';
+import { piecesOfWork } from '../../../src/view/work.ts';
 import { Follower } from '../../../src/watch/follow-up/follower.ts';
 import type { FollowedRepository, FollowUpDraft, FollowUpTask } from '../../../src/watch/follow-up/pull-mesh.ts';
 import { pollingForge } from '../../forge/polling.ts';
 import type { FakeRepository } from '../../support/fake-github/given.ts';
 import { type FakeGitHub, startFakeGitHub } from '../../support/fake-github/server.ts';
 import { git, makeBareRepository } from '../../support/repository.ts';
+import { pushed, step } from '../../view/steps.ts';
 
 const name = { owner: 'acme', name: 'widgets' };
 const branch = 'peer/issue-7';
@@ -22,6 +25,7 @@ export class Followed implements AsyncDisposable {
   isBudgetSpent = false;
   told: PullRequestStatus | undefined;
   readonly warnings: string[] = [];
+  #pushedAt = 0;
   readonly #folder: string;
   readonly #gitDir: string;
   readonly #clock: { ms: number };
@@ -44,13 +48,14 @@ export class Followed implements AsyncDisposable {
       canRequestWork: async (login) => login === 'anna' || login === 'mesh-bot',
       isWorkRequest: ({ body }) => body.startsWith('/peer '),
       handleCommand: async () => false,
+      mayStillMerge: async () => true,
       isStopped: () => false,
       lastResumedAt: () => null,
       listAdoptedPulls: () => [],
       mesh: {
         isFull: () => false,
         listMeshPulls: () => [{ number: this.pull, task: 'first' as TaskId, issue: null }],
-        findWork: () => null,
+        findWork: (_, __, head) => (watch.autoMerge ? this.#verifiedWork(head) : null),
         listFollowUps: () => this.tasks,
         submitFollowUp: async (_, draft) => {
           if (this.isBudgetSpent) return 'budget-spent';
@@ -82,6 +87,14 @@ export class Followed implements AsyncDisposable {
     return new Followed(github, folder, clock, watch);
   }
 
+  /** As if a recheck had just passed. */
+  #verifiedWork(commit: CommitId) {
+    const { state, result } = pushed(1, true);
+    const base = this.head('main').slice(0, baseDigits);
+    const createdAt = new Date(this.#pushedAt).toISOString();
+    return piecesOfWork([step('Work', 0, { state, createdAt, result: { ...result, commit, base } })])[0] ?? null;
+  }
+
   /** The newest commit of the pull request, or of another branch. */
   head(of = branch): CommitId {
     return git(this.#gitDir, 'rev-parse', of) as CommitId;
@@ -91,6 +104,7 @@ export class Followed implements AsyncDisposable {
   push(message: string, onto: string = branch): CommitId {
     const commit = git(this.#gitDir, 'commit-tree', 'main^{tree}', '-p', onto, '-m', message) as CommitId;
     git(this.#gitDir, 'update-ref', `refs/heads/${branch}`, commit);
+    this.#pushedAt = this.#clock.ms;
     return commit;
   }
 

@@ -309,9 +309,10 @@ describe('an open pull request of the mesh', () => {
   test('costs no rate limit while nothing changes', async () => {
     await look();
     const before = github.requests.length;
+    const { charged } = github.rateLimits;
     await look();
     expect(github.requests.length).toBeGreaterThan(before);
-    expect(github.rateLimits.charged).toBe(before);
+    expect(github.rateLimits.charged).toBe(charged);
   });
 
   test('is reported to the mesh as merged', async () => {

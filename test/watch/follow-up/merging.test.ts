@@ -87,19 +87,20 @@ describe('with --auto-merge, a pull request', () => {
     github.discussion().check(updated, [passed]);
     await followed.look();
     github.discussion().check(followed.head(), [passed]);
+    await followed.look();
     expect([github.pulls()[0]?.state, followed.tasks]).toEqual(['merged', []]);
   });
 
   test('still gets answers to reviewers if GitHub refuses to bring it up to date', async () => {
     await using followed = await Followed.start({ requiredChecks: ['test'], isStrict: true }, { autoMerge: true });
     const { github, pull } = followed;
-    await followed.look();
     followed.moveBase();
     github.discussion().check(followed.head(), [passed]);
-    github.discussion().review({ pull, author: 'anna', state: 'COMMENTED', body: 'Please rename it.' });
     const message = 'refusing to allow a Personal Access Token to create or update workflow without `workflow` scope';
     for (const _ of ['first', 'second']) github.plan('pulls/update-branch', { type: 'answer', status: 403, message });
     await followed.look(3 * minute);
+    expect(followed.told?.merge).toBe('refused');
+    github.discussion().review({ pull, author: 'anna', state: 'COMMENTED', body: 'Please rename it.' });
     await followed.look();
     expect(followed.tasks).toMatchObject([{ source: { why: 'reviews' } }]);
     expect(followed.warnings).toEqual([expect.stringContaining(message)]);
@@ -110,18 +111,18 @@ describe('with --auto-merge, a pull request', () => {
     await using followed = await Followed.start({ requiredChecks: [] }, { autoMerge: true });
     followed.github.discussion().check(followed.head(), [passed]);
     await followed.look();
-    expect([followed.github.pulls()[0]?.state, followed.warnings]).toEqual(['open', [expect.stringMatching(/clean/)]]);
+    expect([followed.github.pulls()[0]?.state, followed.told?.merge]).toEqual(['open', 'unprotected']);
   });
 });
 
 describe('a pull request that the merge queue removes', () => {
   test('gets one follow-up for the checks that failed there, and is queued again with auto-merge', async () => {
-    await using followed = await Followed.start({}, { autoMerge: true });
+    await using followed = await Followed.start({ requiredChecks: ['test'], hasMergeQueue: true }, { autoMerge: true });
     const { github, pull } = followed;
     github.discussion().check(followed.head(), [passed]);
     await followed.look();
-    expect(github.pulls()[0]?.autoMerge).toBe('merge');
-    github.change('added_to_merge_queue', pull, 'mesh-bot');
+    await followed.look(minute);
+    expect(followed.told?.merge).toBe('queue');
     const tested = followed.merged();
     github.discussion().check(tested, [failed]);
     github.removeFromQueue(pull, 'failed_checks', tested);
@@ -130,11 +131,11 @@ describe('a pull request that the merge queue removes', () => {
     expect(followed.tasks[0]?.prompt).toMatch(
       /^These checks pass on the branch alone\. .*the newest `main`\.\n\nThe check `test` failed[\s\S]*expected 1/,
     );
-    // Only a person would switch it on again for the same commit.
-    expect(github.pulls()[0]?.autoMerge).toBeNull();
     followed.end(followed.push('repaired'));
+    github.discussion().check(followed.head(), [passed]);
     await followed.look();
-    expect([github.pulls()[0]?.autoMerge, followed.tasks.length, followed.said()]).toEqual(['merge', 1, []]);
+    await followed.look();
+    expect([followed.told?.merge, followed.tasks.length, followed.said()]).toEqual(['queue', 1, []]);
   });
 
   test('needs a person if the follow-up has changed nothing', async () => {

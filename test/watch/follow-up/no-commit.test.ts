@@ -53,7 +53,7 @@ test('a pull request that has become empty is not merged, and people are asked t
   await followed.look();
   await followed.look();
   expect(followed.said()).toEqual([expect.stringContaining('changes nothing any more')]);
-  expect([followed.told?.waitsFor, followed.github.pulls()[0]?.autoMerge]).toEqual(['somebody to close it', undefined]);
+  expect([followed.told?.waitsFor, followed.github.pulls()[0]?.state]).toEqual(['somebody to close it', 'open']);
 });
 
 test('a comment that GitHub refuses does not keep reviewers from their answer', async () => {

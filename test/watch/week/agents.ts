@@ -5,15 +5,16 @@ import { ExistingBranchPublisher } from '../../../src/agents/publish/existing-br
 import { Grants } from '../../../src/agents/publish/grants.ts';
 import { NewBranchPublisher } from '../../../src/agents/publish/new-branch.ts';
 import type { Publisher, PublishRequest } from '../../../src/agents/publish/publisher.ts';
+import { toRecheckResult } from '../../../src/agents/recheck/recheck.ts';
 import { withVerdict } from '../../../src/agents/testing/with-verdict.ts';
 import { ForgeError } from '../../../src/forge/errors.ts';
 import { PullRequestForge } from '../../../src/forge/pull-request-forge.ts';
 import type { ForgeServer } from '../../../src/forge/server.ts';
 import { WorkspaceError } from '../../../src/git/errors.ts';
-import { createVerdict } from '../../../src/project/testing/verdict.ts';
 import type { AgentReport, Job } from '../../../src/protocol/agent.ts';
 import { planQuestion } from '../../../src/protocol/plan.ts';
 import { existingBranchOf, isPlanning } from '../../../src/protocol/record.ts';
+import { isRecheck, recheckedHeadOf } from '../../../src/protocol/values/task-key.ts';
 import type { Random } from '../../sim/random.ts';
 import { type MemoryForge, repository } from './forge.ts';
 
@@ -51,11 +52,13 @@ export class Attempt {
   }
 
   async run(): Promise<void> {
-    const result = await this.#work().catch((error: unknown): AttemptResult => {
-      if (error instanceof WorkspaceError) return failedResult(error.message, null, true);
-      if (error instanceof ForgeError || this.#abort.signal.aborted) return failedResult(`${error}`, null);
-      throw error;
-    });
+    const result = await (isRecheck(this.#job.task.body) ? this.#recheck() : this.#work()).catch(
+      (error: unknown): AttemptResult => {
+        if (error instanceof WorkspaceError) return failedResult(error.message, null, true);
+        if (error instanceof ForgeError || this.#abort.signal.aborted) return failedResult(`${error}`, null);
+        throw error;
+      },
+    );
     const report = this.#abort.signal.aborted && result.type !== 'done' ? ({ type: 'stopped' } as const) : result;
     this.#tell(report.type === 'failed' ? `fails: ${report.reason}` : `is ${report.type}`);
     this.#report(report);
@@ -69,6 +72,17 @@ export class Attempt {
   #read(text: string): void {
     for (const wish of wishesIn(text)) this.#world.heard.add(wish);
     this.#tell(`reads ${wishesIn(text).join(', ') || 'its task'}`);
+  }
+
+  async #recheck(): Promise<AttemptResult> {
+    const { forge, random } = this.#world;
+    const { task } = this.#job;
+    const [head, tip] = [forge.branches.get(existingBranchOf(task.body)?.branch ?? ''), forge.main];
+    await sleep(random.whole(2_000, 60_000));
+    this.#abort.signal.throwIfAborted();
+    if (head === undefined || head.id !== recheckedHeadOf(task.body)) return failedResult('another head', null, true);
+    if (random.chance(0.05)) return failedResult('the PC has a problem', null);
+    return toRecheckResult(task, head.id, forge.check(head, tip));
   }
 
   async #work(): Promise<AttemptResult> {
@@ -99,11 +113,11 @@ export class Attempt {
     if (fate === 'asks') return { ...failedResult('it asks', null, true), question: `${words} Which one?` };
     if (fate === 'declines') {
       const summary = random.chance(0.5) ? `NOTHING TO DO: ${words}` : words;
-      const outcome = await publisher.endWithoutChanges(summary, (start ?? forge.commit(null, 'unchecked')).id);
+      const outcome = await publisher.endWithoutChanges(summary, (start ?? forge.main).id);
       return withSummary({ ...outcome, costUsd: null } as AttemptResult, summary);
     }
-    const verdict = createVerdict(fate, { checks: [{ name: 'npm test', folder: '', result: checkResults[fate] }] });
-    const commit = forge.commit(start, fate === 'not-run' ? 'unverified' : fate, { task: task.id, attempt, event });
+    const commit = forge.commit(start, fate, { task: task.id, attempt, event });
+    const verdict = forge.check(commit);
     const outcome = await publisher.publish({
       commit: commit.id,
       workspace: { publishDir: '', tipAtStart: start?.id } as PublishRequest['workspace'],
@@ -132,5 +146,3 @@ export class Attempt {
     return target === null ? new NewBranchPublisher(deps) : new ExistingBranchPublisher(deps, target);
   }
 }
-
-const checkResults = { passed: 'passed', failed: 'failed', 'not-run': 'not-run' } as const;

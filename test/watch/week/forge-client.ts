@@ -8,6 +8,16 @@ import { anna, historyOf, type MemoryForge, meshAccount, repository, type Stored
 /** Carries one request to the forge, and its answer back. */
 export type Wire = <T>(request: () => Promise<T>) => Promise<T>;
 
+/** What was true when this PC last looked. It cannot know what happens while its request to merge is on the way. */
+interface Seen {
+  tip: { readonly id: string; readonly at: number } | null;
+  readonly objections: Map<number, string | null>;
+  readonly ruleStates: Map<number, string>;
+}
+
+/** The longest delay of one request. */
+export const maxDelayMs = 8_000;
+
 const url = 'https://github.com';
 const page = `${url}/${repository.owner}/${repository.name}`;
 
@@ -26,6 +36,7 @@ export function openMemoryForge(forge: MemoryForge, wire: Wire): ForgeServer {
     Object.fromEntries(
       Object.entries(api).map(([name, method]) => [name, (...args: unknown[]) => wire(() => method(...args))]),
     ) as Api;
+  const seen: Seen = { tip: null, objections: new Map(), ruleStates: new Map() };
   const server: ForgeServer = {
     name: 'GitHub',
     url,
@@ -41,7 +52,7 @@ export function openMemoryForge(forge: MemoryForge, wire: Wire): ForgeServer {
   const opened: ForgeRepository = {
     server,
     name: repository,
-    host: overWire(hostOf(forge)),
+    host: overWire(hostOf(forge, seen)),
     tracker: {
       ...overWire(trackerOf(forge)),
       // The mesh does not retry a reaction that gets lost, but a later poller may. Only the first try is a write.
@@ -52,12 +63,12 @@ export function openMemoryForge(forge: MemoryForge, wire: Wire): ForgeServer {
         await wire(async () => {});
       },
     },
-    reviews: overWire(reviewsOf(forge)),
+    reviews: overWire(reviewsOf(forge, seen)),
   };
   return server;
 }
 
-const hostOf = (forge: MemoryForge): CodeHost => ({
+const hostOf = (forge: MemoryForge, seen: Seen): CodeHost => ({
   fetchInfo: async () => ({
     ...repository,
     id: 1,
@@ -72,7 +83,10 @@ const hostOf = (forge: MemoryForge): CodeHost => ({
     readAt: forge.now(),
   }),
   gitAuthorization: async () => null,
-  findBranch: async () => null,
+  findBranch: async (name) => {
+    seen.tip = { id: forge.main.id, at: performance.now() };
+    return { name, commit: forge.main.id };
+  },
   checkPermissions: unused,
   findEntryType: unused,
   listFolder: unused,
@@ -133,21 +147,23 @@ function trackerOf(forge: MemoryForge): Omit<Tracker, 'react'> {
   };
 }
 
-function reviewsOf(forge: MemoryForge): Reviews {
+function reviewsOf(forge: MemoryForge, seen: Seen): Reviews {
   const existing = (): StoredPull[] => [...forge.pulls.values()].filter(({ isDeleted }) => !isDeleted);
   const pullOf = (number: number): StoredPull => found(existing().find((pull) => pull.number === number));
   const change = (number: number, what: string, changes: Partial<StoredPull>): void => {
-    const pull = Object.assign(pullOf(number), changes);
+    Object.assign(pullOf(number), changes);
     forge.noteWrite(`${what} #${number}${changes.body === undefined ? '' : `: ${changes.body}`}`);
-    forge.mergeIfDue(pull);
   };
   const toFingerprint = ({ number, state, head, reviews, lineComments, ...pull }: StoredPull): PullFingerprint => {
     const talk = [forge.commentsOn(number).map(({ id }) => id), reviews.length, lineComments.length];
-    const value = [state, head.id, head.ci, talk, pull.hasConflict, pull.isDraft, pull.isAutoMergeEnabled];
-    return { state, head: head.id, value, coversChecks: true };
+    const value = [state, head.id, head.ci, talk, pull.hasConflict, pull.isDraft];
+    return { state, head: head.id, baseTip: forge.main.id, value, coversChecks: true };
   };
   return {
-    fetchPull: async (number) => toPull(pullOf(number)),
+    fetchPull: async (number) => {
+      seen.objections.set(number, forge.findObjection(pullOf(number)));
+      return toPull(pullOf(number));
+    },
     listPullsFrom: async (branch) =>
       existing()
         .filter((pull) => pull.branch === branch)
@@ -162,7 +178,7 @@ function reviewsOf(forge: MemoryForge): Reviews {
     listLineComments: async (number) => [...pullOf(number).lineComments],
     fetchThreadStatus: async () => ({ resolvedThreadIds: new Set(), openCount: 0, isResolutionRequired: false }),
     listChecks: async (commit) => {
-      const state = found(forge.commits.get(commit)).ci;
+      const state = forge.commits.get(commit)?.ci ?? 'passed';
       const check = { name: 'test', state, url: null, jobId: null, annotatedRunId: null, outputText: '' };
       return { checks: [check], isComplete: true };
     },
@@ -188,11 +204,10 @@ function reviewsOf(forge: MemoryForge): Reviews {
         openedAt: forge.now(),
         endedAt: null,
         mergedBy: null,
-        isAutoMergeEnabled: false,
+        autoMergeBy: null,
         hasConflict: false,
         isDeleted: false,
         draftedAt: null,
-        disabledAt: null,
         reviews: [],
         lineComments: [],
       };
@@ -212,16 +227,28 @@ function reviewsOf(forge: MemoryForge): Reviews {
       lineComments.push({ ...first, id: forge.nextId(), by: meshAccount.login, body, at, editedAt: at });
       forge.noteWrite(`replies to ${thread} on #${number}: ${body}`);
     },
-    enableAutoMerge: async (number, head, _hasFixedChecks, heldAt) => {
-      const pull = pullOf(number);
-      if ((pull.disabledAt ?? 0) > (heldAt ?? 0)) return false;
-      if (pull.state !== 'open' || pull.head.id !== head)
-        throw new ForgeError('invalid', 'the pull request has changed', 'try again', 409);
-      change(number, 'turns auto-merge on for', { isAutoMergeEnabled: true });
-      return pull.mergedBy !== null;
+    fetchRuleState: async (number) => {
+      const state = forge.ruleStateOf(pullOf(number));
+      seen.ruleStates.set(number, state);
+      return state;
     },
-    disableAutoMerge: async (number) =>
-      change(number, 'turns auto-merge off for', { isAutoMergeEnabled: false, disabledAt: forge.now() }),
+    // Like an owner's token, this bypasses the rules.
+    merge: async (number, head) => {
+      const pull = pullOf(number);
+      if (!forge.canMerge(pull) || pull.head.id !== head)
+        throw new ForgeError('invalid', 'the pull request has changed', 'try again', 409);
+      const tip = seen.tip && performance.now() - seen.tip.at <= maxDelayMs ? seen.tip : forge.main;
+      const faults = [
+        !forge.checkedPairs.has(`${head} ${tip.id}`) && 'that pair of commits has not passed',
+        seen.ruleStates.get(number) !== 'met' && 'the rules are not met',
+        seen.objections.get(number) && forge.findObjection(pull),
+      ];
+      forge.badMerges.push(...faults.flatMap((fault) => (fault ? `#${number} was merged, although ${fault}` : [])));
+      forge.noteWrite(`merges #${number} at ${head.slice(0, 7)}`);
+      forge.end(pull, meshAccount);
+      return true;
+    },
+    disableAutoMerge: unused,
     countMergesInto: unused,
     retitle: unused,
     updateBranch: unused,

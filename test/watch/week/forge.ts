@@ -1,5 +1,6 @@
-import type { LineComment, Pull, PullCheck, Review } from '../../../src/forge/reviews.ts';
+import type { LineComment, Pull, PullCheck, Review, RuleState } from '../../../src/forge/reviews.ts';
 import type { Account, Comment, IssueEvent } from '../../../src/forge/tracker.ts';
+import { createVerdict, type Verdict } from '../../../src/project/testing/verdict.ts';
 import { type CommitId, type TaskId, type WallMs, wallMs } from '../../../src/protocol/values/ids.ts';
 import type { Head } from '../../../src/view/work.ts';
 import type { Random } from '../../sim/random.ts';
@@ -11,11 +12,22 @@ export const meshAccount: Account = { login: 'mesh', id: 2, isBot: false };
 export interface Commit {
   readonly id: CommitId;
   readonly parent: Commit | null;
-  /** What the mesh has seen, whatever it says later. */
-  readonly verdict: Head['verdict'];
+  /** What the mesh has last seen, whatever it says later. */
+  verdict: Head['verdict'];
+  /** What its checks say on a sound main that has the function which it calls. */
+  readonly quality: Verdict['type'];
+  /** The version of a function that it calls, if any. It fails together with a change that `renames` the function. */
+  readonly calls: number | null;
+  readonly renames: boolean;
   /** Null for a person's commit. */
   readonly trailers: { readonly task: TaskId; readonly attempt: number; readonly event: string } | null;
   ci: PullCheck['state'];
+}
+
+export interface Tip {
+  readonly id: CommitId;
+  readonly version: number;
+  readonly isBroken: boolean;
 }
 
 export interface StoredIssue {
@@ -26,7 +38,7 @@ export interface StoredIssue {
   closer: StoredPull | null;
 }
 
-type MutablePullFields = 'title' | 'body' | 'state' | 'endedAt' | 'mergedBy' | 'isDraft' | 'isAutoMergeEnabled';
+type MutablePullFields = 'title' | 'body' | 'state' | 'endedAt' | 'mergedBy' | 'isDraft' | 'autoMergeBy';
 export type StoredPull = { -readonly [Field in MutablePullFields]: Pull[Field] } & {
   readonly number: number;
   readonly issue: number;
@@ -37,15 +49,14 @@ export type StoredPull = { -readonly [Field in MutablePullFields]: Pull[Field] }
   head: Commit;
   hasConflict: boolean;
   isDeleted: boolean;
-  /** When somebody last made it a draft, and last turned auto-merge off. */
+  /** When somebody last made it a draft. */
   draftedAt: WallMs | null;
-  disabledAt: WallMs | null;
 };
 
 export const historyOf = (commit: Commit | null): readonly Commit[] =>
   commit === null ? [] : [commit, ...historyOf(commit.parent)];
 
-/** One repository in memory, with its CI and auto-merge. `forge-client.ts` is its API. */
+/** One repository in memory, with its CI and the rules of main. `forge-client.ts` is its API. */
 export class MemoryForge {
   readonly issues = new Map<number, StoredIssue>();
   readonly pulls = new Map<number, StoredPull>();
@@ -56,6 +67,13 @@ export class MemoryForge {
   readonly reactions = new Set<string>();
   /** Every write of the mesh, in words. */
   readonly writes: string[] = [];
+  main: Tip = { id: 'a'.repeat(40) as CommitId, version: 1, isBroken: false };
+  /** The heads and tips on whose merge the mesh has seen no failure. */
+  readonly checkedPairs = new Set<string>();
+  /** What was wrong with the mesh's merges. */
+  readonly badMerges: string[] = [];
+  /** Says why a person does not want this merged now. */
+  findObjection: (pull: StoredPull) => string | null = () => null;
   readonly #random: Random;
   readonly #tell: (line: string) => void;
   readonly #needsApproval: boolean;
@@ -108,9 +126,10 @@ export class MemoryForge {
   }
 
   /** Creates a commit that is on no branch yet. */
-  commit(parent: Commit | null, verdict: Commit['verdict'], trailers: Commit['trailers'] = null): Commit {
+  commit(parent: Commit | null, quality: Commit['quality'], trailers: Commit['trailers'] = null): Commit {
     const id = `${this.nextId()}`.padEnd(40, 'c') as CommitId;
-    const commit: Commit = { id, parent, verdict, trailers, ci: 'running' };
+    const [calls, renames] = [this.#random.chance(0.6) ? this.main.version : null, this.#random.chance(0.5)];
+    const commit: Commit = { id, parent, verdict: 'unchecked', quality, calls, renames, trailers, ci: 'running' };
     this.commits.set(id, commit);
     return commit;
   }
@@ -126,21 +145,36 @@ export class MemoryForge {
       () => {
         commit.ci = this.#random.chance(0.75) ? 'passed' : 'failed';
         this.#tell(`CI has ${commit.ci} on ${commit.id.slice(0, 7)}`);
-        for (const pull of this.openPulls()) this.mergeIfDue(pull);
       },
       this.#random.whole(1_000, 90_000),
     );
   }
 
-  mergeIfDue(pull: StoredPull): boolean {
-    const decision = pull.reviews.findLast(({ verdict }) => verdict !== 'commented')?.verdict;
-    const isAllowed = decision === 'approved' || !this.#needsApproval;
-    const isDue = pull.isAutoMergeEnabled && isAllowed && pull.head.ci === 'passed' && this.canMerge(pull);
-    if (isDue) {
-      this.#tell(`auto-merge takes #${pull.number} at ${pull.head.id.slice(0, 7)}`);
-      this.end(pull, meshAccount);
-    }
-    return isDue;
+  moveMain(changes: Partial<Tip>): void {
+    this.main = { ...this.main, ...changes, id: `${this.nextId()}`.padEnd(40, 'a') as CommitId };
+    this.#tell(`main is at ${this.main.id.slice(0, 7)}${this.main.isBroken ? ', and broken' : ''}`);
+  }
+
+  /** What the checks say on the merge of a head with a tip of main. */
+  judge({ quality, calls }: Commit, { id, version, isBroken }: Tip = this.main): Verdict {
+    const base = { branch: 'main', commit: id };
+    const type = calls !== null && calls !== version ? 'failed' : quality;
+    if (!isBroken || type === 'failed')
+      return createVerdict(type, { base, checks: [{ name: 'npm test', folder: '', result: type }] });
+    return createVerdict('failed', { base, problem: { code: 'fails-on-base', subject: 'npm test' } });
+  }
+
+  /** The mesh runs the checks. */
+  check(head: Commit, tip: Tip = this.main): Verdict {
+    const verdict = this.judge(head, tip);
+    head.verdict = verdict.type === 'not-run' ? 'unverified' : verdict.type;
+    if (verdict.type !== 'failed') this.checkedPairs.add(`${head.id} ${tip.id}`);
+    return verdict;
+  }
+
+  ruleStateOf({ reviews, head }: StoredPull): RuleState {
+    if (this.#needsApproval && reviews.at(-1)?.verdict !== 'approved') return 'review';
+    return head.ci === 'passed' ? 'met' : 'ci';
   }
 
   canMerge = ({ state, isDraft, hasConflict }: StoredPull): boolean => state === 'open' && !isDraft && !hasConflict;
@@ -148,11 +182,12 @@ export class MemoryForge {
   /** Merges the pull request, or closes it if `mergedBy` is null. A merge may give the others a conflict. */
   end(pull: StoredPull, mergedBy: Account | null): void {
     pull.state = mergedBy === null ? 'closed' : 'merged';
-    Object.assign(pull, { endedAt: this.now(), mergedBy: mergedBy?.login ?? null, isAutoMergeEnabled: false });
+    Object.assign(pull, { endedAt: this.now(), mergedBy: mergedBy?.login ?? null });
     const issue = this.issues.get(pull.issue);
     if (mergedBy === null || issue === undefined) return;
+    this.moveMain({ version: this.main.version + Number(pull.head.renames) });
     this.closeIssue(issue, pull);
-    for (const other of this.openPulls().filter(() => this.#random.chance(0.5))) {
+    for (const other of this.openPulls().filter(() => this.#random.chance(0.3))) {
       other.hasConflict = true;
       this.#tell(`#${other.number} has a conflict`);
     }

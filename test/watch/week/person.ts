@@ -14,6 +14,7 @@ export interface Wish {
   readonly issue: number;
   /** Matches a comment of the mesh that is about it. */
   readonly reference: RegExp;
+  readonly at: number;
   isWithdrawn: boolean;
 }
 
@@ -24,8 +25,10 @@ export class Person {
   readonly wishes: Wish[] = [];
   /** How often she has put the label on an issue again. That may start a second piece of work. */
   readonly repeats = new Map<number, number>();
-  /** The issues whose work she has stopped. What she writes there is for people, until she gives a command again. */
-  readonly #stopped = new Set<number>();
+  /** The issues whose work she has stopped, and when. What she writes there is for people, until she gives a command again. */
+  readonly #stopped = new Map<number, number>();
+  /** When she last approved, or wrote a bare `/peer`, by issue. */
+  readonly #consents = new Map<number, number>();
   readonly #forge: MemoryForge;
   readonly #service: PeerService;
   readonly #random: Random;
@@ -43,10 +46,35 @@ export class Person {
     const pulls = this.#forge.openPulls();
     const deeds: (readonly [weight: number, Deed])[] = [
       [issues.length < 2 ? 12 : 1, () => this.#file()],
+      [this.#forge.main.isBroken ? 8 : 3, () => this.#pushToMain()],
       ...(issues.length > 0 ? this.#deedsOnIssue(this.#random.pick(issues)) : []),
       ...(pulls.length > 0 ? this.#deedsOnPull(this.#random.pick(pulls)) : []),
     ];
     await this.#random.pick(deeds.flatMap(([weight, deed]) => Array<Deed>(weight).fill(deed)))();
+  }
+
+  approveAll(): void {
+    for (const pull of this.#forge.openPulls()) this.#review(pull, 'approved');
+  }
+
+  findObjection({ issue, openedAt }: StoredPull, heard: ReadonlySet<string>): string | null {
+    if ((this.#stopped.get(issue) ?? 0) > openedAt + 1_000) return 'Anna has stopped it';
+    // With two pull requests for one issue, a wish may be about the other one.
+    if (this.repeats.get(issue) !== 0) return null;
+    const since = Math.max(openedAt + 1_000, this.#consents.get(issue) ?? 0);
+    const wish = this.wishes.find(
+      (one) => one.issue === issue && one.at >= since && !one.isWithdrawn && !heard.has(one.word),
+    );
+    return wish === undefined ? null : `${wish.word} waits`;
+  }
+
+  #pushToMain(): void {
+    const { isBroken, version } = this.#forge.main;
+    this.#tell('pushes to main');
+    this.#forge.moveMain({
+      isBroken: !isBroken && this.#random.chance(0.6),
+      version: version + Number(this.#random.chance(0.3)),
+    });
   }
 
   #deedsOnIssue(issue: StoredIssue): (readonly [number, Deed])[] {
@@ -73,7 +101,8 @@ export class Person {
       [3, () => this.#push(pull)],
       [this.#forge.canMerge(pull) ? 3 : 0, () => this.#end(pull, 'merges')],
       [1, () => this.#end(pull, this.#random.pick(['closes', 'deletes', 'deletes the branch of']))],
-      [1, () => this.#stop(issue, number)],
+      [2, () => this.#stop(issue, number)],
+      [1, () => void this.#say(issue, number, '/peer')],
       [1, () => this.#editDescription(pull)],
     ];
   }
@@ -108,7 +137,7 @@ export class Person {
   }
 
   #callOff(issue: number): void {
-    this.#stopped.add(issue);
+    this.#stopped.set(issue, Date.now());
     this.#withdraw((wish) => wish.issue === issue);
   }
 
@@ -118,6 +147,7 @@ export class Person {
 
   #say(issue: number, place: number, body: string): number {
     this.#stopped.delete(issue);
+    if (body === '/peer') this.#consents.set(issue, Date.now());
     const id = this.#forge.comment(place, anna, body);
     this.#tell(`writes ${id} on #${place}: ${body}`);
     return id;
@@ -129,6 +159,7 @@ export class Person {
     const wish = {
       word: this.#nextWord(),
       issue,
+      at: Date.now(),
       reference: new RegExp(reference),
       isWithdrawn: this.#stopped.has(issue),
     };
@@ -149,7 +180,7 @@ export class Person {
     if (body.includes('/peer')) this.#stopped.delete(pull.issue);
     if (words !== undefined) this.#wish(pull.issue, `pullrequestreview-${id}\\)`);
     pull.reviews.push({ id, by: anna.login, body, at: this.#forge.now(), verdict });
-    this.#forge.mergeIfDue(pull);
+    if (verdict === 'approved') this.#consents.set(pull.issue, Date.now());
   }
 
   #commentOnLine({ number, issue, lineComments }: StoredPull): void {
@@ -162,7 +193,7 @@ export class Person {
   }
 
   #push({ number, branch, head }: StoredPull): void {
-    const commit = this.#forge.commit(head, 'unchecked');
+    const commit = this.#forge.commit(head, this.#random.chance(0.8) ? 'passed' : 'failed');
     this.#tell(`pushes ${commit.id.slice(0, 7)} to #${number}`);
     this.#forge.push(branch, commit);
   }

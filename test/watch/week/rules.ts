@@ -1,10 +1,10 @@
-/** The five rules. Each compares what the mesh says with what has happened on the forge, and returns its violations. */
+/** The eight rules. Each compares what the mesh says with what has happened on the forge, and returns its violations. */
 import { formatTaskText } from '../../../src/agents/prompt/prompt.ts';
 import type { Notice } from '../../../src/daemon/notify/notice.ts';
 import type { TaskView } from '../../../src/peer/core/step/io.ts';
 import { notesWithText } from '../../../src/protocol/state.ts';
 import { parseIssueKey } from '../../../src/protocol/values/task-key.ts';
-import type { Work } from '../../../src/view/work.ts';
+import { isRequested, type Work } from '../../../src/view/work.ts';
 import { wishesIn } from './agents.ts';
 import { historyOf, type MemoryForge, meshAccount, type StoredPull } from './forge.ts';
 import type { Person } from './person.ts';
@@ -12,6 +12,7 @@ import type { Person } from './person.ts';
 export interface QuietWeek {
   readonly forge: MemoryForge;
   readonly person: Person;
+  readonly hasAutoMerge: boolean;
   readonly heard: ReadonlySet<string>;
   readonly tasks: readonly TaskView[];
   /** The rows of `peer status` and of the page. */
@@ -35,8 +36,10 @@ const rowsOf = (rows: readonly Work[], issue: number): readonly Work[] =>
 /** A failed commit is also merged if only unchecked commits follow it. */
 const noFailedCommitIsMerged: Rule = ({ forge }) =>
   [...forge.pulls.values()].map(({ number, mergedBy, head }) => {
-    const judged = historyOf(head).find(({ verdict }) => verdict === 'passed' || verdict === 'failed');
-    return mergedBy === meshAccount.login && judged?.verdict === 'failed' && `auto-merge took #${number}, which fails`;
+    const judged = historyOf(head).find(
+      ({ verdict, quality }) => verdict === 'passed' || (verdict === 'failed' && quality === 'failed'),
+    );
+    return mergedBy === meshAccount.login && judged?.verdict === 'failed' && `the mesh merged #${number}, which fails`;
   });
 
 /** What a task itself answers: it has failed with these words in hand, or its history says that they came too late. */
@@ -56,8 +59,8 @@ const noRequestIsLost: Rule = ({ forge, person, heard, tasks }) =>
 
 const headlines = {
   passed: /^Verified/m,
-  failed: /^\*\*Not ready/m,
-  unverified: /^Not verified/m,
+  failed: /^\*\*Not ready|^Not verified.*without/m,
+  unverified: /^Not verified(?!.*without)/m,
   unchecked: /^Not checked by the mesh/m,
 };
 
@@ -127,7 +130,42 @@ const nothingIsSaidTwice: Rule = ({ forge, notices, lateWrites }) => {
   ];
 };
 
-const rules = [noFailedCommitIsMerged, noRequestIsLost, allAgreeWithTheHead, oneIssueIsOnePiece, nothingIsSaidTwice];
+const onlyCheckedAndWantedWorkIsMerged: Rule = ({ forge }) => forge.badMerges;
+
+/** The open pull requests that would pass on main as it is now, and that nobody has stopped. */
+const listSoundPulls = ({ forge, rows }: QuietWeek) =>
+  forge.openPulls().flatMap((pull) => {
+    const row = rows.find((one) => one.pull?.number === pull.number);
+    return row && !row.pull?.stopped && !pull.hasConflict && forge.judge(pull.head).type === 'passed'
+      ? { pull, row }
+      : [];
+  });
+
+const allThatMayBeMergedIs: Rule = (week) =>
+  listSoundPulls(week).map(({ pull, row }) => {
+    const review = pull.reviews.at(-1);
+    const requestEnds = row.steps
+      .filter((step) => step.continues && isRequested(step))
+      .map((step) => Date.parse(step.attempts.at(-1)?.endedAt ?? step.createdAt));
+    const isWanted = review?.verdict !== 'changes-requested' && requestEnds.every((end) => end < (review?.at ?? 0));
+    const mayMerge = week.hasAutoMerge && isWanted && !pull.isDraft && week.forge.ruleStateOf(pull) === 'met';
+    return mayMerge && `#${pull.number} is not merged (${row.pull?.merge})`;
+  });
+
+/** Anna makes no drafts. */
+const noDraftOutlivesItsReason: Rule = (week) =>
+  listSoundPulls(week).map(({ pull }) => pull.isDraft && `#${pull.number} passes, and is still a draft`);
+
+const rules = [
+  noFailedCommitIsMerged,
+  noRequestIsLost,
+  allAgreeWithTheHead,
+  oneIssueIsOnePiece,
+  nothingIsSaidTwice,
+  onlyCheckedAndWantedWorkIsMerged,
+  allThatMayBeMergedIs,
+  noDraftOutlivesItsReason,
+];
 
 export const findViolations = (week: QuietWeek): readonly string[] =>
   rules.flatMap((rule, index) => rule(week).flatMap((text) => (text === false ? [] : `rule ${index + 1}: ${text}`)));

@@ -1,7 +1,10 @@
 import { afterEach, describe, expect, test, vi } from 'vitest';
 import * as comments from '../../../src/forge/comments.ts';
-import * as hold from '../../../src/forge/hold.ts';
+import * as merging from '../../../src/protocol/merging.ts';
 import * as droppedRequests from '../../../src/watch/follow-up/plan/dropped-requests.ts';
+import * as merge from '../../../src/watch/follow-up/plan/merge.ts';
+import * as recheck from '../../../src/watch/follow-up/plan/recheck.ts';
+import { TriggerHistory } from '../../../src/watch/intake/history.ts';
 import * as triggers from '../../../src/watch/intake/triggers.ts';
 import { seedAfter } from '../../sim/seeds.ts';
 import { simulateWeek } from './week.ts';
@@ -31,7 +34,7 @@ describe('a planted fault', () => {
   afterEach(() => void vi.restoreAllMocks());
 
   test.each<readonly [rule: number, fault: string, plant: () => unknown]>([
-    [1, 'a failing commit is not held', () => vi.spyOn(hold, 'holdPull').mockResolvedValue()],
+    [1, 'a failing commit is not held', () => vi.spyOn(merging, 'findHoldCause').mockReturnValue(null)],
     [
       2,
       'a merge drops requests in silence',
@@ -44,6 +47,10 @@ describe('a planted fault', () => {
       'a PC does not recognize the comments of the mesh',
       () => vi.spyOn(comments.MeshComments.prototype, 'filter').mockResolvedValue([]),
     ],
+    [6, 'a verdict never gets old', () => vi.spyOn(recheck, 'isVerdictCurrent').mockReturnValue(true)],
+    [6, 'a stop is forgotten', () => vi.spyOn(TriggerHistory.prototype, 'stoppedSince').mockReturnValue(null)],
+    [7, 'a pull request never gives up its turn', () => vi.spyOn(merge, 'isInLine').mockReturnValue(true)],
+    [8, 'nothing is checked again', () => vi.spyOn(recheck, 'planRecheck').mockReturnValue(null)],
   ])('breaks rule %i: %s', async (rule, _fault, plant) => {
     plant();
     const find = async (seed: number): Promise<string> =>

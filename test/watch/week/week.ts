@@ -19,7 +19,7 @@ import { alpha } from '../../peer/control/fake-service.ts';
 import { Random } from '../../sim/random.ts';
 import { sleep } from './agents.ts';
 import { MemoryForge, repository } from './forge.ts';
-import { openMemoryForge, type Wire } from './forge-client.ts';
+import { maxDelayMs, openMemoryForge, type Wire } from './forge-client.ts';
 import { Mesh } from './mesh.ts';
 import { Person } from './person.ts';
 import { findViolations } from './rules.ts';
@@ -62,6 +62,8 @@ class Week {
   readonly #watch: Watch;
   readonly #pcs = new Map<string, Pc>();
   #poller: string | null = null;
+  /** A PC that has not heard yet that another one polls. */
+  #formerPoller: string | null = null;
   #hasFaults = true;
 
   constructor(seed: number) {
@@ -83,7 +85,7 @@ class Week {
   /** Now and then a request is slow, or it is lost on its way there or back. */
   #wire: Wire = async (request) => {
     const dice = this.#hasFaults ? this.#network.next() : 1;
-    if (dice < 0.03) await sleep(this.#network.whole(100, 8_000));
+    if (dice < 0.03) await sleep(this.#network.whole(100, maxDelayMs));
     if (dice >= 0.004) return request();
     if (dice < 0.002) await request();
     this.#tell(`a request to the forge fails${dice < 0.002 ? ' after it had its effect' : ''}`);
@@ -94,15 +96,24 @@ class Week {
     using _ = useMemoryForIo(this.#forge);
     const stopListening = onFailure(({ error }) => this.#onBug(error));
     const person = new Person(this.#forge, this.#serviceOf('page'), this.#random.fork('Anna'), this.#tell);
+    this.#forge.findObjection = (pull) => person.findObjection(pull, this.#heard);
     await this.#handPollingTo('alpha');
     for (let deedsLeft = this.#random.whole(6, 16); deedsLeft > 0; deedsLeft -= 1) {
       void person.act().catch(this.#onBug);
       await this.#pass(this.#random.magnitude(2_000, 6 * minuteMs));
       await this.#disturb();
     }
-    this.#tell('from now on, nobody does anything');
+    this.#tell('from now on, nothing goes wrong');
     this.#hasFaults = false;
     await this.#handPollingTo(this.#poller ?? 'alpha');
+    await this.#settle();
+    if (this.#random.chance(0.5)) {
+      if (this.#forge.main.isBroken) this.#forge.moveMain({ isBroken: false });
+      person.approveAll();
+    }
+    // The hourly rechecks come due.
+    vi.setSystemTime(Date.now() + hourMs);
+    this.#tell('an hour has passed');
     await this.#settle();
     const [writeCount, rows] = [this.#forge.writes.length, piecesOfWork(tasksJson(this.#mesh.view()))];
     await this.#pass(2 * pollIntervalMs);
@@ -113,7 +124,10 @@ class Week {
     const lateWrites = this.#forge.writes.slice(writeCount);
     const tasks = this.#mesh.view().tasks();
     const week = { forge: this.#forge, person, heard: this.#heard, tasks, rows, notices: this.#notices, lateWrites };
-    return { violations: [...this.#bugs, ...findViolations(week)], story: this.#story.map(formatLine) };
+    return {
+      violations: [...this.#bugs, ...findViolations({ ...week, hasAutoMerge: this.#watch.autoMerge === true })],
+      story: this.#story.map(formatLine),
+    };
   }
 
   async #pass(ms: number): Promise<void> {
@@ -123,7 +137,10 @@ class Week {
   async #disturb(): Promise<void> {
     const isOff = this.#poller === null;
     const event = this.#random.weighted({ nothing: 12, night: 8, move: isOff ? 12 : 2, crash: 2 });
-    if (event === 'move') await this.#handPollingTo(this.#random.pick(['alpha', 'beta']));
+    if (event === 'move') {
+      if (this.#random.chance(0.5)) this.#keepPollingForAMoment();
+      await this.#handPollingTo(this.#random.pick(['alpha', 'beta']));
+    }
     if (event === 'crash' && this.#poller !== null) {
       this.#tell(`${this.#poller} is switched off, and nobody polls`);
       this.#pcs.get(this.#poller)?.kill();
@@ -134,6 +151,16 @@ class Week {
       const wakeAt = Date.now() + this.#random.whole(1, 60) * hourMs;
       if (wakeAt < monday + 7 * 24 * hourMs) vi.setSystemTime(wakeAt);
     }
+  }
+
+  #keepPollingForAMoment(): void {
+    this.#formerPoller = this.#poller;
+    this.#tell(`${this.#poller ?? 'nobody'} goes on polling for a moment`);
+    const giveWay = (): void => {
+      this.#formerPoller = null;
+      for (const pc of this.#pcs.values()) pc.onPollerChange();
+    };
+    setTimeout(giveWay, this.#random.whole(5_000, 90_000));
   }
 
   /** Waits until no task is open, and nothing has happened for longer than any delay of the mesh. */
@@ -160,7 +187,9 @@ class Week {
   /** The mesh as one PC sees it. */
   #serviceOf(name: string): PeerService {
     const watch = this.#watch;
-    const watches = () => [{ key: watchKeyOf(watch), watch, poller: null, isOurs: this.#poller === name }];
+    const watches = () => [
+      { key: watchKeyOf(watch), watch, poller: null, isOurs: [this.#poller, this.#formerPoller].includes(name) },
+    ];
     const { sendCommand, subscribe } = this.#mesh;
     const view = () => Object.assign(this.#mesh.view(), { watches });
     return { self: alpha, startedAt: new Date(), view, sendCommand, subscribe } as Partial<PeerService> as PeerService;

@@ -1,4 +1,5 @@
 import { type ContinuedBranch, existingBranchOf } from '../../../protocol/record.ts';
+import { isRecheck } from '../../../protocol/values/task-key.ts';
 import type { TaskView } from '../../core/step/io.ts';
 import { workIdOf } from '../../core/tasks/sessions.ts';
 import type { View } from '../../core/view.ts';
@@ -24,6 +25,7 @@ export function findLineage(view: Pick<View, 'tasks'>, found: TaskView): Lineage
     .tasks()
     .filter(({ task, state }) => task.id !== found.task.id && state.phase.name !== 'cancelled')
     .concat(found)
+    .filter(({ task }) => !isRecheck(task.body))
     .toSorted(byAge);
   const rounds = all.filter(({ task: { body } }) => body.key === key && body.round >= round);
   // A round after the first published one may have a pull request of its own. It is other work then.

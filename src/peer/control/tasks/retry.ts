@@ -5,7 +5,7 @@ import { type ContinuedBranch, type Draft, draftOf, handoverOf, withEarlierWork 
 import { isTerminal } from '../../../protocol/state.ts';
 import { shortTaskId, type TaskId, wallMs } from '../../../protocol/values/ids.ts';
 import { Limits } from '../../../protocol/values/limits.ts';
-import { promptKey } from '../../../protocol/values/task-key.ts';
+import { isRecheck, promptKey } from '../../../protocol/values/task-key.ts';
 import { warnAboutRepeating } from '../../../view/follow-ups.ts';
 import { applyRetry, withMessage } from '../../core/requests/next-round.ts';
 import type { Reply, TaskView } from '../../core/step/io.ts';
@@ -40,7 +40,10 @@ export async function retryTask(service: PeerService, found: TaskView, request: 
   const lineage = findLineage(service.view(), found);
   const { newest, openBranch } = lineage;
   const isDraft = found.state.phase.name === 'done' && found.state.phase.result.verified === false;
-  const goesOn = answer !== undefined || (isDraft && openBranch !== null);
+  // A recheck has no agent, so words for it go to the work that it checks.
+  const goesOn = isRecheck(found.task.body)
+    ? text !== undefined
+    : answer !== undefined || (isDraft && openBranch !== null);
   const view = goesOn || (text !== undefined && !isTerminal(newest.state)) ? newest : found;
   const { task, state } = view;
   if (!isTerminal(state)) {

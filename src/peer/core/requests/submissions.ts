@@ -14,6 +14,7 @@ import { endTimeOf, isTerminal } from '../../../protocol/state.ts';
 import type { Tombstone } from '../../../protocol/tombstone.ts';
 import type { CommandId, PeerId, TaskId, TaskKey, WallMs } from '../../../protocol/values/ids.ts';
 import { Limits } from '../../../protocol/values/limits.ts';
+import { isRecheck } from '../../../protocol/values/task-key.ts';
 import type { Membership } from '../mesh/membership.ts';
 import type { CoreConfig } from '../step/io.ts';
 import { randomHex } from '../step/random.ts';
@@ -312,7 +313,8 @@ export class Submissions {
     // Peers on the first release of issue-mesh discard a task with a new kind of source, such as a handover. Those
     // peers also lack support for notes, so `allSupportNotes` detects them.
     const canStoreTask = (peer: PeerId): boolean =>
-      sourceSuffixOf(plannedRound.draft) === null || this.#membership.allSupportNotes([peer]);
+      (sourceSuffixOf(plannedRound.draft) === null && !isRecheck(plannedRound.draft)) ||
+      this.#membership.allSupportNotes([peer]);
     const candidates = rankByHash([...this.#membership.neighbours().filter(canStoreTask), self], nonce).slice(
       0,
       maxPreflightPeers,

@@ -2,6 +2,7 @@ import type { SavedWork } from '../../../protocol/checkpoint.ts';
 import { type Draft, existingBranchOf, formatRepository } from '../../../protocol/record.ts';
 import type { TaskState } from '../../../protocol/state.ts';
 import type { Timing } from '../../../protocol/timing.ts';
+import { isRecheck } from '../../../protocol/values/task-key.ts';
 import type { Step } from '../step/step.ts';
 import { type Catalogue, type CatalogueEntry, hasResumableSession } from './catalogue.ts';
 import { savedWorkOf, workExpiryOf } from './saved-work.ts';
@@ -32,7 +33,7 @@ export function findKeptSessions(catalogue: Catalogue, now: Now, timing: Timing)
 
 /** Returns the saved session that a draft continues. Returns null for new work, or if no session is kept. */
 export function findSessionFor(draft: Draft, catalogue: Catalogue, now: Now, timing: Timing): SavedWork | null {
-  const id = workIdOf(draft);
+  const id = isRecheck(draft) ? null : workIdOf(draft);
   const entry = id === null ? undefined : findKeptSessions(catalogue, now, timing).get(id);
   return entry === undefined ? null : savedWorkOf(entry);
 }

@@ -4,6 +4,8 @@ import { Limits } from '../../../protocol/values/limits.ts';
 interface EndedTask {
   readonly id: TaskId;
   readonly endedAt: WallMs;
+  /** Such a task goes first, so that hourly rechecks do not push out the work that they are about. */
+  readonly isSuperseded?: boolean;
 }
 
 /**
@@ -17,7 +19,12 @@ export function findSurplusTasks<Task extends EndedTask>(
 ): readonly Task[] {
   if (endedTasks.length <= keepCount) return [];
   const olderTasks = endedTasks
-    .toSorted((a, b) => b.endedAt - a.endedAt || compareStrings(a.id, b.id))
+    .toSorted(
+      (a, b) =>
+        Number(a.isSuperseded ?? false) - Number(b.isSuperseded ?? false) ||
+        b.endedAt - a.endedAt ||
+        compareStrings(a.id, b.id),
+    )
     .slice(keepCount);
   const keptContinuableTasks = new Set(olderTasks.filter(isContinuable).slice(0, Limits.endedTasks));
   return olderTasks.filter((task) => !keptContinuableTasks.has(task));

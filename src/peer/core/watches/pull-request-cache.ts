@@ -72,9 +72,9 @@ function isNewer(pull: PullRequestStatus, known: PullRequestStatus | undefined):
 
 const hasChanged = (a: PullRequestStatus, b: PullRequestStatus | undefined): boolean =>
   b === undefined ||
-  (['state', 'checks', 'review', 'isStopped', 'waitsFor', 'endedAt', 'head', 'hasRequest'] as const).some(
-    (field) => a[field] !== b[field],
-  );
+  (
+    ['state', 'checks', 'review', 'isStopped', 'waitsFor', 'endedAt', 'head', 'base', 'merge', 'hasRequest'] as const
+  ).some((field) => a[field] !== b[field]);
 
 function pullRefOf({
   task,

@@ -16,6 +16,7 @@ import {
   wallMs,
 } from '../../../protocol/values/ids.ts';
 import { priorityRank } from '../../../protocol/values/names.ts';
+import { isRecheck } from '../../../protocol/values/task-key.ts';
 import type { Membership } from '../mesh/membership.ts';
 import type { CoreConfig } from '../step/io.ts';
 import type { Step } from '../step/step.ts';
@@ -106,13 +107,14 @@ export class Bidder {
     this.#interruptedTasks.set(task, { attempt: attemptsStarted + 1, since: step.monoMs });
   }
 
-  canStartAttempt(now: WallMs): boolean {
-    return (
-      !this.#isDraining &&
-      this.#pause === null &&
-      this.#health.fault === null &&
-      this.#funds.unavailability(now) === null
-    );
+  canStartAttempt(task: TaskId, now: WallMs): boolean {
+    if (this.#isDraining || this.#pause !== null) return false;
+    return !this.#needsAgent(task) || (this.#health.fault === null && this.#funds.unavailability(now) === null);
+  }
+
+  #needsAgent(task: TaskId): boolean {
+    const body = this.#catalogue.get(task)?.task.body;
+    return body === undefined || !isRecheck(body);
   }
 
   /** Whether an attempt must be refused if the repository's tests cannot run here. */
@@ -123,12 +125,13 @@ export class Bidder {
   }
 
   /** Returns why this peer takes no new work and until when, or null if it is available. */
-  unavailability(now: WallMs): Advert['unavailable'] {
+  unavailability(now: WallMs, needsAgent = true): Advert['unavailable'] {
     const { executor } = this.#config;
     if (this.#isDraining) return { until: null, why: { code: 'draining' } };
     if (this.#pause !== null) return { until: this.#pause.until, why: { code: 'paused' } };
     if ('fixes' in executor)
       return { until: null, why: { code: 'no-executor', fixes: executor.fixes.slice(0, maxSuggestedFixes) } };
+    if (!needsAgent) return null;
     const { fault } = this.#health;
     return fault === null ? this.#funds.unavailability(now) : { until: null, why: fault };
   }
@@ -289,7 +292,7 @@ export class Bidder {
 
   /** Updates the agent's health and the declined repositories from an agent's report. */
   onReport({ id, body }: Task, report: AgentReport, step: Step): void {
-    this.#health.onReport(body.key, report);
+    if (!isRecheck(body)) this.#health.onReport(body.key, report);
     // Keep the queue position of a task whose attempt failed, although its leader has not reopened it yet.
     const state = this.#catalogue.get(id)?.state;
     if (state !== undefined && report.type === 'failed' && !report.final) this.#markInterrupted(id, state, step);
@@ -343,7 +346,11 @@ export class Bidder {
   }
 
   #canBid({ wallMs }: Step): boolean {
-    return this.#config.role === 'peer' && this.unavailability(wallMs) === null;
+    if (this.#config.role !== 'peer' || this.unavailability(wallMs, false) !== null) return false;
+    return (
+      this.unavailability(wallMs) === null ||
+      [...this.#catalogue.waitingTasks()].some(({ task }) => isRecheck(task.body))
+    );
   }
 
   /** Computes this peer's bid or decline for a task, ignoring other waiting tasks. */
@@ -369,7 +376,7 @@ export class Bidder {
   /** Returns a decline if this peer cannot bid now, regardless of the task's requirements. */
   #findDecline(task: TaskId, repository: Repository, noAccess: Cause | null, step: Step): Decline | null {
     const now = step.wallMs;
-    const unavailability = this.unavailability(now);
+    const unavailability = this.unavailability(now, this.#needsAgent(task));
     if (unavailability !== null) return decline(unavailability.why, unavailability.until);
     const repositoryDecline = this.#declinedRepositories.get(formatRepository(repository));
     const canSkipTests = repositoryDecline?.why.code === 'cannot-test' && this.#tryAcceptWithoutTests(task);

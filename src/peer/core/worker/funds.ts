@@ -5,6 +5,7 @@ import type { Task } from '../../../protocol/record.ts';
 import { endOfDay } from '../../../protocol/values/days.ts';
 import type { PeerId, RunId, WallMs } from '../../../protocol/values/ids.ts';
 import { remainingUsd } from '../../../protocol/values/money.ts';
+import { isRecheck } from '../../../protocol/values/task-key.ts';
 import type { CoreConfig } from '../step/io.ts';
 import type { Step } from '../step/step.ts';
 import type { StoredState } from '../step/stored.ts';
@@ -83,6 +84,7 @@ export class Funds {
    * budget, whichever is less.
    */
   allocate(run: RunId, { body }: Task, spentUsd: number, step: Step): RunFunding {
+    if (isRecheck(body)) return { spendableUsd: null };
     const agent = this.#chooseAgent(step.wallMs, sessionExecutorOf(body));
     if (agent !== undefined) this.#agentByRun.set(run, agent);
     const { budgetUsd } = body.limits;

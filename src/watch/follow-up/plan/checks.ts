@@ -1,7 +1,7 @@
 import type { PullCheck } from '../../../forge/reviews.ts';
 import { toConventionalTitle } from '../../../forge/text/conventional-commits.ts';
 import type { FailedCheck } from '../open-pull.ts';
-import { type ChecksNeed, type FollowUpContext, findQueueChecksNeed } from '../pull-to-task.ts';
+import { type ChecksNeed, type FollowUpContext, findMergeChecksNeed } from '../pull-to-task.ts';
 import { findMissingChecks } from './merge-blockers.ts';
 import {
   commentOnce,
@@ -148,7 +148,7 @@ export function planAfterQueueRemoval(input: PlanInput, context: FollowUpContext
   // Once the forge reports the conflict on the pull request itself, the normal conflict handling applies.
   if (isConflict && pull.isMergeable !== true) return null;
   const failedChecks = checks.filter(({ state }) => state === 'failed');
-  const need = failedChecks.length === 0 ? null : findQueueChecksNeed(pull, failedChecks, context);
+  const need = failedChecks.length === 0 ? null : findMergeChecksNeed(pull, failedChecks, context);
   if (need !== null) return { ...need, isFromQueue: true };
   const missingChecks = pull.areChecksComplete ? findMissingChecks(checks, input) : [];
   const cause = isConflict

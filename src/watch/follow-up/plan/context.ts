@@ -5,7 +5,7 @@ import { addTimestampToKey, parsePullKey } from '../../../protocol/values/task-k
 import { hasPeerCommand } from '../../intake/peer-command.ts';
 import type { OpenPull } from '../open-pull.ts';
 import type { FollowUpTask } from '../pull-mesh.ts';
-import type { FollowUpContext } from '../pull-to-task.ts';
+import { type FollowUpContext, type FollowUpNeed, findNeed } from '../pull-to-task.ts';
 import type { PlanInput } from './state.ts';
 
 /** Derives what the planner knows about earlier follow-ups and about who may request work. */
@@ -82,3 +82,20 @@ function moveReplyBeforeUnread({ pull, tasks }: PlanInput, thread: number, comme
     return comments;
   return comments.filter((comment) => comment !== reply).toSpliced(firstUnread, 0, reply);
 }
+
+/** Returns what people have asked for and no task has yet, however recent it is. */
+export function findWaitingRequest(input: PlanInput): FollowUpNeed | null {
+  const context = { ...buildFollowUpContext(input), now: wallMs(Number.MAX_SAFE_INTEGER) };
+  const need = findNeed(withoutHandledComments(input), context);
+  return need?.kind === 'reviews' ? need : null;
+}
+
+/**
+ * Whether a user with write access has vouched for the head commit. In a fork, an outsider can push after the work was
+ * requested, and an agent would then run unreviewed code.
+ */
+export const isHeadTrusted = ({ pull: { fork, head, author }, trackedPull, tasks, writers }: PlanInput): boolean =>
+  fork === null ||
+  fork.pushedAt <= (trackedPull.askedAt ?? 0) ||
+  tasks.some(({ commit }) => commit === head) ||
+  writers.has(author);

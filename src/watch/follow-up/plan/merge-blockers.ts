@@ -1,7 +1,6 @@
-import { clip } from '../../../base/lines.ts';
+import { clip, truncateUtf8 } from '../../../base/lines.ts';
 import type { PullCheck } from '../../../forge/reviews.ts';
 import { sanitizeSummary } from '../../../forge/text/summary.ts';
-import { Limits } from '../../../protocol/values/limits.ts';
 import { formatCodeSpans, type PlanInput, type PullQuery, queryIfStale } from './state.ts';
 
 /** A merge requirement that only a user can satisfy. */
@@ -73,13 +72,16 @@ export function findMergeBlockers(input: PlanInput): readonly MergeBlocker[] {
   ];
 }
 
-/** The text must be short, because older releases drop long values of fields that they do not know. */
-export function describeMergeBlockers(input: PlanInput): string {
-  const text = findMergeBlockers(input)
+/** Older releases drop a status whose new fields exceed `Limits.unknownFields`. The other fields need the rest. */
+const maxWaitTextBytes = 96;
+
+export const toWaitText = (text: string): string =>
+  Buffer.byteLength(text) <= maxWaitTextBytes ? text : `${truncateUtf8(text, maxWaitTextBytes - 3)}…`;
+
+export const describeMergeBlockers = (input: PlanInput): string =>
+  findMergeBlockers(input)
     .map(({ waitsFor }) => waitsFor)
     .join(', ');
-  return clip(text, Limits.mergeBlockerText / (Buffer.byteLength(text) > Limits.mergeBlockerText ? 3 : 1));
-}
 
 /** Whether the head commit is so new that more checks may still appear. */
 export const isHeadNew = ({ cache, now }: PlanInput): boolean =>

@@ -1,6 +1,6 @@
-import { type WallMs, wallMs } from '../../../protocol/values/ids.ts';
+import type { WallMs } from '../../../protocol/values/ids.ts';
 import { parsePullKey } from '../../../protocol/values/task-key.ts';
-import type { FailedCheck, OpenPull } from '../open-pull.ts';
+import type { FailedCheck } from '../open-pull.ts';
 import { buildFollowUpPrompt, followUpTitle } from '../prompt.ts';
 import { stopResumeIssueOf } from '../pull-mesh.ts';
 import {
@@ -13,7 +13,8 @@ import {
   toPullSource,
 } from '../pull-to-task.ts';
 import { planAfterQueueRemoval, triageFailedChecks } from './checks.ts';
-import { buildFollowUpContext, withoutHandledComments } from './context.ts';
+import { buildFollowUpContext, findWaitingRequest, isHeadTrusted, withoutHandledComments } from './context.ts';
+import { decideMerge, isInLine, planMerge, planRuleQuery, planTakeBack } from './merge.ts';
 import {
   countBlockingThreads,
   findMergeBlockers,
@@ -22,6 +23,7 @@ import {
   planMergeBlockerQuery,
   planThreadQuery,
 } from './merge-blockers.ts';
+import { findOpenRecheck, findRecheckNeed, planRecheck } from './recheck.ts';
 import {
   commentOnce,
   formatCodeSpans,
@@ -33,7 +35,7 @@ import {
   unlessPerformed,
   waitStep,
 } from './state.ts';
-import { isHeld, planVerdict } from './verdict.ts';
+import { planVerdict } from './verdict.ts';
 
 /**
  * Maximum number of follow-ups per pull request. Otherwise a bot that reviews every commit would cause an endless,
@@ -48,17 +50,31 @@ export function planPullStep(snapshot: PullSnapshot, cache: PullCache, now: Wall
   const step =
     planVerdict(input) ??
     planMergeBlockerQuery(input) ??
-    (input.isStopped
-      ? planCancel(input)
-      : (planBlockerComment(input) ?? planMerge(input, context) ?? planFollowUp(input, context)));
+    planTakeBack(input) ??
+    (input.isStopped ? (planCancel(input) ?? planStopComment(input)) : planWork(input, context));
   return step ?? (canStepChangeUndetected(input) ? waitStep : { type: 'rest' });
+}
+
+function planWork(input: PlanInput, context: FollowUpContext): PullStep | null {
+  const step = planBlockerComment(input) ?? planRuleQuery(input) ?? planMerge(input) ?? planFollowUp(input, context);
+  return step === null || step.type === 'wait' ? (planRecheck(input, isInLine(input)) ?? step) : step;
+}
+
+/** A reviewer may not know of the stop. Reopening an issue does not resume its work, for example. */
+function planStopComment(input: PlanInput): PullAction | null {
+  if (findWaitingRequest(input) === null) return null;
+  const text =
+    '**issue-mesh** does not act on comments here, because its work was stopped or its issue was closed. To continue, comment `/peer`.';
+  return commentOnce(input, `is stopped after ${input.tasks.length}`, text);
 }
 
 function planCancel(input: PlanInput): PullAction | null {
   // A person may ask for more with `peer answer` after they have stopped the follow-ups.
   const openTasks = input.tasks.filter(({ key, hasEnded }) => !hasEnded && parsePullKey(key) !== null);
   const reason = `the work on #${stopResumeIssueOf(input.trackedPull).number} was stopped by a label or a comment`;
-  return openTasks.length === 0 ? null : { type: 'cancel', id: 'cancel', reason };
+  return openTasks.length === 0 && findOpenRecheck(input.work) === undefined
+    ? null
+    : { type: 'cancel', id: 'cancel', reason };
 }
 
 const planBlockerComment = (input: PlanInput): PullAction | null =>
@@ -67,33 +83,6 @@ const planBlockerComment = (input: PlanInput): PullAction | null =>
       commentText === null ? null : commentOnce(input, `waits for ${encodeURIComponent(waitsFor)}`, commentText),
     )
     .find((action) => action !== null) ?? null;
-
-/** Whether the forge will merge the pull request as soon as its checks and reviews pass. */
-export const isNextInLineToMerge = ({ isAutoMergeEnabled, isDraft, isBehind, checks }: OpenPull): boolean =>
-  isAutoMergeEnabled && !isDraft && !isBehind && checks.every(({ state }) => state === 'passed' || state === 'running');
-
-/**
- * Whether the mesh must merge the base into the branch. If the base requires up-to-date branches, auto-merge
- * waits but does not update the branch itself.
- */
-const needsBranchUpdate = ({ canAutoMerge, pull: { isAutoMergeEnabled, isBehind, checks } }: PlanInput): boolean =>
-  canAutoMerge &&
-  isAutoMergeEnabled &&
-  isBehind &&
-  checks.length > 0 &&
-  checks.every(({ state }) => state === 'passed');
-
-function planMerge(input: PlanInput, { checkFixCount }: FollowUpContext): PullAction | null {
-  const { head, checks, isDraft, isEmpty, isAutoMergeEnabled } = input.pull;
-  if (!input.canAutoMerge || isDraft || isEmpty || isHeld(input)) return null;
-  if (isAutoMergeEnabled)
-    return needsBranchUpdate(input) && !input.isAnotherPullNext
-      ? unlessPerformed(input, { type: 'update-branch', id: `update ${head}` })
-      : null;
-  // The id includes the head and the checks, so a rejected attempt is retried only after they change.
-  const id = `auto-merge ${head} ${input.holds.disabledAt} ${checks.map(({ name, jobId, state }) => `${name} ${jobId} ${state}`).join()}`;
-  return unlessPerformed(input, { type: 'auto-merge', id, hasFixedChecks: checkFixCount > 0 });
-}
 
 function planFollowUp(input: PlanInput, context: FollowUpContext): PullStep | null {
   const { pull, tasks } = input;
@@ -112,7 +101,10 @@ function planFollowUp(input: PlanInput, context: FollowUpContext): PullStep | nu
     .find((action) => action !== null);
   if (threadStep !== undefined) return threadStep;
   const needOrStep = findNeed(pullWithUnhandledComments, context) ?? planAfterQueueRemoval(input, context);
-  const step = needOrStep === null || 'type' in needOrStep ? needOrStep : planStepForNeed(input, needOrStep);
+  const recheckNeed = findRecheckNeed(input, context);
+  const step =
+    (needOrStep === null || 'type' in needOrStep ? needOrStep : planStepForNeed(input, needOrStep)) ??
+    (recheckNeed && planStepForNeed(input, recheckNeed));
   // Loose line comments are debounced, so keep polling while one waits.
   return step ?? (isDebouncing(input, context) ? waitStep : null);
 }
@@ -122,25 +114,8 @@ function isDebouncing(input: PlanInput, context: FollowUpContext): boolean {
   return request !== null && request.key !== findNeed(withoutHandledComments(input), context)?.key;
 }
 
-/** Returns what people have asked for and no task has yet, however recent it is. */
-export function findWaitingRequest(input: PlanInput): FollowUpNeed | null {
-  const context = { ...buildFollowUpContext(input), now: wallMs(Number.MAX_SAFE_INTEGER) };
-  const need = findNeed(withoutHandledComments(input), context);
-  return need?.kind === 'reviews' ? need : null;
-}
-
 const exhaustedThreadText = (path: string): string =>
   `**issue-mesh** has replied ${maxRepliesPerThread} times in a thread on ${formatCodeSpans([path])}, the limit. Decide it yourself, or start a new thread.`;
-
-/**
- * Whether a user with write access has vouched for the head commit. In a fork, an outsider can push after the work was
- * requested, and an agent would then run unreviewed code.
- */
-const isHeadTrusted = ({ pull: { fork, head, author }, trackedPull, tasks, writers }: PlanInput): boolean =>
-  fork === null ||
-  fork.pushedAt <= (trackedPull.askedAt ?? 0) ||
-  tasks.some(({ commit }) => commit === head) ||
-  writers.has(author);
 
 function planGiveUp(input: PlanInput, { checkFixCount }: FollowUpContext): PullAction | null {
   const { head } = input.pull;
@@ -161,7 +136,7 @@ function planStepForNeed(input: PlanInput, need: FollowUpNeed): PullStep | null 
   // A new commit would remove the pull request from the merge queue. Only a reviewer's request for changes justifies
   // that.
   if (input.queueState.type === 'queued') return null;
-  if (need.kind === 'conflict') return planSubmit(input, need);
+  if (need.kind === 'conflict' || need.recheckReport !== undefined) return planSubmit(input, need);
   const triageResult = triageFailedChecks(input, need);
   return triageResult?.type === 'fixable' ? planSubmit(input, triageResult.need, triageResult.failures) : triageResult;
 }
@@ -202,6 +177,7 @@ function planSubmit(input: PlanInput, need: FollowUpNeed, failures: readonly Fai
  */
 function canStepChangeUndetected(input: PlanInput): boolean {
   const { checks, isMergeable } = input.pull;
+  const decision = decideMerge(input);
   const canChecksChangeUnseen =
     !input.areChecksInFingerprint && (isHeadNew(input) || checks.some(({ state }) => state !== 'passed'));
   return (
@@ -211,6 +187,8 @@ function canStepChangeUndetected(input: PlanInput): boolean {
     (isHeadNew(input) && findMissingChecks(checks, input).length > 0) ||
     countBlockingThreads(input) > 0 ||
     input.queueState.type === 'queued' ||
-    needsBranchUpdate(input)
+    isInLine(input) ||
+    (input.canAutoMerge &&
+      (['rules', 'forge', 'refused'].includes(decision) || (decision === 'ci' && isHeadNew(input))))
   );
 }

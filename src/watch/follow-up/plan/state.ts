@@ -1,8 +1,15 @@
 import { inlineCode } from '../../../base/lines.ts';
 import type { Hold, PastHolds } from '../../../forge/hold.ts';
-import type { MergeRules, PullCheck, QueueRemoval, QueueState, ThreadStatus } from '../../../forge/reviews.ts';
+import type {
+  MergeRules,
+  PullCheck,
+  QueueRemoval,
+  QueueState,
+  RuleState,
+  ThreadStatus,
+} from '../../../forge/reviews.ts';
 import type { VerdictSection } from '../../../forge/text/description.ts';
-import type { WallMs } from '../../../protocol/values/ids.ts';
+import type { CommitId, WallMs } from '../../../protocol/values/ids.ts';
 import type { Work } from '../../../view/work.ts';
 import type { FailedCheck, OpenPull } from '../open-pull.ts';
 import type { FollowUpDraft, FollowUpTask, TrackedPull } from '../pull-mesh.ts';
@@ -18,6 +25,8 @@ export interface PullSnapshot {
   readonly tasks: readonly FollowUpTask[];
   /** The piece of work, with the verdict of `pull.head`. Null if the mesh has no task on the pull request. */
   readonly work: Work | null;
+  /** Null if the base branch is gone. */
+  readonly baseTip: CommitId | null;
   readonly holds: PastHolds;
   /** The text of an agent's last reply in the conversation. */
   readonly lastReply?: string | undefined;
@@ -31,15 +40,20 @@ export interface PullSnapshot {
   readonly isStopped: boolean;
   /** When a user last resumed the work after a stop. */
   readonly resumedAt: WallMs | null;
+  /** When a user last wrote `/peer` or added the label. */
+  readonly askedAt: WallMs | null;
   /** Whether the mesh has reached its limit of open tasks. */
   readonly isMeshFull: boolean;
   readonly canAutoMerge: boolean;
-  /** Whether another pull request is about to be merged, which would make this branch outdated again. */
+  /** Whether auto-merge or the place in the merge queue seems to be the mesh's doing. */
+  readonly hasOwnOrder: boolean;
+  /** Whether another pull request is about to be merged, which would make a new verdict old again. */
   readonly isAnotherPullNext: boolean;
 }
 
 /** Results of the queries that are too expensive to run at every poll, by topic. */
 export interface PullQueryResults {
+  readonly rules: RuleState;
   /** The code owners whose review is missing. */
   readonly owners: readonly string[];
   /** The state of the review threads. Null if the token cannot read them. */
@@ -61,17 +75,17 @@ export interface PullQuery {
 }
 
 /**
- * A side effect on the forge or the mesh. Actions are deduplicated by `id`. `say` posts a comment. `hasFixedChecks` is
- * true if the mesh has fixed failing checks of the pull request.
+ * A side effect on the forge or the mesh. Actions are deduplicated by `id`. `say` posts a comment.
  */
 export type PullAction = { readonly id: string } & (
   | { readonly type: 'say'; readonly text: string }
   | { readonly type: 'warn'; readonly problem: string }
   | { readonly type: 'submit'; readonly draft: FollowUpDraft }
-  | { readonly type: 'cancel'; readonly reason: string }
+  | { readonly type: 'cancel'; readonly reason: string; readonly key?: string }
   | { readonly type: 'rerun'; readonly checks: readonly PullCheck[] }
   | { readonly type: 'retitle'; readonly title: string }
-  | { readonly type: 'auto-merge'; readonly hasFixedChecks: boolean }
+  | { readonly type: 'merge' }
+  | { readonly type: 'take-back'; readonly order: 'auto-merge' | 'queue'; readonly text: string }
   | { readonly type: 'update-branch' }
   | { readonly type: 'hold'; readonly hold: Hold }
   | { readonly type: 'ready' }
@@ -107,6 +121,13 @@ export interface PullCache {
   /** The head commit, and when it was first seen. */
   readonly head: { readonly commit: string; readonly since: WallMs } | null;
   readonly queryResults: { readonly [Topic in keyof PullQueryResults]?: CachedResult<PullQueryResults[Topic]> };
+  /** The forge has not merged or updated this head, first at `since` and last `at`. It may have given no reason. */
+  readonly refusal?: {
+    readonly head: CommitId;
+    readonly since: WallMs;
+    readonly at: WallMs;
+    readonly reason: string | null;
+  };
   readonly performedActions: readonly { readonly id: string; readonly at: WallMs; readonly outcome: ActionResult }[];
 }
 
@@ -138,6 +159,11 @@ export const recordAction = (cache: PullCache, { id }: PullAction, outcome: Acti
   outcome === 'later'
     ? cache
     : { ...cache, performedActions: [...cache.performedActions, { id, at, outcome }].slice(-maxRecordedActions) };
+
+export const recordRefusal = (cache: PullCache, head: CommitId, reason: string | null, at: WallMs): PullCache => ({
+  ...cache,
+  refusal: { head, reason, at, since: cache.refusal?.head === head ? cache.refusal.since : at },
+});
 
 export interface PlanInput extends PullSnapshot {
   readonly cache: PullCache;

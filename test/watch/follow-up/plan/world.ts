@@ -48,7 +48,8 @@ export class PullWorld {
     isEmpty: false,
     areChecksComplete: true,
     isDraft: false,
-    isAutoMergeEnabled: false,
+    autoMergeBy: null,
+    decisions: [],
     branch: 'peer/issue-7',
     fork: null,
     head: '0'.repeat(40) as CommitId,
@@ -129,6 +130,9 @@ export class PullWorld {
       trackedPull: { number: 12, task: 'first' as TaskId, issue: null },
       tasks: this.tasks,
       work: null,
+      baseTip: null,
+      askedAt: null,
+      hasOwnOrder: false,
       holds: { commits: [] },
       mergeRules: { requiredChecks: new Set(['test']), requiresResolvedThreads: false },
       queueState: { type: 'none' },
@@ -160,6 +164,7 @@ export class PullWorld {
   }
 
   #answer({ topic, checks }: PullQuery): PullQueryResults[keyof PullQueryResults] {
+    if (topic === 'rules') return this.pull.checks[0]?.state === 'passed' ? 'met' : 'ci';
     if (topic === 'conversations')
       return { resolvedThreadIds: new Set(this.resolved), openCount: 0, isResolutionRequired: false };
     return topic === 'failures' ? checks.map((check) => ({ ...check, step: null, log: 'no', annotations: [] })) : [];
@@ -179,9 +184,6 @@ export class PullWorld {
         this.#rerun.add(this.pull.head);
         this.check('running');
         return 'changed';
-      case 'auto-merge':
-        this.pull = { ...this.pull, isAutoMergeEnabled: true };
-        return 'done';
       case 'update-branch':
         this.push();
         return 'changed';

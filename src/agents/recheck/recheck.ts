@@ -1,0 +1,103 @@
+/** Runs the checks on the merge of a pull request with its base branch. No agent starts, and nothing is published. */
+import { clipMiddle } from '../../base/lines.ts';
+import { withRetries } from '../../base/retry.ts';
+import type { Forge } from '../../forge/forge.ts';
+import { initPublishRepository } from '../../git/commit/import.ts';
+import { WorkspaceError } from '../../git/errors.ts';
+import type { Workspace } from '../../git/workspace/workspace.ts';
+import { testTimeoutMs } from '../../project/shell/shell.ts';
+import { toVerifiedFlag, type Verdict } from '../../project/testing/verdict.ts';
+import type { Job } from '../../protocol/agent.ts';
+import { existingBranchOf, resultBranchOf, type Task } from '../../protocol/record.ts';
+import type { CommitId } from '../../protocol/values/ids.ts';
+import { Limits } from '../../protocol/values/limits.ts';
+import { recheckedHeadOf } from '../../protocol/values/task-key.ts';
+import type { JobDeps } from '../attempt/job-deps.ts';
+import { type AttemptResult, failedResult } from '../attempt-result.ts';
+import { AttemptTests } from '../testing/attempt-tests.ts';
+import { createConflictVerdict } from '../testing/base-branch.ts';
+import { describeChecks, describeVerdict, formatVerdictSection } from '../testing/verdict-text.ts';
+import type { TestContext } from '../testing/verifier.ts';
+import { createBasePolicy, type ViewContext } from '../testing/views.ts';
+import { withVerdict } from '../testing/with-verdict.ts';
+
+export async function runRecheck(context: JobDeps & ViewContext, job: Job, forge: Forge): Promise<AttemptResult> {
+  context.reportProgress('fetching the repository');
+  const workspace = await withRetries(() => openWorkspace(context, job, forge), context.backoffMs, context.signal);
+  const sandbox = context.openSandbox();
+  try {
+    return await checkMerge({ ...context, workspace, sandbox }, job);
+  } finally {
+    await sandbox.close();
+    // If the folder cannot be removed now, the peer removes it at its next start.
+    await workspace.close(true, { inBackground: true }).catch(() => {});
+  }
+}
+
+async function openWorkspace(context: JobDeps & ViewContext, { task, attempt }: Job, forge: Forge): Promise<Workspace> {
+  const identity = await context.identityFor(task.body.repository);
+  return context.workspaces.open({
+    task,
+    attempt,
+    identity,
+    eventId: task.id,
+    coAuthor: null,
+    sessionFormat: null,
+    savedWork: null,
+    retainedTaskId: null,
+    publishedWork: null,
+    remote: await forge.remote(),
+    basePolicy: await createBasePolicy(context, { identity, isCold: false, runsAgent: true }),
+    formatSubject: () => task.body.title,
+    signal: context.signal,
+    // The poller has decided that this head may run. A stranger may have pushed another one to a fork since.
+    onFetched: async ({ base: head }) => {
+      if (head.commit !== recheckedHeadOf(task.body))
+        throw new WorkspaceError('branch-taken', 'the pull request has another head by now');
+    },
+  });
+}
+
+/** Takes the newest tip of the base branch, which may be newer than the one in the task's key. */
+async function checkMerge(context: TestContext, { task, mustTest }: Job): Promise<AttemptResult> {
+  const { workspace, signal, reportProgress } = context;
+  const { tipAtStart: head, mirror, publishDir } = workspace;
+  await initPublishRepository({ base: head, mirrorDir: mirror.dir, publishDir });
+  const base = await workspace.advanceBaseline({ isCurrent: true }, signal);
+  const merge = await workspace.mergeWithBaseline(head, signal);
+  if (merge.type === 'conflict') return failedResult(describeVerdict(createConflictVerdict(base, merge)), null, true);
+  reportProgress(`checking the merge with ${base.branch} at ${base.commit.slice(0, 10)}`);
+  const tests = await AttemptTests.open(context);
+  try {
+    if (mustTest) await tests.requireExecutables();
+    const deadline = { remainingLimits: () => ({ wallMs: testTimeoutMs, idleMs: task.body.limits.idleMs }), signal };
+    const verdict = {
+      ...(await tests.verify(await tests.readChange(merge.commit, merge.commit, signal), deadline)),
+      base,
+    };
+    signal.throwIfAborted();
+    for (const line of [...describeChecks(verdict), describeVerdict(verdict)]) reportProgress(line);
+    return toRecheckResult(task, head, verdict);
+  } finally {
+    await tests.close();
+  }
+}
+
+/** The summary goes into the description, and to the agent that fixes a failure. */
+export function toRecheckResult(task: Task, commit: CommitId, verdict: Verdict): AttemptResult {
+  const pull = existingBranchOf(task.body)?.pull ?? null;
+  const pullRequest = pull && { ...pull, state: 'open' as const };
+  const result = { branch: resultBranchOf(task), commit, pullRequest, verified: toVerifiedFlag(verdict) };
+  const summary = formatSummary(verdict);
+  return withVerdict({ type: 'done', result, costUsd: null, ...(summary && { summary }) }, verdict);
+}
+
+/** Shortens the output until the text fits. A cut through the text would leave a code block open. */
+function formatSummary(verdict: Verdict): string | undefined {
+  return [8_000, 2_000, 300]
+    .map((maxLength) =>
+      verdict.failures.map((failure) => ({ ...failure, output: clipMiddle(failure.output, maxLength) })),
+    )
+    .flatMap((failures) => formatVerdictSection({ ...verdict, failures }) ?? [])
+    .find((text) => text.length <= Limits.plan);
+}

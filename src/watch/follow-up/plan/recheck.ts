@@ -1,0 +1,116 @@
+/** A verdict belongs to two commits: the head, and the tip of the base branch. A recheck renews it, as late as it can. */
+import { baseDigits } from '../../../protocol/checks.ts';
+import {
+  addTimestampToKey,
+  isRecheck,
+  parsePullKey,
+  pullKey,
+  recheckedHeadOf,
+} from '../../../protocol/values/task-key.ts';
+import type { TaskJson } from '../../../view/task-json.ts';
+import { isEnded } from '../../../view/task-text.ts';
+import { hasRunChecks, holdCauseOf, type Work } from '../../../view/work.ts';
+import { describeHead } from '../../report/head-text.ts';
+import { followUpTitle } from '../prompt.ts';
+import { type ChecksNeed, type FollowUpContext, findMergeChecksNeed, toPullSource } from '../pull-to-task.ts';
+import { findWaitingRequest, isHeadTrusted } from './context.ts';
+import { type PlanInput, type PullAction, unlessPerformed } from './state.ts';
+
+/** The least time between two checks of a pull request that nobody waits for. */
+const lazyIntervalMs = 3_600_000;
+/** After this many rechecks without a verdict, the same two commits get another one only if a person asks. */
+const maxTries = 3;
+
+/** Returns 0 without a step. */
+export const endOf = (step: TaskJson | undefined): number =>
+  step === undefined ? 0 : Date.parse(step.attempts.at(-1)?.endedAt ?? step.createdAt);
+
+export const isVerdictCurrent = (work: Work | null, baseTip: string | null): boolean =>
+  baseTip !== null && work?.head?.checkedBy?.result?.base === baseTip.slice(0, baseDigits);
+
+const listRechecks = (work: Work | null): readonly TaskJson[] => work?.steps.filter(isRecheck) ?? [];
+
+export const findOpenRecheck = (work: Work | null): TaskJson | undefined =>
+  listRechecks(work).find((step) => !isEnded(step));
+
+const pairOf = ({ pull, baseTip }: PlanInput): string => `${pull.head}-${baseTip?.slice(0, baseDigits)}`;
+
+const listTries = (input: PlanInput): readonly TaskJson[] =>
+  listRechecks(input.work).filter(({ key }) => parsePullKey(key)?.event.id === pairOf(input));
+
+const isLazyRecheckDue = (work: Work, now: number): boolean => now - endOf(work.steps.at(-1)) >= lazyIntervalMs;
+
+/** Whether a recheck is on its way, or can be started. */
+export const canRecheck = (input: PlanInput): boolean =>
+  input.work?.head != null &&
+  input.baseTip !== null &&
+  (findOpenRecheck(input.work) !== undefined || listTries(input).length < maxTries);
+
+/** Whether the last two urgent rechecks were in vain, although nothing but the base branch has changed. */
+export function isOutrun({ work, canAutoMerge, now }: PlanInput): boolean {
+  const lastTwo = work?.steps.filter(isEnded).slice(-2) ?? [];
+  const wasInVain = (step: TaskJson): boolean =>
+    isRecheck(step) &&
+    step.priority === 'high' &&
+    hasRunChecks(step) &&
+    !holdCauseOf(step) &&
+    now - endOf(step) < lazyIntervalMs;
+  return canAutoMerge && lastTwo.every(wasInVain) && new Set(lastTwo.map(({ result }) => result?.base)).size === 2;
+}
+
+/**
+ * Returns what `planRecheck` depends on beside the pull request itself. The tip is part of it only where its next move
+ * matters at once. Otherwise each push to the base branch would make the poller read all pull requests.
+ */
+export function recheckStateOf(work: Work | null, baseTip: string | null, now: number): unknown {
+  const last = listRechecks(work).at(-1);
+  const isOld = work !== null && !isVerdictCurrent(work, baseTip);
+  const followsTip = holdCauseOf(work?.head?.checkedBy) === 'base' || (last && !hasRunChecks(last));
+  return [last?.id, last && isEnded(last), isOld && [isLazyRecheckDue(work, now), followsTip && baseTip]];
+}
+
+export function planRecheck(input: PlanInput, isInLine: boolean): PullAction | null {
+  const { pull, work, baseTip, askedAt, now } = input;
+  if (!work?.head || baseTip === null || !mayRecheck(input)) return null;
+  const isAsked = (askedAt ?? 0) > endOf(work.steps.at(-1));
+  const waitsForBase = pull.isDraft && holdCauseOf(work.head.checkedBy) === 'base';
+  const isUrgent = isAsked || isInLine || waitsForBase || work.head.verdict === 'unchecked';
+  const open = findOpenRecheck(work);
+  if (open !== undefined) {
+    const isTooLazy = isUrgent && open.priority === 'low' && open.state === 'open';
+    if (recheckedHeadOf(open) === pull.head && !isTooLazy) return null;
+    return { type: 'cancel', id: 'cancel', key: open.key, reason: 'a newer recheck replaces it' };
+  }
+  const isDue = !isVerdictCurrent(work, baseTip) && canRecheck(input) && (isUrgent || isLazyRecheckDue(work, now));
+  // A branch that is about to be updated gets its recheck afterwards.
+  if (!(isAsked || isDue) || (isInLine && pull.isBehind)) return null;
+  const firstKey = pullKey(pull.repository, pull.number, { kind: 'recheck', id: pairOf(input) });
+  const repeatedAt = isAsked ? askedAt : endOf(listTries(input).at(-1));
+  const key = repeatedAt ? addTimestampToKey(firstKey, repeatedAt) : firstKey;
+  const need = { kind: 'recheck' } as const;
+  const draft = {
+    key,
+    title: followUpTitle(pull, need),
+    prompt: 'Run the checks on the merge with the base branch.',
+    source: { ...toPullSource(pull, need), ...(input.trackedPull.task === null && { adopted: true as const }) },
+    base: pull.base,
+    priority: isUrgent ? ('high' as const) : ('low' as const),
+  };
+  return unlessPerformed(input, { type: 'submit', id: key, draft });
+}
+
+/** A step that is about to push brings its own verdict, and a merge queue tests the merge itself. */
+function mayRecheck(input: PlanInput): boolean {
+  const { pull, tasks, queueState, isMeshFull } = input;
+  const isAtWork = tasks.some(({ hasEnded }) => !hasEnded) || findWaitingRequest(input) !== null;
+  const hasMerge = pull.isMergeable !== false && !pull.isEmpty && !pull.pushObstacle;
+  return hasMerge && isHeadTrusted(input) && !isAtWork && !isMeshFull && queueState.type !== 'queued';
+}
+
+/** Returns a need if a recheck blames the change, unless an agent has given up on this commit already. */
+export function findRecheckNeed({ pull, work }: PlanInput, context: FollowUpContext): ChecksNeed | null {
+  if (!work?.head || holdCauseOf(work.head.checkedBy) !== 'change') return null;
+  const blaming = work.steps.filter((step) => step.result?.commit === pull.head && holdCauseOf(step) === 'change');
+  const need = blaming.every(isRecheck) ? findMergeChecksNeed(pull, [], context) : null;
+  return need && { ...need, recheckReport: describeHead(work.head) };
+}
