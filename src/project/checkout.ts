@@ -17,8 +17,8 @@ import type { Environment } from './environment/environment.ts';
 import type { Programs } from './environment/programs.ts';
 import { Services } from './environment/services/services.ts';
 import { declaresAnything, findTestJob } from './environment/test-job.ts';
-import { findToolRequests } from './environment/tools/requests.ts';
-import { type Toolchain, withToolchain } from './environment/tools/toolchain.ts';
+import { findToolRequests, type ToolRequest } from './environment/tools/requests.ts';
+import { type ProvidedTool, type Toolchain, withToolchain } from './environment/tools/toolchain.ts';
 import { ViewEnvironment } from './environment/view-environment.ts';
 import { findProjects, findProjectsForFolder, isInSideFolder, type Project } from './projects.ts';
 import type { ProjectSettings } from './settings.ts';
@@ -58,6 +58,7 @@ export interface StateBeforeChange {
   readonly baselineFiles: readonly GitFileEntry[] | undefined;
   readonly projects: readonly Project[];
   readonly installs: Installs;
+  readonly tools: readonly ProvidedTool[];
 }
 
 export interface SetupResult {
@@ -188,7 +189,20 @@ export class Checkout {
   }
 
   get initialState(): StateBeforeChange {
-    return { baselineFiles: this.#options.baselineFiles, projects: this.projects, installs: this.#installer.installs };
+    return {
+      baselineFiles: this.#options.baselineFiles,
+      projects: this.projects,
+      installs: this.#installer.installs,
+      tools: this.toolchain.tools,
+    };
+  }
+
+  /** A tool or a version that only the change asks for, and that this PC could not install. */
+  get missingNewTool(): ProvidedTool | undefined {
+    const { before = this.initialState } = this.#options;
+    const isOld = ({ name, range }: ToolRequest): boolean =>
+      before.tools.some(({ request }) => request.name === name && request.range === range);
+    return this.toolchain.tools.find(({ request, problem }) => problem !== null && !isOld(request));
   }
 
   /** False if the user has set or disabled the test command. */

@@ -7,6 +7,7 @@ import { createCommand } from '../../ecosystems/ecosystem.ts';
 import { Tree } from '../../ecosystems/tree.ts';
 import { Checkout } from '../../project/checkout.ts';
 import { describeEnvironment, listEnvironment, nameService } from '../../project/environment/report.ts';
+import { collide } from '../../project/environment/services/services.ts';
 import { declaresAnything, isSameCommand } from '../../project/environment/test-job.ts';
 import { withToolchain } from '../../project/environment/tools/toolchain.ts';
 import { toActivationScript, withTestShell } from '../../project/environment/variables.ts';
@@ -125,7 +126,11 @@ export class AttemptTests {
     const checks = this.#initialChecks.flatMap(({ testJob, ...check }) =>
       testJob && (declaresAnything(testJob) || check.ciCommand === 'used') ? [{ ...check, testJob }] : [],
     );
-    return [...new Map(checks.map((check) => [check.testJob, check])).values()].slice(0, maxPreparedJobs);
+    const unique = [...new Map(checks.map((check) => [check.testJob, check])).values()].slice(0, maxPreparedJobs);
+    return unique.filter(({ testJob: { job } }, index) => {
+      const earlier = unique.slice(0, index).flatMap(({ testJob }) => testJob.job.services);
+      return !job.services.some((service) => earlier.some((other) => collide(service, other)));
+    });
   }
 
   /** Runs the project's setup. If a step fails, the agent still starts, and its prompt mentions the failure. */

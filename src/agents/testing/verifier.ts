@@ -160,7 +160,10 @@ export class Verifier {
     if (this.#start?.revision.commit === baseline.commit) return this.#start;
     const name = createHash('sha256').update(formatRepository(task.body.repository)).digest('hex').slice(0, 16);
     const memory = new CheckMemory(join(home, 'checks', `${name}.json`));
-    const tools = `${sandboxes.name} ${await fingerprintTools(join(home, 'config.json'))}`;
+    // What fails for lack of a tool may work once its install has.
+    const installed = this.#agentCheckout.toolchain.tools.filter(({ source }) => source === 'installed');
+    const versions = installed.map(({ request, version }) => ` ${request.name} ${version}`).join('');
+    const tools = `${sandboxes.name} ${await fingerprintTools(join(home, 'config.json'))}${versions}`;
     const environment = await this.#workflows.readEnvironment();
     this.#start = new StartingCommit(this.#toRevision(baseline, 'without the change, '), environment, memory, tools);
     return this.#start;

@@ -17,7 +17,7 @@ import {
   stepDirOf,
   toShellLine,
 } from './step-runner.ts';
-import { listCommandsBefore, prepares, type TestJob } from './test-job.ts';
+import { listCommandsBefore, namesService, prepares, type TestJob } from './test-job.ts';
 import type { TestShell, Variables } from './variables.ts';
 
 export type PreparingRun = {
@@ -26,6 +26,8 @@ export type PreparingRun = {
   readonly declaredIn: string;
   /** If not, a part of it may have worked before a failure. */
   readonly isOneCommand: boolean;
+  /** The tracked files of settings that it has changed. */
+  readonly overwrittenPaths?: readonly string[];
 } & (
   | { readonly type: 'passed' }
   | { readonly type: 'dropped'; readonly why: Findings['droppedSteps'][string] }
@@ -43,6 +45,8 @@ export interface PreparationRequest {
   readonly testJob: TestJob;
   /** The test commands of CI, if they take the place of the project's own. */
   readonly ciCommands: readonly TestJob[];
+  /** Whether the peer provides the job's services. CI's settings for them then win over the person's. */
+  readonly hasServices: boolean;
   readonly findings: Findings;
   readonly deadline: Deadline;
 }
@@ -52,8 +56,10 @@ type StepOutcome = StepResult & { readonly exported: Variables };
 /** The peer's own script sets these, or the shell does. */
 const shellNamePattern = /^(?:_|SHLVL|(?:OLD)?PWD|PS1)$/;
 
+/** A step may overwrite settings, and a migration dumps its schema. With other code, the tests would not see the commit. */
 const decidesTests = (path: string): boolean =>
-  isTestFile(path) || ecosystems.some(({ sources, inputs }) => sources.test(path) || inputs.test(path));
+  !/(?:^|\/)db\/\w*schema\.rb$/.test(path) &&
+  (isTestFile(path) || ecosystems.some(({ sources, inputs }) => sources.test(path) || inputs.test(path)));
 
 /** Prepares one view. A step that several projects need runs once. */
 export class Preparer {
@@ -110,6 +116,12 @@ export class Preparer {
     };
     return {
       variables: withoutShards({ ...signsOfCi, ...env, ...others }),
+      serviceNames: Object.entries({ ...env, ...others })
+        .filter(
+          ([, value]) =>
+            request.hasServices && (namesService(value, testJob.job) || /localhost|127\.0\.0\.1/.test(value)),
+        )
+        .map(([name]) => name),
       pathDirs: [...addedDirs, ...pathDirs],
       ciLine: ciCommands.map(toCiLine).join(' &&\n'),
     };
@@ -142,7 +154,12 @@ export class Preparer {
       testCommand === undefined
         ? rest
         : `${dump('before')}; trap ${shellQuote([...exports, dump('after')].join('; '))} EXIT\n${rest} :`;
-    const command = { name, line: this.#toGuardedLine({ ...step, script }), folder: '', program: null };
+    const command = {
+      name,
+      line: this.#toGuardedLine({ ...step, script }, request.hasServices ? [] : this.#checkout.lentPaths),
+      folder: '',
+      program: null,
+    };
     const run = {
       id,
       command: { ...command, folder: step.folder },
@@ -156,10 +173,12 @@ export class Preparer {
       return null;
     }
     const failure = await this.#checkout.shell.run('prepare', command, deadline, true);
-    const paths = await this.#restoreSources(step, deadline);
+    const overwrittenPaths = (await readStepFile(this.#checkout, step, 'changed')).split('\0').filter(Boolean);
+    const paths = overwrittenPaths.filter(decidesTests);
+    if (paths.length > 0) await this.#restoreFiles(step, deadline);
     if (paths.length > 0) this.runs.push({ ...run, type: 'rewrote', paths });
-    else if (failure === null) this.runs.push({ ...run, type: 'passed' });
-    else if (!step.mayFail) this.runs.push({ ...run, type: 'failed', failure });
+    else if (failure === null) this.runs.push({ ...run, type: 'passed', overwrittenPaths });
+    else if (!step.mayFail) this.runs.push({ ...run, type: 'failed', failure, overwrittenPaths });
     const files = await readCommandFiles(this.#checkout, step);
     const outcome = { ...files, hasPassed: failure === null, exported: await this.#readExported(step) };
     this.#outcomes.set(id, outcome);
@@ -173,9 +192,9 @@ export class Preparer {
   }
 
   /** Lists the tracked files that the step changes, and gives the person's lent files their content back. */
-  #toGuardedLine(step: RunStep): string {
+  #toGuardedLine(step: RunStep, lentPaths: readonly string[]): string {
     const dir = shellQuote(stepDirOf(this.#checkout, step));
-    const lentFiles = this.#checkout.lentPaths.map((path) => shellQuote(`./${path}`));
+    const lentFiles = lentPaths.map((path) => shellQuote(`./${path}`));
     return [
       `rm -rf ${dir}; mkdir -p ${dir}`,
       `{ cp -p .git/index ${dir}/index && ${this.#gitFor(step)} add --update; } 2> /dev/null`,
@@ -188,14 +207,10 @@ export class Preparer {
     ].join('\n');
   }
 
-  /** A step may overwrite a tracked file of settings. If it changes code, the tests would not see the commit. */
-  async #restoreSources(step: RunStep, deadline: Deadline): Promise<readonly string[]> {
-    const paths = (await readStepFile(this.#checkout, step, 'changed')).split('\0').filter(decidesTests);
-    if (paths.length === 0) return [];
+  async #restoreFiles(step: RunStep, deadline: Deadline): Promise<void> {
     const git = this.#gitFor(step);
     const line = `${git} diff --name-only --ignore-submodules -z | ${git} checkout-index --force -z --stdin`;
     await this.#checkout.shell.run('prepare', { name: 'git restore', line, folder: '', program: null }, deadline);
-    return paths;
   }
 
   /** Returns what the step has exported. `PATH` has only the new folders. */

@@ -37,7 +37,8 @@ function describeTool({ request, version, fits, problem }: ProvidedTool): Enviro
   return { ...row, state: 'broken', text, tail: problem.tail };
 }
 
-export const nameService = ({ service }: ServiceStatus): string => service.image.replace(/@.*/, '') || service.name;
+export const nameService = ({ service }: Pick<ServiceStatus, 'service'>): string =>
+  service.image.replace(/@.*/, '') || service.name;
 
 function describeService(status: ServiceStatus): EnvironmentRow {
   const row = { kind: 'service', declaredIn: status.service.declaredIn } as const;
@@ -61,8 +62,10 @@ function describeStep(run: PreparingRun): EnvironmentRow {
   const row = { kind: 'step', declaredIn: run.declaredIn } as const;
   const name = code(run.command.name);
   switch (run.type) {
-    case 'passed':
-      return { ...row, state: 'works', text: name };
+    case 'passed': {
+      const paths = list((run.overwrittenPaths ?? []).map(code));
+      return { ...row, state: 'works', text: paths === '' ? name : `${name} (it overwrites ${paths})` };
+    }
     case 'failed':
       return { ...row, state: 'broken', text: `${name} (it ${run.failure.exitDescription})`, tail: run.failure.tail };
     case 'rewrote':

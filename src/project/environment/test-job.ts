@@ -28,24 +28,50 @@ export const runStepsOf = ({ steps }: WorkflowJob): readonly RunStep[] => steps.
 /** Whether a person has written it for the mesh. */
 export const isWrittenDown = ({ job }: TestJob): boolean => job.id.startsWith(`${checksFile}:`);
 
+type TestCommand = Pick<TestJob, 'job' | 'step' | 'command'>;
+
 export function listTestJobs(jobs: readonly WorkflowJob[]): readonly TestJob[] {
-  const groups = Map.groupBy(jobs, ({ path, group }) => `${path} ${group}`);
-  return [...groups.values()].flatMap((entries) =>
-    entries.flatMap((job) =>
-      findTestCommands(job).map(({ step, command }): TestJob => {
-        const twins = entries.flatMap(runStepsOf).filter(({ id }) => id === step.id);
-        const shardVariables = Object.entries(step.env)
-          .filter(([name, value]) => twins.some(({ env }) => env[name] !== value) && !namesService(value, job))
-          .map(([name]) => name);
-        const isShard = twins.some(({ commands }) => !commands.some(({ text }) => text === command.text));
-        return { job, step, command, shardVariables, isShard };
-      }),
-    ),
-  );
+  const all = jobs.flatMap((job) => findTestCommands(job).map(({ step, command }) => ({ job, step, command })));
+  const variablesOf = new Map(all.map((one) => [one, listVariables(one)]));
+  return all.map((one): TestJob => {
+    const { job, step, command } = one;
+    const entries = all.filter(
+      (other) => other.job.path === job.path && other.job.group === job.group && other.step.id === step.id,
+    );
+    const siblings = all.filter(
+      (other) => other.command.text === command.text && other.command.folder === command.folder,
+    );
+    const differs = (name: string, value: string): boolean =>
+      entries.some((other) => other.job !== job && variablesOf.get(other)?.[name] !== value) ||
+      siblings.some((other) => (variablesOf.get(other)?.[name] ?? value) !== value);
+    const shardVariables = Object.entries(variablesOf.get(one) ?? {})
+      .filter(
+        ([name, value]) =>
+          (differs(name, value) && !namesService(value, job)) ||
+          (name === 'PYTEST_ADDOPTS' && value.split(' ').some(isSelector)),
+      )
+      .map(([name]) => name);
+    const isShard = entries.some((other) => !other.step.commands.some(({ text }) => text === command.text));
+    return { ...one, shardVariables, isShard };
+  });
 }
 
+/** Those of the step, and as far as the words tell, those that commands before the tests set. */
+function listVariables(one: TestCommand): Readonly<Record<string, string>> {
+  const texts = listCommandsBefore(one).flatMap(({ commands }) => commands.map(({ text }) => text));
+  const written = texts
+    .filter((text) => /^export |GITHUB_ENV/.test(text))
+    .flatMap((text) => [...text.matchAll(/\b(\w+)=(\S*)/g)].map(([, name, value]) => [name, value]));
+  return { ...Object.fromEntries(written), ...one.step.env };
+}
+
+const isSelector = (word: string): boolean =>
+  /^--?(?:shard|splits?|group|partition|k|m|run|short|grep|filter|project|pl|Dtest|changed|onlyChanged|ignore|deselect|testsuite|exclude[\w-]*|tag|testPath\w+)(?:=|$)/.test(
+    word,
+  );
+
 /** `DB: postgres` in a matrix chooses a database, and not a part of the tests. */
-const namesService = (value: string, { services }: WorkflowJob): boolean =>
+export const namesService = (value: string, { services }: WorkflowJob): boolean =>
   services.some(
     ({ name, env, ports }) =>
       value.includes(name) || [...Object.values(env), ...Object.values(ports).map(String)].includes(value),
@@ -121,6 +147,7 @@ export function findTestJob(testJobs: readonly TestJob[], project: Subject): Tes
       job.services.length > 0 && !Object.values(step.env).some((value) => /sqlite/i.test(value)),
       project.suites.some((suite) => isSameCommand(command, suite)),
       isPlain(command),
+      job.services.length > 0 && Object.values(step.env).some((value) => namesService(value, job)),
       // A job that installs or sets more is a variant, such as one with the oldest dependencies.
       !declaresAnything(one),
     ];
@@ -131,6 +158,12 @@ export function findTestJob(testJobs: readonly TestJob[], project: Subject): Tes
     .map((one) => ({ one, rank: rankOf(one) }));
   return ranked.toSorted((a, b) => b.rank.localeCompare(a.rank))[0]?.one;
 }
+
+/** Returns a service that CI has for some tests of the project, but not in the chosen job. */
+export const findOtherService = (testJobs: readonly TestJob[], { job }: TestJob, project: Subject) =>
+  job.services.length > 0
+    ? undefined
+    : testJobs.filter((one) => mayTest(one, project) && !needsBrowser(one)).flatMap((one) => one.job.services)[0];
 
 /** The commands that take the place of the project's own: all in the job that test the same folder in the same way. */
 export const listCiCommands = (testJobs: readonly TestJob[], { job, command }: TestJob): readonly TestJob[] =>
@@ -166,11 +199,11 @@ function selectsTests({ words }: ScriptCommand, tree: Tree): boolean {
     const selected = testFiles.filter((file) => file === path || isInFolder(file, path));
     return selected.length > 0 && selected.length < testFiles.length;
   };
-  const selector =
-    /^--?(?:shard|splits?|group|partition|k|run|grep|filter|project|pl|Dtest|changed|onlyChanged)(?:=|$)/;
-  return words
+  // The `-m` of Python names a program, and that of pytest selects.
+  const args = words
     .slice(1)
-    .some((word) => selector.test(word) || (word !== 'test' && !word.endsWith('.sh') && isPart(word)));
+    .filter((word, index) => word !== '-m' || !/^(?:pytest|unittest|coverage)$/.test(words[index + 2] ?? ''));
+  return args.some((word) => isSelector(word) || (word !== 'test' && !word.endsWith('.sh') && isPart(word)));
 }
 
 /** Installs of the project's own packages, and of package managers. The warm checkout and the toolchain have those. */
@@ -183,21 +216,26 @@ const ownInstallPatterns = [
 ];
 /** The project's row builds what its tests need. An application may also migrate with what it has built. */
 const buildPattern =
-  /^(?:(?:p?npm|yarn|bun)(?: run)? build(?: |$)|(?:go|cargo|dotnet|uv) (?:build|doc)|cargo test|(?:\.\/)?(?:mvnw?|gradlew?) |cmake |make(?: (?:all|build|-j\S*))*$|python3? -m build)/;
+  /^(?:(?:p?npm|yarn|bun)(?: run)? (?:build(?: |$)|docs?\b|bench|size|pack)|(?:npx )?(?:tsc|playwright install)\b|(?:go|cargo|dotnet|uv) (?:build|doc)|cargo test|(?:\.\/)?(?:mvnw?|gradlew?) |cmake |make(?: (?:all|build|-j\S*))*$|python3? -m build)/;
 
 /** Whether a command before the tests runs before them here. `asCi` is for CI's own test command. */
-export function prepares(command: ScriptCommand, { services }: WorkflowJob, asCi: boolean): boolean {
+export function prepares(command: ScriptCommand, { id, services }: WorkflowJob, asCi: boolean): boolean {
   const line = command.words.join(' ');
   // In the agent's clone, `git checkout` or `git clean` would lose work.
-  if (!['other', 'install'].includes(findRole(command)) || /^git (?!config --global)/.test(line)) return false;
+  if (
+    !['other', 'install'].includes(findRole(command)) ||
+    /(?:^|[\s;&|(])git (?!config --global|rev-parse|describe|log)/.test(command.text)
+  )
+    return false;
   return (
     asCi ||
+    id.startsWith(`${checksFile}:`) ||
     !(ownInstallPatterns.some((pattern) => pattern.test(line)) || (services.length === 0 && buildPattern.test(line)))
   );
 }
 
 /** Returns the commands before the tests, by step. The last step is that of the tests. */
-export function listCommandsBefore({ job, step: testStep, command }: TestJob) {
+export function listCommandsBefore({ job, step: testStep, command }: TestCommand) {
   const steps = runStepsOf(job);
   return steps.slice(0, steps.indexOf(testStep) + 1).map((step) => ({
     step,

@@ -12,13 +12,15 @@ export type Variables = Readonly<Record<string, string>>;
 /** What the shell of the tests has beyond that of the sandbox. */
 export interface TestShell {
   readonly variables: Variables;
+  /** The variables that lead to a service of the sandbox. The person's own values would lead to their own database. */
+  readonly serviceNames: readonly string[];
   /** They go before the PATH. */
   readonly pathDirs: readonly string[];
 }
 
 /** Names that could change an agent's key, model or address, or the program that holds them. */
 const agentNamePattern =
-  /^(?:ANTHROPIC|CLAUDE|OPENAI|CODEX|COPILOT|OPENCODE|OPENROUTER|GEMINI|GOOGLE|GOOSE|AIDER|QWEN|OLLAMA|LLM|MISTRAL|GROQ|DEEPSEEK|XAI|AWS|AZURE|GH|GIT|MCP|OTEL|LD|DYLD|XDG|SSL|BUN|BASH|DISABLE)_|^NODE_(?!ENV$)|(?:^|_)MODEL$|^(?:GITHUB_TOKEN|ENV|SHELLOPTS|PYTHONHOME|MAX_THINKING_TOKENS|API_TIMEOUT_MS)$/;
+  /^(?:ANTHROPIC|CLAUDE|OPENAI|CODEX|COPILOT|OPENCODE|OPENROUTER|GEMINI|GOOGLE|GOOSE|AIDER|QWEN|OLLAMA|LLM|MISTRAL|GROQ|DEEPSEEK|XAI|AWS|AZURE|GH|GIT|MCP|OTEL|LD|DYLD|XDG|SSL|BUN|BASH|DISABLE|VERTEX|CLOUD_ML|LITELLM|CURSOR)_|_CA_BUNDLE$|^NODE_(?!ENV$)|(?:^|_)MODEL$|^(?:GITHUB_TOKEN|ENV|SHELLOPTS|PYTHONHOME|MAX_THINKING_TOKENS|API_TIMEOUT_MS)$/;
 
 /** The sandbox's own. */
 const isReserved = (name: string): boolean =>
@@ -31,10 +33,10 @@ const entriesOf = (variables: Variables) => Object.entries(variables).filter(([n
 
 export const toExports = (variables: Variables): string => entriesOf(variables).map(toExport).join('\n');
 
-/** The lines that turn a shell into that of the tests. What the PC passes on with `passEnv` wins, except over a dummy key. */
-export function toActivationScript({ variables, pathDirs }: TestShell): string {
+/** The lines that turn a shell into that of the tests. What the PC passes on with `passEnv` wins, except over a dummy key or a service. */
+export function toActivationScript({ variables, serviceNames, pathDirs }: TestShell): string {
   const lines = entriesOf(variables).map(([name, value]) =>
-    /^(?:TZ|LANG|LC_\w+|(?:ANTHROPIC|OPENAI)_\w+)$/.test(name)
+    serviceNames.includes(name) || /^(?:TZ|LANG|LC_\w+|(?:ANTHROPIC|OPENAI)_\w+)$/.test(name)
       ? toExport([name, value])
       : `[ -n "\${${name}+set}" ] || ${toExport([name, value])}`,
   );
@@ -55,7 +57,7 @@ export async function withTestShell(sandbox: Sandbox, shell: TestShell, file: st
   return withConfine(sandbox, (command, needs, paths) => {
     // A `--command` in Python needs its own packages, which the project's virtual environment would hide.
     const isPython = command.args[0] === '-c' && /^\S*(?:python[\d.]*|\.py)(?:\s|$)/.test(command.args[1] ?? '');
-    const script = `${toActivationScript({ variables, pathDirs: isPython ? [] : shell.pathDirs })}exec "$@"`;
+    const script = `${toActivationScript({ ...shell, variables, pathDirs: isPython ? [] : shell.pathDirs })}exec "$@"`;
     // A CLI that can read a login must not find its own programs in the clone.
     const launch = needs.login === undefined && {
       file: '/bin/sh',

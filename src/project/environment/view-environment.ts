@@ -5,6 +5,7 @@ import type { WorkflowJob } from '../workflows/workflow.ts';
 import { canPrepare, type Environment, type Findings } from './environment.ts';
 import { type Preparation, Preparer, type PreparingRun } from './preparation.ts';
 import type { ServiceStatus, Services } from './services/services.ts';
+import { findServiceKind } from './services/table.ts';
 import type { StepHost } from './step-runner.ts';
 import { declaresAnything, listCiCommands, type TestJob } from './test-job.ts';
 import type { ProvidedTool } from './tools/toolchain.ts';
@@ -25,7 +26,11 @@ interface JobReport extends Pick<WorkflowJob, 'name' | 'path'> {
   readonly leftToCi: readonly string[];
 }
 
-const noPreparation: Preparation = { variables: {}, pathDirs: [], ciLine: 'false' };
+/** The tracked files that the tests see as CI writes them, and not as the commit has them. */
+export const listOverwrittenPaths = ({ steps }: EnvironmentReport): readonly string[] =>
+  steps.flatMap(({ overwrittenPaths = [] }) => overwrittenPaths);
+
+const noPreparation: Preparation = { variables: {}, serviceNames: [], pathDirs: [], ciLine: 'false' };
 
 /** Provides an environment in one view. The agent's clone, the tests, the proof and `peer doctor` all get it here. */
 export class ViewEnvironment {
@@ -48,9 +53,10 @@ export class ViewEnvironment {
   async prepare(testJob: TestJob, asCi: boolean, findings: Findings, deadline: Deadline): Promise<Preparation> {
     await this.services.start(testJob.job.services, deadline.signal);
     const ciCommands = asCi ? listCiCommands(this.declared.testJobs, testJob) : [];
+    const hasServices = this.declared.servicesStartedBy === 'peer' && testJob.job.services.some(findServiceKind);
     const isNeeded = canPrepare(this.declared, testJob) && (asCi || declaresAnything(testJob));
     const preparation = isNeeded
-      ? await this.#preparer.prepare({ testJob, ciCommands, findings, deadline })
+      ? await this.#preparer.prepare({ testJob, ciCommands, hasServices, findings, deadline })
       : noPreparation;
     this.#preparations.set(testJob, preparation);
     return preparation;
@@ -74,6 +80,7 @@ export class ViewEnvironment {
       .map((path) => posix.join(commandsCloneDir, path));
     return {
       variables: Object.assign({}, ...preparations.toReversed().map(({ variables }) => variables)),
+      serviceNames: preparations.flatMap(({ serviceNames }) => serviceNames),
       pathDirs: [...new Set([...preparations.flatMap(({ pathDirs }) => pathDirs), ...venvDirs])],
     };
   }

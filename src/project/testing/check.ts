@@ -5,6 +5,7 @@ import type { TestJob } from '../environment/test-job.ts';
 import type { Project } from '../projects.ts';
 import type { CommandFailure } from '../shell/shell.ts';
 import type { TestCount } from '../shell/test-count.ts';
+import type { DeclaredService, RunStep } from '../workflows/workflow.ts';
 
 /** Why a check did not run, or may fail. `subject` names the host, service, variable or the like. */
 export type CheckCause = { readonly code: CheckReason; readonly subject: string };
@@ -22,6 +23,10 @@ export interface Check {
   readonly isRequired: boolean;
   /** The job of CI whose environment these tests get. */
   readonly testJob?: TestJob | undefined;
+  /** That job's steps with other tests of the same project. */
+  readonly otherTestSteps?: readonly RunStep[];
+  /** A service that only another job has for the project's tests. */
+  readonly otherService?: DeclaredService | undefined;
   /** `spare`: that job's command may replace this one. `used`: it has. */
   readonly ciCommand?: 'spare' | 'used';
 }

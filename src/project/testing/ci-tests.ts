@@ -8,15 +8,18 @@ import { isInFolder, type Tree } from '../../ecosystems/tree.ts';
 import { canPrepare, type Environment, noFindings } from '../environment/environment.ts';
 import { plainInstallPattern } from '../environment/step-runner.ts';
 import {
+  findOtherService,
   findTestJob,
   isSameCommand,
   isWhole,
   isWrittenDown,
   listCiCommands,
   listPreparingCommands,
+  runStepsOf,
   type TestJob,
 } from '../environment/test-job.ts';
 import type { Project } from '../projects.ts';
+import type { RunStep } from '../workflows/workflow.ts';
 import type { Check, CheckRun } from './check.ts';
 import { type CheckPlan, type PlanRequest, toCheck } from './plan.ts';
 
@@ -52,13 +55,23 @@ function withTestJob(check: Check, { environment, findings = noFindings }: Reque
   // The suite of a workspace's member has a folder of its own.
   const subject = { ...project, tree: project.tree.root.subtree(command.folder), suites: [command] };
   const testJob = findTestJob(environment.testJobs, subject);
-  if (testJob === undefined || !mayReplace(testJob, subject, environment)) return { ...check, testJob };
+  if (testJob === undefined) return check;
+  const otherTestSteps = listCiCommands(environment.testJobs, testJob)
+    .filter((one) => one !== testJob || !isSameCommand(one.command, command))
+    .map(({ step }) => step);
+  const joined = {
+    ...check,
+    testJob,
+    otherTestSteps,
+    otherService: findOtherService(environment.testJobs, testJob, subject),
+  };
+  if (!mayReplace(testJob, subject, environment)) return joined;
   if (findings.ciSuiteIds.includes(id))
-    return { ...check, testJob, command: toCiCommand(testJob, environment), ciCommand: 'used' };
+    return { ...joined, otherTestSteps: [], command: toCiCommand(testJob, environment), ciCommand: 'used' };
   const countSteps = (asCi: boolean): number =>
     listPreparingCommands(testJob, asCi).filter(({ text }) => !plainInstallPattern.test(text)).length;
   const differs = !isSameCommand(testJob.command, command) || countSteps(true) > countSteps(false);
-  return { ...check, testJob, ...(differs && { ciCommand: 'spare' }) };
+  return { ...joined, ...(differs && { ciCommand: 'spare' }) };
 }
 
 const mayReplace = (testJob: TestJob, project: Project, environment: Environment): boolean =>
@@ -95,12 +108,13 @@ export const repeatsTestJob = ({ testJob, ciCommand, command }: Check): boolean 
   (ciCommand === 'used' || isSameCommand(testJob.command, command));
 
 /**
- * Returns the job that must pass too, before these tests verify a change. Tests that skip themselves although their
+ * Returns the steps of the test job that must pass too, before these tests verify a change. Tests that skip themselves although their
  * services run may be the very ones that the job's own command switches on.
  */
-export function findNeededJob({ check, tests, type }: CheckRun): TestJob | undefined {
-  const { testJob, project, command } = check;
-  if (testJob === undefined || project === null || type === 'failed') return undefined;
-  if (check.ciCommand === 'used' || isSameCommand(testJob.command, command)) return undefined;
-  return isWrittenDown(testJob) || (testJob.job.services.length > 0 && (tests?.skipped ?? 0) > 0) ? testJob : undefined;
+export function findNeededSteps({ check, tests, type }: CheckRun): readonly RunStep[] {
+  const { testJob, project, otherTestSteps = [] } = check;
+  if (testJob === undefined || project === null || type === 'failed') return [];
+  const steps = runStepsOf(testJob.job);
+  if (isWrittenDown(testJob)) return steps.slice(steps.indexOf(testJob.step)).filter(({ mayFail }) => !mayFail);
+  return testJob.job.services.length > 0 && (tests?.skipped ?? 0) > 0 ? otherTestSteps : [];
 }

@@ -3,9 +3,11 @@ import { checksFile } from '../../git/commit/workflows.ts';
 import { maxSubjectBytes, type TestProblem } from '../../protocol/causes.ts';
 import { CheckResults } from '../../protocol/checks.ts';
 import { nameService } from '../environment/report.ts';
+import type { ProvidedTool } from '../environment/tools/toolchain.ts';
 import type { EnvironmentReport } from '../environment/view-environment.ts';
+import type { RunStep, WorkflowJob } from '../workflows/workflow.ts';
 import { type CheckRun, formatWithFolder } from './check.ts';
-import { findNeededJob } from './ci-tests.ts';
+import { findNeededSteps } from './ci-tests.ts';
 import type { JobRun } from './job.ts';
 import { hasLostCount, type JudgeInput, type Judgement, judge } from './judge.ts';
 import type { CheckPlan } from './plan.ts';
@@ -18,6 +20,7 @@ export interface VerdictInput extends JudgeInput {
   readonly runs: readonly CheckRun[];
   readonly jobRuns: readonly JobRun[];
   readonly environment?: EnvironmentReport;
+  readonly missingNewTool?: ProvidedTool | undefined;
 }
 
 type Row = Judgement & CheckReport;
@@ -60,6 +63,11 @@ function decide(input: VerdictInput): Verdict {
     .flatMap(({ result, failure }) => (result === 'failed' && failure ? [failure] : []));
   // Checks that share an install or a build share its failure.
   const failures = [...new Map(blamed.map((one) => [`${one.folder} ${one.command}`, one])).values()];
+  if (input.missingNewTool !== undefined) {
+    const { name, version } = input.missingNewTool.request;
+    const problem = { code: 'missing-version', subject: toProblemSubject(`${name} ${version ?? ''}`) };
+    return createVerdict(failures.length > 0 ? 'failed' : 'not-run', { checks, failures, problem });
+  }
   if (failures.length > 0) return createVerdict('failed', { checks, failures });
   const mistake = input.environment?.mistake;
   const removal = testRows.find(({ result }) => result === 'removed');
@@ -116,23 +124,34 @@ function judgeJob({ job, runs, leftToCi, isCutOff, brokenCause }: JobRun, input:
 }
 
 /** Skipped is not passed. Returns why a suite without a failure has not tested what CI does. */
-function findGap(run: CheckRun, { jobRuns, plan, baseRuns }: VerdictInput): TestProblem | undefined {
+function findGap(run: CheckRun, input: VerdictInput): TestProblem | undefined {
   const { check, tests, missingService } = run;
   if (check.kind !== 'test') return undefined;
-  if (hasLostCount(run, baseRuns.get(check.id))) return { code: 'no-count', subject: check.command.name };
+  if (hasLostCount(run, input.baseRuns.get(check.id))) return { code: 'no-count', subject: check.command.name };
   // An unknown number of skipped tests is not zero.
   const mayHaveSkipped = tests?.skipped === undefined ? missingService?.type === 'failed' : tests.skipped > 0;
   if (missingService !== undefined && mayHaveSkipped)
     return { code: 'ci-service', subject: nameService(missingService) };
-  const needed = findNeededJob(run);
-  if (needed === undefined) return undefined;
-  const jobRun = jobRuns.find(({ job }) => job.id === needed.job.id);
-  // Either its filter of paths leaves this change out, or another suite has run its command.
-  if (jobRun === undefined && !plan.skipped.some(({ name }) => [needed.job.name, needed.job.group].includes(name)))
-    return undefined;
-  const id = stepIdOf(needed.job, needed.step);
-  if (jobRun?.job.checkIds.includes(id) === false) return undefined;
-  const step = jobRun?.runs.find((one) => one.check.id === id);
-  if (step?.type === 'passed' && step.missingService?.type !== 'failed') return undefined;
-  return (step?.type === 'failed' && step.failure.obstacle) || { code: 'test-job', subject: needed.job.name };
+  const { testJob, otherService } = check;
+  if (testJob === undefined) return undefined;
+  if (otherService !== undefined && mayHaveSkipped)
+    return { code: 'ci-service', subject: nameService({ service: otherService }) };
+  const address = testJob.step.missingEnv.find((name) => /DATABASE|DB_|_DB|DSN|POSTGRES|MYSQL|MONGO|REDIS/.test(name));
+  if (address !== undefined && mayHaveSkipped) return { code: 'ci-variable', subject: address };
+  return findNeededSteps(run)
+    .map((step) => findWhyNotPassed(testJob.job, step, input))
+    .find(Boolean);
+}
+
+function findWhyNotPassed(job: WorkflowJob, step: RunStep, { jobRuns, plan }: VerdictInput): TestProblem | undefined {
+  const id = stepIdOf(job, step);
+  const jobRun = jobRuns.find((one) => one.job.id === job.id);
+  const isSkipped = plan.skipped.some(
+    ({ name, result }) => result === 'not-run' && [job.name, job.group].includes(name),
+  );
+  // Otherwise the step has run with the tests, or the job's filter of paths leaves this change out.
+  if (!(jobRun?.job.checkIds.includes(id) ?? isSkipped)) return undefined;
+  const run = jobRun?.runs.find(({ check }) => check.id === id);
+  if (run?.type === 'passed' && run.missingService?.type !== 'failed') return undefined;
+  return (run?.type === 'failed' && run.failure.obstacle) || { code: 'test-job', subject: job.name };
 }

@@ -6,7 +6,7 @@ import type { Checkout, SetupResult } from '../checkout.ts';
 import { type Findings, noFindings } from '../environment/environment.ts';
 import type { PreparingRun } from '../environment/preparation.ts';
 import { toActivationScript } from '../environment/variables.ts';
-import type { EnvironmentReport } from '../environment/view-environment.ts';
+import { type EnvironmentReport, listOverwrittenPaths } from '../environment/view-environment.ts';
 import { type CommandFailure, type CommandResult, type Deadline, limitDeadline } from '../shell/shell.ts';
 import { type Check, type CheckRun, checkIdOf } from './check.ts';
 import { hasRunProjectTests } from './ci-tests.ts';
@@ -24,6 +24,7 @@ export interface TestRequest extends Pick<PlanRequest, 'changedPaths' | 'finding
 
 export interface TestedView {
   readonly environment: EnvironmentReport;
+  readonly missingNewTool: Checkout['missingNewTool'];
   readonly setup: SetupResult;
   readonly plan: CheckPlan;
   readonly runs: readonly CheckRun[];
@@ -55,7 +56,14 @@ export async function runTests(checkout: Checkout, request: TestRequest): Promis
   const environment = checkout.environment.report;
   const missingService = environment.services.find(({ type }) => type === 'failed');
   const preparingRuns = environment.steps.flatMap(toCheckRun).map((run) => ({ ...run, missingService }));
-  return { setup, plan, runs: [...ownRuns, ...preparingRuns, ...runs], durationMs, environment };
+  return {
+    setup,
+    plan,
+    runs: [...ownRuns, ...preparingRuns, ...runs],
+    durationMs,
+    environment,
+    missingNewTool: checkout.missingNewTool,
+  };
 }
 
 /** A preparing step that does not pass is judged like a step of a job: the change may have broken a migration. */
@@ -89,7 +97,8 @@ export async function runChecks(
     const ended = await runCheck(checkout, check, builds, findings, deadline);
     const [missingService] = check.testJob ? checkout.environment.findMissingServices(check.testJob.job) : [];
     const run = { ...ended, missingService };
-    const paths = await findRewrittenPaths();
+    const overwrittenPaths = listOverwrittenPaths(checkout.environment.report);
+    const paths = (await findRewrittenPaths()).filter((path) => !overwrittenPaths.includes(path));
     runs.push(run.type === 'passed' && paths.length > 0 ? { ...run, type: 'rewrote', paths } : run);
   }
   return runs;

@@ -113,7 +113,7 @@ export class StartingCommit {
       const tested = await this.#withCheckout(deadline, isRehearsal, (checkout) =>
         runTests(checkout, { ...request, findings, ...(only && { ids: only }) }),
       );
-      this.#dropSteps(tested);
+      this.#dropSteps(tested, deadline);
       // The tests may have seen what such a step has built from the changed sources.
       return tested.environment.steps.some(({ type }) => type === 'rewrote') ? runWith(ciSuiteIds, only) : tested;
     };
@@ -126,10 +126,13 @@ export class StartingCommit {
     return view;
   }
 
-  #dropSteps({ environment, runs }: TestedView): void {
+  #dropSteps({ environment, runs }: TestedView, deadline: Deadline): void {
     for (const { id, type, isOneCommand } of environment.steps) {
       const run = runs.find(({ check }) => check.id === id);
-      const cannotWork = run && (isTimeout(run) || (isOneCommand && findWhyBroken(run, this.revision.tree) !== null));
+      const cannotWork =
+        run &&
+        ((isTimeout(run) && deadline.remainingLimits().wallMs > 1) ||
+          (isOneCommand && findWhyBroken(run, this.revision.tree) !== null));
       if (type === 'rewrote' || cannotWork)
         this.#remember({
           droppedSteps: { ...this.findings.droppedSteps, [id]: type === 'rewrote' ? 'rewrites' : 'fails' },

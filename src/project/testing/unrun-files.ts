@@ -1,5 +1,6 @@
 import { basename } from 'node:path';
 import { ecosystems, isTestFile } from '../../ecosystems/table.ts';
+import { listOverwrittenPaths } from '../environment/view-environment.ts';
 import type { CheckRun } from './check.ts';
 import { toProblemSubject, type Verdict } from './verdict.ts';
 
@@ -20,7 +21,9 @@ const isProse = (path: string): boolean => /\.(?:md|rst)$/.test(path);
 /** Names the files of a verified change that no check has run. If the change has nothing else, it is not verified. */
 export function withUnrunFiles(verdict: Verdict, changedPaths: readonly string[], runs: readonly CheckRun[]): Verdict {
   const checks = runs.filter(({ type }) => type === 'passed').map(({ check }) => check);
+  const overwrittenPaths = verdict.environment ? listOverwrittenPaths(verdict.environment) : [];
   const unrunPaths = changedPaths.filter((path) => {
+    if (overwrittenPaths.includes(path)) return true;
     const row = deploymentFiles.find(({ files }) => files.test(path));
     if (row === undefined || isProse(path) || isTestFile(path) || ecosystems.some(({ sources }) => sources.test(path)))
       return false;

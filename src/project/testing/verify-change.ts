@@ -12,7 +12,7 @@
 import { ecosystems, mayHoldTests } from '../../ecosystems/table.ts';
 import { type Deadline, testTimeoutMs } from '../shell/shell.ts';
 import type { Check, CheckRun, SkippedCheck } from './check.ts';
-import { findNeededJob } from './ci-tests.ts';
+import { findNeededSteps } from './ci-tests.ts';
 import { computeVerdict, type VerdictInput } from './compute-verdict.ts';
 import type { CheckJob, JobRun } from './job.ts';
 import { commandNotFoundCode, judge } from './judge.ts';
@@ -150,7 +150,7 @@ class Verification {
     const { durationMs: knownMs, brokenSteps } = start.recallJob(job);
     const broken = Object.entries(brokenSteps).filter(([id]) => !change.blamedIds.has(id));
     const [brokenIds, cause] = [broken.map(([id]) => id), broken[0]?.[1]];
-    const isNeeded = view.runs.some((one) => findNeededJob(one)?.job.id === job.id);
+    const isNeeded = view.runs.some((one) => one.check.testJob?.job.id === job.id && findNeededSteps(one).length > 0);
     const limitMs = isNeeded ? testTimeoutMs : allowance.totalMs - allowance.usedMs;
     const notRun = { name: job.name, folder: job.folder, result: 'not-run' } as const;
     if (cause !== undefined && job.checkIds.every((id) => brokenIds.includes(id))) return { ...notRun, cause };

@@ -10,7 +10,7 @@ import type { ScriptCommand } from './script.ts';
 const publishingPatterns = [
   /(?<!tests?[_/])(?:publish|deploy|upload|(?<=[a-z])(?:Publish|Deploy|Upload))(?![a-z]{2})|(?<![\w/]|pre-)push(?![\w/])/,
   /(?<!--|\w|os-|(?:profile|config|mode|target|type|-c)[ =/])release(?:r|:\w+)?(?![\w/=])|goreleaser/,
-  /(?:^|[\s(])(?:gh|scp|ssh|codecov|coveralls|goveralls|kubectl)(?:\s|$)|codacy|codecov\.io|(?<!git) apply\b/,
+  /(?:^|[\s(])(?:gh|scp|ssh|codecov|(?<!mix )coveralls|goveralls|kubectl)(?:\s|$)|codacy|codecov\.io|(?<!git) apply\b/,
 ];
 
 /** A path that a tool is given, as in `mypy src/upload`, says nothing about the act. A script that it starts does. */
@@ -57,7 +57,7 @@ export type Role = 'shell' | 'docker' | 'install' | 'lint' | 'test' | 'other';
 const utilityPattern =
   /^(?:echo|printf|cat|cp|mv|ln|rm|mkdir|touch|chmod|sed|tar|unzip|test|\[|curl|wget|git|openssl|source|\.|psql|createdb|createuser|dropdb|pg_\w+|mysql\w*|mariadb|mongo\w*|redis-cli|sqlite3)$/;
 const testWordPattern =
-  /^(?:py\.?test|jest|vitest|mocha|ava|tap|rspec|phpunit|pest|[tn]ox|ctest|unittest|gotestsum|nextest|coverage|--test)$|^(?!-)(?:.*[:_-])?(?:run)?tests?(?:[:_-].*|\.(?:sh|py|[cm]?js))?$/;
+  /^(?:py\.?test|jest|vitest|mocha|ava|tap|rspec|phpunit|pest|[tn]ox|ctest|unittest|gotestsum|nextest|coverage|coveralls|spec|--test)$|^(?!-)(?:.*[:_-])?(?:run)?tests?(?:[:_-].*|\.(?:sh|py|[cm]?js))?$/;
 const preparingWordPattern =
   /(?:^|[:_-])(?:migrat|seed|prepare|pre_|setup|init|create|generate|compile|build[:_-]|db:|ecto\.|loaddata|no-run|DskipTests)/;
 const lintWordPattern =
@@ -79,6 +79,9 @@ export function findRole({ words, text }: ScriptCommand): Role {
   const names = words
     .filter((word, index) => !/[\s=]/.test(word) && !/^--?(?:e|env\w*|mode|x)$/.test(words[index - 1] ?? ''))
     .map((word) => posix.basename(word));
+  // These take a list of tasks, as in `make lint test`.
+  const takesTasks = names.slice(0, 2).some((name) => /^(?:make|turbo|nx|mvnw?|gradlew?|mix|rake)$/.test(name));
+  if (takesTasks && names.includes('test')) return 'test';
   const testIndex = names.findIndex((name) => testWordPattern.test(name));
   const lintIndex = names.findIndex((name) => lintWordPattern.test(name));
   const prepares = names.some((name) => !/^--(?!no-run)/.test(name) && preparingWordPattern.test(name));

@@ -39,7 +39,7 @@ export function readJobServices(job: JobSyntax, contexts: Values, declaredIn: st
       image: toText(image) || image,
       env: Object.fromEntries(Object.entries(env).map(([key, value]) => [key, toText(value)])),
       // A job in a container reaches a service by its name, at the image's own port.
-      ports: job.container === '' ? parsePorts(ports.map(toText)) : {},
+      ports: job.container.image === '' ? parsePorts(ports.map(toText)) : {},
       command: toText(command),
       initFiles: [],
       declaredIn,

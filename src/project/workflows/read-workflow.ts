@@ -108,7 +108,12 @@ async function planJob(job: JobSyntax | null, label: Label, workflow: Workflow, 
   return planMatrix(job, label, workflow, scope).catch(() => leaveToCi(label, 'unreadable', ''));
 }
 
-function findPublishingRight({ environment, steps, uses }: JobSyntax, permissions: unknown): string | undefined {
+function findPublishingRight(
+  { environment, steps, uses, services }: JobSyntax,
+  permissions: unknown,
+): string | undefined {
+  // A job with a database tests. Its steps are still judged one by one.
+  if (Object.keys(services).length > 0) return undefined;
   if (environment) return 'environment';
   // The jobs of a called workflow are judged one by one.
   if (!isMapping(permissions) || uses !== undefined) return undefined;

@@ -56,7 +56,10 @@ export async function runJob(job: JobSyntax, workflowEnv: Values, outer: Scope, 
   const workspaceDir = checkoutPath === '.' ? runner.cloneDir : posix.join(runner.tempDir, 'workspace');
   const runnerContexts = withRunner(outer.contexts, runner, workspaceDir);
   const inherited = resolveTexts(workflowEnv, runnerContexts);
-  const env = { ...inherited, ...resolveTexts(job.env, { ...runnerContexts, env: inherited }) };
+  const env = {
+    ...inherited,
+    ...resolveTexts({ ...job.container.env, ...job.env }, { ...runnerContexts, env: inherited }),
+  };
   const services = readJobServices(job, { ...runnerContexts, env }, fileOf(outer));
   const servicePorts = Object.fromEntries(services.map(({ name, ports }) => [name, { ports, '*': unknown }]));
   const contexts = { ...runnerContexts, job: { status: 'success', services: servicePorts, '*': unknown } };
@@ -156,7 +159,12 @@ async function runStep(step: Step, scope: StepScope): Promise<StepOutcome> {
   if (action !== undefined)
     return (await runLocalAction(action, step, scope)) ?? leaveToCi(ciOnly(name, 'action', action));
   if (typeof script === 'string' && onlySelectsToolchain(script)) return notRun;
-  const evaluated = evaluateScript(name, script instanceof Unknown ? script : withoutApt(script, job), step, scope);
+  const evaluated = evaluateScript(
+    name,
+    script instanceof Unknown ? script : withoutErrands(splitRakeTasks(script), job),
+    step,
+    scope,
+  );
   if (evaluated.type === 'ci-only') return leaveToCi(evaluated);
   const rest = await takeServices(evaluated, scope);
   if (rest === null) return notRun;
@@ -168,15 +176,28 @@ async function runStep(step: Step, scope: StepScope): Promise<StepOutcome> {
   return { outcome: result.hasPassed ? 'success' : 'failure', outputs: parseVariables(result.output) };
 }
 
-/** The PC may have those packages already, so the rest of the step is worth a try. */
-function withoutApt(script: string, job: JobState): string {
-  const commands = script.includes('sudo ') ? listCommands(script, '') : [];
-  const installs = commands.filter(({ text }) => /^sudo (?:\S+=\S+ )*apt(?:-get)? /.test(text));
-  const last = installs.at(-1);
-  if (last === undefined || installs.length === commands.length) return script;
-  job.steps.push(ciOnly(last.text, 'sudo', 'sudo'));
-  return withoutCommands(script, installs);
+/** The rest of a step may work without installing system packages, and without sending its coverage. */
+function withoutErrands(script: string, job: JobState): string {
+  const commands = /sudo |codecov|overalls/.test(script) ? listCommands(script, '') : [];
+  const errands = commands.filter(({ text }) =>
+    /^sudo (?:\S+=\S+ )*apt(?:-get)? |^(?:\S+ ){0,2}(?<!mix )(?:codecov|[cg]overalls)(?: |$)/.test(text),
+  );
+  const last = errands.at(-1)?.text;
+  if (last === undefined || errands.length === commands.length) return script;
+  job.steps.push(last.startsWith('sudo') ? ciOnly(last, 'sudo', 'sudo') : ciOnly(last, 'publishes', last));
+  return withoutCommands(script, errands);
 }
+
+/** Rails' own workflow prepares, tests and drives a browser in one command: `bin/rails db:test:prepare test test:system`. */
+const splitRakeTasks = (script: string): string =>
+  script.replaceAll(
+    /^((?:bundle exec |bin\/)?(?:rails|rake)) ((?:db:[\w:]+ )+(?:test|spec)(?: test:\w+)*)$/gm,
+    (_, rake, tasks: string) =>
+      tasks
+        .split(/ (?!db:)/)
+        .map((task) => `${rake} ${task}`)
+        .join('\n'),
+  );
 
 /** Adds the containers that a step starts to the job's services. Returns the rest of the step, if it has one. */
 async function takeServices(step: RunStep, scope: StepScope): Promise<RunStep | null> {

@@ -50,7 +50,9 @@ export const jobSchema = z.strictObject({
   needs: list.catch([]),
   'runs-on': z.unknown().optional(),
   strategy: z.object({ matrix: z.unknown().optional() }).catch({}),
-  container: z.union([text, z.object({ image: text }).transform(({ image }) => image)]).catch(''),
+  container: z
+    .union([text.transform((image) => ({ image, env: {} })), z.object({ image: text, env: values })])
+    .catch({ image: '', env: {} }),
   services: mapping(z.preprocess((one) => (typeof one === 'string' ? { image: one } : (one ?? {})), serviceSchema)),
   environment: z.unknown().optional(),
   permissions: z.unknown().optional(),

@@ -89,6 +89,24 @@ describe.skipIf(whyNoPostgres !== null)(whyNoPostgres ?? 'an application', () =>
     expect(seen).toBe('ok loads\nok total\n127.0.0.1');
   });
 
+  test('that asks for a version which this PC cannot install is neither blamed nor verified', async () => {
+    pc.personPushes(suite);
+    expect((await work('echo 97 > .nvmrc')).testProblem).toEqual({ code: 'missing-version', subject: 'node 97' });
+  });
+
+  test('beside another one that wants the same port is tested with its own server', async () => {
+    const manifest = (name: string) =>
+      JSON.stringify({ scripts: { test: `psql -h db -U postgres ${name} -c '' && echo ok 1` } });
+    const jobOf = (name: string) =>
+      job([`cd ${name} && npm test`], { services: { db: { image: 'postgres', env: { POSTGRES_DB: name } } } });
+    pc.personPushes({
+      'a/package.json': manifest('a'),
+      'b/package.json': manifest('b'),
+      ...workflow({ a: jobOf('a'), b: jobOf('b') }),
+    });
+    expect(await work('touch a/a.js b/b.js')).toMatchObject({ verified: true, testCounts: [1, 1] });
+  });
+
   test('gets no server from the peer if the PC has its own setup', async () => {
     pc.personPushes(shop());
     const { seen } = await work('pg_isready -h localhost; true', { commands: { [pc.origin]: 'true' } });

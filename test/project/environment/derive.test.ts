@@ -24,6 +24,9 @@ test.each(
   Object.entries({
     test: [
       'npm test',
+      'make lint test',
+      'mix coveralls',
+      'bundle exec rake spec',
       'uv run pytest -x',
       'CI=1 go test ./... | tee log',
       'sh scripts/tests-start.sh',
@@ -98,11 +101,31 @@ describe('the test job', () => {
     const steps = [
       'npm ci',
       'npm run lint',
-      'sudo apt-get install gettext\ngit clean -fd\ncp a b',
+      'sudo apt-get install gettext\n(git clean -fd)\ncp a b',
       'npm run migrate && npm test && rm b',
       'rm a',
     ];
     expect((await choose(workflow({ ci: job(steps, postgres) }))).preparing).toEqual(['cp a b', 'npm run migrate']);
+  });
+
+  test.each<[string, object]>([
+    [
+      'bin/rails db:test:prepare test test:system',
+      { preparing: ['bin/rails db:test:prepare'], command: { text: 'bin/rails test' } },
+    ],
+    ['npm test && npx codecov', { command: { text: 'npm test' }, step: { script: 'npm test && :' } }],
+  ])('is found in `%s`, also in a container with an `environment`', async (line, expected) => {
+    const rest = { ...postgres, environment: 'test', container: { image: 'ruby', env: { HOST: 'db' } } };
+    const chosen = await choose(workflow({ ci: job([line], rest) }));
+    expect(chosen).toMatchObject(expected);
+    expect(chosen.step?.env).toEqual({ HOST: 'db' });
+  });
+
+  test.each([
+    { ci: job([`echo "PART=${$('matrix.n')}" >> $GITHUB_ENV`, 'make test'], { strategy: { matrix: { n: [1, 2] } } }) },
+    { a: job(['make test'], { env: { PART: 'a' } }), b: job(['make test'], { env: { PART: 'b' } }) },
+  ])('gives no variable by which CI splits its tests: %#', async (jobs) => {
+    expect((await choose(workflow(jobs))).shardVariables).toEqual(['PART']);
   });
 
   test('of a library leaves the build to the warm checkout', async () => {

@@ -55,6 +55,14 @@ describe('the project’s own tests', () => {
     expect(formatVerdictSection(verdict)).toContain('2 tests pass, 1 skipped');
   });
 
+  test.each([
+    ['ci-service', { unit: job(['make test']), db: job(['make test'], { services: { db: 'timescaledb' } }) }],
+    ['ci-variable', { ci: job(['make test'], { env: { DATABASE_URL: $('secrets.DB') } }) }],
+  ])('that skip what CI has a database for are not verified: %s', async (code, jobs) => {
+    const files = { ...suite, ...workflow(jobs), ...needing('echo "ok db # SKIP"') };
+    expect(await verify(files, harmless)).toMatchObject({ type: 'not-run', problem: { code } });
+  });
+
   test('that fail without the change too get no guess as their cause', async () => {
     const steps = [{ uses: 'graalvm/setup-graalvm@v1' }, { run: 'make test', env: { KEY: $('vars.KEY') } }];
     const files = { ...withJob(steps), '.ruby-version': '97.1', 'cases/old': 'fail' };
@@ -75,6 +83,15 @@ describe('a preparing step', () => {
     const second = await verify(files, harmless);
     expect(second.ran).toEqual(['change: make test']);
     expect(formatVerdictSection(second)).toContain('without `no-such-program` (it fails without the change too)');
+  });
+
+  test('that overwrites a changed file of settings neither blames nor verifies that change', async () => {
+    const files = { ...withJob(['cp db.ci.yml db.yml', 'make test']), 'db.ci.yml': 'ci', 'db.yml': 'local' };
+    await rehearse(files);
+    expect(await verify(files, { 'db.yml': 'other' })).toMatchObject({
+      type: 'not-run',
+      problem: { code: 'unrun-file' },
+    });
   });
 
   test('that changes tracked sources hides no fault, and spoils no change', async () => {
@@ -109,6 +126,7 @@ describe('CI’s command', () => {
       harmless,
     ],
     ['that passes more tests', { ...withJob(['sh test.sh']), 'test.sh': 'echo ok 1', 'cases/old': '' }, harmless],
+    ['with a selection', { ...withJob(['sh test.sh -m quick']), ...broken }, harmless],
     ['with a job that the change adds', { ...suite, ...broken }, workflow({ ci: job(['sh test.sh']) })],
   ])('does not replace one %s', async (_, files, edits) => {
     expect((await verify(files, edits)).type).toBe('failed');
@@ -122,7 +140,7 @@ describe('.peer/checks.yml', () => {
   });
 
   test('has a test job that must pass, also if the own tests do', async () => {
-    const files = { ...suite, '.peer/checks.yml': 'jobs: { test: { steps: [run: no-such-program] } }' };
+    const files = { ...suite, '.peer/checks.yml': 'jobs: { test: { steps: [run: make test, run: no-such-program] } }' };
     expect((await verify(files, harmless)).problem).toEqual({ code: 'test-job', subject: 'test' });
   });
 });

@@ -32,6 +32,14 @@ const noNetwork: Problem = { message: 'services need the private network of bubb
 /** Two jobs that declare the same server share it. */
 const keyOf = ({ image, env, ports }: DeclaredService): string => JSON.stringify([image, env, ports]);
 
+/** Whether two different servers want the same port, as those of two applications in one repository may. */
+export function collide(a: DeclaredService, b: DeclaredService): boolean {
+  const [kindOfA, kindOfB] = [findServiceKind(a), findServiceKind(b)];
+  return (
+    kindOfA !== undefined && kindOfB !== undefined && keyOf(a) !== keyOf(b) && portOf(a, kindOfA) === portOf(b, kindOfB)
+  );
+}
+
 /** The services of one view: empty at the start, and gone at the end. */
 export class Services {
   /** The view's sandbox. Its commands find the services' names and their clients, such as `psql`. */
@@ -78,9 +86,14 @@ export class Services {
     return { service, type: 'running', program, port: portOf(service, kind) };
   }
 
-  /** Starts those that do not run yet, and waits for them. */
+  /** Starts those that do not run yet, and waits for them. A server of an earlier job gives up its port. */
   async start(services: readonly DeclaredService[], signal: AbortSignal): Promise<void> {
     const statuses = await this.provide(services, signal);
+    for (const [key, { status, server }] of this.#started) {
+      if (services.includes(status.service) || !services.some((one) => collide(one, status.service))) continue;
+      this.#started.delete(key);
+      await server?.stop();
+    }
     const startedAt = performance.now();
     const starts: Promise<void>[] = [];
     for (const status of statuses) {
