@@ -5,8 +5,10 @@ import { AnthropicExecutor } from '../../../src/agents/executors/anthropic/execu
 import { findScreenshotCommand } from '../../../src/agents/prompt/screenshot.ts';
 import { secrets } from '../../../src/base/secrets/secrets.ts';
 import { ForgeError } from '../../../src/forge/errors.ts';
+import { defaultSetup } from '../../../src/project/settings.ts';
 import { resultBranchOf, type TaskBody } from '../../../src/protocol/record.ts';
 import { noSandboxFactory } from '../../../src/sandbox/sandbox.ts';
+import { withSharedAccess } from '../../../src/sandbox/sharing.ts';
 import { sandboxesFor, whyNoSandbox } from '../../sandbox/support.ts';
 import { conversation, type Script, says, turn, uses } from '../../support/messages-api/script.ts';
 import { MessagesApi } from '../../support/messages-api/server.ts';
@@ -81,6 +83,21 @@ describe('pull-request.md', () => {
     expect(pull()).toMatchObject({ title: 'Show the cart', body: expect.stringContaining(text) });
     expect(pc.forge.uploads).toHaveLength(pc.forge.isPublic ? 0 : 1);
   });
+
+  test.each([
+    ['a lent file', [], ['.env'], 0],
+    ['a secret in passEnv', ['SHOP_KEY'], [], 0],
+    ['a port in passEnv', ['PORT'], [], 1],
+  ])('shows pictures in public only without secrets: %s', async (_, passEnv, lentNames, uploadCount) => {
+    pc.forge.isPublic = true;
+    const source = join(pc.folder, 'env');
+    writeFileSync(source, 'COLOUR=blue\n');
+    const lend = { [pc.origin]: Object.fromEntries(lentNames.map((name) => [name, source])) };
+    const sharing = { passEnv, allowPaths: [], limits: { tasks: 4_096, memoryBytes: null } };
+    const sandboxes = await withSharedAccess(noSandboxFactory, sharing, { SHOP_KEY: key, PORT: '3000' });
+    await pc.start(showsCart, jobFor(pc.task()), { sandboxes, setup: { ...defaultSetup, lend } }).published();
+    expect(pc.forge.uploads).toHaveLength(uploadCount);
+  });
 });
 
 describe('a follow-up', () => {
@@ -150,6 +167,28 @@ describe('a follow-up', () => {
     await pc.forge.updatePullText(1, { body: 'Mine.\n\nFixes #3' });
     await followUp(`echo 'Fixes #4' >> ${file}`).answered();
     expect(pull().body).toBe('Mine.\n\nFixes #3\nFixes #\u200B4');
+  });
+
+  test('keeps a screenshot that a person has pasted', async () => {
+    const quoted = '```\n<img src="https://example.org/x.png">\n```';
+    const pasted = '<img width="390" alt="Image" src="https://forge.example/assets/7" />';
+    await pc.forge.updatePullText(1, { body: `Mine.\n\n${pasted}\n\n${quoted}` });
+    await followUp(`echo 'More. ![](https://example.org/x.png)' >> ${file}`).answered();
+    expect(pull().body).toBe(`Mine.\n\n![](https://forge.example/assets/7)\n\n${quoted}\n\nMore. \\[image\\]`);
+  });
+
+  test('neither reads nor changes the text of a fork', async () => {
+    const text = { title: 'Stranger', body: 'Stranger, edited later.' };
+    await pc.forge.updatePullText(1, text);
+    const branch = resultBranchOf(first.job.task);
+    const fork = { owner: 'eve', name: 'shop', branch };
+    await followUp(`cat - "$PEER_TASK_FILE" ${file} > ${pc.folder}/given; ${describes('# New\n\nText.')}`, 'reviews', {
+      source: { type: 'pull', number: 1, url: 'u', branch, why: 'reviews', threads: [5], fork },
+    }).answered();
+    const given = readFileSync(join(pc.folder, 'given'), 'utf8');
+    expect(given).toContain('You cannot change the title');
+    expect(given).not.toContain('Stranger');
+    expect(pull()).toMatchObject(text);
   });
 
   test('posts only the last reply after a fix round', async () => {
