@@ -16,7 +16,7 @@ import { Limits } from '../../protocol/values/limits.ts';
 import { HostFaultError } from '../../sandbox/host-fault-error.ts';
 import type { Checkpointer } from '../checkpoint/checkpointer.ts';
 import type { Executor, ExecutorEvent, ExecutorOutcome } from '../executors/executor.ts';
-import { hasNothingToDo, joinMessages, parseQuestion } from '../prompt/last-message.ts';
+import { hasNothingToDo, joinMessages, parseQuestion, withoutMarkers } from '../prompt/last-message.ts';
 import {
   buildFollowUpPrompts,
   buildHandoverPrompts,
@@ -124,8 +124,8 @@ export class WorkLoop {
   readonly #askedPaths = new Set<string>();
   /** Number of times the agent was asked to fix a problem in its work. */
   #fixCount = 0;
-  /** The most recent publishable work. Used as the fallback if a later run fails. */
-  #lastFinished: FinishedOutcome | null = null;
+  /** The most recent publishable work, and how many notes its agent had read. The fallback if a later run fails. */
+  #lastFinished: { readonly work: FinishedOutcome; readonly noteCount: number } | null = null;
   readonly #diskMonitor: DiskSpaceMonitor;
   readonly #signal: AbortSignal;
 
@@ -198,7 +198,7 @@ export class WorkLoop {
         summary = joinMessages(summary, next.summary);
         continue;
       }
-      if (result.type === 'finished') this.#lastFinished = result;
+      if (result.type === 'finished') this.#lastFinished = { work: result, noteCount };
       if (this.#shouldGiveUp(result))
         return this.#toFinalOutcome(result, { hasIgnoredFixRequests: this.#fixCount > 0 });
       const feedback = await this.#collectFeedback(result);
@@ -206,7 +206,10 @@ export class WorkLoop {
       const next = await this.#runWithFeedback(feedback);
       if (next.type === 'failed' && !hasHeardMore()) return this.#fallBackToLastFinished(result, next.reason);
       if (next.type !== 'finished') return this.#toUnfinishedOutcome(next);
-      summary = joinMessages(summary, next.summary, isRepair(feedback) && !hasHeardMore());
+      // "Nothing to do" about another agent's remarks does not call the work off.
+      const isAboutRemarks = feedback.type === 'review' && !hasHeardMore();
+      const message = isAboutRemarks ? next.summary && withoutMarkers(next.summary) : next.summary;
+      summary = joinMessages(summary, message, isRepair(feedback) && !hasHeardMore());
     }
   }
 
@@ -308,16 +311,16 @@ export class WorkLoop {
     this.#deps.workspace.reviewTrailer = review;
   }
 
-  /** Falls back to the result of an earlier run. Returns a failure if no run produced publishable work. */
+  /** Falls back to the result of an earlier run. Fails if there is none, or if a person has said more since. */
   #fallBackToLastFinished(lastResult: CheckedWork, runFailure: string | null): WorkOutcome {
     const reasons = [
       ...(lastResult.type === 'complaint' ? [describeWorkProblem(lastResult.complaint)] : []),
       ...(runFailure ? [runFailure] : []),
     ];
     const reason = reasons.join('; after it was told: ');
-    if (this.#lastFinished === null) return { type: 'failed', reason };
+    if (this.#lastFinished?.noteCount !== this.#deps.notes.acknowledgedKeys.length) return { type: 'failed', reason };
     this.#deps.reportProgress(`the agent did not fix what is wrong: ${reason}`);
-    return this.#lastFinished;
+    return this.#lastFinished.work;
   }
 
   #toUnfinishedOutcome(outcome: Exclude<ExecutorOutcome, { type: 'finished' }>): WorkOutcome {

@@ -93,7 +93,7 @@ function formatMerge({ branch, commit, conflicts, newCommits }: PendingMerge): s
     .join(' ');
 }
 
-const answerRule = `People may want only an answer, or may call the work off. Then begin your last message with \`${answerPrefix}\`, and answer them. None of your changes is published.`;
+const answerRule = `People may want only an answer, or may call the work off. Then begin your last message with \`${answerPrefix}\`, and answer them. That discards all your unpublished work, so answer without it while the work is still wanted.`;
 
 const wordRules = ({ body }: Task, { outputDir, textDuty, screenshotCommand }: PromptContext): Rules => [
   formatTextDuty(textDuty, `\`${textFileName}\` in \`$PEER_OUTPUT_DIR\` (${outputDir})`),

@@ -46,6 +46,12 @@ describe('a reviewer', () => {
     expect(pc.trailerOf(job.task, 'Mesh-Review')).toBe('command 2');
   });
 
+  test('does not cost the work if the agent dismisses its remarks', async () => {
+    const agent = 'if test -f b.txt; then echo NOTHING TO DO: Both are wrong.; else echo b > b.txt; echo Adds b.; fi';
+    await start(reviewer(remarks), {}, agent).answered();
+    expect(body()).toContain('Adds b.\n\nBoth are wrong.');
+  });
+
   test('cannot change the work', async () => {
     const spoils = `echo spoiled > b.txt; git commit -qam Spoiled
       git push -q origin HEAD:main && touch '${file('pushed')}'; echo NO REMARKS`;
