@@ -110,6 +110,7 @@ export class Preparer {
     const { GITHUB_ACTIONS = 'true', GITHUB_WORKFLOW = '', GITHUB_WORKSPACE = '' } = runnerEnv;
     const signsOfCi = testJob.job.services.length > 0 && {
       CI: 'true',
+      SHELL: '/bin/bash',
       GITHUB_ACTIONS,
       GITHUB_WORKFLOW,
       GITHUB_WORKSPACE,

@@ -114,7 +114,7 @@ export function describeEnvironment(report: EnvironmentReport): string | null {
   const lacks = list(rows.filter(({ state }) => state !== 'works').map(({ text }) => text));
   const parts = [
     working('tool', 'service'),
-    variables && `with ${variables}`,
+    variables && `with the job's ${variables}`,
     steps && `after ${steps}`,
     lacks && `without ${lacks}`,
   ];

@@ -91,7 +91,7 @@ export class ViewEnvironment {
       return {
         name: job.name,
         path: job.path,
-        variables: Object.keys(variables).filter((name) => !/^(?:CI$|GITHUB_)/.test(name)),
+        variables: Object.keys(variables).filter((name) => !/^(?:CI$|SHELL$|GITHUB_)/.test(name)),
         leftToCi: [...step.missingEnv, ...earlierSteps.map(({ name }) => name)],
       };
     });

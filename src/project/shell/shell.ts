@@ -168,9 +168,10 @@ export class Shell {
         cwd: join(paths.clone, command.folder),
         // Without CI=true, some tools prompt for input or start in watch mode. Python's bytecode goes stale if a file
         // changes within a second and keeps its size, so only installers write it. A service has no TERM, and
-        // `tput` fails without one. Nx would hide the output of the tasks that pass, and so their counts.
+        // `tput` fails without one. It may lack SHELL too, which `glob -c` needs. Nx would hide the output of the tasks that pass, and so their counts.
         env: {
           TERM: 'dumb',
+          SHELL: '/bin/sh',
           ...buildAgentEnvironment(this.#tempDir ?? '/tmp'),
           CI: 'true',
           PYTHONDONTWRITEBYTECODE: '1',

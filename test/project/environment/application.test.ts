@@ -35,7 +35,7 @@ describe.skipIf(whyNoPostgres !== null)(whyNoPostgres ?? 'an application', () =>
     const { verified, seen, body } = await work(agent, {}, [`localhost:${port}`]);
     expect([verified, seen]).toEqual([false, 'ok loads\nok total']);
     expect(body).toMatch(
-      /^Environment: Postgres [\d.]+ on localhost:\d+; with `DATABASE_URL`; after `sh migrate.sh`\.$/m,
+      /^Environment: Postgres [\d.]+ on localhost:\d+; with the job's `DATABASE_URL`; after `sh migrate.sh`\.$/m,
     );
     expect(onConnection).not.toHaveBeenCalled();
     expect(alive(pc.mark)).toBe(0);

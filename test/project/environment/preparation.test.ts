@@ -20,7 +20,7 @@ describe('the project’s own tests', () => {
     await rehearse(files);
     const verdict = await verify(files, harmless);
     expect([verdict.type, verdict.rows, verdict.ran.length]).toEqual(['passed', ['make test passed 2'], 3]);
-    expect(formatVerdictSection(verdict)).toMatch(/^Environment: with `A`, `B`, .*; after `echo B=b/m);
+    expect(formatVerdictSection(verdict)).toMatch(/^Environment: with the job's `A`, `B`, .*; after `echo B=b/m);
   });
 
   test('reach a server of a background step, and steps can read the event', async () => {

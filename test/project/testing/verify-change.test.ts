@@ -59,10 +59,11 @@ describe('the project’s own tests', () => {
     });
   });
 
-  test('may call `tput`, also if the peer runs as a service and has no terminal', async () => {
+  test('have TERM and SHELL, also if the peer runs as a service and has no terminal', async () => {
     vi.stubEnv('TERM', undefined);
+    vi.stubEnv('SHELL', undefined);
     onTestFinished(() => void vi.unstubAllEnvs());
-    expect((await verify({ Makefile: 'test:\n\t@printenv TERM\n' }, harmless)).type).toBe('passed');
+    expect((await verify({ Makefile: 'test:\n\t@printenv TERM SHELL\n' }, harmless)).type).toBe('passed');
   });
 
   test('that fail by chance run once more', async () => {
