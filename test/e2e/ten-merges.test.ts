@@ -40,12 +40,15 @@ describe.skipIf(lacksGitea)(onGitea('ten pull requests that are approved at once
             [key, status, reason, result?.pullRequest?.merge].join(' '),
           ),
       );
-    const countMerged = async () => (await repository.pulls()).filter(({ merged }) => merged).length;
+    const countMerged = async () =>
+      (await gitea.ann.get<unknown[]>(`${repository.path}/issues?type=pulls&state=closed`)).length;
 
-    for (const [index, port] of ports.entries()) {
-      const issue = await repository.openIssue(`Service ${index + 1} port ${port}`);
-      await living().json(['submit', `${repository.slug}#${issue}`, '--verify', 'sh test.sh']);
-    }
+    const issues: number[] = [];
+    for (const [index, port] of ports.entries())
+      issues.push(await repository.openIssue(`Service ${index + 1} port ${port}`));
+    await Promise.all(
+      issues.map((issue) => living().json(['submit', `${repository.slug}#${issue}`, '--verify', 'sh test.sh'])),
+    );
     await until('all are verified', async () => (await tasks()).every(({ result }) => result?.verified));
     await living().json(['watch', '--repo', repository.url, '--auto-merge']);
     await until('all wait for an approval', async () =>

@@ -14,6 +14,7 @@ import {
 import { loginOf } from '../tracker.ts';
 import { encodePath, type GiteaApi } from './api.ts';
 import { fetchFailureDetails, listChecks } from './checks.ts';
+import { Conflicts } from './conflicts.ts';
 import { Fingerprints } from './fingerprints.ts';
 import { branchSchema, type GiteaPull, hasOwnBranch, listOf, pullSchema } from './schemas.ts';
 import { Threads } from './threads.ts';
@@ -21,8 +22,6 @@ import { fetchTimeline, type Timeline } from './timeline.ts';
 
 /** A pull request is a draft if its title starts like this. */
 const draftPrefix = /^(?:WIP:|\[WIP\])\s*/i;
-/** How long Gitea gets to look for conflicts. It reports a pull request as not mergeable until it has finished. */
-const conflictSearchMs = 20_000;
 /** A writer learns only from a refused merge that a branch must be up to date. That is believed for this long. */
 const strictnessTtlMs = 3_600_000;
 const mergeScheduled = 'pull_scheduled_merge';
@@ -35,8 +34,7 @@ const mergeStyleSchema = z.object({ default_merge_style: z.string() });
 export class GiteaReviews implements Reviews {
   readonly #api: GiteaApi;
   readonly #path: string;
-  /** Since when each open pull request is not mergeable, with these commits as its head and its base. */
-  readonly #unmergeable = new Map<number, { readonly commits: string; readonly since: number }>();
+  readonly #conflicts: Conflicts;
   readonly #fingerprints: Fingerprints;
   /** Until when each base branch counts as one that takes only up-to-date branches. */
   readonly #strictUntil = new Map<string, number>();
@@ -44,6 +42,7 @@ export class GiteaReviews implements Reviews {
   constructor(api: GiteaApi, path: string) {
     this.#api = api;
     this.#path = path;
+    this.#conflicts = new Conflicts(api, path);
     this.#fingerprints = new Fingerprints(api, path);
   }
 
@@ -52,7 +51,8 @@ export class GiteaReviews implements Reviews {
     const timeline = await this.#fetchTimeline(number);
     const order = timeline.findLast(isAboutAutoMerge);
     const autoMergeBy = order?.type === mergeScheduled ? loginOf(order.user) : null;
-    const ownPull = { ...this.#toPull(pull), autoMergeBy, isBehind: await this.#isBehind(pull) };
+    const isMergeable = await this.#conflicts.isMergeable(pull);
+    const ownPull = { ...this.#toPull(pull), autoMergeBy, isMergeable, isBehind: await this.#isBehind(pull) };
     const { repo, label: branch, sha } = pull.head;
     if (repo == null || repo.id === pull.base.repo_id) return ownPull;
     // A push appears in the timeline some time after the pull request shows its commit.
@@ -220,26 +220,13 @@ export class GiteaReviews implements Reviews {
       base: pull.base.label,
       fork: hasOwnBranch(pull) ? null : 'deleted',
       isDraft: pull.draft,
-      isMergeable: this.#isMergeable(pull),
+      isMergeable: pull.mergeable || null,
       isEmpty: pull.changed_files === 0,
       autoMergeBy: null,
       isBehind: false,
       // This serves only to name code owners. A writer cannot read the rule for them.
       pendingReviewerCount: 0,
     };
-  }
-
-  /** Gitea does not show the conflict of a draft. */
-  #isMergeable({ number, state, mergeable, draft, head, base, merge_base }: GiteaPull): boolean | null {
-    if (mergeable || draft || state === 'closed') {
-      this.#unmergeable.delete(number);
-      return true;
-    }
-    const commits = `${head.sha} ${base.sha}`;
-    const known = this.#unmergeable.get(number);
-    const since = known?.commits === commits ? known.since : this.#api.now();
-    this.#unmergeable.set(number, { commits, since });
-    return merge_base !== base.sha && this.#api.now() - since >= conflictSearchMs ? false : null;
   }
 
   #listPulls(query: Readonly<Record<string, string>>, maxPages?: number): Promise<readonly GiteaPull[]> {

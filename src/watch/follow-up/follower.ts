@@ -226,10 +226,11 @@ export class Follower {
     return [...this.#states].some(([number, state]) => state.hasTurn && state.base === base && number !== pull);
   }
 
-  /** Changes when a wait may have ended that no fingerprint shows. */
-  #wakeUpStateOf({ number, lastStatus }: TrackedPull, { decision = lastStatus?.merge, base }: FollowState): unknown {
-    if (decision === 'unprotected') return Math.floor(this.#deps.now() / (2 * rulesTtlMs));
-    return decision === 'turn' && !this.#isAnotherPullNext(number, base);
+  /** Changes when a wait may have ended that no fingerprint shows. Another PC may have polled since this one did. */
+  #wakeUpStateOf({ number, lastStatus }: TrackedPull, { decision, base, hasTurn }: FollowState): unknown {
+    const waits = [decision, lastStatus?.merge];
+    if (waits.includes('unprotected')) return Math.floor(this.#deps.now() / (2 * rulesTtlMs));
+    return hasTurn || (waits.includes('turn') && !this.#isAnotherPullNext(number, base));
   }
 
   async #tipOf(base: string): Promise<CommitId | null> {

@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
 import { Limits } from '../../../src/protocol/values/limits.ts';
+import { git } from '../../support/repository.ts';
 import { watchedMesh } from './polling-pc.ts';
 
 const passed = { name: 'test', step: 'Test', log: '', conclusion: 'success' } as const;
@@ -66,4 +67,19 @@ test.each([
   mesh.github.plan('graphql', { type: 'answer', ...answer });
   await poll();
   expect(mesh.github.requests.slice(before).filter(({ operation }) => operation === 'pulls/get')).toHaveLength(reads);
+});
+
+test('a PC that polls again finds the pull request that has come to wait for its turn meanwhile', async () => {
+  const issues = [1, 2, 3, 4, 5].map((number) => ({ number, title: 'Fix it' }));
+  await using mesh = await watchedMesh(issues, undefined, true, { requiredChecks: ['test'] });
+  const { github, bare } = mesh;
+  const [first = 0, second] = issues.map(({ number }) => mesh.publish(number, '', true));
+  git(bare, 'update-ref', 'refs/heads/main', git(bare, 'commit-tree', 'main^{tree}', '-p', 'main', '-m', 'more'));
+  const [alpha, beta] = [mesh.start('alpha'), mesh.start('beta')];
+  await alpha();
+  github.discussion().check(mesh.commit, [{ name: 'test', step: 'Run', log: '', conclusion: 'success' }]);
+  await beta();
+  github.closePull(first);
+  await alpha();
+  expect(mesh.submitted()).toMatchObject([first, second].map((number) => ({ number, why: 'recheck' })));
 });

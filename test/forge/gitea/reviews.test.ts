@@ -1,4 +1,4 @@
-import { describe, expect, test } from 'vitest';
+import { describe, expect, test, vi } from 'vitest';
 import type { CommitId } from '../../../src/protocol/values/ids.ts';
 import { GiteaRepository, workflow } from '../../support/gitea/repository.ts';
 import { lacksGitea, onGitea, useGitea } from '../../support/gitea/server.ts';
@@ -46,6 +46,21 @@ describe.skipIf(lacksGitea)(onGitea('pull requests on Gitea'), () => {
     expect((await reviews.fetchPull(number)).isMergeable).toBeNull();
     clock.ms += 30_000;
     expect((await reviews.fetchPull(number)).isMergeable).toBe(false);
+  });
+
+  test('a slow search is no conflict if the base has changed other files', async () => {
+    const { repository, number, reviews, clock } = await start();
+    await repository.commit('main', 'other.txt', 'hi\n');
+    const searching = { ...(await repository.pull(number)), mergeable: false };
+    const { fetch } = globalThis;
+    using _ = vi
+      .spyOn(globalThis, 'fetch')
+      .mockImplementation(async (url, init) =>
+        String(url).endsWith(`/pulls/${number}`) ? Response.json(searching) : fetch(url, init),
+      );
+    await reviews.fetchPull(number);
+    clock.ms += 60_000;
+    expect((await reviews.fetchPull(number)).isMergeable).toBeNull();
   });
 
   test('a closed pull request keeps its head when its branch goes on', async () => {
