@@ -19,6 +19,7 @@ import { createVerdict, type Verdict } from '../../project/testing/verdict.ts';
 import { type Change, verifyChange } from '../../project/testing/verify-change.ts';
 import type { WorkflowJob } from '../../project/workflows/workflow.ts';
 import { formatRepository } from '../../protocol/record.ts';
+import { isRecheck } from '../../protocol/values/task-key.ts';
 import type { StepDeps } from '../attempt/job-deps.ts';
 import { changesOnlyChecksFile, verifyChecksFile } from './checks-file.ts';
 import { commitWithoutEdits, readCheckEdits } from './edited-tests.ts';
@@ -134,7 +135,8 @@ export class Verifier {
       ...revision,
       extraLints,
       isConfined: this.#agentCheckout.shell.isConfined,
-      mustPass: this.#context.task.body.verify !== null,
+      // A recheck must not blame the change for a base branch that has turned red.
+      mustPass: this.#context.task.body.verify !== null && !isRecheck(this.#context.task.body),
       blamedIds: this.#blamedIds,
       failedSuiteIds: this.#failedSuiteIds,
       edits,

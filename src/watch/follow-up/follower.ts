@@ -66,6 +66,7 @@ export interface FollowerDeps {
   readonly lastResumedAt: (issue: number) => WallMs | null;
   /** Returns when a user last asked for work on the issue. That does not change its pull request's fingerprint. */
   readonly lastAskedAt?: (issue: number) => WallMs | null;
+  readonly lastConsentedAt?: (issue: number) => WallMs | null;
   /** Whether this PC may still merge, and has handled all that people have said on these issues and pull requests. */
   readonly mayStillMerge?: (numbers: readonly number[]) => Promise<boolean>;
 }
@@ -84,6 +85,7 @@ interface FollowState {
   decision?: MergeDecision;
   /** Each base branch merges one pull request at a time. */
   hasTurn: boolean;
+  inLineAt?: number;
 }
 
 /** Follows the open pull requests of one repository: reacts to reviews, failed checks and conflicts. */
@@ -190,7 +192,8 @@ export class Follower {
         });
         const input = { ...snapshot, cache: state.cache, now: now() };
         state.decision = decideMerge(input);
-        state.hasTurn = isInLine(input) || (state.hasTurn && keepsTurn(input));
+        if (isInLine(input)) state.inLineAt = now();
+        state.hasTurn = isInLine(input) || (state.hasTurn && keepsTurn(input, state.inLineAt ?? 0));
         // The next one in line must not wait for a slow poll.
         if (state.decision === 'merge') this.activeAt = Math.max(this.activeAt, now());
         return { pull, isIdle: isIdle && !state.hasTurn, ...toStatus(input, state.decision) };
@@ -264,9 +267,9 @@ export class Follower {
       if (await canRequestWork(login)) writers.add(login);
     const work = mesh.findWork(forge.name, pull.number, pull.head);
     const queueState = (await forge.reviews.mergeQueue?.fetchState(pull.number)) ?? { type: 'none' };
-    // Work of an older version, whose verdict has no base, may have an order from before `--no-auto-merge`.
-    const mayHaveOrdered =
-      repository?.autoMerge || (repository?.autoMerge === false && work?.origin.result?.base === undefined);
+    // An order may be from before `--no-auto-merge`: a place in the queue, or the auto-merge of an older version's work.
+    const mayBeLeftOver = queueState.type === 'queued' || work?.origin.result?.base === undefined;
+    const mayHaveOrdered = repository?.autoMerge || (repository?.autoMerge === false && mayBeLeftOver);
     const orderedBy = mayHaveOrdered && trackedPull.task !== null ? ownerOfOrder({ pull, queueState }) : null;
     return {
       pull,
@@ -286,6 +289,7 @@ export class Follower {
       resumedAt: lastResumedAt(issue.number),
       isMeshFull: mesh.isFull(),
       askedAt: this.#deps.lastAskedAt?.(issue.number) ?? null,
+      consentedAt: this.#deps.lastConsentedAt?.(issue.number) ?? null,
       canAutoMerge: this.#canAutoMerge(trackedPull, repository),
       isAnotherPullNext: this.#isAnotherPullNext(pull.number, pull.base),
     };

@@ -34,7 +34,7 @@ export function createRequestRules(
       const command = parseUnambiguousCommand(body);
       if (command === null) return false;
       if (recent !== undefined && at >= recent.since() && (await canRequestWork(by)))
-        recent.history.add({ issue, type: command.type, at });
+        recent.history.add({ issue, type: command.type, at, text: body });
       return command.type === 'stop' || (!isReply && !hasInstructions(command, body));
     },
   };

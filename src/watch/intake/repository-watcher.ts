@@ -76,6 +76,7 @@ export class RepositoryWatcher {
       listAdoptedPulls: () => this.#pullCommands.listAdoptedPulls(),
       lastResumedAt: (issue) => this.#history.resumedAt(issue),
       lastAskedAt: (issue) => this.#history.startedAt(issue),
+      lastConsentedAt: (issue) => this.#history.consentedAt(issue),
       mayStillMerge: (numbers) => this.#mayStillMerge(numbers),
       isStopped: ({ number, askedAt }) => (this.#history.stoppedSince(number) ?? 0) > askedAt,
     });

@@ -102,6 +102,10 @@ describe('the merge', () => {
     expect(await mesh.settle()).toBe('step');
     mesh.endStep({ verified: null, base: undefined });
     expect(await mesh.settle()).toBe('consent');
+    mesh.github.comment(mesh.number, 'anna', '/peer retry');
+    await mesh.settle();
+    mesh.endStep();
+    expect(await mesh.settle()).toBe('consent');
     mesh.approve();
     expect(await mesh.settle()).toBe('merged');
   });
@@ -117,10 +121,26 @@ describe('the merge', () => {
       await mesh.settle();
       mesh.endStep({ oldTests: OldTestResults.indexOf(result) });
       expect(await mesh.settle()).toBe('expectations');
+      mesh.github.comment(mesh.number, 'anna', '/peer retry');
+      await mesh.settle();
+      mesh.endStep();
+      expect(await mesh.settle()).toBe('expectations');
       mesh.approve();
       expect(await mesh.settle()).toBe('merged');
     },
   );
+
+  test('gives up its turn if the forge accepts an update and does nothing, and asks again later', async () => {
+    await using mesh = await start({ isStrict: true });
+    mesh.passCi();
+    mesh.push('main');
+    mesh.github.plan('pulls/update-branch', { type: 'answer', status: 202 });
+    expect(await mesh.settle()).toBe('update');
+    await mesh.clock.pass(120_000);
+    expect(await mesh.settle()).toBe('refused');
+    await mesh.clock.pass(600_000);
+    expect(await mesh.settle()).toBe('ci');
+  });
 
   test('goes through the merge queue, which a stop leaves', async () => {
     await using mesh = await start({ hasMergeQueue: true });
@@ -154,6 +174,17 @@ describe('a recheck', () => {
     await mesh.settle();
     const key = expect.stringContaining(`:recheck:${mesh.head()}-${mesh.tip()}`);
     expect(mesh.openStep()).toMatchObject({ key, priority: 'low', limits: { budgetUsd: null } });
+  });
+
+  test('that could not run the tests allows no merge, and is tried three times', async () => {
+    await using mesh = await start();
+    mesh.passCi();
+    mesh.push('main');
+    for (const _ of [1, 2, 3]) {
+      await mesh.settle();
+      mesh.endStep({ verified: null, testProblem: { code: 'download', subject: 'npm ci' } });
+    }
+    expect([await mesh.settle(), mesh.openStep()]).toEqual(['recheck', undefined]);
   });
 
   test('says so if main moves faster', async () => {

@@ -145,7 +145,7 @@ const allThatMayBeMergedIs: Rule = (week) =>
   listSoundPulls(week).map(({ pull, row }) => {
     const review = pull.reviews.at(-1);
     const requestEnds = row.steps
-      .filter((step) => step.continues && isRequested(step))
+      .filter((step) => step.continues && (isRequested(step) || step.question))
       .map((step) => Date.parse(step.attempts.at(-1)?.endedAt ?? step.createdAt));
     const isWanted = review?.verdict !== 'changes-requested' && requestEnds.every((end) => end < (review?.at ?? 0));
     const mayMerge = week.hasAutoMerge && isWanted && !pull.isDraft && week.forge.ruleStateOf(pull) === 'met';

@@ -48,11 +48,13 @@ function findObjection(input: PlanInput): MergeWait | null {
   if (listDecisions(input, 'changes-requested').length > 0) return 'changes';
   if (input.canAutoMerge && consentTimeOf(input) < openRequestTimeOf(input)) return 'consent';
   const isHeadApproved = listDecisions(input, 'approved').some(({ commit }) => commit === pull.head);
-  if (needsApproval(work?.head?.checkedBy?.result?.oldTests) && !isHeadApproved) return 'expectations';
+  // A later step may not run the old tests at all. That does not undo what they have said.
+  const oldTests = work?.steps.findLast(({ result }) => result?.oldTests)?.result?.oldTests;
+  if (needsApproval(oldTests) && !isHeadApproved) return 'expectations';
   if (queueState.type === 'none') return null;
   if (queueState.type === 'queued') return 'queue';
   const lastPush = work?.steps.findLast((step) => !isRecheck(step) && hasRunChecks(step));
-  return Math.max(consentTimeOf(input), endOf(lastPush)) < queueState.at ? 'dequeued' : null;
+  return Math.max(consentTimeOf(input), input.askedAt ?? 0, endOf(lastPush)) < queueState.at ? 'dequeued' : null;
 }
 
 /** Returns what the forge has against the merge. */
@@ -62,10 +64,18 @@ function findRuleWait(input: PlanInput): MergeWait | null {
   if (!input.canAutoMerge) return null;
   const rules = cache.queryResults.rules?.value ?? 'forge';
   if (rules !== 'met') return rules;
+  // A forge may accept an update, and then leave the head as it is.
+  if ((pendingUpdateAgeMs(input) ?? 0) >= forgePatienceMs) return 'refused';
   if (cache.refusal?.head !== pull.head) return null;
   const { since, at, reason } = cache.refusal;
   if (now - at >= Math.min(Math.max(at - since, retryDelayMs.min), retryDelayMs.max)) return null;
   return reason === null && at - since < forgePatienceMs ? 'forge' : 'refused';
+}
+
+/** Returns how long ago the mesh asked for an update of this head. Null if it has not, or may ask again. */
+function pendingUpdateAgeMs({ pull, cache, now }: PlanInput): number | null {
+  const at = cache.performedActions.findLast(({ id }) => id === `update ${pull.head}`)?.at;
+  return at !== undefined && now - at < retryDelayMs.max ? now - at : null;
 }
 
 const listDecisions = ({ pull, writers }: PlanInput, verdict: Review['verdict']): readonly Review[] =>
@@ -73,9 +83,9 @@ const listDecisions = ({ pull, writers }: PlanInput, verdict: Review['verdict'])
 
 /** When a person last said that the work may go on as it is. */
 const consentTimeOf = (input: PlanInput): number =>
-  Math.max(input.askedAt ?? 0, ...listDecisions(input, 'approved').map(({ at }) => at));
+  Math.max(input.consentedAt ?? 0, ...listDecisions(input, 'approved').map(({ at }) => at));
 
-/** Since when a request is left without a commit: its step has made none, or a limit allows no step. 0 if none is. */
+/** Since when a request is left without a commit, or an agent's question without an answer. 0 if none is. */
 function openRequestTimeOf(input: PlanInput): number {
   const [pull, context] = [withoutHandledComments(input), buildFollowUpContext(input)];
   const { threadRequests, reviews } = listOpenRequests(pull, context);
@@ -84,8 +94,7 @@ function openRequestTimeOf(input: PlanInput): number {
     ...threadRequests.map(({ request }) => request),
     ...listExhaustedThreads(pull, context),
   ];
-  const step = input.work?.steps.findLast(isRequested);
-  // A request is no consent to leave it undone, although it has the time of a `/peer`.
+  const step = input.work?.steps.findLast((one) => isRequested(one) || one.status === 'needs-answer');
   return Math.max(step && !hasRunChecks(step) ? endOf(step) : 0, ...requests.map(({ at }) => at + 1));
 }
 
@@ -99,10 +108,10 @@ export function isInLine(input: PlanInput): boolean {
 }
 
 /** Whether a pull request that had its turn keeps it. Otherwise every branch would be updated after every merge. */
-export function keepsTurn(input: PlanInput): boolean {
+export function keepsTurn(input: PlanInput, inLineAt: number): boolean {
   const [decision, states] = [decideMerge(input), input.pull.checks.map(({ state }) => state)];
   if (decision === 'ci') return states.includes('running') || (isHeadNew(input) && !states.includes('failed'));
-  return decision === 'forge';
+  return decision === 'forge' && input.now - inLineAt < retryDelayMs.max;
 }
 
 /** The forge's answer may lag, and it sends no event when its rules change. */
@@ -125,9 +134,8 @@ export function planMerge(input: PlanInput): PullAction | null {
   if (!input.canAutoMerge) return null;
   const decision = decideMerge(input);
   if (decision === 'merge') return { type: 'merge', id: 'merge' };
-  return decision === 'update'
-    ? unlessPerformed(input, { type: 'update-branch', id: `update ${input.pull.head}` })
-    : null;
+  const needsUpdate = decision === 'update' && pendingUpdateAgeMs(input) === null;
+  return needsUpdate ? { type: 'update-branch', id: `update ${input.pull.head}` } : null;
 }
 
 /** The mesh may share its login with a person. So it takes each order back once, and they can give it again. */
@@ -150,7 +158,7 @@ export function planTakeBack(input: PlanInput): PullAction | null {
   const cause = decision === 'stopped' ? 'the work was stopped' : 'the work goes on';
   return once(
     'queue',
-    `dequeued ${pull.head} ${consentTimeOf(input)}`,
+    `dequeued ${pull.head} ${consentTimeOf(input)} ${input.askedAt}`,
     `has taken this out of the merge queue, because ${cause}.`,
   );
 }

@@ -9,6 +9,7 @@ import {
 } from '../../../protocol/values/task-key.ts';
 import type { TaskJson } from '../../../view/task-json.ts';
 import { isEnded } from '../../../view/task-text.ts';
+import { isWaitingForUser } from '../../../view/wait-reason.ts';
 import { hasRunChecks, holdCauseOf, type Work } from '../../../view/work.ts';
 import { describeHead } from '../../report/head-text.ts';
 import { followUpTitle } from '../prompt.ts';
@@ -25,8 +26,17 @@ const maxTries = 3;
 export const endOf = (step: TaskJson | undefined): number =>
   step === undefined ? 0 : Date.parse(step.attempts.at(-1)?.endedAt ?? step.createdAt);
 
+/** Whether the head's recheck could not run the tests that ran before, for example because a download failed. */
+export function isRecheckBlind(work: Work | null): boolean {
+  const step = work?.head?.checkedBy;
+  if (!step || !isRecheck(step) || step.result?.verified !== null || !step.result.testProblem || holdCauseOf(step))
+    return false;
+  const sinceLastPush = work.steps.slice(work.steps.findLastIndex((one) => !isRecheck(one) && hasRunChecks(one)));
+  return sinceLastPush.some(({ result }) => typeof result?.verified === 'boolean');
+}
+
 export const isVerdictCurrent = (work: Work | null, baseTip: string | null): boolean =>
-  baseTip !== null && work?.head?.checkedBy?.result?.base === baseTip.slice(0, baseDigits);
+  baseTip !== null && work?.head?.checkedBy?.result?.base === baseTip.slice(0, baseDigits) && !isRecheckBlind(work);
 
 const listRechecks = (work: Work | null): readonly TaskJson[] => work?.steps.filter(isRecheck) ?? [];
 
@@ -41,10 +51,11 @@ const listTries = (input: PlanInput): readonly TaskJson[] =>
 const isLazyRecheckDue = (work: Work, now: number): boolean => now - endOf(work.steps.at(-1)) >= lazyIntervalMs;
 
 /** Whether a recheck is on its way, or can be started. */
-export const canRecheck = (input: PlanInput): boolean =>
-  input.work?.head != null &&
-  input.baseTip !== null &&
-  (findOpenRecheck(input.work) !== undefined || listTries(input).length < maxTries);
+export function canRecheck(input: PlanInput): boolean {
+  const open = findOpenRecheck(input.work);
+  if (open !== undefined) return !isWaitingForUser(open);
+  return input.work?.head != null && input.baseTip !== null && mayRecheck(input) && listTries(input).length < maxTries;
+}
 
 /** Whether the last two urgent rechecks were in vain, although nothing but the base branch has changed. */
 export function isOutrun({ work, canAutoMerge, now }: PlanInput): boolean {
@@ -65,7 +76,8 @@ export function isOutrun({ work, canAutoMerge, now }: PlanInput): boolean {
 export function recheckStateOf(work: Work | null, baseTip: string | null, now: number): unknown {
   const last = listRechecks(work).at(-1);
   const isOld = work !== null && !isVerdictCurrent(work, baseTip);
-  const followsTip = holdCauseOf(work?.head?.checkedBy) === 'base' || (last && !hasRunChecks(last));
+  const followsTip =
+    holdCauseOf(work?.head?.checkedBy) === 'base' || isRecheckBlind(work) || (last && !hasRunChecks(last));
   return [last?.id, last && isEnded(last), isOld && [isLazyRecheckDue(work, now), followsTip && baseTip]];
 }
 

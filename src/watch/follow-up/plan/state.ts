@@ -42,6 +42,8 @@ export interface PullSnapshot {
   readonly resumedAt: WallMs | null;
   /** When a user last wrote `/peer` or added the label. */
   readonly askedAt: WallMs | null;
+  /** The same, without any words. `/peer retry` does not say that a failed request may stay undone. */
+  readonly consentedAt: WallMs | null;
   /** Whether the mesh has reached its limit of open tasks. */
   readonly isMeshFull: boolean;
   readonly canAutoMerge: boolean;

@@ -5,6 +5,7 @@ import { isRecheck } from '../../../protocol/values/task-key.ts';
 import { hasRunChecks, holdCauseOf } from '../../../view/work.ts';
 import { describeHead } from '../../report/head-text.ts';
 import { findMissingChecks } from './merge-blockers.ts';
+import { isRecheckBlind } from './recheck.ts';
 import { formatCodeSpans, type PlanInput, type PullAction, unlessPerformed } from './state.ts';
 
 /** Returns the next correction of what a person's push, a crash or an older PC has left behind. */
@@ -53,7 +54,7 @@ function planReady(input: PlanInput): PullAction | null {
   // A worker may hold a commit for a reason that its result does not show, such as deleted tests that it could not count.
   const { verified, oldTests } = checkedBy.result ?? {};
   const endsHold = isRecheck(checkedBy) && (verified || !needsApproval(oldTests));
-  const isCleared = !isHeld(input) && (endsHold || !holds.commits.includes(pull.head));
+  const isCleared = !isHeld(input) && !isRecheckBlind(work) && (endsHold || !holds.commits.includes(pull.head));
   const hasCiPassed =
     pull.checks.length > 0 &&
     pull.checks.every(({ state }) => state === 'passed') &&

@@ -132,6 +132,7 @@ export class PullWorld {
       work: null,
       baseTip: null,
       askedAt: null,
+      consentedAt: null,
       hasOwnOrder: false,
       holds: { commits: [] },
       mergeRules: { requiredChecks: new Set(['test']), requiresResolvedThreads: false },
