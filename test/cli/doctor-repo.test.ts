@@ -1,6 +1,7 @@
 import { mkdirSync, readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it } from 'vitest';
+import { shop, whyNoPostgres } from '../project/environment/shop.ts';
 import { whyNoSandbox } from '../sandbox/support.ts';
 import { makeBareRepository } from '../support/repository.ts';
 import { World } from './world.ts';
@@ -50,7 +51,7 @@ it.skipIf((await whyNoSandbox()) !== null)('does not advise `allowHosts` for the
   const { stdout } = await rehearse(
     repositoryWith({ Makefile: `test:\n\t@node -e 'require("net").connect(5432, "db")'\n` }),
   );
-  expect(stdout).toContain('the checks ask for the container `db`');
+  expect(stdout).toContain('the checks ask for the service `db`');
   expect(stdout).not.toContain('"allowHosts"');
 });
 
@@ -70,6 +71,23 @@ it.skipIf((await whyNoSandbox()) !== null)('says how to tell whether the sandbox
   const [, withoutSandbox] = (await rehearse(repo)).stdout.split('switched off');
   expect(withoutSandbox).toContain('would not be verified');
   expect(withoutSandbox).not.toContain('compare with');
+});
+
+it.skipIf(whyNoPostgres !== null)(
+  'shows the environment with its source, and the first thing that does not work',
+  async () => {
+    const { stdout, stderr } = await rehearse(repositoryWith({ ...shop(), 'migrate.sh': 'echo no such type; false' }));
+    expect(stdout).toMatch(/^ok +service +Postgres [\d.]+ on localhost:5432, from \.github\/workflows\/ci\.yml$/m);
+    expect(stdout).toMatch(/^BAD +first fault +`sh migrate.sh` \(it ended with exit code 1\)$/m);
+    expect(stdout).toContain('add --fix');
+    expect(stderr).toContain('  no such type');
+  },
+);
+
+it('starts no task for --fix if the tests work, and needs a repository for it', async () => {
+  const { code, stdout } = await rehearse(repositoryWith({ Makefile: 'test:\n\t@echo ok 1\n' }), '--fix');
+  expect([code, stdout]).toEqual([0, expect.stringContaining('No task was started: the tests work already')]);
+  expect(await world.run(['doctor', '--fix'])).toBe(2);
 });
 
 it('names sources that no test covers', async () => {

@@ -54,7 +54,7 @@ export function summarizeDryRun(
     };
   const broken = listEnvironment(environment).find(({ state }) => state === 'broken');
   if (broken !== undefined) checks.push({ name: 'first fault', ...badFinding(sanitizeLine(broken.text)) });
-  else if (settings.length === 0 && verdict.problem === null) settings.push(commandSetting('verify'));
+  else if (settings.length === 0 && environment.services.length === 0) settings.push(commandSetting('verify'));
   // A test can miss a file of the system without naming it. Only a run outside would show that, and the user decides on it.
   if (
     isSandboxed &&
