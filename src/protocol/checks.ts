@@ -1,5 +1,3 @@
-import { z } from 'zod';
-
 /**
  * How a check ended. Messages hold a position in this list, so only append to it.
  *
@@ -69,10 +67,7 @@ export const maxCommandLength = 60;
  * The checks of a result, each as its command, its result and its reason. The form is compact, because older peers pass
  * on only `Limits.unknownFields` bytes of a result's new fields.
  */
-export const packedChecksSchema = z
-  .array(z.tuple([z.string().max(maxCommandLength), z.int().nonnegative(), z.int().nonnegative().optional()]))
-  .max(maxPackedChecks);
-export type PackedChecks = z.infer<typeof packedChecksSchema>;
+export type PackedChecks = [command: string, result: number, reason?: number | undefined][];
 
 export const packCheck = (command: string, result: CheckResult, reason?: CheckReason): PackedChecks[number] =>
   reason === undefined

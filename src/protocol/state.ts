@@ -1,7 +1,7 @@
 import { z } from 'zod';
 import { causeSchema, testProblemSchema } from './causes.ts';
 import { type Checkpoint, checkpointSchema } from './checkpoint.ts';
-import { baseDigits, maxPackedChecks, packedChecksSchema } from './checks.ts';
+import { baseDigits, maxCommandLength, maxPackedChecks } from './checks.ts';
 import { type Generation, generationSchema } from './generation.ts';
 import type { TaskBody } from './record.ts';
 import { type AttemptDetails, attemptDetailsShape, pickAttemptDetails } from './values/attempt-details.ts';
@@ -21,6 +21,10 @@ import { addUsd, formatUsd } from './values/money.ts';
 import { openUnion } from './values/newer.ts';
 import { type Note, storedNotesSchema } from './values/notes.ts';
 import { costSchema, nameSchema, totalCostSchema } from './values/schemas.ts';
+
+const packedChecksSchema = z
+  .array(z.tuple([z.string().max(maxCommandLength), z.int().nonnegative(), z.int().nonnegative().optional()]))
+  .max(maxPackedChecks);
 
 /** What a task produced. `pullRequest` is null for a plain git remote. */
 export const resultSchema = extensible({
