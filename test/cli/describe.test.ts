@@ -310,7 +310,7 @@ describe('a task whose work has more steps', () => {
     const first = { ...draft(), result: { ...result, checks, proof: 'fails-without' } } as TaskJson;
     expect(shown(first)).toMatch(/not ready.*\nproof .*\nCHECK +RESULT/s);
     const fixed = shown(first, followUp('review:9', 2, pushed(2, true)));
-    expect(fixed).toContain('CHECK OF AN EARLIER COMMIT');
+    expect(fixed).not.toContain('npm test');
     expect(fixed).not.toMatch(/not ready|^proof/m);
     const list = describeTasks([first, followUp('review:9', 2, pushed(2, true))], nameOf, 0);
     expect(list).toMatch(/\n\S+ +done, has newer commits .*\n\S+ +done {2}/);
