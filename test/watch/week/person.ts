@@ -62,8 +62,10 @@ export class Person {
     // With two pull requests for one issue, a wish may be about the other one.
     if (this.repeats.get(issue) !== 0) return null;
     const since = Math.max(openedAt + 1_000, this.#consents.get(issue) ?? 0);
+    const isRefused = ({ reference }: Wish): boolean =>
+      this.#forge.commentsOn(issue).some(({ body }) => reference.test(body) && body.includes('has started nothing'));
     const wish = this.wishes.find(
-      (one) => one.issue === issue && one.at >= since && !one.isWithdrawn && !heard.has(one.word),
+      (one) => one.issue === issue && one.at >= since && !one.isWithdrawn && !heard.has(one.word) && !isRefused(one),
     );
     return wish === undefined ? null : `${wish.word} waits`;
   }

@@ -145,7 +145,11 @@ const allThatMayBeMergedIs: Rule = (week) =>
   listSoundPulls(week).map(({ pull, row }) => {
     const review = pull.reviews.at(-1);
     const requestEnds = row.steps
-      .filter((step) => step.continues && (isRequested(step) || step.question))
+      .filter(
+        (step) =>
+          (step.continues && (isRequested(step) || step.question)) ||
+          step.history.some(({ event }) => event === 'note-late'),
+      )
       .map((step) => Date.parse(step.attempts.at(-1)?.endedAt ?? step.createdAt));
     const isWanted = review?.verdict !== 'changes-requested' && requestEnds.every((end) => end < (review?.at ?? 0));
     const mayMerge = week.hasAutoMerge && isWanted && !pull.isDraft && week.forge.ruleStateOf(pull) === 'met';

@@ -21,6 +21,8 @@ test.each(seeds)('week %i breaks no rule', async (seed) => {
 test.each([
   [4355, 'a task ends during the poll that brings its note'],
   [2821, 'an answer on the page continues a deleted pull request, after a comment'],
+  [314, 'an answered question no longer holds the merge'],
+  [322, 'words from the page come too late for the agent'],
   [4342, 'a stop follows a request that no agent has read'],
 ])('week %i, in which %s, breaks no rule', async (seed) => {
   expect((await simulateWeek(seed)).violations).toEqual([]);

@@ -7,6 +7,7 @@ import { onceMarker } from '../../../forge/text/marker.ts';
 import { needsApproval } from '../../../protocol/checks.ts';
 import type { MergeWait } from '../../../protocol/merging.ts';
 import { isRecheck } from '../../../protocol/values/task-key.ts';
+import type { TaskJson } from '../../../view/task-json.ts';
 import { isEnded } from '../../../view/task-text.ts';
 import { hasRunChecks, isRequested } from '../../../view/work.ts';
 import { listExhaustedThreads, listOpenRequests } from '../pull-to-task.ts';
@@ -85,6 +86,9 @@ const listDecisions = ({ pull, writers }: PlanInput, verdict: Review['verdict'])
 const consentTimeOf = (input: PlanInput): number =>
   Math.max(input.consentedAt ?? 0, ...listDecisions(input, 'approved').map(({ at }) => at));
 
+/** Whether a person's words came too late for the step's agent. */
+const hasLateNote = ({ history }: TaskJson): boolean => history.some(({ event }) => event === 'note-late');
+
 /** Since when a request is left without a commit, or an agent's question without an answer. 0 if none is. */
 function openRequestTimeOf(input: PlanInput): number {
   const [pull, context] = [withoutHandledComments(input), buildFollowUpContext(input)];
@@ -94,8 +98,11 @@ function openRequestTimeOf(input: PlanInput): number {
     ...threadRequests.map(({ request }) => request),
     ...listExhaustedThreads(pull, context),
   ];
-  const step = input.work?.steps.findLast((one) => isRequested(one) || one.status === 'needs-answer');
-  return Math.max(step && !hasRunChecks(step) ? endOf(step) : 0, ...requests.map(({ at }) => at + 1));
+  const steps = input.work?.steps.filter((one) => !isRecheck(one)) ?? [];
+  const stillAsks = (one: TaskJson): boolean => one === steps.at(-1) && one.status === 'needs-answer';
+  const step = steps.findLast((one) => isRequested(one) || stillAsks(one) || hasLateNote(one));
+  const isOpen = step !== undefined && (!hasRunChecks(step) || hasLateNote(step));
+  return Math.max(isOpen ? endOf(step) : 0, ...requests.map(({ at }) => at + 1));
 }
 
 /** Whether only the mesh's own steps stand between the pull request and its merge. The others then wait. */
