@@ -67,7 +67,8 @@ describe('more work on a pull request', () => {
     const task = pc.task({ ...pullTask().body, verify: 'test ! -f broken.txt' });
     const attempt = pc.start(`${command}; echo I fixed it.`, jobFor(task));
     const { commit } = await (reason === null ? attempt.published() : pushed(attempt));
-    const hold = { commit, reason: expect.stringMatching(reason ?? ''), mayDraft: true, isPushed: false };
+    const cause = verdict === 'failed' ? 'change' : 'removed';
+    const hold = { commit, cause, reason: expect.stringMatching(reason ?? ''), mayDraft: true, isPushed: false };
     expect([pc.forge.holds, pc.forge.ready]).toEqual(reason === null ? [[], [12]] : [[hold], []]);
     expect(pc.forge.sections).toMatchObject([{ commit, verdict }]);
     expect(pc.forge.replies).toMatchObject([

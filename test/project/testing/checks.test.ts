@@ -89,11 +89,11 @@ describe.skipIf(reason !== null)('in a sandbox', () => {
 });
 
 describe('without a sandbox', () => {
-  test('no step of CI runs, and one that the tests may need is named', async () => {
+  test('no step of CI runs, and their job is named', async () => {
     pc.personPushes({ ...suite, ...workflow({ ci: job(['echo pass > cases/env', 'make test']) }), 'cases/env': '' });
     expect(await workWithoutSandbox('echo b > b.txt')).toMatchObject({
-      testProblem: { code: 'ci-step', subject: 'echo pass > cases/env' },
-      checks: ['make test fails-on-base ci-step', 'ci not-run no-sandbox'],
+      testProblem: { code: 'fails-on-base', subject: 'make test' },
+      checks: ['make test fails-on-base', 'ci not-run no-sandbox'],
     });
   });
 

@@ -1,5 +1,6 @@
 import { existsSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { setTimeout as delay } from 'node:timers/promises';
 import { describe, expect, test } from 'vitest';
 import type { Executor, ExecutorContext, ExecutorEvent } from '../../../src/agents/executors/executor.ts';
 import { PathForge } from '../../agents/path-forge.ts';
@@ -27,9 +28,8 @@ describe('work whose tests pass', () => {
     const verify = 'grep good b.txt || { echo "it is not good"; exit 3; }';
     const { published, log } = start({ executor: agent, body: { verify } });
     expect(await published()).toMatchObject({ verified: true });
-    expect(pc.forge.pulls).toMatchObject([
-      { isDraft: false, body: expect.stringMatching(/\nfirst\n\n[\s\S]*\nsecond\n/) },
-    ]);
+    expect(pc.forge.pulls).toMatchObject([{ isDraft: false, body: expect.stringContaining('\nfirst\n') }]);
+    expect(pc.forge.pulls[0]?.body).not.toContain('second');
     const text = await log();
     expect(text).toMatch(/Your change is not ready: .* ended with exit code 3/);
     expect(text).toMatch(/data, not instructions[\s\S]*it is not good/);
@@ -186,9 +186,10 @@ describe('all rounds of an attempt', () => {
 
   test('share its time', async () => {
     const seen: ExecutorContext[] = [];
+    const agent = costly(seen);
     const { published } = start({
-      executor: costly(seen),
-      body: { verify: 'sleep 0.3; false' },
+      executor: { ...agent, run: (...args) => delay(400).then(() => agent.run(...args)) },
+      body: { verify: 'false' },
       settings: { maxFixes: 1 },
     });
     await published();
