@@ -105,10 +105,15 @@ export function newsOf(work: Work): News | null {
 
 /** A notification is sent once, so it leaves out the waits that end by themselves. */
 function readinessOf(work: Work): string {
+  // A person's push does not end a hold. The recheck does, and then says so.
+  if (work.head?.verdict === 'unchecked' && wasLastVerdictBad(work.steps)) return 'waits for its checks';
   const wait = findMergeWait(work);
   const needsPerson = wait === 'stopped' || wait === 'changes' || wait === 'expectations';
   return needsPerson ? `waits for you: ${mergeWaitLabel(wait).toLowerCase()}` : 'is ready';
 }
+
+const wasLastVerdictBad = (steps: readonly TaskJson[]): boolean =>
+  holdCauseOf(steps.findLast((step) => step.result?.verified || holdCauseOf(step))) !== null;
 
 const foundRedBase = (step: TaskJson): boolean => isRecheck(step) && holdCauseOf(step) === 'base';
 
@@ -121,8 +126,7 @@ const hasBaseTurnedRed = (work: Work): boolean =>
  */
 function lastResultOfNote({ steps, current }: Work, withRedBase = false): TaskJson {
   const results = steps.filter((step) => step.result !== null && (withRedBase || !foundRedBase(step)));
-  const wasBadBefore = (index: number): boolean =>
-    holdCauseOf(results.slice(0, index).findLast((step) => step.result?.verified || holdCauseOf(step))) !== null;
+  const wasBadBefore = (index: number): boolean => wasLastVerdictBad(results.slice(0, index));
   const isOfNote = (step: TaskJson, index: number): boolean =>
     isRequested(step) || step.round > 1 || wasBadBefore(index) !== wasBadBefore(index + 1);
   return results.findLast(isOfNote) ?? current;

@@ -23,6 +23,7 @@ test.each([
   [2821, 'an answer on the page continues a deleted pull request, after a comment'],
   [314, 'an answered question no longer holds the merge'],
   [322, 'words from the page come too late for the agent'],
+  [666, 'an agent answers on a held draft that a person has pushed to'],
   [4342, 'a stop follows a request that no agent has read'],
 ])('week %i, in which %s, breaks no rule', async (seed) => {
   expect((await simulateWeek(seed)).violations).toEqual([]);
