@@ -123,9 +123,11 @@ const nothingIsSaidTwice: Rule = ({ forge, notices, lateWrites }) => {
   );
   return [
     ...repeated([...comments, ...replies]).map((text) => `said twice: ${text}`),
-    ...repeated(notices.map(({ task, title, text }) => `${task.slice(0, 8)} ${title}: ${text}`)).map(
-      (text) => `notified twice: ${text}`,
-    ),
+    // Rechecks can turn a verdict and turn it back, and each turn is news.
+    ...[...Map.groupBy(notices, ({ task }) => task).values()]
+      .map((ofTask) => ofTask.map(({ task, title, text }) => `${task.slice(0, 8)} ${title}: ${text}`))
+      .flatMap((texts) => texts.filter((text, index) => text === texts[index - 1]))
+      .map((text) => `notified twice: ${text}`),
     ...lateWrites.map((line) => `one more poll ${line}`),
   ];
 };

@@ -24,6 +24,8 @@ test.each([
   [314, 'an answered question no longer holds the merge'],
   [322, 'words from the page come too late for the agent'],
   [666, 'an agent answers on a held draft that a person has pushed to'],
+  [1571, 'an agent answers a review of such a draft'],
+  [1780, 'work is ready, fails a recheck, and is ready again'],
   [4342, 'a stop follows a request that no agent has read'],
 ])('week %i, in which %s, breaks no rule', async (seed) => {
   expect((await simulateWeek(seed)).violations).toEqual([]);
