@@ -1,7 +1,7 @@
 import { type ChildProcess, execFileSync, spawn, spawnSync } from 'node:child_process';
 import { randomUUID } from 'node:crypto';
 import { once } from 'node:events';
-import { existsSync, readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { ProcessTree } from '../../../src/sandbox/processes/process-tree.ts';
@@ -14,7 +14,7 @@ const folder = useFolder();
 
 /** Two counting shells, one in its own session. Each starts short-lived children. */
 const script =
-  'count() { i=0; while :; do i=$((i+1)); /bin/echo $i > $1; done; }; setsid sh -c "$(declare -f count); count b" & count a';
+  'count() { i=0; while :; do i=$((i+1)); /bin/echo $i >> $1; done; }; setsid sh -c "$(declare -f count); count b" & count a';
 
 test('all processes of a run are paused while its files are read, and resumed afterwards', async () => {
   const mark = `still.${randomUUID()}`;
@@ -23,25 +23,22 @@ test('all processes of a run are paused while its files are read, and resumed af
     env: { PATH: process.env.PATH, [ProcessTagVariable]: mark },
   });
   const tree = new ProcessTree(mark);
-  const counts = (): string => ['a', 'b'].map((name) => readFileSync(join(folder.path, name), 'utf8')).join();
-  const grown = (than: string): Promise<unknown> =>
-    waitFor('both count', () => {
-      const [a, b] = [than.split('\n,'), counts().split('\n,')];
-      return a[0] !== b[0] && a[1] !== b[1];
-    });
+  // The files only grow. One that is rewritten is empty most of the time, and then shows no progress.
+  const counts = () =>
+    ['a', 'b'].map((name) => statSync(join(folder.path, name), { throwIfNoEntry: false })?.size ?? 0);
+  const grown = (than: readonly number[]): Promise<unknown> =>
+    waitFor(
+      'both count',
+      () => counts().every((size, index) => size > (than[index] ?? 0)),
+      () => spawnSync('ps', ['-o', 'pid,ppid,stat,comm', '-p', tree.scan().join()], { encoding: 'utf8' }).stdout,
+    );
   try {
-    await waitFor('both have begun', () => {
-      try {
-        return counts() !== ',';
-      } catch {
-        return false;
-      }
-    });
+    await grown([0, 0]);
     for (let round = 0; round < 3; round += 1) {
       const during = await whileSuspended(tree, async () => {
         const before = counts();
         for (let i = 0; i < 20; i += 1) execFileSync('true');
-        expect(counts()).toBe(before);
+        expect(counts()).toEqual(before);
         return before;
       });
       await grown(during);
