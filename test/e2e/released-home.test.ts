@@ -3,17 +3,21 @@ import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { whyNoSandbox } from '../sandbox/support.ts';
 import { freePort } from '../support/free-port.ts';
+import { isLongRun } from '../support/long-run.ts';
 import { Mesh, type PeerProcess } from '../support/mesh.ts';
 import { conversation, says, turn, uses } from '../support/messages-api/script.ts';
 import { MessagesApi } from '../support/messages-api/server.ts';
-import { releasedProgram, releases, whyNotReleased } from '../support/other-programs.ts';
+import { latestRelease, releasedProgram, releases, whyNotReleased } from '../support/other-programs.ts';
 import { packAs } from '../support/packages.ts';
 import { git, makeBareRepository } from '../support/repository.ts';
 import { waitFor } from '../support/wait.ts';
 import { beginWork, cloneIn, commitSchedules, inClone } from './person.ts';
 import { Scene, slug } from './support.ts';
 
-it.skipIf(whyNotReleased !== null).each(releases.filter((release) => release !== 'first'))(
+/** The second release was the first with members and costs. */
+const updatingReleases = isLongRun ? releases.slice(1) : (['second', latestRelease] as const);
+
+it.skipIf(whyNotReleased !== null).each(updatingReleases)(
   whyNotReleased ?? 'the %s release updates itself to this version, and members, costs and dismissals remain',
   async (release) => {
     const usage = { input: 100_000 };
