@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto';
 
 /** Raise it when the same output gets another summary. Remembered summaries are then no longer compared with new ones. */
-export const summaryVersion = 2;
+export const summaryVersion = 3;
 
 /** The output of a failed run, normalized for comparison with another run. */
 export interface FailureSummary {
@@ -31,6 +31,9 @@ const failurePatterns = [
   // linters of Python and Go; rustfmt, Prettier, Black and Ruff
   /^[\w./-]+\.\w+:\d+:(?!(?:\d+:)? (?:note|warning))|^(?:Diff in|\[warn\]|[wW]ould reformat:?) \S+\.\w+/,
 ];
+
+/** The name of a passed test may have any words, such as `prints error: no cart`. */
+const passedTestPattern = /^\s*[✓✔√] /;
 
 const locationPattern =
   /^[\w./-]+\.\w+(?::\d+:|\(\d+,\d+\))|^(?:--> \S+|\d+:\d+ error |Diff in|\[warn\] |[wW]ould reformat)|:\[\d+,\d+\]/;
@@ -68,24 +71,26 @@ export class FailureCollector {
   #hasFailedDownload = false;
 
   /** `line` has no control characters, and single spaces. `bare` is the same without a monorepo tool's prefix. */
-  push(line: string, bare: string): void {
+  push(line: string, bare: string): 'passed' | 'failure' | 'other' {
     // What looks like a prefix may be the tool's own word, as in Prettier's `[warn] a.js`.
     const matches = (pattern: RegExp): boolean => pattern.test(bare) || pattern.test(line);
-    if (matches(installedFilePattern)) return;
+    if (matches(installedFilePattern)) return 'other';
     // Go reports it at the line of the import. A warning or a retry is not the end of a download.
     if (matches(remoteUrlPattern) && brokenConnectionPattern.test(line) && !/\bwarn|retrying/i.test(line)) {
       this.#hasFailedDownload = true;
-      if (!/^\s*(?:not ok|(?:--- )?FAIL|[✖✗✘×●])/.test(bare)) return;
+      if (!/^\s*(?:not ok|(?:--- )?FAIL|[✖✗✘×●])/.test(bare)) return 'other';
     }
     this.#hasLocation ||= matches(locationPattern);
     const normalized = normalize(line);
     this.#hash.update(`${normalized}\n`);
-    if (this.#failureLineCount >= maxFailureLines || !failurePatterns.some(matches)) return;
+    if (passedTestPattern.test(bare)) return 'passed';
+    if (this.#failureLineCount >= maxFailureLines || !failurePatterns.some(matches)) return 'other';
     this.#failureLineCount += 1;
     const key = toKey(normalized, normalize(bare));
     const linesForKey = this.#lines.get(key) ?? [];
     linesForKey.push(line);
     this.#lines.set(key, linesForKey);
+    return 'failure';
   }
 
   end(): FailureSummary {

@@ -21,11 +21,7 @@ import { type AttemptPaths, noSandbox, type Sandbox, sandboxHomeOf } from '../..
 import type { FailureSummary } from './failures.ts';
 import { ObstacleFinder } from './obstacles.ts';
 import { OutputReader } from './output-reader.ts';
-import { Tail } from './tail.ts';
 import type { TestCount } from './test-count.ts';
-
-/** Characters of output to keep: enough to show the failure, and small enough for an agent's context. */
-const maxTailLength = 8 * 1024;
 
 export type CommandStage = 'install' | 'prepare' | 'build' | 'check' | 'test';
 
@@ -36,7 +32,7 @@ export interface CommandFailure {
   readonly exitDescription: string;
   /** Exit code, or null if the command did not exit on its own. */
   readonly exitCode: number | null;
-  /** The last lines of the output. */
+  /** The last lines of the output, after the first failures if those came earlier. */
   readonly tail: string;
   readonly summary: FailureSummary;
   /** The host, service or file that the sandbox denied, if the output mentions one. */
@@ -184,11 +180,9 @@ export class Shell {
       { readablePaths: [], writablePaths: [], hosts: [] },
       paths,
     );
-    const tail = new Tail(maxTailLength);
     const obstacleFinder = new ObstacleFinder(() => sandbox.blockedHosts());
     const reader = new OutputReader(paths.clone, (line) => {
       obstacleFinder.push(stripControlCharacters(line).replaceAll(paths.clone, ''));
-      tail.push(line);
       onEvent({ type: 'output', stage, command, line });
     });
     const unroutableDials = await sandbox.countUnroutableDials?.();
@@ -200,7 +194,7 @@ export class Shell {
     const hasLeftServers = exit.type === 'exited' && exit.hasLeftServers === true;
     if (hasLeftServers) this.#servers.push({ tree: new ProcessTree(processTag), resume: async () => {} });
     if (exit.type === 'interrupted') throw signal.reason;
-    const { tests, summary } = reader.end();
+    const { tests, summary, excerpt } = reader.end();
     // A pipe or `|| true` loses the runner's exit code.
     const reportsFailures = (stage === 'test' || stage === 'check') && tests?.failed !== undefined;
     const exitDescription =
@@ -214,7 +208,7 @@ export class Shell {
             command: command.name,
             exitDescription,
             exitCode: exit.type === 'exited' ? exit.code : null,
-            tail: tail.text,
+            tail: excerpt,
             summary,
             obstacle: this.isConfined
               ? await obstacleFinder.find(confinedCommand.visiblePaths ?? [], sandboxHomeOf(paths))
