@@ -107,7 +107,7 @@ export interface MergeRules {
 export interface PullFingerprint {
   readonly state: Pull['state'];
   readonly head: CommitId;
-  /** The tip of the base branch. It is no part of `value`. */
+  /** The tip of the base branch. `value` does not include it. */
   readonly baseTip: string | null;
   /** JSON that is the same on every PC. It changes with the head, a comment, a review or a conflict. */
   readonly value: unknown;

@@ -117,7 +117,7 @@ async function writeBundle(
   return (await stat(file)).size;
 }
 
-/** Every checkpoint writes the agent's commits anew, so their ids are no part of the fingerprint. */
+/** Every checkpoint writes the agent's commits anew, so the fingerprint leaves out their ids. */
 async function readFingerprints(
   { gitDir, base, commit, signal }: Pick<PackRequest, 'gitDir' | 'base' | 'commit' | 'signal'>,
   folderCommits: readonly (string | null)[],

@@ -12,7 +12,7 @@ const section = (digit: string, ...warnings: string[]): VerdictSection => ({
 const plain = `Closes #4.\n\nIt adds a discount.\n\n${formatSection(section('1'))}`;
 const warned = withSection(plain, section('2', 'It edits `$&.js`.'));
 
-test("a follow-up's warning stands once, above the agent's words, and is no part of them", () => {
+test("a follow-up's warning stands once, above the agent's words, and is not part of them", () => {
   expect(warned).toMatch(/^Closes #4.\n\n<!--.*-->\n\n> \[!WARNING\]\n> It edits `\$&.js`.\n\n<!--.*-->\n\nIt adds/);
   expect(warned.match(/WARNING/g)).toHaveLength(1);
   expect(parseAgentSection({ title: '', body: warned }).text).toBe('It adds a discount.');
