@@ -70,6 +70,12 @@ describe('the list of tasks', () => {
     expect(listed(null, done(verified))[1]).toMatch(line);
   });
 
+  it('does not call a branch without a pull request a draft', () => {
+    const result = { branch: 'peer/issue-7', commit: null, pullRequest: null, verified: false };
+    const onBranch = makeView(title, { state: endedAs({ type: 'done', result }) });
+    expect(listed(null, onBranch)[1]).toMatch(/ done, checks fail +desktop/);
+  });
+
   it('names the repository if the issues are from several', () => {
     expect(listed(null, done(true), done(true, 'acme/app#7')).slice(1)).toEqual([
       expect.stringContaining('  shop#7 The'),

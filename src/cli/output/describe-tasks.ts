@@ -63,9 +63,10 @@ export function describeTasks(
 function formatStateCell(task: TaskJson): string {
   if (task.status !== 'in-review' || task.result === null) return statusWord(task);
   if (hasNewerCommits(task)) return 'done, has newer commits';
-  const { verified, secondLook } = task.result;
+  const { verified, secondLook, pullRequest } = task.result;
   if (verified === null) return 'done, not tested';
-  return verified ? (secondLook?.remarks === null ? 'done, not reviewed' : 'done') : 'draft: checks fail';
+  if (!verified) return pullRequest === null ? 'done, checks fail' : 'draft: checks fail';
+  return secondLook?.remarks === null ? 'done, not reviewed' : 'done';
 }
 
 function formatResultCell(task: TaskJson): string {
