@@ -42,7 +42,7 @@ export function WorkPage({ work, nameOf }: { work: Work; nameOf: PeerNameLookup 
       {head && <Checks head={head} />}
       {commit && status !== 'cancelled' && (
         <Fold title={head?.verdict === 'unchecked' ? 'Changes by the mesh' : 'Changes'} isOpen={status === 'in-review'}>
-          <Diff id={changed.id} commit={commit} />
+          <Diff id={changed.id} commit={commit} summary={summary ?? ''} />
         </Fold>
       )}
       {canAct() && (
@@ -162,7 +162,7 @@ function Checks({ head }: { head: Head }) {
   );
 }
 
-function Diff({ id, commit }: { id: string; commit: string }) {
+function Diff({ id, commit, summary }: { id: string; commit: string; summary: string }) {
   const [{ diff, note, description }, setState] = useState<Omit<RouteReply<'diff'>, 'truncated'> & { note: string }>({
     diff: '',
     note: 'Loading…',
@@ -177,9 +177,11 @@ function Diff({ id, commit }: { id: string; commit: string }) {
     () => parseDiff(visible(diff)).map((file) => <FileDiff key={`${file.from} ${file.to}`} file={file} />),
     [diff],
   );
+  // The summary of a branch without a pull request has the description's text, but not its pictures.
+  const saysMore = description && (Object.keys(description.pictures).length > 0 || !summary.includes(description.text));
   return (
     <>
-      {description?.text && (
+      {saysMore && (
         <section class="card">
           <Prose {...description} />
         </section>

@@ -35,6 +35,7 @@ import {
   withSummary,
 } from '../attempt-result.ts';
 import { Checkpointer } from '../checkpoint/checkpointer.ts';
+import { readOutput } from '../description/output.ts';
 import { markIfSessionIsMissing, wasConversationLost } from '../executors/cli/session-files.ts';
 import { attachmentsFolderName, type Executor } from '../executors/executor.ts';
 import { toShownMessage } from '../prompt/last-message.ts';
@@ -295,7 +296,7 @@ export class JobRun {
     // The branch may have got another commit, such as that of a duplicate task. Without a base, it gets a recheck.
     const { base: _, ...withoutBase } = outcome.verdict;
     const isAsChecked = result.type === 'done' && result.result.commit === commit;
-    return withSummary(withVerdict(result, isAsChecked ? outcome.verdict : withoutBase), outcome.summary);
+    return withVerdict(result, isAsChecked ? outcome.verdict : withoutBase);
   }
 
   /** Installs the clone's dependencies, and gathers everything that the agent needs. */
@@ -424,7 +425,11 @@ export class JobRun {
 
   async #publish(workspace: Workspace, resources: AttemptResources, work: FinishedWork): Promise<AttemptResult> {
     const deps = { ...resources, task: this.#job.task, workspace, signal: this.#signal };
-    return this.#withCost(await publishWork({ ...deps, reportProgress: this.#reporter.reportProgress }, work));
+    const result = this.#withCost(await publishWork({ ...deps, reportProgress: this.#reporter.reportProgress }, work));
+    if (result.type !== 'done' || result.result.pullRequest !== null) return withSummary(result, work.summary);
+    // No pull request shows the agent's description, so the summary does.
+    const { title, body } = await readOutput(workspace.outputDir);
+    return withSummary(result, [title && `# ${title}`, body, work.summary].filter(Boolean).join('\n\n') || null);
   }
 
   async #endWithoutChanges(summary: string | null, { base }: Workspace, publisher: Publisher): Promise<AttemptResult> {
