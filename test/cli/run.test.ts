@@ -10,6 +10,8 @@ import { CliRun, type Env, runCli } from '../support/cli.ts';
 import { branchesOf, makeBareRepository } from '../support/repository.ts';
 import { waitFor } from '../support/wait.ts';
 
+const idIn = (stdout: string): string => /submitted (\w+)/.exec(stdout)?.[1] ?? '';
+
 describe('peer run', () => {
   let folder = '';
   let repository = '';
@@ -85,8 +87,36 @@ describe('peer run', () => {
   it('says that an answer needs a running peer', async () => {
     const { code, stdout, stderr } = await runCli(work('echo Which greeting?; exit 10'), env);
     expect(stdout).toMatch(/\nasks: Which greeting\?\n`peer answer \w+ TEXT` answers\n/);
-    expect(stderr).toContain('to answer, first start a peer: `peer init`, then `peer start`');
+    expect(stderr).toContain('to answer, first start a peer: `peer init`, then `peer start --background`');
     expect(code).toBe(1);
+  });
+
+  it('prints the description of a branch, and so does `peer task`', async () => {
+    const describes = String.raw`printf '# Greet\n\nIt is polite.' > "$PEER_OUTPUT_DIR/pull-request.md"`;
+    const { stdout } = await runCli(work(`echo hello > greeting; ${describes}; echo Done.`), env);
+    const text = '| # Greet\n|\n| It is polite.\n|\n| Done.\n';
+    expect(stdout).toContain(text);
+    expect((await runCli(['task', idIn(stdout)], env)).stdout).toContain(text);
+  });
+
+  it('leaves a task whose next commands work as typed', async () => {
+    const home = { PEER_HOME: join(folder, 'home-with-next') };
+    const agent = { executor: 'command', command: 'true', sandbox: 'off' };
+    mkdirSync(home.PEER_HOME);
+    writeFileSync(
+      join(home.PEER_HOME, 'config.json'),
+      JSON.stringify({ ...agent, mdns: false, listen: ['127.0.0.1:0'], maxFixes: 0 }),
+    );
+    const ran = await runCli([...work('echo hello > greeting'), '--verify', 'grep helo greeting'], home);
+    expect(ran.stdout, ran.stderr).toContain('not ready');
+    const { stdout } = await runCli(['task', idIn(ran.stdout)], home);
+    const commands = /^next .*/m.exec(stdout)?.[0].match(/(?<=`peer )[^`]+/g) ?? [];
+    expect(commands.at(-1)).toMatch(/^answer /);
+    try {
+      for (const command of commands) expect(await runCli(command.split(' '), home)).toMatchObject({ code: 0 });
+    } finally {
+      await runCli(['stop'], home);
+    }
   });
 
   it('connects to no other PC', async () => {

@@ -10,6 +10,7 @@ import { resolveTaskArgument } from '../forge/resolve-task-argument.ts';
 import { parseTaskReference, taskArgumentHelp } from '../option-parsers.ts';
 import { describeTasks } from '../output/describe-tasks.ts';
 import type { JsonOutput } from '../output/json-output.ts';
+import { startPeerHint } from '../output/start-hint.ts';
 
 /** The table's own words for a status work too. */
 const parseStatus = createChoiceParser([...Statuses, 'asks', 'answered', 'done', 'publishing', 'stalled']);
@@ -34,6 +35,8 @@ export function addTasksCommand(program: Command, context: Context): void {
       if (json === true) return context.out(JSON.stringify(tasks));
       if (wanted !== undefined && tasks.length === 0) return context.out(`no task is ${joinWords(wanted, 'or')}`);
       context.out(describeTasks(tasks, createNameLookup(status), Date.now(), context.columns));
+      if (connection.isOffline && tasks.some(({ question }) => question !== null))
+        context.err(`to answer, ${await startPeerHint(context)}`);
     });
 }
 
@@ -55,7 +58,8 @@ export function addTaskCommand(program: Command, context: Context): void {
       if (json === true) return context.out(JSON.stringify(task));
       const allTasks = await client.tasks();
       const { describeTask } = await import('../output/describe-task.ts');
-      context.out(describeTask(task, createNameLookup(peers), context.columns, allTasks, verbose));
+      const firstStep = connection.isOffline ? await startPeerHint(context) : null;
+      context.out(describeTask(task, createNameLookup(peers), context.columns, allTasks, verbose, firstStep));
     });
 }
 

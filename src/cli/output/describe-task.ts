@@ -25,7 +25,7 @@ import { formatTable, joinSections, wrapLines } from './table.ts';
 
 /**
  * Formats the output of `peer task`, starting with the outcome and the next step. `allTasks` has the other steps
- * of its work. `isVerbose` adds its key, bids, checkpoints and electors. Pure.
+ * of its work. `isVerbose` adds its key, bids, checkpoints and electors. `firstStep` must precede the next step. Pure.
  */
 export function describeTask(
   step: TaskJson,
@@ -33,6 +33,7 @@ export function describeTask(
   columns: number | null = null,
   allTasks: readonly TaskJson[] = [],
   isVerbose = true,
+  firstStep: string | null = null,
 ): string {
   const work = workWithStep(piecesOfWork(allTasks), step.id) ?? null;
   const task = withHeadOf(work, step);
@@ -42,7 +43,7 @@ export function describeTask(
   const details = [
     ...(task.summary === undefined ? agentMessageRows(task) : []),
     latestStepRow(task, work, nameOf),
-    ...taskDetails(task, work, nameOf),
+    ...taskDetails(task, work, nameOf).map((row) => withFirstStep(row, firstStep)),
     ...testRows(checked),
     savedWorkRow(task),
     ...submissionRows(task, nameOf, isVerbose),
@@ -74,6 +75,11 @@ export function describeTask(
       .map(wrapWithIndent(25)),
   );
 }
+
+const withFirstStep = ([label, text]: DetailRow, firstStep: string | null): DetailRow => [
+  label,
+  label === 'next' && text !== null && firstStep !== null ? `${firstStep}; ${text}` : text,
+];
 
 /** Once something is published, the heading is about the piece of work as it is now, whichever step was named. */
 function headingOf(task: TaskJson, work: Work | null): string {

@@ -20,6 +20,7 @@ import { type Context, clientOf } from '../context.ts';
 import type { FollowGuard } from '../follow/follow.ts';
 import { rejectOnInterrupt } from '../follow/interrupt.ts';
 import { withProgress } from '../output/progress.ts';
+import { startPeerHint } from '../output/start-hint.ts';
 import { submitRequests } from '../submit.ts';
 import { parseSubmitFlags, type SubmitFlags } from '../submit-flags.ts';
 import { answerPull, fetchWaitingWork, type NumberedRequest } from './answer-pull.ts';
@@ -145,14 +146,15 @@ async function runAlone(
     await client.call('stop');
     await peerExit;
   }
-  const startCommand =
-    (await loadMesh(locateHome(context.env), context.env)) === null ? 'peer init`, then `peer start' : 'peer start';
   const tasks = [...followedTasks.values()];
   if (context.isTerminal) for (const hint of tasks.slice(-1).flatMap(readingHints)) context.err(hint);
-  if (tasks.some(({ question }) => question !== null))
-    context.err(`to answer, first start a peer: \`${startCommand}\``);
+  if (tasks.some(({ question }) => question !== null)) context.err(`to answer, ${await startPeerHint(context)}`);
+  else if (tasks.some(hasWorkToRetry)) context.err(`to continue the saved work, ${await startPeerHint(context)}`);
   else if (context.isTerminal) context.err(await nextStepHint(context, finalExitCode));
 }
+
+const hasWorkToRetry = ({ keptWork, attempts, state }: TaskJson): boolean =>
+  state === 'failed' && (keptWork !== null || attempts.some(({ keptIn }) => keptIn !== null));
 
 function readingHints({ id, repository, result }: TaskJson): readonly string[] {
   const shortId = id.slice(0, 8);
