@@ -1,7 +1,7 @@
 import { matchesGlob } from 'node:path';
 import { configDefaults, defineConfig, type TestProjectInlineConfiguration } from 'vitest/config';
 import { BaseSequencer, type TestSpecification } from 'vitest/node';
-import { compileCache } from './test/support/compile-cache.ts';
+import { compileCache } from './test/support/vitest/compile-cache.ts';
 import { testLimits } from './test/support/wait.ts';
 
 const testsIn = (...folders: readonly string[]): string[] => folders.map((folder) => `test/${folder}/**/*.test.ts`);
@@ -64,13 +64,13 @@ const builtPrograms = {
 const longest = [
   'project/real-tools',
   'project/setup/incremental',
-  'e2e/released',
-  'e2e/released-home',
-  'e2e/gitea',
-  'e2e/ten-merges',
-  'e2e/package',
-  'e2e/update',
-  'e2e/update-all',
+  'e2e/versions/released',
+  'e2e/versions/released-home',
+  'e2e/forge/gitea',
+  'e2e/forge/ten-merges',
+  'e2e/versions/package',
+  'e2e/versions/update',
+  'e2e/versions/update-all',
   'chaos/hosts',
   'chaos/many-kills',
   'fuzz/storm',
@@ -97,7 +97,7 @@ const project = (name: string, settings: Settings): Project => ({
 
 /** Test files share their modules. Isolation would load them again for each file, which takes a tenth of the time. */
 const inProcess = (name: string, settings: Settings): Project => ({
-  ...project(name, { isolate: false, setupFiles: 'test/support/seed.ts', ...settings }),
+  ...project(name, { isolate: false, setupFiles: 'test/support/vitest/seed.ts', ...settings }),
   plugins: [builtPrograms],
 });
 
@@ -113,7 +113,7 @@ const thirdParty = (name: string, ...alsoNeeded: readonly string[]): Project =>
 
 export default defineConfig({
   test: {
-    globalSetup: 'test/support/build.ts',
+    globalSetup: 'test/support/vitest/build.ts',
     sequence: { sequencer: LongestFirst },
     projects: [
       inProcess('pure', { include: pure, exclude: slow, pool: 'threads' }),
@@ -125,7 +125,7 @@ export default defineConfig({
       // They run after the others, some of which would notice their meshes on the network.
       project('e2e', {
         include: selectFrom(e2e),
-        globalSetup: 'test/support/build-quick.ts',
+        globalSetup: 'test/support/vitest/build-quick.ts',
         sequence: { groupOrder: 2 },
         env: { ...compileCache, FUZZ_INPUTS: '20000' },
       }),
@@ -135,7 +135,7 @@ export default defineConfig({
         ...serial,
         include: [
           ...testsIn('soak'),
-          'test/e2e/kill.test.ts',
+          'test/e2e/mesh/kill.test.ts',
           'test/chaos/{kill-publishing,many-kills,strangers}.test.ts',
         ],
         env: { ...compileCache, SOAK_RUNS: process.env.SOAK_RUNS ?? '20', STRANGERS: process.env.STRANGERS ?? '20000' },

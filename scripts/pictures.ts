@@ -2,13 +2,13 @@
  * Draws the pictures of README.md. The demo's mesh gives two: another PC continues the work of a killed one
  * (`docs/demo.svg`), and `peer status` as a live screen (`docs/screen.svg`). `docs/pull-request.png` needs `gitea` and
  * Chromium on the PATH.
- * `npm run pictures` takes about three minutes. `docs/page.png` is one of the screenshots of `test/e2e/page.test.ts`.
+ * `npm run pictures` takes about three minutes. `docs/page.png` is one of the screenshots of `test/e2e/status/page.test.ts`.
  */
 import { writeFileSync } from 'node:fs';
 import headless from '@xterm/headless';
 import { DisposeStack } from '../src/base/files/dispose-stack.ts';
 import type { TaskJson } from '../test/support/mesh.ts';
-import { TerminalRun } from '../test/support/terminal.ts';
+import { TerminalRun } from '../test/support/system/terminal.ts';
 import { waitFor } from '../test/support/wait.ts';
 import { type DemoMesh, openDemoMesh } from './demo/mesh.ts';
 import { type SampleIssue, sampleIssues } from './demo/sample.ts';

@@ -2,7 +2,7 @@ import { execFileSync } from 'node:child_process';
 import { chownSync, globSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { freePort } from '../../test/support/free-port.ts';
+import { freePort } from '../../test/support/network/free-port.ts';
 import type { Figure } from './figures.ts';
 import type { GeneratedProject } from './projects.ts';
 import { measureProject } from './tested-task.ts';

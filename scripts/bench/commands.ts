@@ -3,8 +3,8 @@ import { lstatSync, mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { cleanEnv, cliPath } from '../../test/support/cli.ts';
-import { installGlobally, packBuild } from '../../test/support/install.ts';
 import { Mesh } from '../../test/support/mesh.ts';
+import { installGlobally, packBuild } from '../../test/support/programs/install.ts';
 import { type Figure, figure, quantile } from './figures.ts';
 
 const commands = [

@@ -1,8 +1,8 @@
 import { setTimeout as delay } from 'node:timers/promises';
-import { freePort } from '../../test/support/free-port.ts';
 import { GiteaRepository } from '../../test/support/gitea/repository.ts';
 import { Gitea, lacksGitea } from '../../test/support/gitea/server.ts';
 import { Mesh } from '../../test/support/mesh.ts';
+import { freePort } from '../../test/support/network/free-port.ts';
 import { waitFor } from '../../test/support/wait.ts';
 import { type Figure, figure, quantile } from './figures.ts';
 

@@ -2,7 +2,7 @@ import { execFileSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { setTimeout as delay } from 'node:timers/promises';
 import { Mesh } from '../../test/support/mesh.ts';
-import { TerminalRun } from '../../test/support/terminal.ts';
+import { TerminalRun } from '../../test/support/system/terminal.ts';
 import { type Figure, figure, quantile } from './figures.ts';
 
 const ticksPerSecond = 100;

@@ -11,7 +11,7 @@ import { startPeer } from '../../src/peer/start.ts';
 import { createLevelStore } from '../../src/peer/store/level-store.ts';
 import type { HostId } from '../../src/protocol/values/ids.ts';
 import { promptKey } from '../../src/protocol/values/task-key.ts';
-import { draftOf } from '../../test/sim/script.ts';
+import { draftOf } from '../../test/sim/pc/script.ts';
 import { NoopAgents } from './noop-agents.ts';
 
 export interface BenchPeerOptions {

@@ -4,8 +4,8 @@ import { fileURLToPath } from 'node:url';
 import { DisposeStack } from '../../src/base/files/dispose-stack.ts';
 import { cliPath } from '../../test/support/cli.ts';
 import { type FakeGitHub, startFakeGitHub } from '../../test/support/fake-github/server.ts';
+import { makeBareRepository } from '../../test/support/git/repository.ts';
 import { Mesh } from '../../test/support/mesh.ts';
-import { makeBareRepository } from '../../test/support/repository.ts';
 import { sampleFiles, sampleIssues } from './sample.ts';
 
 const [owner, repository, token] = ['acme', 'widgets', 'demo-token'];

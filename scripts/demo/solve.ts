@@ -1,5 +1,5 @@
+import { branchesOf, git } from '../../test/support/git/repository.ts';
 import type { Mesh, PeerProcess, TaskJson } from '../../test/support/mesh.ts';
-import { branchesOf, git } from '../../test/support/repository.ts';
 import { waitFor } from '../../test/support/wait.ts';
 import type { DemoMesh } from './mesh.ts';
 import type { SampleIssue } from './sample.ts';

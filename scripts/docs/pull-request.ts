@@ -1,10 +1,10 @@
 import { fileURLToPath } from 'node:url';
 import { chromium } from 'playwright-core';
 import type { DisposeStack } from '../../src/base/files/dispose-stack.ts';
-import { browserIn } from '../../test/support/browser.ts';
 import { GiteaRepository } from '../../test/support/gitea/repository.ts';
 import { Gitea } from '../../test/support/gitea/server.ts';
 import { Mesh } from '../../test/support/mesh.ts';
+import { browserIn } from '../../test/support/system/browser.ts';
 
 const testOf = (name: string, title: string, slug: string): string =>
   `require("node:test")("${name}", () => require("node:assert").equal(require("../slugify")("${title}"), "${slug}"));\n`;

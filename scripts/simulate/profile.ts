@@ -16,14 +16,11 @@ const parts: readonly (readonly [path: RegExp, part: string])[] = [
   [/^src\/protocol\//, 'the core: the protocol'],
   [/^src\//, 'the core: one peer'],
   [/^test\/sim\/oracles/, 'the oracles'],
-  [
-    /^test\/sim\/(failovers|history|log|named-events|observation|reach|run|survivors)/,
-    'the history and other observers',
-  ],
-  [/^test\/sim\/(driver|node|disk|clock|opened)/, 'the world: drivers, disks, clocks'],
-  [/^test\/sim\/(network|traffic)/, 'the world: the network'],
+  [/^test\/sim\/observers\/trace/, 'the trace hash'],
+  [/^test\/sim\/(observers|run)/, 'the history and other observers'],
+  [/^test\/sim\/(pc\/(driver|node|disk|clock)|network\/opened)/, 'the world: drivers, disks, clocks'],
+  [/^test\/sim\/network/, 'the world: the network'],
   [/^test\/sim\/queue/, 'the world: the event queue'],
-  [/^test\/sim\/trace/, 'the trace hash'],
   [/^test\/sim\//, 'the world: agents, forge, people, faults'],
   [/^node_modules\//, 'libraries'],
 ];

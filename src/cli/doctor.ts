@@ -20,7 +20,7 @@ import type { RouteReply } from '../peer/control/routes.ts';
 import { findExistingAncestor, type Home, inspectHome, locateHome } from '../peer/home/home.ts';
 import { findMicromamba } from '../project/environment/tools/micromamba.ts';
 import { findTools } from '../sandbox/files/tools.ts';
-import { agentsText, unavailableText } from '../view/peer-text.ts';
+import { agentsText, unavailableText } from '../view/text/peer-text.ts';
 import type { Context } from './context.ts';
 import { fetchPeerLogin } from './forge/peer-queries.ts';
 import { checkForgePermissions } from './forge/permissions.ts';

@@ -5,7 +5,7 @@ import type { ControlClient } from '../peer/control/client.ts';
 import type { Draft } from '../protocol/record.ts';
 import { formatTaskKey } from '../protocol/values/task-key.ts';
 import { warnAboutRepeating } from '../view/follow-ups.ts';
-import { sanitizeTitle, taskName } from '../view/task-name.ts';
+import { sanitizeTitle, taskName } from '../view/text/task-name.ts';
 import { connectToMesh } from './connection.ts';
 import type { Context } from './context.ts';
 import { type FollowGuard, follow } from './follow/follow.ts';

@@ -3,7 +3,7 @@ import { type ProcessContext, watchdogOf } from '../base/process-context.ts';
 import { statusJson } from '../peer/control/json.ts';
 import type { Log } from '../peer/driver.ts';
 import type { PeerService } from '../peer/service.ts';
-import { tasksWaitingAfterStopText } from '../view/task-text.ts';
+import { tasksWaitingAfterStopText } from '../view/text/task-text.ts';
 
 /**
  * The process exits after this timeout even if the shutdown hangs. Handing running tasks over to other peers takes up

@@ -2,7 +2,7 @@ import { useState } from 'preact/hooks';
 import { messageOf } from '../base/exit.ts';
 import type { RetryRequest, StatusJson, SubmitReplyJson } from '../peer/control/schemas.ts';
 import type { TaskJson } from '../view/task-json.ts';
-import { isEnded } from '../view/task-text.ts';
+import { isEnded } from '../view/text/task-text.ts';
 import { call } from './api.ts';
 import { Line } from './text.tsx';
 

@@ -2,7 +2,7 @@ import { render } from 'preact';
 import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { pluralize } from '../base/console-text.ts';
 import { formatUsd } from '../protocol/values/money.ts';
-import { createNameLookup } from '../view/task-text.ts';
+import { createNameLookup } from '../view/text/task-text.ts';
 import { piecesOfWork, workWithStep } from '../view/work.ts';
 import { canAct, signIn } from './api.ts';
 import { NewTask, useAction } from './forms.tsx';

@@ -1,14 +1,14 @@
 import { formatElapsed } from '../base/console-text.ts';
 import type { StatusJson } from '../peer/control/schemas.ts';
 import { formatUsd } from '../protocol/values/money.ts';
-import { joinWords } from '../view/cause-text.ts';
 import { taskSubjectOf } from '../view/follow-ups.ts';
 import { groupHeadings, groupWork } from '../view/groups.ts';
-import { mergeWaitLabel } from '../view/merge-text.ts';
-import { lostPeerText, peerActivity, titlesByWorker } from '../view/peer-text.ts';
-import { stateTexts, type Tone } from '../view/status-label.ts';
 import type { Status } from '../view/statuses.ts';
-import { createNameLookup, failureText, type PeerNameLookup } from '../view/task-text.ts';
+import { joinWords } from '../view/text/cause-text.ts';
+import { mergeWaitLabel } from '../view/text/merge-text.ts';
+import { lostPeerText, peerActivity, titlesByWorker } from '../view/text/peer-text.ts';
+import { stateTexts, type Tone } from '../view/text/status-label.ts';
+import { createNameLookup, failureText, type PeerNameLookup } from '../view/text/task-text.ts';
 import { findMergeWait, removesTests, type Work } from '../view/work.ts';
 import { Line } from './text.tsx';
 

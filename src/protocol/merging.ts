@@ -1,4 +1,4 @@
-/** What the merge of an open pull request waits for. `view/merge-text.ts` says each in words. */
+/** What the merge of an open pull request waits for. `view/text/merge-text.ts` says each in words. */
 export const MergeWaits = [
   'stopped',
   'request',

@@ -2,7 +2,7 @@ import { z } from 'zod';
 import { peerIdSchema } from '../protocol/values/ids.ts';
 import { addUsd, remainingUsd } from '../protocol/values/money.ts';
 import { costUsdSchema, type TaskJson } from './task-json.ts';
-import { wasRefusedBeforeStart } from './task-text.ts';
+import { wasRefusedBeforeStart } from './text/task-text.ts';
 
 /**
  * The cost of one agent on one PC, for one repository and day. Every PC knows all tasks, so any PC can compute the

@@ -10,8 +10,8 @@ import { addUsd } from '../protocol/values/money.ts';
 import { isRecheck, parsePullKey } from '../protocol/values/task-key.ts';
 import type { Status } from './statuses.ts';
 import type { PullJson, TaskJson } from './task-json.ts';
-import { isEnded } from './task-text.ts';
-import { isWaitingForUser } from './wait-reason.ts';
+import { isEnded } from './text/task-text.ts';
+import { isWaitingForUser } from './text/wait-reason.ts';
 
 /**
  * What must happen next.

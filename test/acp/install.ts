@@ -1,5 +1,5 @@
 import type { TestProject } from 'vitest/node';
-import { installedCli } from '../support/other-cli.ts';
+import { installedCli } from '../support/agents/other-cli.ts';
 
 declare module 'vitest' {
   interface ProvidedContext {

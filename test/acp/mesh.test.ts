@@ -5,10 +5,10 @@ import type { CostsJson } from '../../src/view/costs.ts';
 import { useFolder } from '../agents/support.ts';
 import { clonesOf } from '../e2e/held-agents.ts';
 import { Scene } from '../e2e/support.ts';
+import type { ScriptedApi } from '../support/agents/scripted-api.ts';
 import { outcomesOf, type TaskJson } from '../support/mesh.ts';
 import { messagesApi } from '../support/messages-api/kind.ts';
 import { conversation, says, turn, uses } from '../support/messages-api/script.ts';
-import type { ScriptedApi } from '../support/scripted-api.ts';
 import { waitFor } from '../support/wait.ts';
 
 const home = useFolder();

@@ -21,8 +21,8 @@ import {
 } from '../../src/protocol/values/ids.ts';
 import { promptKey } from '../../src/protocol/values/task-key.ts';
 import { listProcesses } from '../../src/sandbox/processes/processes.ts';
-import { git } from '../support/repository.ts';
-import { fromTemplate } from '../support/template.ts';
+import { git } from '../support/git/repository.ts';
+import { fromTemplate } from '../support/git/template.ts';
 import { waitFor } from '../support/wait.ts';
 
 /** A folder for each test, removed after it. */

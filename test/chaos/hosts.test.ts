@@ -5,10 +5,10 @@ import { letGo, untilLetGo } from '../e2e/held-agents.ts';
 import { expectNothingLeft } from '../e2e/leftovers.ts';
 import { names, slug } from '../e2e/support.ts';
 import { type FakeGitHub, startFakeGitHub } from '../support/fake-github/server.ts';
-import { Hosts, whyNoHosts } from '../support/hosts.ts';
+import { branchesOf, git, makeBareRepository } from '../support/git/repository.ts';
 import type { PeerProcess, TaskJson } from '../support/mesh.ts';
 import { outcomesOf } from '../support/mesh.ts';
-import { branchesOf, git, makeBareRepository } from '../support/repository.ts';
+import { Hosts, whyNoHosts } from '../support/network/hosts.ts';
 import { waitFor } from '../support/wait.ts';
 
 const reason = whyNoHosts();

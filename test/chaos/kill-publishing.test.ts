@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { clonesOf } from '../e2e/held-agents.ts';
-import { runs } from '../e2e/kill.ts';
 import { expectNothingLeft } from '../e2e/leftovers.ts';
+import { runs } from '../e2e/mesh/kill.ts';
 import { generalists, Scene } from '../e2e/support.ts';
 import { waitFor } from '../support/wait.ts';
 

@@ -1,9 +1,9 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
+import { makeBareRepository } from '../support/git/repository.ts';
 import { Mesh, type PeerProcess } from '../support/mesh.ts';
-import { makeBareRepository } from '../support/repository.ts';
-import { connectAsStranger } from '../support/strangers.ts';
+import { connectAsStranger } from '../support/network/strangers.ts';
 
 /** Connections without the mesh key. */
 const connections = Number(process.env.STRANGERS ?? 5_500);

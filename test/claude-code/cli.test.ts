@@ -4,7 +4,7 @@ import type { Messages } from '@anthropic-ai/sdk/resources/messages';
 import { afterEach, beforeEach, describe, expect, inject, test } from 'vitest';
 import type { ExecutorContext } from '../../src/agents/executors/executor.ts';
 import { killAll, useBench } from '../contracts/executor.ts';
-import { claudeTools } from '../support/claude-tools.ts';
+import { claudeTools } from '../support/agents/claude-tools.ts';
 import type { Call } from '../support/messages-api/call.ts';
 import { conversation, type Script, says, type TurnUsage, turn, usageLimit } from '../support/messages-api/script.ts';
 import { MessagesApi } from '../support/messages-api/server.ts';

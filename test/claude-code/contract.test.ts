@@ -1,6 +1,6 @@
 import { inject } from 'vitest';
 import { contractOf } from '../contracts/model-executor.ts';
-import { claudeTools } from '../support/claude-tools.ts';
+import { claudeTools } from '../support/agents/claude-tools.ts';
 import { messagesApi } from '../support/messages-api/kind.ts';
 import { realExecutor } from './support.ts';
 

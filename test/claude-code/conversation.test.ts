@@ -3,7 +3,7 @@ import { describe, expect, inject, test } from 'vitest';
 import { plainPromptOf, taskFor } from '../agents/support.ts';
 import { useBench } from '../contracts/executor.ts';
 import { personAt } from '../contracts/own-conversation.ts';
-import { claudeTools } from '../support/claude-tools.ts';
+import { claudeTools } from '../support/agents/claude-tools.ts';
 import type { Call } from '../support/messages-api/call.ts';
 import { conversation, says, turn, uses } from '../support/messages-api/script.ts';
 import { MessagesApi } from '../support/messages-api/server.ts';

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { TestProject } from 'vitest/node';
 import { claudeCode } from '../../src/agents/executors/claude-code/capabilities.ts';
-import { installedCli } from '../support/other-cli.ts';
+import { installedCli } from '../support/agents/other-cli.ts';
 
 declare module 'vitest' {
   interface ProvidedContext {

@@ -1,7 +1,7 @@
 import { inject } from 'vitest';
 import { testHandover } from '../contracts/handover.ts';
 import { describeInAMesh, type ModelSetup } from '../contracts/model-mesh.ts';
-import { claudeTools } from '../support/claude-tools.ts';
+import { claudeTools } from '../support/agents/claude-tools.ts';
 import { messagesApi } from '../support/messages-api/kind.ts';
 import { claudePath } from './support.ts';
 

@@ -1,5 +1,5 @@
 import { type BilledLogin, billedKey, moneyContract } from '../contracts/money.ts';
-import { claudeTools } from '../support/claude-tools.ts';
+import { claudeTools } from '../support/agents/claude-tools.ts';
 import { messagesApi } from '../support/messages-api/kind.ts';
 import { claudePath } from './support.ts';
 

@@ -8,7 +8,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { buildClaudeArgs, buildClaudeEnv } from '../../src/agents/executors/claude-code/command.ts';
-import { claudeTools } from '../support/claude-tools.ts';
+import { claudeTools } from '../support/agents/claude-tools.ts';
 import {
   badKey,
   conversation,

@@ -5,11 +5,11 @@ import { promisify } from 'node:util';
 import { expect, inject, test } from 'vitest';
 import { cloneIn, inClone } from '../e2e/person.ts';
 import { Scene } from '../e2e/support.ts';
-import { claudeTools } from '../support/claude-tools.ts';
+import { claudeTools } from '../support/agents/claude-tools.ts';
 import { cleanEnv, cliPath } from '../support/cli.ts';
+import { git } from '../support/git/repository.ts';
 import { messagesApi } from '../support/messages-api/kind.ts';
 import { conversation, says, turn, uses } from '../support/messages-api/script.ts';
-import { git } from '../support/repository.ts';
 import { claudePath } from './support.ts';
 
 test("a person's Claude Code loads the skill and hands its own conversation over, and the other commands run", async () => {

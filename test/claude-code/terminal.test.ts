@@ -6,7 +6,7 @@ import { run } from '../../src/base/run.ts';
 import { writeFiles } from '../agents/specialists/files.ts';
 import { useFolder } from '../agents/support.ts';
 import { useBench } from '../contracts/executor.ts';
-import { claudeTools } from '../support/claude-tools.ts';
+import { claudeTools } from '../support/agents/claude-tools.ts';
 import { conversation, says, turn, uses } from '../support/messages-api/script.ts';
 import { MessagesApi } from '../support/messages-api/server.ts';
 import { claudePath, realExecutor } from './support.ts';
@@ -17,7 +17,7 @@ const key = { ANTHROPIC_API_KEY: 'a key' };
 const done = turn([says('all done')]);
 const server = (name: string) => ({
   command: process.execPath,
-  args: [join(import.meta.dirname, '../support/mcp-server.mjs'), name],
+  args: [join(import.meta.dirname, '../support/agents/mcp-server.mjs'), name],
 });
 const described = (name: string): string =>
   `---\nname: ${name}\ndescription: About ${name}.\n---\nThe text of ${name}.`;

@@ -7,7 +7,7 @@ import { cancel, initialState } from '../../src/protocol/state.ts';
 import { type TaskKey, wallMs } from '../../src/protocol/values/ids.ts';
 import { draft, FakeService, makeView } from '../peer/control/fake-service.ts';
 import { cliPath } from '../support/cli.ts';
-import { TerminalRun } from '../support/terminal.ts';
+import { TerminalRun } from '../support/system/terminal.ts';
 import { World } from './world.ts';
 
 const repository = { type: 'github', owner: 'acme', name: 'shop' } as const;

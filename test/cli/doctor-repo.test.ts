@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import { shop, whyNoPostgres } from '../project/environment/shop.ts';
 import { whyNoSandbox } from '../sandbox/support.ts';
-import { makeBareRepository } from '../support/repository.ts';
+import { makeBareRepository } from '../support/git/repository.ts';
 import { World } from './world.ts';
 
 let world: World;

@@ -9,7 +9,7 @@ import { type WatchKey, watchKeyOf } from '../../src/protocol/watch.ts';
 import { beta, FakeService, makeView } from '../peer/control/fake-service.ts';
 import { whyNoSandbox } from '../sandbox/support.ts';
 import { startFakeGitHub } from '../support/fake-github/server.ts';
-import { git, makeBareRepository } from '../support/repository.ts';
+import { git, makeBareRepository } from '../support/git/repository.ts';
 import { World } from './world.ts';
 
 /** Only root may mount a disk. */

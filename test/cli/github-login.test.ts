@@ -6,7 +6,7 @@ import { gitHubSettings } from '../../src/forge/github/settings.ts';
 import { stubControlDeps } from '../../src/peer/control/app.ts';
 import { FakeService, makeView } from '../peer/control/fake-service.ts';
 import { type FakeGitHub, startFakeGitHub } from '../support/fake-github/server.ts';
-import { makeBareRepository } from '../support/repository.ts';
+import { makeBareRepository } from '../support/git/repository.ts';
 import { World } from './world.ts';
 
 let world: World;

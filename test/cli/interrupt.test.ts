@@ -4,7 +4,7 @@ import { assign, cancel, endAttempt, initialState } from '../../src/protocol/sta
 import { wallMs } from '../../src/protocol/values/ids.ts';
 import { alpha, FakeService, makeView } from '../peer/control/fake-service.ts';
 import { CliRun } from '../support/cli.ts';
-import { makeBareRepository } from '../support/repository.ts';
+import { makeBareRepository } from '../support/git/repository.ts';
 import { waitFor } from '../support/wait.ts';
 import { World } from './world.ts';
 

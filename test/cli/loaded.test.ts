@@ -6,7 +6,7 @@ import { promisify } from 'node:util';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { FakeService, makeView } from '../peer/control/fake-service.ts';
 import { cleanEnv, cliPath } from '../support/cli.ts';
-import { makeBareRepository } from '../support/repository.ts';
+import { makeBareRepository } from '../support/git/repository.ts';
 import { World } from './world.ts';
 
 const view = makeView('Fix it');

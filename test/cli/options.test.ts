@@ -17,7 +17,7 @@ import {
 } from '../../src/peer/home/settings/flag-parsers.ts';
 import { draftSchema } from '../../src/protocol/record.ts';
 import { defaultMaxThreads } from '../../src/sandbox/limits/limits.ts';
-import { makeBareRepository } from '../support/repository.ts';
+import { makeBareRepository } from '../support/git/repository.ts';
 import { World } from './world.ts';
 
 describe('the values of options', () => {

@@ -7,7 +7,7 @@ import { afterAll, beforeAll, expect, it } from 'vitest';
 import { buildIdOf, cliPathOf, writeVersionChoice } from '../../src/daemon/updater/version-choice.ts';
 import { locateHome } from '../../src/peer/home/home.ts';
 import { cleanEnv, cliPath, type Env } from '../support/cli.ts';
-import { useReadableCheckout } from '../support/other-user.ts';
+import { useReadableCheckout } from '../support/system/other-user.ts';
 
 const checkout = useReadableCheckout();
 let cwd = '';

@@ -6,8 +6,8 @@ import { ControlClient } from '../../src/peer/control/client.ts';
 import type { StatusJson } from '../../src/peer/control/schemas.ts';
 import { socketPath } from '../../src/peer/home/socket.ts';
 import { CliRun, cliPath } from '../support/cli.ts';
-import { makeBareRepository } from '../support/repository.ts';
-import { TerminalRun } from '../support/terminal.ts';
+import { makeBareRepository } from '../support/git/repository.ts';
+import { TerminalRun } from '../support/system/terminal.ts';
 import { waitFor } from '../support/wait.ts';
 
 const key = '5'.repeat(64);

@@ -7,7 +7,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { ControlClient } from '../../src/peer/control/client.ts';
 import { socketPath } from '../../src/peer/home/socket.ts';
 import { CliRun, type Env, runCli } from '../support/cli.ts';
-import { branchesOf, makeBareRepository } from '../support/repository.ts';
+import { branchesOf, makeBareRepository } from '../support/git/repository.ts';
 import { waitFor } from '../support/wait.ts';
 
 const idIn = (stdout: string): string => /submitted (\w+)/.exec(stdout)?.[1] ?? '';

@@ -8,8 +8,8 @@ import { type TaskKey, wallMs } from '../../src/protocol/values/ids.ts';
 import { recheckHint } from '../../src/view/follow-ups.ts';
 import { endedAs, FakeService, makeView } from '../peer/control/fake-service.ts';
 import { type FakeGitHub, startFakeGitHub } from '../support/fake-github/server.ts';
-import { startGitServer } from '../support/git-server.ts';
-import { git, makeBareRepository } from '../support/repository.ts';
+import { startGitServer } from '../support/git/git-server.ts';
+import { git, makeBareRepository } from '../support/git/repository.ts';
 import { World } from './world.ts';
 
 const view = makeView('Fix it');

@@ -4,7 +4,7 @@ import { type ControlServer, serveControl } from '../../src/peer/control/server.
 import { socketPath } from '../../src/peer/home/socket.ts';
 import { issueKey } from '../../src/protocol/values/task-key.ts';
 import { FakeService, makeView } from '../peer/control/fake-service.ts';
-import { git } from '../support/repository.ts';
+import { git } from '../support/git/repository.ts';
 import { World } from './world.ts';
 
 const issue = (name: string, number: number) => {

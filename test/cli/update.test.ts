@@ -6,8 +6,8 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { resolveTarball } from '../../src/cli/update/source.ts';
 import { CliRun, cleanEnv } from '../support/cli.ts';
-import { listenLocally } from '../support/git-server.ts';
-import { standIn } from '../support/stand-in.ts';
+import { listenLocally } from '../support/git/git-server.ts';
+import { standIn } from '../support/system/stand-in.ts';
 import { waitFor } from '../support/wait.ts';
 import { World } from './world.ts';
 

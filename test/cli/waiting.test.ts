@@ -10,8 +10,8 @@ import { wallMs } from '../../src/protocol/values/ids.ts';
 import type { TaskJson } from '../../src/view/task-json.ts';
 import { endedAs, makeView } from '../peer/control/fake-service.ts';
 import { submitted } from '../peer/core/support.ts';
-import type { PeerSpec } from '../sim/records.ts';
-import type { AgentScript } from '../sim/script.ts';
+import type { PeerSpec } from '../sim/observers/records.ts';
+import type { AgentScript } from '../sim/pc/script.ts';
 import { World } from '../sim/world.ts';
 
 /** Why a task waits, as `peer task` prints it. */

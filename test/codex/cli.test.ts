@@ -7,7 +7,7 @@ import { readCodexSettings } from '../../src/agents/executors/codex/settings.ts'
 import type { Lookup } from '../../src/sandbox/network/dial.ts';
 import { killAll, useBench } from '../contracts/executor.ts';
 import { placesIn, sandboxesFor, whyNoSandbox } from '../sandbox/support.ts';
-import { codexTools } from '../support/codex-tools.ts';
+import { codexTools } from '../support/agents/codex-tools.ts';
 import { conversation, type Script, says, turn } from '../support/messages-api/script.ts';
 import { ResponsesApi } from '../support/responses-api/server.ts';
 import { waitFor } from '../support/wait.ts';

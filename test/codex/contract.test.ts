@@ -1,5 +1,5 @@
 import { contractOf } from '../contracts/model-executor.ts';
-import { codexTools } from '../support/codex-tools.ts';
+import { codexTools } from '../support/agents/codex-tools.ts';
 import { responsesApi } from '../support/responses-api/server.ts';
 import { keyOf, logIn, realCodex, versions } from './support.ts';
 

@@ -5,7 +5,7 @@ import { plainPromptOf, taskFor } from '../agents/support.ts';
 import { write } from '../cli/work/desk.ts';
 import { useBench } from '../contracts/executor.ts';
 import { personAt } from '../contracts/own-conversation.ts';
-import { codexTools } from '../support/codex-tools.ts';
+import { codexTools } from '../support/agents/codex-tools.ts';
 import { conversation, says, turn } from '../support/messages-api/script.ts';
 import { ResponsesApi } from '../support/responses-api/server.ts';
 import { environment, keyOf, realCodex, versions } from './support.ts';

@@ -1,7 +1,7 @@
 import { mkdir, mkdtemp, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { TestProject } from 'vitest/node';
-import { cliCache, installedCli } from '../support/other-cli.ts';
+import { cliCache, installedCli } from '../support/agents/other-cli.ts';
 
 declare module 'vitest' {
   interface ProvidedContext {

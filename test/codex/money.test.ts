@@ -1,6 +1,6 @@
 import { inject } from 'vitest';
 import { billedKey, moneyContract } from '../contracts/money.ts';
-import { codexTools } from '../support/codex-tools.ts';
+import { codexTools } from '../support/agents/codex-tools.ts';
 import { responsesApi } from '../support/responses-api/server.ts';
 
 const program = { CODEX_PATH: Object.values(inject('codexPaths'))[0] ?? '' };

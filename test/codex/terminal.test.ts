@@ -15,7 +15,7 @@ const described = (name: string): string =>
   `---\nname: ${name}\ndescription: About ${name}.\n---\nThe text of ${name}.`;
 /** It leaves a file in the clone when it starts. */
 const server = (name: string): string => {
-  const start = `touch ${bench.cwd}/${name}.txt; exec ${process.execPath} ${join(import.meta.dirname, '../support/mcp-server.mjs')}`;
+  const start = `touch ${bench.cwd}/${name}.txt; exec ${process.execPath} ${join(import.meta.dirname, '../support/agents/mcp-server.mjs')}`;
   return `[mcp_servers.${name}]\ncommand = "sh"\nargs = ["-c", "${start}"]\n`;
 };
 

@@ -10,8 +10,8 @@ import { afterAll, beforeAll, expect, it } from 'vitest';
 import { parse } from 'yaml';
 import { blocksOf, root } from '../docs/markdown.ts';
 import { type FakeGitHub, startFakeGitHub } from '../support/fake-github/server.ts';
+import { git, makeBareRepository } from '../support/git/repository.ts';
 import type { StatusJson, TaskJson } from '../support/mesh.ts';
-import { git, makeBareRepository } from '../support/repository.ts';
 import { waitFor } from '../support/wait.ts';
 
 /**

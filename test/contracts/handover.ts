@@ -6,10 +6,10 @@ import { expect, test } from 'vitest';
 import { clonesOf } from '../e2e/held-agents.ts';
 import { beginWork, cloneIn, inClone, openOwnPull } from '../e2e/person.ts';
 import { Scene } from '../e2e/support.ts';
+import type { ScriptedApi } from '../support/agents/scripted-api.ts';
 import { cleanEnv, type Env } from '../support/cli.ts';
+import { git } from '../support/git/repository.ts';
 import { conversation, says, turn } from '../support/messages-api/script.ts';
-import { git } from '../support/repository.ts';
-import type { ScriptedApi } from '../support/scripted-api.ts';
 import { waitFor } from '../support/wait.ts';
 import type { ModelSetup } from './model-mesh.ts';
 

@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { afterEach, describe, expect, test } from 'vitest';
 import type { Executor, NoteChannel } from '../../src/agents/executors/executor.ts';
 import { alive } from '../agents/support.ts';
+import type { ApiKind, ScriptedApi } from '../support/agents/scripted-api.ts';
 import { blocksOf } from '../support/messages-api/call.ts';
 import {
   type Block,
@@ -16,7 +17,6 @@ import {
   type Turn,
   turn,
 } from '../support/messages-api/script.ts';
-import type { ApiKind, ScriptedApi } from '../support/scripted-api.ts';
 import { waitFor } from '../support/wait.ts';
 import { cannot } from './cannot.ts';
 import { type Behaviour, type Bench, type ExecutorWorld, executorContract, killAll, useBench } from './executor.ts';

@@ -4,12 +4,12 @@ import { beforeAll, beforeEach, describe, expect, test } from 'vitest';
 import { clonesOf } from '../e2e/held-agents.ts';
 import { expectNothingLeft } from '../e2e/leftovers.ts';
 import { generalists, Scene } from '../e2e/support.ts';
+import type { ApiKind, ScriptedApi } from '../support/agents/scripted-api.ts';
 import type { Env } from '../support/cli.ts';
 import type { TaskJson } from '../support/mesh.ts';
 import { outcomesOf } from '../support/mesh.ts';
 import type { Call } from '../support/messages-api/call.ts';
 import { conversation, type Script, says, turn } from '../support/messages-api/script.ts';
-import type { ApiKind, ScriptedApi } from '../support/scripted-api.ts';
 import { waitFor } from '../support/wait.ts';
 import type { ToolSpelling } from './model-executor.ts';
 

@@ -3,9 +3,9 @@ import type { CostsJson } from '../../src/view/costs.ts';
 import { writeFiles } from '../agents/specialists/files.ts';
 import { useFolder } from '../agents/support.ts';
 import { Scene } from '../e2e/support.ts';
+import type { ApiKind } from '../support/agents/scripted-api.ts';
 import type { Env } from '../support/cli.ts';
 import { says, turn } from '../support/messages-api/script.ts';
-import type { ApiKind } from '../support/scripted-api.ts';
 import type { ToolSpelling } from './model-executor.ts';
 
 export const billedKey = 'sk-ant-api03-that-is-billed';

@@ -6,7 +6,7 @@ import { findConversation } from '../../src/cli/work/conversations/find.ts';
 import { exportConversation } from '../../src/cli/work/conversations/transfer.ts';
 import { importSession } from '../cli/work/conversations.ts';
 import { cleanEnv, type Env } from '../support/cli.ts';
-import { git } from '../support/repository.ts';
+import { git } from '../support/git/repository.ts';
 import type { Bench } from './executor.ts';
 
 /** A person with a home folder and a clone, who runs an agent's own program and trades its conversation with `bench`. */

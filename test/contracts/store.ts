@@ -19,7 +19,7 @@ import {
   someTombstone,
   someWatch,
   taskOf,
-} from '../support/stored-records.ts';
+} from '../support/store/stored-records.ts';
 
 /** One folder, and the stores that one process after another opens in it. */
 export interface StoreWorld {

@@ -2,9 +2,9 @@ import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { cleanEnv } from '../support/cli.ts';
+import { makeBareRepository } from '../support/git/repository.ts';
 import { Mesh } from '../support/mesh.ts';
-import { makeBareRepository } from '../support/repository.ts';
-import { standIn } from '../support/stand-in.ts';
+import { standIn } from '../support/system/stand-in.ts';
 import { waitFor } from '../support/wait.ts';
 
 /** The text of a file that another process writes, once its last line is whole. */

@@ -6,7 +6,7 @@ import { loadIdentity, removeIdentity } from '../../src/peer/home/identity.ts';
 import { createLevelStore } from '../../src/peer/store/level-store.ts';
 import type { PeerId } from '../../src/protocol/values/ids.ts';
 import { useTemporaryHome } from '../peer/home/temporary.ts';
-import { everyKind, taskOf } from '../support/stored-records.ts';
+import { everyKind, taskOf } from '../support/store/stored-records.ts';
 
 describe('a peer that starts', () => {
   const temporary = useTemporaryHome();

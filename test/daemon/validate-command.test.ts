@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { findCommandProblem } from '../../src/daemon/startup/validate-command.ts';
 import { World } from '../cli/world.ts';
-import { git } from '../support/repository.ts';
+import { git } from '../support/git/repository.ts';
 
 let world: World;
 beforeEach(() => {

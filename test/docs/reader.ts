@@ -10,8 +10,8 @@ import { fileURLToPath } from 'node:url';
 import { run } from '../../src/cli/main.ts';
 import { CliRun, cleanEnv, type Env } from '../support/cli.ts';
 import { type FakeGitHub, startFakeGitHub } from '../support/fake-github/server.ts';
-import { freePort } from '../support/free-port.ts';
-import { makeBareRepository } from '../support/repository.ts';
+import { makeBareRepository } from '../support/git/repository.ts';
+import { freePort } from '../support/network/free-port.ts';
 import { waitFor } from '../support/wait.ts';
 import { root } from './markdown.ts';
 

@@ -2,7 +2,7 @@ import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { parseStat } from '../../src/sandbox/processes/processes.ts';
 import type { Mesh } from '../support/mesh.ts';
-import { readProc } from '../support/own-processes.ts';
+import { readProc } from '../support/system/own-processes.ts';
 import { waitFor } from '../support/wait.ts';
 
 /** Processes that know the mesh's folder, except its peers. Linux only. */

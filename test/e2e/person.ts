@@ -2,8 +2,8 @@ import { execFileSync } from 'node:child_process';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { type CliResult, type Env, runCli } from '../support/cli.ts';
+import { git } from '../support/git/repository.ts';
 import type { PeerProcess } from '../support/mesh.ts';
-import { git } from '../support/repository.ts';
 import { type Scene, slug } from './support.ts';
 
 /** A person's clone of the scene's repository, whose origin is on GitHub. */

@@ -3,8 +3,8 @@ import { mkdirSync, mkdtempSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { FakeRepository } from '../support/fake-github/given.ts';
 import { type FakeGitHub, type FakeGitHubOptions, startFakeGitHub } from '../support/fake-github/server.ts';
+import { branchesOf, git, makeBareRepository } from '../support/git/repository.ts';
 import { Mesh, type PeerProcess, type PeerStart, type StatusJson, type TaskJson } from '../support/mesh.ts';
-import { branchesOf, git, makeBareRepository } from '../support/repository.ts';
 
 export const names = ['alpha', 'beta', 'gamma', 'delta', 'epsilon'] as const;
 export const slug = 'acme/widgets';

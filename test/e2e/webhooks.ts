@@ -1,7 +1,7 @@
 import { createHmac } from 'node:crypto';
 import { readFileSync } from 'node:fs';
-import { freePort } from '../support/free-port.ts';
 import type { PeerStart } from '../support/mesh.ts';
+import { freePort } from '../support/network/free-port.ts';
 import { type Line, lineTo, type Posted, post } from './post.ts';
 import { names, slug } from './support.ts';
 

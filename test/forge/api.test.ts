@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest';
 import { errorToAttemptResult } from '../../src/agents/attempt-result.ts';
 import { openForge } from '../../src/forge/open.ts';
 import { wallMs } from '../../src/protocol/values/ids.ts';
-import { listenLocally } from '../support/git-server.ts';
+import { listenLocally } from '../support/git/git-server.ts';
 
 describe.each([
   ['GitHub', (url: string) => ({ GITHUB_API_URL: url, GITHUB_TOKEN: 't' })],

@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import { type CommitId, commitIdSchema, type TaskId } from '../../src/protocol/values/ids.ts';
-import { git } from '../support/repository.ts';
+import { git } from '../support/git/repository.ts';
 
 export const taskOf = (digit: string): TaskId => digit.repeat(64) as TaskId;
 

@@ -4,7 +4,7 @@ import { parseStoreEntries, recordToOperations } from '../../src/peer/store/form
 import { decodeGossip, encodeGossip } from '../../src/protocol/codec.ts';
 import { compareStrings, type WallMs, wallMs } from '../../src/protocol/values/ids.ts';
 import { Limits } from '../../src/protocol/values/limits.ts';
-import { decodeFrame, encodeFrame } from '../support/frames.ts';
+import { decodeFrame, encodeFrame } from '../support/network/frames.ts';
 
 /** Messages that have passed the check. One that goes to several peers is checked once. */
 const good = new WeakSet<object>();

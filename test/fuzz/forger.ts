@@ -9,7 +9,7 @@ import { names } from '../peer/core/support.ts';
 import { gossips, hello, messages, other, peer } from '../protocol/samples.ts';
 import type { Random } from '../sim/random.ts';
 import { peerIdOf, type World } from '../sim/world.ts';
-import { decodeFrame } from '../support/frames.ts';
+import { decodeFrame } from '../support/network/frames.ts';
 import { mutated, Seen, translated } from './mutations.ts';
 
 /** Members of the mesh whose peers never run. Only the forger sends messages for them. */

@@ -7,7 +7,7 @@ import type { Workspace } from '../../src/git/workspace/workspace.ts';
 import { checkpointSchema } from '../../src/protocol/checkpoint.ts';
 import { handoverOf, type Task } from '../../src/protocol/record.ts';
 import { commit, Desk, write } from '../cli/work/desk.ts';
-import { git } from '../support/repository.ts';
+import { git } from '../support/git/repository.ts';
 import { agent, committed, requestFor, runAgent, signal, workspacesIn } from './support.ts';
 
 const personSteps = ['commit', 'commit by Bob', 'signed commit', 'push', 'merge main', 'base moves'] as const;

@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { GitError, git, redactUrlCredentials, setGitProcessTag } from '../../src/git/git.ts';
 import { makeRepository, useFolder } from '../agents/support.ts';
-import { listenLocally } from '../support/git-server.ts';
+import { listenLocally } from '../support/git/git-server.ts';
 
 const folder = useFolder();
 const failure = async (promise: Promise<unknown>): Promise<GitError> => {

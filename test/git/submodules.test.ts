@@ -9,7 +9,7 @@ import { resolveSubmoduleRemote } from '../../src/git/submodules.ts';
 import type { Workspace } from '../../src/git/workspace/workspace.ts';
 import { type Files, makeRepository, person, personPushes, taskFor, useFolder } from '../agents/support.ts';
 import { startFakeGitHub } from '../support/fake-github/server.ts';
-import { type LocalServer, startGitServer } from '../support/git-server.ts';
+import { type LocalServer, startGitServer } from '../support/git/git-server.ts';
 import { committed, requestFor, runAgent, show, signal, workspacesIn } from './support.ts';
 
 const folder = useFolder();

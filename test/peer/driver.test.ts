@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { promptKey } from '../../src/protocol/values/task-key.ts';
-import { draftOf } from '../sim/script.ts';
+import { draftOf } from '../sim/pc/script.ts';
 import { LocalMesh } from '../support/local-mesh.ts';
 import { waitFor } from '../support/wait.ts';
 

@@ -14,7 +14,7 @@ import type { GenerationId, PeerId, TaskId } from '../../src/protocol/values/ids
 import { promptKey } from '../../src/protocol/values/task-key.ts';
 import { body, hello, messages as samples } from '../protocol/samples.ts';
 import { LocalMesh, type LocalPeer } from '../support/local-mesh.ts';
-import type { MemoryNetwork } from '../support/memory-network.ts';
+import type { MemoryNetwork } from '../support/network/memory-network.ts';
 import { waitFor } from '../support/wait.ts';
 import { draft } from './control/fake-service.ts';
 

@@ -5,8 +5,8 @@ import type { DataLoss } from '../../src/peer/store/store.ts';
 import { signTask, type Task } from '../../src/protocol/record.ts';
 import { encodeCbor } from '../../src/protocol/values/cbor.ts';
 import type { WallMs } from '../../src/protocol/values/ids.ts';
-import { MemoryDisk, MemoryStore } from '../support/memory-store.ts';
-import { someKnowledge, someRegister } from '../support/stored-records.ts';
+import { MemoryDisk, MemoryStore } from '../support/store/memory-store.ts';
+import { someKnowledge, someRegister } from '../support/store/stored-records.ts';
 import { draft } from './control/fake-service.ts';
 
 describe('the start of a peer', () => {

@@ -8,7 +8,7 @@ import { runTests } from '../../src/project/testing/run-checks.ts';
 import { findExecutable } from '../../src/sandbox/processes/search-path.ts';
 import { noSandbox } from '../../src/sandbox/sandbox.ts';
 import { type Files, useFolder } from '../agents/support.ts';
-import { isLongRun, leftToLongRun } from '../support/long-run.ts';
+import { isLongRun, leftToLongRun } from '../support/vitest/long-run.ts';
 import { patientMs } from '../support/wait.ts';
 import { type Sample, samples } from './samples.ts';
 import { environmentOptions, writeTree } from './support.ts';

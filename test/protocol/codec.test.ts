@@ -15,7 +15,7 @@ import { encodeCbor } from '../../src/protocol/values/cbor.ts';
 import { wallMs } from '../../src/protocol/values/ids.ts';
 import { Limits, maxAcceptedNumber } from '../../src/protocol/values/limits.ts';
 import { watchSchema } from '../../src/protocol/watch.ts';
-import { decodeFrame, encodeFrame } from '../support/frames.ts';
+import { decodeFrame, encodeFrame } from '../support/network/frames.ts';
 import { advert, gossips, hello, messages, task, watchEntry } from './samples.ts';
 
 const now = wallMs(1_800_000_000_000);

@@ -3,7 +3,7 @@ import { gossipSchema, type Message, messageSchema } from '../../src/protocol/me
 import { signTask, taskBodySchema } from '../../src/protocol/record.ts';
 import { encodeCbor } from '../../src/protocol/values/cbor.ts';
 import { Limits } from '../../src/protocol/values/limits.ts';
-import { encodeFrame } from '../support/frames.ts';
+import { encodeFrame } from '../support/network/frames.ts';
 import { largest } from './largest.ts';
 
 const byType = (options: typeof messageSchema.options | typeof gossipSchema.options) =>

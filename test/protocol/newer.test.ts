@@ -15,7 +15,7 @@ import { tombstoneOf } from '../../src/protocol/tombstone.ts';
 import { decodeCbor, encodeCbor } from '../../src/protocol/values/cbor.ts';
 import { wallMs } from '../../src/protocol/values/ids.ts';
 import { Limits } from '../../src/protocol/values/limits.ts';
-import { decodeFrame } from '../support/frames.ts';
+import { decodeFrame } from '../support/network/frames.ts';
 import { body, gossips, hello, messages, other, peer } from './samples.ts';
 
 const now = wallMs(1_800_000_000_000);

@@ -8,7 +8,13 @@ import { createSignatureVerifier } from '../../src/peer/home/identity.ts';
 import { restoreState } from '../../src/peer/restore.ts';
 import { createLevelStore } from '../../src/peer/store/level-store.ts';
 import { taskStateSchema } from '../../src/protocol/state.ts';
-import { isBefore, type Release, releasedFolder, releases, whyNotReleased } from '../support/other-programs.ts';
+import {
+  isBefore,
+  type Release,
+  releasedFolder,
+  releases,
+  whyNotReleased,
+} from '../support/programs/other-programs.ts';
 import {
   everyKind,
   peerA,
@@ -17,7 +23,7 @@ import {
   someTombstone,
   someWatch,
   taskOf,
-} from '../support/stored-records.ts';
+} from '../support/store/stored-records.ts';
 
 /** State folders of a PC called alpha. The first version that had each format has written them, in two starts. */
 const homes = join(import.meta.dirname, 'homes');

@@ -1,6 +1,6 @@
 import type { TestProject } from 'vitest/node';
 import { sandboxRuntimeVersion } from '../../src/sandbox/open-sandboxes.ts';
-import { installedCli } from '../support/other-cli.ts';
+import { installedCli } from '../support/agents/other-cli.ts';
 
 declare module 'vitest' {
   interface ProvidedContext {

@@ -8,7 +8,7 @@ import { makeRepository, person, useFolder } from '../agents/support.ts';
 import { sandboxContract } from '../contracts/sandbox.ts';
 import { placesIn } from '../sandbox/support.ts';
 import { runCli } from '../support/cli.ts';
-import { standIn } from '../support/stand-in.ts';
+import { standIn } from '../support/system/stand-in.ts';
 
 const runtime = inject('runtimePath');
 const folder = useFolder();

@@ -8,7 +8,7 @@ import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 
 import { findExecutable } from '../../src/sandbox/processes/search-path.ts';
 import { supervise } from '../../src/sandbox/processes/supervised.ts';
 import { useFolder } from '../agents/support.ts';
-import { isLongRun, leftToLongRun } from '../support/long-run.ts';
+import { isLongRun, leftToLongRun } from '../support/vitest/long-run.ts';
 import { placesIn, sandboxesFor, whyNoSandbox } from './support.ts';
 
 const reason = await whyNoSandbox();

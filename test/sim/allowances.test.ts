@@ -3,7 +3,7 @@ import type { Effect } from '../../src/peer/core/step/io.ts';
 import { MemberRateLimiter } from '../../src/peer/rate-limiter.ts';
 import { encodeGossip, encodeMessage } from '../../src/protocol/codec.ts';
 import type { PeerId } from '../../src/protocol/values/ids.ts';
-import { readyToPush } from './script.ts';
+import { readyToPush } from './pc/script.ts';
 import { peerIdOf, World } from './world.ts';
 
 /** With 50 PCs and 100 tasks, the result is the same, but it takes a minute. */

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { mixedReleases, whyNotReleased } from '../support/other-programs.ts';
-import { load, releaseOf } from './programs.ts';
+import { mixedReleases, whyNotReleased } from '../support/programs/other-programs.ts';
+import { load, releaseOf } from './pc/programs.ts';
 import { type OtherVersion, OtherVersions } from './result.ts';
 import { run } from './run.ts';
 

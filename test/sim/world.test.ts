@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { submitted } from '../peer/core/support.ts';
-import { readyToPush } from './script.ts';
+import { readyToPush } from './pc/script.ts';
 import { World } from './world.ts';
 
 const three = ['alpha', 'beta', 'gamma'].map((name) => ({ name }));

@@ -20,7 +20,7 @@ import { createLibp2pNetwork } from '../../src/peer/network/libp2p.ts';
 import { startPeer } from '../../src/peer/start.ts';
 import type { HostId, TaskId } from '../../src/protocol/values/ids.ts';
 import { promptKey } from '../../src/protocol/values/task-key.ts';
-import { draftOf } from '../sim/script.ts';
+import { draftOf } from '../sim/pc/script.ts';
 
 export interface SoakPeerOptions {
   readonly name: string;

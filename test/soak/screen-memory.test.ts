@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { socketPath } from '../../src/peer/home/socket.ts';
 import { changeAt, largeStatus, taskAt } from '../cli/screen/feed.ts';
-import { TerminalRun } from '../support/terminal.ts';
+import { TerminalRun } from '../support/system/terminal.ts';
 import { waitFor } from '../support/wait.ts';
 
 const [peers, tasks] = [200, 2_000];
@@ -48,7 +48,7 @@ afterAll(() => {
 });
 
 it('the screen of 200 peers and 2,000 tasks holds no more after 100,000 events than after 50,000', async () => {
-  const probe = new URL('../support/heap-probe.mjs', import.meta.url);
+  const probe = new URL('../support/system/heap-probe.mjs', import.meta.url);
   const options = { NODE_OPTIONS: `--expose-gc --import=${probe}`, HEAP_FILE: heapFile };
   await using run = new TerminalRun('status', { PEER_HOME: home, ...options });
   const events = await feed.promise;

@@ -9,7 +9,7 @@ import { fileURLToPath } from 'node:url';
 import { expect, it } from 'vitest';
 import { lowMemorySettings } from '../../src/daemon/updater/re-exec.ts';
 import { runCli } from '../support/cli.ts';
-import { freePort } from '../support/free-port.ts';
+import { freePort } from '../support/network/free-port.ts';
 import { waitFor } from '../support/wait.ts';
 import type { FromSoakPeer, SoakPeerOptions, ToSoakPeer, Usage } from './peer.ts';
 

@@ -9,8 +9,8 @@ import type { PeerService } from '../../src/peer/service.ts';
 import { type PeerOptions, startPeer } from '../../src/peer/start.ts';
 import type { Timing } from '../../src/protocol/timing.ts';
 import type { HostId } from '../../src/protocol/values/ids.ts';
-import { MemoryHub } from './memory-network.ts';
-import { MemoryDisk, MemoryStore, type Sync } from './memory-store.ts';
+import { MemoryHub } from './network/memory-network.ts';
+import { MemoryDisk, MemoryStore, type Sync } from './store/memory-store.ts';
 
 export interface Line {
   readonly level: string;

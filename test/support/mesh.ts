@@ -7,8 +7,8 @@ import { socketPath } from '../../src/peer/home/socket.ts';
 import { backfillStatuses } from '../../src/view/status.ts';
 import type { TaskJson } from '../../src/view/task-json.ts';
 import { type CliOptions, type CliResult, CliRun, type Env, runCli } from './cli.ts';
-import { findLeaks, secretsOf } from './leaks.ts';
-import { OwnProcesses } from './own-processes.ts';
+import { findLeaks, secretsOf } from './secrets/leaks.ts';
+import { OwnProcesses } from './system/own-processes.ts';
 import { waitFor } from './wait.ts';
 
 export interface PeerStart {

@@ -8,7 +8,7 @@ import { freeBytesOf } from '../../src/git/disk-space.ts';
 import { findTools } from '../../src/sandbox/files/tools.ts';
 import { useFolder } from '../agents/support.ts';
 import { World } from '../cli/world.ts';
-import { standIn } from '../support/stand-in.ts';
+import { standIn } from '../support/system/stand-in.ts';
 
 const folder = useFolder();
 const wsl = { WSL_DISTRO_NAME: 'Ubuntu' };

@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
-import { freePort } from '../../../test/support/free-port.ts';
+import { freePort } from '../../../test/support/network/free-port.ts';
 import { waitFor } from '../../../test/support/wait.ts';
 import { type Figure, figure, quantile } from '../figures.ts';
 import { programs } from './programs.ts';

@@ -11,9 +11,9 @@ import { defaultTiming } from '../../../src/protocol/timing.ts';
 import { dayOf } from '../../../src/protocol/values/days.ts';
 import type { RunId } from '../../../src/protocol/values/ids.ts';
 import type { Note } from '../../../src/protocol/values/notes.ts';
-import type { AgentHost } from '../../../test/sim/agents.ts';
 import type { Workers } from '../../../test/sim/forge/workers.ts';
-import type { Observation } from '../../../test/sim/observation.ts';
+import type { Observation } from '../../../test/sim/observers/observation.ts';
+import type { AgentHost } from '../../../test/sim/pc/agents.ts';
 
 interface Running {
   readonly job: Job;

@@ -1,5 +1,5 @@
 import { setTimeout as delay } from 'node:timers/promises';
-import type { Observer } from '../../../test/sim/observation.ts';
+import type { Observer } from '../../../test/sim/observers/observation.ts';
 import type { Random } from '../../../test/sim/random.ts';
 import type { Profile } from '../../../test/sim/result.ts';
 import type { Fleet, LivePeer } from './fleet.ts';

@@ -11,7 +11,7 @@ import type { PeerService } from '../../../src/peer/service.ts';
 import { startPeer } from '../../../src/peer/start.ts';
 import type { HostId } from '../../../src/protocol/values/ids.ts';
 import type { Workers } from '../../../test/sim/forge/workers.ts';
-import { MemoryDisk, MemoryStore } from '../../../test/support/memory-store.ts';
+import { MemoryDisk, MemoryStore } from '../../../test/support/store/memory-store.ts';
 import { type AgentObserver, LiveAgents } from './agent.ts';
 import { Cables } from './cables.ts';
 import { WatchedStore } from './watched-store.ts';

@@ -5,7 +5,7 @@ import { answerRuns } from './thread.ts';
 
 const missing = mutate(workerData.edits);
 const { run } = await import('../../../test/sim/run.ts');
-const { load } = await import('../../../test/sim/programs.ts');
+const { load } = await import('../../../test/sim/pc/programs.ts');
 if (missing().length > 0) throw new Error(`${missing().join(', ')}: not part of the simulation`);
 answerRuns(parentPort, async (options) => {
   await load(options.beside);

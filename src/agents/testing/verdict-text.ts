@@ -6,8 +6,8 @@ import { describeEnvironment } from '../../project/environment/report.ts';
 import { formatWithFolder } from '../../project/testing/check.ts';
 import { type CheckReport, type FailureReport, isChangeAtFault, type Verdict } from '../../project/testing/verdict.ts';
 import { type CheckRow, needsApproval } from '../../protocol/checks.ts';
-import { checkResultText, formatCheckTable, oldTestsTexts, proofTexts } from '../../view/check-text.ts';
-import { testProblemText } from '../../view/test-problem-text.ts';
+import { checkResultText, formatCheckTable, oldTestsTexts, proofTexts } from '../../view/text/check-text.ts';
+import { testProblemText } from '../../view/text/test-problem-text.ts';
 
 const maxShownFailures = 5;
 /** Characters of output for all failures together: enough to show them, and small enough for an agent's context. */

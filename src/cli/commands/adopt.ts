@@ -1,10 +1,10 @@
 import type { Command } from 'commander';
 import { sanitizeLine } from '../../base/console-text.ts';
 import { type CliError, failedError, usageError } from '../../base/exit.ts';
-import { stallText } from '../../view/cause-text.ts';
 import type { TaskJson } from '../../view/task-json.ts';
-import { taskName } from '../../view/task-name.ts';
-import { hasLostMajority, isEnded } from '../../view/task-text.ts';
+import { stallText } from '../../view/text/cause-text.ts';
+import { taskName } from '../../view/text/task-name.ts';
+import { hasLostMajority, isEnded } from '../../view/text/task-text.ts';
 import { type Context, clientOf } from '../context.ts';
 import { resolveTaskArgument } from '../forge/resolve-task-argument.ts';
 import { parseTaskReference, taskArgumentHelp } from '../option-parsers.ts';

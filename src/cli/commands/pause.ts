@@ -4,7 +4,7 @@ import { failedError } from '../../base/exit.ts';
 import { isAlive } from '../../base/process-context.ts';
 import { pollUntil } from '../../base/retry.ts';
 import { parseDurationOption } from '../../peer/home/settings/flag-parsers.ts';
-import { tasksWaitingAfterStopText } from '../../view/task-text.ts';
+import { tasksWaitingAfterStopText } from '../../view/text/task-text.ts';
 import { type Context, clientOf } from '../context.ts';
 import { print } from '../output/print.ts';
 import { withProgress } from '../output/progress.ts';

@@ -9,7 +9,7 @@ import { Limits } from '../../protocol/values/limits.ts';
 import { isRecheck } from '../../protocol/values/task-key.ts';
 import { recheckHint, warnAboutRepeating } from '../../view/follow-ups.ts';
 import type { TaskJson } from '../../view/task-json.ts';
-import { isEnded } from '../../view/task-text.ts';
+import { isEnded } from '../../view/text/task-text.ts';
 import { placeOf } from '../../view/work.ts';
 import { connectToMesh } from '../connection.ts';
 import type { Context } from '../context.ts';

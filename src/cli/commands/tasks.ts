@@ -1,9 +1,9 @@
 import type { Command } from 'commander';
 import { failedError } from '../../base/exit.ts';
 import { createChoiceParser } from '../../peer/home/settings/flag-parsers.ts';
-import { joinWords } from '../../view/cause-text.ts';
 import { Statuses } from '../../view/statuses.ts';
-import { createNameLookup, latestWebUrlOf, statusWord } from '../../view/task-text.ts';
+import { joinWords } from '../../view/text/cause-text.ts';
+import { createNameLookup, latestWebUrlOf, statusWord } from '../../view/text/task-text.ts';
 import { connectToRead } from '../connection.ts';
 import type { Context } from '../context.ts';
 import { resolveTaskArgument } from '../forge/resolve-task-argument.ts';

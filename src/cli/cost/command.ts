@@ -29,7 +29,7 @@ Examples:
     )
     .action(async ({ json, ...flags }: CostFlags) => {
       const { dayRangeOf, describeCosts } = await import('./describe-costs.ts');
-      const { createNameLookup } = await import('../../view/task-text.ts');
+      const { createNameLookup } = await import('../../view/text/task-text.ts');
       const [from, to] = dayRangeOf(flags, Date.now());
       await using connection = await connectToRead(context);
       const costs = await connection.client.call('costs', { query: { from, to } });

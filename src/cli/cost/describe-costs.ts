@@ -1,6 +1,6 @@
 import { pluralize } from '../../base/console-text.ts';
 import { type CostRow, dayText, sumRows } from '../../view/costs.ts';
-import { costText, type PeerNameLookup } from '../../view/task-text.ts';
+import { costText, type PeerNameLookup } from '../../view/text/task-text.ts';
 import { formatTable, joinSections, wrapLines } from '../output/table.ts';
 
 const dayMs = 24 * 3_600_000;

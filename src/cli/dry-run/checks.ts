@@ -4,7 +4,7 @@ import { badFinding, type Check, goodFinding, warningFinding } from '../../daemo
 import type { DryRunResult } from '../../project/dry-run.ts';
 import { listEnvironment } from '../../project/environment/report.ts';
 import { formatWithFolder } from '../../project/testing/check.ts';
-import { suggestedSettingFor } from '../../view/test-problem-text.ts';
+import { suggestedSettingFor } from '../../view/text/test-problem-text.ts';
 
 /** Puts the environment between the clone and the commands. A command that CI's has replaced is not bad. */
 export function orderChecks(checks: readonly Check[], { environment, verdict }: DryRunResult): readonly Check[] {

@@ -1,6 +1,6 @@
-import { explainPlacement } from '../../view/placement-reason.ts';
 import type { TaskJson } from '../../view/task-json.ts';
-import { attemptText, type PeerNameLookup } from '../../view/task-text.ts';
+import { explainPlacement } from '../../view/text/placement-reason.ts';
+import { attemptText, type PeerNameLookup } from '../../view/text/task-text.ts';
 
 /**
  * Formats a task event for `--follow` output. Returns null to hide an event that is internal, or that the task's final

@@ -1,7 +1,7 @@
 import { sanitizeLine } from '../../base/console-text.ts';
 import { clip } from '../../base/lines.ts';
-import { checkResultText, foldChecks, oldTestsTexts, proofTexts } from '../../view/check-text.ts';
 import type { TaskJson } from '../../view/task-json.ts';
+import { checkResultText, foldChecks, oldTestsTexts, proofTexts } from '../../view/text/check-text.ts';
 import {
   answerHint,
   failureText,
@@ -11,8 +11,8 @@ import {
   savedWorkText,
   splitQuestion,
   statusWord,
-} from '../../view/task-text.ts';
-import { explainWait } from '../../view/wait-reason.ts';
+} from '../../view/text/task-text.ts';
+import { explainWait } from '../../view/text/wait-reason.ts';
 import type { Context } from '../context.ts';
 import { planLines } from '../output/describe-task.ts';
 import type { JsonOutput } from '../output/json-output.ts';

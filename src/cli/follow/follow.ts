@@ -2,7 +2,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { CliError, ExitCodes } from '../../base/exit.ts';
 import { type ControlClient, ControlError } from '../../peer/control/client.ts';
 import type { TaskJson } from '../../view/task-json.ts';
-import { createNameLookup, isEnded, type PeerNameLookup } from '../../view/task-text.ts';
+import { createNameLookup, isEnded, type PeerNameLookup } from '../../view/text/task-text.ts';
 import type { Context } from '../context.ts';
 import { exitCodeOf } from '../output/print-submission.ts';
 import { createJsonPrinter, createTextPrinter, type TaskPrinter } from './follow-printers.ts';

@@ -5,8 +5,14 @@ import type { ControlClient } from '../../peer/control/client.ts';
 import type { LogChunkJson } from '../../peer/control/schemas.ts';
 import { isRecheck } from '../../protocol/values/task-key.ts';
 import type { TaskJson } from '../../view/task-json.ts';
-import { createNameLookup, isEnded, outcomeText, statusWord, wasRefusedBeforeStart } from '../../view/task-text.ts';
-import { explainWait } from '../../view/wait-reason.ts';
+import {
+  createNameLookup,
+  isEnded,
+  outcomeText,
+  statusWord,
+  wasRefusedBeforeStart,
+} from '../../view/text/task-text.ts';
+import { explainWait } from '../../view/text/wait-reason.ts';
 import { piecesOfWork, workWithStep } from '../../view/work.ts';
 import type { Context } from '../context.ts';
 import { withProgress } from '../output/progress.ts';

@@ -1,11 +1,11 @@
 import { formatElapsed, formatLocalTime, pluralize, sanitizeLine, sanitizeName } from '../../base/console-text.ts';
 import type { StatusJson } from '../../peer/control/json.ts';
 import { formatUsd } from '../../protocol/values/money.ts';
-import { causeText, joinWords, serverOf } from '../../view/cause-text.ts';
 import type { PeerJson } from '../../view/peer-json.ts';
-import { agentsText, isCostUnknown, lostPeerText, versionsText } from '../../view/peer-text.ts';
 import type { TaskJson } from '../../view/task-json.ts';
-import { costText, createNameLookup, mayRunTwice } from '../../view/task-text.ts';
+import { causeText, joinWords, serverOf } from '../../view/text/cause-text.ts';
+import { agentsText, isCostUnknown, lostPeerText, versionsText } from '../../view/text/peer-text.ts';
+import { costText, createNameLookup, mayRunTwice } from '../../view/text/task-text.ts';
 import { alertsOf, describeGroups, isAlert } from './describe-groups.ts';
 import { formatRateLimit, formatWatchSummary } from './describe-watches.ts';
 import { formatTable, joinSections, wrapLines } from './table.ts';

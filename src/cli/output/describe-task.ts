@@ -1,11 +1,11 @@
 import { formatDateTime, formatLocalTime, sanitizeLine } from '../../base/console-text.ts';
 import { parseIssueKey } from '../../protocol/values/task-key.ts';
-import { causeText } from '../../view/cause-text.ts';
-import { checkResultText, foldChecks, oldTestsTexts, proofTexts } from '../../view/check-text.ts';
-import { mergeWaitLabel } from '../../view/merge-text.ts';
-import { stateTexts, verdictText } from '../../view/status-label.ts';
-import { type DetailRow, taskDetails } from '../../view/task-details.ts';
 import type { BidJson, TaskJson } from '../../view/task-json.ts';
+import { causeText } from '../../view/text/cause-text.ts';
+import { checkResultText, foldChecks, oldTestsTexts, proofTexts } from '../../view/text/check-text.ts';
+import { mergeWaitLabel } from '../../view/text/merge-text.ts';
+import { stateTexts, verdictText } from '../../view/text/status-label.ts';
+import { type DetailRow, taskDetails } from '../../view/text/task-details.ts';
 import {
   costText,
   displayHistory,
@@ -19,7 +19,7 @@ import {
   stepStatusWord,
   submitterText,
   triggerText,
-} from '../../view/task-text.ts';
+} from '../../view/text/task-text.ts';
 import { findMergeWait, isBad, piecesOfWork, type Work, withHeadOf, workWithStep } from '../../view/work.ts';
 import { formatTable, joinSections, wrapLines } from './table.ts';
 

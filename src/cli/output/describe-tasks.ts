@@ -9,9 +9,9 @@ import {
   splitQuestion,
   statusWord,
   triggerText,
-} from '../../view/task-text.ts';
-import { createTitleFormatter } from '../../view/titles.ts';
-import { explainWait, formatWaitReason } from '../../view/wait-reason.ts';
+} from '../../view/text/task-text.ts';
+import { createTitleFormatter } from '../../view/text/titles.ts';
+import { explainWait, formatWaitReason } from '../../view/text/wait-reason.ts';
 import { piecesOfWork, withHeadOf } from '../../view/work.ts';
 import { formatTable, joinSections, wrapLines } from './table.ts';
 

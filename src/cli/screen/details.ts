@@ -3,9 +3,15 @@ import { wrap } from '../../base/width.ts';
 import { formatUsd } from '../../protocol/values/money.ts';
 import { taskSubjectOf } from '../../view/follow-ups.ts';
 import type { PeerJson } from '../../view/peer-json.ts';
-import { agentsText, hasActiveWorker, isCostUnknown, lostPeerText, unavailableText } from '../../view/peer-text.ts';
-import { type DetailRow, taskDetails } from '../../view/task-details.ts';
 import type { TaskJson } from '../../view/task-json.ts';
+import {
+  agentsText,
+  hasActiveWorker,
+  isCostUnknown,
+  lostPeerText,
+  unavailableText,
+} from '../../view/text/peer-text.ts';
+import { type DetailRow, taskDetails } from '../../view/text/task-details.ts';
 import {
   attemptText,
   displayHistory,
@@ -13,7 +19,7 @@ import {
   type PeerNameLookup,
   statusWord,
   submitterText,
-} from '../../view/task-text.ts';
+} from '../../view/text/task-text.ts';
 import type { PeerRow } from './rows.ts';
 import { type ScreenState, selectedWork } from './state.ts';
 import { type Line, type Style, span } from './terminal/text.ts';

@@ -1,4 +1,4 @@
-import { webUrlOf } from '../../view/task-text.ts';
+import { webUrlOf } from '../../view/text/task-text.ts';
 import { layoutOf } from './layout.ts';
 import { type Cursor, moveCursor } from './list.ts';
 import { renderPageLines } from './pages.ts';

@@ -1,8 +1,8 @@
 import { widthOf } from '../../base/width.ts';
 import { formatUsd } from '../../protocol/values/money.ts';
 import { groupHeadings } from '../../view/groups.ts';
-import { isCostUnknown, lostPeerText, peerActivity, titlesByWorker } from '../../view/peer-text.ts';
-import { type StatusLabel, type Tone, workLabel } from '../../view/status-label.ts';
+import { isCostUnknown, lostPeerText, peerActivity, titlesByWorker } from '../../view/text/peer-text.ts';
+import { type StatusLabel, type Tone, workLabel } from '../../view/text/status-label.ts';
 import { type PeerRow, type TaskRow, taskRows } from './rows.ts';
 import type { ScreenState } from './state.ts';
 import { fitSpan, highlightLine, type Line, type Span, type Style, span } from './terminal/text.ts';

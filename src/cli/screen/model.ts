@@ -1,7 +1,7 @@
 import type { PeersJson, StatusJson } from '../../peer/control/schemas.ts';
 import type { TaskJson } from '../../view/task-json.ts';
-import { createNameLookup } from '../../view/task-text.ts';
-import { createTitleFormatter } from '../../view/titles.ts';
+import { createNameLookup } from '../../view/text/task-text.ts';
+import { createTitleFormatter } from '../../view/text/titles.ts';
 import { applyKey } from './keys.ts';
 import { layoutOf } from './layout.ts';
 import { initialCursor, reconcileCursor } from './list.ts';

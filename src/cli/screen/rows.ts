@@ -2,7 +2,7 @@ import type { PeersJson } from '../../peer/control/schemas.ts';
 import { allocateLines, type Group, type GroupName, groupWork } from '../../view/groups.ts';
 import type { PeerJson } from '../../view/peer-json.ts';
 import type { TaskJson } from '../../view/task-json.ts';
-import type { PeerNameLookup } from '../../view/task-text.ts';
+import type { PeerNameLookup } from '../../view/text/task-text.ts';
 import { piecesOfWork, type Work } from '../../view/work.ts';
 import type { ListRow } from './list.ts';
 

@@ -1,8 +1,8 @@
 import type { PeersJson } from '../../peer/control/schemas.ts';
 import type { Group } from '../../view/groups.ts';
 import type { TaskJson } from '../../view/task-json.ts';
-import { isEnded, type PeerNameLookup } from '../../view/task-text.ts';
-import type { TitleFormatter } from '../../view/titles.ts';
+import { isEnded, type PeerNameLookup } from '../../view/text/task-text.ts';
+import type { TitleFormatter } from '../../view/text/titles.ts';
 import type { Work } from '../../view/work.ts';
 import type { Cursor } from './list.ts';
 import { endLineNumberOf, type LogBuffer } from './log-buffer.ts';

@@ -18,8 +18,8 @@ import type { TakeOverReply, WorkJson } from '../../peer/control/work-schemas.ts
 import { locateHome } from '../../peer/home/home.ts';
 import { defaultPeerName, readSavedName } from '../../peer/home/name.ts';
 import type { TaskJson } from '../../view/task-json.ts';
-import { taskName } from '../../view/task-name.ts';
-import { isEnded } from '../../view/task-text.ts';
+import { taskName } from '../../view/text/task-name.ts';
+import { isEnded } from '../../view/text/task-text.ts';
 import type { MeshConnection } from '../connection.ts';
 import type { Context } from '../context.ts';
 import { print } from '../output/print.ts';

@@ -2,7 +2,7 @@ import type { Command } from 'commander';
 import { sanitizeLine } from '../../base/console-text.ts';
 import type { ControlClient } from '../../peer/control/client.ts';
 import type { TaskJson } from '../../view/task-json.ts';
-import { taskName } from '../../view/task-name.ts';
+import { taskName } from '../../view/text/task-name.ts';
 import { connectToMesh, connectToRead } from '../connection.ts';
 import type { Context } from '../context.ts';
 import { resolveTaskArgument } from '../forge/resolve-task-argument.ts';

@@ -22,8 +22,8 @@ import { type Checkpoint, checkpointSchema } from '../../protocol/checkpoint.ts'
 import { type Draft, type Repository, withEarlierWork } from '../../protocol/record.ts';
 import type { CommitId, TaskKey } from '../../protocol/values/ids.ts';
 import { parseTaskKey } from '../../protocol/values/task-key.ts';
-import { joinWords } from '../../view/cause-text.ts';
-import { isEnded } from '../../view/task-text.ts';
+import { joinWords } from '../../view/text/cause-text.ts';
+import { isEnded } from '../../view/text/task-text.ts';
 import type { Context } from '../context.ts';
 import { withProgress } from '../output/progress.ts';
 import type { SubmitFlags } from '../submit-flags.ts';

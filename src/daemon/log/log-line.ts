@@ -1,7 +1,7 @@
 import { formatLocalTime, sanitizeLine } from '../../base/console-text.ts';
 import type { TaskHistoryEvent } from '../../protocol/summary.ts';
-import { historyEventText } from '../../view/cause-text.ts';
-import { eventWord } from '../../view/task-text.ts';
+import { historyEventText } from '../../view/text/cause-text.ts';
+import { eventWord } from '../../view/text/task-text.ts';
 
 type LogFields = Readonly<Record<string, unknown>>;
 

@@ -2,11 +2,11 @@ import { sanitizeLine } from '../../base/console-text.ts';
 import { clip } from '../../base/lines.ts';
 import { isRecheck } from '../../protocol/values/task-key.ts';
 import { followUpGoalOf, taskSubjectOf } from '../../view/follow-ups.ts';
-import { mergeWaitLabel } from '../../view/merge-text.ts';
-import { verdictText } from '../../view/status-label.ts';
 import type { TaskJson } from '../../view/task-json.ts';
-import { answerHint } from '../../view/task-text.ts';
-import { explainWait } from '../../view/wait-reason.ts';
+import { mergeWaitLabel } from '../../view/text/merge-text.ts';
+import { verdictText } from '../../view/text/status-label.ts';
+import { answerHint } from '../../view/text/task-text.ts';
+import { explainWait } from '../../view/text/wait-reason.ts';
 import { findMergeWait, holdCauseOf, isBad, isRequested, type Work } from '../../view/work.ts';
 
 /**

@@ -7,7 +7,7 @@ import { readIfExists, writeAtomically } from '../../peer/home/files.ts';
 import type { Home } from '../../peer/home/home.ts';
 import type { PeerService } from '../../peer/service.ts';
 import { wallMs } from '../../protocol/values/ids.ts';
-import { toIsoTime } from '../../view/cause-text.ts';
+import { toIsoTime } from '../../view/text/cause-text.ts';
 
 /**
  * Creates the callback that persists `peer pause` across restarts. The pause file contains the end time, or is empty

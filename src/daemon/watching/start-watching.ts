@@ -14,7 +14,7 @@ import { endTimeOf } from '../../protocol/state.ts';
 import { type WallMs, wallMs } from '../../protocol/values/ids.ts';
 import { Limits } from '../../protocol/values/limits.ts';
 import { type Watch, type WatchKey, watchKeyOf } from '../../protocol/watch.ts';
-import { toIsoTime } from '../../view/cause-text.ts';
+import { toIsoTime } from '../../view/text/cause-text.ts';
 import { submitBacklog } from '../../watch/intake/backlog.ts';
 import { prepareWatch } from '../../watch/intake/prepare-watch.ts';
 import { type Clock, Watcher } from '../../watch/intake/watcher.ts';

@@ -14,7 +14,7 @@ import type { Handlers, RouteReply } from '../../peer/control/routes.ts';
 import type { WorkJson } from '../../peer/control/work-schemas.ts';
 import { locateHome } from '../../peer/home/home.ts';
 import type { TaskJson } from '../../view/task-json.ts';
-import { isEnded } from '../../view/task-text.ts';
+import { isEnded } from '../../view/text/task-text.ts';
 import { findRemoteFor } from './repository.ts';
 import {
   type CurrentWork,

@@ -14,8 +14,8 @@ import { locateHome } from '../../peer/home/home.ts';
 import { formatRepository } from '../../protocol/record.ts';
 import type { CommitId } from '../../protocol/values/ids.ts';
 import type { TaskJson } from '../../view/task-json.ts';
-import { taskName } from '../../view/task-name.ts';
-import { isEnded } from '../../view/task-text.ts';
+import { taskName } from '../../view/text/task-name.ts';
+import { isEnded } from '../../view/text/task-text.ts';
 import { findRemoteFor, isRemoteError, type RepositoryRemote, withRemote } from './repository.ts';
 
 /** Timeout for copying a checkpoint between PCs. Allows for the largest checkpoint on a slow network. */

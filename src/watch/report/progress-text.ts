@@ -4,9 +4,9 @@ import { sanitizePlan, sanitizeSummary } from '../../forge/text/summary.ts';
 import type { Draft } from '../../protocol/record.ts';
 import { formatUsd } from '../../protocol/values/money.ts';
 import { type PullEvent, parsePullKey } from '../../protocol/values/task-key.ts';
-import { mergeWaitText } from '../../view/merge-text.ts';
 import type { PullJson, TaskJson } from '../../view/task-json.ts';
-import { isEnded, modelsText } from '../../view/task-text.ts';
+import { mergeWaitText } from '../../view/text/merge-text.ts';
+import { isEnded, modelsText } from '../../view/text/task-text.ts';
 import { isBad, removesTests, type Work } from '../../view/work.ts';
 
 /** A task, with what the comments need from its record. */

@@ -9,7 +9,7 @@ import { findingsMarkerPrefix, onceMarker, progressMarker } from '../../forge/te
 import { isRecheck, parseIssueKey, parseTaskKey } from '../../protocol/values/task-key.ts';
 import { type Watch, watchKeyOf } from '../../protocol/watch.ts';
 import type { TaskJson } from '../../view/task-json.ts';
-import { isEnded } from '../../view/task-text.ts';
+import { isEnded } from '../../view/text/task-text.ts';
 import { lastChangeTimeOf, piecesOfWork, type Work } from '../../view/work.ts';
 import { maxEventAgeMs } from '../intake/triggers.ts';
 import {

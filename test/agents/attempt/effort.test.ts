@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { secrets } from '../../../src/base/secrets/secrets.ts';
 import { name, Setup } from '../../forge/github/setup.ts';
-import { GitCalls } from '../../support/git-calls.ts';
+import { GitCalls } from '../../support/git/git-calls.ts';
 import { usePc } from '../pc.ts';
 import { jobFor } from '../support.ts';
 

@@ -7,8 +7,8 @@ import { CommandExecutor } from '../../../src/agents/executors/command.ts';
 import { GitForge } from '../../../src/forge/git/git-forge.ts';
 import { claudeIdentity } from '../../../src/git/commit/commit.ts';
 import type { Task } from '../../../src/protocol/record.ts';
-import { answerGit, gitRequestOf } from '../../support/git-server.ts';
-import { git } from '../../support/repository.ts';
+import { answerGit, gitRequestOf } from '../../support/git/git-server.ts';
+import { git } from '../../support/git/repository.ts';
 import { type Attempt, usePc, writes } from '../pc.ts';
 import { jobFor } from '../support.ts';
 

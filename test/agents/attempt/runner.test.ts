@@ -5,7 +5,7 @@ import { CommandExecutor } from '../../../src/agents/executors/command.ts';
 import { GitError } from '../../../src/git/git.ts';
 import { Workspaces } from '../../../src/git/workspace/workspaces.ts';
 import { resultBranchOf } from '../../../src/protocol/record.ts';
-import { git } from '../../support/repository.ts';
+import { git } from '../../support/git/repository.ts';
 import { waitFor } from '../../support/wait.ts';
 import { usePc, validMs, writes } from '../pc.ts';
 import { jobFor, person, Reports, thisHost } from '../support.ts';

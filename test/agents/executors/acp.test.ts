@@ -7,7 +7,7 @@ import { useBench } from '../../contracts/executor.ts';
 import { contractOf } from '../../contracts/model-executor.ts';
 import { waitFor } from '../../support/wait.ts';
 
-const program = join(import.meta.dirname, '../../support/acp-agent.ts');
+const program = join(import.meta.dirname, '../../support/agents/acp-agent.ts');
 const agent = (behaviour: string, text = '', variables = '') =>
   new AcpExecutor(`${variables} '${process.execPath}' '${program}' ${behaviour} '${text}'`);
 

@@ -12,7 +12,7 @@ import {
 } from '../../../src/agents/executors/self-hosted-model.ts';
 import { write } from '../../cli/work/desk.ts';
 import { useBench } from '../../contracts/executor.ts';
-import { OwnServer } from '../../support/own-server.ts';
+import { OwnServer } from '../../support/agents/own-server.ts';
 import { useFolder } from '../support.ts';
 import { callsOf, standIn } from './claude-code/support.ts';
 

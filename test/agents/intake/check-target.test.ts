@@ -7,8 +7,8 @@ import { checkTarget, type TaskTarget } from '../../../src/agents/intake/check-t
 import type { Repository } from '../../../src/protocol/record.ts';
 import type { HostId } from '../../../src/protocol/values/ids.ts';
 import { name, Setup } from '../../forge/github/setup.ts';
-import { listenLocally, startGitServer } from '../../support/git-server.ts';
-import { git, makeBareRepository } from '../../support/repository.ts';
+import { listenLocally, startGitServer } from '../../support/git/git-server.ts';
+import { git, makeBareRepository } from '../../support/git/repository.ts';
 import { patientMs } from '../../support/wait.ts';
 
 const files = { 'a.txt': 'a\n', 'packages/web/index.html': '<p>\n' };

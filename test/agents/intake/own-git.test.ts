@@ -6,7 +6,7 @@ import { parseRepository, readOriginRepository } from '../../../src/agents/intak
 import { readGitIdentity } from '../../../src/agents/publish/identity.ts';
 import { folderId } from '../../../src/git/folder-id.ts';
 import type { HostId } from '../../../src/protocol/values/ids.ts';
-import { git, makeBareRepository } from '../../support/repository.ts';
+import { git, makeBareRepository } from '../../support/git/repository.ts';
 import { useFolder } from '../support.ts';
 
 const host = 'this-host' as HostId;

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { parseIssue, parseRepository, readOriginRepository } from '../../../src/agents/intake/repository.ts';
 import type { HostId } from '../../../src/protocol/values/ids.ts';
-import { git, makeBareRepository } from '../../support/repository.ts';
+import { git, makeBareRepository } from '../../support/git/repository.ts';
 
 const host = 'this-host' as HostId;
 const github = (owner: string, name: string) => ({ type: 'github', owner, name });

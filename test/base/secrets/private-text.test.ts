@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { registerFileSecrets } from '../../../src/base/secrets/private-text.ts';
 import { secrets } from '../../../src/base/secrets/secrets.ts';
-import { madeUpToken, syntaxes } from '../../support/lent-files.ts';
+import { madeUpToken, syntaxes } from '../../support/secrets/lent-files.ts';
 
 const pem = `-----BEGIN PRIVATE KEY-----\n${'MIIEvQIBADANBgkq9hkiG9w0BAQEFAASC'.repeat(2)}\nZm9vYmFyYmF6cXV4Zm9v\n-----END PRIVATE KEY-----`;
 

@@ -3,7 +3,7 @@ import { afterAll, beforeAll, expect, it } from 'vitest';
 import { assign } from '../../../src/protocol/state.ts';
 import { wallMs } from '../../../src/protocol/values/ids.ts';
 import { beta, FakeService, makeView } from '../../peer/control/fake-service.ts';
-import { TerminalRun } from '../../support/terminal.ts';
+import { TerminalRun } from '../../support/system/terminal.ts';
 import { waitFor } from '../../support/wait.ts';
 import { World } from '../world.ts';
 

@@ -8,7 +8,7 @@ import { mergeEnvironmentFile, parseVariableNames } from '../../../src/cli/servi
 import { generatePlist } from '../../../src/cli/service/launchd.ts';
 import { generateStartScript, ServiceFiles, type StartScriptOptions } from '../../../src/cli/service/start-script.ts';
 import { generateUnitFile } from '../../../src/cli/service/systemd.ts';
-import { standIn } from '../../support/stand-in.ts';
+import { standIn } from '../../support/system/stand-in.ts';
 
 let folder = '';
 beforeEach(() => {

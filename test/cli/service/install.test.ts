@@ -5,8 +5,8 @@ import { serveControl } from '../../../src/peer/control/server.ts';
 import { socketPath } from '../../../src/peer/home/socket.ts';
 import { FakeService, makeView } from '../../peer/control/fake-service.ts';
 import { CliRun, type Env } from '../../support/cli.ts';
-import { packAs } from '../../support/packages.ts';
-import { standIn } from '../../support/stand-in.ts';
+import { packAs } from '../../support/programs/packages.ts';
+import { standIn } from '../../support/system/stand-in.ts';
 import { World } from '../world.ts';
 import { Pc } from './pc.ts';
 

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import type { ServiceStatus } from '../../../src/cli/service/status.ts';
 import { type CliResult, type Env, runCli } from '../../support/cli.ts';
-import { standIn } from '../../support/stand-in.ts';
+import { standIn } from '../../support/system/stand-in.ts';
 
 /**
  * Fakes a service manager. Like the real ones, it starts the peer without a terminal and with almost no environment

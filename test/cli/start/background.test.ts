@@ -4,9 +4,9 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import { lowMemorySettings } from '../../../src/daemon/updater/re-exec.ts';
 import { type CliResult, CliRun, runCli } from '../../support/cli.ts';
-import { makeBareRepository } from '../../support/repository.ts';
-import { standIn } from '../../support/stand-in.ts';
-import { TerminalRun } from '../../support/terminal.ts';
+import { makeBareRepository } from '../../support/git/repository.ts';
+import { standIn } from '../../support/system/stand-in.ts';
+import { TerminalRun } from '../../support/system/terminal.ts';
 import { waitFor } from '../../support/wait.ts';
 
 let folder = '';

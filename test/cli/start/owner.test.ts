@@ -4,8 +4,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 import { CliRun, cleanEnv, runCli } from '../../support/cli.ts';
-import { useReadableCheckout } from '../../support/other-user.ts';
-import { makeBareRepository } from '../../support/repository.ts';
+import { makeBareRepository } from '../../support/git/repository.ts';
+import { useReadableCheckout } from '../../support/system/other-user.ts';
 
 const checkout = useReadableCheckout();
 const isRoot = process.getuid?.() === 0;

@@ -6,8 +6,8 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { expect, it, onTestFinished } from 'vitest';
 import { cleanEnv } from '../../support/cli.ts';
-import { useReadableCheckout } from '../../support/other-user.ts';
-import { makeBareRepository } from '../../support/repository.ts';
+import { makeBareRepository } from '../../support/git/repository.ts';
+import { useReadableCheckout } from '../../support/system/other-user.ts';
 import { waitFor } from '../../support/wait.ts';
 
 const checkout = useReadableCheckout();

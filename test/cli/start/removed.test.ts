@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import { type CliResult, CliRun, cliPath, runCli } from '../../support/cli.ts';
-import { makeBareRepository } from '../../support/repository.ts';
+import { makeBareRepository } from '../../support/git/repository.ts';
 
 let folder = '';
 let running: CliRun | null = null;

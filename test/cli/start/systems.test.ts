@@ -5,7 +5,7 @@ import { afterEach, expect, it } from 'vitest';
 import { useFolder } from '../../agents/support.ts';
 import { whyNoSandbox } from '../../sandbox/support.ts';
 import { type Env, runCli } from '../../support/cli.ts';
-import { standIn } from '../../support/stand-in.ts';
+import { standIn } from '../../support/system/stand-in.ts';
 
 const folder = useFolder();
 const peer = (args: readonly string[], env: Env = {}) =>

@@ -6,7 +6,7 @@ import { git as runGit } from '../../../src/git/git.ts';
 import { inspectPrograms } from '../../../src/git/local/programs.ts';
 import type { CommitId } from '../../../src/protocol/values/ids.ts';
 import { endedAs } from '../../peer/control/fake-service.ts';
-import { git } from '../../support/repository.ts';
+import { git } from '../../support/git/repository.ts';
 import { commit, Desk, write } from './desk.ts';
 
 let desk: Desk;

@@ -5,7 +5,7 @@ import { markAsMeshRules } from '../../../src/agents/prompt/mesh-rules.ts';
 import { findConversation } from '../../../src/cli/work/conversations/find.ts';
 import { exportConversation } from '../../../src/cli/work/conversations/transfer.ts';
 import type { Env } from '../../support/cli.ts';
-import { git } from '../../support/repository.ts';
+import { git } from '../../support/git/repository.ts';
 import { importSession } from './conversations.ts';
 import { Desk, write } from './desk.ts';
 

@@ -1,5 +1,5 @@
 import { importConversation } from '../../../src/cli/work/conversations/transfer.ts';
-import { git } from '../../support/repository.ts';
+import { git } from '../../support/git/repository.ts';
 
 /** Brings a session folder to a person, as `peer checkout` does. Returns the command that continues the conversation. */
 export function importSession(executor: string, sessionDir: string, home: string, cwd: string): Promise<string | null> {

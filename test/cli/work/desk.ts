@@ -6,7 +6,7 @@ import { CheckpointError } from '../../../src/peer/checkpoints/folder.ts';
 import { handoverOf } from '../../../src/protocol/record.ts';
 import { beta, FakeService, makeView } from '../../peer/control/fake-service.ts';
 import type { Env } from '../../support/cli.ts';
-import { git, makeBareRepository } from '../../support/repository.ts';
+import { git, makeBareRepository } from '../../support/git/repository.ts';
 import { World } from '../world.ts';
 
 /** A peer that stores what is handed over, and on which no agent ever works. */

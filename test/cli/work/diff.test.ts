@@ -7,7 +7,7 @@ import { buffer, text } from 'node:stream/consumers';
 import { fileURLToPath } from 'node:url';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import { cleanEnv, type Env } from '../../support/cli.ts';
-import { git } from '../../support/repository.ts';
+import { git } from '../../support/git/repository.ts';
 import { commit, Desk, write } from './desk.ts';
 
 const program = fileURLToPath(new URL('../../../dist/cli.js', import.meta.url));

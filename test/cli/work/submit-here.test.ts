@@ -5,7 +5,7 @@ import { afterEach, beforeEach, expect, it } from 'vitest';
 import { ControlError } from '../../../src/peer/control/errors.ts';
 import { runAgent } from '../../git/support.ts';
 import { endedAs } from '../../peer/control/fake-service.ts';
-import { git } from '../../support/repository.ts';
+import { git } from '../../support/git/repository.ts';
 import { commit, Desk, write } from './desk.ts';
 
 let desk: Desk;

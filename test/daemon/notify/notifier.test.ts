@@ -13,7 +13,7 @@ import { type CommitId, type PeerId, type TaskKey, wallMs } from '../../../src/p
 import { pullKey } from '../../../src/protocol/values/task-key.ts';
 import { beta, FakeService, makeView } from '../../peer/control/fake-service.ts';
 import { cleanEnv } from '../../support/cli.ts';
-import { standIn } from '../../support/stand-in.ts';
+import { standIn } from '../../support/system/stand-in.ts';
 import { waitFor } from '../../support/wait.ts';
 import { failed, pullRequest } from './phases.ts';
 

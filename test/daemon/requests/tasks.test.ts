@@ -8,7 +8,7 @@ import { createControlApp, stubControlDeps } from '../../../src/peer/control/app
 import { World } from '../../cli/world.ts';
 import { FakeService, makeView } from '../../peer/control/fake-service.ts';
 import { type FakeGitHub, startFakeGitHub } from '../../support/fake-github/server.ts';
-import { makeBareRepository } from '../../support/repository.ts';
+import { makeBareRepository } from '../../support/git/repository.ts';
 
 const view = makeView('Fix it');
 const world = new World();

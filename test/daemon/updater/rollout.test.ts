@@ -17,7 +17,7 @@ import { createSignatureVerifier, createTemporaryIdentity, type Identity } from 
 import { type Network, RefusedError } from '../../../src/peer/network/network.ts';
 import type { PeerService } from '../../../src/peer/service.ts';
 import type { PeerId } from '../../../src/protocol/values/ids.ts';
-import { packAs } from '../../support/packages.ts';
+import { packAs } from '../../support/programs/packages.ts';
 import { waitFor } from '../../support/wait.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'rollout-'));

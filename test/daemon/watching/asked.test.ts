@@ -12,7 +12,7 @@ import { name, Setup } from '../../forge/github/setup.ts';
 import { pollingForge } from '../../forge/polling.ts';
 import { FakeService, makeView } from '../../peer/control/fake-service.ts';
 import { accountOf } from '../../support/fake-github/shapes.ts';
-import { git } from '../../support/repository.ts';
+import { git } from '../../support/git/repository.ts';
 
 const minute = 60_000;
 const start = Date.now() - 60 * minute;

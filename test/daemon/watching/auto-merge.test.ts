@@ -7,7 +7,7 @@ import { assign, endAttempt, initialState, isTerminal, type TaskResult } from '.
 import type { CommitId } from '../../../src/protocol/values/ids.ts';
 import { alpha } from '../../peer/control/fake-service.ts';
 import type { FakeRepository } from '../../support/fake-github/given.ts';
-import { git } from '../../support/repository.ts';
+import { git } from '../../support/git/repository.ts';
 import { watchedMesh } from './polling-pc.ts';
 
 const branch = 'peer/issue-7';

@@ -7,7 +7,7 @@ import { type CommitId, type HostId, type PeerId, wallMs } from '../../../src/pr
 import { attentionPeriodMs } from '../../../src/view/groups.ts';
 import { World } from '../../cli/world.ts';
 import { alpha, beta, FakeService, makeView } from '../../peer/control/fake-service.ts';
-import { git } from '../../support/repository.ts';
+import { git } from '../../support/git/repository.ts';
 
 const branch = 'peer/task-1';
 const endedAt = wallMs(1_000_000);

@@ -9,8 +9,8 @@ import { RepositoryWatcher } from '../../../src/watch/intake/repository-watcher.
 import { World } from '../../cli/world.ts';
 import { pollingForge } from '../../forge/polling.ts';
 import { type FakeGitHub, startFakeGitHub } from '../../support/fake-github/server.ts';
+import { makeBareRepository } from '../../support/git/repository.ts';
 import { LocalMesh, type LocalPeer } from '../../support/local-mesh.ts';
-import { makeBareRepository } from '../../support/repository.ts';
 import { waitFor } from '../../support/wait.ts';
 
 const issueCount = 20;

@@ -8,7 +8,7 @@ import type { CommitId } from '../../../src/protocol/values/ids.ts';
 import { pullKey } from '../../../src/protocol/values/task-key.ts';
 import { name } from '../../forge/github/setup.ts';
 import { alpha, makeView } from '../../peer/control/fake-service.ts';
-import { git } from '../../support/repository.ts';
+import { git } from '../../support/git/repository.ts';
 import { prose } from '../../watch/intake/prose.ts';
 import { watchedMesh } from './polling-pc.ts';
 

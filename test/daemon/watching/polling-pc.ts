@@ -15,7 +15,7 @@ import { name, Setup } from '../../forge/github/setup.ts';
 import { pollingForge } from '../../forge/polling.ts';
 import { alpha, FakeService, makeView } from '../../peer/control/fake-service.ts';
 import type { FakeIssue, FakeRepository } from '../../support/fake-github/given.ts';
-import { git } from '../../support/repository.ts';
+import { git } from '../../support/git/repository.ts';
 import { VirtualClock } from '../../watch/intake/virtual-clock.ts';
 
 /** A watched repository in virtual time, and a mesh whose tasks a test ends by hand. `anna` may write. */

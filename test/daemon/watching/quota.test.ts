@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { Limits } from '../../../src/protocol/values/limits.ts';
-import { git } from '../../support/repository.ts';
+import { git } from '../../support/git/repository.ts';
 import { watchedMesh } from './polling-pc.ts';
 
 const passed = { name: 'test', step: 'Test', log: '', conclusion: 'success' } as const;

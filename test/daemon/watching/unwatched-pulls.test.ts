@@ -13,7 +13,7 @@ import { World } from '../../cli/world.ts';
 import { Setup } from '../../forge/github/setup.ts';
 import { pollingForge } from '../../forge/polling.ts';
 import { alpha, beta, FakeService, makeView } from '../../peer/control/fake-service.ts';
-import { git } from '../../support/repository.ts';
+import { git } from '../../support/git/repository.ts';
 import { inVirtualTime } from '../../support/virtual-time.ts';
 import { waitFor } from '../../support/wait.ts';
 

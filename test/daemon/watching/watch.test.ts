@@ -8,7 +8,7 @@ import { watchKeyOf } from '../../../src/protocol/watch.ts';
 import { World } from '../../cli/world.ts';
 import { Setup } from '../../forge/github/setup.ts';
 import { alpha, FakeService, makeView } from '../../peer/control/fake-service.ts';
-import { git } from '../../support/repository.ts';
+import { git } from '../../support/git/repository.ts';
 import { waitFor } from '../../support/wait.ts';
 
 const issues = [7, 8, 9, 10, 11, 12].map((number) => ({

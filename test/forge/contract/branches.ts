@@ -4,7 +4,7 @@ import { dirname, join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import type { Forge } from '../../../src/forge/forge.ts';
 import { git as runGit } from '../../../src/git/git.ts';
-import { branchesOf, git, makeBareRepository } from '../../support/repository.ts';
+import { branchesOf, git, makeBareRepository } from '../../support/git/repository.ts';
 import { Publisher, taskOf } from '../commits.ts';
 
 const branch = 'peer/issue-7';

@@ -3,8 +3,8 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { expect, test } from 'vitest';
 import { GitForge } from '../../../src/forge/git/git-forge.ts';
-import { startGitServer } from '../../support/git-server.ts';
-import { makeBareRepository } from '../../support/repository.ts';
+import { startGitServer } from '../../support/git/git-server.ts';
+import { makeBareRepository } from '../../support/git/repository.ts';
 import { taskOf } from '../commits.ts';
 import { branchesContract } from '../contract/branches.ts';
 

@@ -6,7 +6,7 @@ import { mergeEnvironmentFile } from '../../../src/cli/service/environment.ts';
 import { forgeAddress } from '../../../src/forge/address.ts';
 import { createForgeResolver } from '../../../src/forge/open.ts';
 import type { HostId } from '../../../src/protocol/values/ids.ts';
-import { localCauseText } from '../../../src/view/cause-text.ts';
+import { localCauseText } from '../../../src/view/text/cause-text.ts';
 
 const url = 'https://git.example.test';
 const env = { GITEA_SERVER_URL: url, GITEA_TOKEN: 'a-token' };

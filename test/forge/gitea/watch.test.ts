@@ -11,9 +11,9 @@ import { RepositoryWatcher } from '../../../src/watch/intake/repository-watcher.
 import { pollIntervalMs } from '../../../src/watch/intake/watcher.ts';
 import { World } from '../../cli/world.ts';
 import { alpha, FakeService, makeView } from '../../peer/control/fake-service.ts';
+import { git } from '../../support/git/repository.ts';
 import { GiteaRepository } from '../../support/gitea/repository.ts';
 import { lacksGitea, onGitea, useGitea } from '../../support/gitea/server.ts';
-import { git } from '../../support/repository.ts';
 import { waitFor } from '../../support/wait.ts';
 import { VirtualClock } from '../../watch/intake/virtual-clock.ts';
 

@@ -3,7 +3,7 @@ import { openForge } from '../../../src/forge/open.ts';
 import { PullRequestForge } from '../../../src/forge/pull-request-forge.ts';
 import { commitIdSchema } from '../../../src/protocol/values/ids.ts';
 import { startFakeGitHub } from '../../support/fake-github/server.ts';
-import { branchesOf, git } from '../../support/repository.ts';
+import { branchesOf, git } from '../../support/git/repository.ts';
 import { taskOf } from '../commits.ts';
 import { branchesContract } from '../contract/branches.ts';
 import { branch, event, name, Setup } from './setup.ts';

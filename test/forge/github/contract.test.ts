@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { CommitId } from '../../../src/protocol/values/ids.ts';
 import { startFakeGitHub } from '../../support/fake-github/server.ts';
-import { git, makeBareRepository } from '../../support/repository.ts';
+import { git, makeBareRepository } from '../../support/git/repository.ts';
 import { forgeContract } from '../contract/forge.ts';
 import { pollingForge } from '../polling.ts';
 

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { openForge } from '../../../src/forge/open.ts';
 import { prepareWatch } from '../../../src/watch/intake/prepare-watch.ts';
-import { listenLocally } from '../../support/git-server.ts';
+import { listenLocally } from '../../support/git/git-server.ts';
 
 it('a login page that answers in place of GitHub, as in a hotel, is named', async () => {
   await using server = await listenLocally(async (_, response) => {

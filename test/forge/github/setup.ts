@@ -10,7 +10,7 @@ import type { CommitId } from '../../../src/protocol/values/ids.ts';
 import type { FakeAppOptions } from '../../support/fake-github/app.ts';
 import type { FakeRepository } from '../../support/fake-github/given.ts';
 import { type FakeGitHub, startFakeGitHub } from '../../support/fake-github/server.ts';
-import { makeBareRepository } from '../../support/repository.ts';
+import { makeBareRepository } from '../../support/git/repository.ts';
 import { Publisher, taskOf } from '../commits.ts';
 
 export const branch = 'peer/issue-7';

@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { useFolder } from '../../agents/support.ts';
-import { makeBareRepository } from '../../support/repository.ts';
+import { makeBareRepository } from '../../support/git/repository.ts';
 import { Setup } from './setup.ts';
 
 const folder = useFolder();

@@ -10,7 +10,7 @@ import { attemptPaths, removeFolder } from '../../../src/git/folders.ts';
 import type { CommitId } from '../../../src/protocol/values/ids.ts';
 import { useFolder } from '../../agents/support.ts';
 import { writeTree } from '../../project/support.ts';
-import { git, makeBareRepository } from '../../support/repository.ts';
+import { git, makeBareRepository } from '../../support/git/repository.ts';
 import { waitFor } from '../../support/wait.ts';
 import { runAgent, signal } from '../support.ts';
 import { damages, describes, installs } from './damage.ts';

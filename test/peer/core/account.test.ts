@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { type TaskId, wallMs } from '../../../src/protocol/values/ids.ts';
-import { endlessAgent } from '../../sim/script.ts';
+import { endlessAgent } from '../../sim/pc/script.ts';
 import { World } from '../../sim/world.ts';
 import { declinesAt, firstTask, runOf, submitted, workerOf } from './support.ts';
 

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import type { AgentReport } from '../../../src/protocol/agent.ts';
 import { type PeerId, type TaskId, wallMs } from '../../../src/protocol/values/ids.ts';
-import { violations } from '../../sim/oracles.ts';
-import { type AgentScript, draftOf, endlessAgent, readyToPush } from '../../sim/script.ts';
+import { violations } from '../../sim/oracles/oracles.ts';
+import { type AgentScript, draftOf, endlessAgent, readyToPush } from '../../sim/pc/script.ts';
 import { seedAfter } from '../../sim/seeds.ts';
 import { World } from '../../sim/world.ts';
 import {

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { TaskId } from '../../../src/protocol/values/ids.ts';
 import { messages } from '../../protocol/samples.ts';
-import { endlessAgent, neverPublishes, publishesAtOnce, readyToPush } from '../../sim/script.ts';
+import { endlessAgent, neverPublishes, publishesAtOnce, readyToPush } from '../../sim/pc/script.ts';
 import { peerIdOf, World } from '../../sim/world.ts';
 import {
   electorsOf,

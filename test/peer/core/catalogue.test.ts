@@ -5,7 +5,7 @@ import { signTask, type Task } from '../../../src/protocol/record.ts';
 import { assign, cancel, endAttempt, initialState, type TaskState } from '../../../src/protocol/state.ts';
 import { defaultTiming } from '../../../src/protocol/timing.ts';
 import { type GenerationId, monoMs, type TaskId, wallMs } from '../../../src/protocol/values/ids.ts';
-import { draftOf } from '../../sim/script.ts';
+import { draftOf } from '../../sim/pc/script.ts';
 import { peerIdOf } from '../../sim/world.ts';
 
 const alpha = peerIdOf('alpha');

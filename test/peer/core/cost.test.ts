@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { readyToPush } from '../../sim/script.ts';
+import { readyToPush } from '../../sim/pc/script.ts';
 import { World } from '../../sim/world.ts';
 import { five, submitted, untilPhase } from './support.ts';
 

@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
 import { isTerminal } from '../../../src/protocol/state.ts';
 import { promptKey } from '../../../src/protocol/values/task-key.ts';
-import { goodConditions } from '../../sim/network.ts';
-import { violations } from '../../sim/oracles.ts';
-import { readyToPush } from '../../sim/script.ts';
+import { goodConditions } from '../../sim/network/network.ts';
+import { violations } from '../../sim/oracles/oracles.ts';
+import { readyToPush } from '../../sim/pc/script.ts';
 import { World } from '../../sim/world.ts';
 import { five, names, submitted } from './support.ts';
 

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { violations } from '../../sim/oracles.ts';
-import { readyToPush } from '../../sim/script.ts';
+import { violations } from '../../sim/oracles/oracles.ts';
+import { readyToPush } from '../../sim/pc/script.ts';
 import { World } from '../../sim/world.ts';
 import {
   electorsOf,

@@ -3,7 +3,7 @@ import type { Checkpoint } from '../../../src/protocol/checkpoint.ts';
 import type { TaskSource } from '../../../src/protocol/record.ts';
 import { type BlobId, type CommitId, type TaskId, type TaskKey, wallMs } from '../../../src/protocol/values/ids.ts';
 import type { PullRequestStatus, WatchKey } from '../../../src/protocol/watch.ts';
-import { type AgentScript, type PublishScript, readyToPush, someCommit } from '../../sim/script.ts';
+import { type AgentScript, type PublishScript, readyToPush, someCommit } from '../../sim/pc/script.ts';
 import { World } from '../../sim/world.ts';
 import { electorsOf, five, submitted, untilPhase } from './support.ts';
 

@@ -3,7 +3,7 @@ import type { MessageOf } from '../../../src/protocol/messages.ts';
 import { enterGeneration, initialState } from '../../../src/protocol/state.ts';
 import { initialVersion } from '../../../src/protocol/summary.ts';
 import type { GenerationId, TaskId } from '../../../src/protocol/values/ids.ts';
-import { type AgentScript, endlessAgent, readyToPush } from '../../sim/script.ts';
+import { type AgentScript, endlessAgent, readyToPush } from '../../sim/pc/script.ts';
 import { peerIdOf, World } from '../../sim/world.ts';
 import {
   declinesAt,

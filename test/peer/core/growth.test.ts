@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { defaultTiming } from '../../../src/protocol/timing.ts';
 import type { TaskId } from '../../../src/protocol/values/ids.ts';
-import { endlessAgent } from '../../sim/script.ts';
+import { endlessAgent } from '../../sim/pc/script.ts';
 import { World } from '../../sim/world.ts';
 import { five, others, phaseAt, submitted } from './support.ts';
 

@@ -3,8 +3,8 @@ import type { Checkpoint } from '../../../src/protocol/checkpoint.ts';
 import { sourceSchema, verifyTask } from '../../../src/protocol/record.ts';
 import { decodeCbor } from '../../../src/protocol/values/cbor.ts';
 import { type BlobId, wallMs } from '../../../src/protocol/values/ids.ts';
-import { violations } from '../../sim/oracles.ts';
-import { readyToPush, someCommit } from '../../sim/script.ts';
+import { violations } from '../../sim/oracles/oracles.ts';
+import { readyToPush, someCommit } from '../../sim/pc/script.ts';
 import { World } from '../../sim/world.ts';
 import { declinesAt, firstTask, five, names, others, submitted, untilPhase, workerOf } from './support.ts';
 

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { AgentReport } from '../../../src/protocol/agent.ts';
 import { wallMs } from '../../../src/protocol/values/ids.ts';
-import { readyToPush } from '../../sim/script.ts';
+import { readyToPush } from '../../sim/pc/script.ts';
 import { World } from '../../sim/world.ts';
 import {
   firstTask,

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import type { TaskId } from '../../../src/protocol/values/ids.ts';
-import { type AgentScript, endlessAgent } from '../../sim/script.ts';
+import { type AgentScript, endlessAgent } from '../../sim/pc/script.ts';
 import { World } from '../../sim/world.ts';
 
 const five = ['alpha', 'beta', 'gamma', 'delta', 'epsilon'].map((name) => ({ name }));

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { defaultTiming } from '../../../src/protocol/timing.ts';
 import type { TaskId } from '../../../src/protocol/values/ids.ts';
 import { promptKey } from '../../../src/protocol/values/task-key.ts';
-import { type AgentScript, quickAgent } from '../../sim/script.ts';
+import { type AgentScript, quickAgent } from '../../sim/pc/script.ts';
 import { World } from '../../sim/world.ts';
 import { electorsOf, phaseAt, submitted, workerOf } from './support.ts';
 

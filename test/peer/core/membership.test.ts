@@ -8,7 +8,7 @@ import type { Cause } from '../../../src/protocol/causes.ts';
 import { type Hello, helloSchema, supportedProtocols } from '../../../src/protocol/mesh/hello.ts';
 import { defaultTiming } from '../../../src/protocol/timing.ts';
 import { type HostId, monoMs, type PeerId, wallMs } from '../../../src/protocol/values/ids.ts';
-import { goodConditions } from '../../sim/network.ts';
+import { goodConditions } from '../../sim/network/network.ts';
 import { World } from '../../sim/world.ts';
 
 const [alpha, visitor] = ['12D3KooWaLpha', '12D3KooWvisitr'] as unknown as readonly [PeerId, PeerId];

@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { originGenerationId } from '../../../src/protocol/generation.ts';
 import { initialState, type Phase } from '../../../src/protocol/state.ts';
 import type { TaskId, TaskKey } from '../../../src/protocol/values/ids.ts';
-import type { Outgoing } from '../../sim/records.ts';
+import type { Outgoing } from '../../sim/observers/records.ts';
 import { peerIdOf, World } from '../../sim/world.ts';
 import { declinesAt, firstTask, leaderOf, stateAt, submitted } from './support.ts';
 

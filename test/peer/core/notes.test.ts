@@ -2,8 +2,8 @@ import { describe, expect, it } from 'vitest';
 import { type TaskId, wallMs } from '../../../src/protocol/values/ids.ts';
 import { Limits } from '../../../src/protocol/values/limits.ts';
 import type { Note } from '../../../src/protocol/values/notes.ts';
-import { ScriptedAgents } from '../../sim/agents.ts';
-import { type AgentScript, endlessAgent, neverPublishes, readyToPush } from '../../sim/script.ts';
+import { ScriptedAgents } from '../../sim/pc/agents.ts';
+import { type AgentScript, endlessAgent, neverPublishes, readyToPush } from '../../sim/pc/script.ts';
 import { World } from '../../sim/world.ts';
 import { firstTask, five, leaderOf, names, others, stateAt, submitted, untilPhase, workerOf } from './support.ts';
 

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { type Draft, signTask, type Task } from '../../../src/protocol/record.ts';
 import { wallMs } from '../../../src/protocol/values/ids.ts';
 import { promptKey } from '../../../src/protocol/values/task-key.ts';
-import { draftOf } from '../../sim/script.ts';
+import { draftOf } from '../../sim/pc/script.ts';
 import { peerIdOf, World } from '../../sim/world.ts';
 import { five, submitted, untilPhase } from './support.ts';
 

@@ -2,9 +2,9 @@ import { describe, expect, it } from 'vitest';
 import type { AgentReport } from '../../../src/protocol/agent.ts';
 import { isTerminal } from '../../../src/protocol/state.ts';
 import { promptKey } from '../../../src/protocol/values/task-key.ts';
-import { type Conditions, goodConditions } from '../../sim/network.ts';
-import { violations } from '../../sim/oracles.ts';
-import { type AgentScript, readyToPush } from '../../sim/script.ts';
+import { type Conditions, goodConditions } from '../../sim/network/network.ts';
+import { violations } from '../../sim/oracles/oracles.ts';
+import { type AgentScript, readyToPush } from '../../sim/pc/script.ts';
 import { World } from '../../sim/world.ts';
 import {
   declinesAt,

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import type { CommitId } from '../../../src/protocol/values/ids.ts';
-import { neverPublishes, readyToPush, someCommit } from '../../sim/script.ts';
+import { neverPublishes, readyToPush, someCommit } from '../../sim/pc/script.ts';
 import { seedAfter } from '../../sim/seeds.ts';
 import { peerIdOf, World } from '../../sim/world.ts';
 import {

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { type HostId, wallMs } from '../../../src/protocol/values/ids.ts';
 import { Limits } from '../../../src/protocol/values/limits.ts';
 import type { PullRequestStatus, WatchKey } from '../../../src/protocol/watch.ts';
-import { type PublishScript, someCommit } from '../../sim/script.ts';
+import { type PublishScript, someCommit } from '../../sim/pc/script.ts';
 import { World } from '../../sim/world.ts';
 import { five, names, others, submitted, untilPhase } from './support.ts';
 

@@ -3,8 +3,8 @@ import type { AgentReport } from '../../../src/protocol/agent.ts';
 import type { Cause } from '../../../src/protocol/causes.ts';
 import type { Checkpoint } from '../../../src/protocol/checkpoint.ts';
 import { type BlobId, type CommitId, type TaskId, type WallMs, wallMs } from '../../../src/protocol/values/ids.ts';
-import { violations } from '../../sim/oracles.ts';
-import { type AgentScript, endlessAgent, quickAgent, readyToPush, someCommit } from '../../sim/script.ts';
+import { violations } from '../../sim/oracles/oracles.ts';
+import { type AgentScript, endlessAgent, quickAgent, readyToPush, someCommit } from '../../sim/pc/script.ts';
 import { World } from '../../sim/world.ts';
 import {
   declinesAt,

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import type { Draft } from '../../../src/protocol/record.ts';
 import { pullKey } from '../../../src/protocol/values/task-key.ts';
-import { quickAgent } from '../../sim/script.ts';
+import { quickAgent } from '../../sim/pc/script.ts';
 import { World } from '../../sim/world.ts';
 import { phaseAt, submitted } from './support.ts';
 

@@ -2,8 +2,8 @@ import { describe, expect, it } from 'vitest';
 import { originGenerationId } from '../../../src/protocol/generation.ts';
 import { enterGeneration, initialState } from '../../../src/protocol/state.ts';
 import type { GenerationId, TaskId } from '../../../src/protocol/values/ids.ts';
-import type { Outgoing } from '../../sim/records.ts';
-import { endlessAgent } from '../../sim/script.ts';
+import type { Outgoing } from '../../sim/observers/records.ts';
+import { endlessAgent } from '../../sim/pc/script.ts';
 import { peerIdOf, World } from '../../sim/world.ts';
 import { electorsOf, firstTask, five, leaderOf } from './support.ts';
 

@@ -4,7 +4,7 @@ import type { Checkpoint } from '../../../src/protocol/checkpoint.ts';
 import { draftOf } from '../../../src/protocol/record.ts';
 import { type BlobId, type CommitId, type TaskId, wallMs } from '../../../src/protocol/values/ids.ts';
 import { promptKey } from '../../../src/protocol/values/task-key.ts';
-import { type AgentScript, readyToPush } from '../../sim/script.ts';
+import { type AgentScript, readyToPush } from '../../sim/pc/script.ts';
 import { World } from '../../sim/world.ts';
 import { electorsOf, five, names, submitted, untilPhase } from './support.ts';
 

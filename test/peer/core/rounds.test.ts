@@ -3,7 +3,7 @@ import { findRoundLinks, type Round, retentionStatusOf } from '../../../src/peer
 import type { TerminalPhase } from '../../../src/protocol/state.ts';
 import { type CommitId, type TaskId, type TaskKey, type WallMs, wallMs } from '../../../src/protocol/values/ids.ts';
 import { promptKey } from '../../../src/protocol/values/task-key.ts';
-import { readyToPush } from '../../sim/script.ts';
+import { readyToPush } from '../../sim/pc/script.ts';
 import { World } from '../../sim/world.ts';
 import { submitted, untilPhase } from './support.ts';
 

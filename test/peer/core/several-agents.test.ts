@@ -4,9 +4,9 @@ import { checkpointSchema } from '../../../src/protocol/checkpoint.ts';
 import { encodeCbor } from '../../../src/protocol/values/cbor.ts';
 import { type TaskId, type WallMs, wallMs } from '../../../src/protocol/values/ids.ts';
 import { Limits } from '../../../src/protocol/values/limits.ts';
-import { violations } from '../../sim/oracles.ts';
-import type { PeerSpec } from '../../sim/records.ts';
-import { endlessAgent, someCommit } from '../../sim/script.ts';
+import type { PeerSpec } from '../../sim/observers/records.ts';
+import { violations } from '../../sim/oracles/oracles.ts';
+import { endlessAgent, someCommit } from '../../sim/pc/script.ts';
 import { World } from '../../sim/world.ts';
 import { firstTask, outcomes, runOf, stateAt, submitted, workerOf } from './support.ts';
 

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { Stall } from '../../../src/peer/core/step/io.ts';
 import type { TaskId } from '../../../src/protocol/values/ids.ts';
-import { type AgentScript, readyToPush } from '../../sim/script.ts';
+import { type AgentScript, readyToPush } from '../../sim/pc/script.ts';
 import { peerIdOf, World } from '../../sim/world.ts';
 import {
   declinesAt,

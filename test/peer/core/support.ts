@@ -1,7 +1,7 @@
 import type { Cause } from '../../../src/protocol/causes.ts';
 import type { Phase, TaskState } from '../../../src/protocol/state.ts';
 import type { PeerId, RunId, TaskId } from '../../../src/protocol/values/ids.ts';
-import type { PeerSpec } from '../../sim/records.ts';
+import type { PeerSpec } from '../../sim/observers/records.ts';
 import type { World } from '../../sim/world.ts';
 
 export const names = ['alpha', 'beta', 'gamma', 'delta', 'epsilon'] as const;

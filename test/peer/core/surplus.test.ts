@@ -5,7 +5,7 @@ import { type HostId, type TaskId, wallMs } from '../../../src/protocol/values/i
 import { Limits } from '../../../src/protocol/values/limits.ts';
 import { promptKey } from '../../../src/protocol/values/task-key.ts';
 import { messages } from '../../protocol/samples.ts';
-import { type AgentScript, quickAgent } from '../../sim/script.ts';
+import { type AgentScript, quickAgent } from '../../sim/pc/script.ts';
 import { peerIdOf, World } from '../../sim/world.ts';
 import { phaseAt, submitted, untilPhase } from './support.ts';
 

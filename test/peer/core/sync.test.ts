@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { promptKey } from '../../../src/protocol/values/task-key.ts';
-import { endlessAgent } from '../../sim/script.ts';
+import { endlessAgent } from '../../sim/pc/script.ts';
 import { peerIdOf, World } from '../../sim/world.ts';
 import {
   firstTask,

@@ -7,7 +7,7 @@ import { monoMs, type TaskId, wallMs } from '../../../src/protocol/values/ids.ts
 import { Limits } from '../../../src/protocol/values/limits.ts';
 import { promptKey } from '../../../src/protocol/values/task-key.ts';
 import { messages } from '../../protocol/samples.ts';
-import { type AgentScript, draftOf, endlessAgent, quickAgent } from '../../sim/script.ts';
+import { type AgentScript, draftOf, endlessAgent, quickAgent } from '../../sim/pc/script.ts';
 import { peerIdOf, World } from '../../sim/world.ts';
 import { leaderOf, phaseAt, submitted, typesOf, untilPhase, workerOf } from './support.ts';
 

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { describeMessage } from '../../sim/describe.ts';
-import { type AgentScript, endlessAgent, quickAgent } from '../../sim/script.ts';
+import { describeMessage } from '../../sim/observers/describe.ts';
+import { type AgentScript, endlessAgent, quickAgent } from '../../sim/pc/script.ts';
 import { World } from '../../sim/world.ts';
 import { leaderOf, others, submitted, untilPhase, workerOf } from './support.ts';
 

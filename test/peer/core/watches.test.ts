@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { wallMs } from '../../../src/protocol/values/ids.ts';
 import { Limits, maxAcceptedNumber } from '../../../src/protocol/values/limits.ts';
 import { type Watch, type WatchEntry, watchKeyHashOf, watchKeyOf } from '../../../src/protocol/watch.ts';
-import { goodConditions } from '../../sim/network.ts';
+import { goodConditions } from '../../sim/network/network.ts';
 import { peerIdOf, World } from '../../sim/world.ts';
 import { five, names, others } from './support.ts';
 

@@ -1,7 +1,7 @@
 import type { Stream } from '@libp2p/interface';
 import { describe, expect, it } from 'vitest';
-import { answer, type Bench, beSilentFor, settle, smaller, useBenches } from '../../support/neighbour-bench.ts';
-import { wasAborted } from '../../support/stream-pair.ts';
+import { answer, type Bench, beSilentFor, settle, smaller, useBenches } from '../../support/network/neighbour-bench.ts';
+import { wasAborted } from '../../support/network/stream-pair.ts';
 
 describe('a connection on which no link comes up', () => {
   const bench = useBenches();

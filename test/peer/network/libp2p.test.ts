@@ -12,8 +12,8 @@ import type { Network } from '../../../src/peer/network/network.ts';
 import type { PeerId } from '../../../src/protocol/values/ids.ts';
 import { Limits } from '../../../src/protocol/values/limits.ts';
 import { networkContract, Recorder, until } from '../../contracts/network.ts';
-import { freePort } from '../../support/free-port.ts';
-import { connectAsStranger } from '../../support/strangers.ts';
+import { freePort } from '../../support/network/free-port.ts';
+import { connectAsStranger } from '../../support/network/strangers.ts';
 
 const meshKey = randomBytes(32);
 const loopback = '/ip4/127.0.0.1/tcp/0';

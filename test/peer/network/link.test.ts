@@ -2,8 +2,8 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { streamPair as realStreams } from '@libp2p/utils';
 import { expect, it } from 'vitest';
 import { Link } from '../../../src/peer/network/streams/link.ts';
-import { answer } from '../../support/neighbour-bench.ts';
-import { streamPair } from '../../support/stream-pair.ts';
+import { answer } from '../../support/network/neighbour-bench.ts';
+import { streamPair } from '../../support/network/stream-pair.ts';
 
 const turn = (): Promise<void> => new Promise(setImmediate);
 

@@ -1,6 +1,6 @@
 import type { PeerId } from '../../../src/protocol/values/ids.ts';
 import { networkContract } from '../../contracts/network.ts';
-import { MemoryHub } from '../../support/memory-network.ts';
+import { MemoryHub } from '../../support/network/memory-network.ts';
 
 networkContract('in memory', () => {
   const hub = new MemoryHub({ discover: false });

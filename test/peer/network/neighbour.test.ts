@@ -11,8 +11,8 @@ import {
   settle,
   smaller,
   useBenches,
-} from '../../support/neighbour-bench.ts';
-import { wasAborted } from '../../support/stream-pair.ts';
+} from '../../support/network/neighbour-bench.ts';
+import { wasAborted } from '../../support/network/stream-pair.ts';
 
 describe('a neighbour', () => {
   const bench = useBenches();

@@ -10,7 +10,7 @@ import { createLevelStore } from '../../../src/peer/store/level-store.ts';
 import type { DataLoss, StoreContents } from '../../../src/peer/store/store.ts';
 import { encodeCbor } from '../../../src/protocol/values/cbor.ts';
 import { storeContract } from '../../contracts/store.ts';
-import { everyKind, nothing, someRecord, someRegister, taskOf } from '../../support/stored-records.ts';
+import { everyKind, nothing, someRecord, someRegister, taskOf } from '../../support/store/stored-records.ts';
 
 storeContract('the store on disk', async () => {
   const home = await mkdtemp(join(tmpdir(), 'store-'));

@@ -1,5 +1,5 @@
 import { createLevelStore } from '../../../src/peer/store/level-store.ts';
-import { someRecord, someRegister, taskOf } from '../../support/stored-records.ts';
+import { someRecord, someRegister, taskOf } from '../../support/store/stored-records.ts';
 
 const [folder = ''] = process.argv.slice(2);
 const store = createLevelStore(folder);

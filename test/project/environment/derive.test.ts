@@ -7,7 +7,7 @@ import { findTestJob, listPreparingCommands, runStepsOf } from '../../../src/pro
 import { findMistake } from '../../../src/project/workflows/checks-file.ts';
 import { findPublishingCommand, findRole } from '../../../src/project/workflows/commands.ts';
 import { listCommands } from '../../../src/project/workflows/script.ts';
-import { testProblemText } from '../../../src/view/test-problem-text.ts';
+import { testProblemText } from '../../../src/view/text/test-problem-text.ts';
 import { environmentOptions } from '../support.ts';
 import { job, readJobs, workflow } from '../testing/repository.ts';
 

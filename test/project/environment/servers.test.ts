@@ -10,7 +10,7 @@ import { Packages } from '../../../src/project/environment/tools/packages.ts';
 import { Shell } from '../../../src/project/shell/shell.ts';
 import { useFolder } from '../../agents/support.ts';
 import { placesIn, sandboxesFor, whyNoSandbox } from '../../sandbox/support.ts';
-import { isLongRun, leftToLongRun } from '../../support/long-run.ts';
+import { isLongRun, leftToLongRun } from '../../support/vitest/long-run.ts';
 import { patientMs } from '../../support/wait.ts';
 import { writeTree } from '../support.ts';
 import { job, readJobs, workflow } from '../testing/repository.ts';

@@ -5,7 +5,7 @@ import { beforeEach, describe, expect, test } from 'vitest';
 import { CommandExecutor } from '../../../src/agents/executors/command.ts';
 import { lendFiles } from '../../../src/project/setup/lend.ts';
 import { person } from '../../agents/support.ts';
-import { madeUpToken, syntaxes } from '../../support/lent-files.ts';
+import { madeUpToken, syntaxes } from '../../support/secrets/lent-files.ts';
 import { counted } from '../testing/support.ts';
 import { useSetup } from './support.ts';
 

@@ -6,7 +6,7 @@ import { fileURLToPath } from 'node:url';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import { keepAwake } from '../../../src/sandbox/processes/keep-awake.ts';
 import { useFolder } from '../../agents/support.ts';
-import { standIn } from '../../support/stand-in.ts';
+import { standIn } from '../../support/system/stand-in.ts';
 import { waitFor } from '../../support/wait.ts';
 
 const folder = useFolder();

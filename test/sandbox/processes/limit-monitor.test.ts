@@ -12,8 +12,8 @@ import { ProcessTree } from '../../../src/sandbox/processes/process-tree.ts';
 import { ProcessTagVariable } from '../../../src/sandbox/processes/processes.ts';
 import { supervise } from '../../../src/sandbox/processes/supervised.ts';
 import { alive, useFolder } from '../../agents/support.ts';
-import { useReadableCheckout } from '../../support/other-user.ts';
-import { untilSeen } from '../../support/own-processes.ts';
+import { useReadableCheckout } from '../../support/system/other-user.ts';
+import { untilSeen } from '../../support/system/own-processes.ts';
 import { waitFor } from '../../support/wait.ts';
 
 const folder = useFolder();

@@ -2,7 +2,7 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { expect, test } from 'vitest';
 import { listProcesses, parsePs, parseStat } from '../../../src/sandbox/processes/processes.ts';
-import { untilSeen } from '../../support/own-processes.ts';
+import { untilSeen } from '../../support/system/own-processes.ts';
 
 const fields = '0 -1 4194304 140 0 0 0 1 2 3 4 20 0 1 0 98765 2473984';
 

@@ -11,10 +11,10 @@ import { type PeerId, runIdOf, wallMs } from '../../../src/protocol/values/ids.t
 import { VirtualForge } from '../../sim/forge/forge.ts';
 import { Wire } from '../../sim/forge/wire.ts';
 import { Workers } from '../../sim/forge/workers.ts';
+import { draftOf } from '../../sim/pc/script.ts';
 import { Random } from '../../sim/random.ts';
-import { draftOf } from '../../sim/script.ts';
-import { MemoryHub } from '../../support/memory-network.ts';
-import { MemoryDisk, MemoryStore } from '../../support/memory-store.ts';
+import { MemoryHub } from '../../support/network/memory-network.ts';
+import { MemoryDisk, MemoryStore } from '../../support/store/memory-store.ts';
 import { waitFor } from '../../support/wait.ts';
 import { optionsOf } from './sample.ts';
 

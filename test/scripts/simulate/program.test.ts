@@ -215,7 +215,7 @@ describe('seeds', () => {
       node('src/peer/core/core.ts', 30),
       node('src/peer/sleep-detector.ts', 10),
       node('src/election/proposer.ts', 20),
-      node('test/sim/oracles/grants.ts', 15),
+      node('test/sim/oracles/results/grants.ts', 15),
       node('node_modules/@noble/hashes/sha2.js', 5),
       node('', 20, '(garbage collector)'),
       node('scripts/simulate/seeds.ts', 0),

@@ -1,6 +1,6 @@
 import type { BranchTip } from '../../../src/forge/forge.ts';
 import { type CommitId, type RunId, type TaskId, taskOfRun } from '../../../src/protocol/values/ids.ts';
-import { attemptOfRun, type ObservationOf, type Observer } from '../observation.ts';
+import { attemptOfRun, type ObservationOf, type Observer } from '../observers/observation.ts';
 
 export interface Pull {
   readonly number: number;

@@ -1,5 +1,5 @@
 import type { Task } from '../../../src/protocol/record.ts';
-import type { Observation, Observer } from '../observation.ts';
+import type { Observation, Observer } from '../observers/observation.ts';
 import { placeOf } from '../oracles/oracle.ts';
 import type { Clockwork } from '../queue.ts';
 import type { Random } from '../random.ts';

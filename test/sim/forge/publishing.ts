@@ -3,8 +3,8 @@ import type { AgentReport, Job, PublishStep } from '../../../src/protocol/agent.
 import { candidateBranchesOf, eventIdOf } from '../../../src/protocol/record.ts';
 import type { TaskResult } from '../../../src/protocol/state.ts';
 import type { CommitId } from '../../../src/protocol/values/ids.ts';
-import type { AgentHost } from '../agents.ts';
 import { placeOf } from '../oracles/oracle.ts';
+import type { AgentHost } from '../pc/agents.ts';
 import type { Pull, VirtualForge } from './forge.ts';
 import { type Waiting, waitFor } from './waiting.ts';
 import { lost, type RequestKind, type Wire } from './wire.ts';

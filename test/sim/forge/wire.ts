@@ -1,4 +1,4 @@
-import type { AgentHost } from '../agents.ts';
+import type { AgentHost } from '../pc/agents.ts';
 import type { Clockwork } from '../queue.ts';
 import type { Random } from '../random.ts';
 

@@ -9,7 +9,7 @@ import { formatRepository, type Repository, type Task } from '../../../src/proto
 import { type BlobId, type CommitId, type RunId, type WallMs, wallMs } from '../../../src/protocol/values/ids.ts';
 import { addUsd } from '../../../src/protocol/values/money.ts';
 import type { Note } from '../../../src/protocol/values/notes.ts';
-import type { AgentHost, VirtualAgents } from '../agents.ts';
+import type { AgentHost, VirtualAgents } from '../pc/agents.ts';
 import type { Random } from '../random.ts';
 import type { VirtualForge } from './forge.ts';
 import { type Ending, Publishing, sleeping, VirtualGrants } from './publishing.ts';

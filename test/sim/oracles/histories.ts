@@ -12,10 +12,10 @@ import {
   type TaskId,
   wallMs,
 } from '../../../src/protocol/values/ids.ts';
-import type { Observation } from '../observation.ts';
-import { Judge } from '../oracles.ts';
-import { draftOf } from '../script.ts';
+import type { Observation } from '../observers/observation.ts';
+import { draftOf } from '../pc/script.ts';
 import { peerIdOf } from '../world.ts';
+import { Judge } from './oracles.ts';
 
 /** Histories for the oracles. Each oracle gets one that violates its invariant, and a similar one that does not. */
 

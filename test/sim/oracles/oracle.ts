@@ -1,7 +1,7 @@
 import { originGenerationId } from '../../../src/protocol/generation.ts';
 import { formatRepository, resultBranchOf, type Task } from '../../../src/protocol/record.ts';
 import type { GenerationId, PeerId, TaskId } from '../../../src/protocol/values/ids.ts';
-import type { Observation, Observer } from '../observation.ts';
+import type { Observation, Observer } from '../observers/observation.ts';
 
 /** `task` is null if the finding is not about a task. */
 export interface Finding {

@@ -3,7 +3,7 @@ import type { WatchView } from '../../../src/peer/core/step/io.ts';
 import type { PeerId } from '../../../src/protocol/values/ids.ts';
 import type { WatchEntry } from '../../../src/protocol/watch.ts';
 import { watchEntry } from '../../protocol/samples.ts';
-import type { Observation, ObservationOf } from '../observation.ts';
+import type { Observation, ObservationOf } from '../observers/observation.ts';
 import { peerIdOf } from '../world.ts';
 import { found } from './histories.ts';
 

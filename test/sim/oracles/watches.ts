@@ -1,5 +1,5 @@
 import type { WatchEntry } from '../../../src/protocol/watch.ts';
-import type { Observation, ObservationOf, Observer } from '../observation.ts';
+import type { Observation, ObservationOf, Observer } from '../observers/observation.ts';
 import type { IdOf, Report } from './oracle.ts';
 
 /**

@@ -2,7 +2,7 @@ import { cpSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from 'vitest';
-import { branchesOf, git, makeBareRepository } from '../repository.ts';
+import { branchesOf, git, makeBareRepository } from '../git/repository.ts';
 import { Description } from './description.ts';
 import { type FakeGitHub, startFakeGitHub } from './server.ts';
 

@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { buildSchema, graphql } from 'graphql';
-import { git } from '../repository.ts';
+import { git } from '../git/repository.ts';
 import type { FakeEdit } from './given.ts';
 import { type IssueState, nodeIdOf, type PullState, type RepositoryState } from './model.ts';
 import { isMergeable } from './shapes.ts';

@@ -1,6 +1,6 @@
 import { existsSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
-import { git } from '../repository.ts';
+import { git } from '../git/repository.ts';
 import { Discussion, type IssueEventState, type ReactionState } from './discussion.ts';
 import type { FakeComment, FakeEdit, FakeIssue, FakeRepository, Permission } from './given.ts';
 

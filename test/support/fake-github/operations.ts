@@ -1,4 +1,4 @@
-import { git } from '../repository.ts';
+import { git } from '../git/repository.ts';
 import { fill } from './fill.ts';
 import type { FakeToken } from './given.ts';
 import type { IssueState, RepositoryState } from './model.ts';

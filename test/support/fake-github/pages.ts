@@ -1,5 +1,5 @@
 import type { ServerResponse } from 'node:http';
-import { git } from '../repository.ts';
+import { git } from '../git/repository.ts';
 import type { IssueState, PullState, RepositoryState } from './model.ts';
 import { sameName } from './operations.ts';
 

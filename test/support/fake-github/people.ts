@@ -1,4 +1,4 @@
-import { git } from '../repository.ts';
+import { git } from '../git/repository.ts';
 import type { Discussion } from './discussion.ts';
 import type { FakeIssue } from './given.ts';
 import type { CommentState, PullState, RepositoryState } from './model.ts';

@@ -2,7 +2,7 @@ import { createHash, randomUUID } from 'node:crypto';
 import { once } from 'node:events';
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { buffer, json } from 'node:stream/consumers';
-import { answerGit, type GitRight, gitRequestOf, isGitUrl, listenLocally } from '../git-server.ts';
+import { answerGit, type GitRight, gitRequestOf, isGitUrl, listenLocally } from '../git/git-server.ts';
 import { FakeApp, type FakeAppOptions } from './app.ts';
 import { Description, type Matched } from './description.ts';
 import type { FakeRepository, FakeToken } from './given.ts';

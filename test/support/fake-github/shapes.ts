@@ -1,4 +1,4 @@
-import { git } from '../repository.ts';
+import { git } from '../git/repository.ts';
 import type { Description } from './description.ts';
 import type { IssueEventState, ReactionState } from './discussion.ts';
 import { fill, fillList } from './fill.ts';

@@ -1,6 +1,6 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { git } from '../repository.ts';
+import { git } from '../git/repository.ts';
 import { waitFor } from '../wait.ts';
 import { FakeRunner } from './runner.ts';
 import type { Gitea } from './server.ts';

@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { delimiter, join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll } from 'vitest';
-import { freePort } from '../free-port.ts';
+import { freePort } from '../network/free-port.ts';
 import { livenessChecks, patientMs, waitFor } from '../wait.ts';
 import { GiteaUser } from './user.ts';
 

@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { writeFileSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
 import { findExecutable } from '../../../src/sandbox/processes/search-path.ts';
-import { freePort } from '../free-port.ts';
+import { freePort } from '../network/free-port.ts';
 import { waitFor } from '../wait.ts';
 import { type Script, scriptedModel } from './scripted-model.ts';
 

@@ -1,4 +1,4 @@
-import type { ApiKind } from '../scripted-api.ts';
+import type { ApiKind } from '../agents/scripted-api.ts';
 import { badKey, broken, forbidden, monthlyCap, noCredit, overloaded, rateLimited, usageLimit } from './script.ts';
 import { MessagesApi } from './server.ts';
 

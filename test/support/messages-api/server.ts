@@ -1,6 +1,6 @@
 import { once } from 'node:events';
 import type { ServerResponse } from 'node:http';
-import { bearerIn, ScriptedServer } from '../scripted-server.ts';
+import { bearerIn, ScriptedServer } from '../agents/scripted-server.ts';
 import { type Call, callOf, type RecordedRequest, requestSchema } from './call.ts';
 import { eventsOf, messageOf, sse } from './events.ts';
 import { objectionTo } from './rules.ts';

@@ -1,5 +1,5 @@
+import type { Refusals } from '../agents/scripted-api.ts';
 import type { Refusal } from '../messages-api/script.ts';
-import type { Refusals } from '../scripted-api.ts';
 
 const refusal = (
   status: number,

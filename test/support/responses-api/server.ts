@@ -1,9 +1,9 @@
 import { once } from 'node:events';
 import type { ServerResponse } from 'node:http';
+import type { ApiKind } from '../agents/scripted-api.ts';
+import { bearerIn, ScriptedServer } from '../agents/scripted-server.ts';
 import type { Call, RecordedRequest } from '../messages-api/call.ts';
 import type { Refusal, Reply } from '../messages-api/script.ts';
-import type { ApiKind } from '../scripted-api.ts';
-import { bearerIn, ScriptedServer } from '../scripted-server.ts';
 import { callIn } from './call.ts';
 import { eventsOf } from './events.ts';
 import { openAiRefusals } from './refusals.ts';

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { Setup } from '../../forge/github/setup.ts';
-import { git } from '../../support/repository.ts';
+import { git } from '../../support/git/repository.ts';
 
 test('a comment tells which lines it is about', async () => {
   await using setup = await Setup.start();

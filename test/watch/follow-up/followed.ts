@@ -10,7 +10,7 @@ import type { FollowedRepository, FollowUpDraft, FollowUpTask } from '../../../s
 import { pollingForge } from '../../forge/polling.ts';
 import type { FakeRepository } from '../../support/fake-github/given.ts';
 import { type FakeGitHub, startFakeGitHub } from '../../support/fake-github/server.ts';
-import { git, makeBareRepository } from '../../support/repository.ts';
+import { git, makeBareRepository } from '../../support/git/repository.ts';
 import { pushed, step } from '../../view/steps.ts';
 
 const name = { owner: 'acme', name: 'widgets' };

@@ -10,7 +10,7 @@ import { Follower } from '../../../src/watch/follow-up/follower.ts';
 import type { FollowUpDraft, FollowUpMesh, FollowUpTask, TrackedPull } from '../../../src/watch/follow-up/pull-mesh.ts';
 import { pollingForge } from '../../forge/polling.ts';
 import { type FakeGitHub, startFakeGitHub } from '../../support/fake-github/server.ts';
-import { git, makeBareRepository } from '../../support/repository.ts';
+import { git, makeBareRepository } from '../../support/git/repository.ts';
 
 const name = { owner: 'acme', name: 'widgets', budgetUsd: null };
 const minute = 60_000;

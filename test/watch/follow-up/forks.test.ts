@@ -10,7 +10,7 @@ import { findPushObstacle } from '../../../src/watch/follow-up/open-pull.ts';
 import type { FollowUpDraft, FollowUpTask } from '../../../src/watch/follow-up/pull-mesh.ts';
 import { pollingForge } from '../../forge/polling.ts';
 import { type FakeGitHub, startFakeGitHub } from '../../support/fake-github/server.ts';
-import { git, makeBareRepository } from '../../support/repository.ts';
+import { git, makeBareRepository } from '../../support/git/repository.ts';
 
 const name = { owner: 'acme', name: 'widgets' };
 const { signal } = new AbortController();

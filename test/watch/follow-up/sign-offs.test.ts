@@ -5,7 +5,7 @@ import { readChecks } from '../../../src/watch/follow-up/open-pull.ts';
 import { useFolder } from '../../agents/support.ts';
 import { pollingForge } from '../../forge/polling.ts';
 import { type FakeGitHub, startFakeGitHub } from '../../support/fake-github/server.ts';
-import { git, makeBareRepository } from '../../support/repository.ts';
+import { git, makeBareRepository } from '../../support/git/repository.ts';
 
 const folder = useFolder();
 let head = '';

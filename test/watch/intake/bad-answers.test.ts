@@ -1,7 +1,7 @@
 import type { ServerResponse } from 'node:http';
 import { expect, test } from 'vitest';
 import { pollingForge } from '../../forge/polling.ts';
-import { listenLocally } from '../../support/git-server.ts';
+import { listenLocally } from '../../support/git/git-server.ts';
 
 const name = { owner: 'acme', name: 'widgets' };
 const answering = (status: number, type: string, body: string) => (response: ServerResponse) =>

@@ -11,7 +11,7 @@ import { Watcher } from '../../../src/watch/intake/watcher.ts';
 import { pollingForge } from '../../forge/polling.ts';
 import type { FakeRepository } from '../../support/fake-github/given.ts';
 import { type FakeGitHub, startFakeGitHub } from '../../support/fake-github/server.ts';
-import { git, makeBareRepository } from '../../support/repository.ts';
+import { git, makeBareRepository } from '../../support/git/repository.ts';
 import { VirtualClock } from './virtual-clock.ts';
 
 /** A fake GitHub in virtual time, and a mesh whose tasks a test ends by hand. */

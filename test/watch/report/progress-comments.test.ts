@@ -8,7 +8,7 @@ import { ProgressComments } from '../../../src/watch/report/progress-comments.ts
 import type { ReportedTask } from '../../../src/watch/report/progress-text.ts';
 import { name as repository, Setup } from '../../forge/github/setup.ts';
 import { makeView } from '../../peer/control/fake-service.ts';
-import { git } from '../../support/repository.ts';
+import { git } from '../../support/git/repository.ts';
 import { reportBlocked } from '../blocked/report-blocked.ts';
 
 const worker = 'w' as PeerId;

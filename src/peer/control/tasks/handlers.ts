@@ -1,8 +1,8 @@
 import type { Context } from 'hono';
 import { type Draft, handoverOf, localDraftSchema } from '../../../protocol/record.ts';
 import { type TaskId, wallMs } from '../../../protocol/values/ids.ts';
-import { toIsoTime } from '../../../view/cause-text.ts';
 import type { TaskJson } from '../../../view/task-json.ts';
+import { toIsoTime } from '../../../view/text/cause-text.ts';
 import type { PeerService } from '../../service.ts';
 import { ControlError, validateRequest } from '../errors.ts';
 import { foundTaskJson, tasksJson } from '../json.ts';

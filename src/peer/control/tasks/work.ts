@@ -11,7 +11,7 @@ import {
   taskIdSchema,
   wallMs,
 } from '../../../protocol/values/ids.ts';
-import { joinWords, toIsoTime } from '../../../view/cause-text.ts';
+import { joinWords, toIsoTime } from '../../../view/text/cause-text.ts';
 import { CheckpointError } from '../../checkpoints/folder.ts';
 import type { TaskView } from '../../core/step/io.ts';
 import { savedWorkOf } from '../../core/tasks/saved-work.ts';

@@ -8,7 +8,7 @@ import { needsApproval } from '../../../protocol/checks.ts';
 import type { MergeWait } from '../../../protocol/merging.ts';
 import { isRecheck } from '../../../protocol/values/task-key.ts';
 import type { TaskJson } from '../../../view/task-json.ts';
-import { isEnded } from '../../../view/task-text.ts';
+import { isEnded } from '../../../view/text/task-text.ts';
 import { hasRunChecks, isRequested } from '../../../view/work.ts';
 import { listExhaustedThreads, listOpenRequests } from '../pull-to-task.ts';
 import { buildFollowUpContext, findWaitingRequest, withoutHandledComments } from './context.ts';

@@ -8,8 +8,8 @@ import {
   recheckedHeadOf,
 } from '../../../protocol/values/task-key.ts';
 import type { TaskJson } from '../../../view/task-json.ts';
-import { isEnded } from '../../../view/task-text.ts';
-import { isWaitingForUser } from '../../../view/wait-reason.ts';
+import { isEnded } from '../../../view/text/task-text.ts';
+import { isWaitingForUser } from '../../../view/text/wait-reason.ts';
 import { hasRunChecks, holdCauseOf, type Work } from '../../../view/work.ts';
 import { describeHead } from '../../report/head-text.ts';
 import { followUpTitle } from '../prompt.ts';

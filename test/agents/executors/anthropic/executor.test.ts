@@ -7,7 +7,6 @@ import { AnthropicExecutor, findCodePaths } from '../../../../src/agents/executo
 import { listProcesses } from '../../../../src/sandbox/processes/processes.ts';
 import type { SandboxNeeds } from '../../../../src/sandbox/sandbox.ts';
 import { killAll, useBench } from '../../../contracts/executor.ts';
-import { startConnectProxy } from '../../../support/connect-proxy.ts';
 import { blocksOf } from '../../../support/messages-api/call.ts';
 import {
   conversation,
@@ -21,6 +20,7 @@ import {
 } from '../../../support/messages-api/script.ts';
 import { MessagesApi } from '../../../support/messages-api/server.ts';
 import { showsNarration } from '../../../support/messages-api/thinking.ts';
+import { startConnectProxy } from '../../../support/network/connect-proxy.ts';
 import { inVirtualTime } from '../../../support/virtual-time.ts';
 import { waitFor } from '../../../support/wait.ts';
 import { writeFiles } from '../../specialists/files.ts';

@@ -6,7 +6,7 @@ import { startApiProxy } from '../../../../src/agents/executors/api-proxy/api-pr
 import { Meter } from '../../../../src/agents/executors/api-proxy/meter.ts';
 import type { ApiProxy } from '../../../../src/agents/executors/api-proxy/server.ts';
 import type { ExecutorEvent } from '../../../../src/agents/executors/executor.ts';
-import { type LocalServer, listenLocally } from '../../../support/git-server.ts';
+import { type LocalServer, listenLocally } from '../../../support/git/git-server.ts';
 import { eventsOf, messageOf, sse } from '../../../support/messages-api/events.ts';
 import { says, turn } from '../../../support/messages-api/script.ts';
 import { waitFor } from '../../../support/wait.ts';

@@ -3,7 +3,7 @@ import { startApiProxy } from '../../../../src/agents/executors/api-proxy/api-pr
 import { Meter } from '../../../../src/agents/executors/api-proxy/meter.ts';
 import { detectRefusal, RefusalTracker } from '../../../../src/agents/executors/api-proxy/refusals.ts';
 import { wallMs } from '../../../../src/protocol/values/ids.ts';
-import { type LocalServer, listenLocally } from '../../../support/git-server.ts';
+import { type LocalServer, listenLocally } from '../../../support/git/git-server.ts';
 
 const now = wallMs(Date.parse('2026-11-30T12:00:00Z'));
 const nextMonth = wallMs(Date.parse('2026-12-01T00:00:00Z'));

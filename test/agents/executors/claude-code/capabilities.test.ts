@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { ClaudeCapabilityProbe, claudeCode } from '../../../../src/agents/executors/claude-code/capabilities.ts';
 import { takeUntestedVersionWarnings } from '../../../../src/agents/executors/cli/version.ts';
-import type { StandInPlan } from '../../../support/stand-in-claude.ts';
+import type { StandInPlan } from '../../../support/agents/stand-in-claude.ts';
 import { useFolder } from '../../support.ts';
 import { standIn } from './support.ts';
 

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { ClaudeTranscript } from '../../../../src/agents/executors/claude-code/transcript.ts';
 import type { ExecutorEvent } from '../../../../src/agents/executors/executor.ts';
-import type { StandInCall, StandInPlan } from '../../../support/stand-in-claude.ts';
+import type { StandInCall, StandInPlan } from '../../../support/agents/stand-in-claude.ts';
 
 const path = (name: string): string => fileURLToPath(new URL(`../../../${name}`, import.meta.url));
 
@@ -44,7 +44,7 @@ export function standIn(folder: string, changes: Partial<StandInPlan> = {}): str
   };
   writeFileSync(join(folder, 'plan.json'), JSON.stringify(plan));
   const file = join(folder, 'claude');
-  const program = [process.execPath, path('support/stand-in-claude.ts'), join(folder, 'plan.json')];
+  const program = [process.execPath, path('support/agents/stand-in-claude.ts'), join(folder, 'plan.json')];
   writeFileSync(file, `#!/bin/sh\nexec ${program.map((one) => `'${one}'`).join(' ')} "$@"\n`);
   chmodSync(file, 0o755);
   return file;

@@ -3,7 +3,7 @@ import { z } from 'zod';
 import { GitHubApi } from '../../../../src/forge/github/api/api.ts';
 import { RepositoryClient } from '../../../../src/forge/github/client.ts';
 import { gitHubSettings } from '../../../../src/forge/github/settings.ts';
-import { listenLocally } from '../../../support/git-server.ts';
+import { listenLocally } from '../../../support/git/git-server.ts';
 
 function clientOf({ origin }: { readonly origin: string }): RepositoryClient {
   const settings = gitHubSettings({ GITHUB_API_URL: origin, GITHUB_TOKEN: 't' });

@@ -9,7 +9,7 @@ import { findLoginProblem } from '../../../../src/forge/github/api/login.ts';
 import { gitHubSettings } from '../../../../src/forge/github/settings.ts';
 import { checkToken, createForgeResolver, openForge } from '../../../../src/forge/open.ts';
 import type { HostId } from '../../../../src/protocol/values/ids.ts';
-import { listenLocally } from '../../../support/git-server.ts';
+import { listenLocally } from '../../../support/git/git-server.ts';
 import { taskOf } from '../../commits.ts';
 import { name, Setup } from '../setup.ts';
 

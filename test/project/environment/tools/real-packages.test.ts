@@ -8,8 +8,8 @@ import { provideTools, withToolchain } from '../../../../src/project/environment
 import { Shell } from '../../../../src/project/shell/shell.ts';
 import { openSandboxes } from '../../../../src/sandbox/open-sandboxes.ts';
 import { type Files, useFolder } from '../../../agents/support.ts';
-import { isLongRun, leftToLongRun } from '../../../support/long-run.ts';
-import { cliCache } from '../../../support/other-cli.ts';
+import { cliCache } from '../../../support/agents/other-cli.ts';
+import { isLongRun, leftToLongRun } from '../../../support/vitest/long-run.ts';
 import { writeTree } from '../../support.ts';
 import { quietly, sourceOf } from './support.ts';
 

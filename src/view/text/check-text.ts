@@ -1,0 +1,106 @@
+import { inlineCode } from '../../base/lines.ts';
+import {
+  type CheckReason,
+  type CheckResult,
+  type CheckRow,
+  leftToCiResults,
+  type OldTestResult,
+  type Proof,
+} from '../../protocol/checks.ts';
+
+const resultTexts: Readonly<Record<string, string>> = {
+  failed: 'fails',
+  removed: 'runs fewer tests than without the change',
+  'not-comparable': 'fails without the change too, and cannot be compared',
+  'fails-on-base': 'fails without the change too',
+  'not-run': 'not run',
+  'no-tests': 'ran no test',
+  passed: 'passes',
+  'ci-only': 'only CI can run it',
+  untouched: 'not run, because the change does not touch it',
+} satisfies Record<CheckResult, string>;
+
+const reasonTexts: Readonly<Record<string, string>> = {
+  'blocked-host': 'the sandbox blocks a host',
+  'local-service': 'the sandbox hides a service',
+  'hidden-path': 'the sandbox hides a file',
+  'missing-program': 'a program is missing',
+  'missing-version': 'a version is missing',
+  'no-route': 'the sandbox has no route to an address',
+  'ci-service': 'a service is missing',
+  'ci-variable': 'CI provides a variable',
+  'ci-step': 'CI runs another step first',
+  'fails-on-base': 'it does not work without the change either',
+  'no-sandbox': 'jobs of CI need a sandbox',
+  secret: 'it needs a secret',
+  sudo: 'it needs sudo',
+  expression: 'it needs a value that only CI knows',
+  action: 'it is an action',
+  publishes: 'it publishes',
+  'other-system': 'it needs another system',
+  unreadable: 'the peer does not understand it',
+  'too-slow': 'it takes too long',
+  download: 'a download has failed',
+} satisfies Record<CheckReason, string>;
+
+/** Says how a check ended, in the same words wherever it is shown. */
+export function checkResultText({ result, reason, tests, skipped }: Omit<CheckRow, 'command'>): string {
+  const text = resultTexts[result] ?? 'only a later version of issue-mesh knows the result';
+  if (result === 'passed') {
+    const passes = tests === undefined ? text : tests === 1 ? '1 test passes' : `${tests} tests pass`;
+    const counts = skipped === undefined ? passes : `${passes}, ${skipped} skipped`;
+    return reason === null ? counts : `${counts}, and some steps are left to CI`;
+  }
+  const reasonText = reasonTexts[reason ?? ''];
+  return reasonText === undefined ? text : `${text}: ${reasonText}`;
+}
+
+export const proofTexts: Readonly<Record<Proof, string>> = {
+  'fails-without': 'The new or changed tests fail without the rest of this change.',
+  'passes-without': 'The new or changed tests also pass without the rest of this change.',
+  'no-new-tests': 'This change adds or changes no test.',
+};
+
+export const oldTestsTexts: Readonly<Record<OldTestResult, string>> = {
+  pass: 'The tests also pass as they were before this change.',
+  fail: 'Some tests now expect something else: as they were before, they fail with this change.',
+  unknown: 'This change may weaken the tests: it is not known whether the old ones still run and pass.',
+};
+
+const maxShownRows = 9;
+
+/**
+ * Splits the checks of a result into the rows that people see at once, and those behind one folded line. `summary` is
+ * the text of that line, or null if there is none. Together they are ten rows at most.
+ */
+export function foldChecks(checks: readonly CheckRow[], omittedCount = 0) {
+  const ran = checks.filter(({ result }) => !leftToCiResults.includes(result));
+  const shown = ran
+    .toSorted((a, b) => Number(a.result === 'passed') - Number(b.result === 'passed'))
+    .slice(0, maxShownRows);
+  const folded = checks.filter((check) => !shown.includes(check));
+  const count = folded.length + omittedCount;
+  // A result that is too large loses what is left to CI first.
+  const isAllLeftToCi = ran.length === shown.length && (omittedCount === 0 || folded.length > 0);
+  return { shown, folded, summary: count === 0 ? null : `${count} ${isAllLeftToCi ? 'left to CI' : 'more'}` };
+}
+
+/** Formats the checks of a result as Markdown for a forge. Returns an empty string if there are none. */
+export function formatCheckTable(checks: readonly CheckRow[], omittedCount = 0): string {
+  const { shown, folded, summary } = foldChecks(checks, omittedCount);
+  // A pipe ends a cell even inside a code span. A backslash before it would undo its escape.
+  const toRow = (...cells: readonly string[]): string =>
+    `| ${cells.map((cell) => cell.replaceAll(/\\*\|/g, '\\|')).join(' | ')} |`;
+  const rows = shown.map((check) => {
+    const text = checkResultText(check);
+    return toRow(inlineCode(check.command), check.result === 'failed' ? `**${text}**` : text);
+  });
+  const items = [
+    ...folded.map((check) => `- ${inlineCode(check.command)}: ${checkResultText(check)}`),
+    ...(omittedCount > 0 ? [`- ${omittedCount} more in the task's log`] : []),
+  ];
+  return [
+    ...(rows.length === 0 ? [] : [[toRow('check', 'result'), toRow('---', '---'), ...rows].join('\n')]),
+    ...(summary === null ? [] : [`<details><summary>${summary}</summary>\n\n${items.join('\n')}\n\n</details>`]),
+  ].join('\n\n');
+}

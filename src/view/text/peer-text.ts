@@ -1,0 +1,92 @@
+import { formatElapsed, formatLocalTime } from '../../base/console-text.ts';
+import type { PeerJson } from '../peer-json.ts';
+import type { TaskJson } from '../task-json.ts';
+import { causeText, joinWords } from './cause-text.ts';
+import type { StatusLabel } from './status-label.ts';
+import { isEnded } from './task-text.ts';
+import type { TitleFormatter } from './titles.ts';
+
+/** A PC that disconnected without a graceful shutdown. */
+interface LostPeer {
+  readonly lostAt: string;
+}
+
+/**
+ * Whether the PC's cost for today is unknown. The `command` and `acp` executors report no cost, so a total of 0 means
+ * nothing for them.
+ */
+export const isCostUnknown = ({ executor, spentTodayUsd }: PeerJson): boolean =>
+  spentTodayUsd === null || ((executor === 'command' || executor === 'acp') && spentTodayUsd === 0);
+
+export const lostPeerText = ({ lostAt }: LostPeer, nowMs: number): string =>
+  `lost ${formatElapsed(nowMs - Date.parse(lostAt))} ago`;
+
+/**
+ * Explains why a PC takes no work, or returns null. The end time ("until …"), if any, comes first, so that truncating
+ * the text does not cut it off.
+ */
+export function unavailableText({ unavailable, noGitHub, running }: PeerJson, nowMs: number): string | null {
+  // Mention missing GitHub access only while the PC is idle. A busy PC shows its task instead.
+  if (unavailable === null) return noGitHub && running === 0 ? noGitHub.reason : null;
+  const untilPrefix = unavailable.until === null ? '' : `until ${formatLocalTime(unavailable.until, nowMs)}: `;
+  return untilPrefix + causeText(unavailable.why, null, null);
+}
+
+/** Describes a PC's agents, such as `codex takes new work, claude-code rests until 17:00`. */
+export function agentsText({ agents, executor }: PeerJson, nowMs: number): string {
+  if (agents.length < 2) return executor ?? 'none';
+  return agents
+    .map(({ name, until }) => {
+      if (until !== null) return `${name} rests until ${formatLocalTime(until, nowMs)}`;
+      return name === executor ? `${name} takes new work` : `${name} is ready`;
+    })
+    .join(', ');
+}
+
+/**
+ * Lists the versions in the mesh, such as `0.2.0 on alpha and beta, 0.1.0 on gamma`. Returns null if all PCs run the
+ * same version.
+ */
+export function versionsText(
+  versionByPeer: Readonly<Record<string, string>>,
+  nameByPeer: Readonly<Record<string, string>>,
+): string | null {
+  const byVersion = Map.groupBy(Object.keys(versionByPeer), (peer) => versionByPeer[peer]);
+  if (byVersion.size < 2) return null;
+  const phrases = [...byVersion].map(
+    ([version, peers]) =>
+      `${version} on ${joinWords(
+        peers.map((peer) => nameByPeer[peer] ?? peer),
+        'and',
+      )}`,
+  );
+  return phrases.join(', ');
+}
+
+/** Whether a PC is currently working on the task. If not, `task.worker` is the most recent worker. */
+export const hasActiveWorker = (task: TaskJson): boolean =>
+  task.worker !== null && !isEnded(task) && task.state !== 'open';
+
+export function titlesByWorker(tasks: Iterable<TaskJson>, titleOf: TitleFormatter): ReadonlyMap<string, string> {
+  const titles = new Map<string, string>();
+  for (const task of tasks) {
+    if (task.worker === null || !hasActiveWorker(task)) continue;
+    const previousTitles = titles.get(task.worker);
+    titles.set(task.worker, previousTitles === undefined ? titleOf(task) : `${previousTitles}; ${titleOf(task)}`);
+  }
+  return titles;
+}
+
+/** Describes a PC's current activity. `title` is the title of its task, if known. */
+export function peerActivity(peer: PeerJson, title: string | undefined, nowMs: number): StatusLabel {
+  const { running, connected, lastSeenMs, specialties } = peer;
+  if (!connected) return { text: `not connected, seen ${formatElapsed(lastSeenMs)} ago`, tone: 'warn' };
+  const unavailableReason = unavailableText(peer, nowMs);
+  if (unavailableReason !== null && peer.unavailable !== null) return { text: unavailableReason, tone: 'act' };
+  if (title !== undefined) return { text: title, tone: 'plain' };
+  // The PC can report that it is busy before this peer learns which task it runs.
+  if (running > 0) return { text: 'at work', tone: 'plain' };
+  // Keep the quiet style even without GitHub access, because not every user needs GitHub.
+  const idleText = `idle, best at ${specialties.join(', ') || 'nothing in particular'}`;
+  return { text: unavailableReason === null ? idleText : `${idleText}; ${unavailableReason}`, tone: 'quiet' };
+}

@@ -1,0 +1,103 @@
+import { formatElapsed, formatLocalTime } from '../../base/console-text.ts';
+import { followUpGoalOf } from '../follow-ups.ts';
+import type { GroupName } from '../groups.ts';
+import type { TaskJson } from '../task-json.ts';
+import { type Head, isBad, removesTests, type Work } from '../work.ts';
+import { nextRoundText, type PeerNameLookup, pullStateOrUnknownText, splitQuestion, statusWord } from './task-text.ts';
+import { formatWaitReason } from './wait-reason.ts';
+
+/**
+ * How to style a label. `act`: the user must act. `warn`: a problem that may resolve itself. `good`: going well.
+ * `quiet`: needs no attention.
+ */
+export type Tone = 'act' | 'warn' | 'good' | 'plain' | 'quiet';
+
+export interface StatusLabel {
+  readonly text: string;
+  readonly tone: Tone;
+}
+
+const groupTones: Readonly<Record<GroupName, Tone>> = {
+  person: 'act',
+  review: 'plain',
+  working: 'good',
+  waiting: 'quiet',
+  merged: 'quiet',
+  ended: 'quiet',
+};
+
+/** Returns the short status that stands next to the title of a piece of work in the given group. */
+export function workLabel(work: Work, group: GroupName, nameOf: PeerNameLookup, nowMs: number): StatusLabel {
+  const { pull, waitsFor, changedAt } = work;
+  const isPast = group === 'merged' || group === 'ended';
+  const parts = isPast
+    ? [endText(work), formatLocalTime(changedAt, nowMs)]
+    : [pull && `PR #${pull.number}`, ...stateTexts(work, nameOf, nowMs)];
+  return { text: parts.filter(Boolean).join(' · '), tone: waitsFor === 'fix' && !isPast ? 'act' : groupTones[group] };
+}
+
+/** Says what open work waits for, most important first, such as `approved, CI passed` and `reviewed by codex`. */
+export function stateTexts(work: Work, nameOf: PeerNameLookup, nowMs: number): readonly string[] {
+  const { current, waitsFor, pull, head, published } = work;
+  if (waitsFor === null) return [];
+  // A row names only the verdicts that call for a closer look.
+  const verdictTexts = head && (isBad(head) || head.isOld || head.verdict === 'unchecked') ? [verdictText(head)] : [];
+  if (waitsFor === 'request') return ['a request waits', ...verdictTexts];
+  if (waitsFor !== 'review' && waitsFor !== 'fix') {
+    const texts = [followUpGoalOf(current), stepText(work, nameOf, nowMs), pull?.requestWaiting && 'a request waits'];
+    return texts.filter((text) => typeof text === 'string');
+  }
+  const agentReview = work.steps.find(({ result }) => result?.commit === head?.commit)?.result?.secondLook;
+  return [
+    pull === null && `branch ${published?.result?.branch}`,
+    ...verdictTexts,
+    pull && pullStateOrUnknownText(pull),
+    agentReview && (agentReview.remarks === null ? 'not reviewed' : `reviewed by ${agentReview.by}`),
+  ].flatMap((text) => text || []);
+}
+
+export const verdictText = (head: Head): string =>
+  head.isOld && !isBad(head) ? 'checked with an older base' : findingText(head);
+
+function findingText(head: Head): string {
+  const { verdict, checkedBy } = head;
+  const result = checkedBy?.result;
+  if (removesTests(head)) return 'it removes tests';
+  if (verdict !== 'failed')
+    return { passed: 'its checks pass', unverified: 'not verified', unchecked: 'not checked by the mesh' }[verdict];
+  const place = result?.pullRequest?.checks === 'passed' ? ' in the mesh' : '';
+  return `its checks fail${result?.testProblem ? ' without it too' : place}`;
+}
+
+function stepText({ current, waitsFor }: Work, nameOf: PeerNameLookup, nowMs: number): string {
+  if (current.question !== null) return `asks: ${splitQuestion(current.question).questionText}`;
+  if (waitsFor === 'retry') return `failed: ${current.reason}`;
+  if (waitsFor === 'agent') return runningTaskText(current, nameOf, nowMs);
+  return current.waiting === null ? 'looking for a PC' : formatWaitReason(current.waiting, true);
+}
+
+function runningTaskText(task: TaskJson, nameOf: PeerNameLookup, nowMs: number): string {
+  const startedAt = task.attempts.at(-1)?.startedAt;
+  const elapsed = startedAt === undefined ? null : formatElapsed(nowMs - Date.parse(startedAt));
+  const { attempt } = task;
+  return [
+    nameOf(task.worker),
+    task.state === 'publishing' ? 'publishing' : elapsed,
+    attempt > 1 && `attempt ${attempt}`,
+  ]
+    .filter(Boolean)
+    .join(' · ');
+}
+
+function endText({ status, pull, current }: Work): string {
+  switch (status) {
+    // The group heading already says "Merged".
+    case 'merged':
+    case 'in-review':
+      return pull === null ? 'done' : `PR #${pull.number}`;
+    case 'closed':
+      return pull === null ? 'branch deleted' : `PR #${pull.number} closed`;
+    default:
+      return nextRoundText(current) ?? statusWord(current);
+  }
+}

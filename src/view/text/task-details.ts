@@ -1,0 +1,81 @@
+import { formatElapsed, formatLocalTime, sanitizeName } from '../../base/console-text.ts';
+import { formatUsd } from '../../protocol/values/money.ts';
+import { parsePullKey } from '../../protocol/values/task-key.ts';
+import type { TaskJson } from '../task-json.ts';
+import { isBad, type Work } from '../work.ts';
+import { explainPlacement } from './placement-reason.ts';
+import { verdictText } from './status-label.ts';
+import {
+  checkpointsText,
+  hasLostMajority,
+  isEnded,
+  mayRunTwice,
+  modelsText,
+  nextRoundWord,
+  nextStepText,
+  type PeerNameLookup,
+  resultText,
+  statusWord,
+} from './task-text.ts';
+import { explainWait } from './wait-reason.ts';
+
+/** One line of a task's details. `text` is null if the detail does not apply to the task. */
+export type DetailRow = readonly [label: string, text: string | null];
+
+/**
+ * Returns a task's labelled details, so that every UI uses the same wording. The most important come first, because
+ * callers may truncate the list. The task is a step of `work`.
+ */
+export function taskDetails(
+  task: TaskJson,
+  work: Work | null,
+  nameOf: PeerNameLookup,
+  nowMs: number = Date.now(),
+): readonly DetailRow[] {
+  const { id, result, cancelPending, retriedAs, retryOf, duplicateOf, progress, costUsd, budgetUsd } = task;
+  const head = work?.head;
+  return [
+    ['result', result && resultText(task)],
+    [
+      'head',
+      head?.commit && (head.checkedBy?.id !== id || head.isOld)
+        ? `${head.commit.slice(0, 10)}: ${verdictText(head)}`
+        : null,
+    ],
+    resolutionRow(task, nowMs),
+    ['next', nextStepText(task, nameOf) ?? fixHint(task, work)],
+    [statusWord(task), explainWait(task)],
+    [
+      'cancel',
+      cancelPending
+        ? `pending until most of the PCs that store it are back; \`peer adopt ${id.slice(0, 8)}\` withdraws it`
+        : null,
+    ],
+    [nextRoundWord(task), retriedAs && `as ${retriedAs.slice(0, 8)}`],
+    [
+      'now',
+      isEnded(task) ? null : progress && `${progress.text} · ${formatElapsed(nowMs - Date.parse(progress.at))} ago`,
+    ],
+    ['why', explainPlacement(task, nameOf)],
+    ['saved', checkpointsText(task, nowMs)],
+    ['cost', costUsd === null && budgetUsd === null ? null : formatUsd(costUsd ?? 0, budgetUsd)],
+    ['model', modelsText(task)],
+    ['twice?', mayRunTwice(task) && !hasLostMajority(task) ? 'a disconnected PC may also be working on it' : null],
+    ['follows', retryOf?.slice(0, 8) ?? null],
+    ['duplicate', duplicateOf && `of ${duplicateOf.slice(0, 8)}`],
+  ];
+}
+
+/** The mesh fixes failed CI by itself. A head that failed the mesh's own checks waits for a person. */
+function fixHint({ id }: TaskJson, work: Work | null): string | null {
+  if (work?.current.id !== id || work.waitsFor !== 'fix' || !isBad(work.head)) return null;
+  // A person's pull request may come from a fork, which only a follow-up can push to.
+  if (parsePullKey(work.origin.key) !== null) return 'comment `/peer TEXT` on the pull request; or fix it yourself';
+  return `\`peer answer ${id.slice(0, 8)} TEXT\` tells the agent what to change on this branch; or fix it yourself`;
+}
+
+function resolutionRow({ resolution }: TaskJson, nowMs: number): DetailRow {
+  if (resolution === undefined) return ['', null];
+  const { state, at, by } = resolution;
+  return [state, `${formatLocalTime(at, nowMs)}${by === null ? '' : ` by ${sanitizeName(by)}`}`];
+}

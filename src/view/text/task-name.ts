@@ -1,0 +1,13 @@
+import { sanitizeLine } from '../../base/console-text.ts';
+import { clip } from '../../base/lines.ts';
+import { formatTaskKey } from '../../protocol/values/task-key.ts';
+import type { TaskJson } from '../task-json.ts';
+
+export const sanitizeTitle = (title: string): string => clip(sanitizeLine(title), 60);
+
+/**
+ * Formats a task as `3f9a01c2 (acme/widgets#7: Fix the greeting)`. The title helps the user notice a mistyped number or
+ * id.
+ */
+export const taskName = ({ id, key, title }: Pick<TaskJson, 'id' | 'key' | 'title'>): string =>
+  `${id.slice(0, 8)} (${[formatTaskKey(key), sanitizeTitle(title)].filter((text) => text !== null).join(': ')})`;

@@ -1,0 +1,312 @@
+import {
+  formatElapsed,
+  formatLocalTime,
+  pluralize,
+  sanitizeLine,
+  sanitizeName,
+  shellQuote,
+} from '../../base/console-text.ts';
+import { majorityOf } from '../../election/majority.ts';
+import { formatUsd } from '../../protocol/values/money.ts';
+import type { PullJson, TaskJson } from '../task-json.ts';
+import { mergeWaitText } from './merge-text.ts';
+import { testProblemText } from './test-problem-text.ts';
+
+export type PeerNameLookup = (peer: string | null) => string;
+
+interface MeshNames {
+  readonly peers: readonly { readonly peer: string; readonly name: string }[];
+  /** The names of all peers ever seen, by id. */
+  readonly names: Readonly<Record<string, string>>;
+}
+
+export function createNameLookup(meshNames: MeshNames): PeerNameLookup {
+  const onlinePeers = meshNames.peers.map(({ peer, name }) => [peer, name] as const);
+  const names = new Map<string, string>([...Object.entries(meshNames.names), ...onlinePeers]);
+  return (peer) => (peer === null ? '-' : sanitizeName(names.get(peer) ?? peer.slice(-8)));
+}
+
+/**
+ * Returns the name of the PC that submitted the task. If no peer was running on that PC, the submitter has a temporary
+ * id, and `nameOf` finds no name.
+ */
+export const submitterText = ({ submitter }: Pick<TaskJson, 'submitter'>, nameOf: PeerNameLookup): string =>
+  nameOf(submitter) === submitter.slice(-8) ? 'a PC whose peer was off' : nameOf(submitter);
+
+export const isEnded = ({ state }: Pick<TaskJson, 'state'>): boolean =>
+  state === 'done' || state === 'failed' || state === 'cancelled';
+
+/**
+ * Describes the open tasks that have to wait when the last PC of the mesh stops. Returns null if there are none, or if
+ * another PC is online.
+ */
+export function tasksWaitingAfterStopText({
+  tasks,
+  peers,
+}: MeshNames & { readonly tasks: readonly TaskJson[] }): string | null {
+  const openCount = tasks.filter((task) => !isEnded(task)).length;
+  if (openCount === 0 || peers.length > 1) return null;
+  return `${pluralize(openCount, 'task')} ${openCount === 1 ? 'waits' : 'wait'} until a PC of the mesh runs again`;
+}
+
+/**
+ * Whether two peers may be working on the task, because its electors were replaced without a majority. This happens in
+ * a mesh of two PCs, or after `peer adopt`.
+ */
+export const mayRunTwice = (task: TaskJson): boolean => task.generation.forced && !isEnded(task);
+
+/** Whether too few electors are reachable to form a majority, as seen by the peer that produced this `TaskJson`. */
+export const hasLostMajority = ({ electors }: Pick<TaskJson, 'electors'>): boolean =>
+  electors.filter(({ reachable }) => reachable).length < majorityOf(electors.length);
+
+/** Returns the status as a display word. `stalled` means that the task's electors are unreachable. */
+export function statusWord({ status, state, waiting, answered, resolution, result }: TaskJson): string {
+  if (result?.nothingToDo) return 'done';
+  switch (status) {
+    case 'waiting':
+      return waiting?.type === 'unreachable' ? 'stalled' : 'waiting';
+    case 'working':
+      return state === 'publishing' ? 'publishing' : 'working';
+    case 'needs-answer':
+      return 'asks';
+    case 'in-review':
+      return 'done';
+    case 'continued':
+      if (resolution?.state === 'taken') return 'taken over';
+      return answered === undefined ? state : 'answered';
+    default:
+      return status;
+  }
+}
+
+/** Like `statusWord`, but for a list of steps: a merge is the state of the work, not of each of its steps. */
+export const stepStatusWord = (step: TaskJson): string => (step.result ? 'done' : statusWord(step));
+
+/**
+ * Returns why a task failed: the agent's question if it ended with one (answered or not), or else the failure reason.
+ */
+export function failureText({ question, answered, reason }: TaskJson): string | null {
+  const finalQuestion = question ?? answered;
+  return finalQuestion == null ? reason : splitQuestion(finalQuestion).questionText;
+}
+
+/** Only work that failed or was cancelled is `retried`. After an answer, a result or a takeover, it `goes on`. */
+export const nextRoundWord = ({ result, answered, resolution }: TaskJson): string =>
+  result === null && answered === undefined && resolution?.state !== 'taken' ? 'retried' : 'goes on';
+
+/** Points to the next round, such as `retried as 3f9a01c2`. Returns null if there is none. */
+export const nextRoundText = (task: TaskJson): string | null =>
+  task.retriedAs && `${nextRoundWord(task)} as ${task.retriedAs.slice(0, 8)}`;
+
+/** Whether the task's pull request has moved on, so that the task's verdict is history. */
+export const hasNewerCommits = ({ result }: Pick<TaskJson, 'result'>): boolean =>
+  result?.pullRequest?.head !== undefined && result.pullRequest.head !== result.commit;
+
+/**
+ * Splits an agent's message into the introductory lines and the question. The question starts at the first line with a
+ * question mark and includes everything after it, such as a list of choices. Without a question mark, the whole message
+ * is the question.
+ */
+export function splitQuestion(message: string): {
+  readonly introLines: readonly string[];
+  readonly questionText: string;
+} {
+  const lines = message.split('\n').filter((line) => line.trim() !== '');
+  const firstQuestionLine = lines.findIndex((line) => /[?？؟](?![\w.?=/])/.test(line));
+  // If the question mark is in a list item, start at the line that introduces the list.
+  const questionOrListIntroIndex = lines.findLastIndex(
+    (line, index) => index <= firstQuestionLine && !/^\s*(?:[-*•]|\w[.)])\s/.test(line),
+  );
+  const startIndex = Math.max(0, questionOrListIntroIndex);
+  return { introLines: lines.slice(0, startIndex), questionText: lines.slice(startIndex).join(' / ') };
+}
+
+/** Tells the user how to answer the agent's question. */
+export function answerHint({ id, plan }: Pick<TaskJson, 'id' | 'plan'>): string {
+  const shortId = id.slice(0, 8);
+  if (plan === undefined) return `\`peer answer ${shortId} TEXT\` answers`;
+  return `\`peer task ${shortId}\` shows the plan; \`peer answer ${shortId} TEXT\` corrects it; \`peer answer ${shortId} --approve\` approves it`;
+}
+
+/** Suggests the user's next step for a task that failed or asked a question. */
+export function nextStepText(task: TaskJson, nameOf: PeerNameLookup): string | null {
+  const shortId = task.id.slice(0, 8);
+  if (task.status === 'needs-answer')
+    return `${answerHint(task)}, and the work goes on; or \`peer dismiss ${shortId}\` if nothing is left to do`;
+  if (task.status !== 'failed' || task.pruned === true) return null;
+  return (
+    savedWorkText(task, nameOf) ?? `\`peer retry ${shortId}\` tries it again; \`peer dismiss ${shortId}\` gives it up`
+  );
+}
+
+/** Says where a failed task's work is saved and how to use it. Returns null if no work is left. */
+export function savedWorkText({ id, keptWork, attempts, retriedAs }: TaskJson, nameOf: PeerNameLookup): string | null {
+  if (retriedAs !== null) return null;
+  const retryCommand = `\`peer retry ${id.slice(0, 8)}\``;
+  const attemptWithLocalWork = attempts.findLast(({ keptIn }) => keptIn !== null);
+  const locationText =
+    attemptWithLocalWork === undefined
+      ? null
+      : `in ${attemptWithLocalWork.keptIn} on ${nameOf(attemptWithLocalWork.worker)}`;
+  if (keptWork === null) return locationText && `kept ${locationText}: ${retryCommand} continues there`;
+  const { finished, until, peers } = keptWork;
+  const retryEffect = finished ? 'publishes it without running an agent' : 'continues from it';
+  const localWorkSuffix = locationText === null || finished ? '' : `; other changes are ${locationText}`;
+  return `kept on ${peersText(peers)} until ${formatLocalTime(until)}: ${retryCommand} ${retryEffect}${localWorkSuffix}`;
+}
+
+/** Lists peers, such as `alpha, beta (unreachable)`. */
+export const peersText = (peers: TaskJson['electors']): string =>
+  peers.map(({ name, reachable }) => `${sanitizeName(name)}${reachable ? '' : ' (unreachable)'}`).join(', ');
+
+/** Describes the result: the pull request, or else the branch and a command that shows it. */
+export function resultText({ id, repository, result, attempts }: TaskJson): string {
+  if (result === null) return '-';
+  if (result.nothingToDo) return 'nothing to do';
+  const { pullRequest, branch, branchState, verified, testProblem, secondLook } = result;
+  if (branchState !== undefined) return `branch ${branch} (${branchState})`;
+  const checksFailText = `not ready: its checks fail (\`peer logs ${id.slice(0, 8)}\`)`;
+  const notPassedText = verified === null ? 'not tested' : checksFailText;
+  const testsSuffix =
+    verified === true ? '' : `, ${testProblem ? `not verified: ${testProblemText(testProblem)}` : notPassedText}`;
+  const reviewSuffix = secondLook === undefined ? '' : `, ${agentReviewText(secondLook)}`;
+  const lossSuffix = attempts.some(({ lostSession }) => lostSession)
+    ? ', the conversation was lost and the agent started a new one'
+    : '';
+  const suffix = `${hasNewerCommits({ result }) ? '' : testsSuffix + reviewSuffix}${lossSuffix}`;
+  if (pullRequest === null) return `branch ${branch}${suffix}; see it with \`${gitShowCommand(repository, branch)}\``;
+  const statusText = pullStateOrUnknownText(pullRequest);
+  return `${pullRequest.url}${statusText === '' ? '' : ` (${statusText})`}${suffix}`;
+}
+
+type AgentReview = NonNullable<NonNullable<TaskJson['result']>['secondLook']>;
+
+const agentReviewText = ({ by, remarks }: AgentReview): string =>
+  remarks === null
+    ? `not reviewed: ${sanitizeName(by)} failed`
+    : `reviewed by ${sanitizeName(by)} (${remarksText(remarks)})`;
+
+const remarksText = (count: number): string => (count === 1 ? '1 remark' : `${count || 'no'} remarks`);
+
+/** Returns the URL of the task's pull request, or else of its issue. Null if it has neither. */
+export const webUrlOf = ({ result, issueUrl }: TaskJson): string | null => result?.pullRequest?.url ?? issueUrl;
+
+/**
+ * Returns the URL of the task's pull request. Falls back to the latest open pull request of another round, then to the
+ * issue.
+ */
+export function latestWebUrlOf(task: TaskJson, tasks: readonly TaskJson[]): string | null {
+  if (task.result?.pullRequest) return webUrlOf(task);
+  const roundsWithOpenPull = tasks.filter(
+    ({ key, result }) => key === task.key && result?.pullRequest?.state === 'open',
+  );
+  return webUrlOf(roundsWithOpenPull.toSorted((a, b) => b.round - a.round)[0] ?? task);
+}
+
+/** Returns a git command that shows the branch. For a repository on a git server, the command works in any clone. */
+const gitShowCommand = (repository: string, branch: string): string =>
+  repository.startsWith('/')
+    ? `git -C ${toShellArgument(repository)} show ${branch}`
+    : `git fetch ${toShellArgument(repository)} ${branch} && git show FETCH_HEAD`;
+
+const toShellArgument = (text: string): string => (/^[\w./:@+-]+$/.test(text) ? text : shellQuote(sanitizeLine(text)));
+
+const reviewTexts = { approved: 'approved', 'changes-requested': 'changes requested' } as const;
+
+/**
+ * Describes a pull request's state, such as `merged` or `waits for a review by @acme/web, CI passed`. Empty if
+ * there is nothing to report.
+ */
+export function pullStateText(pull: PullJson): string {
+  const { state, checks, review } = pull;
+  if (state !== 'open') return state;
+  // Put the wait first: it is the only part that asks the user to act, and callers may truncate the end.
+  return [mergeWaitText(pull), review && reviewTexts[review], checks && `CI ${checks}`].filter(Boolean).join(', ');
+}
+
+/** Like `pullStateText`, but reports a stale state as unknown, because the pull request may have been merged since. */
+export const pullStateOrUnknownText = (pull: PullJson): string =>
+  pull.unknownSince === undefined ? pullStateText(pull) : `state not known since ${formatLocalTime(pull.unknownSince)}`;
+
+type Attempt = TaskJson['attempts'][number];
+
+export const wasRefusedBeforeStart = ({ outcome, costUsd, checkpoints }: Attempt): boolean =>
+  outcome === 'refused' && costUsd === null && checkpoints.length === 0;
+
+/**
+ * Returns the task's history for display. Omits leader changes. An attempt that ended with a question is shown as
+ * "asked", not as failed.
+ */
+export function displayHistory({ history, attempts, question, answered }: TaskJson): TaskJson['history'] {
+  const finalQuestion = question ?? answered ?? null;
+  const lastAttempt = attempts.at(-1)?.number;
+  return history
+    .filter(({ event }) => event !== 'leader')
+    .map((entry) => {
+      const isQuestion = finalQuestion !== null && entry.event === 'ended' && entry.attempt === lastAttempt;
+      const event = eventWord(entry.event);
+      return isQuestion
+        ? { ...entry, event, detail: `attempt ${lastAttempt} asked: ${finalQuestion}` }
+        : { ...entry, event };
+    });
+}
+
+const eventWords: Readonly<Record<string, string>> = { stalled: 'waits', lapsed: 'lost', 'note-late': 'too late' };
+
+/** Returns the display name of a history event. */
+export const eventWord = (event: string): string => eventWords[event] ?? event;
+
+const outcomeWords: Readonly<Record<string, string>> = {
+  lapsed: 'was lost',
+  refused: 'was refused',
+  quota: 'met a limit',
+  drained: 'was interrupted',
+  stopped: 'was stopped',
+};
+
+/** Describes how an attempt ended, such as `failed`, `asked` or `was lost`. Returns null while it runs. */
+export function outcomeText(attempt: Attempt, task: TaskJson): string | null {
+  if (wasRefusedBeforeStart(attempt)) return 'did not start';
+  if (attempt.taken) return 'was taken over';
+  const hasAsked = (task.question ?? task.answered ?? null) !== null && attempt === task.attempts.at(-1);
+  return hasAsked ? 'asked' : attempt.outcome && (outcomeWords[attempt.outcome] ?? attempt.outcome);
+}
+
+/**
+ * Describes an attempt: `2 on desktop for 3 min`, `1 on laptop failed after 4 min, $0.50: …`, `3 on laptop did not
+ * start: …`. Omits the attempt's reason if it equals the task's failure reason.
+ */
+export function attemptText(
+  attempt: Attempt,
+  task: TaskJson,
+  nameOf: PeerNameLookup,
+  nowMs: number = Date.now(),
+): string {
+  const { number, worker, startedAt, endedAt, reason, costUsd } = attempt;
+  const isReasonRedundant = reason === null || reason === task.reason;
+  const outcome = outcomeText(attempt, task);
+  const duration = formatElapsed((endedAt === null ? nowMs : Date.parse(endedAt)) - Date.parse(startedAt));
+  const progressText =
+    outcome === null ? `for ${duration}` : wasRefusedBeforeStart(attempt) ? outcome : `${outcome} after ${duration}`;
+  const cost = costUsd === null ? '' : `, ${formatUsd(costUsd)}`;
+  return `${number} on ${nameOf(worker)} ${progressText}${cost}${isReasonRedundant ? '' : `: ${reason}`}`;
+}
+
+/** Describes the task's checkpoints and when the last one was saved. Returns null if there are none. */
+export function checkpointsText({ attempts }: TaskJson, nowMs: number): string | null {
+  const allCheckpoints = attempts.flatMap(({ checkpoints }) => checkpoints);
+  const lastCheckpoint = allCheckpoints.at(-1);
+  if (lastCheckpoint === undefined) return null;
+  const subject = lastCheckpoint.finished ? 'the finished work' : pluralize(allCheckpoints.length, 'checkpoint');
+  return `${subject}, ${lastCheckpoint.finished || allCheckpoints.length === 1 ? 'at' : 'the last at'} ${formatLocalTime(lastCheckpoint.at, nowMs)}`;
+}
+
+/** Describes the trigger, such as `label by anna`. Returns null if a user submitted the task. */
+export const triggerText = ({ trigger }: Pick<TaskJson, 'trigger'>): string | null =>
+  trigger && `${trigger.event} by ${trigger.by}`;
+
+export const costText = (costUsd: number | null): string => (costUsd === null ? '-' : formatUsd(costUsd));
+
+/** Lists the models used, in order: `claude-haiku-5-5, then claude-sonnet-5-6`. Returns null if none is known. */
+export const modelsText = ({ attempts }: Pick<TaskJson, 'attempts'>): string | null =>
+  [...new Set(attempts.flatMap(({ model }) => model ?? []))].join(', then ') || null;

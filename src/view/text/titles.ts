@@ -1,0 +1,21 @@
+import { parseIssueKey } from '../../protocol/values/task-key.ts';
+import type { TaskJson } from '../task-json.ts';
+
+export type TitleFormatter = (task: Pick<TaskJson, 'key' | 'title'>) => string;
+
+/** Returns the repository name in a task key, such as `widgets`. Empty for a task without an issue. */
+const repositoryNameOf = (key: string): string => parseIssueKey(key)?.repository.split('/')[1] ?? '';
+
+/**
+ * Creates a formatter for titles such as `#7 Fix the greeting`. Adds the repository name if the tasks span several
+ * repositories.
+ */
+export function createTitleFormatter(tasks: Iterable<Pick<TaskJson, 'key'>>): TitleFormatter {
+  const repositoryNames = new Set<string>();
+  for (const { key } of tasks) repositoryNames.add(repositoryNameOf(key));
+  repositoryNames.delete('');
+  return ({ key, title }) => {
+    const issue = parseIssueKey(key);
+    return issue === null ? title : `${repositoryNames.size > 1 ? repositoryNameOf(key) : ''}#${issue.number} ${title}`;
+  };
+}

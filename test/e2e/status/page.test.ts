@@ -1,0 +1,339 @@
+import { once } from 'node:events';
+import { readFileSync, writeFileSync } from 'node:fs';
+import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
+import axe from 'axe-core';
+import { type Browser, type BrowserContext, chromium, type Locator, type Page } from 'playwright-core';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { makeBareRepository } from '../../support/git/repository.ts';
+import { Mesh, type PeerProcess } from '../../support/mesh.ts';
+import { browserIn } from '../../support/system/browser.ts';
+import { waitFor } from '../../support/wait.ts';
+
+const program = browserIn(process.env.PATH);
+const phone = { width: 390, height: 844 };
+const desktop = { width: 1_280, height: 800 };
+const hostile = '<img src=x onerror="document.title=1"> & <b>bold</b> [a](https://example.org)';
+
+const plan = `## What I will change
+1. Read the name from \`USER\` in \`greet.js\`.
+2. Fall back to **world** if it is empty.
+
+## How I will check it
+- a new test for each case`;
+
+const agent = `prompt=$(cat)
+case "$prompt" in
+  *'Use Hello'*|*'plan is approved'*) printf 'export const greet = (name) => {\\n  return "Hello, " + name;\\n};\\n' > greet.js; echo 'It now says **Hello** before the name.' ;;
+  *'Show a picture'*) echo Hello > greet.js; cd "$PEER_OUTPUT_DIR"; cp "$0.png" a.png; echo '![After](a.png) ![Far](https://example.org/a.png)' > pull-request.md ;;
+  *'by name'*) echo '${plan}' ;;
+  *'Nest deeply'*) cat "$0.plan" ;;
+  *'Print much'*) yes "$(printf '%0999d' 0)" | head -n 5000; echo 'The last line'; sleep 300 ;;
+  *'Fix the build'*) echo 'Which compiler?'; test -e "$0.retried" && exit 10; exit 1 ;;
+  *'Fix the greeting'*) echo 'Should it say Hello or Hi? ${hostile}'; exit 10 ;;
+  *) for step in $(seq 600); do echo "reading file $step"; sleep 0.5; done ;;
+esac`;
+
+let browser: Browser;
+let mesh: Mesh;
+/** Serves the page. The other PC does the work. */
+let peer: PeerProcess;
+let repo: string;
+
+async function start(): Promise<void> {
+  const args = ['--disable-background-networking', '--disable-component-update', '--disable-sync', '--no-first-run'];
+  mesh = Mesh.empty();
+  repo = makeBareRepository(`${mesh.folder}/shop.git`, {
+    'greet.js': 'export const greet = (name) => {\n  return name;\n};\n',
+  });
+  writeFileSync(`${mesh.folder}/agent.sh`, agent);
+  const common = ['--sandbox', 'off', '--command', `sh ${mesh.folder}/agent.sh`, '--capacity', '2'];
+  const notify = `echo "$PEER_PAGE" >> ${mesh.folder}/notified`;
+  peer = mesh.add({ name: 'desktop', args: [...common, '--http', '127.0.0.1:0'], config: { notify } });
+  mesh.add({ name: 'laptop', args: common });
+  [browser] = await Promise.all([chromium.launch({ executablePath: program ?? '', args }), mesh.makeWhole()]);
+}
+
+const linkOf = async (...flags: readonly string[]): Promise<string> =>
+  (await peer.json<{ url: string }>(['status', '--link', ...flags])).url;
+
+const submit = async (prompt: string, ...flags: readonly string[]): Promise<string> =>
+  (
+    await peer.json<{ id: string }>([
+      'submit',
+      '--prompt',
+      prompt,
+      '--repo',
+      repo,
+      '--verify',
+      'grep -q Hello greet.js',
+      ...flags,
+    ])
+  ).id;
+
+async function signIn(context: BrowserContext, link: string): Promise<Page> {
+  const page = await context.newPage();
+  page.setDefaultTimeout(300_000);
+  await page.goto(link);
+  await page.getByRole('button', { name: 'Sign in' }).click();
+  await page.getByRole('navigation').waitFor();
+  return page;
+}
+
+/** Reaches an element with the Tab key alone. */
+async function tabTo(element: Locator): Promise<void> {
+  const focused = element.and(element.page().locator(':focus'));
+  await element.waitFor();
+  for (let presses = 0; presses < 40 && (await focused.count()) === 0; presses += 1)
+    await element.page().keyboard.press('Tab');
+  expect(await focused.count(), `Tab reaches ${element}`).toBe(1);
+}
+
+async function press(page: Page, role: 'button' | 'link', name: string | RegExp): Promise<void> {
+  await tabTo(page.getByRole(role, { name }).first());
+  await page.keyboard.press('Enter');
+}
+
+async function type(page: Page, label: string, text: string): Promise<void> {
+  await tabTo(page.getByLabel(label));
+  await page.keyboard.insertText(text);
+}
+
+/** Checks the view in both themes. SCREENSHOTS names a folder for its pictures. */
+async function inspect(page: Page, name: string): Promise<void> {
+  const width = page.viewportSize()?.width ?? 0;
+  expect(await page.evaluate('document.documentElement.scrollWidth')).toBeLessThanOrEqual(width);
+  const outsideLog = await page.locator('nav, main > :not(:has(.log))').allInnerTexts();
+  expect(outsideLog.join()).not.toMatch(/`|peer (?:answer|retry|cancel|dismiss)/);
+  await page.evaluate(`if (!window.axe) { ${axe.source} }`);
+  for (const colorScheme of ['dark', 'light'] as const) {
+    await page.emulateMedia({ colorScheme });
+    // The themes differ only in their colours.
+    const options = { resultTypes: ['violations'], ...(colorScheme === 'dark' && { runOnly: ['color-contrast'] }) };
+    const { violations } = await page.evaluate<axe.AxeResults>(`axe.run(${JSON.stringify(options)})`);
+    const serious = violations.filter(({ impact }) => impact === 'serious' || impact === 'critical');
+    expect(serious.map(({ id, nodes }) => `${name}, ${colorScheme}: ${id} ${nodes[0]?.html}`)).toEqual([]);
+    const folder = process.env.SCREENSHOTS;
+    if (folder !== undefined) await page.screenshot({ path: `${folder}/${name}-${width}-${colorScheme}.png` });
+  }
+}
+
+/** Leads to the same page, until all connections that exist then fall silent without an end, as on a phone that sleeps. */
+async function forwarded(link: string) {
+  const { port } = new URL(link);
+  const sockets = new Set<Socket>();
+  const server = createServer((near) => {
+    const far = connect(Number(port), '127.0.0.1');
+    for (const socket of [near, far]) sockets.add(socket.on('error', () => {}));
+    near.pipe(far).pipe(near);
+  });
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  return {
+    link: link.replace(port, `${(server.address() as AddressInfo).port}`),
+    silence: () => {
+      for (const socket of sockets) socket.unpipe().pause();
+    },
+    [Symbol.dispose]: () => {
+      server.close();
+      for (const socket of sockets) socket.destroy();
+    },
+  };
+}
+
+describe.skipIf(program === null)('the page, in Chromium if it is on the PATH', () => {
+  beforeAll(start);
+  afterAll(() => Promise.all([browser?.close(), mesh?.[Symbol.asyncDispose]()]));
+
+  it.each([phone, desktop])('steers the mesh by keyboard at $width pixels', async (viewport) => {
+    await using context = await browser.newContext({ viewport });
+    const [link, asking] = await Promise.all([linkOf('--write'), submit('Fix the greeting')]);
+    const page = await signIn(context, link);
+    const errors: string[] = [];
+    page.on('pageerror', ({ message }) => errors.push(message));
+    const main = page.getByRole('main');
+    const startTask = async (prompt: string, isPlanFirst: boolean): Promise<void> => {
+      await press(page, 'link', 'New task');
+      await type(page, 'Repository', repo);
+      await type(page, 'What should the agent do?', prompt);
+      if (isPlanFirst) {
+        await tabTo(page.getByLabel('Plan first'));
+        await page.keyboard.press('Space');
+        await inspect(page, 'new');
+      }
+      await press(page, 'button', 'Start task');
+      await main.getByRole('heading', { name: prompt }).waitFor();
+    };
+
+    await startTask('Greet people by name', true);
+    await main.getByRole('listitem').first().waitFor();
+    expect(await main.locator('ol').evaluate((list) => list.start)).toBe(1);
+    await inspect(page, 'plan');
+    const planUrl = page.url();
+
+    await startTask('Speed up the checkout', false);
+    const log = main.getByRole('region', { name: 'Log' });
+    await log.getByText('reading file 1').waitFor();
+    await type(page, 'A note for the agent', 'Mind the');
+    const lastLine = Number(/(\d+)\s*$/.exec(await log.innerText())?.[1]);
+    await log.getByText(`reading file ${lastLine + 3}`).waitFor();
+    await page.keyboard.type(' cache');
+    expect(await page.getByLabel('A note for the agent').inputValue()).toBe('Mind the cache');
+    await inspect(page, 'working');
+
+    await press(page, 'link', viewport === phone ? 'All work' : await page.innerText('h1'));
+    await page.getByRole('link', { name: 'Should it say' }).waitFor();
+    expect(await page.getByRole('heading', { level: 2 }).first().innerText()).toBe('Needs you 2');
+    await inspect(page, 'list');
+    await page.goBack();
+    expect(await page.getByLabel('A note for the agent').inputValue()).toBe('Mind the cache');
+    page.once('dialog', (dialog) => dialog.accept());
+    await press(page, 'button', 'Cancel task');
+    await main.getByText('Cancelled', { exact: true }).waitFor();
+
+    // The notification leads to the question.
+    const notified = (): readonly string[] => readFileSync(`${mesh.folder}/notified`, 'utf8').split('\n');
+    await page.goto(await waitFor('the notification', () => notified().find((url) => url.endsWith(asking))));
+    await main.getByText(hostile).waitFor();
+    expect(await page.locator('img, b, a[href^=http]').count()).toBe(0);
+    await inspect(page, 'question');
+    await type(page, 'Your answer', 'Use Hello');
+    await press(page, 'button', 'Send answer');
+    await main.locator('.add', { hasText: 'return "Hello, " + name;' }).waitFor();
+    expect(await main.locator('.del').innerText()).toBe('-  return name;');
+    expect(await main.locator('.check').innerText()).toMatch(/^grep -q Hello greet.js\s+passes$/);
+    await inspect(page, 'diff');
+
+    await page.goto(planUrl);
+    await press(page, 'button', 'Approve plan');
+    await main.locator('.add').waitFor();
+    expect(errors).toEqual([]);
+  });
+
+  it('retries and dismisses a task that has failed', async () => {
+    await using context = await browser.newContext({ viewport: phone });
+    const [link, id] = await Promise.all([linkOf('--write'), submit('Fix the build')]);
+    const page = await signIn(context, link);
+    await page.goto(new URL(`/#/tasks/${id}`, link).href);
+    await page.getByRole('button', { name: 'Dismiss' }).waitFor();
+    await inspect(page, 'failed');
+    writeFileSync(`${mesh.folder}/agent.sh.retried`, '');
+    await page.getByRole('button', { name: 'Retry', exact: true }).click();
+    await page.getByRole('heading', { name: 'The agent asks' }).waitFor();
+    await page.getByRole('button', { name: 'Dismiss' }).click();
+    await page.getByRole('main').getByText('Dismissed', { exact: true }).waitFor();
+  });
+
+  it('only reads with a plain link, which works once, and not after `peer status --sign-out`', async () => {
+    await using context = await browser.newContext({ viewport: phone });
+    const [link, id] = await Promise.all([linkOf(), submit('Fix the greeting, too')]);
+    const page = await signIn(context, link);
+    await page.getByRole('link', { name: /greeting, too.*Should it say/ }).click();
+    await page.getByRole('heading', { name: 'The agent asks' }).waitFor();
+    expect(await page.locator('button, textarea, [href="#/new"]').count()).toBe(0);
+    const headers = `{ authorization: 'Bearer ' + localStorage.getItem('key') }`;
+    const dismiss = `fetch('/api/tasks/${id}/dismiss', { method: 'POST', headers: ${headers} })`;
+    expect(await page.evaluate(`${dismiss}.then(({ status }) => status)`)).toBe(403);
+    // The browser would send a cookie to every other port too.
+    expect(await context.cookies()).toEqual([]);
+
+    await using other = await browser.newContext();
+    const late = await other.newPage();
+    await late.goto(link);
+    await late.getByRole('button').click();
+    await late.getByText('this link was used before').waitFor();
+
+    await peer.json(['status', '--sign-out']);
+    await peer.json(['dismiss', id]);
+    await page.getByText('peer status --link').waitFor();
+  });
+
+  it.each([
+    ['emphasis', `${'*a **b '.repeat(1_100)}WALRUS${' b** a*'.repeat(1_100)}`],
+    ['lists', `${'- '.repeat(30)}WALRUS`],
+  ])('shows all of a plan with deeply nested %s', async (kind, text) => {
+    await using context = await browser.newContext();
+    writeFileSync(`${mesh.folder}/agent.sh.plan`, text);
+    const [link, id] = await Promise.all([linkOf(), submit(`Nest deeply: ${kind}`, '--plan')]);
+    const page = await signIn(context, link);
+    await page.goto(new URL(`/#/tasks/${id}`, link).href);
+    await page.locator('.prose', { hasText: 'WALRUS' }).waitFor();
+  });
+
+  it('reads only the end of a long log', async () => {
+    await using context = await browser.newContext();
+    const [link, id] = await Promise.all([linkOf(), submit('Print much')]);
+    const page = await signIn(context, link);
+    const openLog = async (): Promise<void> => {
+      await page.goto(new URL(`/#/tasks/${id}`, link).href);
+      await page.getByRole('region', { name: 'Log' }).getByText('The last line').waitFor();
+    };
+    await openLog();
+    await page.goto('about:blank');
+    const offsets: number[] = [];
+    page.on('request', (request) => offsets.push(Number(/offset=(\d+)/.exec(request.url())?.[1] ?? Infinity)));
+    await openLog();
+    expect(Math.min(...offsets)).toBeGreaterThan(4_800_000);
+    await peer.json(['cancel', id]);
+  });
+
+  it('shows the mesh as it is now on a phone that has slept', async () => {
+    using night = await forwarded(await linkOf());
+    await using context = await browser.newContext({ viewport: phone });
+    await context.clock.install();
+    const page = await signIn(context, night.link);
+    night.silence();
+    await submit('Fix the greeting at night');
+    await page.clock.fastForward('08:00:00');
+    await page.getByText('Fix the greeting at night').first().waitFor();
+    expect(await page.getByRole('alert').count()).toBe(0);
+  });
+
+  // This test stops a PC, so it comes last.
+  it('shows in the morning what is new, what it does, and which PC is missing', async () => {
+    await using context = await browser.newContext({ viewport: phone });
+    const [link, id] = await Promise.all([
+      linkOf(),
+      submit('Fix the greeting overnight'),
+      submit('Fix the greeting by day'),
+    ]);
+    const page = await signIn(context, link);
+    const rows = page.getByRole('navigation').getByRole('link', { name: 'overnight' });
+    const unchanged = page.getByRole('navigation').getByRole('link', { name: 'by day' });
+    for (const row of [rows, unchanged]) await row.getByText('Question', { exact: true }).waitFor();
+    await page.goto('about:blank');
+    await peer.done((await peer.json<{ id: string }>(['answer', id, 'Use Hello'])).id);
+    await mesh.peer('laptop').end('SIGTERM');
+
+    // The agents of this mesh report no cost.
+    await page.route(/\/api\/(?:cluster\/status|peers)\?/, async (route) => {
+      const status = await (await route.fetch()).json();
+      await route.fulfill({ json: { ...status, spend: { ...status.spend, meshUsd: 1.25 } } });
+    });
+    await page.goto(new URL('/', link).href);
+    await page.getByText('laptop is not connected').waitFor();
+    expect(await page.getByRole('banner').innerText()).toContain('$1.25 today');
+    expect(await rows.allInnerTexts()).toEqual([expect.stringMatching(/^New.*Ready/s)]);
+    expect(await unchanged.locator('.new').count()).toBe(0);
+    expect(await page.locator('nav details a:visible').count()).toBe(0);
+    await inspect(page, 'morning');
+    await rows.click();
+    await page.getByRole('main').getByText('It now says Hello before the name.').waitFor();
+    expect(await page.locator('main summary:has(.step)').allInnerTexts()).toEqual([
+      expect.stringContaining('answered'),
+      expect.stringContaining('done'),
+    ]);
+    expect(await page.locator('nav a', { hasText: 'overnight' }).locator('.new').count()).toBe(0);
+    await page.unrouteAll({ behavior: 'ignoreErrors' });
+  });
+
+  it('shows the pictures of a description, and loads no other', async () => {
+    await using context = await browser.newContext({ viewport: phone });
+    const page = await signIn(context, await linkOf());
+    await page.screenshot({ path: `${mesh.folder}/agent.sh.png` });
+    await submit('Show a picture');
+    await page.getByRole('link', { name: 'Show a picture' }).click();
+    const picture = page.getByRole('img', { name: 'After' });
+    expect(await picture.evaluate((image) => image.decode().then(() => image.naturalWidth))).toBe(phone.width);
+    expect(await page.locator('img').count()).toBe(1);
+    await inspect(page, 'picture');
+  });
+});

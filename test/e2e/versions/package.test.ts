@@ -1,0 +1,153 @@
+import { execFile } from 'node:child_process';
+import { cpSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join, relative } from 'node:path';
+import { promisify } from 'node:util';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { branchesOf, git, makeBareRepository } from '../../support/git/repository.ts';
+import { Mesh, type TaskJson } from '../../support/mesh.ts';
+import {
+  emptyMachine,
+  type Installed,
+  installGlobally,
+  installInProject,
+  newest,
+  oldest,
+  oldestVersion,
+  packBuild,
+} from '../../support/programs/install.ts';
+import { isLongRun, leftToLongRun } from '../../support/vitest/long-run.ts';
+
+const run = promisify(execFile);
+const root = join(import.meta.dirname, '..', '..', '..');
+const folder = mkdtempSync(join(tmpdir(), 'package-'));
+let tarball = '';
+
+beforeAll(async () => {
+  tarball = await packBuild(folder);
+});
+
+afterAll(() => rmSync(folder, { recursive: true, force: true }));
+
+it.skipIf(oldest.program === null)(`OLDEST_NODE is Node ${oldestVersion}`, async () => {
+  const { stdout } = await run(oldest.program ?? '', ['--version']);
+  expect(stdout).toMatch(new RegExp(`^v${oldestVersion}\\.`));
+});
+
+describe.each([oldest, newest])('with nothing but $name, the package', ({ program }) => {
+  const at = mkdtempSync(join(folder, 'machine-'));
+  const env = program === null ? {} : emptyMachine(at, program);
+
+  it.skipIf(program === null)('works as a global program', async () => {
+    const installed = await installGlobally(['--ignore-scripts', tarball], at, env);
+    const licenses = readFileSync(join(installed.modules, 'issue-mesh/dist/third-party-licenses.txt'), 'utf8');
+    expect(licenses).toMatch(/^libp2p \d/m);
+    await startsAndWorks(installed, env);
+
+    const prefix = join(at, 'prefix');
+    await run('npm', ['uninstall', '--global', '--prefix', prefix, 'issue-mesh'], { cwd: at, env });
+    expect(filesBelow(prefix).filter((name) => !name.endsWith('.package-lock.json'))).toEqual([]);
+  });
+
+  it.skipIf(program === null)('works as a dependency of a project', async () => {
+    await works(await installInProject(tarball, at, env), env);
+  });
+});
+
+it('one file works on a PC without this Node, and leaves only the state folder when it is removed', async () => {
+  const at = mkdtempSync(join(folder, 'machine-'));
+  const { stdout: file } = await run(process.execPath, [join(root, 'scripts/standalone.ts'), at]);
+  const env = { HOME: join(at, 'home'), PATH: '/usr/bin:/bin' };
+  const local = join(env.HOME, '.local');
+  mkdirSync(local, { recursive: true });
+  await run('tar', ['-xzf', file.trim(), '-C', local]);
+  expect(statSync(file.trim()).size).toBeLessThan(120e6);
+  await works({ bin: join(local, 'bin', 'peer') }, env);
+
+  await run('rm', ['-r', '.local/bin/peer', '.local/lib/issue-mesh'], { cwd: env.HOME });
+  expect(filesBelow(env.HOME).filter((name) => !name.startsWith('.issue-mesh/'))).toEqual([]);
+});
+
+/** The paths of all files and links in a folder. */
+const filesBelow = (top: string): readonly string[] =>
+  readdirSync(top, { recursive: true, withFileTypes: true })
+    .filter((entry) => !entry.isDirectory())
+    .map(({ parentPath, name }) => relative(top, join(parentPath, name)));
+
+/** A peer in a mesh of its own, up to a finished task. */
+async function startsAndWorks({ bin }: Installed, env: NodeJS.ProcessEnv): Promise<void> {
+  const { stdout: version } = await run(bin, ['--version'], { env });
+  expect(version).toMatch(/^\d+\.\d+\.\d+\n$/);
+  const { stdout: agents } = await run(bin, ['agents', '--json'], { cwd: folder, env });
+  expect(JSON.parse(agents)).toMatchObject({ agents: { length: 5 }, problems: [] });
+
+  await using mesh = Mesh.empty();
+  const args = ['--executor', 'command', '--command', 'echo done > done.txt'];
+  const peer = mesh.add({ name: 'solo', args, program: bin }, env);
+  await peer.start();
+  const bare = makeBareRepository(join(mesh.folder, 'sample.git'), { 'README.md': 'A sample.\n' });
+  const submitted = await peer.cli(['submit', '--prompt', 'Say that it is done', '--repo', bare, '--follow']);
+  expect(submitted, submitted.stderr).toMatchObject({ code: 0 });
+  const { tasks, peers } = await peer.status();
+  expect(peers).toHaveLength(1);
+  const task: TaskJson | undefined = tasks[0];
+  expect(task?.state).toBe('done');
+  expect(branchesOf(bare)[task?.result?.branch ?? '']).toBe(task?.result?.commit);
+  expect(await peer.end('SIGTERM')).toBe(0);
+}
+
+/** One command does a task, without a peer that keeps running. */
+async function works({ bin }: Pick<Installed, 'bin'>, env: NodeJS.ProcessEnv): Promise<void> {
+  const bare = makeBareRepository(join(mkdtempSync(join(folder, 'task-')), 'sample.git'), {
+    'README.md': 'A sample.\n',
+  });
+  const task = ['--prompt', 'Say that it is done', '--repo', bare, '--command', 'echo done > done.txt'];
+  await run(bin, ['run', ...task], { cwd: folder, env });
+  const branch = Object.keys(branchesOf(bare)).find((name) => name !== 'main') ?? '';
+  expect(git(bare, 'show', `${branch}:done.txt`)).toBe('done');
+}
+
+// Each of these installs all development dependencies.
+describe.runIf(isLongRun)(isLongRun ? 'from a git repository, npm' : leftToLongRun, () => {
+  const source = join(folder, 'source');
+  const spec = `git+file://${source}`;
+  const installLine = 'npm install -g --ignore-scripts "$(npm pack --silent git+URL)"';
+
+  beforeAll(() => {
+    const isNeeded = (path: string): boolean => !/\/(?:node_modules|dist|test|\.[^/]+|[^/]+\.tgz)$/.test(path);
+    cpSync(root, source, { recursive: true, filter: isNeeded });
+    const manifest = JSON.parse(readFileSync(join(source, 'package.json'), 'utf8'));
+    // They have many megabytes, and the build does not need them. It needs `node`, as the oldest runs no TypeScript.
+    const unneeded = ['@biomejs/biome', 'typescript', 'vitest', 'playwright-core', 'etcd3', 'openapi-backend'];
+    for (const name of unneeded) delete manifest.devDependencies[name];
+    writeFileSync(join(source, 'package.json'), JSON.stringify(manifest));
+    git(source, 'init', '--quiet');
+    git(source, 'add', '--all');
+    git(source, 'commit', '--quiet', '--message', 'All');
+  });
+
+  it.for([oldest, newest])('of $name builds the dependency of a project', async ({ program }, { skip }) => {
+    skip(program === null, 'this Node is not on this machine');
+    const env = emptyMachine(mkdtempSync(join(folder, 'machine-')), program ?? '');
+    await works(await installInProject(spec, folder, env), env);
+  });
+
+  it.for([oldest, newest])("of $name installs the program with the README's line", async ({ program }, { skip }) => {
+    skip(program === null, 'this Node is not on this machine');
+    expect(readFileSync(join(root, 'README.md'), 'utf8')).toContain(installLine);
+    const at = mkdtempSync(join(folder, 'machine-'));
+    const prefix = join(at, 'prefix');
+    const env = emptyMachine(at, program ?? '');
+    await run('npm', ['config', 'set', 'prefix', prefix], { cwd: at, env });
+    await run('sh', ['-c', installLine.replace('git+URL', spec)], { cwd: at, env });
+    await works({ bin: join(prefix, 'bin', 'peer') }, env);
+  });
+
+  // Later versions of npm either build it or refuse all git repositories.
+  it.skipIf(oldest.program === null)(`of ${oldest.name} says how to install the program globally`, async () => {
+    const at = mkdtempSync(join(folder, 'machine-'));
+    const install = installGlobally([spec], at, emptyMachine(at, oldest.program ?? ''));
+    await expect(install).rejects.toThrow(installLine);
+    await expect(install).rejects.toThrow('npm ci && npm install -g --ignore-scripts "$(npm pack --silent)"');
+  });
+});

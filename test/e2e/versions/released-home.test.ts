@@ -1,0 +1,193 @@
+import { readdirSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, it } from 'vitest';
+import { whyNoSandbox } from '../../sandbox/support.ts';
+import { git, makeBareRepository } from '../../support/git/repository.ts';
+import { Mesh, type PeerProcess } from '../../support/mesh.ts';
+import { conversation, says, turn, uses } from '../../support/messages-api/script.ts';
+import { MessagesApi } from '../../support/messages-api/server.ts';
+import { freePort } from '../../support/network/free-port.ts';
+import { latestRelease, releasedProgram, releases, whyNotReleased } from '../../support/programs/other-programs.ts';
+import { packAs } from '../../support/programs/packages.ts';
+import { isLongRun } from '../../support/vitest/long-run.ts';
+import { waitFor } from '../../support/wait.ts';
+import { beginWork, cloneIn, commitSchedules, inClone } from '../person.ts';
+import { Scene, slug } from '../support.ts';
+
+/** The second release was the first with members and costs. */
+const updatingReleases = isLongRun ? releases.slice(1) : (['second', latestRelease] as const);
+
+it.skipIf(whyNotReleased !== null).each(updatingReleases)(
+  whyNotReleased ?? 'the %s release updates itself to this version, and members, costs and dismissals remain',
+  async (release) => {
+    const usage = { input: 100_000 };
+    await using api = await new MessagesApi(
+      conversation([turn([uses('bash', { command: 'echo 2 > a' })], { usage }), turn([says('Done.')])]),
+    ).start();
+    await using mesh = Mesh.empty();
+    const env = { PEER_MESH_KEY: undefined, ANTHROPIC_BASE_URL: api.url, ANTHROPIC_API_KEY: 'sk-ant-released' };
+    const args = ['--listen', '/ip4/127.0.0.1/tcp/0', '--no-mdns', '--executor', 'anthropic'];
+    const add = (name: string) => mesh.add({ name, args, env, program: releasedProgram(release) });
+    const [alpha, beta] = [add('alpha'), add('beta')];
+    await alpha.json(['init', '--name', 'home']);
+    await alpha.start();
+
+    const bare = makeBareRepository(join(mesh.folder, 'r.git'), { a: '1\n' });
+    const submit = async (prompt: string) =>
+      (await alpha.json<{ id: string }>(['submit', '--prompt', prompt, '--repo', bare])).id;
+    await alpha.done(await submit('Write 2'));
+    api.script = conversation([turn([says('It is right already.')], { usage })]);
+    const needless = await submit('Write 1');
+    await alpha.taskWhere(needless, 'it has failed', ({ state }) => state === 'failed');
+    await alpha.json(['dismiss', needless]);
+
+    await beta.json(['join', (await alpha.json<{ code: string }>(['invite'])).code]);
+    await mesh.makeWhole();
+    await alpha.json(['remove', 'beta']);
+    await beta.ended();
+
+    const before = await remembered(alpha, needless);
+    expect(before).toMatchObject({ members: { alpha: 'here', beta: 'removed' }, isDismissed: true });
+    expect(before.costs[0]?.costUsd).toBeGreaterThan(0);
+
+    await alpha.json(['update', await packAs(mesh.folder, '9.0.0')]);
+    expect(await remembered(alpha, needless)).toEqual(before);
+    await alpha.end('SIGTERM');
+    await alpha.start();
+    expect((await alpha.status()).peers).toMatchObject([{ name: 'alpha', version: '9.0.0' }]);
+    expect(await remembered(alpha, needless)).toEqual(before);
+  },
+);
+
+const dayMs = 24 * 3_600_000;
+
+const asksOnce = `
+grep -q 'The answer is' || { echo half >> parser.txt; echo 'Which client?'; exit 10; }
+echo rest >> parser.txt`;
+
+it.skipIf(whyNotReleased !== null)(
+  whyNotReleased ?? 'work that a person has handed over to the third release goes on after an update',
+  async () => {
+    const program = releasedProgram('third');
+    await using scene = await Scene.start([{ name: 'alpha', program }], asksOnce);
+    const alpha = scene.peer('alpha');
+    const clone = beginWork(cloneIn(scene.mesh.folder, scene));
+    // It exits with 1, because no other PC has a copy.
+    const handOver = async (issue: string) =>
+      (await alpha.cli(['submit', issue, '--here'], { cwd: clone })).stdout.trim();
+    const asking = await handOver('7');
+    await alpha.taskWhere(asking, 'it asks', ({ status }) => status === 'needs-answer');
+    await alpha.json(['pause']);
+    const untouched = await handOver('8');
+
+    await alpha.update();
+    for (const [issue, parser] of [
+      ['7', 'begun\nhalf\n'],
+      ['8', 'begun\n'],
+    ] as const) {
+      const other = cloneIn(scene.mesh.folder, scene, `clone-${issue}`);
+      await inClone(alpha, other)('checkout', issue);
+      const texts = ['lexer.txt', 'parser.txt'].map((file) => readFileSync(join(other, file), 'utf8'));
+      expect(texts).toEqual(['committed\n', parser]);
+    }
+    await alpha.json(['resume']);
+    await alpha.taskWhere(untouched, 'it asks', ({ status }) => status === 'needs-answer');
+    for (const issue of ['7', '8']) {
+      const { result } = await alpha.done((await inClone(alpha, clone)('answer', issue, 'The new one.')).stdout.trim());
+      const texts = ['lexer.txt', 'parser.txt'].map((file) => scene.fileAt(result?.commit ?? '', file));
+      expect(texts).toEqual(['committed\n', 'begun\nhalf\nrest\n']);
+    }
+  },
+);
+
+const whyNoCache = whyNotReleased ?? (await whyNoSandbox());
+
+it.skipIf(whyNoCache !== null)(
+  whyNoCache ?? "the third release's cache gives way to a base after an update",
+  async () => {
+    const start = { name: 'alpha', program: releasedProgram('third') };
+    await using scene = await Scene.start([start], 'cp node_modules/stamp stamp.txt');
+    addStampingInstall(scene);
+    const stampOf = async (issue: number): Promise<string> => {
+      const { result } = await scene.done('alpha', await scene.submit('alpha', issue));
+      return scene.fileAt(result?.commit ?? '', 'stamp.txt');
+    };
+    const installed = await stampOf(7);
+    expect(installed).toMatch(/^[\da-f-]{36}\n$/);
+    const kept = (): readonly string[] => readdirSync(join(scene.peer('alpha').home, 'downloads'));
+    const [cache = ''] = kept();
+    await scene.peer('alpha').update();
+    expect(await stampOf(8)).not.toBe(installed);
+    await waitFor('only the base is left', () => kept().length === 1 && !kept().includes(cache), kept);
+  },
+);
+
+const plansFirst = `
+case "$(cat)" in
+  *'Plan first'*) echo 'Copy the stamp.' ;;
+  *) cp node_modules/stamp stamp.txt ;;
+esac`;
+
+it.skipIf(whyNoCache !== null)(
+  whyNoCache ?? "the fourth release's waiting plan, schedule, sign-in and base all go on after an update",
+  async () => {
+    const page = `http://127.0.0.1:${await freePort()}`;
+    const start = { name: 'alpha', args: ['--http', new URL(page).host], program: releasedProgram('fourth') };
+    // The watch and the schedule begin days ago, so that one slot is due.
+    let lagMs = 10 * dayMs;
+    await using scene = await Scene.start([start], plansFirst, { now: () => Date.now() - lagMs });
+    const alpha = scene.peer('alpha');
+    addStampingInstall(scene);
+    const clone = cloneIn(scene.mesh.folder, scene);
+    const hour = new Date(Date.now() - dayMs / 2).getUTCHours();
+    commitSchedules(clone, Date.now() - 5 * dayMs, { 'stamp.md': `---\ncron: 0 ${hour} * * *\n---\nCopy the stamp\n` });
+    git(clone, 'push', '--quiet', scene.bare, 'HEAD:main');
+    await alpha.json(['watch', '--repo', slug]);
+    lagMs = 0;
+    const scheduled = await waitFor('the schedule has run', async () =>
+      (await alpha.status()).tasks.find(({ result }) => result !== null),
+    );
+    const { id: planned } = await alpha.json<{ id: string }>(['submit', '7', '--repo', slug, '--plan']);
+    await alpha.taskWhere(planned, 'the plan waits', ({ status }) => status === 'needs-answer');
+    const { url } = await alpha.json<{ url: string }>(['status', '--link', '--write']);
+    const body = new URLSearchParams({ code: /[\w-]+$/.exec(url)?.[0] ?? '' });
+    const signIn = await fetch(`${page}/sign-in`, { method: 'POST', body, headers: { origin: page } });
+    const { key } = (await signIn.json()) as { key: string };
+    const [cookie = ''] = signIn.headers.get('set-cookie')?.split(';') ?? [];
+
+    await alpha.update();
+    expect(await alpha.task(planned)).toMatchObject({ status: 'needs-answer', plan: 'Copy the stamp.' });
+    const approval = await fetch(`${page}/api/tasks/${planned}/retry`, {
+      method: 'POST',
+      body: JSON.stringify({ approve: true }),
+      headers: { origin: page, cookie, authorization: `Bearer ${key}`, 'content-type': 'application/json' },
+    });
+    const reply = (await approval.json()) as { task: string };
+    expect(approval.ok, JSON.stringify(reply)).toBe(true);
+    const { result } = await alpha.done(reply.task);
+    const [stamp, earlierStamp] = [result, scheduled.result].map((one) => scene.fileAt(one?.commit ?? '', 'stamp.txt'));
+    expect(stamp).toBe(earlierStamp);
+    const watches = async () => (await alpha.cli(['watch'])).stdout;
+    const rests = `rests while #${scheduled.result?.pullRequest?.number} is open`;
+    await waitFor('the schedule is known', async () => (await watches()).includes(rests), watches);
+    expect((await alpha.status()).tasks.filter(({ key }) => key === scheduled.key)).toHaveLength(1);
+  },
+);
+
+/** Each install leaves another stamp. */
+function addStampingInstall(scene: Scene): void {
+  const postinstall = 'mkdir -p node_modules && node -p "crypto.randomUUID()" > node_modules/stamp';
+  scene.push('main', '.gitignore', 'node_modules\n');
+  scene.push('main', '.npmrc', 'offline=true\n');
+  scene.push('main', 'package.json', JSON.stringify({ scripts: { postinstall }, dependencies: { own: 'file:.' } }));
+}
+
+async function remembered(peer: PeerProcess, dismissed: string) {
+  const { members } = await peer.json<{ members: { name: string; state: string }[] }>(['members']);
+  const { costs } = await peer.json<{ costs: { costUsd: number }[] }>(['cost']);
+  return {
+    members: Object.fromEntries(members.map(({ name, state }) => [name, state])),
+    costs,
+    isDismissed: (await peer.task(dismissed)).dismissed,
+  };
+}

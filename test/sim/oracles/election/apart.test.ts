@@ -1,0 +1,42 @@
+import { describe, expect, it } from 'vitest';
+import { enterGeneration, initialState } from '../../../../src/protocol/state.ts';
+import type { Observation } from '../../observers/observation.ts';
+import { accepts, found, generation, names, recorded, starts, task, versionOf } from '../histories.ts';
+
+describe('I14 (a worker does not lead its own task)', () => {
+  const up = names.map((peer): Observation => ({ at: 0, peer, type: 'peer', change: 'started', leases: 0 }));
+  const { ballot } = versionOf(1, 0);
+  const leads: Observation = { at: 1, peer: 'alpha', type: 'lease', task: task.id, change: 'won', ballot };
+  const works: readonly Observation[] = [
+    { ...starts('alpha', 1), at: 60_000 },
+    { ...recorded(), at: 63_000 },
+  ];
+  const moved: Observation = {
+    at: 2,
+    peer: 'alpha',
+    type: 'generation',
+    task: task.id,
+    generation: generation(['alpha']),
+  };
+
+  it('is violated by a worker that keeps leading its task, although another elector is up', () => {
+    expect(found(recorded(), ...up, leads, ...works)).toContain('I14');
+    expect(found(recorded(), ...up, leads, moved, ...works)).not.toContain('I14');
+  });
+
+  it('does not count a worker of one copy that leads the other', () => {
+    const initial = enterGeneration(initialState, generation(names, { forced: true }));
+    const copy = accepts('alpha', versionOf(1, 0), initial, { initial });
+    expect(found(recorded(), ...up, leads, copy, ...works)).not.toContain('I14');
+  });
+
+  it('considers the latest electors, even if another peer receives the old record later', () => {
+    expect(found(recorded(), ...up, leads, moved, recorded(), ...works)).not.toContain('I14');
+  });
+
+  it('considers the electors of the copy that goes on, even if a peer joins those of the other copy later', () => {
+    const other: Observation = { ...moved, generation: generation(names) };
+    const latest: Observation = { ...moved, generation: generation(['alpha'], { number: 2 }) };
+    expect(found(recorded(), ...up, leads, latest, other, ...works)).not.toContain('I14');
+  });
+});

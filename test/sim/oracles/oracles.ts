@@ -1,0 +1,108 @@
+import type { TaskId } from '../../../src/protocol/values/ids.ts';
+import type { Observation, Observer } from '../observers/observation.ts';
+import type { Violation } from '../result.ts';
+import { peerIdOf, type World } from '../world.ts';
+import { TakenOverAlone } from './election/alone.ts';
+import { LeadersApart } from './election/apart.ts';
+import { OneLeader } from './election/lease.ts';
+import { GrowingRegisters } from './election/registers.ts';
+import { ShutOut } from './members/members.ts';
+import { TrueAccounts } from './money/accounts.ts';
+import { WithinFunds } from './money/funds.ts';
+import { Electorates, type Finding, type IdOf } from './oracle.ts';
+import { DuplicatesEnd } from './results/duplicates.ts';
+import { EndsAreFinal } from './results/ends.ts';
+import { ForgeFence } from './results/forge.ts';
+import { OneGrant } from './results/grants.ts';
+import { RoundsGoOn } from './results/rounds.ts';
+import { OneOfTwins } from './results/twins.ts';
+import { QuorateAttempts, WithinCapacity } from './scheduling/attempts.ts';
+import { FewOpenTasks } from './scheduling/crowds.ts';
+import { StartsInOrder } from './scheduling/order.ts';
+import { Progress } from './scheduling/progress.ts';
+import { PromptStarts } from './scheduling/prompt.ts';
+import { AgreedWatches } from './watches.ts';
+import { NewestCheckpoint } from './work/checkpoints.ts';
+import { HeardNotes } from './work/notes.ts';
+import { AnsweredQuestions } from './work/questions.ts';
+import { KeptForRetries } from './work/retries.ts';
+
+/** After the first violation many others follow, but the first ones show the cause. */
+const mostFindings = 20;
+
+/** All oracles together, I1 to I22. I18 and I19 need a run without faults. */
+export class Judge implements Observer {
+  readonly findings: Finding[] = [];
+  readonly registers: GrowingRegisters;
+  readonly #electorates = new Electorates();
+  readonly #exempt: readonly string[];
+  readonly #progress: Progress;
+  readonly #oracles: readonly Observer[];
+
+  constructor(idOf: IdOf = peerIdOf, isPeaceful = false, exempt: readonly string[] = []) {
+    this.#exempt = exempt;
+    const report = (finding: Finding): void => this.#note(finding);
+    this.registers = new GrowingRegisters(report, this.#electorates);
+    this.#progress = new Progress(report);
+    this.#oracles = [
+      this.#electorates,
+      new OneLeader(report),
+      this.registers,
+      new ForgeFence(report),
+      new OneOfTwins(report, idOf),
+      this.#progress,
+      new DuplicatesEnd(report),
+      new QuorateAttempts(report, this.registers, idOf),
+      new WithinCapacity(report),
+      new EndsAreFinal(report, this.#electorates),
+      new RoundsGoOn(report),
+      new OneGrant(report),
+      new NewestCheckpoint(report, this.registers, this.#electorates),
+      new KeptForRetries(report, this.#electorates, idOf),
+      new AnsweredQuestions(report, idOf),
+      new HeardNotes(report, idOf),
+      new WithinFunds(report),
+      new LeadersApart(report, idOf, this.#electorates),
+      new AgreedWatches(report, idOf),
+      new FewOpenTasks(report, idOf),
+      new ShutOut(report),
+      new TakenOverAlone(report, idOf),
+      new TrueAccounts(report, this.registers, this.#electorates),
+      ...(isPeaceful ? [new PromptStarts(report), new StartsInOrder(report)] : []),
+    ];
+  }
+
+  see(observation: Observation): void {
+    for (const oracle of this.#oracles) oracle.see(observation);
+  }
+
+  get violations(): readonly Violation[] {
+    return this.findings.map(({ invariant, at, task, text }) => ({
+      invariant,
+      atMs: Math.round(at),
+      text: task === null ? text : `task ${task.slice(0, 8)}: ${text}`,
+    }));
+  }
+
+  get acknowledged(): ReadonlySet<TaskId> {
+    return this.#progress.acknowledged;
+  }
+
+  /** The task of the first finding. */
+  get suspect(): TaskId | null {
+    return this.findings[0]?.task ?? null;
+  }
+
+  #note(finding: Finding): void {
+    if (this.#exempt.includes(finding.invariant)) return;
+    if (this.#electorates.isExempt(finding.invariant, finding.task) || this.findings.length >= mostFindings) return;
+    this.findings.push(finding);
+  }
+}
+
+/** The violations in a recorded run of the world so far. Empty if every invariant held. */
+export function violations(world: World): readonly string[] {
+  const judge = new Judge();
+  for (const observation of world.observed) judge.see(observation);
+  return judge.violations.map(({ invariant, atMs, text }) => `${invariant} at ${atMs}: ${text}`);
+}

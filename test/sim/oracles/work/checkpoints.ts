@@ -1,0 +1,83 @@
+import { majorityOf } from '../../../../src/election/majority.ts';
+import type { SavedWork } from '../../../../src/protocol/checkpoint.ts';
+import { isNewerCheckpoint } from '../../../../src/protocol/checkpoint.ts';
+import { generationOf } from '../../../../src/protocol/generation.ts';
+import type { Task } from '../../../../src/protocol/record.ts';
+import { AttemptLimits, type AttemptRecord } from '../../../../src/protocol/state.ts';
+import type { BlobId, PeerId, TaskId } from '../../../../src/protocol/values/ids.ts';
+import type { Observation, ObservationOf, Observer } from '../../observers/observation.ts';
+import { peerIdOf } from '../../world.ts';
+import type { GrowingRegisters } from '../election/registers.ts';
+import type { Electorates, Report } from '../oracle.ts';
+
+/**
+ * I10: an attempt continues from the newest checkpoint committed before it, and a majority of the electors has had that
+ * checkpoint on disk. No attempt starts after the number of lapses in a row that ends a task.
+ */
+export class NewestCheckpoint implements Observer {
+  readonly #report: Report;
+  readonly #registers: GrowingRegisters;
+  readonly #electorates: Electorates;
+  readonly #tasks = new Map<TaskId, Task>();
+  readonly #keepers = new Map<BlobId, Set<PeerId>>();
+
+  constructor(report: Report, registers: GrowingRegisters, electorates: Electorates) {
+    this.#report = report;
+    this.#registers = registers;
+    this.#electorates = electorates;
+  }
+
+  see(observation: Observation): void {
+    if (observation.type === 'record') {
+      this.#tasks.set(observation.task.id, observation.task);
+    } else if (observation.type === 'checkpoint-kept') {
+      const keepers = this.#keepers.get(observation.blob) ?? new Set();
+      this.#keepers.set(observation.blob, keepers.add(peerIdOf(observation.peer)));
+    } else if (observation.type === 'agent-started') {
+      const wrong = this.#wrongWith(observation);
+      if (wrong !== null)
+        this.#report({ invariant: 'I10', at: observation.at, task: observation.job.task.id, text: wrong });
+    }
+  }
+
+  #wrongWith({ peer, job }: ObservationOf<'agent-started'>): string | null {
+    const { task, attempt, saved } = job;
+    const states = this.#registers.committed(task.id);
+    // The saved work of an earlier round is older than anything in this one.
+    const checkpoint = saved?.task === task.id ? saved.checkpoint : null;
+    const name = `attempt ${attempt} of ${peer}`;
+    const missed = states.find(
+      (state) =>
+        state.attemptsStarted < attempt && state.checkpoint !== null && isNewerCheckpoint(state.checkpoint, checkpoint),
+    );
+    // After a fork, each copy of a task has its own checkpoints.
+    if (missed !== undefined && !this.#electorates.mayFork(task.id))
+      return `${name} continues from ${checkpoint?.blob.slice(-6) ?? 'nothing'}, not from ${missed.checkpoint?.blob.slice(-6)}`;
+    const assigned = states.find(({ attemptsStarted }) => attemptsStarted === attempt);
+    const lapses = assigned === undefined ? 0 : lapsesInRow(assigned.attempts);
+    if (lapses >= AttemptLimits.maxLapses) return `${name} starts after ${lapses} lapses in a row`;
+    if (saved !== null && !this.#wasWithMajority(saved))
+      return `${name} continues from ${saved.checkpoint.blob.slice(-6)}, which no majority ever had`;
+    return null;
+  }
+
+  #wasWithMajority({ task: id, checkpoint }: SavedWork): boolean {
+    const keepers = this.#keepers.get(checkpoint.blob) ?? new Set();
+    const task = this.#tasks.get(id);
+    if (task === undefined) return false;
+    return this.#registers.committed(id).some((state) => {
+      const { electorate } = generationOf(task, state);
+      return electorate.filter((peer) => keepers.has(peer)).length >= majorityOf(electorate.length);
+    });
+  }
+}
+
+/** Counts the lapses before the last attempt, back to one that saved a checkpoint. */
+function lapsesInRow(attempts: readonly AttemptRecord[]): number {
+  let lapses = 0;
+  for (const { outcome, checkpoints } of attempts.slice(0, -1).reverse()) {
+    if (outcome?.type === 'lapsed') lapses += 1;
+    if (checkpoints.length > 0) break;
+  }
+  return lapses;
+}

@@ -1,0 +1,37 @@
+import type { CoreConfig } from '../../../src/peer/core/step/io.ts';
+import type { HostId } from '../../../src/protocol/values/ids.ts';
+import { openedMembers } from '../network/opened.ts';
+import type { DriverParts } from './driver.ts';
+import type { Node } from './node.ts';
+
+/** What the live peer reads from its settings. */
+export function configOf(
+  { spec, id, incarnation, mesh }: Node,
+  { timing, random, agents }: Pick<DriverParts, 'timing' | 'random' | 'agents'>,
+): CoreConfig {
+  return {
+    self: id,
+    incarnation,
+    role: spec.role ?? 'peer',
+    name: spec.called ?? spec.name,
+    host: `host-${spec.name}` as HostId,
+    version: '0.0.0',
+    specialties: spec.specialties ?? ['general'],
+    capacity: spec.capacity ?? 1,
+    executor: {
+      ...(spec.agents?.[0] ?? { name: 'script', account: spec.account ?? null }),
+      next: spec.agents?.slice(1) ?? [],
+    },
+    noGitHub: spec.noGitHub,
+    budgets: { dailyUsd: spec.dailyUsd ?? null, meshDailyUsd: spec.meshDailyUsd ?? null },
+    timing,
+    openTasks: spec.openTasks,
+    ...(spec.onlyAsked && { onlyAsked: true }),
+    ...(spec.endedKept !== undefined && { endedKept: spec.endedKept }),
+    mesh: { key: mesh.key, members: openedMembers(mesh.members) },
+    addresses: () => [`/memory/${spec.name}`],
+    sign: () => new Uint8Array(64),
+    random: random(`core ${spec.name} ${incarnation}`).next,
+    fitness: (repository) => agents.fitness(spec.name, repository),
+  };
+}

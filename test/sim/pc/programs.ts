@@ -1,0 +1,198 @@
+import { join } from 'node:path';
+import { pathToFileURL } from 'node:url';
+import { Core } from '../../../src/peer/core/core.ts';
+import type { CoreConfig, ReceivedGossip } from '../../../src/peer/core/step/io.ts';
+import type { StoredRegister } from '../../../src/peer/core/step/stored.ts';
+import type { CoreView } from '../../../src/peer/core/view.ts';
+import type { AgentReport } from '../../../src/protocol/agent.ts';
+import { decodeGossip, decodeHello } from '../../../src/protocol/codec.ts';
+import type { Hello } from '../../../src/protocol/mesh/hello.ts';
+import type { MembershipStatus } from '../../../src/protocol/mesh/member.ts';
+import type { Gossip } from '../../../src/protocol/messages.ts';
+import { type SignedRecord, type Task, verifyTask } from '../../../src/protocol/record.ts';
+import type { TaskState } from '../../../src/protocol/state.ts';
+import { decodeCbor, encodeCbor } from '../../../src/protocol/values/cbor.ts';
+import type { Now, PeerId, TaskId } from '../../../src/protocol/values/ids.ts';
+import { decodeFrame, frameDecoderOf } from '../../support/network/frames.ts';
+import type { Release } from '../../support/programs/other-programs.ts';
+import { aboutNow, type Incoming, openedMembers } from '../network/opened.ts';
+import type { Outgoing } from '../observers/records.ts';
+import type { OtherVersion } from '../result.ts';
+
+/** A version of the product: its core, and what it reads and writes. */
+export interface Program {
+  readonly Core: typeof Core;
+  readonly toBytes: (value: unknown) => Uint8Array;
+  readonly decodeFrame: typeof decodeFrame;
+  readonly decodeGossip: typeof decodeGossip;
+  readonly decodeHello: typeof decodeHello;
+  readonly openTask: typeof verifyTask;
+  /** What it makes of an agent's report. */
+  readonly report?: (report: AgentReport) => AgentReport;
+  /** Inputs, commands and checks that it does not have. */
+  readonly lacks: readonly string[];
+}
+
+export const today: Program = {
+  Core,
+  toBytes: encodeCbor,
+  decodeFrame,
+  decodeGossip,
+  decodeHello,
+  openTask: verifyTask,
+  lacks: [],
+};
+
+export const releaseOf = {
+  released: 'first',
+  'second-release': 'second',
+  'third-release': 'third',
+  'fourth-release': 'fourth',
+  'fifth-release': 'fifth',
+} as const;
+
+const loaded = new Map<OtherVersion, Program>();
+
+/** Must be called before a run with this version. @throws if this clone lacks the released one. */
+export async function load(version: OtherVersion | undefined): Promise<void> {
+  if (version !== undefined) loaded.set(version, version === 'later' ? later : await released(releaseOf[version]));
+}
+
+export function programOf(version: OtherVersion): Program {
+  const program = loaded.get(version);
+  if (program === undefined) throw new Error(`the ${version} version is not loaded`);
+  return program;
+}
+
+const lacking: Readonly<Record<Release, readonly string[]>> = {
+  first: ['note', 'incompatible-peer', 'sender of a copy', 'admit', 'remove-member', 'kept sessions'],
+  second: ['kept sessions'],
+  third: ['kept sessions'],
+  fourth: [],
+  fifth: [],
+};
+
+async function released(release: Release): Promise<Program> {
+  const { releasedFolder, whyNotReleased } = await import('../../support/programs/other-programs.ts');
+  if (whyNotReleased !== null) throw new Error(whyNotReleased);
+  const parts = ['peer/core/core.ts', 'protocol/codec.ts', 'protocol/record.ts', 'protocol/timing.ts'].map(
+    (file) => import(pathToFileURL(join(releasedFolder(release), 'src', file)).href),
+  );
+  const exports = Object.assign({}, ...(await Promise.all(parts)));
+  const hasOldNames = release === 'first' || release === 'second';
+  const renamed = hasOldNames ? { Core: withCurrentNames(exports) } : { openTask: exports.verifyTask };
+  // Older releases bring their own `decodeFrame`.
+  return { decodeFrame: frameDecoderOf(exports), ...exports, ...renamed, toBytes: encodeCbor, lacks: lacking[release] };
+}
+
+interface ReleasedCore {
+  leads(task: TaskId, now: Now): boolean;
+  standing?: Core['membershipStatusOf'];
+  view(now: Now): {
+    keepsWork(task: TaskId): boolean;
+    takesCopy?: CoreView['acceptsCheckpoint'];
+    fate?: CoreView['retentionStatus'];
+  };
+}
+
+interface ReleasedExports {
+  readonly Core: new (config: object, ...state: readonly unknown[]) => ReleasedCore;
+  readonly defaultTiming: object;
+}
+
+/** The simulator calls a core by today's names. An older core keeps its own timing, apart from the length of a day. */
+const withCurrentNames = ({ Core: Released, defaultTiming }: ReleasedExports) =>
+  class extends Released {
+    constructor(config: CoreConfig, ...state: readonly unknown[]) {
+      const timing = { ...defaultTiming, budgetDayMs: config.timing.budgetDayMs };
+      super({ ...config, aptitude: config.fitness, timing }, ...state);
+    }
+
+    isLeaderOf(task: TaskId, now: Now): boolean {
+      return this.leads(task, now);
+    }
+
+    /** The oldest release has no member list, and lets every peer in. */
+    membershipStatusOf(peer: PeerId): MembershipStatus {
+      return this.standing?.(peer) ?? 'member';
+    }
+
+    override view(now: Now) {
+      const view = super.view(now);
+      return Object.assign(view, {
+        needsCheckpoints: view.keepsWork,
+        acceptsCheckpoint: view.takesCopy,
+        retentionStatus: view.fate,
+      });
+    }
+  };
+
+type Fields = Readonly<Record<string, unknown>>;
+
+/** Its agents' failures have an outcome of their own. In its memory they are failures with this reason. */
+const postponed = 'postponed';
+
+const later: Program = {
+  ...today,
+  report: (report) => (report.type === 'failed' && !report.final ? { ...report, reason: postponed } : report),
+  toBytes: (value) =>
+    encodeCbor(
+      changed(value, (one) => (one.reason === postponed && one.type === 'failed' ? { ...one, type: postponed } : one)),
+    ),
+  decodeFrame: (bytes, now) => decodeFrame(fromLater(bytes), now),
+  decodeGossip: (bytes, now) => decodeGossip(fromLater(bytes), now),
+};
+
+const fromLater = (bytes: Uint8Array): Uint8Array =>
+  encodeCbor(changed(decodeCbor(bytes), (one) => (one.type === postponed ? { ...one, type: 'failed' } : one)));
+
+/** Applies a change to every object in a value, from the outside in. */
+function changed(value: unknown, change: (value: Fields) => Fields): unknown {
+  if (Array.isArray(value)) return value.map((one) => changed(one, change));
+  if (typeof value !== 'object' || value === null || value instanceof Uint8Array) return value;
+  return Object.fromEntries(Object.entries(change(value as Fields)).map(([name, one]) => [name, changed(one, change)]));
+}
+
+// ── what a peer with another version makes of what it gets; null if it ignores that ──────────────────────────────────
+
+export function readMessage(message: Outgoing, from: Program, to: Program): Incoming | null {
+  const frame = to.decodeFrame(from.toBytes([message]), aboutNow);
+  const [read] = frame.ok ? frame.value.messages : [];
+  if (read === undefined || read.type === 'log-query' || read.type === 'log-piece') return null;
+  if (read.type === 'members') return { ...read, members: openedMembers(read.members) };
+  return read.type === 'task' ? taskIn(read.record, to) : read;
+}
+
+export function readGossip(gossip: Gossip, from: Program, to: Program): ReceivedGossip | null {
+  const read = to.decodeGossip(from.toBytes(gossip), aboutNow);
+  if (!read.ok) return null;
+  return read.value.type === 'task' ? taskIn(read.value.record, to) : read.value;
+}
+
+export function readHello(hello: Hello, from: Program, to: Program): Hello | null {
+  const read = to.decodeHello(from.toBytes(hello), aboutNow);
+  return read.ok ? read.value : null;
+}
+
+function taskIn(record: SignedRecord, to: Program): { readonly type: 'task'; readonly task: Task } | null {
+  const task = to.openTask(record, () => true);
+  return 'invalid' in task ? null : { type: 'task', task };
+}
+
+/**
+ * Within one version, peers pass on values by reference, and the oracles compare references. This gives them one object
+ * for all values of a register that have equal bytes, whichever program stores them.
+ */
+export class SeenValues {
+  readonly #known = new Map<string, TaskState>();
+
+  seen(task: TaskId, register: StoredRegister, program: Program): StoredRegister {
+    const { accepted, initial } = register;
+    if (accepted === null) return register;
+    const bytes = Buffer.from(program.toBytes(accepted.value)).toString('latin1');
+    const key = [task, initial?.generation?.id, bytes].join(' ');
+    const value = this.#known.get(key) ?? accepted.value;
+    this.#known.set(key, value);
+    return { ...register, accepted: { ...accepted, value } };
+  }
+}

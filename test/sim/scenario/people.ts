@@ -1,0 +1,192 @@
+import type { Command } from '../../../src/peer/core/step/io.ts';
+import type { Job } from '../../../src/protocol/agent.ts';
+import type { Draft, Repository, TaskSource } from '../../../src/protocol/record.ts';
+import { type TaskId, type TaskKey, wallMs } from '../../../src/protocol/values/ids.ts';
+import { Priorities } from '../../../src/protocol/values/names.ts';
+import { promptKey } from '../../../src/protocol/values/task-key.ts';
+import type { Observation, Observer } from '../observers/observation.ts';
+import type { Clockwork } from '../queue.ts';
+import type { Random } from '../random.ts';
+import type { World } from '../world.ts';
+import type { PeopleTraits } from './profile.ts';
+
+/** What people need from the mesh. */
+export interface PeoplesMesh extends Pick<World, 'names' | 'nowMs' | 'isRunning' | 'tasks'> {
+  readonly queue: Clockwork;
+  command(name: string, command: Command): void;
+}
+
+export interface Plan {
+  readonly tasks: number;
+  readonly durationMs: number;
+  readonly specialties: readonly string[];
+  readonly traits: PeopleTraits;
+}
+
+/** Nobody submits in the last part of a run, so that every task meets some faults. */
+const submittingShare = 0.85;
+const repositories = ['shop', 'site', 'tools'] as const;
+/** The share of tasks that end in a branch without a pull request. */
+const plainShare = 0.15;
+const mostAskedAgain = 3;
+const budgetUsd = [0.05, 5] as const;
+/** How long people wait before they retry a failed task, or answer its question. */
+const thinkMs = [1_000, 240_000] as const;
+/** The time from the first answer to that of a second person, unless both answer at the same moment. */
+const secondMs = [1, 120_000] as const;
+
+/** When they say something, counted from the start of an agent, and how many PCs hand that in. */
+const noteMs = [1, 60_000] as const;
+const mostTellers = 3;
+
+/** What people ask of the mesh, on any PC. */
+export class People implements Observer {
+  readonly #world: PeoplesMesh;
+  readonly #random: Random;
+  readonly #plan: Plan;
+  readonly #tasks: TaskId[] = [];
+  readonly #drafts: Draft[] = [];
+  readonly #failed = new Set<TaskId>();
+
+  constructor(world: PeoplesMesh, random: Random, plan: Plan) {
+    this.#world = world;
+    this.#random = random;
+    this.#plan = plan;
+  }
+
+  begin(): void {
+    const { tasks, durationMs, traits } = this.#plan;
+    const lastMs = durationMs * submittingShare;
+    for (let number = 1; number <= tasks; number += 1) {
+      const draft = this.#draft(number);
+      this.#drafts.push(draft);
+      const atMs = this.#random.between(0, lastMs);
+      this.#at(atMs, (name) => this.#submit(name, draft, false));
+      if (this.#random.chance(traits.twins)) {
+        const laterMs = this.#random.chance(0.5) ? 0 : this.#random.magnitude(1, 10_000);
+        this.#at(atMs + laterMs, (name) => this.#submit(name, draft, false));
+      }
+      if (this.#random.chance(traits.again))
+        this.#at(this.#random.between(atMs, lastMs), (name) => this.#submit(name, draft, true));
+      if (this.#random.chance(traits.cancels))
+        this.#at(this.#random.between(atMs, durationMs), (name) => this.#cancel(name));
+      if (this.#random.chance(traits.adopts))
+        this.#at(this.#random.between(atMs, durationMs), (name) => this.#adopt(name));
+    }
+  }
+
+  /** A month later, some people look at their old tasks, and some submit them again. */
+  askAgain(): void {
+    for (const draft of this.#random.shuffled(this.#drafts).slice(0, mostAskedAgain))
+      this.#at(this.#world.nowMs, (name) => this.#submit(name, draft, this.#random.chance(0.5)));
+  }
+
+  see(observation: Observation): void {
+    if (observation.type === 'record' && !this.#tasks.includes(observation.task.id))
+      this.#tasks.push(observation.task.id);
+    if (observation.type === 'agent-started') this.#onWork(observation.job);
+    if (observation.type !== 'told-end' || observation.state.phase.name !== 'failed') return;
+    const { task, state } = observation;
+    if (this.#failed.has(task)) return;
+    this.#failed.add(task);
+    if (state.phase.question === undefined) this.#onFailed(task);
+    else this.#onQuestion(task);
+  }
+
+  /** Some people say more about a task when they see that an agent works on it. */
+  #onWork({ run, task }: Job): void {
+    const random = this.#random.fork(`note ${run}`);
+    if (!random.chance(this.#plan.traits.notes)) return;
+    const atMs = this.#world.nowMs + random.magnitude(...noteMs);
+    const note = {
+      key: `note-${random.next().toString(36).slice(2, 12)}`,
+      by: 'ann',
+      at: wallMs(1),
+      text: 'The left one.',
+    };
+    for (let tellers = Math.ceil(random.next() * mostTellers); tellers > 0; tellers -= 1)
+      this.#at(atMs, (name) => this.#world.command(name, { type: 'note', task: task.id, note }));
+  }
+
+  /** Some people fix the cause and retry the task. */
+  #onFailed(task: TaskId): void {
+    const random = this.#random.fork(`retry ${task}`);
+    const atMs = this.#world.nowMs + random.magnitude(...thinkMs);
+    if (random.chance(this.#plan.traits.retries)) this.#retry(atMs, { task });
+  }
+
+  /** Most questions are answered at some time. A second person may answer as well, or retry without an answer. */
+  #onQuestion(task: TaskId): void {
+    const { answers, secondAnswers } = this.#plan.traits;
+    const random = this.#random.fork(`answer ${task}`);
+    const atMs = this.#world.nowMs + random.magnitude(...thinkMs);
+    if (!random.chance(answers)) return;
+    this.#retry(atMs, { task, answer: 'The left one.' });
+    if (!random.chance(secondAnswers)) return;
+    const laterMs = random.chance(0.5) ? 0 : random.magnitude(...secondMs);
+    this.#retry(atMs + laterMs, random.chance(0.8) ? { task, answer: 'The right one.' } : { task });
+  }
+
+  /** Nobody retries a task once the faults have ended. */
+  #retry(atMs: number, what: Omit<Extract<Command, { type: 'retry' }>, 'type'>): void {
+    if (atMs <= this.#plan.durationMs) this.#at(atMs, (name) => this.#world.command(name, { type: 'retry', ...what }));
+  }
+
+  #at(atMs: number, act: (name: string) => void): void {
+    this.#world.queue.after(atMs - this.#world.nowMs, () => {
+      const running = this.#world.names.filter((name) => this.#world.isRunning(name));
+      if (running.length > 0) act(this.#random.pick(running));
+    });
+  }
+
+  #submit(name: string, draft: Draft, again: boolean): void {
+    this.#world.command(name, { type: 'submit', draft, again });
+  }
+
+  #cancel(name: string): void {
+    const task = this.#tasks.at(-1);
+    if (task !== undefined) this.#world.command(name, { type: 'cancel', task, reason: 'enough' });
+  }
+
+  /** Adopts a task that cannot make progress, as far as this peer can see. Any other is refused. */
+  #adopt(name: string): void {
+    const waiting = this.#world.tasks(name).find(({ stalled }) => stalled?.type === 'unreachable');
+    const task = waiting?.task.id ?? this.#tasks.at(-1);
+    if (task !== undefined) this.#world.command(name, { type: 'adopt', task });
+  }
+
+  #draft(number: number): Draft {
+    const isPlain = this.#random.chance(plainShare);
+    const name = this.#random.pick(repositories);
+    const repository: Repository = isPlain
+      ? { type: 'git', url: `https://git.test/${name}.git` }
+      : { type: 'github', owner: 'acme', name };
+    const url = `https://forge.test/acme/${name}/issues/${number}`;
+    const source: TaskSource = isPlain ? { type: 'prompt' } : { type: 'issue', number, url, author: 'ann', labels: [] };
+    return {
+      key: isPlain ? promptKey(`${number}`) : (`github:acme/${name}#${number}` as TaskKey),
+      title: `Task ${number}`,
+      prompt: 'Fix what is broken.',
+      source,
+      repository,
+      base: null,
+      path: null,
+      verify: null,
+      requires: this.#requires(),
+      priority: this.#random.pick(Priorities),
+      limits: { wallMs: 3_600_000, idleMs: 600_000, budgetUsd: this.#budget() },
+    };
+  }
+
+  #budget(): number | null {
+    return this.#random.chance(this.#plan.traits.budgets) ? this.#random.magnitude(...budgetUsd) : null;
+  }
+
+  #requires(): Draft['requires'] {
+    const { specialties } = this.#plan;
+    const isExplicit = this.#random.chance(0.1);
+    if (specialties.length === 0 || this.#random.chance(0.5))
+      return { specialties: [], explicit: false, reason: 'nothing is required' };
+    return { specialties: [this.#random.pick(specialties)], explicit: isExplicit, reason: 'by its words' };
+  }
+}
