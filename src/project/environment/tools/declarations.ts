@@ -78,6 +78,22 @@ const inMise =
     return declare(valueAt(entry, ['version']) ?? entry);
   };
 
+const dependencyFiles = [
+  'requirements.txt',
+  ...['base', 'dev', 'local', 'test'].flatMap((name) => [`requirements-${name}.txt`, `requirements/${name}.txt`]),
+  'pyproject.toml',
+];
+
+/** The files in which a project depends on a database driver that compiles against a client library. */
+export function driverFiles(pythonPackage: string, gem: string): readonly DeclaringFile[] {
+  const mentions = (pattern: string) => (text: string) => (new RegExp(pattern, 'im').test(text) ? {} : null);
+  const readPython = mentions(`^(?:[ \\t]*|[^#\\n]*["'])${pythonPackage}(?![\\w.-])`);
+  return [
+    ...dependencyFiles.map((name): DeclaringFile => [name, readPython]),
+    ['Gemfile', mentions(`^[ \\t]*gem[ (]+["']${gem}["']`)],
+  ];
+}
+
 const miseFiles = ['mise.toml', '.mise.toml', '.config/mise.toml', '.config/mise/config.toml', '.mise/config.toml'];
 
 /** The files of mise and asdf, in which a tool may have several names. */

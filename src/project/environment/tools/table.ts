@@ -1,6 +1,7 @@
 import { join } from 'node:path';
 import {
   type DeclaringFile,
+  driverFiles,
   enforced,
   inJson,
   inToml,
@@ -24,6 +25,8 @@ export const toolNames = [
   'uv',
   'poetry',
   'pdm',
+  'libpq',
+  'libmysqlclient',
 ] as const;
 export type ToolName = (typeof toolNames)[number];
 
@@ -286,5 +289,34 @@ export const tools: Readonly<Record<ToolName, Tool>> = {
     ownPython: '3.12',
     onlyPrograms: ['pdm'],
     variables: () => ({ PDM_CHECK_UPDATE: 'false' }),
+  },
+  // GitHub's runners have the headers of these two, so no workflow mentions them.
+  libpq: {
+    title: 'libpq',
+    versionCommand: ['pg_config', '--version'],
+    lineLength: 1,
+    files: driverFiles('psycopg2', 'pg'),
+    actions: {},
+    managerFolders: [],
+    packageName: 'libpq',
+    onlyPrograms: ['pg_config'],
+    // psycopg2 does not record where it has found the library.
+    variables: (prefix) => ({ LDFLAGS: `-Wl,-rpath,${prefix}/lib` }),
+  },
+  libmysqlclient: {
+    title: 'libmysqlclient',
+    versionCommand: ['mysql_config', '--version'],
+    lineLength: 1,
+    files: driverFiles('mysqlclient', 'mysql2'),
+    actions: {},
+    managerFolders: [],
+    packageName: 'mysql-devel',
+    // Version 9 lacks `mysql_native_password`, with which MariaDB's users log in.
+    establishedLine: '8',
+    onlyPrograms: ['mysql_config'],
+    variables: (prefix) => ({
+      MYSQLCLIENT_CFLAGS: `-I${prefix}/include/mysql`,
+      MYSQLCLIENT_LDFLAGS: `-L${prefix}/lib -Wl,-rpath,${prefix}/lib -lmysqlclient`,
+    }),
   },
 };

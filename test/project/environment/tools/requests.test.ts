@@ -49,6 +49,15 @@ test.each<[string, Files]>([
   expect(await find(files)).toMatchObject([{ name, range: null }]);
 });
 
+test.each<[Files, string[]]>([
+  [{ 'requirements/base.txt': 'Django\r\npsycopg2==2.9.10\r\n' }, ['libpq']],
+  [{ 'pyproject.toml': '[project]\ndependencies = ["django", "mysqlclient>=2"]' }, ['libmysqlclient']],
+  [{ Gemfile: 'gem "pg", "~> 1.1"\n  gem \'mysql2\'' }, ['libpq', 'libmysqlclient']],
+  [{ 'requirements.txt': 'psycopg2-binary\ntypes-psycopg2\n# mysqlclient', Gemfile: 'gem "pg_search"' }, []],
+])('the drivers of %j compile against %j', async (files, libraries) => {
+  expect((await find(files)).map(({ name }) => name).filter((name) => name.startsWith('lib'))).toEqual(libraries);
+});
+
 test('a setup action wins over the project, and the project over the root', async () => {
   const files = { 'web/.nvmrc': '20.11.0', '.nvmrc': '18' };
   expect(await find(files)).toMatchObject([{ version: '20.11.0', declaredIn: 'web/.nvmrc' }]);
