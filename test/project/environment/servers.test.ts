@@ -14,10 +14,12 @@ import { isLongRun, leftToLongRun } from '../../support/vitest/long-run.ts';
 import { patientMs } from '../../support/wait.ts';
 import { writeTree } from '../support.ts';
 import { job, readJobs, workflow } from '../testing/repository.ts';
+import { useRealMicromamba } from './tools/support.ts';
 
 const folder = useFolder();
+useRealMicromamba();
 const packages = new Packages({ folder: join(tmpdir(), 'issue-mesh-tests', 'servers'), isEnabled: true });
-const whyNot = isLongRun ? ((await whyNoSandbox()) ?? (await packages.whyUnavailable())) : leftToLongRun;
+const whyNot = isLongRun ? await whyNoSandbox() : leftToLongRun;
 
 const mysql = {
   environment: { MYSQL_ROOT_PASSWORD: "r'\\", MYSQL_DATABASE: 'my-shop', MYSQL_USER: 'ann', MYSQL_PASSWORD: 'pw' },
@@ -60,6 +62,7 @@ test.for<[image: string, port: number, service: object, query: string]>([
   { timeout: 900_000 },
   async ([image, port, service, line], { skip, signal }) => {
     skip(whyNot !== null, whyNot ?? '');
+    skip((await packages.whyUnavailable()) !== null, 'it needs micromamba');
     const db = { image, ports: [`4000:${port}`], volumes: ['./init:/docker-entrypoint-initdb.d'], ...service };
     const files = {
       ...workflow({ ci: job(['docker compose up -d', 'make test']) }),

@@ -11,9 +11,10 @@ import { type Files, useFolder } from '../../../agents/support.ts';
 import { cliCache } from '../../../support/agents/other-cli.ts';
 import { isLongRun, leftToLongRun } from '../../../support/vitest/long-run.ts';
 import { writeTree } from '../../support.ts';
-import { quietly, sourceOf } from './support.ts';
+import { quietly, sourceOf, useRealMicromamba } from './support.ts';
 
 const folder = useFolder();
+useRealMicromamba();
 const timeoutMs = 15 * 60_000;
 const peerHome = join(cliCache, 'state');
 
@@ -52,6 +53,15 @@ const cases: readonly [name: string, files: Files, line: string, expected: RegEx
     { '.java-version': '11', 'A.java': 'class A {}' },
     'javac A.java && "$JAVA_HOME/bin/java" -version',
     /"11\./,
+  ],
+  [
+    'a driver links with the client library of MySQL',
+    {
+      'requirements-dev.txt': 'mysqlclient',
+      'a.c': '#include <mysql.h>\n#include <stdio.h>\nint main(void) { puts(mysql_get_client_info()); }',
+    },
+    'cc a.c $(mysql_config --cflags --libs) $MYSQLCLIENT_LDFLAGS && ./a.out',
+    /^\d+\.\d+/m,
   ],
   ['Bun runs', { 'bun.lockb': '' }, 'bun -e "console.log(6 * 7)" && bunx --version', /^42$/m],
   [
