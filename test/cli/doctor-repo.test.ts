@@ -73,6 +73,13 @@ it.skipIf((await whyNoSandbox()) !== null)('says how to tell whether the sandbox
   expect(withoutSandbox).not.toContain('compare with');
 });
 
+it('quotes the error that has ended the tests, in place of a guess', async () => {
+  const error = 'Error: "MONGODB_URL" is required';
+  const { stdout } = await rehearse(repositoryWith({ Makefile: `test:\n\t@echo '  ${error}'; seq 3; false\n` }));
+  expect(stdout).toMatch(new RegExp(`^BAD +test +make test ended .*: ${error}$`, 'm'));
+  expect(stdout).not.toContain('it may be the cause');
+});
+
 it.skipIf(whyNoPostgres !== null)(
   'shows the environment with its source, and the first thing that does not work',
   async () => {

@@ -184,7 +184,7 @@ export class AttemptTests {
       .filter(({ ciCommand, testJob, command }) => ciCommand === 'spare' && !isSameCommand(testJob.command, command))
       .map(
         ({ testJob: { command } }) =>
-          `If the test command does not work here, use that of CI: ${inlineCode(this.#toPromptLine(command.text, command.folder), 1_500)}.`,
+          `If the test command below does not work here, use that of CI: ${inlineCode(this.#toPromptLine(command.text, command.folder), 1_500)}.`,
       );
     return [...(line === null ? [] : [line + advice]), ...spareNotes];
   }

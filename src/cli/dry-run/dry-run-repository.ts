@@ -24,7 +24,7 @@ import { openSandboxes } from '../../sandbox/open-sandboxes.ts';
 import { noSandboxFactory } from '../../sandbox/sandbox.ts';
 import { withSharedAccess } from '../../sandbox/sharing.ts';
 import type { Context } from '../context.ts';
-import { orderChecks, summarizeDryRun } from './checks.ts';
+import { findErrorLine, orderChecks, summarizeDryRun } from './checks.ts';
 import { buildFixPrompt } from './fix-prompt.ts';
 
 const timeLimits = { wallMs: defaultTaskTimeoutMs, idleMs: defaultIdleTimeoutMs };
@@ -129,7 +129,9 @@ function createCommandListener({ err, isTerminal }: Context, checks: Check[]): (
       else {
         // The verdict says whether the failure of an install or of a step of CI matters.
         const toFinding = stage === 'install' || stage === 'check' ? warningFinding : badFinding;
-        checks.push({ name: stage, ...toFinding(`${name} ${failure.exitDescription} ${durationText}`) });
+        const errorLine = findErrorLine(failure.tail);
+        const quote = errorLine === undefined ? '' : `: ${sanitizeLine(oneLine(errorLine, 200))}`;
+        checks.push({ name: stage, ...toFinding(`${name} ${failure.exitDescription} ${durationText}${quote}`) });
         const { output } = toFailureReport(failure, '', failure.tail.split('\n').slice(-maxTailLines).join('\n'));
         if (output !== '') err(output.replaceAll(/^/gm, '  '));
       }
