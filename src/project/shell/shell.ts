@@ -70,6 +70,16 @@ export interface ShellOptions {
   readonly hasLowPriority?: boolean | undefined;
 }
 
+/**
+ * With autogroups, Linux shares the CPU equally among sessions, and each command has its own: see sched(7). The kernel
+ * accepts one change of an autogroup in 100 ms.
+ */
+const lowerPriorityScript = `{
+  renice -n 15 -p $$
+  for try in 1 2 3; do [ ! -w /proc/self/autogroup ] || echo 15 > /proc/self/autogroup && break; sleep 0.1; done
+} > /dev/null 2>&1
+`;
+
 /** A time budget for one or more commands: the remaining time limits, and the signal that aborts the commands. */
 export interface Deadline {
   readonly remainingLimits: () => TimeLimits;
@@ -152,7 +162,7 @@ export class Shell {
     mayLeaveServers: boolean,
   ): Promise<CommandResult> {
     const { sandbox, paths, tagPrefix, onEvent, hasLowPriority } = this.#options;
-    const renice = hasLowPriority ? 'renice -n 15 -p $$ > /dev/null 2>&1\n' : '';
+    const renice = hasLowPriority ? lowerPriorityScript : '';
     const processTag = `${tagPrefix}${randomUUID()}`;
     const limits = getRemainingLimits();
     const startedAt = performance.now();
