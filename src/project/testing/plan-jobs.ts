@@ -15,7 +15,7 @@ import {
   runStepsOf,
 } from '../environment/test-job.ts';
 import type { CommandFailure, CommandResult, Deadline } from '../shell/shell.ts';
-import { findRole, onlyInstalls } from '../workflows/commands.ts';
+import { checksCoverage, findRole, onlyInstalls } from '../workflows/commands.ts';
 import { type ScriptCommand, withoutCommands } from '../workflows/script.ts';
 import type { RunStep, StepRunner, WorkflowJob, WorkflowStep } from '../workflows/workflow.ts';
 import type { Check, CheckCause, CheckRun, SkippedCheck } from './check.ts';
@@ -99,7 +99,8 @@ function findDoneCommands(job: WorkflowJob, doneTests: readonly Check[], environ
       );
     }
   }
-  return { tests, preparing };
+  const needsTests = findPlaces(job, checksCoverage).some((place) => !tests.includes(place));
+  return { tests: needsTests ? [] : tests, preparing };
 }
 
 function isDone(step: RunStep, places: readonly string[]): boolean {

@@ -94,6 +94,10 @@ export function findRole({ words, text }: ScriptCommand): Role {
   return testIndex === -1 || prepares ? 'other' : 'test';
 }
 
+/** Such a command can fail a job, and needs the files that the job's tests write. */
+export const checksCoverage = ({ text }: ScriptCommand): boolean =>
+  /\b(?:coverage report|check-coverage|diff-cover|go-test-coverage)\b/.test(text);
+
 /** Matches the well-known actions that only prepare a machine or keep its files. Any other may change what passes. */
 export const preparingActionPattern =
   /^(?:actions\/(?:setup-\w+|cache(?:\/\w+)?|upload-artifact)|pnpm\/action-setup|astral-sh\/setup-uv|hynek\/setup-cached-uv|snok\/install-poetry|abatilo\/actions-poetry|pdm-project\/setup-pdm|oven-sh\/setup-bun|ruby\/setup-ruby|shivammathur\/setup-php|erlef\/setup-beam|gradle\/actions\/setup-gradle|dtolnay\/rust-toolchain|Swatinem\/rust-cache|step-security\/harden-runner)$/i;
