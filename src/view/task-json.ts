@@ -212,7 +212,10 @@ export const taskJsonSchema = z.object({
   question: z.string().nullable(),
   /** The agent's whole plan, in Markdown. It waits for approval while `question` is set. */
   plan: z.string().exactOptional(),
-  /** The agent's last message, in Markdown: its report, its answer, or its question with all that leads to it. */
+  /**
+   * The agent's last message, in Markdown: its report, its answer, or its question with all that leads to it. For a
+   * branch without a pull request, the agent's description comes first.
+   */
   summary: z.string().exactOptional(),
   /** Set if a user has marked the task as needing no further work. */
   dismissed: z.literal(true).exactOptional(),

@@ -71,6 +71,12 @@ describe('following a task', () => {
     expect(world.code).toBe(0);
   });
 
+  it('does not explain the choice of the only PC', async () => {
+    service.change({ ...done, answers: answers.slice(0, 1) });
+    await follow(world.context(), client, view.task.id, false);
+    expect(world.stdout[0]).toMatch(/ attempt 1 on beta$/);
+  });
+
   it('prints one event per line as JSON, and the task last', async () => {
     service.change(done);
     await follow(world.context(), client, view.task.id, true);

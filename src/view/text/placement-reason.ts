@@ -15,11 +15,12 @@ const advantageTexts: readonly (readonly [part: string, words: string])[] = [
   ['success', 'its agents have succeeded more often'],
 ];
 
-/** Explains why the worker was chosen, based on the latest bids. Returns null if no PC has been chosen yet. */
+/** Explains why the worker was chosen, based on the latest bids. Returns null if there was no choice. */
 export function explainPlacement({ worker, bids, attempts }: TaskJson, nameOf: PeerNameLookup): string | null {
   const winningBid = bids.find(({ peer }) => peer === worker);
   if (winningBid === undefined || winningBid.decline !== null) return null;
   const otherBids = bids.filter((bid) => bid !== winningBid);
+  if (otherBids.length === 0) return null;
   const competingBid = otherBids.find(({ decline }) => decline === null);
   const declineGroups = groupDeclines(
     otherBids.flatMap(({ peer, decline }) => {
