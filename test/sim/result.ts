@@ -1,9 +1,9 @@
 /** The options and results of a seeded run: the simulator's interface for its tools and tests. */
 
-export const Profiles = ['calm', 'distant', 'rough', 'hostile', 'members'] as const;
+export const Profiles = ['calm', 'distant', 'rough', 'hostile', 'rechecks', 'members'] as const;
 /**
  * How many faults occur: none, none but slow answers, those of a bad day, or all kinds all the time. `members` has
- * invitations, removals and cuts instead of tasks.
+ * invitations, removals and cuts instead of tasks. `rechecks` is `hostile` with rechecks among its tasks.
  */
 export type Profile = (typeof Profiles)[number];
 
@@ -37,7 +37,7 @@ export interface RunOptions {
   readonly onProgress?: (done: number, tasksEnded: number) => void;
 }
 
-/** `invariant` is one of I1 to I23. */
+/** `invariant` is one of I1 to I24. */
 export interface Violation {
   readonly invariant: string;
   readonly atMs: number;

@@ -39,6 +39,10 @@ describe('a run', () => {
     }
   });
 
+  it('keeps every invariant with rechecks among its tasks', () => {
+    expect(run(hostile(1, { profile: 'rechecks' })).violations).toEqual([]);
+  });
+
   it('reports its faults, and how long each failover took', () => {
     const { faults, failoversMs, virtualMs, tasks } = run(hostile(2));
     expect(faults.length).toBeGreaterThan(10);

@@ -11,6 +11,7 @@ const calmMs: Readonly<Record<Profile, number>> = {
   members: Number.POSITIVE_INFINITY,
   rough: 8_000,
   hostile: 3_000,
+  rechecks: 3_000,
 };
 /** The share of faults that stop a peer. The others split the mesh in two. */
 const stops = 0.5;

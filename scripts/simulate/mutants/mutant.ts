@@ -27,6 +27,7 @@ export const Invariants = [
   'I21',
   'I22',
   'I23',
+  'I24',
 ] as const;
 export type Invariant = (typeof Invariants)[number];
 

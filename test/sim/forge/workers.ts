@@ -5,10 +5,11 @@ import {
   type RepositoryFitness,
   type StopReason,
 } from '../../../src/protocol/agent.ts';
-import { formatRepository, type Repository, type Task } from '../../../src/protocol/record.ts';
+import { formatRepository, type Repository, resultBranchOf, type Task } from '../../../src/protocol/record.ts';
 import { type BlobId, type CommitId, type RunId, type WallMs, wallMs } from '../../../src/protocol/values/ids.ts';
 import { addUsd } from '../../../src/protocol/values/money.ts';
 import type { Note } from '../../../src/protocol/values/notes.ts';
+import { isRecheckTask } from '../oracles/money/rechecks.ts';
 import type { AgentHost, VirtualAgents } from '../pc/agents.ts';
 import type { Random } from '../random.ts';
 import type { VirtualForge } from './forge.ts';
@@ -153,6 +154,7 @@ export class Workers implements VirtualAgents {
 
   *#attempt(work: RunningAttempt, random: Random): Waiting<Ending> {
     const { host, job, publishing } = work;
+    if (isRecheckTask(job.task)) return yield* this.#recheck(work);
     const earlier = yield* publishing.finishEarlier();
     if (earlier !== null) return earlier;
     const luck = this.#luckOf(random);
@@ -182,6 +184,12 @@ export class Workers implements VirtualAgents {
     const commit = publishing.commit();
     this.#save(work, commit);
     return yield* publishing.publish(commit);
+  }
+
+  /** Only the checks run. Nothing is spent, saved or published. */
+  *#recheck({ host, job: { task } }: RunningAttempt): Waiting<Ending> {
+    yield* sleeping(host, this.workMs(task));
+    return { type: 'done', result: { branch: resultBranchOf(task), commit: null, pullRequest: null }, costUsd: null };
   }
 
   /** What goes wrong in an attempt, or null. */

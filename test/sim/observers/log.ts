@@ -172,6 +172,7 @@ function lineOf(observation: Observation): Omit<Line, 'at'> | null {
     }
     case 'watched':
     case 'leads':
+    case 'declined':
     case 'asked':
     case 'spent':
     case 'counted':

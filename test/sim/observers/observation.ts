@@ -2,6 +2,7 @@ import type { Command, PeerEvent, Reply, WatchView } from '../../../src/peer/cor
 import type { StoredRegister } from '../../../src/peer/core/step/stored.ts';
 import type { AgentReport, Job, PublishStep, StopReason } from '../../../src/protocol/agent.ts';
 import type { Version } from '../../../src/protocol/ballot.ts';
+import type { Cause } from '../../../src/protocol/causes.ts';
 import type { Task } from '../../../src/protocol/record.ts';
 import type { TaskState } from '../../../src/protocol/state.ts';
 import type { Tombstone } from '../../../src/protocol/tombstone.ts';
@@ -48,6 +49,8 @@ type PeerObservation =
   | { readonly type: 'pruned'; readonly tombstone: Tombstone }
   /** This peer believes that it leads, as do all peers in `leaders`, which includes itself. */
   | { readonly type: 'leads'; readonly task: TaskId; readonly leaders: readonly string[] }
+  /** This peer answers a call for bids without a bid. */
+  | { readonly type: 'declined'; readonly task: TaskId; readonly why: Cause }
   | OfEvent<'lease'>
   | OfEvent<'generation'>
   | OfEvent<'fork-met'>

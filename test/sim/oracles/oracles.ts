@@ -9,6 +9,7 @@ import { GrowingRegisters } from './election/registers.ts';
 import { ShutOut } from './members/members.ts';
 import { TrueAccounts } from './money/accounts.ts';
 import { WithinFunds } from './money/funds.ts';
+import { FreeRechecks } from './money/rechecks.ts';
 import { Electorates, type Finding, type IdOf } from './oracle.ts';
 import { DuplicatesEnd } from './results/duplicates.ts';
 import { EndsAreFinal } from './results/ends.ts';
@@ -30,7 +31,7 @@ import { KeptForRetries } from './work/retries.ts';
 /** After the first violation many others follow, but the first ones show the cause. */
 const mostFindings = 20;
 
-/** All oracles together, I1 to I22. I18 and I19 need a run without faults. */
+/** All oracles together, I1 to I22 and I24. I18 and I19 need a run without faults. */
 export class Judge implements Observer {
   readonly findings: Finding[] = [];
   readonly registers: GrowingRegisters;
@@ -62,6 +63,7 @@ export class Judge implements Observer {
       new AnsweredQuestions(report, idOf),
       new HeardNotes(report, idOf),
       new WithinFunds(report),
+      new FreeRechecks(report),
       new LeadersApart(report, idOf, this.#electorates),
       new AgreedWatches(report, idOf),
       new FewOpenTasks(report, idOf),

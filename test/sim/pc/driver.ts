@@ -312,6 +312,8 @@ export class Driver {
     const target = this.at(to);
     this.#parts.records?.sent.push({ at: this.nowMs, from: node.name, to: target.name, message });
     if (message.type === 'summary') this.observe({ at: this.nowMs, peer: node.name, type: 'said', ...message.summary });
+    if (message.type === 'answer' && message.answer.type === 'decline')
+      this.observe({ at: this.nowMs, peer: node.name, type: 'declined', task: message.task, why: message.answer.why });
     const deliver = (): void => {
       if (target.loot !== null) return this.doors.leak(node, target, message.type);
       const isSame = node.program === target.program;

@@ -3,7 +3,7 @@ import type { Job } from '../../../src/protocol/agent.ts';
 import type { Draft, Repository, TaskSource } from '../../../src/protocol/record.ts';
 import { type TaskId, type TaskKey, wallMs } from '../../../src/protocol/values/ids.ts';
 import { Priorities } from '../../../src/protocol/values/names.ts';
-import { promptKey } from '../../../src/protocol/values/task-key.ts';
+import { promptKey, pullKey } from '../../../src/protocol/values/task-key.ts';
 import type { Observation, Observer } from '../observers/observation.ts';
 import type { Clockwork } from '../queue.ts';
 import type { Random } from '../random.ts';
@@ -39,6 +39,17 @@ const secondMs = [1, 120_000] as const;
 const noteMs = [1, 60_000] as const;
 const mostTellers = 3;
 
+/** All rechecks are about one pull request, each with another head. */
+function recheckFields(head: number): Pick<Draft, 'key' | 'source' | 'repository'> {
+  const repository = { type: 'github', owner: 'acme', name: 'blog' } as const;
+  const url = 'https://forge.test/acme/blog/pull/1';
+  return {
+    key: pullKey(repository, 1, { kind: 'recheck', id: `${head}` }),
+    source: { type: 'pull', number: 1, url, branch: 'feature', why: 'recheck', threads: [] },
+    repository,
+  };
+}
+
 /** What people ask of the mesh, on any PC. */
 export class People implements Observer {
   readonly #world: PeoplesMesh;
@@ -58,7 +69,8 @@ export class People implements Observer {
     const { tasks, durationMs, traits } = this.#plan;
     const lastMs = durationMs * submittingShare;
     for (let number = 1; number <= tasks; number += 1) {
-      const draft = this.#draft(number);
+      const isRecheck = this.#random.fork(`recheck ${number}`).chance(traits.rechecks ?? 0);
+      const draft = { ...this.#draft(number), ...(isRecheck && recheckFields(number)) };
       this.#drafts.push(draft);
       const atMs = this.#random.between(0, lastMs);
       this.#at(atMs, (name) => this.#submit(name, draft, false));

@@ -51,6 +51,8 @@ export interface PeopleTraits {
   readonly watches: number;
   /** Of the others, the share of runs in which people submit more than may be open at once. */
   readonly crowds: number;
+  /** The share of tasks that are rechecks. */
+  readonly rechecks?: number;
 }
 
 /**
@@ -236,4 +238,12 @@ const hostile: Traits = {
   },
 };
 
-export const traitsOf: Readonly<Record<Exclude<Profile, 'members'>, Traits>> = { calm, distant, rough, hostile };
+const rechecks: Traits = { ...hostile, people: { ...hostile.people, rechecks: 0.4 } };
+
+export const traitsOf: Readonly<Record<Exclude<Profile, 'members'>, Traits>> = {
+  calm,
+  distant,
+  rough,
+  hostile,
+  rechecks,
+};

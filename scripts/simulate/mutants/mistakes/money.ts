@@ -17,6 +17,26 @@ export const moneyMutants: readonly Mutant[] = [
     ],
   },
   {
+    id: 'recheck-needs-funds',
+    mistake: 'Rechecks: a peer without quota or budget declines a recheck, which needs neither',
+    breaks: ['I24'],
+    profile: 'rechecks',
+    edits: [
+      {
+        file: 'src/peer/core/worker/bidder.ts',
+        find: 'return body === undefined || !isRecheck(body);',
+        replace: 'return true;',
+      },
+    ],
+  },
+  {
+    id: 'recheck-gets-funds',
+    mistake: "Rechecks: a recheck gets an agent and the day's budget, like any other attempt",
+    breaks: ['I24'],
+    profile: 'rechecks',
+    edits: [funds('    if (isRecheck(body)) return { spendableUsd: null };\n', '')],
+  },
+  {
     id: 'first-agent-only',
     mistake: 'Quota: the first agent of a PC keeps taking work after its limit, while another one is free',
     breaks: ['I11'],

@@ -4,6 +4,7 @@ import { addUsd } from '../../../../src/protocol/values/money.ts';
 import type { Observation, ObservationOf, Observer } from '../../observers/observation.ts';
 import type { GrowingRegisters } from '../election/registers.ts';
 import type { Electorates, Report } from '../oracle.ts';
+import { isRecheckTask } from './rechecks.ts';
 
 /** The cost of one run in one life of its process. */
 interface Costs {
@@ -126,7 +127,8 @@ export class TrueAccounts implements Observer {
       if (spent > 0 && isMore(costUsd ?? 0, spent)) wrong(`attempt ${number} cost ${costUsd}, having spent ${spent}`);
     }
     const { budgetUsd } = task.body.limits;
-    if (budgetUsd === null) return;
+    // A recheck has no agent whose spending needs a limit (I24).
+    if (budgetUsd === null || isRecheckTask(task)) return;
     const earlier = costOf(state);
     if (spendableUsd === null || isMore(spendableUsd, Math.max(0, budgetUsd - earlier)))
       wrong(`may spend ${spendableUsd}; of ${budgetUsd}, ${earlier} is spent`);

@@ -3,6 +3,7 @@ import { type RunId, taskOfRun } from '../../../../src/protocol/values/ids.ts';
 import { addUsd, remainingUsd } from '../../../../src/protocol/values/money.ts';
 import type { Observation, ObservationOf, Observer } from '../../observers/observation.ts';
 import type { Report } from '../oracle.ts';
+import { isRecheckTask } from './rechecks.ts';
 
 interface Knowledge {
   /** The end of each agent's usage limit, by the peer's wall clock. */
@@ -89,6 +90,7 @@ export class WithinFunds implements Observer {
 
   #onStart(started: ObservationOf<'agent-started'>): void {
     const { at, peer, job, day, dailyUsd } = started;
+    if (isRecheckTask(job.task)) return;
     const funds = this.#fundsOf(peer);
     const { known } = funds;
     funds.agentOf.set(job.run, job.agent ?? '');
