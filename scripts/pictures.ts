@@ -1,7 +1,7 @@
 /**
  * Draws the pictures of README.md. The demo's mesh gives two: another PC continues the work of a killed one
- * (`docs/demo.svg`), and `peer status` as a live screen (`docs/screen.svg`). `docs/pull-request.png` needs `gitea` and
- * Chromium on the PATH.
+ * (`docs/demo.svg`), and `peer status` as a live screen (`docs/screen.svg`). `docs/pull-request.png` needs Gitea,
+ * Chromium, Postgres, bubblewrap and pngquant. It uses the font Inter if that is installed.
  * `npm run pictures` takes about three minutes. `docs/page.png` is one of the screenshots of `test/e2e/status/page.test.ts`.
  */
 import { writeFileSync } from 'node:fs';
@@ -14,8 +14,8 @@ import { type DemoMesh, openDemoMesh } from './demo/mesh.ts';
 import { type SampleIssue, sampleIssues } from './demo/sample.ts';
 import { signalled } from './demo/signalled.ts';
 import { solve } from './demo/solve.ts';
-import { drawPullRequest } from './docs/pull-request.ts';
-import { terminalSvg } from './docs/terminal-svg.ts';
+import { drawPullRequest } from './pictures/pull-request.ts';
+import { terminalSvg } from './pictures/terminal-svg.ts';
 
 /** Long enough for all tasks of the picture to run at the same time. */
 const stepMs = 25_000;
