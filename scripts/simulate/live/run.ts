@@ -53,7 +53,8 @@ class LiveRun {
   constructor(options: RunOptions) {
     this.#options = options;
     this.#random = new Random(options.seed).fork(options.profile);
-    if (options.profile === 'members') throw usageError('the profile members needs --engine core');
+    if (options.profile === 'members' || options.profile === 'rechecks')
+      throw usageError(`the profile ${options.profile} needs --engine core`);
     this.#traits = traitsOf[options.profile];
     this.#observers = new Observers((name) => this.#mesh.at(name).identity.peer);
     const { wire, maintainers } = this.#traits;
