@@ -1,7 +1,7 @@
 import { z } from 'zod';
 import { causeSchema, testProblemSchema } from './causes.ts';
 import { type Checkpoint, checkpointSchema } from './checkpoint.ts';
-import { baseDigits, maxCommandLength, maxPackedChecks } from './checks.ts';
+import { baseDigits, maxCommandLength, maxPackedChecks, maxTestNameLength } from './checks.ts';
 import { type Generation, generationSchema } from './generation.ts';
 import type { TaskBody } from './record.ts';
 import { type AttemptDetails, attemptDetailsShape, pickAttemptDetails } from './values/attempt-details.ts';
@@ -50,6 +50,8 @@ export const resultSchema = extensible({
   testCounts: z.array(z.int().nonnegative()).max(maxPackedChecks).optional(),
   /** The same for skipped tests. */
   skips: z.array(z.int().nonnegative()).max(maxPackedChecks).optional(),
+  /** Those of the first failed command that counts its tests. */
+  failedTests: extensible({ count: z.int().positive(), name: z.string().max(maxTestNameLength).optional() }).optional(),
   /** The first digits of the base branch's commit that the checks ran with. Absent if unknown. */
   base: z.string().max(baseDigits).optional(),
   /** A position in `Proofs`. Absent if unknown. */

@@ -195,6 +195,8 @@ export const taskJsonSchema = z.object({
         .exactOptional(),
       /** The number of further checks. The pull request and the task's log have them all. */
       omittedChecks: z.int().exactOptional(),
+      /** How many tests fail in the first failed command that counts them, and the name of one. */
+      failedTests: z.object({ count: z.int(), name: z.string().nullable() }).exactOptional(),
       /**
        * Whether the change's tests fail without its other files. Null if that is not known. An older peer omits the field.
        */

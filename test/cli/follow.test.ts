@@ -77,6 +77,13 @@ describe('following a task', () => {
     expect(world.stdout[0]).toMatch(/ attempt 1 on beta$/);
   });
 
+  it('counts the failed tests, and names one', async () => {
+    const failing = { ...result, verified: false, failedTests: { count: 1, name: 'greets' } };
+    service.change({ ...done, state: endAttempt(assigned.state, { type: 'done', result: failing }, wallMs(2_000)) });
+    await follow(world.context(), client, view.task.id, false);
+    expect(world.stdout).toContain('tests: 1 fails: greets');
+  });
+
   it('prints one event per line as JSON, and the task last', async () => {
     service.change(done);
     await follow(world.context(), client, view.task.id, true);

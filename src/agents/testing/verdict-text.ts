@@ -1,3 +1,4 @@
+import { pluralize } from '../../base/console-text.ts';
 import { inlineCode } from '../../base/lines.ts';
 import { toCodeBlock } from '../../forge/text/code-block.ts';
 import { formatWarning } from '../../forge/text/warning.ts';
@@ -27,7 +28,7 @@ export function unverifiedReasonOf(
   if (type !== 'failed') return reason;
   const [first, ...others] = failures;
   if (first === undefined) return 'verification failed in an earlier attempt, whose log has its output';
-  return `${describeFailure(first)}${others.length === 0 ? '' : `, and ${others.length} more failed`}`;
+  return `${describeFailure(first)}${others.length === 0 ? '' : `, and ${pluralize(others.length, 'other command')} failed too`}`;
 }
 
 function describePassedChecks({ checks }: Verdict, verbs: readonly [singular: string, plural: string]): string {

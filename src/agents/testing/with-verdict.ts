@@ -1,4 +1,5 @@
 import { clipMiddle } from '../../base/lines.ts';
+import { secrets } from '../../base/secrets/secrets.ts';
 import { formatWithFolder } from '../../project/testing/check.ts';
 import type { Verdict } from '../../project/testing/verdict.ts';
 import {
@@ -7,6 +8,7 @@ import {
   leftToCiResults,
   maxCommandLength,
   maxPackedChecks,
+  maxTestNameLength,
   OldTestResults,
   Proofs,
   packCheck,
@@ -22,7 +24,7 @@ import { type AttemptResult, cannotTestCause } from '../attempt-result.ts';
  */
 export function withVerdict(
   attemptResult: AttemptResult,
-  { problem, checks, proof, oldTests, base }: Verdict,
+  { problem, checks, failures, proof, oldTests, base }: Verdict,
 ): AttemptResult {
   if (attemptResult.type !== 'done') return attemptResult;
   const { forkPoint, ...required } = {
@@ -38,7 +40,7 @@ export function withVerdict(
   };
   const result = withChecks(complete, checks) ?? (fits(complete) ? complete : shortenProblem(required));
   const cannotTest = problem?.code === 'missing-program' && { cannotTest: cannotTestCause(problem.subject) };
-  return { ...attemptResult, result, ...cannotTest };
+  return { ...attemptResult, result: withFailedTests(result, failures), ...cannotTest };
 }
 
 /** Every release passes on and stores a result whose newer fields have at most `Limits.unknownFields` bytes. */
@@ -51,6 +53,15 @@ function shortenProblem(result: TaskResult): TaskResult {
   if (fits(result) || testProblem === undefined || testProblem.subject.length < 2) return result;
   const subject = `${[...testProblem.subject].slice(0, -2).join('')}…`;
   return shortenProblem({ ...result, testProblem: { ...testProblem, subject } });
+}
+
+/** Nothing is decided by them, so they get only the room that is left. */
+function withFailedTests(result: TaskResult, failures: Verdict['failures']): TaskResult {
+  const { count, name } = failures.find(({ failedTests }) => failedTests)?.failedTests ?? {};
+  if (count === undefined || !Number.isSafeInteger(count)) return result;
+  const names = name ? [maxTestNameLength, 60, 30].map((length) => clipMiddle(secrets.redact(name), length)) : [];
+  const choices = [...names.map((name) => ({ count, name })), { count }];
+  return choices.map((failedTests) => ({ ...result, failedTests })).find(fits) ?? result;
 }
 
 /** What has run comes before what is left to CI. */

@@ -1,7 +1,7 @@
 import { sanitizeLine } from '../../base/console-text.ts';
 import { clip } from '../../base/lines.ts';
 import type { TaskJson } from '../../view/task-json.ts';
-import { checkResultText, foldChecks, oldTestsTexts, proofTexts } from '../../view/text/check-text.ts';
+import { checkResultText, failedTestsText, foldChecks, oldTestsTexts, proofTexts } from '../../view/text/check-text.ts';
 import {
   answerHint,
   failureText,
@@ -131,6 +131,7 @@ function formatEvidence({ result }: TaskJson): readonly string[] {
   return [
     ...shown.map((check) => `check: ${check.command}: ${checkResultText(check)}`),
     ...(summary === null ? [] : [`checks: ${summary}`]),
+    ...(result?.failedTests ? [`tests: ${failedTestsText(result.failedTests)}`] : []),
     ...(result?.oldTests ? [`old tests: ${oldTestsTexts[result.oldTests]}`] : []),
     ...(result?.proof ? [`proof: ${proofTexts[result.proof]}`] : []),
   ];

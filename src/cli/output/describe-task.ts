@@ -2,7 +2,7 @@ import { formatDateTime, formatLocalTime, sanitizeLine } from '../../base/consol
 import { parseIssueKey } from '../../protocol/values/task-key.ts';
 import type { BidJson, TaskJson } from '../../view/task-json.ts';
 import { causeText } from '../../view/text/cause-text.ts';
-import { checkResultText, foldChecks, oldTestsTexts, proofTexts } from '../../view/text/check-text.ts';
+import { checkResultText, failedTestsText, foldChecks, oldTestsTexts, proofTexts } from '../../view/text/check-text.ts';
 import { mergeWaitLabel } from '../../view/text/merge-text.ts';
 import { stateTexts, verdictText } from '../../view/text/status-label.ts';
 import { type DetailRow, taskDetails } from '../../view/text/task-details.ts';
@@ -119,8 +119,9 @@ const agentMessageRows = ({ question, answered }: TaskJson): readonly DetailRow[
   splitQuestion(question ?? answered ?? '').introLines.map((line, index) => [index === 0 ? 'said' : '', line]);
 
 function testRows(task: TaskJson): readonly DetailRow[] {
-  const { proof, oldTests } = (hasNewerCommits(task) ? null : task.result) ?? {};
+  const { proof, oldTests, failedTests } = (hasNewerCommits(task) ? null : task.result) ?? {};
   return [
+    ['tests', failedTests ? failedTestsText(failedTests) : null],
     ['old tests', oldTests ? oldTestsTexts[oldTests] : null],
     ['proof', proof ? proofTexts[proof] : null],
   ];

@@ -63,6 +63,15 @@ function toKey(line: string, bare: string): string {
 
 const normalize = (line: string): string => line.replaceAll(durationPattern, '').replaceAll(tempPathPattern, '').trim();
 
+/** Jest marks these like failed tests. */
+const headings = ['Console', 'Test suite failed to run'];
+
+/** Returns the name of the first test that these failure lines report. */
+export const findTestName = (lines: readonly string[]): string | undefined =>
+  lines
+    .map((line) => testNamePattern.exec(line)?.[0].replaceAll(/^- | \(?[\d.]+ ?m?s\)?$/g, ''))
+    .find((name) => name && !headings.includes(name));
+
 export class FailureCollector {
   readonly #lines = new Map<string, string[]>();
   readonly #hash = createHash('sha256');

@@ -1,7 +1,7 @@
 import type { Tree } from '../../ecosystems/tree.ts';
 import type { CheckResult } from '../../protocol/checks.ts';
 import { nameService } from '../environment/report.ts';
-import { compareFailures } from '../shell/failures.ts';
+import { compareFailures, findTestName } from '../shell/failures.ts';
 import type { CommandFailure, CommandStage } from '../shell/shell.ts';
 import type { CheckCause, CheckRun } from './check.ts';
 import type { CheckPlan } from './plan.ts';
@@ -83,9 +83,16 @@ export const isTransient = (run: CheckRun): boolean =>
   run.type === 'failed' &&
   (run.missingService?.type === 'failed' || (isFailedDownload(run) && run.failure.obstacle === null));
 
+const failedTestsOf = ({ tests, failure }: FailedRun, lines = failureLinesOf(failure)): FailureReport['failedTests'] =>
+  tests?.failed === undefined ? undefined : { count: tests.failed, name: findTestName(lines) };
+
+const failureLinesOf = ({ summary }: CommandFailure): readonly string[] => [
+  ...new Set([...summary.failureLines.values()].flat()),
+];
+
 function judgeFailure(run: FailedRun, baseRun: CheckRun | undefined, input: JudgeInput): Judgement {
   const { check, failure } = run;
-  const report = toFailureReport(failure, check.command.folder);
+  const report = { ...toFailureReport(failure, check.command.folder), failedTests: failedTestsOf(run) };
   const notRun = (cause: CheckCause): Judgement => ({
     result: 'not-run',
     cause,
@@ -116,7 +123,10 @@ function judgeFailure(run: FailedRun, baseRun: CheckRun | undefined, input: Judg
   );
   if (isBrokenTool && namesChangedFile) return { result: 'failed', failure: report };
   if (comparison.type === 'worse' && !(isBrokenTool && baseRun.tests === null))
-    return { result: 'failed', failure: { ...report, newFailures: comparison.added } };
+    return {
+      result: 'failed',
+      failure: { ...report, newFailures: comparison.added, failedTests: failedTestsOf(run, comparison.added) },
+    };
   const isProgramMissing = [failure, baseRun.failure].every(lacksProgram);
   const obstacle: CheckCause | null =
     failure.obstacle ??
@@ -149,9 +159,9 @@ const maxEarlierLines = 20;
 
 /** A table of coverage can push the failing test out of the end of the output. */
 export function toFailureReport(failure: CommandFailure, folder: string, tail = failure.tail): FailureReport {
-  const { command, exitDescription, summary } = failure;
+  const { command, exitDescription } = failure;
   const shownText = tail.replaceAll(/\s+/g, ' ');
-  const earlierLines = [...summary.failureLines.values()].flat().filter((line) => !shownText.includes(line));
+  const earlierLines = failureLinesOf(failure).filter((line) => !shownText.includes(line));
   const output = earlierLines.length === 0 ? tail : [...earlierLines.slice(0, maxEarlierLines), '…', tail].join('\n');
   return { command, folder, exitDescription, output };
 }

@@ -1,7 +1,7 @@
 import { oneLine } from '../../base/lines.ts';
 import type { Base } from '../../git/mirror.ts';
 import { maxSubjectBytes, type TestProblem } from '../../protocol/causes.ts';
-import type { CheckResult, OldTestResult, Proof } from '../../protocol/checks.ts';
+import type { CheckResult, FailedTests, OldTestResult, Proof } from '../../protocol/checks.ts';
 import { findHoldCause, type HoldCause } from '../../protocol/merging.ts';
 import type { EnvironmentReport } from '../environment/view-environment.ts';
 import type { CheckCause } from './check.ts';
@@ -26,6 +26,7 @@ export interface FailureReport {
   readonly output: string;
   /** The failures that the change added, if the base already had others. */
   readonly newFailures?: readonly string[];
+  readonly failedTests?: FailedTests | undefined;
 }
 
 /** What the starting commit's tests do on a change that edits them. */

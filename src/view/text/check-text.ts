@@ -55,6 +55,11 @@ export function checkResultText({ result, reason, tests, skipped }: Omit<CheckRo
   return reasonText === undefined ? text : `${text}: ${reasonText}`;
 }
 
+export function failedTestsText({ count, name }: { readonly count: number; readonly name: string | null }): string {
+  if (name === null) return count === 1 ? '1 fails' : `${count} fail`;
+  return count === 1 ? `1 fails: ${name}` : `${count} fail, such as ${name}`;
+}
+
 export const proofTexts: Readonly<Record<Proof, string>> = {
   'fails-without': 'The new or changed tests fail without the rest of this change.',
   'passes-without': 'The new or changed tests also pass without the rest of this change.',
