@@ -64,7 +64,7 @@ describe('following a task', () => {
     service.change(done);
     await followed;
     expect(world.stdout.map((line) => line.replace(/^\d\d:\d\d:\d\d/, 'TIME'))).toEqual([
-      'TIME  attempt 1 on beta: no other PC could take it; alpha is busy',
+      'TIME  attempt 1 on beta: no other PC bid in time; alpha is busy',
       'TIME  beta: working',
       'done: branch peer/task-1, not tested; see it with `git -C /repos/greeting show peer/task-1`',
     ]);

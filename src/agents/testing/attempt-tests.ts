@@ -24,6 +24,7 @@ import { HostFaultError } from '../../sandbox/host-fault-error.ts';
 import { composeProjectName, removeComposeProject } from '../../sandbox/processes/containers.ts';
 import type { Sandbox } from '../../sandbox/sandbox.ts';
 import { cannotTestCause } from '../attempt-result.ts';
+import { meshLogEvent } from '../executors/cli/output.ts';
 import { projectSettingsFor } from './project-settings.ts';
 import { formatSetupLogLines, formatSetupNotes } from './setup-text.ts';
 import { type ChangeUnderTest, type RestOfRehearsal, type TestContext, Verifier } from './verifier.ts';
@@ -175,7 +176,7 @@ export class AttemptTests {
     this.#logFaults();
     const { report } = environment;
     const line = describeEnvironment(report);
-    if (line !== null) this.#context.onEvent({ type: 'output', line });
+    if (line !== null) this.#context.onEvent(meshLogEvent(line));
     const hasServers = report.services.some(({ type }) => type === 'running');
     const advice = hasServers
       ? ' The servers are yours alone. The checks get empty ones, so put changes of the schema into a migration.'

@@ -21,6 +21,7 @@ import type { WorkflowJob } from '../../project/workflows/workflow.ts';
 import { formatRepository } from '../../protocol/record.ts';
 import { isRecheck } from '../../protocol/values/task-key.ts';
 import type { StepDeps } from '../attempt/job-deps.ts';
+import { meshLogEvent } from '../executors/cli/output.ts';
 import { changesOnlyChecksFile, verifyChecksFile } from './checks-file.ts';
 import { commitWithoutEdits, readCheckEdits } from './edited-tests.ts';
 import { toEnvironment, type ViewContext, withCheckout } from './views.ts';
@@ -93,7 +94,7 @@ export class Verifier {
       await rehearseJobs(rehearsal, findUnknownJobs(), view?.durationMs ?? 0);
     };
     const signal = AbortSignal.any([this.#context.signal, this.#rehearsalAbort.signal]);
-    const log = (line: string): void => onEvent({ type: 'output', line: `the rehearsal ${line}` });
+    const log = (line: string): void => onEvent(meshLogEvent(`the rehearsal ${line}`));
     const rehearseBesideAgent = async (): Promise<void> => {
       // The attempt first prepares the view that the checks will use. The rehearsal uses the same one.
       await nextTurn();
@@ -188,9 +189,9 @@ export class Verifier {
     const quiet = {
       ...this.#context,
       processTagPrefix: this.#context.rehearsalTagPrefix,
-      openSandbox: () => this.#context.sandboxes.open((line) => onEvent({ type: 'output', line })),
+      openSandbox: () => this.#context.sandboxes.open((line) => onEvent(meshLogEvent(line))),
       onEvent: () => {},
-      reportProgress: (line: string) => onEvent({ type: 'output', line }),
+      reportProgress: (line: string) => onEvent(meshLogEvent(line)),
     };
     return {
       commit: target.commit,
@@ -200,7 +201,7 @@ export class Verifier {
           ? withCheckout(
               quiet,
               workspace.withView,
-              { ...at, signal, logPrefix: 'the rehearsal, ', hasLowPriority: true },
+              { ...at, signal, logPrefix: 'in the rehearsal, ', hasLowPriority: true },
               action,
             )
           : withCheckout(this.#context, workspace.withView, { ...at, signal }, action),

@@ -31,7 +31,7 @@ export function explainPlacement({ worker, bids, attempts }: TaskJson, nameOf: P
   );
   const reason =
     competingBid === undefined
-      ? 'no other PC could take it'
+      ? 'no other PC bid in time'
       : explainWinningBid(winningBid, competingBid, attempts, nameOf);
   return `${nameOf(worker)}: ${reason}${declineGroups.length === 0 ? '' : `; ${formatWaitReason({ type: 'declined', declined: declineGroups })}`}`;
 }

@@ -78,7 +78,7 @@ describe.skipIf(reason !== null)('in a sandbox', () => {
       checkpointIntervalMs: 100,
     });
     await waitFor('the rehearsal', async () => (await log()).includes('the rehearsal has ended'), log);
-    expect(await log()).toContain('the rehearsal, verifying: sleep 2');
+    expect(await log()).toContain('[mesh] in the rehearsal, verifying: sleep 2');
   });
 
   test('the sandbox is named if a test waits for a connection to time out', async () => {
