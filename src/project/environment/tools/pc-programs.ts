@@ -1,3 +1,4 @@
+import { existsSync } from 'node:fs';
 import { readdir, realpath, stat } from 'node:fs/promises';
 import { homedir } from 'node:os';
 import { delimiter, dirname, join, resolve } from 'node:path';
@@ -42,17 +43,22 @@ const versionTtlMs = 10 * 60_000;
 const versionsByFile = new Map<string, { readonly stamp: string; readonly version: string }>();
 
 /** Returns null if the program does not work, as a shim without a version behind it. Poetry takes a second to answer. */
-async function readVersion({ versionCommand, normalize }: Tool, file: string): Promise<string | null> {
+async function readVersion({ versionCommand, header, normalize }: Tool, file: string): Promise<string | null> {
   const { ino, ctimeMs } = await stat(file);
   const stamp = `${ino} ${ctimeMs} ${Math.floor(Date.now() / versionTtlMs)}`;
   const known = versionsByFile.get(file);
   if (known?.stamp === stamp) return known.version;
   const { failed, stdout, stderr } = await run(file, versionCommand.slice(1), { cwd: '/' });
-  if (failed) return null;
+  if (failed || (header !== undefined && !(await hasHeader(file, header)))) return null;
   const printed = /\d+(?:\.\d+){0,2}/.exec(stdout || stderr)?.[0] ?? 'of unknown version';
   const version = normalize?.(printed) ?? printed;
   versionsByFile.set(file, { stamp, version });
   return version;
+}
+
+async function hasHeader(configProgram: string, header: string): Promise<boolean> {
+  const { stdout } = await run(configProgram, ['--includedir'], { cwd: '/' });
+  return existsSync(join(stdout.trim(), header));
 }
 
 /** Where version managers keep the programs of one version. */

@@ -38,6 +38,8 @@ export interface Tool {
   readonly title: string;
   /** The program, and the arguments that make it print its version. */
   readonly versionCommand: readonly [string, ...string[]];
+  /** A header that must be in the folder that the program prints with `--includedir`. */
+  readonly header?: string;
   readonly lineLength: LineLength;
   /** Rewrites the tool's own names for versions, such as `lts/iron`. */
   readonly normalize?: (version: string) => string;
@@ -294,6 +296,8 @@ export const tools: Readonly<Record<ToolName, Tool>> = {
   libpq: {
     title: 'libpq',
     versionCommand: ['pg_config', '--version'],
+    // Debian's client has the program without the headers.
+    header: 'libpq-fe.h',
     lineLength: 1,
     files: driverFiles('psycopg2', 'pg'),
     actions: {},

@@ -67,6 +67,15 @@ test.each([
   expect(tools).toMatchObject([{ version, source: 'installed', fits: true }]);
 });
 
+test("this PC's libpq counts only with its headers", async () => {
+  const pgConfig = `#!/bin/sh\n[ $1 = --version ] && echo 15.1 || echo '${folder.path}/include'`;
+  writeTree(folder.path, { 'bin/pg_config': pgConfig, 'prefix/bin/pg_config': '' });
+  const provideLibpq = async () => (await provide({ 'requirements/base.txt': 'psycopg2' }, ['17.0.0'])).tools;
+  expect(await provideLibpq()).toMatchObject([{ source: 'installed' }]);
+  writeTree(folder.path, { 'include/libpq-fe.h': '' });
+  expect(await provideLibpq()).toMatchObject([{ source: 'pc' }]);
+});
+
 test('the Node that comes with pnpm stays off the PATH', async () => {
   writeTree(folder.path, { 'prefix/bin/pnpm': '', 'prefix/bin/node': '' });
   const { binFolders, readablePaths } = await provide({ 'pnpm-lock.yaml': '' }, ['10.0.0']);
