@@ -65,7 +65,7 @@ it.skipIf((await whyNoSandbox()) !== null)(
 );
 
 it.skipIf((await whyNoSandbox()) !== null)('says how to tell whether the sandbox causes a failure', async () => {
-  const repo = repositoryWith({ Makefile: 'test:\n\t@false\n' });
+  const repo = repositoryWith({ Makefile: 'test:\n\t@echo AssertionError: expected true; false\n' });
   expect((await rehearse(repo)).stdout).toContain('compare with "sandbox": "off" in config.json');
   writeFileSync(join(world.home, 'config.json'), '{"sandbox": "off"}');
   const [, withoutSandbox] = (await rehearse(repo)).stdout.split('switched off');

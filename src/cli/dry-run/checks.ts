@@ -6,9 +6,12 @@ import { listEnvironment } from '../../project/environment/report.ts';
 import { formatWithFolder } from '../../project/testing/check.ts';
 import { suggestedSettingFor } from '../../view/text/test-problem-text.ts';
 
-/** Picks the last line that names an exception. It is only shown: the whole output has scrolled away by then. */
+/** Picks the last line that names an exception. The whole output has scrolled away by the doctor's end. */
 export const findErrorLine = (output: string): string | undefined =>
   output.match(/\b\w*(?:Error|Exception|error): \S.*/g)?.findLast((line) => /: \S+ /.test(line));
+
+/** A failed assertion shows only a symptom. */
+const namesCause = (output: string): boolean => findErrorLine(output)?.startsWith('Assertion') === false;
 
 /** Puts the environment between the clone and the commands. A command that CI's has replaced is not bad. */
 export function orderChecks(checks: readonly Check[], { environment, verdict }: DryRunResult): readonly Check[] {
@@ -64,7 +67,7 @@ export function summarizeDryRun(
     isSandboxed &&
     environment.services.length === 0 &&
     broken === undefined &&
-    !verdict.failures.some(({ output }) => findErrorLine(output)) &&
+    !verdict.failures.some(({ output }) => namesCause(output)) &&
     ['fails-on-base', 'not-comparable'].includes(verdict.problem?.code ?? '')
   )
     checks.push(
