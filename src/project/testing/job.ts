@@ -14,6 +14,8 @@ export interface CheckJob {
   readonly definition: string;
   /** The steps that check something. An install does not. */
   readonly checkIds: readonly string[];
+  /** Set if it checks the coverage, and so runs its tests even if they have run already. */
+  readonly checksCoverage?: boolean;
   run(checkout: Checkout, options: JobOptions): Promise<Pick<JobRun, 'runs' | 'leftToCi'>>;
 }
 

@@ -12,7 +12,7 @@ export const commandNotFoundCode = 127;
 /** `make` ends with an exit code of its own, and prints that of its command. */
 const lacksProgram = ({ exitCode, tail }: CommandFailure): boolean =>
   exitCode === commandNotFoundCode ||
-  /(?:\] Error 127|: command not found|executable file not found in \$PATH)$/.test(tail);
+  /(?:\] Error 127|: command not found|executable file not found in \$PATH)(?: .*)?$/.test(tail);
 
 const stageOrder: readonly CommandStage[] = ['install', 'prepare', 'build', 'check', 'test'];
 

@@ -139,6 +139,7 @@ const toCiJob = (job: WorkflowJob, checkIds: readonly string[], doneTests: reado
   group: job.group,
   definition: JSON.stringify([job.services, job.steps]),
   checkIds,
+  checksCoverage: findPlaces(job, checksCoverage).length > 0,
   run: (checkout, options) => runCiJob(job, checkIds, doneTests, checkout, options),
 });
 

@@ -36,7 +36,7 @@ export const isRehearsed = (job: CheckJob, start: StartingCommit): boolean =>
 
 /** Runs jobs on the starting commit, to learn how long they take and which steps cannot work here, and to fill caches. */
 export async function rehearseJobs({ start, deadline }: Rehearsal, jobs: readonly CheckJob[], testsMs: number) {
-  const allowanceMs = allowanceMsFor(testsMs);
+  const allowanceMs = allowanceMsFor(testsMs, jobs);
   const endsAt = performance.now() + 2 * coldFactor * allowanceMs;
   const jobRuns: JobRun[] = [];
   const skipped: SkippedCheck[] = [];

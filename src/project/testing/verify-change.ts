@@ -33,8 +33,9 @@ export interface Change extends Revision, JobRequest, ProofRequest, OldTestsRequ
   readonly blamedIds: Set<string>;
 }
 
-/** The jobs may take as long as the tests, and at least two minutes. */
-export const allowanceMsFor = (testsMs: number): number => Math.max(testsMs, 2 * 60_000);
+/** The jobs may take as long as the tests, and at least two minutes. Repeating the tests for coverage comes on top. */
+export const allowanceMsFor = (testsMs: number, jobs: readonly CheckJob[]): number =>
+  Math.max(testsMs, 2 * 60_000) + (jobs.some((job) => job.checksCoverage) ? testsMs : 0);
 
 export const verifyChange = (change: Change, start: StartingCommit, deadline: Deadline): Promise<Verdict> =>
   new Verification(change, start, deadline).run();
@@ -70,7 +71,7 @@ class Verification {
     const { jobs, skipped } = planJobs(change, this.#start.environment, [...lints, ...change.extraLints], doneTests);
     // Every job would fail in the same way.
     const cannotInstall = blamed.some((run) => run.type === 'failed' && run.failure.stage === 'install');
-    const allowance = { totalMs: allowanceMsFor(view.durationMs), usedMs: 0 };
+    const allowance = { totalMs: allowanceMsFor(view.durationMs, jobs), usedMs: 0 };
     const jobRuns: JobRun[] = [];
     const durationOf = (job: CheckJob): number => this.#start.recallJob(job).durationMs ?? Number.MAX_VALUE;
     for (const job of cannotInstall ? [] : jobs.toSorted((a, b) => durationOf(a) - durationOf(b))) {

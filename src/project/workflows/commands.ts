@@ -96,7 +96,7 @@ export function findRole({ words, text }: ScriptCommand): Role {
 
 /** Such a command can fail a job, and needs the files that the job's tests write. */
 export const checksCoverage = ({ text }: ScriptCommand): boolean =>
-  /\b(?:coverage report|check-coverage|diff-cover|go-test-coverage)\b/.test(text);
+  /\b(?:coverage report|check[:-]coverage|coverage[:-]check|diff-cover|go-test-coverage)\b/.test(text);
 
 /** Matches the well-known actions that only prepare a machine or keep its files. Any other may change what passes. */
 export const preparingActionPattern =

@@ -175,12 +175,15 @@ test('slow jobs are rehearsed last, and a program that `make` misses is not trie
   expect(await rehearse(files)).toEqual(['start: make test', 'start: echo race', 'start: echo cross']);
 });
 
-test('a limit for coverage sees what the tests of its job have written', async () => {
-  const files = {
-    ...withJob(['make test', 'sh coverage report --fail-under=90']),
-    ...needing('cp a.c .coverage'),
-    coverage: '[ -e .coverage ] && ! grep untested .coverage',
-  };
-  expect((await verify(files, { 'a.c': 'int untested;' })).type).toBe('failed');
-  expect((await verify(files, harmless)).rows).toEqual(['make test passed 2', 'ci passed 2']);
-});
+test.each(['report --fail-under=90', 'coverage:check'])(
+  'the limit `%s` sees what the tests of its job have written',
+  async (words) => {
+    const files = {
+      ...withJob(['make test', `sh coverage ${words}`]),
+      ...needing('cp a.c .coverage'),
+      coverage: '[ -e .coverage ] && ! grep untested .coverage',
+    };
+    expect((await verify(files, { 'a.c': 'int untested;' })).type).toBe('failed');
+    expect((await verify(files, harmless)).rows).toEqual(['make test passed 2', 'ci passed 2']);
+  },
+);

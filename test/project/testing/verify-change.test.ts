@@ -170,6 +170,7 @@ describe('a job', () => {
 describe('the peer remembers', () => {
   test.each([
     ['no-such-program --check', 'missing-program'],
+    ['no-such-program || no-such-program || exit 1', 'missing-program'],
     ['echo "cannot connect to the daemon $$"; exit 1', 'fails-on-base'],
   ])('that `%s` cannot work here, until the tools change', async (step, reason) => {
     await rehearse(withJob([step]));
@@ -203,6 +204,14 @@ describe('the peer remembers', () => {
     return (name: string, coldS: number, warmS: number) =>
       `if mkdir "$HOME/${name}"; then echo ${coldS}; else echo ${warmS}; fi >> "$HOME/seconds"`;
   }
+
+  test('a job as fitting if it repeats slow tests for their coverage', async () => {
+    const files = {
+      ...withJob(['make test', lint, 'test -n "coverage report"']),
+      'run.sh': `${useSlowSteps()('tests', 180, 181)}; ${suite['run.sh']}`,
+    };
+    expect((await verify(files, withLintError)).type).toBe('failed');
+  });
 
   test('that a job has used up the allowance, and rehearses it less and less often', async () => {
     const step = useSlowSteps()('fuzz', 121, 121);
