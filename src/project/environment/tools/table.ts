@@ -61,6 +61,8 @@ export interface Tool {
   readonly establishedLine?: string;
   /** Set if only these programs of its package go on the PATH, and not the Node or Python that comes with it. */
   readonly onlyPrograms?: readonly string[];
+  /** The interpreters that load this library. */
+  readonly loadedBy?: readonly ToolName[];
   /** Set if its package calls conda's compilers by name. */
   readonly callsCompilers?: true;
   /** The variable that names its installation, and where that lies in its package. */
@@ -304,6 +306,7 @@ export const tools: Readonly<Record<ToolName, Tool>> = {
     managerFolders: [],
     packageName: 'libpq',
     onlyPrograms: ['pg_config'],
+    loadedBy: ['python', 'ruby'],
     // psycopg2 does not record where it has found the library.
     variables: (prefix) => ({ LDFLAGS: `-Wl,-rpath,${prefix}/lib` }),
   },
@@ -318,6 +321,7 @@ export const tools: Readonly<Record<ToolName, Tool>> = {
     // Version 9 lacks `mysql_native_password`, with which MariaDB's users log in.
     establishedLine: '8',
     onlyPrograms: ['mysql_config'],
+    loadedBy: ['python', 'ruby'],
     variables: (prefix) => ({
       MYSQLCLIENT_CFLAGS: `-I${prefix}/include/mysql`,
       MYSQLCLIENT_LDFLAGS: `-L${prefix}/lib -Wl,-rpath,${prefix}/lib -lmysqlclient`,

@@ -10,7 +10,7 @@ import type { Packages } from './packages.ts';
 import { findPcProgram, type PcProgram } from './pc-programs.ts';
 import type { ToolRequest } from './requests.ts';
 import { tools, type Variables } from './table.ts';
-import { groupByDistance, intersect, lineOf, satisfies } from './versions.ts';
+import { groupByDistance, intersect, lineOf, parseVersion, satisfies } from './versions.ts';
 
 export interface ProvidedTool {
   readonly request: ToolRequest;
@@ -39,7 +39,14 @@ export async function provideTools(
   packages: Pick<Packages, 'install'>,
   options: InstallOptions,
 ): Promise<Toolchain> {
-  const provisions = await Promise.all(requests.map((request) => provide(request, packages, options)));
+  const found = await Promise.all(requests.map((request) => provide(request, packages, options)));
+  // A process loads only one OpenSSL, and that of the PC's interpreter is too old for an installed library.
+  const interpreters = found
+    .filter(({ tool }) => tool.source === 'installed')
+    .flatMap(({ tool }) => tools[tool.request.name].loadedBy ?? []);
+  const provisions = await Promise.all(
+    found.map((one) => (interpreters.includes(one.tool.request.name) ? preferInstalled(one, packages, options) : one)),
+  );
   const provided = provisions.map(({ tool }) => tool);
   // Package managers come first, because the folder of a Node or Python may have another version of them.
   const rankOf = ({ tool }: Provision): number => (tools[tool.request.name].onlyPrograms ? 0 : 1);
@@ -71,6 +78,27 @@ async function provide(
   } catch (error) {
     options.signal.throwIfAborted();
     return fromPc(request, own, { message: messageOf(error), tail: error instanceof InstallError ? error.tail : '' });
+  }
+}
+
+/** Replaces a tool of this PC with an installed one of the same line, if there is one. */
+async function preferInstalled(
+  own: Provision,
+  packages: Pick<Packages, 'install'>,
+  options: InstallOptions,
+): Promise<Provision> {
+  const { request, source, version: ownVersion } = own.tool;
+  if (source !== 'pc' || ownVersion === null || parseVersion(ownVersion) === null) return own;
+  const row = tools[request.name];
+  const range = intersect(request.range ?? '*', lineOf(ownVersion, row.lineLength));
+  if (range === null) return own;
+  try {
+    const { prefix, version } = await packages.install([{ name: row.packageName, range }], options);
+    if (!satisfies(version, range)) return own;
+    return { ...(await activate(row, prefix)), tool: { ...own.tool, version, source: 'installed' } };
+  } catch {
+    options.signal.throwIfAborted();
+    return own;
   }
 }
 

@@ -76,6 +76,15 @@ test("this PC's libpq counts only with its headers", async () => {
   expect(await provideLibpq()).toMatchObject([{ source: 'pc' }]);
 });
 
+test.each([
+  [['17.0.0', '3.11.9', '3.12.9'], { version: '3.11.9', source: 'installed' }],
+  [['17.0.0'], { version: '3.11.2', source: 'pc' }],
+])('an installed libpq gets an installed Python of the same line, if %j has one', async (available, python) => {
+  writeTree(folder.path, { 'bin/python3': printing('Python 3.11.2'), 'prefix/bin/pg_config': '' });
+  const { tools } = await provide({ 'requirements.txt': 'psycopg2' }, available);
+  expect(tools).toMatchObject([{ ...python, fits: true, problem: null }, { source: 'installed' }]);
+});
+
 test('the Node that comes with pnpm stays off the PATH', async () => {
   writeTree(folder.path, { 'prefix/bin/pnpm': '', 'prefix/bin/node': '' });
   const { binFolders, readablePaths } = await provide({ 'pnpm-lock.yaml': '' }, ['10.0.0']);
