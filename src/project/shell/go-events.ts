@@ -10,6 +10,9 @@ const eventSchema = z.object({
   Output: z.string().default(''),
 });
 
+const results = ['fail', 'skip', 'pass'] as const;
+const countOf = { fail: { failed: 1 }, skip: { skipped: 1 }, pass: { passed: 1 } };
+
 /** A panic stands at the start of a long output, and the test's result at its end. */
 const maxKeptLength = 64 * 1024;
 const shorten = (text: string): string =>
@@ -40,14 +43,25 @@ export class GoEvents {
     if (action !== 'pass' && action !== 'skip' && action !== 'fail') return [];
     outputs.delete(test);
     if (test !== '') {
-      this.#counter.add('Go', { pass: { passed: 1 }, skip: { skipped: 1 }, fail: { failed: 1 } }[action]);
+      this.#counter.add('Go', countOf[action]);
       return action === 'fail' ? toLines(printed) : [];
     }
     this.#pending.delete(name);
+    this.#countUnreported(outputs);
     // A test that ends the process has no result of its own.
     if (action === 'fail') return [...outputs.values(), printed].flatMap(toLines);
     this.#counter.add('Go', {});
     return toLines(printed).slice(-1);
+  }
+
+  /** Before Go 1.20, a test has no event for its result if its output does not end with a newline. */
+  #countUnreported(outputs: Map<string, string>): void {
+    for (const [test, output] of outputs) {
+      const result = results.find((one) => output.includes(`--- ${one.toUpperCase()}: ${test} (`));
+      if (result === undefined) continue;
+      this.#counter.add('Go', countOf[result]);
+      if (result !== 'fail') outputs.delete(test);
+    }
   }
 
   /** Returns what the tests had printed that were still running when the command was stopped. */
