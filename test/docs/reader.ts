@@ -4,7 +4,7 @@ import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, 
 import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
-import { Readable } from 'node:stream';
+import { PassThrough, Readable } from 'node:stream';
 import { text } from 'node:stream/consumers';
 import { fileURLToPath } from 'node:url';
 import { run } from '../../src/cli/main.ts';
@@ -55,7 +55,8 @@ export class Reader implements AsyncDisposable {
   readonly #github: FakeGitHub;
   readonly #httpAddress: string;
   readonly #server = createServer({ allowHalfOpen: true }, (socket) => {
-    void text(socket)
+    // Some versions of Node destroy a half-open socket when its iterator ends.
+    void text(socket.pipe(new PassThrough()))
       .then((asked) => this.#peer(JSON.parse(asked) as CommandCall))
       .catch((error: unknown): Answer => ({ code: 1, said: [{ stream: 'stderr', text: String(error) }] }))
       .then((answer) => socket.end(JSON.stringify(answer)));
