@@ -24,7 +24,10 @@ export const onGitea = (title: string): string =>
 const nobody = process.getuid?.() === 0 ? { uid: 65_534, gid: 65_534 } : {};
 const password = 'a-password-for-tests';
 
-/** Gitea listens on loopback, and calls nothing but webhooks on loopback. Its clock is not in UTC, as on many servers. */
+/**
+ * Gitea listens on loopback, and calls nothing but webhooks on loopback. Its clock is not in UTC, as on many servers.
+ * It keeps its default queue: the quicker `channel` can mark an item as queued after its removal, and then refuses it forever.
+ */
 const settings = (port: number): string => `
 [server]
 HTTP_ADDR = 127.0.0.1
@@ -54,8 +57,6 @@ ENABLED = false
 ALLOWED_HOST_LIST = loopback
 [indexer]
 ISSUE_INDEXER_TYPE = db
-[queue]
-TYPE = channel
 [time]
 DEFAULT_UI_LOCATION = Asia/Kolkata
 [log]
