@@ -7,9 +7,10 @@ import { findMicromamba } from '../../../../src/project/environment/tools/microm
 import { Packages } from '../../../../src/project/environment/tools/packages.ts';
 import { useFolder } from '../../../agents/support.ts';
 import { writeTree } from '../../support.ts';
-import { quietly } from './support.ts';
+import { quietly, useRealMicromamba } from './support.ts';
 
 const folder = useFolder();
+useRealMicromamba();
 const at = (...names: string[]) => join(folder.path, ...names);
 const open = (name = 'tools', isEnabled = true) => new Packages({ folder: at(name), isEnabled });
 const server = (range: string | null) => [{ name: 'server', range }];
