@@ -66,6 +66,10 @@ describe.skipIf(whyNotReleased !== null)(whyNotReleased ?? 'after the released p
       scene.github.label(issues.label.number, 'peer', 'acme');
       writeFileSync(join(peer.home, 'config.json'), JSON.stringify({ specialties: ['design'] }));
       await peer.update();
+      // No version stores the head of an open pull request.
+      await waitFor('the first poll', async () =>
+        (await tasksOf(peer)).some(({ key, result }) => key.endsWith('#7') && result?.pullRequest?.head !== undefined),
+      );
       expect(await whatLasts(peer)).toMatchObject(before);
       expect(await succeeds(peer, 'logs', '7')).toBe(log);
 
