@@ -1,5 +1,5 @@
 import { randomUUID } from 'node:crypto';
-import { existsSync, mkdirSync, readdirSync, readFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import type {
@@ -149,6 +149,11 @@ export function killAll(mark: string): void {
   }
 }
 
+const sizeOf = (folder: string): number =>
+  readdirSync(folder, { recursive: true, encoding: 'utf8' })
+    .map((name) => statSync(join(folder, name), { throwIfNoEntry: false })?.size ?? 0)
+    .reduce((total, bytes) => total + bytes, 0);
+
 /** What every executor must do, whatever its agent is. */
 export function executorContract(name: string, make: () => Promise<ExecutorWorld>): void {
   describe(`the executor contract: ${name}`, () => {
@@ -189,8 +194,12 @@ export function executorContract(name: string, make: () => Promise<ExecutorWorld
       const outcome = await inVirtualTime(async (pass) => {
         const run = bench.run(world.executor('fallsSilent'), { limits: { idleMs: 60_000 } });
         await waitFor('its work', () => bench.read('b.txt') === 'b\n', bench.progress);
-        // What an agent writes only to its session is seen up to a second later.
-        pass(62_000);
+        // A write to the session counts as output, and is seen up to a second later. The silence begins after the last.
+        let sessionBytes: number;
+        do {
+          sessionBytes = sizeOf(bench.sessionDir);
+          pass(62_000);
+        } while (sizeOf(bench.sessionDir) !== sessionBytes);
         return run;
       });
       expect(outcome).toMatchObject({ type: 'failed', reason: expect.stringContaining('after 60 s without output') });
