@@ -53,6 +53,9 @@ test('Codex finishes on another PC what Claude Code has begun, when the Claude p
     conversation([
       turn([says('I look at what is there.'), codexTools.bash('ls; echo rest > rest.txt')]),
       turn([says('Both halves are there.')]),
+      // The peer asks about the new file beside Claude Code's commit.
+      turn([codexTools.bash('git add rest.txt; git commit -qm Rest')]),
+      turn([says('Both halves are committed.')]),
     ]),
   );
   const claudeEnv = {
