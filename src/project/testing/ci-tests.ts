@@ -85,7 +85,7 @@ function toCiCommand(testJob: TestJob, { testJobs }: Environment): Check['comman
   return { name: oneLine(line, 200), line, promptLine: line, folder: testJob.command.folder, program: null };
 }
 
-/** Whether CI's command has shown that it runs tests of the check's project. A script's name is no proof of that. */
+/** Whether CI's command has shown that it runs tests of the check's project. A script's name does not prove that. */
 export function hasRunProjectTests({ check: { testJob, project }, tests }: Pick<CheckRun, 'check' | 'tests'>): boolean {
   if (testJob !== undefined && isWrittenDown(testJob)) return true;
   const { ecosystem = make } = project ?? {};
