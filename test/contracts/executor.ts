@@ -1,5 +1,5 @@
 import { randomUUID } from 'node:crypto';
-import { existsSync, mkdirSync, readdirSync, readFileSync, statSync } from 'node:fs';
+import { existsSync, mkdirSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import type {
@@ -15,6 +15,7 @@ import type { TaskSource } from '../../src/protocol/record.ts';
 import { openTmpDir } from '../../src/sandbox/processes/environment.ts';
 import { listProcesses } from '../../src/sandbox/processes/processes.ts';
 import { alive, taskFor, useFolder } from '../agents/support.ts';
+import { bytesIn } from '../support/system/folder-size.ts';
 import { inVirtualTime } from '../support/virtual-time.ts';
 import { waitFor } from '../support/wait.ts';
 
@@ -149,11 +150,6 @@ export function killAll(mark: string): void {
   }
 }
 
-const sizeOf = (folder: string): number =>
-  readdirSync(folder, { recursive: true, encoding: 'utf8' })
-    .map((name) => statSync(join(folder, name), { throwIfNoEntry: false })?.size ?? 0)
-    .reduce((total, bytes) => total + bytes, 0);
-
 /** What every executor must do, whatever its agent is. */
 export function executorContract(name: string, make: () => Promise<ExecutorWorld>): void {
   describe(`the executor contract: ${name}`, () => {
@@ -194,12 +190,12 @@ export function executorContract(name: string, make: () => Promise<ExecutorWorld
       const outcome = await inVirtualTime(async (pass) => {
         const run = bench.run(world.executor('fallsSilent'), { limits: { idleMs: 60_000 } });
         await waitFor('its work', () => bench.read('b.txt') === 'b\n', bench.progress);
-        // A write to the session counts as output, and is seen up to a second later. The silence begins after the last.
+        // Each write to the session resets the idle timer, up to a second later.
         let sessionBytes: number;
         do {
-          sessionBytes = sizeOf(bench.sessionDir);
+          sessionBytes = bytesIn(bench.sessionDir);
           pass(62_000);
-        } while (sizeOf(bench.sessionDir) !== sessionBytes);
+        } while (bytesIn(bench.sessionDir) !== sessionBytes);
         return run;
       });
       expect(outcome).toMatchObject({ type: 'failed', reason: expect.stringContaining('after 60 s without output') });

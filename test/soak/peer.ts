@@ -3,8 +3,7 @@
  * the control API, the book of costs and the notifications. Only its agents do nothing.
  */
 
-import { readdirSync, statSync } from 'node:fs';
-import { join } from 'node:path';
+import { readdirSync } from 'node:fs';
 import { getHeapSpaceStatistics, setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { NoopAgents } from '../../scripts/bench/noop-agents.ts';
@@ -21,6 +20,7 @@ import { startPeer } from '../../src/peer/start.ts';
 import type { HostId, TaskId } from '../../src/protocol/values/ids.ts';
 import { promptKey } from '../../src/protocol/values/task-key.ts';
 import { draftOf } from '../sim/pc/script.ts';
+import { bytesIn } from '../support/system/folder-size.ts';
 
 export interface SoakPeerOptions {
   readonly name: string;
@@ -124,14 +124,6 @@ async function workAll(keys: readonly string[]): Promise<void> {
   await Promise.all(Array.from({ length: atOnce }, one));
   tell({ type: 'worked' });
 }
-
-const bytesIn = (folder: string): number =>
-  readdirSync(folder, { withFileTypes: true, recursive: true })
-    .filter((entry) => entry.isFile())
-    .reduce(
-      (sum, entry) => sum + (statSync(join(entry.parentPath, entry.name), { throwIfNoEntry: false })?.size ?? 0),
-      0,
-    );
 
 async function usage(): Promise<Usage> {
   // Only live objects and records count.
