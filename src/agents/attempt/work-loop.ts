@@ -158,7 +158,8 @@ export class WorkLoop {
       const outcome = await this.#startFirstRun();
       if (isPlanning(this.#deps.job.task.body)) return await this.#takePlan(outcome);
       if (outcome.type !== 'finished') return this.#toUnfinishedOutcome(outcome);
-      const result = await this.#fixUntilDone(outcome.summary);
+      const summary = this.#isAnsweringPerson ? outcome.summary : await this.#keepWork(outcome.summary);
+      const result = await this.#fixUntilDone(summary);
       if (result.type !== 'finished' || !this.#deps.notes.hasPending) return result;
       // The message may call the work off.
       const reason = "nothing is published, because the agent had no time or budget left for a person's message";
@@ -206,11 +207,27 @@ export class WorkLoop {
       const next = await this.#runWithFeedback(feedback);
       if (next.type === 'failed' && !hasHeardMore()) return this.#fallBackToLastFinished(result, next.reason);
       if (next.type !== 'finished') return this.#toUnfinishedOutcome(next);
-      // "Nothing to do" about another agent's remarks does not call the work off.
-      const isAboutRemarks = feedback.type === 'review' && !hasHeardMore();
-      const message = isAboutRemarks ? next.summary && withoutMarkers(next.summary) : next.summary;
-      summary = joinMessages(summary, message, isRepair(feedback) && !hasHeardMore());
+      const message = hasHeardMore() ? next.summary : await this.#keepWork(next.summary);
+      // Reviewers must hear why the agent has declined a fix.
+      summary = joinMessages(summary, message, isRepair(feedback) && !hasHeardMore() && !hasNothingToDo(next.summary));
     }
+  }
+
+  /** Whether the first run answers a person. An agent that was only interrupted has heard nothing new. */
+  get #isAnsweringPerson(): boolean {
+    const { job, workspace, notes } = this.#deps;
+    const hasPersonSpoken = job.task.body.answers !== undefined || notes.acknowledgedKeys.length > 0;
+    return !workspace.hasEarlierWork || isHandover(job) || hasPersonSpoken;
+  }
+
+  /**
+   * Only a person calls work off. Takes "nothing to do" out of a message that answers anything else, such as a failed
+   * check or another agent's remarks, unless there is no work.
+   */
+  async #keepWork(message: string | null): Promise<string | null> {
+    if (message === null || !hasNothingToDo(message)) return message;
+    const snapshot = await this.#deps.workspace.takeSnapshot(this.#signal);
+    return snapshot.type === 'unchanged' ? message : withoutMarkers(message);
   }
 
   /**
@@ -429,7 +446,8 @@ export class WorkLoop {
     const { hasEarlierWork, filesChangedSinceSession: changedFiles } = workspace;
     if (!hasEarlierWork) return changedFiles && buildFollowUpPrompts(task, promptContext, changedFiles);
     if (isHandover(job)) return buildHandoverPrompts(task, promptContext);
-    return buildResumePrompts(task, promptContext, saved?.task !== task.id && task.body.answers !== undefined);
+    const hasReply = saved?.task !== task.id && task.body.answers !== undefined;
+    return buildResumePrompts(task, promptContext, hasReply, changedFiles ?? []);
   }
 
   get #wholePrompt(): string {

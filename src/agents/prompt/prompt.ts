@@ -42,11 +42,13 @@ export interface Resumption {
 
 const newRulesText = 'The folder and the rules below replace any earlier ones.';
 
+const formatChanges = (files: readonly string[]): string =>
+  files.length === 0 ? '' : `Changed since your last work on it: ${formatPaths(files)}.`;
+
 /** For more work on a published branch. `changedFiles` have changed there since the session ended. */
 export function buildFollowUpPrompts(task: Task, context: PromptContext, changedFiles: readonly string[]): Resumption {
   const { source } = task.body;
-  const changes = changedFiles.length === 0 ? '' : `Changed since your last work on it: ${formatPaths(changedFiles)}.`;
-  const intro = `There is more to do on your published work. ${newRulesText} ${changes}`;
+  const intro = `There is more to do on your published work. ${newRulesText} ${formatChanges(changedFiles)}`;
   const [known, news] =
     source.type === 'pull'
       ? [formatOrigin(source, task.id), formatPullRequest(task.body, source, task.id)]
@@ -58,13 +60,22 @@ export function buildFollowUpPrompts(task: Task, context: PromptContext, changed
 }
 
 /** For work that goes on after an interruption, or after a person's reply. */
-export function buildResumePrompts(task: Task, context: PromptContext, hasReply: boolean): Resumption {
+export function buildResumePrompts(
+  task: Task,
+  context: PromptContext,
+  hasReply: boolean,
+  changedFiles: readonly string[],
+): Resumption {
   const intro = hasReply
     ? 'A person has replied. Go on with the task, from what is in the current folder.'
     : 'You were interrupted. What you had done so far is in the current folder, perhaps in half: look at it, and finish the task.';
   return {
     prompt: joinSections(formatTitle(task), formatRequest(task), formatContinuation(task)),
-    followUp: joinSections(`${intro} ${newRulesText}`, formatRules(task, context), formatAnswers(task)),
+    followUp: joinSections(
+      `${intro} ${newRulesText} ${formatChanges(changedFiles)}`,
+      formatRules(task, context),
+      formatAnswers(task),
+    ),
   };
 }
 

@@ -96,8 +96,9 @@ export async function findStartPoint(request: StartRequest): Promise<StartPoint>
   }
 
   const base = handedOver ?? savedWork.base;
+  // Nothing ties work without a change to its commit, such as a question or a plan that has waited for days.
+  if (savedWork.commit === base) return startAt(tip, base === tip && base === savedWork.base);
   const hasMoved = existingBranch === null ? isRewritten : base !== tip;
-  if (savedWork.commit === base) return hasMoved ? startAt(tip) : startAt(base, base === savedWork.base);
   if (!hasMoved) return resume(base, base, savedWork.commit, base === savedWork.base);
   // A half-resolved merge cannot move to another commit.
   if (existingBranch?.followUp?.why === 'conflict') return startAt(tip);

@@ -82,10 +82,7 @@ export interface WorkspaceContext extends TitledAttempt {
   readonly cwd: string;
   /** Whether the clone contains the work of an earlier attempt. */
   readonly hasEarlierWork: boolean;
-  /**
-   * The files that changed on the pull request's branch since the agent's previous session. Null unless the agent
-   * resumes that session.
-   */
+  /** The files that others have changed since the agent's previous session. Null unless the agent resumes one. */
   readonly filesChangedSinceSession: readonly string[] | null;
   /**
    * The checkpoint (saved work) that the clone starts from. Null if there is none, or if the work had to be reapplied

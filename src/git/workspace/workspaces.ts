@@ -16,14 +16,14 @@ import { readCommitConventions } from '../commit/sign-off.ts';
 import { changedPaths, type GitFileEntry, listTreeFiles } from '../commit/staging/index-files.ts';
 import { freeBytesOf } from '../disk-space.ts';
 import { attemptPaths, removeFolder, removeFolderInBackground, tryRemoveFolder } from '../folders.ts';
-import { GitError, type GitRemote } from '../git.ts';
+import { GitError, type GitOptions, type GitRemote } from '../git.ts';
 import { findMergeBase, isAncestor } from '../git-queries.ts';
 import { fetchCommit, type Mirror, type Mirrors, readRemoteBranches } from '../mirror.ts';
 import { readArtifacts, readAttemptRecord } from './attempt-record.ts';
 import { type Baseline, withPristineClone } from './baseline.ts';
 import { packRetainedWork } from './pack-retained.ts';
 import { pruneRetainedWorkspaces, retainWorkspace } from './retained.ts';
-import { checkOutStartPoint, findStartPoint, hasMerge } from './start-point.ts';
+import { checkOutStartPoint, findStartPoint, hasMerge, type StartPoint } from './start-point.ts';
 import { hasUnsavedWork } from './unsaved.ts';
 import { createVisibleFolder, findVisibleFolder, removeVisibleFolderIfEmpty } from './visible-folder.ts';
 import { Workspace } from './workspace.ts';
@@ -161,7 +161,8 @@ export class Workspaces {
       const { savedWork, retainedTaskId } = request;
       if (trusted && (mirror.base.commit !== trusted.tip || savedWork !== null || retainedTaskId !== null)) {
         const options = { gitDir: mirror.dir, signal };
-        const forkPoint = findMergeBase(savedWork?.base ?? mirror.base.commit, trusted.tip, options).catch(() => null);
+        const startsFrom = savedWork && savedWork.commit !== savedWork.base ? savedWork.base : mirror.base.commit;
+        const forkPoint = findMergeBase(startsFrom, trusted.tip, options).catch(() => null);
         await this.#advanceBase(await forkPoint, trusted, withView, request);
       }
       folder = await this.#openFolder(`${shortTaskId(task.id)}-${attempt}`, trusted);
@@ -275,7 +276,9 @@ export class Workspaces {
     const { base } = point;
     const { publishedWork } = request;
     const filesChangedSinceSession =
-      publishedWork === null ? null : await restoreSession(root, mirror, publishedWork, signal);
+      publishedWork === null
+        ? await listChangesSinceSaved(savedWork, point, { gitDir: savedWorkDir, signal })
+        : await restoreSession(root, mirror, publishedWork, signal);
     await removeFolder(retainedScratch);
     const files = base === mirror.base.commit ? tipFiles : await listTreeFiles(base, { gitDir: mirror.dir, signal });
     const hasLfs = files.some(isAttributesFile) && (await usesLfs(mirror.dir, base, signal));
@@ -379,6 +382,10 @@ async function findDefaultBranch({ base, branches }: Mirror, { task, remote, sig
   if (found === null || !isCheckout) return found?.defaultBranch;
   return found.originDefaultBranch ?? ['main', 'master'].find((name) => branches.has(name)) ?? found.defaultBranch;
 }
+
+/** Returns the files that differ from the saved work because it has moved to a newer commit. Null if it has not. */
+const listChangesSinceSaved = async (savedWork: SavedCheckpoint | null, { saved }: StartPoint, options: GitOptions) =>
+  savedWork === null || savedWork.commit === saved ? null : changedPaths(savedWork.commit, saved, options);
 
 /** Restores the session and the output of published work. Returns the files that changed since that session. */
 async function restoreSession(

@@ -32,6 +32,19 @@ describe('a question', () => {
       expect(pc.fileOf(job.task, 'b.txt')).toMatch(/You asked: Which client\?\nThe answer is: The new one\./);
     },
   );
+
+  test("before any change goes on from today's base branch, and the agent learns what has changed", async () => {
+    const task = pc.task();
+    const { reports } = pc.start('touch "$PEER_SESSION_DIR/id"; echo Which client?; exit 10', jobFor(task));
+    await reports.wait('failed');
+    const tip = pc.personPushes({ 'client.txt': 'new\n' });
+
+    const answers = [{ question: 'Which client?', answer: 'The new one.' }];
+    const job = { ...jobFor(pc.task({ answers, round: 2 })), saved: savedWork(task, reports.lastCheckpoint) };
+    await pc.start('test -f "$PEER_SESSION_DIR/id" && cat > b.txt', job).published();
+    expect(pc.onBranch(job.task, 'log', '-1', '--format=%P')).toBe(tip);
+    expect(pc.fileOf(job.task, 'b.txt')).toContain('Changed since your last work on it: `client.txt`.');
+  });
 });
 
 describe('a long last message arrives whole', () => {
