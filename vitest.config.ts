@@ -63,7 +63,7 @@ const builtPrograms = {
 /** Starting these tests last would leave a core idle. */
 const longest = [
   'project/real-tools',
-  'project/setup/incremental',
+  'project/run/setup/incremental',
   'e2e/versions/released',
   'e2e/versions/released-home',
   'e2e/forge/gitea',

@@ -18,7 +18,7 @@ import { listRetainedWorkspaces, retainedSizeBytes } from '../git/workspace/reta
 import type { ControlClient } from '../peer/control/client.ts';
 import type { RouteReply } from '../peer/control/routes.ts';
 import { findExistingAncestor, type Home, inspectHome, locateHome } from '../peer/home/home.ts';
-import { findMicromamba } from '../project/environment/tools/micromamba.ts';
+import { findMicromamba } from '../project/run/tools/micromamba.ts';
 import { findTools } from '../sandbox/files/tools.ts';
 import { agentsText, unavailableText } from '../view/text/peer-text.ts';
 import type { Context } from './context.ts';

@@ -15,19 +15,19 @@ import type { Repository } from '../protocol/record.ts';
 import type { TimeLimits } from '../sandbox/limits/time-limits.ts';
 import { composeProjectName, removeComposeProject } from '../sandbox/processes/containers.ts';
 import type { Sandbox } from '../sandbox/sandbox.ts';
-import { type SetupResult, withNewCheckout } from './checkout.ts';
 import { deriveEnvironment } from './environment/environment.ts';
-import type { Programs } from './environment/programs.ts';
 import type { EnvironmentReport } from './environment/view-environment.ts';
-import { isInSideFolder } from './projects.ts';
+import type { Verdict } from './judge/verdict.ts';
+import { isInSideFolder } from './read/projects.ts';
+import { planWorkflows } from './read/workflows/plan-workflows.ts';
+import { type SetupResult, withNewCheckout } from './run/checkout.ts';
+import { CheckMemory } from './run/memory.ts';
+import type { Programs } from './run/programs.ts';
+import { type ShellEvent, testTimeoutMs } from './run/shell/shell.ts';
 import type { ProjectSettings } from './settings.ts';
-import { type ShellEvent, testTimeoutMs } from './shell/shell.ts';
 import { computeVerdict } from './testing/compute-verdict.ts';
-import { CheckMemory } from './testing/memory.ts';
 import { planRehearsal, type Rehearsal, rehearseJobs, rehearseTests } from './testing/rehearse.ts';
 import { type Revision, StartingCommit } from './testing/starting-commit.ts';
-import type { Verdict } from './testing/verdict.ts';
-import { planWorkflows } from './workflows/plan-workflows.ts';
 
 export interface DryRunRequest {
   readonly repository: Repository;

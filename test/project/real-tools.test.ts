@@ -3,7 +3,7 @@ import { existsSync, rmSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
 import { beforeEach, expect, test, vi } from 'vitest';
 import type { View } from '../../src/git/base/view.ts';
-import { Checkout } from '../../src/project/checkout.ts';
+import { Checkout } from '../../src/project/run/checkout.ts';
 import { runTests } from '../../src/project/testing/run-checks.ts';
 import { findExecutable } from '../../src/sandbox/processes/search-path.ts';
 import { noSandbox } from '../../src/sandbox/sandbox.ts';

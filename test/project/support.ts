@@ -2,9 +2,9 @@ import { existsSync, mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import type { GitFileEntry } from '../../src/git/commit/staging/index-files.ts';
 import { deriveEnvironment } from '../../src/project/environment/environment.ts';
-import { Programs } from '../../src/project/environment/programs.ts';
-import { Packages } from '../../src/project/environment/tools/packages.ts';
-import type { WorkflowJob } from '../../src/project/workflows/workflow.ts';
+import type { WorkflowJob } from '../../src/project/read/workflows/workflow.ts';
+import { Programs } from '../../src/project/run/programs.ts';
+import { Packages } from '../../src/project/run/tools/packages.ts';
 import type { Files } from '../agents/support.ts';
 
 /** Writes the files, and lists them as git would. All are executable, so that some can stand in for programs. */

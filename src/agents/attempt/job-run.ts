@@ -6,9 +6,9 @@ import { toAgentMessageOrThrow } from '../../forge/git/refusal.ts';
 import type { SnapshotCommit } from '../../git/commit/snapshot.ts';
 import { describeWorkProblem } from '../../git/commit/work-problem.ts';
 import type { Workspace } from '../../git/workspace/workspace.ts';
-import { retryCold } from '../../project/checkout.ts';
-import { Programs } from '../../project/environment/programs.ts';
-import { toVerifiedFlag, verdictFromTrailer } from '../../project/testing/verdict.ts';
+import { toVerifiedFlag, verdictFromTrailer } from '../../project/judge/verdict.ts';
+import { retryCold } from '../../project/run/checkout.ts';
+import { Programs } from '../../project/run/programs.ts';
 import {
   type AgentReport,
   hasUnacknowledgedNotes,

@@ -4,7 +4,7 @@ import { buildExplanation, buildReplies, splitReplies } from '../../forge/text/r
 import { WorkspaceError } from '../../git/errors.ts';
 import { isAncestor } from '../../git/git-queries.ts';
 import type { Mirror } from '../../git/mirror.ts';
-import { createVerdict, holdCauseOfVerdict, toVerifiedFlag } from '../../project/testing/verdict.ts';
+import { createVerdict, holdCauseOfVerdict, toVerifiedFlag } from '../../project/judge/verdict.ts';
 import type { ExistingBranch } from '../../protocol/record.ts';
 import type { CommitId } from '../../protocol/values/ids.ts';
 import { failedResult, unchangedResult } from '../attempt-result.ts';

@@ -4,7 +4,7 @@ import { readLocalTip } from '../../forge/git/branches.ts';
 import { buildReplies, type ChangeSummary, splitReplies } from '../../forge/text/replies.ts';
 import { WorkspaceError } from '../../git/errors.ts';
 import { type Mirror, readBranchTip } from '../../git/mirror.ts';
-import { toVerifiedFlag } from '../../project/testing/verdict.ts';
+import { toVerifiedFlag } from '../../project/judge/verdict.ts';
 import { candidateBranchesOf, scheduledRunOf } from '../../protocol/record.ts';
 import type { TaskResult } from '../../protocol/state.ts';
 import type { CommitId } from '../../protocol/values/ids.ts';

@@ -3,7 +3,7 @@ import type { BranchTip, Forge } from '../../forge/forge.ts';
 import type { CommitChecks } from '../../git/commit/commit.ts';
 import type { Mirror } from '../../git/mirror.ts';
 import type { FetchResult, Workspace } from '../../git/workspace/workspace.ts';
-import { verdictFromTrailer } from '../../project/testing/verdict.ts';
+import { verdictFromTrailer } from '../../project/judge/verdict.ts';
 import type { AgentReport, Job, PublishStep } from '../../protocol/agent.ts';
 import type { TaskResult } from '../../protocol/state.ts';
 import type { CommitId } from '../../protocol/values/ids.ts';

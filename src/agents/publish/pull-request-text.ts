@@ -3,7 +3,7 @@ import { fenceFor, toCodeBlock } from '../../forge/text/code-block.ts';
 import { formatSection, type VerdictSection } from '../../forge/text/description.ts';
 import { withWarningOf } from '../../forge/text/warning.ts';
 import type { ExcludedChanges } from '../../git/commit/workflows.ts';
-import { holdCauseOfVerdict, type Verdict } from '../../project/testing/verdict.ts';
+import { holdCauseOfVerdict, type Verdict } from '../../project/judge/verdict.ts';
 import type { Task } from '../../protocol/record.ts';
 import { type CommitId, shortTaskId } from '../../protocol/values/ids.ts';
 import { formatUsd } from '../../protocol/values/money.ts';

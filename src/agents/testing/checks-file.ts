@@ -5,11 +5,11 @@ import { checksFile } from '../../git/commit/workflows.ts';
 import { predict } from '../../project/dry-run.ts';
 import type { Environment } from '../../project/environment/environment.ts';
 import { listEnvironment } from '../../project/environment/report.ts';
-import { isInSideFolder } from '../../project/projects.ts';
-import { CheckMemory } from '../../project/testing/memory.ts';
+import { createVerdict, type Verdict } from '../../project/judge/verdict.ts';
+import { isInSideFolder } from '../../project/read/projects.ts';
+import { CheckMemory } from '../../project/run/memory.ts';
 import type { Rehearsal } from '../../project/testing/rehearse.ts';
 import { type Revision, StartingCommit } from '../../project/testing/starting-commit.ts';
-import { createVerdict, type Verdict } from '../../project/testing/verdict.ts';
 import { describeChecks, unverifiedReasonOf } from './verdict-text.ts';
 
 export const changesOnlyChecksFile = (paths: readonly string[]): boolean =>

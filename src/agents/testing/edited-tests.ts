@@ -3,12 +3,7 @@ import { Tree } from '../../ecosystems/tree.ts';
 import { gitOutput, readCommitFile } from '../../git/git-queries.ts';
 import type { ViewTarget } from '../../git/workspace/baseline.ts';
 import type { Workspace } from '../../git/workspace/workspace.ts';
-import {
-  type CheckEdits,
-  type CommitFiles,
-  findCheckEdits,
-  type TestEdit,
-} from '../../project/testing/old-tests/test-edits.ts';
+import { type CheckEdits, type CommitFiles, findCheckEdits, type TestEdit } from '../../project/read/test-edits.ts';
 
 interface Change {
   readonly target: ViewTarget;

@@ -1,5 +1,5 @@
 import { join } from 'node:path';
-import { Packages } from '../../project/environment/tools/packages.ts';
+import { Packages } from '../../project/run/tools/packages.ts';
 import type { ProjectSettings, SetupSettings, VerifySettings } from '../../project/settings.ts';
 import type { Repository } from '../../protocol/record.ts';
 import { settingFor } from '../intake/repository.ts';

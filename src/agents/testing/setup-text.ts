@@ -1,9 +1,9 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { toCodeBlock } from '../../forge/text/code-block.ts';
-import type { SetupStep } from '../../project/setup/installer.ts';
-import type { LendResult } from '../../project/setup/lend.ts';
-import type { ShellEvent } from '../../project/shell/shell.ts';
+import type { SetupStep } from '../../project/run/setup/installer.ts';
+import type { LendResult } from '../../project/run/setup/lend.ts';
+import type { ShellEvent } from '../../project/run/shell/shell.ts';
 import { formatWithFolder } from '../../project/testing/check.ts';
 import { formatElapsed } from '../../sandbox/limits/time-limits.ts';
 import type { StepDeps } from '../attempt/job-deps.ts';

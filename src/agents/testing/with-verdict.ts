@@ -1,7 +1,7 @@
 import { clipMiddle } from '../../base/lines.ts';
 import { secrets } from '../../base/secrets/secrets.ts';
+import type { Verdict } from '../../project/judge/verdict.ts';
 import { formatWithFolder } from '../../project/testing/check.ts';
-import type { Verdict } from '../../project/testing/verdict.ts';
 import {
   baseDigits,
   CheckResults,

@@ -1,8 +1,8 @@
 import { readCommitFile } from '../../git/git-queries.ts';
 import type { ViewTarget } from '../../git/workspace/baseline.ts';
 import type { Environment } from '../../project/environment/environment.ts';
-import { mayHaveWorkflows, planWorkflows } from '../../project/workflows/plan-workflows.ts';
-import type { WorkflowJob } from '../../project/workflows/workflow.ts';
+import { mayHaveWorkflows, planWorkflows } from '../../project/read/workflows/plan-workflows.ts';
+import type { WorkflowJob } from '../../project/read/workflows/workflow.ts';
 import type { StepDeps } from '../attempt/job-deps.ts';
 import { toEnvironment, type ViewContext } from './views.ts';
 

@@ -1,7 +1,7 @@
 import type { Check } from '../../daemon/checks/finding.ts';
 import { toCodeBlock } from '../../forge/text/code-block.ts';
 import { checksFile } from '../../git/commit/workflows.ts';
-import type { Verdict } from '../../project/testing/verdict.ts';
+import type { Verdict } from '../../project/judge/verdict.ts';
 
 const maxFindingsLength = 6_000;
 const maxOutputLength = 3_000;

@@ -3,8 +3,8 @@
  * commit declares it, so a change cannot choose how it is tested. `ViewEnvironment` provides it in one view.
  */
 import { checksFile } from '../../git/commit/workflows.ts';
+import type { DeclaredService, SetupAction, WorkflowJob } from '../read/workflows/workflow.ts';
 import type { ProjectSettings } from '../settings.ts';
-import type { DeclaredService, SetupAction, WorkflowJob } from '../workflows/workflow.ts';
 import { listTestJobs, type TestJob } from './test-job.ts';
 
 export interface Environment {

@@ -3,10 +3,11 @@ import { shellQuote } from '../../base/console-text.ts';
 import { oneLine } from '../../base/lines.ts';
 import type { ProjectCommand } from '../../ecosystems/ecosystem.ts';
 import { ecosystems, isTestFile } from '../../ecosystems/table.ts';
-import type { CommandFailure, Deadline } from '../shell/shell.ts';
-import { findRole } from '../workflows/commands.ts';
-import { type ScriptCommand, withoutCommands } from '../workflows/script.ts';
-import type { RunStep, StepResult } from '../workflows/workflow.ts';
+import { findRole } from '../read/commands.ts';
+import { type ScriptCommand, withoutCommands } from '../read/script.ts';
+import type { RunStep, StepResult } from '../read/workflows/workflow.ts';
+import type { CommandFailure, Deadline } from '../run/shell/shell.ts';
+import type { TestShell, Variables } from '../run/variables.ts';
 import type { Findings } from './environment.ts';
 import {
   plainInstallPattern,
@@ -18,7 +19,6 @@ import {
   toShellLine,
 } from './step-runner.ts';
 import { listCommandsBefore, namesService, prepares, type TestJob } from './test-job.ts';
-import type { TestShell, Variables } from './variables.ts';
 
 export type PreparingRun = {
   readonly id: string;

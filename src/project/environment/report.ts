@@ -1,10 +1,10 @@
 /** Puts an environment into words, the same for the agent, the pull request and `peer doctor`. */
 import { inlineCode } from '../../base/lines.ts';
 import { checksFile } from '../../git/commit/workflows.ts';
+import { tools } from '../read/tools/table.ts';
+import type { ServiceStatus } from '../run/services/services.ts';
+import type { ProvidedTool } from '../run/tools/toolchain.ts';
 import type { PreparingRun } from './preparation.ts';
-import type { ServiceStatus } from './services/services.ts';
-import { tools } from './tools/table.ts';
-import type { ProvidedTool } from './tools/toolchain.ts';
 import type { EnvironmentReport } from './view-environment.ts';
 
 export interface EnvironmentRow {

@@ -6,8 +6,8 @@ import { readRegularFile } from '../../base/files/regular-file.ts';
 import { oneLine } from '../../base/lines.ts';
 import type { Tree } from '../../ecosystems/tree.ts';
 import type { Sandbox } from '../../sandbox/sandbox.ts';
-import type { Shell } from '../shell/shell.ts';
-import type { RunStep, StepResult, StepRunner } from '../workflows/workflow.ts';
+import type { RunStep, StepResult, StepRunner } from '../read/workflows/workflow.ts';
+import type { Shell } from '../run/shell/shell.ts';
 
 /** What a step needs of a checkout. */
 export interface StepHost {

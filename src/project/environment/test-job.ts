@@ -7,11 +7,11 @@ import type { ProjectCommand } from '../../ecosystems/ecosystem.ts';
 import { isTestFile, make } from '../../ecosystems/table.ts';
 import { isInFolder, type Tree } from '../../ecosystems/tree.ts';
 import { checksFile } from '../../git/commit/workflows.ts';
-import type { Project } from '../projects.ts';
-import { findRole } from '../workflows/commands.ts';
-import type { ScriptCommand } from '../workflows/script.ts';
-import type { RunStep, WorkflowJob } from '../workflows/workflow.ts';
-import { findServiceKind } from './services/table.ts';
+import { findRole } from '../read/commands.ts';
+import type { Project } from '../read/projects.ts';
+import type { ScriptCommand } from '../read/script.ts';
+import type { RunStep, WorkflowJob } from '../read/workflows/workflow.ts';
+import { findServiceKind } from '../service-kinds.ts';
 
 export interface TestJob {
   readonly job: WorkflowJob;

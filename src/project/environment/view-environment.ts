@@ -1,15 +1,15 @@
 import { existsSync } from 'node:fs';
 import { join, posix } from 'node:path';
-import type { Deadline } from '../shell/shell.ts';
-import type { WorkflowJob } from '../workflows/workflow.ts';
+import type { WorkflowJob } from '../read/workflows/workflow.ts';
+import type { ServiceStatus, Services } from '../run/services/services.ts';
+import type { Deadline } from '../run/shell/shell.ts';
+import type { ProvidedTool } from '../run/tools/toolchain.ts';
+import type { TestShell } from '../run/variables.ts';
+import { findServiceKind } from '../service-kinds.ts';
 import { canPrepare, type Environment, type Findings } from './environment.ts';
 import { type Preparation, Preparer, type PreparingRun } from './preparation.ts';
-import type { ServiceStatus, Services } from './services/services.ts';
-import { findServiceKind } from './services/table.ts';
 import type { StepHost } from './step-runner.ts';
 import { declaresAnything, listCiCommands, type TestJob } from './test-job.ts';
-import type { ProvidedTool } from './tools/toolchain.ts';
-import type { TestShell } from './variables.ts';
 
 /** What a view has got, for the prompt, the pull request and `peer doctor`. */
 export interface EnvironmentReport {

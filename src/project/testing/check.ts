@@ -1,11 +1,11 @@
 import type { TestSuite } from '../../ecosystems/ecosystem.ts';
 import type { CheckReason } from '../../protocol/checks.ts';
-import type { ServiceStatus } from '../environment/services/services.ts';
 import type { TestJob } from '../environment/test-job.ts';
-import type { Project } from '../projects.ts';
-import type { CommandFailure } from '../shell/shell.ts';
-import type { TestCount } from '../shell/test-count.ts';
-import type { DeclaredService, RunStep } from '../workflows/workflow.ts';
+import type { Project } from '../read/projects.ts';
+import type { DeclaredService, RunStep } from '../read/workflows/workflow.ts';
+import type { ServiceStatus } from '../run/services/services.ts';
+import type { CommandFailure } from '../run/shell/shell.ts';
+import type { TestCount } from '../run/shell/test-count.ts';
 
 /** Why a check did not run, or may fail. `subject` names the host, service, variable or the like. */
 export type CheckCause = { readonly code: CheckReason; readonly subject: string };

@@ -18,8 +18,8 @@ import {
   runStepsOf,
   type TestJob,
 } from '../environment/test-job.ts';
-import type { Project } from '../projects.ts';
-import type { RunStep } from '../workflows/workflow.ts';
+import type { Project } from '../read/projects.ts';
+import type { RunStep } from '../read/workflows/workflow.ts';
 import type { Check, CheckRun } from './check.ts';
 import { type CheckPlan, type PlanRequest, toCheck } from './plan.ts';
 

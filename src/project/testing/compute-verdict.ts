@@ -3,16 +3,16 @@ import { checksFile } from '../../git/commit/workflows.ts';
 import { maxSubjectBytes, type TestProblem } from '../../protocol/causes.ts';
 import { CheckResults } from '../../protocol/checks.ts';
 import { nameService } from '../environment/report.ts';
-import type { ProvidedTool } from '../environment/tools/toolchain.ts';
 import type { EnvironmentReport } from '../environment/view-environment.ts';
-import type { RunStep, WorkflowJob } from '../workflows/workflow.ts';
+import { type CheckReport, createVerdict, toProblemSubject, type Verdict } from '../judge/verdict.ts';
+import type { RunStep, WorkflowJob } from '../read/workflows/workflow.ts';
+import type { ProvidedTool } from '../run/tools/toolchain.ts';
 import { type CheckRun, formatWithFolder } from './check.ts';
 import { findNeededSteps } from './ci-tests.ts';
 import type { JobRun } from './job.ts';
 import { hasLostCount, type JudgeInput, type Judgement, judge } from './judge.ts';
 import type { CheckPlan } from './plan.ts';
 import { stepIdOf } from './plan-jobs.ts';
-import { type CheckReport, createVerdict, toProblemSubject, type Verdict } from './verdict.ts';
 
 export interface VerdictInput extends JudgeInput {
   readonly plan: Pick<CheckPlan, 'skipped' | 'sources'>;

@@ -1,6 +1,6 @@
-import type { Checkout } from '../checkout.ts';
-import type { Deadline } from '../shell/shell.ts';
-import type { StepRunner } from '../workflows/workflow.ts';
+import type { StepRunner } from '../read/workflows/workflow.ts';
+import type { Checkout } from '../run/checkout.ts';
+import type { Deadline } from '../run/shell/shell.ts';
 import type { CheckCause, CheckRun, SkippedCheck } from './check.ts';
 
 /** What runs after the tests, in a clean view: a job of the repository's CI, or a check that a project declares. */

@@ -1,11 +1,11 @@
 import type { Tree } from '../../ecosystems/tree.ts';
 import type { CheckResult } from '../../protocol/checks.ts';
 import { nameService } from '../environment/report.ts';
-import { compareFailures, findTestName } from '../shell/failures.ts';
-import type { CommandFailure, CommandStage } from '../shell/shell.ts';
+import { type FailureReport, toProblemSubject } from '../judge/verdict.ts';
+import { compareFailures, findTestName } from '../run/shell/failures.ts';
+import type { CommandFailure, CommandStage } from '../run/shell/shell.ts';
 import type { CheckCause, CheckRun } from './check.ts';
 import type { CheckPlan } from './plan.ts';
-import { type FailureReport, toProblemSubject } from './verdict.ts';
 
 export const commandNotFoundCode = 127;
 

@@ -1,4 +1,3 @@
-import type { Checkout } from '../checkout.ts';
 import { canPrepare, type Environment, wouldReachPc } from '../environment/environment.ts';
 import {
   nameOf,
@@ -14,10 +13,11 @@ import {
   listPreparingCommands,
   runStepsOf,
 } from '../environment/test-job.ts';
-import type { CommandFailure, CommandResult, Deadline } from '../shell/shell.ts';
-import { checksCoverage, findRole, onlyInstalls } from '../workflows/commands.ts';
-import { type ScriptCommand, withoutCommands } from '../workflows/script.ts';
-import type { RunStep, StepRunner, WorkflowJob, WorkflowStep } from '../workflows/workflow.ts';
+import { checksCoverage, findRole, onlyInstalls } from '../read/commands.ts';
+import { type ScriptCommand, withoutCommands } from '../read/script.ts';
+import type { RunStep, StepRunner, WorkflowJob, WorkflowStep } from '../read/workflows/workflow.ts';
+import type { Checkout } from '../run/checkout.ts';
+import type { CommandFailure, CommandResult, Deadline } from '../run/shell/shell.ts';
 import type { Check, CheckCause, CheckRun, SkippedCheck } from './check.ts';
 import { repeatsTestJob } from './ci-tests.ts';
 import type { CheckJob, JobOptions, JobRun } from './job.ts';

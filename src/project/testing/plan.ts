@@ -3,7 +3,7 @@ import { make } from '../../ecosystems/table.ts';
 import { isInFolder, type Tree } from '../../ecosystems/tree.ts';
 import type { Environment, Findings } from '../environment/environment.ts';
 import { findTestJob } from '../environment/test-job.ts';
-import { findAffectedProjects, type Project, type SourceFile } from '../projects.ts';
+import { findAffectedProjects, type Project, type SourceFile } from '../read/projects.ts';
 import { type Check, checkIdOf, type SkippedCheck } from './check.ts';
 
 export interface CheckPlan {

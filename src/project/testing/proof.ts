@@ -2,7 +2,7 @@
 import { basename } from 'node:path';
 import { ecosystems, isTestFile, mayHoldTests } from '../../ecosystems/table.ts';
 import type { Proof } from '../../protocol/checks.ts';
-import { type Deadline, limitDeadline } from '../shell/shell.ts';
+import { type Deadline, limitDeadline } from '../run/shell/shell.ts';
 import type { CheckRun } from './check.ts';
 import { isTransient } from './judge.ts';
 import { runTests, type TestedView } from './run-checks.ts';

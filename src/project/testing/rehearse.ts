@@ -1,4 +1,4 @@
-import type { Deadline } from '../shell/shell.ts';
+import type { Deadline } from '../run/shell/shell.ts';
 import type { Check, SkippedCheck } from './check.ts';
 import type { CheckJob, JobRun } from './job.ts';
 import { canRunCi, type JobRequest, planJobs } from './plan-jobs.ts';

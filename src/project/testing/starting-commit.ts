@@ -1,15 +1,15 @@
 import { createHash } from 'node:crypto';
 import { ecosystems, mayHoldTests } from '../../ecosystems/table.ts';
 import type { Tree } from '../../ecosystems/tree.ts';
-import type { Checkout } from '../checkout.ts';
 import { type Environment, type Findings, noFindings } from '../environment/environment.ts';
 import { declaresAnything } from '../environment/test-job.ts';
-import type { Deadline } from '../shell/shell.ts';
+import type { Checkout } from '../run/checkout.ts';
+import type { CheckMemory, JobMemory } from '../run/memory.ts';
+import type { Deadline } from '../run/shell/shell.ts';
 import type { CheckCause, CheckRun } from './check.ts';
 import { worksBetter } from './ci-tests.ts';
 import type { CheckJob, JobRun } from './job.ts';
 import { findWhyBroken, isTransient } from './judge.ts';
-import type { CheckMemory, JobMemory } from './memory.ts';
 import { runJob, runTests, type TestedView, type TestRequest } from './run-checks.ts';
 
 /** A commit that checks can run on. */

@@ -1,8 +1,8 @@
 import { basename } from 'node:path';
 import { ecosystems, isTestFile } from '../../ecosystems/table.ts';
 import { listOverwrittenPaths } from '../environment/view-environment.ts';
+import { toProblemSubject, type Verdict } from '../judge/verdict.ts';
 import type { CheckRun } from './check.ts';
-import { toProblemSubject, type Verdict } from './verdict.ts';
 
 /** Files that ship or deploy a project, and the programs that run them. Passing tests say nothing about them. */
 const deploymentFiles = [

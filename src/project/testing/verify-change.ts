@@ -10,7 +10,8 @@
  * 6. The proof gets what is left of the allowance.
  */
 import { ecosystems, mayHoldTests } from '../../ecosystems/table.ts';
-import { type Deadline, testTimeoutMs } from '../shell/shell.ts';
+import { isChangeAtFault, type Verdict } from '../judge/verdict.ts';
+import { type Deadline, testTimeoutMs } from '../run/shell/shell.ts';
 import type { Check, CheckRun, SkippedCheck } from './check.ts';
 import { findNeededSteps } from './ci-tests.ts';
 import { computeVerdict, type VerdictInput } from './compute-verdict.ts';
@@ -22,7 +23,6 @@ import { findProof, type ProofRequest } from './proof.ts';
 import { runJob, runTests, type TestedView } from './run-checks.ts';
 import { isTimeout, type Revision, type StartingCommit } from './starting-commit.ts';
 import { withUnrunFiles } from './unrun-files.ts';
-import { isChangeAtFault, type Verdict } from './verdict.ts';
 
 export interface Change extends Revision, JobRequest, ProofRequest, OldTestsRequest {
   /** Checks that run like jobs, besides those of the repository. */

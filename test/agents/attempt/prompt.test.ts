@@ -6,7 +6,7 @@ import { formatOriginalTask } from '../../../src/agents/prompt/prompt.ts';
 import { findPullTemplate } from '../../../src/agents/prompt/pull-template.ts';
 import { formatPullRequest } from '../../../src/agents/publish/pull-request-text.ts';
 import { withSection } from '../../../src/forge/text/description.ts';
-import { createVerdict } from '../../../src/project/testing/verdict.ts';
+import { createVerdict } from '../../../src/project/judge/verdict.ts';
 import { planQuestion } from '../../../src/protocol/plan.ts';
 import type { TaskSource } from '../../../src/protocol/record.ts';
 import type { CommitId } from '../../../src/protocol/values/ids.ts';

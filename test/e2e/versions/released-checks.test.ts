@@ -1,7 +1,7 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
-import { CheckMemory } from '../../../src/project/testing/memory.ts';
+import { CheckMemory } from '../../../src/project/run/memory.ts';
 import { releasedProgram, whyNotReleased } from '../../support/programs/other-programs.ts';
 import { waitFor } from '../../support/wait.ts';
 import { Scene, slug } from '../support.ts';

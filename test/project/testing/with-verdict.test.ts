@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { z } from 'zod';
 import { withVerdict } from '../../../src/agents/testing/with-verdict.ts';
-import { createVerdict } from '../../../src/project/testing/verdict.ts';
+import { createVerdict } from '../../../src/project/judge/verdict.ts';
 import { maxSubjectBytes } from '../../../src/protocol/causes.ts';
 import { CheckResults, OldTestResults, unpackChecks } from '../../../src/protocol/checks.ts';
 import { resultSchema } from '../../../src/protocol/state.ts';

@@ -1,6 +1,6 @@
 import type { LineComment, Pull, PullCheck, Review, RuleState } from '../../../src/forge/reviews.ts';
 import type { Account, Comment, IssueEvent } from '../../../src/forge/tracker.ts';
-import { createVerdict, type Verdict } from '../../../src/project/testing/verdict.ts';
+import { createVerdict, type Verdict } from '../../../src/project/judge/verdict.ts';
 import { type CommitId, type TaskId, type WallMs, wallMs } from '../../../src/protocol/values/ids.ts';
 import type { Head } from '../../../src/view/work.ts';
 import type { Random } from '../../sim/random.ts';

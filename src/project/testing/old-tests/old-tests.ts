@@ -3,14 +3,14 @@
  * change. If they fail, the tests now expect something else. That is often right, so a person decides.
  */
 import { mayHoldTests } from '../../../ecosystems/table.ts';
-import type { Deadline } from '../../shell/shell.ts';
+import type { OldTestsReport, Verdict } from '../../judge/verdict.ts';
+import { type CheckEdits, listPaths, type TestEdit } from '../../read/test-edits.ts';
+import type { Deadline } from '../../run/shell/shell.ts';
 import type { CheckRun } from '../check.ts';
 import { hasLostCount, judge } from '../judge.ts';
 import { isOwnFailure } from '../proof.ts';
 import { runTests, type TestedView } from '../run-checks.ts';
 import type { Revision, StartingCommit } from '../starting-commit.ts';
-import type { OldTestsReport, Verdict } from '../verdict.ts';
-import { type CheckEdits, listPaths, type TestEdit } from './test-edits.ts';
 
 export interface OldTestsRequest {
   readonly changedPaths: readonly string[];

@@ -1,0 +1,196 @@
+import { posix } from 'node:path';
+import { escapeRegExp } from '../../base/lines.ts';
+import type { Ecosystem, InstallCommand, ProjectCommand, TestSuite } from '../../ecosystems/ecosystem.ts';
+import { ecosystems, make } from '../../ecosystems/table.ts';
+import { folderOf, isInFolder, type Tree } from '../../ecosystems/tree.ts';
+import type { GitFileEntry } from '../../git/commit/staging/index-files.ts';
+
+/**
+ * A folder of a repository that is installed and tested with the tools of one ecosystem, such as JavaScript or Rust.
+ */
+export interface Project {
+  /** Stable across commits. */
+  readonly id: string;
+  readonly ecosystem: Ecosystem;
+  readonly tree: Tree;
+  readonly install: InstallCommand | null;
+  /** All suites of the project. A change may affect only some of them. */
+  readonly suites: readonly TestSuite[];
+  readonly lints: readonly ProjectCommand[];
+}
+
+/** Matches folders whose manifests belong to others, or are data for tests. */
+const foreignFolderPattern =
+  /(?:^|\/)(?:node_modules|vendor|third[_-]?party|(?:__)?fixtures?(?:__)?|testdata|templates?|\.[^/]+)\//;
+
+/** Matches folders whose projects are installed and checked only if a change touches them. `src/com/example` is none. */
+const sideFolderPattern = /^(?:(?!src\/)[^/]+\/)*(?:_?examples?|samples?|docs?|website|bench(?:marks?)?|fuzz)\//;
+
+export const isInSideFolder = (path: string): boolean => sideFolderPattern.test(path);
+
+/** Bounds the work in a repository with thousands of packages. */
+const maxProjectFolders = 200;
+
+/** Finds the projects of a repository. A project directly in `taskFolder` counts wherever it is. */
+export async function findProjects(
+  root: Tree,
+  taskFolder = '',
+  changedPaths: readonly string[] = [],
+): Promise<readonly Project[]> {
+  const touchedFolders = new Set(changedPaths.filter(isInSideFolder).flatMap(ancestorsOf));
+  const paths = root.paths.filter(
+    (path) =>
+      (!foreignFolderPattern.test(path) && (!isInSideFolder(path) || touchedFolders.has(folderOf(path)))) ||
+      folderOf(path) === taskFolder,
+  );
+  const projectsPerEcosystem = await Promise.all(
+    ecosystems.map((ecosystem) => findEcosystemProjects(ecosystem, root, paths)),
+  );
+  return projectsPerEcosystem.flat();
+}
+
+const ancestorsOf = (path: string): readonly string[] =>
+  path.includes('/') ? [folderOf(path), ...ancestorsOf(folderOf(path))] : [];
+
+/** Whether a repository may have a project, judged by the names of its files. */
+export const hasProjectFiles = (files: readonly GitFileEntry[]): boolean =>
+  files.some(({ path }) => ecosystems.some(({ markerFilePattern }) => markerFilePattern.test(posix.basename(path))));
+
+async function findEcosystemProjects(
+  ecosystem: Ecosystem,
+  root: Tree,
+  paths: readonly string[],
+): Promise<readonly Project[]> {
+  const markerFolders = paths
+    .filter((path) => ecosystem.markerFilePattern.test(path.slice(path.lastIndexOf('/') + 1)))
+    .map(folderOf);
+  const folders = new Set([
+    ...(ecosystem.isImplicitRootProject?.(root) ? [''] : []),
+    ...markerFolders.toSorted((a, b) => a.length - b.length),
+  ]);
+  const projects: Project[] = [];
+  for (const folder of [...folders].slice(0, maxProjectFolders)) {
+    const tree = root.subtree(folder);
+    const enclosingProject = projects.findLast((project) => isInFolder(folder, project.tree.folder));
+    if (enclosingProject !== undefined && (await ecosystem.isSeparateProject?.(tree, enclosingProject.tree)) !== true)
+      continue;
+    const [install, suites, lints = []] = await Promise.all([
+      ecosystem.findInstallCommand(tree),
+      ecosystem.findSuites(tree, null),
+      ecosystem.findLints?.(tree),
+    ]);
+    projects.push({ id: `${ecosystem.name} ${folder}`, ecosystem, tree, install, suites, lints });
+  }
+  return projects;
+}
+
+/**
+ * Returns the projects that contain `folder`. Also returns each project that is a direct subfolder of `folder` and has
+ * tests.
+ */
+export const findProjectsForFolder = (projects: readonly Project[], folder: string): readonly Project[] =>
+  projects.filter(
+    ({ tree, suites }) =>
+      isInFolder(`${folder}/`, tree.folder) || (suites.length > 0 && folderOf(tree.folder) === folder),
+  );
+
+/** A changed source file. */
+export interface SourceFile {
+  readonly path: string;
+  /** The name of its ecosystem. */
+  readonly ecosystem: string;
+  /** The folder of the project, or of the member of a workspace, that it belongs to. */
+  readonly folder: string;
+  /** The ids of the projects whose tests vouch for it. */
+  readonly testedBy: readonly string[];
+}
+
+export interface AffectedProjects {
+  /** The projects with tests that a change touches. */
+  readonly changed: readonly Project[];
+  /** The other projects with tests that depend on a touched one. */
+  readonly dependents: readonly Project[];
+  readonly sources: readonly SourceFile[];
+}
+
+export async function findAffectedProjects(
+  projects: readonly Project[],
+  changedPaths: readonly string[],
+): Promise<AffectedProjects> {
+  const withTests = projects.filter(({ suites }) => suites.length > 0);
+  const [changed, dependents] = [new Set<Project>(), new Set<Project>()];
+  const dependentsOf = memoize((project: Project) => findDependents(project, projects));
+  const untestedFoldersOf = memoize(async ({ ecosystem, tree }: Project) => ecosystem.findUntestedFolders?.(tree));
+  const sources: SourceFile[] = [];
+  for (const path of changedPaths) {
+    const language = ecosystems.find((ecosystem) => ecosystem.sources.test(path));
+    const owner = findInnermost(projects, path, language ? 'sources' : null);
+    const users = owner === undefined ? [] : await dependentsOf(owner);
+    for (const project of users) dependents.add(project);
+    const enclosing = withTests.filter(({ tree }) => isInFolder(path, tree.folder));
+    const bySource = withTests.filter((project) => matchesPath(project, path, 'sources'));
+    const byInput = withTests.filter((project) => matchesPath(project, path, 'inputs'));
+    // A file that is in no tested project, and that none depends on, may matter to all.
+    const isKnown = enclosing.length > 0 || users.some((project) => withTests.includes(project));
+    const candidates = isKnown ? enclosing : withTests;
+    const others = candidates.filter(({ ecosystem }) => ecosystem !== make);
+    const needsMakefile = bySource.length === 0 && (language !== undefined || others.length === 0);
+    const makefiles = needsMakefile ? candidates.filter(({ ecosystem }) => ecosystem === make) : [];
+    const matched = [...bySource, ...byInput];
+    for (const project of [...(matched.length > 0 ? matched : others), ...makefiles]) changed.add(project);
+    if (language === undefined || foreignFolderPattern.test(path)) continue;
+    // A script among the documents needs no tests. A project there does.
+    if (isInSideFolder(path) && !isInSideFolder(`${owner?.tree.folder}/`)) continue;
+    const untestedFolder = owner && (await untestedFoldersOf(owner))?.find((folder) => isInFolder(path, folder));
+    const ownTests = owner === undefined || untestedFolder !== undefined ? [] : [owner, ...users];
+    // An install may compile the file as a native extension.
+    const testedBy = [...ownTests, ...makefiles, ...byInput.filter(({ install }) => install !== null)];
+    const folder = untestedFolder ?? owner?.tree.folder ?? '';
+    sources.push({
+      path,
+      ecosystem: (owner?.ecosystem ?? language).name,
+      folder,
+      testedBy: testedBy.map(({ id }) => id),
+    });
+  }
+  return {
+    changed: withTests.filter((project) => changed.has(project)),
+    dependents: withTests.filter((project) => dependents.has(project) && !changed.has(project)),
+    sources,
+  };
+}
+
+function memoize<T>(compute: (project: Project) => T): (project: Project) => T {
+  const results = new Map<Project, T>();
+  return (project) => results.get(project) ?? (results.set(project, compute(project)).get(project) as T);
+}
+
+const findInnermost = (projects: readonly Project[], path: string, patternKind: 'sources' | null) =>
+  projects
+    .filter((project) => project.ecosystem !== make && isInFolder(path, project.tree.folder))
+    .filter((project) => patternKind === null || matchesPath(project, path, patternKind))
+    .toSorted((a, b) => b.tree.folder.length - a.tree.folder.length || b.suites.length - a.suites.length)[0];
+
+const matchesPath = ({ ecosystem, tree }: Project, path: string, patternKind: 'sources' | 'inputs'): boolean =>
+  isInFolder(path, tree.folder) && ecosystem[patternKind].test(posix.relative(tree.folder, path));
+
+/** Returns the projects that depend on `project`, also through others. */
+async function findDependents(project: Project, projects: readonly Project[]): Promise<readonly Project[]> {
+  const { ecosystem } = project;
+  const others = projects.filter((other) => other.ecosystem === ecosystem && other !== project);
+  if (ecosystem.testsAllProjects) return others;
+  const found = new Set([project]);
+  // A Set iterator also visits elements added during the loop.
+  for (const { tree } of found) {
+    for (const other of others.filter((one) => !found.has(one))) {
+      const path = escapeRegExp(posix.relative(other.tree.folder, tree.folder));
+      const start = path.startsWith('\\.') ? `[\\s"':]` : `(?:\\./|file:|link:|path ?= ?["']|-e )`;
+      const manifests = other.tree.paths.filter(
+        (name) => !name.includes('/') && ecosystem.markerFilePattern.test(name),
+      );
+      if (await other.tree.anyContentMatches(manifests, new RegExp(`${start}${path}/?(?:[\\s"'[]|$)`)))
+        found.add(other);
+    }
+  }
+  return others.filter((other) => found.has(other));
+}

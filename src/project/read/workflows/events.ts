@@ -1,0 +1,154 @@
+/** The events of a task's pull request: which workflows they start, and what expressions see of them. */
+import { formatRepository } from '../../../protocol/record.ts';
+import { isMapping, secret, Unknown, unknown, type Values } from './expression.ts';
+import type { Trigger } from './syntax.ts';
+import type { StepRunner, WorkflowSource } from './workflow.ts';
+
+const taskBranch = 'peer/issue-1';
+
+/** Returns the contexts of each run that a pull request starts. Its branch is pushed, so that can start a run too. */
+export function findRuns(triggers: Readonly<Record<string, Trigger>>, source: WorkflowSource): readonly Values[] {
+  const { pull_request: pullRequest, push } = triggers;
+  const passes = (trigger: Trigger, branch: string): boolean =>
+    passesFilter([branch], trigger.branches, trigger['branches-ignore']) &&
+    (source.changedPaths === null || passesFilter(source.changedPaths, trigger.paths, trigger['paths-ignore']));
+  const isOpened = pullRequest?.types?.some((type) => type === 'opened' || type === 'synchronize') ?? true;
+  const isForTagsOnly = (push?.tags ?? push?.['tags-ignore']) && !(push?.branches ?? push?.['branches-ignore']);
+  return [
+    ...(pullRequest && isOpened && passes(pullRequest, source.baseBranch) ? [describePullRequest(source)] : []),
+    ...(push && !isForTagsOnly && passes(push, taskBranch) ? [describePush()] : []),
+  ].map((event) => createContexts(merge(event, describeRepository(source))));
+}
+
+function passesFilter(names: readonly string[], only?: readonly string[], ignored?: readonly string[]): boolean {
+  // More wildcards could backtrack for minutes. No real filter has so many.
+  if ((only ?? ignored)?.some((pattern) => pattern.split(/\*+|\+/).length > 6)) return true;
+  if (only !== undefined) return names.some(createMatcher(only));
+  return ignored === undefined || !names.every(createMatcher(ignored));
+}
+
+/** Filters are not globs: `?` and `+` repeat the character before them, and the last pattern that matches decides. */
+function createMatcher(patterns: readonly string[]): (name: string) => boolean {
+  const wildcards: Record<string, string> = { '**/': '(?:.*/)?', '**': '.*', '*': '[^/]*' };
+  const rules = patterns.map((pattern) => {
+    const source = pattern
+      .replace(/^!/, '')
+      .replace(/\*\*\/|\*\*?|\\.|[.(){}|^$]/g, (token) => wildcards[token] ?? `\\${token.at(-1)}`);
+    return { isNegated: pattern.startsWith('!'), regExp: new RegExp(`^${source}$`, 's') };
+  });
+  return (name) => rules.findLast(({ regExp }) => regExp.test(name))?.isNegated === false;
+}
+
+const author = 'contributor';
+
+/** A repository without a forge has no name, so a condition on it stays open. */
+const fullNameOf = ({ repository }: Pick<WorkflowSource, 'repository'>) =>
+  repository.type === 'github' ? formatRepository(repository) : unknown;
+
+function describeRepository(source: WorkflowSource): Values {
+  const fullName = fullNameOf(source);
+  const [owner = unknown, name = unknown] = fullName instanceof Unknown ? [] : fullName.split('/');
+  const repository = {
+    full_name: fullName,
+    name,
+    default_branch: source.defaultBranch ?? source.baseBranch,
+    '*': unknown,
+  };
+  return { repository: fullName, repository_owner: owner, event: { repository } };
+}
+
+const describePullRequest = ({ baseBranch, repository }: WorkflowSource): Values => ({
+  event_name: 'pull_request',
+  ref: 'refs/pull/1/merge',
+  ref_name: '1/merge',
+  base_ref: baseBranch,
+  head_ref: taskBranch,
+  event: {
+    action: 'opened',
+    number: unknown,
+    pull_request: {
+      draft: false,
+      merged: false,
+      labels: [],
+      user: { login: author, '*': unknown },
+      base: { ref: baseBranch, '*': unknown },
+      head: {
+        ref: taskBranch,
+        repo: { fork: false, full_name: fullNameOf({ repository }), '*': unknown },
+        '*': unknown,
+      },
+      '*': unknown,
+    },
+  },
+});
+
+const describePush = (): Values => ({
+  event_name: 'push',
+  ref: `refs/heads/${taskBranch}`,
+  ref_name: taskBranch,
+  base_ref: '',
+  head_ref: '',
+  event: {
+    ref: `refs/heads/${taskBranch}`,
+    before: unknown,
+    after: unknown,
+    head_commit: { message: '', '*': unknown },
+  },
+});
+
+const createContexts = (event: Values): Values => ({
+  ...toForgeContexts({ ...event, actor: author, ref_type: 'branch', token: secret, '*': unknown }),
+  runner: { os: 'Linux', arch: process.arch.toUpperCase(), debug: '', '*': unknown },
+  job: { status: 'success', '*': unknown },
+  steps: {},
+  needs: { '*': { result: 'success', outputs: unknown } },
+  env: {},
+  inputs: {},
+  matrix: {},
+  secrets: secret,
+  vars: unknown,
+  strategy: unknown,
+});
+
+const toForgeContexts = (github: Values): Values => ({ github, gitea: github, forgejo: github });
+
+const merge = (values: unknown, more: Values): Values => ({
+  ...(isMapping(values) && values),
+  ...Object.fromEntries(
+    Object.entries(more).map(([key, value]) => [
+      key,
+      isMapping(value) && isMapping(values) ? merge(values[key], value) : value,
+    ]),
+  ),
+});
+
+export const withForgeValues = (contexts: Values, more: Values): Values => ({
+  ...contexts,
+  ...toForgeContexts(merge(contexts.github, more)),
+});
+
+/** Adds what is known only where and when a job runs. */
+export function withRunner(contexts: Values, { commits, tempDir }: StepRunner, workspace: string): Values {
+  const [head, base] = [{ sha: commits.head }, { sha: commits.base }];
+  const isPush = isMapping(contexts.github) && contexts.github.event_name === 'push';
+  const event = isPush ? { before: base.sha, after: head.sha } : { pull_request: { head, base } };
+  return {
+    ...withForgeValues(contexts, { ...head, workspace, event, event_path: `${tempDir}/event.json` }),
+    runner: merge(contexts.runner, { temp: tempDir }),
+  };
+}
+
+/** The event as JSON, without what only CI knows. */
+export const formatEvent = (contexts: Values): string =>
+  JSON.stringify(merge(contexts.github, {}).event, (_, value) => (value instanceof Unknown ? undefined : value));
+
+/** The runner mirrors each text of these two contexts in a variable: `github.base_ref` is `GITHUB_BASE_REF`. */
+export const listRunnerVariables = (contexts: Values): Record<string, string> =>
+  Object.fromEntries([
+    ['GITHUB_ACTIONS', 'true'],
+    ...['github', 'runner'].flatMap((name) =>
+      Object.entries(merge(contexts[name], {}))
+        .filter(([, value]) => typeof value === 'string')
+        .map(([key, value]) => [`${name}_${key}`.toUpperCase(), value]),
+    ),
+  ]);

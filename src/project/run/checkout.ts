@@ -1,0 +1,422 @@
+import { lstatSync } from 'node:fs';
+import { join, posix } from 'node:path';
+import { z } from 'zod';
+import { messageOf } from '../../base/exit.ts';
+import { oneLine } from '../../base/lines.ts';
+import { parseJsonAs } from '../../base/parse-json.ts';
+import { createCommand, type ProjectCommand } from '../../ecosystems/ecosystem.ts';
+import { make } from '../../ecosystems/table.ts';
+import { isInFolder, Tree } from '../../ecosystems/tree.ts';
+import type { SaveRequest } from '../../git/base/base.ts';
+import type { View } from '../../git/base/view.ts';
+import type { LentFile } from '../../git/commit/checks/leaks.ts';
+import type { GitFileEntry } from '../../git/commit/staging/index-files.ts';
+import type { PristineClone } from '../../git/workspace/baseline.ts';
+import { noSandbox, type Sandbox } from '../../sandbox/sandbox.ts';
+import type { Environment } from '../environment/environment.ts';
+import { declaresAnything, findTestJob } from '../environment/test-job.ts';
+import { ViewEnvironment } from '../environment/view-environment.ts';
+import { findProjects, findProjectsForFolder, isInSideFolder, type Project } from '../read/projects.ts';
+import { findToolRequests, type ToolRequest } from '../read/tools/requests.ts';
+import type { ProjectSettings } from '../settings.ts';
+import { withTestJobs } from '../testing/ci-tests.ts';
+import {
+  type CheckPlan,
+  createCheckPlan,
+  createCustomPlan,
+  findRemovedChecks,
+  type PlanRequest,
+} from '../testing/plan.ts';
+import type { Programs } from './programs.ts';
+import { Services } from './services/services.ts';
+import { Builder } from './setup/builder.ts';
+import { Installer, type Installs, installsSchema, type SetupStep, WarmSetupError } from './setup/installer.ts';
+import { type LendResult, lendFiles, removeLentFiles } from './setup/lend.ts';
+import { type CommandFailure, canRun, type Deadline, Shell, type ShellOptions } from './shell/shell.ts';
+import { type ProvidedTool, type Toolchain, withToolchain } from './tools/toolchain.ts';
+
+export interface CheckoutOptions extends ShellOptions {
+  readonly view: View;
+  /** The tracked files before the agent's changes. Set this if the clone already contains some of those changes. */
+  readonly baselineFiles?: readonly GitFileEntry[];
+  /** Set if the view has the agent's commit. */
+  readonly before?: StateBeforeChange | undefined;
+  /** The subfolder of the clone that the task is about. Empty for the repository root. */
+  readonly folder: string;
+  readonly settings: ProjectSettings;
+  /** Returns the environment of the starting commit. `tree` has the files of the view. */
+  readonly readEnvironment: (tree: Tree) => Promise<Environment>;
+  readonly programs: Programs;
+  /** Aborts the attempt. A save of the warm checkout goes on when only a command is stopped, or it would be lost. */
+  readonly signal: AbortSignal;
+  /** Receives a line for the log. */
+  readonly onNotice: (text: string) => void;
+}
+
+/** What the agent's checkout had before the agent started. */
+export interface StateBeforeChange {
+  readonly baselineFiles: readonly GitFileEntry[] | undefined;
+  readonly projects: readonly Project[];
+  readonly installs: Installs;
+  readonly tools: readonly ProvidedTool[];
+}
+
+export interface SetupResult {
+  readonly lendResult: LendResult;
+  /** The installs. */
+  readonly steps: readonly SetupStep[];
+  readonly builds: readonly SetupStep[];
+}
+
+/** What a base remembers of its setup. `built` has project ids. */
+const baseSetupSchema = z.object({
+  installs: installsSchema,
+  built: z.array(z.string()),
+  outputs: z.record(z.string(), z.array(z.string())),
+});
+
+/** Runs `action`, which sets up a view. Runs it again with `isCold` if that setup needs a fresh clone. */
+export const retryCold = <T>(action: (isCold: boolean) => Promise<T>): Promise<T> =>
+  action(false).catch((error: unknown) => (error instanceof WarmSetupError ? action(true) : Promise.reject(error)));
+
+/** Runs `action` in the view that `withView` opens, with a sandbox of its own. `action` must call `checkout.setUp`. */
+export function withNewCheckout<T>(
+  options: Omit<CheckoutOptions, 'sandbox' | 'paths' | 'view'> & { readonly openSandbox: () => Sandbox },
+  action: (checkout: Checkout) => Promise<T>,
+  withView: (isCold: boolean, use: (clone: PristineClone) => Promise<T>) => Promise<T>,
+): Promise<T> {
+  return retryCold((isCold) =>
+    withView(isCold, async ({ sandboxPaths: paths, view }) => {
+      const sandbox = options.openSandbox();
+      try {
+        const checkout = await Checkout.open({ ...options, sandbox, paths, view });
+        return await action(checkout).finally(() => checkout.close());
+      } finally {
+        await sandbox.close();
+      }
+    }),
+  );
+}
+
+/** Installs and builds one view, and plans its checks. The view is the agent's, or a fresh one in which checks run. */
+export class Checkout {
+  /** The sandbox, with the repository's tools and services. */
+  readonly sandbox: Sandbox;
+  readonly shell: Shell;
+  readonly tree: Tree;
+  readonly toolchain: Toolchain;
+  readonly environment: ViewEnvironment;
+  readonly #options: CheckoutOptions;
+  readonly projects: readonly Project[];
+  readonly #installer: Installer;
+  readonly #builder: Builder;
+  readonly #baseTree: Tree | null;
+  readonly #baseSetup: z.infer<typeof baseSetupSchema> | undefined;
+  readonly #customSetup: ProjectCommand | false | null;
+  #lentFiles: readonly LentFile[] = [];
+  #lentAtMs = 0;
+  #setUpAtMs = 0;
+
+  private constructor(
+    options: CheckoutOptions,
+    tree: Tree,
+    projects: readonly Project[],
+    environment: Environment,
+    toolchain: Toolchain,
+    customSetup: ProjectCommand | false | null,
+  ) {
+    this.#options = options;
+    this.tree = tree;
+    this.projects = projects;
+    this.toolchain = toolchain;
+    this.#customSetup = customSetup;
+    const services = new Services({ ...options, environment, tree });
+    this.environment = new ViewEnvironment(environment, toolchain.tools, services, this);
+    this.sandbox = withToolchain(services.sandbox, toolchain);
+    this.shell = new Shell({ ...options, sandbox: this.sandbox });
+    const { files, built } = options.view;
+    const { before } = options;
+    const canRunHere = (projectCommand: ProjectCommand) => this.canRun(projectCommand);
+    const treeOf = (otherFiles = files) => (otherFiles === files ? tree : Tree.of(tree.clone, otherFiles));
+    this.#baseTree = built && treeOf(built.files);
+    this.#installer = new Installer({
+      shell: this.shell,
+      customCommand: customSetup,
+      baselineTree: treeOf(options.baselineFiles ?? before?.baselineFiles),
+      installedTree: this.#baseTree,
+      baselineInstalls: before?.installs,
+      toolFolders: toolchain.binFolders,
+      canRun: canRunHere,
+    });
+    this.#baseSetup = baseSetupSchema.safeParse(built?.setup).data;
+    const { built: ids = [], outputs = {} } = this.#baseSetup ?? {};
+    this.#builder = new Builder(this.shell, canRunHere, this.#baseTree && { tree: this.#baseTree, ids, outputs });
+  }
+
+  /** Detects the clone's projects and setup command, and provides its tools. Does not modify the clone. */
+  static async open(options: CheckoutOptions): Promise<Checkout> {
+    const tree = Tree.of(options.paths.clone, options.view.files);
+    const [projects, environment, customSetup] = await Promise.all([
+      findProjects(tree, options.folder),
+      options.readEnvironment(tree),
+      findCustomSetup(tree, options),
+    ]);
+    // Version files are read from the view, so that a change of one is tested with the new version.
+    const source = { files: tree.paths, readFile: (path: string) => tree.read(path) };
+    const folders = [
+      options.folder,
+      ...findProjectsForFolder(projects, options.folder).map((one) => one.tree.folder),
+      '',
+    ];
+    const requests = await findToolRequests(source, [...new Set(folders)], environment.setupActions);
+    const toolchain = await options.programs.provideTools(requests, {
+      signal: options.signal,
+      onProgress: options.onNotice,
+    });
+    return new Checkout(options, tree, projects, environment, toolchain, customSetup);
+  }
+
+  /** Whether the clone has, or will get, files that git does not track. */
+  get needsSetup(): boolean {
+    const { settings, view } = this.#options;
+    const hasCommands =
+      this.#customSetup === null
+        ? this.#relevantProjects.some(
+            ({ install, suites }) => install || suites.some((one) => one.prebuild ?? one.build),
+          )
+        : this.#customSetup !== false;
+    return hasCommands || view.built !== null || Object.keys(settings.lend).length > 0;
+  }
+
+  get initialState(): StateBeforeChange {
+    return {
+      baselineFiles: this.#options.baselineFiles,
+      projects: this.projects,
+      installs: this.#installer.installs,
+      tools: this.toolchain.tools,
+    };
+  }
+
+  /** A tool or a version that only the change asks for, and that this PC could not install. */
+  get missingNewTool(): ProvidedTool | undefined {
+    const { before = this.initialState } = this.#options;
+    const isOld = ({ name, range }: ToolRequest): boolean =>
+      before.tools.some(({ request }) => request.name === name && request.range === range);
+    return this.toolchain.tools.find(({ request, problem }) => problem !== null && !isOld(request));
+  }
+
+  /** False if the user has set or disabled the test command. */
+  get detectsChecks(): boolean {
+    return this.#options.settings.verify === null;
+  }
+
+  /** The clone's path, as commands see it. */
+  get commandsCloneDir(): string {
+    return this.sandbox.toSandboxPath(this.tree.clone, this.#options.paths);
+  }
+
+  /** What stands for the change before there is one: the task's folder, and the applications in it. */
+  get taskPaths(): readonly string[] {
+    const { folder } = this.#options;
+    const applications = this.projects.filter((project) => {
+      if (!isInFolder(project.tree.folder, folder)) return false;
+      const testJob = findTestJob(this.environment.declared.testJobs, project);
+      if (testJob === undefined) return false;
+      return testJob.command.folder === project.tree.folder
+        ? declaresAnything(testJob)
+        : testJob.job.services.length > 0;
+    });
+    return [...new Set([folder, ...applications.map(({ tree }) => tree.folder)])].map((one) => `${one}/`);
+  }
+
+  get lentPaths(): readonly string[] {
+    return this.#lentFiles.map(({ path }) => path);
+  }
+
+  get canBecomeBase(): boolean {
+    return this.#options.view.save !== null;
+  }
+
+  /** The projects of the task's folder, and those that the base has installed, so that all of it stays current. */
+  get #relevantProjects(): readonly Project[] {
+    const ofFolder = findProjectsForFolder(this.projects, this.#options.folder);
+    return this.projects.filter((project) => ofFolder.includes(project) || this.#baseSetup?.installs[project.id]);
+  }
+
+  /**
+   * Copies the user's local files from the `lend` setting, such as `.env`, into the clone. Then installs and builds what
+   * the view lacks, and saves the result as the base if the view is trusted. If no command had to run, the base may
+   * stay `maxUnsavedFiles` behind. Call it inside `retryCold`.
+   */
+  async setUp(deadline: Deadline, { shouldBuild = true, maxUnsavedFiles = 0 } = {}): Promise<SetupResult> {
+    const { paths, settings, sandbox, view, onNotice } = this.#options;
+    const lendResult = await lendFiles(paths.clone, settings.lend);
+    this.#lentFiles = lendResult.files;
+    // The clock of file times lags by up to 10 ms.
+    this.#lentAtMs = Date.now() - 10;
+    const testJobs = this.#relevantProjects.map((project) => findTestJob(this.environment.declared.testJobs, project));
+    await this.environment.services.provide(
+      testJobs.flatMap((one) => one?.job.services ?? []),
+      deadline.signal,
+    );
+    const run = () => this.#installAndBuild(deadline, shouldBuild);
+    const access = view.isTrusted && settings.setupNetwork === 'public' ? sandbox.publicAccess : undefined;
+    const { steps, builds } = await (access?.during(run, (host) => onNotice(`the setup downloads from ${host}`)) ??
+      run());
+    const { installs } = this.#installer;
+    // A build that has failed by itself is resumed later, and so is a first install beside one that works. A command
+    // that was killed may have left half a file.
+    const firstInstalls = this.projects.filter(({ id }) => !this.#baseSetup?.installs[id]).map((one) => one.install);
+    const canResume = (step: SetupStep): boolean =>
+      builds.includes(step) || (Object.keys(installs).length > 0 && firstInstalls.includes(step.command));
+    const isComplete = [...steps, ...builds].every(
+      (step) => step.type !== 'failed' || (step.failure.exitCode !== null && canResume(step)),
+    );
+    const hasRunCommands = this.shell.hasRunCommands;
+    const isBehind = this.#baseTree === null || this.tree.changedSince(this.#baseTree).length > maxUnsavedFiles;
+    if (isComplete && (hasRunCommands || isBehind)) {
+      const setup = { installs, built: this.#builder.builtIds, outputs: this.#builder.outputs };
+      await this.#save({ setup, hasRunCommands });
+    }
+    if (isComplete && this.#installer.freshIds.size > 0 && view.saveChange) {
+      // The outputs of builds are still those of the base.
+      const setup = { installs, built: [], outputs: this.#builder.outputs };
+      await this.#save({ setup, hasRunCommands }, view.saveChange);
+    }
+    this.#setUpAtMs = Date.now();
+    return { lendResult, steps, builds };
+  }
+
+  /**
+   * Adds to the warm checkout what the checks have left in caches. Tools trust the times of files, so a cache that was
+   * built from edited sources would look current once those are restored. Such a cache is not kept.
+   */
+  async keepCaches(): Promise<void> {
+    await this.shell.cleanUp();
+    const isEdited = (path: string): boolean =>
+      (lstatSync(join(this.tree.clone, path), { throwIfNoEntry: false })?.ctimeMs ?? Infinity) > this.#setUpAtMs;
+    const onlyFolders = this.projects
+      .filter(
+        ({ ecosystem, tree }) =>
+          !tree.pathsMatching(ecosystem.sources).some((path) => isEdited(posix.join(tree.folder, path))),
+      )
+      .flatMap(({ ecosystem, tree }) =>
+        (ecosystem.caches ?? [])
+          .filter((name) => tree.subtree(name).paths.length === 0)
+          .map((name) => posix.join(tree.folder, name)),
+      );
+    await this.#save({ setup: null, hasRunCommands: true, onlyFolders });
+  }
+
+  async #save(
+    request: Pick<SaveRequest, 'setup' | 'hasRunCommands' | 'onlyFolders'>,
+    save = this.#options.view.save,
+  ): Promise<void> {
+    const { view, signal, onNotice } = this.#options;
+    // An empty file is not private, nor is one that the repository also has, such as an unchanged `.env.example`.
+    const lentFiles = this.#lentFiles.map(({ path, blobId, readContent }) => {
+      const isPrivate = blobId !== null && !view.files.some(({ modeAndId }) => modeAndId.endsWith(blobId));
+      return { path, privateContent: isPrivate ? readContent() : null };
+    });
+    await save?.({ ...request, lentFiles, lentAtMs: this.#lentAtMs, signal }).catch((error: unknown) => {
+      signal.throwIfAborted();
+      onNotice(`the setup is not kept for the next task: ${messageOf(error)}`);
+    });
+  }
+
+  async #installAndBuild(deadline: Deadline, shouldBuild: boolean): Promise<Omit<SetupResult, 'lendResult'>> {
+    const { settings, view } = this.#options;
+    const projects = this.#relevantProjects;
+    // Nothing would update the outputs before the user's own test command.
+    await this.#builder.removeStaleOutputs(this.projects, typeof settings.verify === 'string');
+    const steps = await this.#installer.setUp(projects, this.#baseSetup?.installs ?? {}, deadline, shouldBuild);
+    const [failure] = steps.flatMap((step) => (step.type === 'failed' ? [step.failure] : []));
+    // The user's command may fail on top of its own earlier result, as `mkdir build` does.
+    if (this.#customSetup && view.built !== null && failure && failure.exitCode !== null && failure.obstacle === null)
+      throw new WarmSetupError();
+    if (this.#customSetup === false || (this.#customSetup && failure) || !shouldBuild) return { steps, builds: [] };
+    const isReady = ({ id, install }: Project) => this.#customSetup || install === null || this.#installer.installs[id];
+    // A Makefile beside another project usually wraps that project's commands.
+    const isWrapper = ({ ecosystem, tree }: Project) =>
+      ecosystem === make &&
+      projects.some(
+        (other) => other.ecosystem !== make && other.suites.length > 0 && other.tree.folder === tree.folder,
+      );
+    // Nothing tells what the user's command has changed, so everything is built after it.
+    const freshIds = this.#customSetup ? new Set(projects.map(({ id }) => id)) : this.#installer.freshIds;
+    const toBuild = projects.filter((project) => isReady(project) && !isWrapper(project));
+    // Other work may have outdated a tracked output. If the setup built it, it would count as an artifact, and stay
+    // unpublished.
+    const options = { freshIds, buildsSuites: settings.verify === null && view.isTrusted, isTrusted: view.isTrusted };
+    return { steps, builds: await this.#builder.build(this.tree, toBuild, options, deadline) };
+  }
+
+  /** Plans the checks for a change. `tree` has the clone's current files. Returns null if checks are disabled. */
+  async planChecks(
+    request: Pick<PlanRequest, 'changedPaths' | 'findings'>,
+    tree = this.tree,
+  ): Promise<CheckPlan | null> {
+    const { settings, folder, before = this.initialState } = this.#options;
+    const { changedPaths } = request;
+    if (settings.verify === false) return null;
+    const environment = this.environment.declared;
+    if (settings.verify !== null) return createCustomPlan(settings.verify, tree.subtree(folder), environment);
+    const isKnown = tree === this.tree && !changedPaths.some(isInSideFolder);
+    const projects = isKnown ? this.projects : await findProjects(tree, folder, changedPaths);
+    const findUnbuiltPaths = (project: Project) => this.#builder.findUnbuiltPaths(project);
+    const plan = await createCheckPlan(projects, { ...request, findUnbuiltPaths });
+    const checks = [...plan.checks, ...findRemovedChecks(before.projects, projects, changedPaths, tree)];
+    return withTestJobs({ ...plan, checks }, { ...request, environment, projects, tree });
+  }
+
+  ensureInstalled(project: Project, deadline: Deadline): Promise<CommandFailure | null> {
+    return this.#installer.ensureInstalled(project, deadline);
+  }
+
+  onNotice(text: string): void {
+    this.#options.onNotice(text);
+  }
+
+  /**
+   * Stops the servers that the setup command started, runs `action`, and restarts the servers. This frees their ports
+   * for `action`. In a sandbox, which has its own ports, the servers keep running.
+   */
+  async withFreePorts<T>(action: () => Promise<T>, deadline: Deadline): Promise<T> {
+    if (this.shell.isConfined || !this.shell.hasServers) return action();
+    await this.shell.cleanUp();
+    const result = await action();
+    await this.#installer.rerunCustom(deadline);
+    return result;
+  }
+
+  canRun(projectCommand: ProjectCommand): Promise<boolean> {
+    return canRun(projectCommand, this.tree.clone, this.toolchain.binFolders);
+  }
+
+  /**
+   * Stops all servers, and removes the user's copied files. Call only after all agent processes have exited.
+   */
+  async close(): Promise<void> {
+    await Promise.all([this.shell.cleanUp(), this.environment.services.stop()]);
+    await removeLentFiles(this.tree.clone, this.#lentFiles);
+  }
+}
+
+/** Schema of `.cursor/environment.json`, which many repositories have. Cursor's agents run `install` in a new clone. */
+const cursorEnvironmentSchema = z.object({ install: z.string().min(1).max(10_000).regex(/\S/) });
+
+/**
+ * Returns the custom setup command, null if there is none, or false if setup is disabled. The command in
+ * `.cursor/environment.json` assumes a disposable machine, so it is used only in a sandbox.
+ */
+async function findCustomSetup(
+  root: Tree,
+  { settings, sandbox }: CheckoutOptions,
+): Promise<ProjectCommand | false | null> {
+  const cursorEnvironment =
+    sandbox.name === noSandbox.name
+      ? null
+      : parseJsonAs(cursorEnvironmentSchema, await root.read('.cursor/environment.json'));
+  const line = settings.setup ?? cursorEnvironment?.install ?? null;
+  return line === null || line === false ? line : createCommand(root, oneLine(line, 200), line);
+}

@@ -1,0 +1,115 @@
+import { randomUUID } from 'node:crypto';
+import { mkdir, mkdtemp, realpath, writeFile } from 'node:fs/promises';
+import { basename, delimiter, join } from 'node:path';
+import { findNodeExecutable } from '../../../base/node-executable.ts';
+import { folderOf, type Tree } from '../../../ecosystems/tree.ts';
+import { tryRemoveFolder } from '../../../git/folders.ts';
+import { formatElapsed } from '../../../sandbox/limits/time-limits.ts';
+import { supervise } from '../../../sandbox/processes/supervised.ts';
+import type { DeclaredService } from '../../read/workflows/workflow.ts';
+import { portOf, type ServiceKind } from '../../service-kinds.ts';
+import type { ShellOptions } from '../shell/shell.ts';
+import { Tail } from '../shell/tail.ts';
+import { toExports } from '../variables.ts';
+import type { ServerProgram } from './programs.ts';
+
+const startTimeoutMs = 3 * 60_000;
+const maxLogLength = 2_000;
+
+/** Why a tool or a service is not there. */
+export interface Problem {
+  readonly message: string;
+  /** The end of its log. */
+  readonly tail: string;
+}
+
+export interface Server {
+  /** Resolves when it accepts connections, or has a problem. */
+  readonly started: Promise<void>;
+  /** Also set if the server ends later. */
+  problem: Problem | null;
+  /** Kills it, and removes its data. */
+  stop(): Promise<void>;
+}
+
+/**
+ * Starts a server in the network of a view's sandbox. It sees none of the view's files, so unlike a setup's server it may
+ * go on while the peer reads the clone. Its supervisor kills it if the peer dies.
+ */
+export async function startServer(
+  service: DeclaredService,
+  { kind, binFolder, readablePaths }: ServerProgram,
+  { sandbox, paths, tagPrefix, tree }: Pick<ShellOptions, 'sandbox' | 'paths' | 'tagPrefix'> & { readonly tree: Tree },
+): Promise<Server> {
+  await mkdir(paths.stateDir, { recursive: true, mode: 0o700 });
+  const root = await mkdtemp(join(paths.stateDir, 'service-'));
+  const folder = join(root, 'files');
+  await copyInitFiles(service, tree, join(folder, 'init'));
+  const readyLine = randomUUID();
+  const variables = {
+    ...(await kind.variables(service)),
+    PORT: String(portOf(service, kind)),
+    NODE: await realpath(findNodeExecutable()),
+  };
+  const command = await sandbox.confine(
+    {
+      file: '/bin/sh',
+      args: ['-c', [toExports(variables), toScript(kind, service, readyLine)].join('\n')],
+      cwd: folder,
+      env: { PATH: [binFolder, process.env.PATH].join(delimiter), LANG: 'C', TZ: 'UTC' },
+      processTag: `${tagPrefix}${randomUUID()}`,
+      stdin: '/dev/null',
+    },
+    { readablePaths, writablePaths: [], hosts: [], isNobody: true },
+    { clone: folder, repositoryName: 'service', writableDirs: [], readableDirs: [], stateDir: join(root, 'sandbox') },
+  );
+  const log = new Tail(maxLogLength);
+  const { promise, resolve } = Promise.withResolvers<string | null>();
+  const child = await supervise(command, (line) => (line === readyLine ? resolve(null) : log.push(line)));
+  const timer = setTimeout(
+    resolve,
+    startTimeoutMs,
+    `${kind.title} did not start within ${formatElapsed(startTimeoutMs)}`,
+  );
+  let isReady = false;
+  const fail = (message: string): void => {
+    server.problem ??= { message, tail: log.text };
+  };
+  const ended = child.done.then(() => fail(`${kind.title} ${isReady ? 'has ended' : 'did not start'}`));
+  const server: Server = {
+    problem: null,
+    started: Promise.race([promise, ended]).then((message) => {
+      clearTimeout(timer);
+      isReady = true;
+      if (message) fail(message);
+    }),
+    stop: async () => {
+      await child.kill();
+      await tryRemoveFolder(root);
+    },
+  };
+  return server;
+}
+
+/** They come from the view, because they are part of the change, like a migration. */
+async function copyInitFiles({ initFiles }: DeclaredService, tree: Tree, folder: string): Promise<void> {
+  await mkdir(folder, { recursive: true });
+  for (const path of tree.paths.filter((one) => initFiles.includes(one) || initFiles.includes(folderOf(one))))
+    await writeFile(join(folder, basename(path)), await tree.read(path));
+}
+
+const toScript = (kind: ServiceKind, { env }: DeclaredService, readyLine: string): string => `set -e
+${kind.initialize ?? ''}
+${kind.start} >&2 &
+server=$!
+until { ${kind.probe}; } > /dev/null 2>&1; do kill -0 $server 2> /dev/null; sleep 0.05; done
+${kind.configure ?? ''}
+for file in init/*; do
+  case $file in
+    *.sql) ${kind.runSql ?? ':'} < "$file" ;;
+    *.sh) (${toExports(env)}
+      bash -e "$file") ;;
+  esac
+done >&2
+echo ${readyLine}
+wait $server`;

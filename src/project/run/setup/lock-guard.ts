@@ -1,0 +1,47 @@
+import { rm, writeFile } from 'node:fs/promises';
+import { dirname, join } from 'node:path';
+import { isInsideClone } from '../../../base/files/inspect.ts';
+import { readRegularFile } from '../../../base/files/regular-file.ts';
+import type { ProjectCommand } from '../../../ecosystems/ecosystem.ts';
+import type { Project } from '../../read/projects.ts';
+import { FailureCollector } from '../shell/failures.ts';
+import type { CommandFailure } from '../shell/shell.ts';
+
+/** Matches the inputs of an install that pin its versions. */
+const lockFilePattern = /(?:[.-]lock(?:file|\.json|\.yaml)?|shrinkwrap\.json|\bgo\.(?:mod|sum))$/;
+const maxLockFileBytes = 64 * 1024 ** 2;
+
+/**
+ * Runs an install, and undoes what it writes into the project's tracked lock files. Cargo, Bundler and others repair an
+ * outdated one without a word, and the checks would then pass on a file that is not published.
+ */
+export async function guardLockFiles({ tree, ecosystem }: Project, install: () => Promise<CommandFailure | null>) {
+  const fileOf = (path: string): string => join(tree.clone, tree.folder, path);
+  const read = async (path: string) =>
+    (await isInsideClone(tree.clone, dirname(fileOf(path)))) ? readRegularFile(fileOf(path), maxLockFileBytes) : null;
+  const originals = new Map<string, string | null>();
+  for (const path of tree.pathsMatching(lockFilePattern))
+    if (ecosystem.inputs.test(path)) originals.set(path, await read(path));
+  const failure = await install();
+  const outdatedLocks: string[] = [];
+  for (const [path, original] of originals) {
+    const text = await read(path);
+    if (original === null || text === null || text === original) continue;
+    await rm(fileOf(path));
+    await writeFile(fileOf(path), original, { flag: 'wx' });
+    outdatedLocks.push(path);
+  }
+  return { failure, outdatedLocks };
+}
+
+/** The failure that the install would report if it were as strict as `npm ci`. */
+export const toLockFailure = ({ name }: ProjectCommand, paths: readonly string[]): CommandFailure => ({
+  stage: 'install',
+  command: name,
+  exitDescription: 'has found an outdated lock file: run it, and commit what it writes',
+  exitCode: 1,
+  tail: paths.join('\n'),
+  summary: new FailureCollector().end(),
+  obstacle: null,
+  missingRoute: null,
+});

@@ -1,0 +1,46 @@
+import { readdir } from 'node:fs/promises';
+import { dirname, join, posix } from 'node:path';
+import { isInsideClone } from '../../../base/files/inspect.ts';
+import type { Tree } from '../../../ecosystems/tree.ts';
+import { parentFoldersOf } from '../../../git/commit/staging/artifacts.ts';
+import { removeFolder } from '../../../git/folders.ts';
+import type { Project } from '../../read/projects.ts';
+
+/** What a setup makes in a project may still hold a file that a later commit deletes. A new clone would not have it. */
+
+/** Runs `action`, and returns its result with what it has added to the project's tracked folders. */
+export async function recordOutputs<T>(project: Project, action: () => Promise<T>) {
+  const before = await listUntracked(project);
+  const result = await action();
+  return { result, outputs: [...(await listUntracked(project))].filter((path) => !before.has(path)) };
+}
+
+/** Whether a file of the project was deleted or renamed since `olderRoot`. */
+export const hasLostFiles = ({ tree }: Project, olderRoot: Tree): boolean =>
+  olderRoot.subtree(tree.folder).paths.some((path) => !tree.has(path));
+
+/** Removes recorded outputs, unless they are tracked by now. */
+export async function removeOutputs(project: Project, outputs: readonly string[]): Promise<void> {
+  const { tree } = project;
+  const untracked = await listUntracked(project);
+  for (const output of outputs.filter((path) => untracked.has(path))) {
+    const path = join(tree.clone, tree.folder, output);
+    if (await isInsideClone(tree.clone, dirname(path))) await removeFolder(path);
+  }
+}
+
+/** Never descends into an untracked folder, so it is quick. Leaves out packages, and what its tool validates. */
+async function listUntracked({ tree, ecosystem }: Project): Promise<ReadonlySet<string>> {
+  const folders = new Set(['', ...tree.paths.flatMap(parentFoldersOf)]);
+  const kept = [...(ecosystem.installed ?? []), ...(ecosystem.caches ?? [])];
+  const isKept = (name: string): boolean =>
+    kept.some((one) => (one.startsWith('*') ? name.endsWith(one.slice(1)) : one.split('/')[0] === name));
+  const untracked = new Set<string>();
+  for (const folder of folders) {
+    for (const name of await readdir(join(tree.clone, tree.folder, folder)).catch(() => [])) {
+      const path = posix.join(folder, name);
+      if (!isKept(name) && !folders.has(path) && !tree.has(path)) untracked.add(path);
+    }
+  }
+  return untracked;
+}

@@ -1,0 +1,71 @@
+import { z } from 'zod';
+import { parseJsonAs } from '../../../base/parse-json.ts';
+import type { TestCounter } from './test-count.ts';
+
+/** See `go doc cmd/test2json`. */
+const eventSchema = z.object({
+  Action: z.string(),
+  Package: z.string().default(''),
+  Test: z.string().default(''),
+  Output: z.string().default(''),
+});
+
+const results = ['fail', 'skip', 'pass'] as const;
+const countOf = { fail: { failed: 1 }, skip: { skipped: 1 }, pass: { passed: 1 } };
+
+/** A panic stands at the start of a long output, and the test's result at its end. */
+const maxKeptLength = 64 * 1024;
+const shorten = (text: string): string =>
+  text.length > 2 * maxKeptLength ? `${text.slice(0, maxKeptLength / 2)}\n…\n${text.slice(-maxKeptLength / 2)}` : text;
+
+const toLines = (text: string): readonly string[] => text.split('\n').filter((line) => line !== '');
+
+/** Counts the tests of `go test -json`, and turns its events into text. Like plain `go test`, it shows only what fails. */
+export class GoEvents {
+  readonly #counter: TestCounter;
+  /** What has been printed, by package and test, until the result is known. A package's own output has no test name. */
+  readonly #pending = new Map<string, Map<string, string>>();
+
+  constructor(counter: TestCounter) {
+    this.#counter = counter;
+  }
+
+  /** Returns the lines to show, or null if the line is not an event. */
+  push(line: string): readonly string[] | null {
+    const event = /^\{"(?:Time|Action|ImportPath)":/.test(line) ? parseJsonAs(eventSchema, line) : null;
+    if (!event) return null;
+    const { Action: action, Package: name, Test: test, Output: output } = event;
+    if (action === 'build-output') return toLines(output);
+    const outputs = this.#pending.get(name) ?? new Map<string, string>();
+    this.#pending.set(name, outputs);
+    const printed = outputs.get(test) ?? '';
+    if (action === 'output' && !output.startsWith('=== ')) outputs.set(test, shorten(printed + output));
+    if (action !== 'pass' && action !== 'skip' && action !== 'fail') return [];
+    outputs.delete(test);
+    if (test !== '') {
+      this.#counter.add('Go', countOf[action]);
+      return action === 'fail' ? toLines(printed) : [];
+    }
+    this.#pending.delete(name);
+    this.#countUnreported(outputs);
+    // A test that ends the process has no result of its own.
+    if (action === 'fail') return [...outputs.values(), printed].flatMap(toLines);
+    this.#counter.add('Go', {});
+    return toLines(printed).slice(-1);
+  }
+
+  /** Before Go 1.20, a test has no event for its result if its output does not end with a newline. */
+  #countUnreported(outputs: Map<string, string>): void {
+    for (const [test, output] of outputs) {
+      const result = results.find((one) => output.includes(`--- ${one.toUpperCase()}: ${test} (`));
+      if (result === undefined) continue;
+      this.#counter.add('Go', countOf[result]);
+      if (result !== 'fail') outputs.delete(test);
+    }
+  }
+
+  /** Returns what the tests had printed that were still running when the command was stopped. */
+  end(): readonly string[] {
+    return [...this.#pending.values()].flatMap((outputs) => [...outputs.values()]).flatMap(toLines);
+  }
+}

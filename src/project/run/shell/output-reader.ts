@@ -1,0 +1,45 @@
+import { oneLine } from '../../../base/lines.ts';
+import { Excerpt } from './excerpt.ts';
+import { FailureCollector, type FailureSummary } from './failures.ts';
+import { GoEvents } from './go-events.ts';
+import { PrefixStripper } from './prefixes.ts';
+import { type TestCount, TestCounter } from './test-count.ts';
+
+/** Reads the counts, the failures and an excerpt from the output of one command. */
+export class OutputReader {
+  readonly #prefixes = new PrefixStripper();
+  readonly #failures = new FailureCollector();
+  readonly #excerpt = new Excerpt();
+  readonly #counter = new TestCounter();
+  readonly #goEvents = new GoEvents(this.#counter);
+  readonly #clone: string;
+  readonly #show: (line: string) => void;
+
+  /** `show` gets the output as people read it. */
+  constructor(clone: string, show: (line: string) => void) {
+    this.#clone = clone;
+    this.#show = show;
+  }
+
+  push(line: string): void {
+    const decodedLines = this.#goEvents.push(line);
+    if (decodedLines === null) this.#counter.push(this.#read(line));
+    else for (const decoded of decodedLines) this.#read(decoded);
+  }
+
+  end(): { readonly tests: TestCount | null; readonly summary: FailureSummary; readonly excerpt: string } {
+    for (const line of this.#goEvents.end()) this.#read(line);
+    return { tests: this.#counter.end(), summary: this.#failures.end(), excerpt: this.#excerpt.end() };
+  }
+
+  /** Returns the line without colours, padding and prefix. */
+  #read(line: string): string {
+    this.#show(line);
+    // Without a sandbox, the starting commit is tested in another folder.
+    const text = oneLine(line.replaceAll(this.#clone, ''), 500).replaceAll(/ +/g, ' ');
+    const bare = this.#prefixes.strip(text);
+    const kind = this.#failures.push(text, bare);
+    if (kind !== 'passed') this.#excerpt.push(line, kind === 'failure');
+    return bare;
+  }
+}

@@ -1,0 +1,285 @@
+import { randomUUID } from 'node:crypto';
+import { mkdtemp } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { delimiter, join } from 'node:path';
+import { stripControlCharacters } from '../../../base/lines.ts';
+import { run } from '../../../base/run.ts';
+import type { ProjectCommand } from '../../../ecosystems/ecosystem.ts';
+import { tryRemoveFolder } from '../../../git/folders.ts';
+import type { Obstacle } from '../../../protocol/causes.ts';
+import {
+  formatElapsed,
+  runWithTimeLimits,
+  type TimedCommandExit,
+  type TimeLimits,
+} from '../../../sandbox/limits/time-limits.ts';
+import { buildAgentEnvironment } from '../../../sandbox/processes/environment.ts';
+import { ProcessTree } from '../../../sandbox/processes/process-tree.ts';
+import { findExecutable } from '../../../sandbox/processes/search-path.ts';
+import { suspend } from '../../../sandbox/processes/suspend.ts';
+import { type AttemptPaths, noSandbox, type Sandbox, sandboxHomeOf } from '../../../sandbox/sandbox.ts';
+import type { FailureSummary } from './failures.ts';
+import { ObstacleFinder } from './obstacles.ts';
+import { OutputReader } from './output-reader.ts';
+import type { TestCount } from './test-count.ts';
+
+export type CommandStage = 'install' | 'prepare' | 'build' | 'check' | 'test';
+
+export interface CommandFailure {
+  readonly stage: CommandStage;
+  readonly command: string;
+  /** Describes the exit, as a phrase that follows the command name: "ended with exit code 1". */
+  readonly exitDescription: string;
+  /** Exit code, or null if the command did not exit on its own. */
+  readonly exitCode: number | null;
+  /** The last lines of the output, after the first failures if those came earlier. */
+  readonly tail: string;
+  readonly summary: FailureSummary;
+  /** The host, service or file that the sandbox denied, if the output mentions one. */
+  readonly obstacle: Obstacle | null;
+  /** Set if the command dialled an address by its number. In a sandbox that fails at once, and never times out. */
+  readonly missingRoute: Obstacle | null;
+}
+
+export interface CommandResult {
+  readonly failure: CommandFailure | null;
+  readonly tests: TestCount | null;
+}
+
+export type ShellEvent = { readonly stage: CommandStage; readonly command: ProjectCommand } & (
+  | { readonly type: 'started' }
+  | { readonly type: 'output'; readonly line: string }
+  | {
+      readonly type: 'ended';
+      readonly durationMs: number;
+      readonly failure: CommandFailure | null;
+      /** Whether background processes of the command, such as servers, are still running. */
+      readonly hasLeftServers: boolean;
+    }
+);
+
+export interface ShellOptions {
+  readonly sandbox: Sandbox;
+  readonly paths: AttemptPaths;
+  /**
+   * Prefix of the process tags. A tag identifies all processes of one command, so that they can be found and killed.
+   */
+  readonly tagPrefix: string;
+  readonly onEvent: (event: ShellEvent) => void;
+  /** Set for commands that run beside an agent, and must not slow it down. */
+  readonly hasLowPriority?: boolean | undefined;
+}
+
+/**
+ * With autogroups, Linux shares the CPU equally among sessions, and each command has its own: see sched(7). The kernel
+ * accepts one change of an autogroup in 100 ms.
+ */
+const lowerPriorityScript = `{
+  renice -n 15 -p $$
+  for try in 1 2 3; do [ ! -w /proc/self/autogroup ] || echo 15 > /proc/self/autogroup && break; sleep 0.1; done
+} > /dev/null 2>&1
+`;
+
+/** A time budget for one or more commands: the remaining time limits, and the signal that aborts the commands. */
+export interface Deadline {
+  readonly remainingLimits: () => TimeLimits;
+  readonly signal: AbortSignal;
+}
+
+const setupTimeoutMs = 10 * 60_000;
+
+/** Returns a deadline that ends `limitMs` from now at the latest. It leaves at least 1 ms, even after its end. */
+export function limitDeadline(deadline: Deadline, limitMs: number): Deadline {
+  const endsAt = performance.now() + limitMs;
+  const remainingLimits = (): TimeLimits => {
+    const { wallMs, idleMs } = deadline.remainingLimits();
+    return { wallMs: Math.max(1, Math.min(wallMs, endsAt - performance.now())), idleMs };
+  };
+  return { ...deadline, remainingLimits };
+}
+
+/** Creates one deadline that all setup steps share. */
+export const createSetupDeadline = (limits: TimeLimits, signal: AbortSignal): Deadline =>
+  limitDeadline({ remainingLimits: () => limits, signal }, Math.min(setupTimeoutMs, limits.wallMs));
+
+export const testTimeoutMs = 15 * 60_000;
+
+/** Runs a repository's commands in one clone. The commands are untrusted, so they run in the sandbox. */
+export class Shell {
+  hasRunCommands = false;
+  readonly #options: ShellOptions;
+  /**
+   * Background processes, such as a database, that a setup or a job has left running. These servers are suspended while no
+   * command or agent runs, because they could modify the clone while the peer reads it.
+   */
+  #servers: { readonly tree: ProcessTree; resume: () => Promise<void> }[] = [];
+  #tempDir: string | null = null;
+
+  constructor(options: ShellOptions) {
+    this.#options = options;
+  }
+
+  get hasServers(): boolean {
+    return this.#servers.length > 0;
+  }
+
+  get isConfined(): boolean {
+    return this.#options.sandbox.name !== noSandbox.name;
+  }
+
+  /**
+   * Runs a command. Returns null if it succeeds. With `mayLeaveServers`, its background processes keep running
+   * afterwards.
+   * @throws the signal's reason if aborted.
+   */
+  async run(
+    stage: CommandStage,
+    command: ProjectCommand,
+    deadline: Deadline,
+    mayLeaveServers = false,
+  ): Promise<CommandFailure | null> {
+    return (await this.runCheck(stage, command, deadline, mayLeaveServers)).failure;
+  }
+
+  /** Like `run`, and also counts the tests. */
+  async runCheck(
+    stage: CommandStage,
+    command: ProjectCommand,
+    deadline: Deadline,
+    mayLeaveServers = false,
+  ): Promise<CommandResult> {
+    // A sandbox has its own /tmp, so a temp folder is needed only for unconfined commands. Keep the path short: a Unix
+    // socket path is limited to 103 bytes.
+    if (!this.isConfined) this.#tempDir ??= await mkdtemp(join(tmpdir(), 'peer-'));
+    this.hasRunCommands = true;
+    return this.withServersResumed(() => this.#run(stage, command, deadline, mayLeaveServers));
+  }
+
+  async #run(
+    stage: CommandStage,
+    command: ProjectCommand,
+    { remainingLimits: getRemainingLimits, signal }: Deadline,
+    mayLeaveServers: boolean,
+  ): Promise<CommandResult> {
+    const { sandbox, paths, tagPrefix, onEvent, hasLowPriority } = this.#options;
+    const renice = hasLowPriority ? lowerPriorityScript : '';
+    const processTag = `${tagPrefix}${randomUUID()}`;
+    const limits = getRemainingLimits();
+    const startedAt = performance.now();
+    onEvent({ type: 'started', stage, command });
+    const confinedCommand = await sandbox.confine(
+      {
+        file: '/bin/sh',
+        args: ['-c', `${renice}PATH="$PWD/.venv/bin:$PATH"\n${command.line}`],
+        cwd: join(paths.clone, command.folder),
+        // Without CI=true, some tools prompt for input or start in watch mode. Python's bytecode goes stale if a file
+        // changes within a second and keeps its size, so only installers write it. A service has no TERM, and
+        // `tput` fails without one. It may lack SHELL too, which `glob -c` needs. Nx would hide the output of the tasks that pass, and so their counts.
+        env: {
+          TERM: 'dumb',
+          SHELL: '/bin/sh',
+          ...buildAgentEnvironment(this.#tempDir ?? '/tmp'),
+          CI: 'true',
+          PYTHONDONTWRITEBYTECODE: '1',
+          NX_DEFAULT_OUTPUT_STYLE: 'static',
+        },
+        processTag,
+        stdin: '/dev/null',
+        mayLeaveServers,
+      },
+      { readablePaths: [], writablePaths: [], hosts: [] },
+      paths,
+    );
+    const obstacleFinder = new ObstacleFinder(() => sandbox.blockedHosts());
+    const reader = new OutputReader(paths.clone, (line) => {
+      obstacleFinder.push(stripControlCharacters(line).replaceAll(paths.clone, ''));
+      onEvent({ type: 'output', stage, command, line });
+    });
+    const unroutableDials = await sandbox.countUnroutableDials?.();
+    let hasEnded = false;
+    const exit = await runWithTimeLimits(confinedCommand, limits, signal, (line) => {
+      if (!hasEnded) reader.push(line);
+    });
+    hasEnded = true;
+    const hasLeftServers = exit.type === 'exited' && exit.hasLeftServers === true;
+    if (hasLeftServers) this.#servers.push({ tree: new ProcessTree(processTag), resume: async () => {} });
+    if (exit.type === 'interrupted') throw signal.reason;
+    const { tests, summary, excerpt } = reader.end();
+    // A pipe or `|| true` loses the runner's exit code.
+    const reportsFailures = (stage === 'test' || stage === 'check') && tests?.failed !== undefined;
+    const exitDescription =
+      describeFailedExit(exit, limits) ??
+      (reportsFailures ? 'reported failed tests, although its exit code was 0' : null);
+    const failure: CommandFailure | null =
+      exitDescription === null
+        ? null
+        : {
+            stage,
+            command: command.name,
+            exitDescription,
+            exitCode: exit.type === 'exited' ? exit.code : null,
+            tail: excerpt,
+            summary,
+            obstacle: this.isConfined
+              ? await obstacleFinder.find(confinedCommand.visiblePaths ?? [], sandboxHomeOf(paths))
+              : null,
+            missingRoute:
+              unroutableDials === (await sandbox.countUnroutableDials?.())
+                ? null
+                : { code: 'no-route', subject: command.name },
+          };
+    onEvent({ type: 'ended', stage, command, durationMs: performance.now() - startedAt, failure, hasLeftServers });
+    return { failure, tests };
+  }
+
+  /** Resumes the suspended servers, runs `action`, and suspends the servers again. */
+  async withServersResumed<T>(action: () => Promise<T>): Promise<T> {
+    for (const { resume } of this.#servers) await resume();
+    try {
+      return await action();
+    } finally {
+      for (const server of this.#servers) server.resume = await suspend(server.tree);
+    }
+  }
+
+  /** Stops the servers and removes temporary files. The shell remains usable. */
+  async cleanUp(): Promise<void> {
+    for (const { tree } of this.#servers) await tree.kill();
+    this.#servers = [];
+    if (this.#tempDir !== null) await tryRemoveFolder(this.#tempDir);
+    this.#tempDir = null;
+  }
+}
+
+function describeFailedExit(
+  exit: Exclude<TimedCommandExit, { type: 'interrupted' }>,
+  limits: TimeLimits,
+): string | null {
+  switch (exit.type) {
+    case 'exited':
+      return exit.code === 0 ? null : `ended with ${exit.signal ?? `exit code ${exit.code}`}`;
+    case 'not-started':
+      return `could not run: ${exit.reason}`;
+    case 'over-time':
+      return `was stopped after ${formatElapsed(limits.wallMs)}`;
+    case 'silent':
+      return `was stopped after ${formatElapsed(limits.idleMs)} without output`;
+  }
+}
+
+/**
+ * Whether the command's executable is on PATH, is a shell builtin or has a substitute. Never executes a file from the
+ * clone.
+ */
+export async function canRun(
+  { program, substituteCheck, folder }: ProjectCommand,
+  clone: string,
+  extraPath: readonly string[],
+): Promise<boolean> {
+  if (program === null) return true;
+  const folders = [join(clone, folder, '.venv', 'bin'), ...extraPath, ...(process.env.PATH ?? '').split(delimiter)];
+  if ((await findExecutable(folders, program)) !== null) return true;
+  const env = { ...process.env, PATH: folders.slice(1).join(delimiter) };
+  return !(await run('/bin/sh', ['-c', `command -v ${program} || ${substituteCheck ?? 'false'}`], { cwd: '/', env }))
+    .failed;
+}

@@ -1,0 +1,45 @@
+import { expect, test } from 'vitest';
+import { OutputReader } from '../../../../src/project/run/shell/output-reader.ts';
+
+function read(lines: readonly string[]) {
+  const reader = new OutputReader('/code/shop', () => {});
+  for (const line of lines) reader.push(line);
+  return reader.end();
+}
+
+const many = (text: string): string[] => Array.from({ length: 400 }, (_, index) => `${text} ${index}`);
+const failure = (name: string): string[] => [`  ● Cart › ${name}`, '', '    Expected: 200', '    Received: 401', ''];
+const coverage = many('src/cart.js | 100 | 100 | 100 |');
+const total = 'Tests: 2 failed, 400 passed, 402 total';
+
+test.each([
+  ['passed tests', many('    \x1b[32m✓\x1b[39m answers with an error: status')],
+  ['a table of coverage', coverage],
+])('an excerpt keeps the assertions before %s', (_, noise) => {
+  const failures = [...failure('adds'), ...failure('removes')];
+  const { excerpt } = read([...noise, 'FAIL cart.test.js', ...failures, ...noise, total]);
+  expect(excerpt).toContain(failures.join('\n'));
+  expect(excerpt).not.toContain('✓');
+  expect(excerpt.endsWith(total)).toBe(true);
+});
+
+test('a passed test is not a failure, whatever its name', () => {
+  expect(read(['✓ prints error: no cart', '✔ sets the status FAILED']).summary.failureLines.size).toBe(0);
+});
+
+test('an excerpt has a repeated line or failure once', () => {
+  expect(read(['Retrying', 'Retrying', 'Retrying', 'Gave up']).excerpt).toBe('Retrying (3 times)\nGave up');
+  const suites = ['a', 'b', 'c'].flatMap((name) => [`FAIL ${name}.test.js`, ...failure('starts')]);
+  expect(read([...suites, 'FAIL d.test.js', ...coverage]).excerpt.match(/Received/g)).toHaveLength(1);
+});
+
+test('an excerpt of many failures has the first and the last, in 8 KB', () => {
+  const { excerpt } = read(many('case').flatMap(failure));
+  expect(excerpt).toMatch(/case 0\n.*\n…\n.*case 399\n/s);
+  expect(excerpt.length).toBeLessThanOrEqual(8 * 1024);
+});
+
+test('short output stays as it is', () => {
+  const lines = ['FAIL cart.test.js', ...failure('adds'), '', total];
+  expect(read(lines).excerpt).toBe(lines.join('\n'));
+});
