@@ -83,6 +83,8 @@ export interface Tracker {
   fetchIssue(number: number): Promise<Issue>;
   /** Lists the open issues with this label, oldest first, without pull requests. */
   listLabelledIssues(label: string): Promise<readonly Issue[]>;
+  /** Lists the issues, open or closed, that have changed from `since` on. Oldest first, without pull requests. */
+  listIssuesSince(since: WallMs): Promise<readonly Issue[]>;
   /** Lists who labelled, unlabelled and closed an issue, oldest first. */
   listEvents(issue: number): Promise<readonly IssueEvent[]>;
   /**
@@ -117,6 +119,11 @@ export interface Tracker {
   listClosingPulls(issue: number): Promise<readonly ClosingPull[]>;
   /** Returns the pull request whose merge closed the issue last. */
   findCloser(issue: number): Promise<ClosingPull | null>;
+  createIssue(title: string, body: string): Promise<Issue>;
+  /** Repeating it changes nothing. Not every forge shows the reason. */
+  closeIssue(number: number, reason: 'completed' | 'not_planned'): Promise<void>;
+  /** Throws `invalid` if the issue has a parent. */
+  addSubIssue?(parent: number, issue: number): Promise<void>;
   /** Returns the id of the new comment. */
   postComment(issue: number, body: string): Promise<number>;
   editComment(id: number, body: string): Promise<void>;

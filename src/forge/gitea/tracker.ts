@@ -48,6 +48,12 @@ export class GiteaTracker implements Tracker {
       .sort((a, b) => a.number - b.number);
   }
 
+  async listIssuesSince(since: WallMs): Promise<readonly Issue[]> {
+    const query = { state: 'all', type: 'issues', since: toIsoSeconds(since) };
+    const issues = await this.#api.list(listOf(issueSchema), `${this.#path}/issues`, query);
+    return issues.map((issue) => this.#toIssue(issue)).sort((a, b) => a.number - b.number);
+  }
+
   async listEvents(issue: number, isPull = false): Promise<readonly IssueEvent[]> {
     return (await this.#fetchTimeline(issue)).flatMap(({ id, type, user: by, body, created_at: at, label }) => {
       const common = { id: `event ${id}`, issue, by, at, ...(isPull && { isPull }) };
@@ -140,6 +146,14 @@ export class GiteaTracker implements Tracker {
       return delayMs >= 0 && delayMs < closingDelayMs;
     });
     return closer === undefined ? null : this.#toClosingPull(closer);
+  }
+
+  async createIssue(title: string, body: string): Promise<Issue> {
+    return this.#toIssue(await this.#api.post(issueSchema, `${this.#path}/issues`, { title, body }));
+  }
+
+  async closeIssue(number: number): Promise<void> {
+    await this.#api.write('PATCH', `${this.#path}/issues/${number}`, { state: 'closed' });
   }
 
   async postComment(issue: number, body: string): Promise<number> {

@@ -15,6 +15,10 @@ export const createTracker = (client: RepositoryClient): Tracker => ({
     const issues = await client.list(issueSchema, '/issues', { labels, state: 'open', direction: 'asc' });
     return issues.filter(({ isPull }) => !isPull);
   },
+  async listIssuesSince(since) {
+    const query = { state: 'all', since: new Date(since).toISOString(), direction: 'asc' };
+    return (await client.list(issueSchema, '/issues', query)).filter(({ isPull }) => !isPull);
+  },
   async listEvents(number) {
     const events = await client.list(eventSchema, `/issues/${number}/events`);
     return events.flatMap((event) => toIssueEvents({ ...event, issue: { number } }));
@@ -64,6 +68,14 @@ export const createTracker = (client: RepositoryClient): Tracker => ({
     return issue?.closedByPullRequestsReferences.filter(({ state }) => state === 'OPEN') ?? [];
   },
   findCloser: async (number) => (await client.query(closerQuery, { number })).timelineItems.at(-1)?.closer ?? null,
+  createIssue: (title, body) => client.post(issueSchema, '/issues', { title, body }),
+  async closeIssue(number, reason) {
+    await client.write('PATCH', `/issues/${number}`, { state: 'closed', state_reason: reason });
+  },
+  async addSubIssue(parent, issue) {
+    const { id } = await client.get(idSchema, `/issues/${issue}`);
+    await client.write('POST', `/issues/${parent}/sub_issues`, { sub_issue_id: id });
+  },
   postComment: async (issue, body) => (await client.post(idSchema, `/issues/${issue}/comments`, { body })).id,
   async editComment(id, body) {
     await client.write('PATCH', `/issues/comments/${id}`, { body });

@@ -99,6 +99,24 @@ function trackerContract(start: () => Promise<ForgeWorld>): void {
     expect(await tracker.listLabelledIssues('unknown')).toEqual([]);
   });
 
+  test('opens, lists, links and closes issues', async () => {
+    await using world = await start();
+    const { tracker } = world.forge;
+    const parent = await world.openIssue('All of it', '', 'writer');
+    const texts = { title: 'List<String> & "more"', body: '<!-- a marker -->\nA part' };
+    const part = await tracker.createIssue(texts.title, texts.body);
+    expect(part).toMatchObject({ ...texts, state: 'open', author: world.logins.mesh, labels: [] });
+    await tracker.addSubIssue?.(parent, part.number);
+    expect((await tracker.listSubIssues?.(parent)) ?? [part]).toMatchObject([{ number: part.number }]);
+    await tracker.closeIssue(part.number, 'completed');
+    await tracker.closeIssue(part.number, 'not_planned');
+    expect((await tracker.listIssuesSince(longAgo)).slice(-2)).toMatchObject([
+      { number: parent, state: 'open' },
+      { ...texts, number: part.number, state: 'closed' },
+    ]);
+    expect(await tracker.listEvents(part.number)).toMatchObject([{ type: 'closed' }]);
+  });
+
   test('says who labelled and closed, with the same ids in every list', async () => {
     await using world = await start();
     const { tracker } = world.forge;

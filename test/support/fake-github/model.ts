@@ -109,6 +109,7 @@ export class RepositoryState {
   readonly moved = new Map<number, string>();
   readonly #conversations = new Map<number, IssueState>();
   readonly #now: () => number;
+  #highestRemoved = 0;
   readonly codeOwners: readonly string[];
   readonly forkOf: string | null;
   readonly lacksRules: boolean;
@@ -265,6 +266,7 @@ export class RepositoryState {
   /** Deletes it, or moves it to another repository. Its events go too. */
   removeIssue(number: number, to: string | null): void {
     if (to !== null) this.moved.set(number, to);
+    this.#highestRemoved = Math.max(this.#highestRemoved, number);
     this.issues.splice(this.issues.indexOf(this.issue(number)), 1);
     const others = this.issueEvents.filter(({ issue }) => issue !== number);
     this.issueEvents.splice(0, Number.POSITIVE_INFINITY, ...others);
@@ -316,8 +318,13 @@ export class RepositoryState {
     });
   }
 
+  /** Issues and pull requests share one sequence, and a deleted issue keeps its number. */
+  nextNumber(): number {
+    return Math.max(this.#highestRemoved, ...[...this.issues, ...this.pulls].map((one) => one.number)) + 1;
+  }
+
   openPull(pull: Omit<PullState, 'number' | 'commit' | 'baseCommit' | 'state' | 'labels' | 'at'>): PullState {
-    const number = Math.max(0, ...[...this.issues, ...this.pulls].map((one) => one.number)) + 1;
+    const number = this.nextNumber();
     const commits = { commit: (pull.fork ?? this).branch(pull.head) ?? '', baseCommit: this.branch(pull.base) ?? '' };
     const state: PullState = { ...pull, ...commits, number, at: this.time(), state: 'open', labels: [] };
     this.pulls.push(state);
@@ -380,11 +387,11 @@ export class RepositoryState {
     for (const pull of ready) if (this.isClean(pull)) this.merge(pull.number);
   }
 
-  /** Creates a real merge commit on the base, with the head's files. */
+  /** Creates a real merge commit on the base. In a conflict, the head wins. */
   merge(number: number): void {
     const pull = this.pull(number);
-    const tree = git(this.gitDir, 'rev-parse', `${pull.commit}^{tree}`);
     pull.baseCommit = this.branch(pull.base) ?? '';
+    const tree = this.#mergedTreeOf(pull);
     const parents = ['-p', pull.baseCommit, '-p', pull.commit];
     const commit = git(this.gitDir, 'commit-tree', tree, ...parents, '-m', `Merge pull request #${number}`);
     git(this.gitDir, 'update-ref', `refs/heads/${pull.base}`, commit);
@@ -397,6 +404,14 @@ export class RepositoryState {
     solved.state = 'closed';
     const event = { id: nextId(), event: 'closed', issue: solved.number, label: null, closer: pull } as const;
     this.issueEvents.push({ ...event, by: this.owner, at: this.time() });
+  }
+
+  #mergedTreeOf({ baseCommit, commit }: PullState): string {
+    try {
+      return git(this.gitDir, 'merge-tree', '--write-tree', baseCommit, commit);
+    } catch {
+      return git(this.gitDir, 'rev-parse', `${commit}^{tree}`);
+    }
   }
 
   removeBranch(name: string): void {

@@ -52,6 +52,7 @@ export const Writes: ReadonlySet<string> = new Set([
     'git/delete-ref',
   ],
   'issues/create-label',
+  ...['issues/create', 'issues/update', 'issues/add-sub-issue'],
   'pulls/update',
   'pulls/update-branch',
   'actions/re-run-workflow-failed-jobs',

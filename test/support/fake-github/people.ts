@@ -1,7 +1,7 @@
 import { git } from '../git/repository.ts';
 import type { Discussion } from './discussion.ts';
 import type { FakeIssue } from './given.ts';
-import type { CommentState, PullState, RepositoryState } from './model.ts';
+import type { CommentState, IssueState, PullState, RepositoryState } from './model.ts';
 import { sameName } from './operations.ts';
 
 interface PersonalPull {
@@ -96,6 +96,11 @@ export class People {
 
   removeBranch(branch: string, slug?: string): void {
     this.#find(slug).removeBranch(branch);
+  }
+
+  /** Every issue, oldest first. */
+  issues(slug?: string): readonly Readonly<IssueState>[] {
+    return this.#find(slug).issues.map((issue) => ({ ...issue }));
   }
 
   addIssue(issue: FakeIssue, slug?: string): void {

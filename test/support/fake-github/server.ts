@@ -7,6 +7,7 @@ import { FakeApp, type FakeAppOptions } from './app.ts';
 import { Description, type Matched } from './description.ts';
 import type { FakeRepository, FakeToken } from './given.ts';
 import { answerGraphql } from './graphql.ts';
+import { issueWrites } from './issues.ts';
 import { RepositoryState } from './model.ts';
 import { type Answer, operations, refusal, sameName, Writes } from './operations.ts';
 import { answerPage } from './pages.ts';
@@ -273,7 +274,7 @@ export class FakeGitHub extends People implements AsyncDisposable {
     }
     const slug = `${params.owner}/${params.repo}`;
     const repository = this.repositories.find((one) => sameName(slug, one.slug));
-    const perform = operations[operation] ?? watching[operation];
+    const perform = operations[operation] ?? watching[operation] ?? issueWrites[operation];
     if (repository === undefined || (repository.isPrivate && token === null)) return refusal(404, 'Not Found');
     if (perform === undefined) return refusal(500, `the fake does not do ${operation}`);
     if (Writes.has(operation) && token === null) return refusal(401, 'Requires authentication');

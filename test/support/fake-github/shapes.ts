@@ -23,6 +23,8 @@ export const accountOf = (login: string): Json => ({
   type: login.endsWith('[bot]') || login === 'Copilot' ? 'Bot' : 'User',
 });
 
+export const issueIdOf = ({ id }: RepositoryState, number: number): number => id * 100_000 + number;
+
 /** The JSON that the API returns for the contents of a repository. */
 export class Shapes {
   readonly description: Description;
@@ -56,6 +58,7 @@ export class Shapes {
   issue(repository: RepositoryState, issue: IssueState): Json {
     const url = `${this.#api(repository)}/issues/${issue.number}`;
     return fill(this.description, 'issue', {
+      id: issueIdOf(repository, issue.number),
       number: issue.number,
       title: issue.title,
       body: issue.body,

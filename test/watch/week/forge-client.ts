@@ -141,6 +141,9 @@ function trackerOf(forge: MemoryForge): Omit<Tracker, 'react'> {
       forge.comments.delete(found(forge.comments.get(id)).id);
       forge.noteWrite(`deletes ${id}`);
     },
+    listIssuesSince: unused,
+    createIssue: unused,
+    closeIssue: unused,
     findAccount: unused,
     createLabel: unused,
     addLabels: unused,
