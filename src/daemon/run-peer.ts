@@ -15,7 +15,7 @@ import { snapshotInstalledFiles } from '../sandbox/processes/install-snapshot.ts
 import { recordSandboxState } from './checks/lost-sandbox.ts';
 import { checkStart } from './checks/start-checks.ts';
 import { serveControlApi } from './control-api.ts';
-import { openCostLedger } from './cost-ledger.ts';
+import { openCostLedger } from './costs/ledger-file.ts';
 import { startHttpApiIfEnabled, taskPageUrl, tokenLocation, warnIfApiExposed } from './http-api.ts';
 import { createLog, parseLogLevel } from './log/log.ts';
 import { startLogRotation } from './log/rotate-log.ts';
@@ -85,7 +85,7 @@ export async function runPeer(context: ProcessContext, flags: StartFlags, host: 
   }
   const costLedger = resources.use(await openCostLedger(service, { path: home.costs, log }));
   if (rollout !== null) resources.defer(rollout.start(service, () => stop(true)));
-  await serveControlApi(peer, { httpApi, watcher, readCosts: costLedger.rows, stop });
+  await serveControlApi(peer, { httpApi, watcher, readCosts: costLedger.read, stop });
 
   const apiInfo = httpApi && { url: httpApi.url, tokenIn: tokenLocation(home, context.env) };
   printReady(context, service, options.logFormat, apiInfo);

@@ -11,7 +11,7 @@ import { checkResultText, foldChecks, oldTestsTexts, proofTexts } from '../view/
 import { verdictText } from '../view/text/status-label.ts';
 import { isEnded, type PeerNameLookup, stepStatusWord } from '../view/text/task-text.ts';
 import { testProblemText } from '../view/text/test-problem-text.ts';
-import { type Head, lastChangeTimeOf, type Work } from '../view/work.ts';
+import { type Head, lastChangeTimeOf, summaryOf, type Work } from '../view/work.ts';
 import { call, canAct } from './api.ts';
 import { TaskActions } from './forms.tsx';
 import { pause } from './live.ts';
@@ -38,7 +38,12 @@ export function WorkPage({ work, nameOf }: { work: Work; nameOf: PeerNameLookup 
         <WebLink url={origin.issueUrl === pull?.url ? null : origin.issueUrl}>Issue</WebLink>
       </p>
       {question && <AgentText title={current.plan ? 'The plan' : 'The agent asks'} text={question} />}
-      {summary && <AgentText title={published ? 'What it does' : 'The answer'} text={summary} />}
+      {summary && (
+        <AgentText
+          title={!published ? 'The answer' : summary === origin.summary ? 'What it does' : 'The latest change'}
+          text={summary}
+        />
+      )}
       {head && <Checks head={head} />}
       {commit && status !== 'cancelled' && (
         <Fold title={head?.verdict === 'unchecked' ? 'Changes by the mesh' : 'Changes'} isOpen={status === 'in-review'}>
@@ -60,11 +65,6 @@ export function WorkPage({ work, nameOf }: { work: Work; nameOf: PeerNameLookup 
     </>
   );
 }
-
-/** What the agent said when it first published the work, or else its answer. */
-const summaryOf = ({ steps, current }: Work): string | undefined =>
-  (steps.find(({ result, summary }) => result && !result.nothingToDo && summary) ?? (current.result && current))
-    ?.summary;
 
 const commitOf = ({ result, attempts }: TaskJson): string | undefined =>
   result?.nothingToDo

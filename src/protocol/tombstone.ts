@@ -1,5 +1,6 @@
 import { z } from 'zod';
 import { formatRepository, type Task } from './record.ts';
+import { type Resolution, ResolutionStates } from './resolution.ts';
 import { endTimeOf, type TaskState, type TerminalPhase, terminalPhaseOf, terminalPhaseSchema } from './state.ts';
 import { type Stamp, stampSchema } from './summary.ts';
 import { extensible } from './values/bounds.ts';
@@ -29,6 +30,8 @@ export const tombstoneSchema = extensible({
   stamp: stampSchema,
   /** How the task ended: done, failed or cancelled. */
   end: terminalPhaseSchema,
+  /** What people did with the result. Absent if nothing is known, or if an older version pruned the task. */
+  resolution: z.enum(ResolutionStates).optional().catch(undefined),
 });
 export type Tombstone = Readonly<z.infer<typeof tombstoneSchema>>;
 
@@ -50,8 +53,15 @@ const recordFieldsOf = ({ id, body }: Task): TombstoneRecordFields => ({
 });
 
 /** Creates the tombstone of a task. Returns null if the task has not ended. */
-export const tombstoneOf = (task: Task, state: TaskState, stamp: Stamp): Tombstone | null =>
-  buildTombstone(recordFieldsOf(task), state, stamp);
+export function tombstoneOf(
+  task: Task,
+  state: TaskState,
+  stamp: Stamp,
+  resolution: Resolution | null = null,
+): Tombstone | null {
+  const tombstone = buildTombstone(recordFieldsOf(task), state, stamp);
+  return tombstone && resolution ? { ...tombstone, resolution: resolution.state } : tombstone;
+}
 
 /**
  * Builds a tombstone from the record's fields and a task state. Returns null if the task has not ended in that state.

@@ -1,6 +1,7 @@
 import { z } from 'zod';
 import { peerIdSchema } from '../protocol/values/ids.ts';
 import { addUsd, remainingUsd } from '../protocol/values/money.ts';
+import { isRecheck } from '../protocol/values/task-key.ts';
 import { costUsdSchema, type TaskJson } from './task-json.ts';
 import { wasRefusedBeforeStart } from './text/task-text.ts';
 
@@ -27,10 +28,13 @@ export type CostRow = z.infer<typeof costRowSchema>;
 
 export const costsJsonSchema = z.object({
   costs: z.array(costRowSchema),
+  /** The first day for which this PC knows all costs. Absent if it has missed none. */
+  knownFrom: z.iso.date().optional(),
   /** PC names by peer id. */
   names: z.record(z.string(), z.string()),
 });
 export type CostsJson = z.infer<typeof costsJsonSchema>;
+export type Costs = Omit<CostsJson, 'names'>;
 
 /** An inclusive date range. */
 export const costsQuerySchema = z.object({ from: z.iso.date().optional(), to: z.iso.date().optional() });
@@ -57,25 +61,17 @@ function attemptRows({ repository }: TaskJson, attempt: TaskJson['attempts'][num
   return [createRow(worker, agent, workerUsd), createRow(review.peer ?? worker, review.agent, review.costUsd)];
 }
 
-/** Returns the costs of ended attempts. These figures are final. */
-export const endedAttemptCosts = (tasks: Iterable<TaskJson>): readonly CostRow[] =>
+/** Returns the costs of all agents' attempts. One that still runs counts for today. A recheck runs no agent. */
+export const allCosts = (tasks: readonly TaskJson[], nowMs: number): readonly CostRow[] =>
   sumRows(
-    [...tasks].flatMap((task) =>
+    tasks.flatMap((task) =>
       task.attempts.flatMap((attempt) =>
-        attempt.endedAt === null || wasRefusedBeforeStart(attempt)
+        isRecheck(task) || wasRefusedBeforeStart(attempt)
           ? []
-          : attemptRows(task, attempt, attempt.endedAt.slice(0, 10)),
+          : attemptRows(task, attempt, attempt.endedAt?.slice(0, 10) ?? dayText(nowMs)),
       ),
     ),
   );
-
-export const runningAttemptCosts = (tasks: Iterable<TaskJson>, nowMs: number): readonly CostRow[] =>
-  [...tasks].flatMap((task) =>
-    task.attempts.flatMap((attempt) => (attempt.endedAt === null ? attemptRows(task, attempt, dayText(nowMs)) : [])),
-  );
-
-export const allCosts = (tasks: readonly TaskJson[], nowMs: number): readonly CostRow[] =>
-  sumRows([...endedAttemptCosts(tasks), ...runningAttemptCosts(tasks, nowMs)]);
 
 type RowKeyFunction = (row: CostRow) => string;
 
@@ -95,22 +91,3 @@ const addRows = (a: CostRow, b: CostRow): CostRow => ({
   runs: a.runs + b.runs,
   unpriced: a.unpriced + b.unpriced,
 });
-
-const countRuns = (rows: readonly CostRow[] = []): number => rows.reduce((sum, { runs }) => sum + runs, 0);
-
-/**
- * Merges stored and current rows. For each day, takes the set of rows that has more runs. A day's run count only grows
- * until its tasks are pruned, so nothing is counted twice or lost.
- */
-export function mergeByMaxRunCount(
-  storedRows: readonly CostRow[],
-  currentRows: readonly CostRow[],
-): readonly CostRow[] {
-  const [storedByDay, currentByDay] = [storedRows, currentRows].map((rows) => Map.groupBy(rows, ({ day }) => day));
-  const days = new Set([...(storedByDay?.keys() ?? []), ...(currentByDay?.keys() ?? [])]);
-  return [...days].toSorted().flatMap((day) => {
-    const storedDayRows = storedByDay?.get(day) ?? [];
-    const currentDayRows = currentByDay?.get(day) ?? [];
-    return countRuns(currentDayRows) >= countRuns(storedDayRows) ? currentDayRows : storedDayRows;
-  });
-}

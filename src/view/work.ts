@@ -96,6 +96,14 @@ export function piecesOfWork(tasks: Iterable<TaskJson>): readonly Work[] {
 export const workWithStep = (pieces: readonly Work[], id: string): Work | undefined =>
   pieces.find(({ steps }) => steps.some((step) => step.id === id));
 
+/** What the agent said about its newest change, or else its answer. A step that only replies has changed nothing. */
+export function summaryOf({ steps, current, origin }: Work): string | undefined {
+  const pushes = steps.filter(({ result }) => result !== null && !result.nothingToDo);
+  const changes = pushes.filter((step, index) => step.result?.commit !== pushes[index - 1]?.result?.commit);
+  const step = changes.findLast(({ summary }) => summary) ?? [current, origin].find(({ result }) => result);
+  return step?.summary;
+}
+
 /** Gives a step the head of its work. A later step's push moves the head before any poll reports it. */
 export function withHeadOf(work: Work | null, step: TaskJson): TaskJson {
   const { result } = step;

@@ -54,7 +54,9 @@ it('runs without a price have no known cost', () => {
 it('runs whose agent is not known are explained, and not shown as an agent', () => {
   const lost = { ...row('2026-03-04', null, ''), agent: null, unpriced: 0 };
   const all = describeCosts([...rows, lost], ['2026-03-04', '2026-03-04'], () => 'desktop');
-  expect(all).toMatch(/^not reported +- +1\n\nnot reported: runs that go on, were cancelled, or whose PC was lost\n/m);
+  expect(all).toMatch(
+    /^not reported +- +1\n\nnot reported: runs that go on, were cancelled, or whose PC was lost, and old ones that this PC has missed\n/m,
+  );
 });
 
 it('a year is shown by month, and a narrow terminal is enough', () => {
@@ -64,7 +66,7 @@ it('a year is shown by month, and a narrow terminal is enough', () => {
 
 it('`peer cost` asks the peer for the days that are wanted, and refuses others', async () => {
   await using world = new World();
-  await world.serve(new FakeService(), { ...stubControlDeps, readCosts: () => rows });
+  await world.serve(new FakeService(), { ...stubControlDeps, readCosts: () => ({ costs: [...rows] }) });
   const costs = async (...args: readonly string[]): Promise<unknown> => {
     expect(await world.run(['cost', ...args, '--json'])).toBe(0);
     return JSON.parse(world.stdout.pop() ?? '');
@@ -75,4 +77,17 @@ it('`peer cost` asks the peer for the days that are wanted, and refuses others',
   expect(world.stdout.pop()).toBe('no agent has run: 2026-02-01 to 2026-02-28 (UTC)');
   expect(await world.run(['cost', '--days', '0'])).toBe(2);
   expect(await world.run(['cost', '--month', '2026-13'])).toBe(2);
+});
+
+it('`peer cost` names the day from which it knows all costs, if it is asked about earlier ones', async () => {
+  await using world = new World();
+  await world.serve(new FakeService(), {
+    ...stubControlDeps,
+    readCosts: () => ({ costs: [], knownFrom: '2026-03-01' }),
+  });
+  for (const month of ['2026-03', '2026-02']) await world.run(['cost', '--month', month]);
+  expect(world.stdout.slice(1)).toEqual([
+    expect.stringContaining('2026-02-28'),
+    expect.stringContaining('only from 2026-03-01 on'),
+  ]);
 });

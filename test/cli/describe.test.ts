@@ -259,7 +259,7 @@ describe('a task that was pruned', () => {
     expect(lines.slice(0, 2)).toEqual([`${tombstone.task.slice(0, 16)}  failed: the tests fail`, 'Fix the greeting']);
     expect(lines).toContain('attempts   3');
     expect(lines).toContain('cost       $1.50');
-    expect(lines).toContainEqual(expect.stringContaining('more than 30 days ago'));
+    expect(lines).toContainEqual(expect.stringContaining('removed, because the task is old'));
     expect(lines.filter((line) => /^(?:requires|stored|BIDDER|ATTEMPT)/.test(line))).toEqual([]);
   });
 });
@@ -286,6 +286,15 @@ describe('a task whose work has more steps', () => {
   const draft = (pull = {}) => step('Fix it', 1, { issueUrl, summary: 'Greets by name.', ...pushed(1, false, pull) });
   const shown = (task: TaskJson, ...others: readonly TaskJson[]): string =>
     describeTask(task, nameOf, null, [task, ...others], false);
+
+  it('has the cost of all steps, and the summary of the newest change', () => {
+    const first = { ...draft(), costUsd: 0.84 };
+    const change = followUp('review:1', 2, { costUsd: 1.22, summary: 'Greets by first name.', ...pushed(2, true) });
+    const reply = followUp('review:2', 3, { costUsd: 0.25, summary: 'It has to.', ...pushed(2, true) });
+    const lines = shown(first, change, reply).split('\n');
+    expect(lines).toContain('cost       $2.31');
+    expect(lines.filter((line) => line.startsWith('|'))).toEqual(['| Greets by first name.']);
+  });
 
   it('lists them, the oldest first', () => {
     vi.stubEnv('TZ', 'Asia/Kolkata');

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { brotliCompressSync } from 'node:zlib';
 import { afterEach, beforeEach, expect, it } from 'vitest';
-import { openCostLedger } from '../../src/daemon/cost-ledger.ts';
+import { openCostLedger } from '../../src/daemon/costs/ledger-file.ts';
 import type { TaskView } from '../../src/peer/core/step/io.ts';
 import { assign, endAttempt, initialState } from '../../src/protocol/state.ts';
 import { tombstoneOf } from '../../src/protocol/tombstone.ts';
@@ -42,7 +42,7 @@ const bookOf = (service: FakeService, day: number) =>
 /** What `peer cost` adds up on this day. The PC is then switched off. */
 async function totalOn(day: number, service: FakeService): Promise<number> {
   await using book = await bookOf(service, day);
-  return book.rows().reduce((sum, { costUsd }) => sum + (costUsd ?? 0), 0);
+  return book.read().costs.reduce((sum, { costUsd }) => sum + (costUsd ?? 0), 0);
 }
 
 it('a cost is remembered when its task is removed, and counted once', async () => {
@@ -109,7 +109,7 @@ it('the book of a busy year opens whole', async () => {
   const packed = brotliCompressSync(JSON.stringify({ seenAt: start, gaps: [], rows }));
   await writeFile(join(folder, 'costs'), packed.toString('base64'));
   await using book = await bookOf(new FakeService(), 0);
-  expect(book.rows()).toHaveLength(rows.length);
+  expect(book.read().costs).toHaveLength(rows.length);
 });
 
 it('books a review on the PC and agent that made it', async () => {
@@ -122,7 +122,7 @@ it('books a review on the PC and agent that made it', async () => {
     makeView('t', { state: endAttempt(assign(initialState, beta, at), failed, at, 1, 'codex', { review }) }, {}, at),
   );
   await using book = await bookOf(service, 0);
-  expect(book.rows()).toMatchObject([{ peer: beta, agent: 'codex', costUsd: 0.75 }, review]);
+  expect(book.read().costs).toMatchObject([{ peer: beta, agent: 'codex', costUsd: 0.75 }, review]);
 });
 
 it('a write that has failed is repeated, although nothing has changed since', async () => {
@@ -131,4 +131,48 @@ it('a write that has failed is repeated, although nothing has changed since', as
   await mkdir(folder);
   await book[Symbol.asyncDispose]();
   expect(await totalOn(1, new FakeService())).toBe(1.5);
+});
+
+it('what was pruned early while this PC was off for a day is counted, beside the rest of that day', async () => {
+  const [seen, missed] = [ended('seen', 0, 1), ended('missed', 0.1, 2)];
+  const service = new FakeService(seen);
+  expect(await totalOn(0.05, service)).toBe(1);
+  for (const view of [seen, missed]) prune(service, view);
+  for (const day of [1.2, 2]) expect(await totalOn(day, service)).toBe(3);
+});
+
+it('a task that a crash has lost, and that another PC sends again, is counted once', async () => {
+  const view = ended('a', 0, 1.5);
+  for (const service of [new FakeService(view), new FakeService(), new FakeService(view)])
+    expect(await totalOn(1, service)).toBe(1.5);
+});
+
+it('names the first complete day only if tasks were forgotten before this PC saw them', async () => {
+  const [first, second, later] = [ended('first', 0, 1), ended('second', 1, 1), ended('later', 20, 1)];
+  const knownFromOn = async (day: number, views: readonly TaskView[], isFull: boolean) => {
+    const service = new FakeService();
+    for (const view of views) prune(service, view);
+    service.forgottenUntil = () => (isFull && views[0]?.task.body.createdAt) || 0;
+    await using book = await bookOf(service, day);
+    return book.read().knownFrom;
+  };
+  expect(await knownFromOn(2, [first, second], false)).toBeUndefined();
+  expect(await knownFromOn(3, [second], true)).toBeUndefined();
+  for (const day of [30, 31]) expect(await knownFromOn(day, [later], true)).toBe('2026-03-22');
+});
+
+it("an older version's book keeps its rows, and gains what it has missed", async () => {
+  const [counted, pruned, missed, later] = [ended('a', 0, 1), ended('b', 1, 2), ended('c', 2, 4), ended('d', 4, 8)];
+  const row = { peer: beta, agent: 'codex', repository: 'acme/old', runs: 1, unpriced: 0 };
+  const rows = [
+    { ...row, day: '2026-03-01', costUsd: 1 },
+    { ...row, day: '2026-03-02', costUsd: 2 },
+  ];
+  const packed = brotliCompressSync(JSON.stringify({ seenAt: start + 3 * dayMs, gaps: [[0, start - dayMs]], rows }));
+  await writeFile(join(folder, 'costs'), packed.toString('base64'));
+  const service = new FakeService(counted, later);
+  for (const view of [ended('before it joined', -9, 16), pruned, missed]) prune(service, view);
+  for (const day of [5, 6]) expect(await totalOn(day, service)).toBe(31);
+  await using book = await bookOf(service, 7);
+  expect(book.read().costs).toEqual(expect.arrayContaining(rows));
 });

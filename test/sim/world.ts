@@ -289,7 +289,7 @@ export class World implements Records {
   }
 
   task(name: string, id: TaskId): TaskView | null {
-    return this.#view(name)?.task(id) ?? null;
+    return this.view(name)?.task(id) ?? null;
   }
 
   /** The phase that this peer shows, pruned or not, or null if it does not know the task. */
@@ -298,23 +298,23 @@ export class World implements Records {
   }
 
   tombstone(name: string, id: TaskId): Tombstone | null {
-    return this.#view(name)?.tombstone(id) ?? null;
+    return this.view(name)?.tombstone(id) ?? null;
   }
 
   rounds(name: string, key: TaskKey): readonly Round[] {
-    return this.#view(name)?.rounds(key) ?? [];
+    return this.view(name)?.rounds(key) ?? [];
   }
 
   fate(name: string, id: TaskId): RetentionStatus | null {
-    return this.#view(name)?.retentionStatus(id) ?? null;
+    return this.view(name)?.retentionStatus(id) ?? null;
   }
 
   tasks(name: string): readonly TaskView[] {
-    return this.#view(name)?.tasks() ?? [];
+    return this.view(name)?.tasks() ?? [];
   }
 
   watches(name: string): readonly WatchView[] {
-    return this.#view(name)?.watches() ?? [];
+    return this.view(name)?.watches() ?? [];
   }
 
   /** The members and the key in the peer's mesh.json, as text. */
@@ -328,38 +328,39 @@ export class World implements Records {
 
   /** The other peer's row in `peer status`. */
   peerView(name: string, other: string): PeerView | undefined {
-    return this.#view(name)
+    return this.view(name)
       ?.peers()
       .find(({ advert }) => advert.peer === peerIdOf(other));
   }
 
   hasMet(name: string, other: string): boolean {
     return (
-      this.#view(name)
+      this.view(name)
         ?.names()
         .some(([peer]) => peer === peerIdOf(other)) === true
     );
   }
 
   adverts(name: string): readonly Advert[] {
-    return (this.#view(name)?.peers() ?? []).map(({ advert }) => advert);
+    return (this.view(name)?.peers() ?? []).map(({ advert }) => advert);
   }
 
   clocks(name: string): readonly PeerClock[] {
-    return this.#view(name)?.clocks() ?? [];
+    return this.view(name)?.clocks() ?? [];
   }
 
   spend(name: string): SpendView {
-    const view = this.#view(name);
+    const view = this.view(name);
     if (view === null) throw new Error(`${name} is down`);
     return view.spend();
   }
 
   watchesBy(name: string, editor: string): readonly WatchKey[] {
-    return this.#view(name)?.watchesBy(peerIdOf(editor)) ?? [];
+    return this.view(name)?.watchesBy(peerIdOf(editor)) ?? [];
   }
 
-  #view(name: string): View | null {
+  /** Null while the peer is off. */
+  view(name: string): View | null {
     const node = this.#node(name);
     return node.core?.view(this.#driver.now(node)) ?? null;
   }

@@ -7,7 +7,7 @@ import { readdirSync } from 'node:fs';
 import { getHeapSpaceStatistics, setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { NoopAgents } from '../../scripts/bench/noop-agents.ts';
-import { openCostLedger } from '../../src/daemon/cost-ledger.ts';
+import { openCostLedger } from '../../src/daemon/costs/ledger-file.ts';
 import { startNotifier } from '../../src/daemon/notify/notifier.ts';
 import { openPeerState } from '../../src/daemon/startup/open-peer-state.ts';
 import { CheckpointFolder } from '../../src/peer/checkpoints/folder.ts';
@@ -91,7 +91,7 @@ await startNotifier(service, {
   channels: { desktop: null, custom: null },
   log: () => {},
 });
-await serveControl(service, socketPath(home), () => {}, { ...stubControlDeps, readCosts: book.rows });
+await serveControl(service, socketPath(home), () => {}, { ...stubControlDeps, readCosts: book.read });
 
 const ended = new Map<TaskId, () => void>();
 const isOver = (task: TaskId): boolean => ['done', 'settled', 'failed'].includes(service.view().retentionStatus(task));

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { sanitizeName } from '../../base/console-text.ts';
 import { CliError, ExitCodes } from '../../base/exit.ts';
-import { readCostLedger } from '../../daemon/cost-ledger.ts';
+import { readCostLedger } from '../../daemon/costs/ledger-file.ts';
 import { importLegacyEndedPulls } from '../../daemon/watching/ended-pulls.ts';
 import { CheckpointFolder } from '../../peer/checkpoints/folder.ts';
 import { stubControlDeps } from '../../peer/control/app.ts';
@@ -97,7 +97,7 @@ export async function openClient(context: Context, origin: TaskOrigin): Promise<
     throw error;
   });
   const socket = join(folder, 'peer.sock');
-  const readCosts = await readCostLedger(service, locateHome(context.env).costs);
+  const readCosts = await readCostLedger(service, locateHome(context.env).costs, 'mesh' in origin);
   const controlServer = await serveControl(service, socket, () => {}, { ...stubControlDeps, readCosts });
   const leave = async (): Promise<void> => {
     await controlServer.close();

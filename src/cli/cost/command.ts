@@ -34,8 +34,9 @@ Examples:
       await using connection = await connectToRead(context);
       const costs = await connection.client.call('costs', { query: { from, to } });
       const nameOf = createNameLookup({ peers: [], names: costs.names });
-      context.out(
-        json === true ? JSON.stringify(costs) : describeCosts(costs.costs, [from, to], nameOf, context.columns),
-      );
+      if (json === true) return context.out(JSON.stringify(costs));
+      context.out(describeCosts(costs.costs, [from, to], nameOf, context.columns));
+      if (costs.knownFrom !== undefined && costs.knownFrom > from)
+        context.out(`\nThis PC knows all costs only from ${costs.knownFrom} on. A PC that was running may know more.`);
     });
 }

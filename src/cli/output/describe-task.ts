@@ -20,7 +20,7 @@ import {
   submitterText,
   triggerText,
 } from '../../view/text/task-text.ts';
-import { findMergeWait, isBad, piecesOfWork, type Work, withHeadOf, workWithStep } from '../../view/work.ts';
+import { findMergeWait, isBad, piecesOfWork, summaryOf, type Work, withHeadOf, workWithStep } from '../../view/work.ts';
 import { formatTable, joinSections, wrapLines } from './table.ts';
 
 /**
@@ -39,7 +39,7 @@ export function describeTask(
   const task = withHeadOf(work, step);
   const checked = withHeadOf(work, work?.head?.checkedBy ?? task);
   const steps = work !== null && work.steps.length > 1 ? work.steps : [];
-  const agentText = task.plan ?? task.summary;
+  const agentText = task.plan ?? (task.id === work?.origin.id && task.result ? summaryOf(work) : task.summary);
   const details = [
     ...(task.summary === undefined ? agentMessageRows(task) : []),
     latestStepRow(task, work, nameOf),
@@ -152,11 +152,7 @@ function submissionRows(task: TaskJson, nameOf: PeerNameLookup, isVerbose: boole
     ['started', trigger && `by a ${triggerText(task)}, ${formatDateTime(trigger.at)}`],
   ];
   if (task.pruned === true)
-    return [
-      ...details,
-      ['attempts', `${task.attempt}`],
-      ['details', 'removed, because the task ended more than 30 days ago'],
-    ];
+    return [...details, ['attempts', `${task.attempt}`], ['details', 'removed, because the task is old']];
   return [
     ...details,
     // Specialties inferred from the issue are only a preference: any PC may take the task.

@@ -120,6 +120,10 @@ export class WatchedIssues implements WatcherMesh {
       });
   }
 
+  forgottenUntil(): number {
+    return this.#service.view().forgottenUntil();
+  }
+
   /** Whether this peer has reached the task limit. */
   isFull(): boolean {
     return this.#service.view().peersAtTaskLimit().includes(this.#service.self);

@@ -3,7 +3,7 @@ import { bodyLimit } from 'hono/body-limit';
 import { watchdogOrOwnPid } from '../../base/process-context.ts';
 import type { Draft } from '../../protocol/record.ts';
 import { type WallMs, wallMs } from '../../protocol/values/ids.ts';
-import { allCosts, type CostRow } from '../../view/costs.ts';
+import { allCosts, type Costs } from '../../view/costs.ts';
 import { toIsoTime } from '../../view/text/cause-text.ts';
 import type { Log } from '../driver.ts';
 import type { PeerService } from '../service.ts';
@@ -30,7 +30,7 @@ export interface ControlAppDeps {
    * Reads the agent costs that this PC has recorded. If this dependency is null, the API derives the costs from the
    * known tasks.
    */
-  readonly readCosts: (() => readonly CostRow[]) | null;
+  readonly readCosts: (() => Costs) | null;
   /** Persists whether and until when a user has paused this PC, so that the pause survives a restart. */
   readonly persistPause: (isPaused: boolean, until?: WallMs) => Promise<void>;
 }
@@ -68,8 +68,9 @@ export function createControlApp(service: PeerService, onStop: OnStop, deps: Con
     peers: () => peersJson(service, watchService),
     node: () => nodeJson(service),
     costs: ({ query: { from = '', to = '9' } }) => {
-      const rows = readCosts?.() ?? allCosts(tasksJson(service.view()), Date.now());
-      return { costs: rows.filter(({ day }) => day >= from && day <= to), names: peersJson(service).names };
+      const all = readCosts?.() ?? { costs: allCosts(tasksJson(service.view()), Date.now()) };
+      const costs = all.costs.filter(({ day }) => day >= from && day <= to);
+      return { ...all, costs, names: peersJson(service).names };
     },
     events: createEventStreamHandler(service),
     metrics: (_, c) => c.text(formatMetrics(service, new Date()), 200, { 'content-type': metricsContentType }),

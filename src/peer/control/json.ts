@@ -128,7 +128,7 @@ const roundLinksOf = (view: Pick<View, 'rounds'>, { key, round }: Pick<Tombstone
  * are empty.
  */
 export function tombstoneJson(tombstone: Tombstone, { retryOf, retriedAs }: RoundLinks = noRoundLinks): TaskJson {
-  const { task, key, round, title, repository, priority, submitter, createdAt, attempts, spentUsd, end, endedAt } =
+  const { task, key, round, title, repository, priority, submitter, createdAt, attempts, spentUsd, end, resolution } =
     tombstone;
   return withStatus({
     id: task,
@@ -159,8 +159,9 @@ export function tombstoneJson(tombstone: Tombstone, { retryOf, retriedAs }: Roun
     costUsd: spentUsd > 0 ? spentUsd : null,
     budgetUsd: null,
     progress: null,
-    result: end.name === 'done' ? resultJson(end.result, endedAt) : null,
+    result: end.name === 'done' ? prunedResultJson(end.result, tombstone) : null,
     question: null,
+    ...((resolution === 'dismissed' || resolution === 'taken') && { dismissed: true as const }),
     stalled: null,
     waiting: null,
     cancelPending: false,
@@ -168,6 +169,13 @@ export function tombstoneJson(tombstone: Tombstone, { retryOf, retriedAs }: Roun
     history: [],
     pruned: true,
   });
+}
+
+function prunedResultJson(result: TaskResult, { endedAt, resolution }: Tombstone): NonNullable<TaskJson['result']> {
+  if (resolution !== 'merged' && resolution !== 'closed') return resultJson(result, endedAt);
+  const pullRequest = result.pullRequest && { ...result.pullRequest, state: resolution };
+  const branchState = resolution === 'merged' ? 'merged' : 'deleted';
+  return { ...resultJson({ ...result, pullRequest }, endedAt), ...(pullRequest === null && { branchState }) };
 }
 
 /** Converts a lookup result, either a full task or a tombstone, to JSON. */

@@ -150,7 +150,8 @@ export class Pruning {
   }
 
   #prune(entry: CatalogueEntry, step: Step): void {
-    const tombstone = entry.stamp && tombstoneOf(entry.task, entry.state, entry.stamp);
+    const resolution = this.#owners.resolutions.resolutionOf(entry);
+    const tombstone = entry.stamp && tombstoneOf(entry.task, entry.state, entry.stamp, resolution);
     if (tombstone !== null) this.#deps.catalogue.tombstones.add(tombstone, step);
     this.#deleteTask(entry, step);
   }

@@ -67,7 +67,11 @@ export class CoreView {
         return dayOf(endedAt, config.timing.budgetDayMs) === localSpend.day ? (costUsd ?? 0) : 0;
       }),
     );
-    return { here: localSpend, meshUsd: costs.reduce(addUsd, 0), budgets: config.budgets };
+    const prunedCosts = catalogue.tombstones
+      .all()
+      .filter(({ endedAt }) => dayOf(endedAt, config.timing.budgetDayMs) === localSpend.day)
+      .map(({ spentUsd }) => spentUsd);
+    return { here: localSpend, meshUsd: [...costs, ...prunedCosts].reduce(addUsd, 0), budgets: config.budgets };
   }
 
   /** Returns the versions of this peer and of each member seen in the last 30 days. */
@@ -139,6 +143,11 @@ export class CoreView {
   /** Returns all tombstones, unsorted. */
   tombstones(): readonly Tombstone[] {
     return this.#machines.catalogue.tombstones.all();
+  }
+
+  /** A task that was submitted up to this time may have left no tombstone. 0 if all have. */
+  forgottenUntil(): number {
+    return this.#machines.catalogue.tombstones.evictionHorizon;
   }
 
   /** All tasks with this key, including pruned ones. Unsorted. */

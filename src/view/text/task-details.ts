@@ -32,7 +32,9 @@ export function taskDetails(
   nameOf: PeerNameLookup,
   nowMs: number = Date.now(),
 ): readonly DetailRow[] {
-  const { id, result, cancelPending, retriedAs, retryOf, duplicateOf, progress, costUsd, budgetUsd } = task;
+  const { id, result, cancelPending, retriedAs, retryOf, duplicateOf, progress } = task;
+  // The first task's budget covers its follow-ups.
+  const [costUsd, budgetUsd] = [work?.costUsd ?? task.costUsd, (work?.origin ?? task).budgetUsd];
   const head = work?.head;
   return [
     ['result', result && resultText(task)],

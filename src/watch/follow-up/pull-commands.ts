@@ -49,6 +49,7 @@ export class PullCommands {
       // Pretend that the pull request has one finished task, so that every command is accepted regardless of earlier
       // commands.
       listRounds: (pull) => [{ requestedAt: wallMs(0), endedAt: wallMs(0), pull }],
+      forgottenUntil: () => 0,
       // `start` below checks the pull request itself.
       wasOpen: async () => false,
       reportIfBlocked: async () => false,

@@ -15,6 +15,7 @@ import {
   isInstructionDuringWork,
   isUnhandled,
   latestPerIssue,
+  markIfForgotten,
   relevantSince,
   type TriggerEvent,
   toTrigger,
@@ -30,6 +31,8 @@ export interface EventContext {
   isSpecialty(name: string): boolean;
   /** Returns all tasks of the issue. Each task is one round of work. */
   listRounds(issue: number): readonly IssueRound[];
+  /** A task that was submitted up to this time may be missing from `listRounds`. 0 if none is. */
+  forgottenUntil(): number;
   readonly writers: Pick<Writers, 'has'>;
   /**
    * Returns whether the issue must wait until other issues are closed. If so, posts a comment on the issue that
@@ -74,12 +77,13 @@ export interface EventContext {
 export async function handleEvents(events: readonly IssueEvent[], context: EventContext): Promise<boolean> {
   const watch = { ...context.watch, since: relevantSince(context.watch, context.now()) };
   const replyFor = (trigger: TriggerEvent): string | null =>
-    formatUnactionableReply(trigger, context.listRounds(trigger.issue), context.now());
+    trigger.isForgotten ? null : formatUnactionableReply(trigger, context.listRounds(trigger.issue), context.now());
   const needsAction = (trigger: TriggerEvent): boolean =>
     isUnhandled(trigger, context.listRounds(trigger.issue)) || replyFor(trigger) !== null;
   const triggers = events
     .flatMap((event) => toTrigger(event, watch, context.isSpecialty) ?? [])
-    .map((trigger) => clarify(trigger, context.listRounds(trigger.issue)));
+    .map((trigger) => clarify(trigger, context.listRounds(trigger.issue)))
+    .map((trigger) => markIfForgotten(trigger, context.forgottenUntil()));
   const recipientsOf = context.followUps ?? context.listRounds;
   const isNote = (trigger: TriggerEvent): boolean =>
     isInstructionDuringWork(

@@ -24,6 +24,8 @@ export interface WatcherMesh extends FollowUpMesh {
   advertisePollable(keys: readonly WatchKey[]): Promise<void>;
   /** Returns all tasks with this key. Each task is one round of work on the issue. */
   rounds(key: TaskKey): readonly IssueRound[];
+  /** A task that was submitted up to this time may be missing from `rounds`. 0 if none is. */
+  forgottenUntil(): number;
   /** Returns the issues of a repository that have an open task. */
   listIssuesWithOpenTask(repository: RepositoryName): readonly number[];
   isSpecialty(name: string): boolean;

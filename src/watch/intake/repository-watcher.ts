@@ -233,7 +233,12 @@ export class RepositoryWatcher {
     if (lastTrigger !== undefined) {
       const watch = { ...this.watch, since: lastTrigger.at };
       if (
-        !(await handleEvents([lastTrigger], { ...context, watch, now: () => lastTrigger.at })) ||
+        !(await handleEvents([lastTrigger], {
+          ...context,
+          watch,
+          now: () => lastTrigger.at,
+          forgottenUntil: () => 0,
+        })) ||
         this.#postponedIssues.has(issue)
       )
         return;
@@ -285,6 +290,7 @@ export class RepositoryWatcher {
           ? [{ requestedAt: wallMs(0), endedAt: null, pull: null, isBlocked: true }]
           : []),
       ],
+      forgottenUntil: () => mesh.forgottenUntil(),
       reportIfBlocked: async (issue) => (await this.#blockedIssues.reportBlockers(issue)).length > 0,
       writers: this.#writers,
       isAtTaskLimit: () => mesh.isFull(),

@@ -18,18 +18,29 @@ export interface TriggerEvent extends PeerCommand {
   readonly text: string;
   /** Set if the label is one such as `peer:plan`. */
   readonly isPlanLabel?: true;
+  /** Set for a start so old that the mesh may have forgotten its task. It counts as handled. */
+  readonly isForgotten?: true;
   /** The comments that asked for work before this trigger, and that no task has yet. Oldest first. */
   readonly earlierTexts?: readonly string[];
 }
 
 /**
  * Events older than this are ignored, even if they were never handled. The limit is long enough for a mesh to catch up
- * after a few days offline. It must stay below the retention time of tasks.
+ * after a few days offline.
  */
 export const maxEventAgeMs = 14 * 24 * 3_600_000;
 
 /** Returns the time before which a watched repository's events are ignored. */
 export const relevantSince = ({ since }: Watch, now: WallMs): WallMs => wallMs(Math.max(since, now - maxEventAgeMs));
+
+/** A task's time comes from a PC, and its trigger's from the forge. */
+const maxClockSkewMs = 3_600_000;
+
+/** A busy mesh forgets its tasks sooner than the forge lists their triggers. Those must not start the work again. */
+export const markIfForgotten = (trigger: TriggerEvent, forgottenUntil: number): TriggerEvent =>
+  trigger.type === 'start' && trigger.at <= forgottenUntil + maxClockSkewMs
+    ? { ...trigger, isForgotten: true }
+    : trigger;
 
 /** Converts an event to a trigger. Returns null if the event neither starts nor stops work. */
 export function toTrigger(
@@ -116,10 +127,10 @@ export function clarify(trigger: TriggerEvent, rounds: readonly IssueRound[]): T
  * - A start needs handling only if each round either is blocked or had ended before the trigger.
  * - A stop needs handling if an earlier round is open, has a pull request, or has a failure to dismiss. Repeating a
  *   stop is harmless.
- * - A vague trigger never needs handling.
+ * - A vague or forgotten trigger never needs handling.
  */
-export function isUnhandled({ type, at, isVague }: TriggerEvent, rounds: readonly IssueRound[]): boolean {
-  if (isVague) return false;
+export function isUnhandled({ type, at, isVague, isForgotten }: TriggerEvent, rounds: readonly IssueRound[]): boolean {
+  if (isVague || isForgotten) return false;
   if (type === 'start') return rounds.every((round) => round.isBlocked === true || hasEndedBefore(at, round));
   const canStop = ({ endedAt, pull, needsPerson }: IssueRound): boolean =>
     endedAt === null || pull !== null || needsPerson === true;

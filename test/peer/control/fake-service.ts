@@ -199,6 +199,8 @@ export class FakeService implements PeerService, View {
     return [...this.pruned.values()];
   }
 
+  forgottenUntil = (): number => 0;
+
   rounds(key: TaskKey): readonly Round[] {
     const known = this.tasks().filter(({ task }) => task.body.key === key);
     const pruned = this.tombstones().filter((one) => one.key === key);

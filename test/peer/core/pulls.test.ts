@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { tombstoneJson } from '../../../src/peer/control/json.ts';
 import { type HostId, wallMs } from '../../../src/protocol/values/ids.ts';
 import { Limits } from '../../../src/protocol/values/limits.ts';
 import type { PullRequestStatus, WatchKey } from '../../../src/protocol/watch.ts';
@@ -78,6 +79,17 @@ describe('the state of a pull request', () => {
     };
     return { world, task, tell };
   }
+
+  it('stays merged when its task is pruned', () => {
+    const { world, task, tell } = opened();
+    tell({ state: 'merged' });
+    world.leap(31 * 24 * 3_600_000);
+    world.runFor(10_000);
+    for (const name of names) {
+      const tombstone = world.tombstone(name, task);
+      expect(tombstone && tombstoneJson(tombstone)).toMatchObject({ status: 'merged' });
+    }
+  });
 
   it.each([
     ['kill', 'start'],

@@ -49,6 +49,7 @@ export class FakeDesk implements EventContext {
   now = () => day(20);
   isSpecialty = (name: string): boolean => name === 'backend';
   listRounds = (): readonly IssueRound[] => this.tasks;
+  forgottenUntil = (): number => 0;
   readonly writers = {
     has: async (login: string): Promise<boolean> => {
       this.asked.push(login);

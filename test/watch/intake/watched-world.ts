@@ -29,6 +29,8 @@ export class WatchedWorld implements AsyncDisposable {
   isLeft = false;
   /** Whether too many tasks are open. */
   isFull = false;
+  /** The time of the newest task that the mesh has forgotten. */
+  forgottenUntil = 0;
   /** The forge as the last watcher has opened it. */
   server!: ForgeServer;
 
@@ -82,6 +84,7 @@ export class WatchedWorld implements AsyncDisposable {
           const issue = Number(key.slice(key.indexOf('#') + 1));
           return key === issueKey(repository, issue) && tasks.some(({ endedAt }) => endedAt === null) ? issue : [];
         }),
+      forgottenUntil: () => this.forgottenUntil,
       isSpecialty: () => false,
       isFull: () => this.isFull,
       startTask: async (repository, { issue, at }) => {

@@ -100,6 +100,20 @@ test('a label and a comment start work within 30 s and only once, and get a reac
   watcher.close();
 });
 
+test('a label or a comment starts nothing again after a restart, although the mesh has forgotten its task', async () => {
+  await using world = await WatchedWorld.start();
+  await world.clock.pass(minute);
+  world.github.label(1, 'peer', 'anna');
+  world.github.comment(2, 'anna', '/peer');
+  world.forgottenUntil = world.clock.now();
+  await world.clock.pass(2 * hour);
+  world.github.label(3, 'peer', 'anna');
+  const watcher = world.watcher('alpha');
+  await world.clock.pass(minute);
+  expect(world.started).toEqual({ '#3': 1 });
+  watcher.close();
+});
+
 test('while too many tasks are open, issues wait, unless somebody takes the label off again', async () => {
   await using world = await WatchedWorld.start();
   const watcher = world.watcher('alpha');

@@ -152,7 +152,7 @@ export class Catalogue {
   sendTombstone(to: PeerId, id: TaskId, step: Step): void {
     const entry = this.#entries.get(id);
     if (entry === undefined) return this.tombstones.send(to, id, step);
-    const tombstone = entry.stamp && tombstoneOf(entry.task, entry.state, entry.stamp);
+    const tombstone = entry.stamp && tombstoneOf(entry.task, entry.state, entry.stamp, entry.resolution);
     if (tombstone !== null) step.send(to, { type: 'tombstone', tombstone });
   }
 
