@@ -85,9 +85,9 @@ export class Pruning {
     const endedTasks = catalogue.all().flatMap((entry) => {
       const endedAt = endTimeOf(entry.task.body, entry.state);
       const hasPropagated = endedAt !== null && step.wallMs - endedAt >= endPropagationMs;
-      return hasPropagated ? [{ id: entry.task.id, endedAt, entry }] : [];
+      return hasPropagated ? [{ id: entry.task.id, endedAt, entry, isRecheck: isRecheck(entry.task.body) }] : [];
     });
-    const rechecks = endedTasks.filter(({ entry }) => isRecheck(entry.task.body)).sort((a, b) => b.endedAt - a.endedAt);
+    const rechecks = endedTasks.filter((task) => task.isRecheck).sort((a, b) => b.endedAt - a.endedAt);
     const rechecksByPull = Map.groupBy(rechecks, ({ entry }) => extractPullKeyPrefix(entry.task.body.key));
     const superseded = new Set([...rechecksByPull.values()].flatMap((ofPull) => ofPull.slice(keptRechecksPerPull)));
     const surplus = findSurplusTasks(

@@ -177,7 +177,7 @@ export class Follower {
         tasks.map(({ key, hasEnded, commit }) => `${key} ${hasEnded} ${commit}`).sort(),
         [isStopped(issue), lastResumedAt(issue.number), this.#deps.lastAskedAt?.(issue.number)],
         this.#canAutoMerge(tracked, repository),
-        recheckStateOf(mesh.findWork(repository, tracked.number, head), baseTip, now()),
+        recheckStateOf(mesh.findWork(repository, tracked.number, head), baseTip),
         this.#wakeUpStateOf(tracked, state),
       ],
       onOpen: async (read, fingerprint) => {

@@ -47,7 +47,7 @@ export interface FollowUpDraft {
   readonly source: Extract<TaskSource, { type: 'pull' }>;
   readonly base: string;
   /** Default: that of the original task. */
-  readonly priority?: 'low' | 'high';
+  readonly priority?: 'high';
 }
 
 export type FollowedRepository = Pick<Watch, 'owner' | 'name' | 'budgetUsd' | 'autoMerge'>;

@@ -166,14 +166,18 @@ describe('the merge', () => {
 });
 
 describe('a recheck', () => {
-  test('that nobody waits for comes after an hour, at the lowest priority and without a budget', async () => {
+  test('comes only if somebody waits, as after an approval, and has no budget', async () => {
     await using mesh = await start({}, false);
     mesh.push('main');
+    await mesh.clock.pass(24 * 3_600_000);
     expect([await mesh.settle(), mesh.openStep()]).toEqual(['recheck', undefined]);
-    await mesh.clock.pass(3_600_000);
+    mesh.approve();
     await mesh.settle();
     const key = expect.stringContaining(`:recheck:${mesh.head()}-${mesh.tip()}`);
-    expect(mesh.openStep()).toMatchObject({ key, priority: 'low', limits: { budgetUsd: null } });
+    expect(mesh.openStep()).toMatchObject({ key, limits: { budgetUsd: null } });
+    mesh.endStep();
+    mesh.push('main');
+    expect([await mesh.settle(), mesh.openStep()]).toEqual(['recheck', undefined]);
   });
 
   test('that could not run the tests allows no merge, and is tried three times', async () => {

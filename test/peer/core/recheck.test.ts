@@ -40,3 +40,14 @@ it('old rechecks are pruned before older work', () => {
   world.runFor(90_000);
   expect(tasks.map((task) => world.task('alpha', task) !== null)).toEqual([true, false, false, true, true, true]);
 });
+
+it('the only recheck of a pull request is pruned before older work too', () => {
+  const world = new World([{ name: 'alpha', endedKept: 2 }], { agent: quickAgent });
+  world.runFor(100);
+  const tasks = [{}, {}, recheck('a')].map((draft) => {
+    world.runFor(1_000);
+    return finish(world, draft);
+  });
+  world.runFor(90_000);
+  expect(tasks.map((task) => world.task('alpha', task) !== null)).toEqual([true, true, false]);
+});

@@ -111,7 +111,6 @@ class Week {
       if (this.#forge.main.isBroken) this.#forge.moveMain({ isBroken: false });
       person.approveAll();
     }
-    // The hourly rechecks come due.
     vi.setSystemTime(Date.now() + hourMs);
     this.#tell('an hour has passed');
     await this.#settle();

@@ -4,8 +4,8 @@ import { Limits } from '../../../protocol/values/limits.ts';
 interface EndedTask {
   readonly id: TaskId;
   readonly endedAt: WallMs;
-  /** Such a task goes first, so that hourly rechecks do not push out the work that they are about. */
-  readonly isSuperseded?: boolean;
+  /** Such a task goes first, so that rechecks do not push out the work that they are about. */
+  readonly isRecheck?: boolean;
 }
 
 /**
@@ -21,7 +21,7 @@ export function findSurplusTasks<Task extends EndedTask>(
   const olderTasks = endedTasks
     .toSorted(
       (a, b) =>
-        Number(a.isSuperseded ?? false) - Number(b.isSuperseded ?? false) ||
+        Number(a.isRecheck ?? false) - Number(b.isRecheck ?? false) ||
         b.endedAt - a.endedAt ||
         compareStrings(a.id, b.id),
     )

@@ -1,4 +1,4 @@
-/** A verdict belongs to two commits: the head, and the tip of the base branch. A recheck renews it, as late as it can. */
+/** A verdict belongs to two commits: the head, and the tip of the base branch. A recheck renews it if somebody waits. */
 import { baseDigits } from '../../../protocol/checks.ts';
 import {
   addTimestampToKey,
@@ -17,8 +17,8 @@ import { type ChecksNeed, type FollowUpContext, findMergeChecksNeed, toPullSourc
 import { findWaitingRequest, isHeadTrusted } from './context.ts';
 import { type PlanInput, type PullAction, unlessPerformed } from './state.ts';
 
-/** The least time between two checks of a pull request that nobody waits for. */
-const lazyIntervalMs = 3_600_000;
+/** For this long, an approval or a recheck says that somebody is waiting. */
+const recentMs = 3_600_000;
 /** After this many rechecks without a verdict, the same two commits get another one only if a person asks. */
 const maxTries = 3;
 
@@ -48,7 +48,12 @@ const pairOf = ({ pull, baseTip }: PlanInput): string => `${pull.head}-${baseTip
 const listTries = (input: PlanInput): readonly TaskJson[] =>
   listRechecks(input.work).filter(({ key }) => parsePullKey(key)?.event.id === pairOf(input));
 
-const isLazyRecheckDue = (work: Work, now: number): boolean => now - endOf(work.steps.at(-1)) >= lazyIntervalMs;
+/** A person who has just approved is about to merge. */
+const isJustApproved = ({ pull, work, writers, now }: PlanInput): boolean =>
+  pull.decisions.some(
+    ({ verdict, by, at }) =>
+      verdict === 'approved' && writers.has(by) && now - at < recentMs && at >= endOf(work?.steps.at(-1)),
+  );
 
 /** Whether a recheck is on its way, or can be started. */
 export function canRecheck(input: PlanInput): boolean {
@@ -65,7 +70,7 @@ export function isOutrun({ work, canAutoMerge, now }: PlanInput): boolean {
     step.priority === 'high' &&
     hasRunChecks(step) &&
     !holdCauseOf(step) &&
-    now - endOf(step) < lazyIntervalMs;
+    now - endOf(step) < recentMs;
   return canAutoMerge && lastTwo.every(wasInVain) && new Set(lastTwo.map(({ result }) => result?.base)).size === 2;
 }
 
@@ -73,27 +78,27 @@ export function isOutrun({ work, canAutoMerge, now }: PlanInput): boolean {
  * Returns what `planRecheck` depends on beside the pull request itself. The tip is part of it only where its next move
  * matters at once. Otherwise each push to the base branch would make the poller read all pull requests.
  */
-export function recheckStateOf(work: Work | null, baseTip: string | null, now: number): unknown {
+export function recheckStateOf(work: Work | null, baseTip: string | null): unknown {
   const last = listRechecks(work).at(-1);
   const isOld = work !== null && !isVerdictCurrent(work, baseTip);
   const followsTip =
     holdCauseOf(work?.head?.checkedBy) === 'base' || isRecheckBlind(work) || (last && !hasRunChecks(last));
-  return [last?.id, last && isEnded(last), isOld && [isLazyRecheckDue(work, now), followsTip && baseTip]];
+  return [last?.id, last && isEnded(last), isOld && [followsTip && baseTip]];
 }
 
 export function planRecheck(input: PlanInput, isInLine: boolean): PullAction | null {
-  const { pull, work, baseTip, askedAt, now } = input;
+  const { pull, work, baseTip, askedAt } = input;
   if (!work?.head || baseTip === null || !mayRecheck(input)) return null;
   const isAsked = (askedAt ?? 0) > endOf(work.steps.at(-1));
   const waitsForBase = pull.isDraft && holdCauseOf(work.head.checkedBy) === 'base';
-  const isUrgent = isAsked || isInLine || waitsForBase || work.head.verdict === 'unchecked';
+  const isAwaited =
+    isInLine || waitsForBase || work.head.verdict === 'unchecked' || (!input.canAutoMerge && isJustApproved(input));
   const open = findOpenRecheck(work);
   if (open !== undefined) {
-    const isTooLazy = isUrgent && open.priority === 'low' && open.state === 'open';
-    if (recheckedHeadOf(open) === pull.head && !isTooLazy) return null;
+    if (recheckedHeadOf(open) === pull.head) return null;
     return { type: 'cancel', id: 'cancel', key: open.key, reason: 'a newer recheck replaces it' };
   }
-  const isDue = !isVerdictCurrent(work, baseTip) && canRecheck(input) && (isUrgent || isLazyRecheckDue(work, now));
+  const isDue = isAwaited && !isVerdictCurrent(work, baseTip) && canRecheck(input);
   // A branch that is about to be updated gets its recheck afterwards.
   if (!(isAsked || isDue) || (isInLine && pull.isBehind)) return null;
   const firstKey = pullKey(pull.repository, pull.number, { kind: 'recheck', id: pairOf(input) });
@@ -106,7 +111,7 @@ export function planRecheck(input: PlanInput, isInLine: boolean): PullAction | n
     prompt: 'Run the checks on the merge with the base branch.',
     source: { ...toPullSource(pull, need), ...(input.trackedPull.task === null && { adopted: true as const }) },
     base: pull.base,
-    priority: isUrgent ? ('high' as const) : ('low' as const),
+    priority: 'high' as const,
   };
   return unlessPerformed(input, { type: 'submit', id: key, draft });
 }
