@@ -1,5 +1,5 @@
 import { randomUUID } from 'node:crypto';
-import { existsSync, mkdirSync, readdirSync, readFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import type {
@@ -11,9 +11,12 @@ import type {
   RunLimits,
 } from '../../src/agents/executors/executor.ts';
 import { defaultSpecialist, type Specialist } from '../../src/agents/specialists/specialist.ts';
+import { withToolchain } from '../../src/project/run/tools/toolchain.ts';
+import { withTestShell } from '../../src/project/run/variables.ts';
 import type { TaskSource } from '../../src/protocol/record.ts';
 import { openTmpDir } from '../../src/sandbox/processes/environment.ts';
 import { listProcesses } from '../../src/sandbox/processes/processes.ts';
+import { noSandbox } from '../../src/sandbox/sandbox.ts';
 import { alive, taskFor, useFolder } from '../agents/support.ts';
 import { bytesIn } from '../support/system/folder-size.ts';
 import { inVirtualTime } from '../support/virtual-time.ts';
@@ -31,6 +34,8 @@ export type Behaviour =
   | 'fallsSilent'
   /** Writes `up.txt` from a process that has started its own session and keeps running. */
   | 'startsAnother'
+  /** Runs the command `usesTestShell`, and ends. */
+  | 'usesTools'
   /** Writes `first.txt`, then `begun.txt`, and keeps running. When it is resumed, it writes `second.txt` and ends. */
   | 'isInterrupted';
 
@@ -150,6 +155,30 @@ export function killAll(mark: string): void {
   }
 }
 
+export const usesTestShell = 'echo "$(ruby) $(python3) $VIRTUAL_ENV" > used.txt';
+
+/** Runs an agent that `usesTestShell`, with a tool from the peer and a virtualenv, and checks what it has found. */
+export async function runInTestShell(bench: Bench, executor: Executor): Promise<void> {
+  const [tools, venv] = [join(bench.cwd, '../tools'), join(bench.cwd, '.venv')];
+  for (const [folder, name] of [
+    [tools, 'ruby'],
+    [join(venv, 'bin'), 'python3'],
+  ] as const) {
+    mkdirSync(folder, { recursive: true });
+    writeFileSync(join(folder, name), `#!/bin/sh\necho our-${name}`, { mode: 0o755 });
+  }
+  const shell = { variables: { VIRTUAL_ENV: venv }, serviceNames: [], pathDirs: [join(venv, 'bin')] };
+  const sandbox = withToolchain(await withTestShell(noSandbox, shell, join(tools, 'env.sh')), {
+    binFolders: [tools],
+    variables: {},
+    readablePaths: [],
+  });
+  const paths = { clone: bench.cwd, repositoryName: 'clone', writableDirs: [], readableDirs: [], stateDir: tools };
+  const outcome = await bench.run(executor, { confine: (command, needs) => sandbox.confine(command, needs, paths) });
+  expect(outcome).toMatchObject({ type: 'finished' });
+  expect(bench.read('used.txt')).toBe(`our-ruby our-python3 ${venv}\n`);
+}
+
 /** What every executor must do, whatever its agent is. */
 export function executorContract(name: string, make: () => Promise<ExecutorWorld>): void {
   describe(`the executor contract: ${name}`, () => {
@@ -168,6 +197,9 @@ export function executorContract(name: string, make: () => Promise<ExecutorWorld
       expect(bench.events.filter(({ type }) => type === 'output').length).toBeGreaterThan(0);
       expect(alive(bench.mark)).toBe(0);
     });
+
+    test('gives its commands the tools and the virtualenv of the tests', () =>
+      runInTestShell(bench, world.executor('usesTools')));
 
     test('reports the reason if the agent fails', async () => {
       const outcome = await bench.run(world.executor('fails'));

@@ -16,10 +16,20 @@ import {
   stalledStream,
   type Turn,
   turn,
+  uses,
 } from '../support/messages-api/script.ts';
 import { waitFor } from '../support/wait.ts';
 import { cannot } from './cannot.ts';
-import { type Behaviour, type Bench, type ExecutorWorld, executorContract, killAll, useBench } from './executor.ts';
+import {
+  type Behaviour,
+  type Bench,
+  type ExecutorWorld,
+  executorContract,
+  killAll,
+  runInTestShell,
+  useBench,
+  usesTestShell,
+} from './executor.ts';
 
 /** The tools of the executor's agent, as the model calls them. */
 export interface ToolSpelling {
@@ -276,6 +286,27 @@ const cases = {
     expect(seen).toContain(scene.bench.mark);
     expect(seen).not.toContain(key);
   },
+  'gives its commands the shell of the tests also with the login of a plan': async ({
+    start,
+    bench,
+    harness,
+  }: Scene) => {
+    const script = conversation([turn([harness.tools.bash(usesTestShell)]), turn([says('all done')])]);
+    await runInTestShell(bench, (await start(script, { isPlan: true })).executor);
+  },
+  'ends with a question that has its options, whichever way the model sends them': async ({ start, bench }: Scene) => {
+    const [question, options] = ['QUESTION: Which one?', ['Round', 'Count in millicents']];
+    const world = await start((call) => {
+      const tool = call.tools.find((name) => /ask_?user|user_input_async|message_to_user/i.test(name));
+      if (tool === undefined) return turn([says(`${options.join('\n')}\n${question}`)]);
+      const input = /message/.test(tool)
+        ? { message: options.join('\n') }
+        : { questions: [{ title: 'How?', options }] };
+      return turn([call.turnsSoFar === 0 ? uses(tool, input) : says(question)]);
+    });
+    const summary = expect.stringMatching(/Round.*Count in millicents.*QUESTION: Which one\?$/s);
+    expect(await bench.run(world.executor)).toEqual({ type: 'finished', summary });
+  },
   'resumes a session with the whole conversation, and with the interrupted call as an error': async (scene: Scene) => {
     const world = await scene.start(interruptedScript(scene.harness, scene.bench.cwd));
     await interruptAndGoOn(world);
@@ -359,6 +390,7 @@ async function modelWorld(harness: ModelHarness): Promise<ExecutorWorld> {
     goesOnForEver: () => forEver(harness),
     fallsSilent: (cwd) => (call) =>
       call.turnsSoFar === 0 ? turn([tools.write(cwd, 'b.txt', 'b\n')]) : stalledStream(),
+    usesTools: () => conversation([turn([tools.bash(usesTestShell)]), turn([says('all done')])]),
     startsAnother: () => conversation([turn([tools.bash('setsid sh -c "touch up.txt; sleep 300" & wait')])]),
     isInterrupted: (cwd) => interruptedScript(harness, cwd),
   };

@@ -32,8 +32,12 @@ export const noOutput: AgentOutput = { title: null, body: '', pictures: new Map(
 export const formatLeftOut = (name: string, reason: string): string =>
   `${inlineCode(name, 80)} is left out: ${reason}.`;
 
-export async function readOutput(folder: string): Promise<AgentOutput> {
-  if (!(await exists(join(folder, textFileName)))) return noOutput;
+/** Without the file, the agent's `lastMessage` is the text if it links to pictures. */
+export async function readOutput(folder: string, lastMessage: string | null = null): Promise<AgentOutput> {
+  if (!(await exists(join(folder, textFileName)))) {
+    const linked = await readLinkedPictures(folder, lastMessage ?? '');
+    return { ...noOutput, ...linked, body: (linked.pictures.size > 0 && lastMessage) || '' };
+  }
   try {
     const { text } = decodeText(await readInside(folder, textFileName, maxTextBytes), maxTextBytes);
     const { title, body } = splitTitle(secrets.redact(text));
@@ -48,7 +52,11 @@ export function splitTitle(text: string): Pick<AgentOutput, 'title' | 'body'> {
   return { title: title.trim() || null, body: text.slice(line.length).trim() };
 }
 
-async function readLinkedPictures(folder: string, body: string) {
+/** Reads the pictures in the folder that a text links to. */
+export async function readLinkedPictures(
+  folder: string,
+  body: string,
+): Promise<Pick<AgentOutput, 'pictures' | 'notices'>> {
   const pictures = new Map<string, Picture>();
   const notices: string[] = [];
   const targets = findLinks(body)
@@ -58,7 +66,7 @@ async function readLinkedPictures(folder: string, body: string) {
     // An absolute path may be that of an earlier attempt.
     const name = decodePercent(target).replace(/^(?:\$\{?PEER_OUTPUT_DIR\}?|\/.*\/output)\//, '');
     try {
-      if (pictures.size === maxPictures) throw new Error(`a description has at most ${maxPictures} pictures`);
+      if (pictures.size === maxPictures) throw new Error(`a text has at most ${maxPictures} pictures`);
       pictures.set(target, await readPicture(folder, name));
     } catch (error) {
       notices.push(formatLeftOut(name, messageOf(error)));

@@ -21,15 +21,9 @@ const readGiven = async (folder: string) =>
 const hashContent = ({ body, pictures }: AgentOutput): string =>
   hashOf([body, ...[...pictures.values()].map(({ bytes }) => hashOf(bytes))].join('\n'));
 
-const codeOrImageTagPattern = /(?<!`)(`+)(?!`).*?\1|(?<!\\)<img [^<>`\n]*?\bsrc="(https?:[^\s"<>()`\\]+)"[^<>`\n]*>/gs;
-
-/** GitHub writes a pasted screenshot as HTML, which an update of the text would remove. */
-const withMarkdownImages = (text: string): string =>
-  text.replaceAll(codeOrImageTagPattern, (match, _fence, url?: string) => (url ? `![](${url})` : match));
-
 /** The pictures that a description already shows may stay in it. */
 export const findShownPictures = (text: string): Map<string, string> =>
-  new Map(findLinks(withMarkdownImages(text)).flatMap(({ isImage, target }) => (isImage ? [[target, target]] : [])));
+  new Map(findLinks(text).flatMap(({ isImage, target }) => (isImage ? [[target, target]] : [])));
 
 /**
  * Writes the text without what a reader cannot see. With `isResumed`, keeps an earlier attempt's changes to the same
@@ -47,7 +41,7 @@ export async function writePresentText(folder: string, pull: PullText | null, is
     const url = picture && section.uploads.get(hashOf(picture.bytes));
     if (url) pictures.set(url, encodeURI(name));
   }
-  const text = sanitizeToFit(withMarkdownImages(section.text), pictures, maxDescriptionLength);
+  const text = sanitizeToFit(section.text, pictures, maxDescriptionLength);
   await writeFreshFile(join(folder, textFileName), stripInvisible(`# ${section.title}\n\n${text}\n`));
   const output = await readOutput(folder);
   await writeFreshFile(

@@ -5,7 +5,8 @@ import { secrets } from '../../base/secrets/secrets.ts';
 import { nullIfFailed } from '../../forge/errors.ts';
 import type { Forge } from '../../forge/forge.ts';
 import { stripInvisible } from '../../forge/text/invisible.ts';
-import { type AgentOutput, formatLeftOut } from './output.ts';
+import type { ReplyPictures } from '../../forge/text/replies.ts';
+import { type AgentOutput, formatLeftOut, readLinkedPictures } from './output.ts';
 import { findShownPictures, type TextChange } from './present-text.ts';
 import {
   type AgentSection,
@@ -88,7 +89,26 @@ function restoreLines(text: string, original: string): string {
   return text.replaceAll(/^.+$/gm, (line) => (lines.has(stripInvisible(line)) ? stripInvisible(line) : line));
 }
 
-async function uploadPictures(deps: UpdateDeps, pull: number, output: AgentOutput, present: AgentSection) {
+/** Uploads the pictures that an agent's replies link to. `folder` is its output folder. */
+export async function attachToReplies(
+  deps: UpdateDeps,
+  pull: number,
+  folder: string | null,
+  message: string | null,
+): Promise<ReplyPictures> {
+  if (folder === null || message === null) return { addresses: new Map(), notices: [] };
+  const linked = await readLinkedPictures(folder, message);
+  if (linked.pictures.size === 0) return { addresses: new Map(), notices: linked.notices };
+  // A reply has its own uploads, because the description removes those that it no longer shows.
+  return uploadPictures(deps, pull, { ...linked, body: message }, { text: '', uploads: new Map() });
+}
+
+async function uploadPictures(
+  deps: UpdateDeps,
+  pull: number,
+  output: Omit<AgentOutput, 'title'>,
+  present: Pick<AgentSection, 'text' | 'uploads'>,
+) {
   const { forge } = deps;
   const addresses = findShownPictures(present.text);
   const uploads = new Map([...present.uploads].filter(([, url]) => output.body.includes(url)));

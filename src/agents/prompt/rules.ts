@@ -99,7 +99,7 @@ const wordRules = ({ body }: Task, { outputDir, textDuty, screenshotCommand }: P
   formatTextDuty(textDuty, `\`${textFileName}\` in \`$PEER_OUTPUT_DIR\` (${outputDir})`),
   screenshotCommand !== null &&
     textDuty.type !== 'leave' &&
-    `If you change how a page looks, show it before and after the whole change: start its server, take screenshots, and look at them. Only that file can show them, up to ${maxPictures}, as \`![After](after.png)\`. Adapt the size, name and address in: \`${screenshotCommand} http://localhost:3000/\``,
+    `If you change how a page looks, show it before and after the whole change: start its server, take screenshots, and look at them. That file and your replies can show them, up to ${maxPictures}, as \`![After](after.png)\`. Adapt the size, name and address in: \`${screenshotCommand} http://localhost:3000/\``,
   `Your last message is for the person who asked, in Markdown, with at most ${Limits.plan} characters. After a change, a few sentences are enough.`,
   answerRule,
   scheduledRunOf(body) !== null &&

@@ -9,7 +9,7 @@ import type { ExistingBranch } from '../../protocol/record.ts';
 import type { CommitId } from '../../protocol/values/ids.ts';
 import { failedResult, unchangedResult } from '../attempt-result.ts';
 import { readTextChange, type TextChange } from '../description/present-text.ts';
-import { updateText } from '../description/update-text.ts';
+import { attachToReplies, updateText } from '../description/update-text.ts';
 import { hasNothingToDo, withoutMarkers } from '../prompt/last-message.ts';
 import { listWarnings } from '../testing/verdict-text.ts';
 import { judgePullTip } from './judge-tip.ts';
@@ -127,7 +127,8 @@ export class ExistingBranchPublisher implements Publisher {
     const outcome = { type: 'done', result: verified === null ? result : { ...result, verified } } as const;
     if (pull === null) return outcome;
     const comments = [...(followUp?.comments ?? []), ...getNewCommentIds()];
-    const changes = { commit, files: description.files ?? null, failsChecks: verified === false };
+    const pictures = await attachToReplies(this.#deps, pull.number, this.#deps.getOutputDir(), description.summary);
+    const changes = { commit, files: description.files ?? null, failsChecks: verified === false, pictures };
     const requests = { threads: [], url: pull.url, ...followUp, comments };
     const agentText = splitReplies(description.summary && withoutMarkers(description.summary));
     const replies = buildReplies(requests, agentText, event, changes);

@@ -12,7 +12,7 @@ import { addUsd } from '../../protocol/values/money.ts';
 import { failedResult, unchangedResult } from '../attempt-result.ts';
 import { noOutput, readOutput } from '../description/output.ts';
 import { parseAgentSection, versionOf } from '../description/section.ts';
-import { updateText } from '../description/update-text.ts';
+import { attachToReplies, updateText } from '../description/update-text.ts';
 import { hasNothingToDo } from '../prompt/last-message.ts';
 import { judgeTip, type TipVerdict } from './judge-tip.ts';
 import {
@@ -162,7 +162,7 @@ export class NewBranchPublisher implements Publisher {
     const totalCostUsd = addUsd(job.earlierCostUsd, getCostUsd() ?? 0);
     const agentText = splitReplies(description.summary);
     const outputDir = this.#deps.getOutputDir();
-    const output = outputDir === null ? noOutput : await readOutput(outputDir);
+    const output = outputDir === null ? noOutput : await readOutput(outputDir, agentText.summary);
     const { title, body } = formatPullRequest(
       job.task,
       job.attempt,
@@ -188,7 +188,7 @@ export class NewBranchPublisher implements Publisher {
       // The result may not show that tests were removed, and the forge may have refused the draft.
       if (reason !== null && verified !== false && result.pullRequest?.state === 'open')
         await forge.hold?.(result.pullRequest.number, { commit, reason, mayDraft: false });
-      const replies = this.#buildIssueReplies(result, agentText, { commit, files: description.files ?? null });
+      const replies = await this.#buildIssueReplies(result, agentText, { commit, files: description.files ?? null });
       if (result.pullRequest !== null && replies.length > 0)
         await forge.postReplies?.(result.pullRequest.number, replies);
       return result;
@@ -206,11 +206,17 @@ export class NewBranchPublisher implements Publisher {
    * Builds the replies to issue comments that arrived while the agent worked. The replies are posted on the pull
    * request.
    */
-  #buildIssueReplies({ pullRequest }: TaskResult, agentText: ReturnType<typeof splitReplies>, changes: ChangeSummary) {
+  async #buildIssueReplies(
+    { pullRequest }: TaskResult,
+    agentText: ReturnType<typeof splitReplies>,
+    changes: ChangeSummary,
+  ) {
     const { source } = this.#deps.job.task.body;
     const comments = [...this.#deps.getNewCommentIds()];
     if (source.type !== 'issue' || pullRequest === null || comments.length === 0) return [];
     const replyTargets = { threads: [], comments, onIssue: { number: source.number, comments }, url: pullRequest.url };
-    return buildReplies(replyTargets, agentText, this.#deps.event, changes);
+    const texts = comments.map((id) => agentText.replies.get(id) || agentText.summary).join('\n\n');
+    const pictures = await attachToReplies(this.#deps, pullRequest.number, this.#deps.getOutputDir(), texts);
+    return buildReplies(replyTargets, agentText, this.#deps.event, { ...changes, pictures });
   }
 }

@@ -3,6 +3,7 @@ import { readOutput } from '../../agents/description/output.ts';
 import { maxTextLength } from '../../agents/description/section.ts';
 import { withNotices } from '../../agents/description/update-text.ts';
 import { clip } from '../../base/lines.ts';
+import { toTarget } from '../../forge/text/rewrite.ts';
 import { restoreFolder } from '../../git/bundle.ts';
 import { type BundlePack, importPack } from '../../git/local/bundle-pack.ts';
 import type { RouteReply } from '../../peer/control/routes.ts';
@@ -22,5 +23,10 @@ export async function readDescription(
     target,
     `data:${type};base64,${Buffer.from(bytes).toString('base64')}`,
   ]);
-  return { text: withNotices(clip(body, maxTextLength), notices), pictures: Object.fromEntries(urls) };
+  // The page shows HTML as text.
+  const text = clip(body, maxTextLength).replaceAll(
+    /<img\s[^<>]*?\bsrc=["']([^"'<>]+)["'][^<>]*>/gi,
+    (tag, src: string) => (pictures.has(toTarget(src)) ? `![](${toTarget(src)})` : tag),
+  );
+  return { text: withNotices(text, notices), pictures: Object.fromEntries(urls) };
 }

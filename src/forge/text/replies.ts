@@ -4,6 +4,7 @@ import type { Draft, TaskSource } from '../../protocol/record.ts';
 import type { CommitId } from '../../protocol/values/ids.ts';
 import { Limits } from '../../protocol/values/limits.ts';
 import { eventMarkerPrefix } from './marker.ts';
+import { findLinks } from './rewrite.ts';
 import { sanitizeSummary } from './summary.ts';
 
 type PullSource = Extract<TaskSource, { type: 'pull' }>;
@@ -55,6 +56,22 @@ export interface ChangeSummary {
   readonly commit: CommitId;
   readonly files: readonly string[] | null;
   readonly failsChecks?: boolean;
+  readonly pictures?: ReplyPictures;
+}
+
+export interface ReplyPictures {
+  /** The addresses of the uploaded pictures, by the target of their link. */
+  readonly addresses: ReadonlyMap<string, string>;
+  /** One sentence for each file that is left out. */
+  readonly notices: readonly string[];
+}
+
+/** Only a text that links to a picture says which ones are left out. */
+function formatAgentText(text: string | null, changes: ChangeSummary): string {
+  const { addresses = new Map(), notices = [] } = changes.pictures ?? {};
+  const reply = clip(text || formatFallbackReply(changes), maxReplyLength);
+  const lacksPicture = findLinks(reply).some(({ target }) => !addresses.has(target));
+  return sanitizeSummary([reply, ...(lacksPicture ? notices : [])].join('\n\n'), { pictures: addresses });
 }
 
 const maxListedFiles = 5;
@@ -86,8 +103,7 @@ export function buildReplies(
 ): readonly ReviewReply[] {
   // The agent may say that all is done.
   const warning = changes.failsChecks ? `\n\n**The checks fail on ${changes.commit.slice(0, 7)}.**` : '';
-  const replyTextFor = (id: number): string =>
-    sanitizeSummary(clip(replies.get(id)?.trim() || summary || formatFallbackReply(changes), maxReplyLength)) + warning;
+  const replyTextFor = (id: number): string => formatAgentText(replies.get(id)?.trim() || summary, changes) + warning;
   const threadReplies = source.threads.map((threadId) => {
     const marker = eventMarker(eventId);
     return { threadId, marker, body: `${replyTextFor(threadId)}\n\n${marker}` };
@@ -137,7 +153,7 @@ export function buildExplanation(
       ? ['Without a change, the agent', 'has answered']
       : [changes.commit.slice(0, 7), source.type === 'pull' && purposes[source.why]];
   const purpose = source.type === 'pull' ? `${verb}.` : forPerson;
-  const text = sanitizeSummary(clip(summary ?? formatFallbackReply(changes), maxReplyLength));
+  const text = formatAgentText(summary, changes);
   const paragraphs = [`${subject} ${purpose}`, text, ...notices, marker];
   return { threadId: null, marker, body: paragraphs.join('\n\n') };
 }

@@ -36,15 +36,22 @@ const literalParser = new MarkdownIt(parserLimits).disable(['entity', 'link', 'a
 export const normalizeLink = (target: string): string => parser.normalizeLink(target);
 
 /** Lists the images and links of a text, in their order. */
-export const findLinks = (markdown: string) =>
-  parser
-    .parse(markdown, {})
-    .flatMap(({ children }) => children ?? [])
-    .filter(({ type }) => type === 'image' || type === 'link_open')
-    .map((token) => ({
-      isImage: token.type === 'image',
-      target: String(token.attrGet('src') ?? token.attrGet('href')),
-    }));
+export function findLinks(markdown: string): readonly { readonly isImage: boolean; readonly target: string }[] {
+  const links: { isImage: boolean; target: string }[] = [];
+  const html = new HtmlTextExtractor(markdown, (src) => {
+    if (src !== '' && parser.validateLink(src)) links.push({ isImage: true, target: toTarget(src) });
+    return '';
+  });
+  for (const token of parser.parse(markdown, {}).flatMap((block) => block.children ?? block)) {
+    if (token.type === 'html_block' || token.type === 'html_inline') html.extractText(token.content);
+    if (token.type === 'image') links.push({ isImage: true, target: String(token.attrGet('src')) });
+    if (token.type === 'link_open') links.push({ isImage: false, target: String(token.attrGet('href')) });
+  }
+  return links;
+}
+
+/** Returns the `src` of an `<img>` as if it stood in Markdown. */
+export const toTarget = (src: string): string => normalizeLink(parser.utils.unescapeAll(src));
 
 /**
  * Re-renders Markdown from an allowlist of visible constructs. Drops everything that GitHub hides, such as comments,
@@ -67,7 +74,10 @@ class MarkdownWriter {
   constructor(markdown: string, rules: RewriteRules) {
     this.#tokens = (rules.isLiteral ? literalParser : parser).parse(markdown, {});
     this.#rules = rules;
-    this.#htmlExtractor = new HtmlTextExtractor(markdown, rules.renderImage);
+    this.#htmlExtractor = new HtmlTextExtractor(markdown, (src) => {
+      const address = rules.findPicture?.(toTarget(src));
+      return address === undefined ? rules.renderImage(src) : `${placeholderMark}${address}${placeholderMark}`;
+    });
   }
 
   /** Renders the blocks up to the end of the current container. */
@@ -97,7 +107,7 @@ class MarkdownWriter {
       case 'code_block':
         return this.#htmlExtractor.isInHiddenRegion ? '' : this.#renderCodeBlock(content, token.info);
       case 'html_block':
-        return this.#replaceUnsafeFormulas(this.#rules.renderText(this.#htmlExtractor.extractText(content).trim()));
+        return this.#replaceUnsafeFormulas(this.#renderHtml(this.#htmlExtractor.extractText(content).trim()));
       case 'hr':
         return '---';
       case 'blockquote_open':
@@ -195,11 +205,19 @@ class MarkdownWriter {
   #renderImage(url: string, description: string): string {
     const { findPicture, renderText, renderImage } = this.#rules;
     const address = findPicture?.(url);
-    return address === undefined ? renderText(renderImage(url)) : `![${renderText(description)}](${address})`;
+    return address === undefined ? renderText(renderImage(url)) : toImage(renderText(description), address);
+  }
+
+  /** Renders the visible text of HTML. The address of each picture that stays stands between two `placeholderMark`s. */
+  #renderHtml(text: string): string {
+    const parts = text.split(placeholderMark);
+    // An indented picture would be code.
+    const unindented = parts.length === 1 ? parts : parts.map((part) => part.replaceAll(/\s*\n\s*/g, '\n'));
+    return unindented.map((part, i) => (i % 2 === 0 ? this.#rules.renderText(part) : toImage('', part))).join('');
   }
 
   #renderSpan(token: Token): string {
-    if (token.type === 'html_inline') return this.#rules.renderText(this.#htmlExtractor.extractText(token.content));
+    if (token.type === 'html_inline') return this.#renderHtml(this.#htmlExtractor.extractText(token.content));
     if (this.#htmlExtractor.isInHiddenRegion) return '';
     switch (token.type) {
       case 'text':
@@ -222,6 +240,9 @@ class MarkdownWriter {
 
 /** Delimits a code span's placeholder. NUL cannot occur in the text, because the parser replaces it. */
 const placeholderMark = '\0';
+
+const toImage = (description: string, address: string): string =>
+  `![${description}](${address.replaceAll('(', '%28').replaceAll(')', '%29')})`;
 
 const footnoteNumberOf = ({ meta }: Token): number => 1 + Number((meta as { readonly id: number }).id);
 

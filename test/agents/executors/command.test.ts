@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { CommandExecutor } from '../../../src/agents/executors/command.ts';
 import type { ExecutorOutcome } from '../../../src/agents/executors/executor.ts';
-import { type Behaviour, type Changes, useBench } from '../../contracts/executor.ts';
+import { type Behaviour, type Changes, useBench, usesTestShell } from '../../contracts/executor.ts';
 import { contractOf } from '../../contracts/model-executor.ts';
 import { inVirtualTime } from '../../support/virtual-time.ts';
 import { waitFor } from '../../support/wait.ts';
@@ -138,6 +138,7 @@ const behaviours: Readonly<Record<Behaviour, string>> = {
   goesOnForEver: 'while :; do echo again; sleep 0.1; done',
   fallsSilent: 'echo b > b.txt; echo up; sleep 300',
   startsAnother: 'setsid sh -c "touch up.txt; sleep 300" & wait',
+  usesTools: usesTestShell,
   isInterrupted: `
     if test -e "$PEER_SESSION_DIR/first"; then echo 2 > second.txt; exit; fi
     echo 1 > first.txt; touch "$PEER_SESSION_DIR/first" begun.txt; sleep 300`,

@@ -5,6 +5,7 @@ import { AnthropicExecutor } from '../../../src/agents/executors/anthropic/execu
 import { findScreenshotCommand } from '../../../src/agents/prompt/screenshot.ts';
 import { secrets } from '../../../src/base/secrets/secrets.ts';
 import { ForgeError } from '../../../src/forge/errors.ts';
+import { findLinks } from '../../../src/forge/text/rewrite.ts';
 import { defaultSetup } from '../../../src/project/settings.ts';
 import { resultBranchOf, type TaskBody } from '../../../src/protocol/record.ts';
 import { noSandboxFactory } from '../../../src/sandbox/sandbox.ts';
@@ -37,6 +38,24 @@ describe('pull-request.md', () => {
     expect(pc.filesOf(job.task)).toEqual(['a.txt', 'b.txt']);
   });
 
+  test.each([
+    '| Before | After |\n| --- | --- |\n| <img src="before.png" width="300"> | <img width=300 src=after.png> |',
+    '<table>\n  <tr>\n    <td>\n      <img src="before.png">\n    </td>\n    <td><img src="after.png"></td>\n  </tr>\n</table>',
+  ])('shows pictures that it gives as HTML: %j', async (text) => {
+    const hidden = '<!-- <img src="hidden.png"> --> <img src="lost.png">';
+    const drawsAll = ['before.png', 'after.png', 'hidden.png'].map((name) => draws(name)).join('; ');
+    await pc.start(`echo b > b.txt; ${drawsAll}; ${describes(`${text}\n\n${hidden}`)}`).published();
+    expect(findLinks(pull().body).map(({ target }) => target)).toEqual(
+      [1, 2].map((id) => `https://forge.example/pictures/${id}`),
+    );
+    expect(pull().body).toContain('`lost.png` is left out');
+  });
+
+  test('may be missing if the last message shows the pictures', async () => {
+    await pc.start(`echo b > b.txt; ${draws('cart.png')}; printf 'It is blue. ![Cart](cart.png)'`).published();
+    expect(pull().body).toContain('It is blue. ![Cart](https://forge.example/pictures/1)');
+  });
+
   test('carries no secret, and nothing in it acts', async () => {
     secrets.registerVariables({ SHOP_KEY: key });
     const text = `\uFEFF# Fixes #4 ${key}\r\n\r\nCloses #5 @all [skip ci] ![x](https://example.org/x.png) <img src=x>\r\n\`\`\`\r\n${key}\r\n<!-- issue-mesh:text-end -->`;
@@ -64,7 +83,7 @@ describe('pull-request.md', () => {
       '`here/1.png` is left out: it is a link.',
       '`text.png` is left out: it is not a PNG or JPEG picture.',
       '`../x.png` is left out: it is not in the output folder.',
-      '`7.png` is left out: a description has at most 6 pictures.',
+      '`7.png` is left out: a text has at most 6 pictures.',
       '`1.png` is left out: the server refused the upload.',
     ]);
   });
@@ -130,6 +149,13 @@ describe('a follow-up', () => {
     expect(pull().title).toBe('Show the basket');
     expect(pull().body).toMatch(/-->\n\n!\[New\]\(\S+pictures\/1\)\n\n<!--.*Not verified.*Made by/s);
     expect([pc.forge.pushes.length, pc.forge.uploads.length]).toEqual([1, 1]);
+  });
+
+  test('attaches the pictures that a reply links to, and names those that are left out', async () => {
+    await followUp(
+      `${draws('dark.png')}; echo 'REPLY 5'; echo 'See ![Dark](dark.png) and ![Lost](lost.png).'`,
+    ).answered();
+    expect(pc.forge.replies.at(-1)?.body).toMatch(/^See !\[Dark\]\(\S+pictures\/2\) and .*`lost.png` is left out/s);
   });
 
   test('replaces a picture that is taken again, and has a commit subject of its own', async () => {

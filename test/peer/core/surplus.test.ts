@@ -1,3 +1,4 @@
+import { createHash } from 'node:crypto';
 import { describe, expect, it } from 'vitest';
 import type { Draft } from '../../../src/protocol/record.ts';
 import type { Tombstone } from '../../../src/protocol/tombstone.ts';
@@ -62,6 +63,26 @@ describe('with more ended tasks than a peer keeps in full', () => {
 });
 
 describe('a PC that comes back after thousands of tasks', () => {
+  it('learns of all of them at once, although it still has older tombstones than the others', () => {
+    const world = new World([{ name: 'alpha' }, { name: 'beta' }]);
+    const idOf = (index: number) => createHash('sha256').update(`${index}`).digest('hex') as TaskId;
+    const prune = (from: number, count: number): void => {
+      for (let index = from; index < from + count; index += 1) {
+        const fields = { task: idOf(index), key: promptKey(`${index}`), createdAt: wallMs(1_000 + index) };
+        const message = { type: 'tombstone', tombstone: { ...messages.tombstone.tombstone, ...fields } } as const;
+        world.input('alpha', { type: 'message', from: peerIdOf('beta'), message });
+      }
+    };
+    prune(0, Limits.tombstones);
+    world.runFor(200_000);
+    world.exit('beta');
+    prune(Limits.tombstones, 1_500);
+    world.start('beta');
+    world.runFor(2_000);
+    const missed = Array.from({ length: 1_500 }, (_, index) => idOf(Limits.tombstones + index));
+    expect(missed.filter((task) => world.tombstone('beta', task) === null)).toHaveLength(0);
+  });
+
   it('does not start one again whose result everybody else has forgotten', () => {
     const world = new World([{ name: 'alpha' }, { name: 'beta' }, { name: 'gamma' }], { agent: () => [] });
     world.runFor(100);

@@ -82,6 +82,9 @@ async function work(prompt: string, client: acp.AgentContext): Promise<acp.StopR
     case 'fallsSilent':
       await shell('echo b > b.txt; sleep 300');
       break;
+    case 'usesTools':
+      await shell('echo "$(ruby) $(python3) $VIRTUAL_ENV" > used.txt');
+      break;
     case 'startsAnother':
       await shell('setsid sh -c "touch up.txt; sleep 300" & wait');
       break;

@@ -61,7 +61,7 @@ function itemOf(block: Block, { tools }: Call): Item {
   }
   const input = JSON.stringify(block.input);
   const call_id = idOf('call');
-  if (!tools.includes('exec'))
+  if (!tools.includes('exec') || block.name.endsWith('_async'))
     return { type: 'function_call', id: idOf('fc'), status, call_id, name: block.name, arguments: input };
   // Newer models call their tools from a script.
   const script = `// @exec: {"yield_time_ms": 60000}\ntext(await tools.${block.name}(${input}))`;

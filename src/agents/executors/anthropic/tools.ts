@@ -4,11 +4,14 @@ import { betaAgentToolset20260401 } from '@anthropic-ai/sdk/tools/agent-toolset/
 import { oneLine } from '../../../base/lines.ts';
 import { defaultCommandTimeoutMs } from '../executor.ts';
 import type { RepositoryInstructions } from './instructions.ts';
+import { readPictureSize } from './picture-size.ts';
 import type { AgentRequest } from './wire-protocol.ts';
 
 /** The SDK's shell allows no more. */
 const maxCommandTimeoutMs = 295_000;
 const maxDetailLength = 200;
+/** The API rejects a request with a larger picture, and so every later request of that conversation. */
+const maxPicturePixels = 8_000;
 
 export interface Toolset {
   readonly tools: readonly BetaRunnableTool[];
@@ -30,7 +33,7 @@ export function createToolset(
   const tools = betaAgentToolset20260401({ workdir: cwd, allowedRoots: [...extraDirs, tmpdir()] })
     .filter((tool) => (allowedNames === null || allowedNames.has(nameOf(tool))) && !deniedNames.has(nameOf(tool)))
     .map((tool) => (nameOf(tool) === 'bash' ? withRestart(withTimeout(tool, commandMs)) : tool))
-    .map((tool) => (nameOf(tool) === 'read' ? withInstructions(tool, instructions) : tool));
+    .map((tool) => (nameOf(tool) === 'read' ? withInstructions(withPictureLimit(tool), instructions) : tool));
   return {
     tools: inSequence(tools),
     isAllowed: (name) => tools.some((tool) => nameOf(tool) === name),
@@ -83,6 +86,22 @@ function withRestart(bash: BetaRunnableTool): BetaRunnableTool {
     return bash.run(input, context);
   };
   return { ...bash, run };
+}
+
+function withPictureLimit(read: BetaRunnableTool): BetaRunnableTool {
+  const run: Run = async (input, context) => {
+    const content = await read.run(input, context);
+    for (const block of typeof content === 'string' ? [] : content) {
+      if (block.type !== 'image' || block.source.type !== 'base64') continue;
+      const size = readPictureSize(Buffer.from(block.source.data, 'base64')) ?? [];
+      if (Math.max(...size) > maxPicturePixels)
+        throw new Error(
+          `the picture has ${size.join(' × ')} pixels, and a side may have ${maxPicturePixels}: crop it or scale it down`,
+        );
+    }
+    return content;
+  };
+  return { ...read, run };
 }
 
 /** Adds the instructions that apply to a file, such as the CLAUDE.md of its folder, to the file's content. */

@@ -40,7 +40,12 @@ export async function buildCodexCommand(
   const sandboxConfig = isConfined || !cli.hasBuiltInSandbox ? noSandboxConfig : await builtInSandboxConfig(context);
   await copySkills(context.personal ?? emptyPersonalConfig, join(codexHome, 'skills'));
   const isRepositoryTrusted = isConfined && access.sandboxNeeds.login === undefined;
-  const config = { ...(await buildConfig(context, cli, isRepositoryTrusted)), ...sandboxConfig, ...access.config };
+  const config = {
+    ...(await buildConfig(context, cli, isRepositoryTrusted)),
+    ...(await buildShellConfig(folder)),
+    ...sandboxConfig,
+    ...access.config,
+  };
   await writeFile(join(codexHome, 'config.toml'), stringifyToml(config));
   return {
     command: {
@@ -98,6 +103,8 @@ async function buildConfig(
       Object.entries(personal.mcpServers).map(([name, server]) => [name, toMcpServerConfig(server)]),
     ),
     approval_policy: 'never',
+    // Nobody can answer during a run.
+    tools: { experimental_request_user_input: { enabled: false } },
     check_for_update_on_startup: false,
     analytics: { enabled: false },
     features: Object.fromEntries(disabledFeatures.map((name) => [name, false])),
@@ -105,6 +112,18 @@ async function buildConfig(
       [sandboxCwd, rootInSandbox, await findRepositoryRoot(cwd)].map((path) => [path, trust]),
     ),
   };
+}
+
+/**
+ * Gives the agent's commands the shell of the tests. A login shell would read `/etc/profile`, which may reset the PATH.
+ *
+ * `CLAUDE_ENV_FILE` names the script that sets up that shell, whatever the agent is. A CLI that holds a login starts
+ * without it. So each command reads it: bash by `BASH_ENV`, and zsh by `ZDOTDIR`.
+ */
+async function buildShellConfig(folder: string): Promise<Readonly<Record<string, TomlValue>>> {
+  const startFile = join(folder, '.zshenv');
+  await writeFile(startFile, 'unset BASH_ENV ZDOTDIR\nif [ -n "$CLAUDE_ENV_FILE" ]; then . "$CLAUDE_ENV_FILE"; fi\n');
+  return { allow_login_shell: false, shell_environment_policy: { set: { BASH_ENV: startFile, ZDOTDIR: folder } } };
 }
 
 const toMcpServerConfig = (server: McpServer): TomlValue =>

@@ -12,8 +12,11 @@ import { isTooOldToAccept } from './age.ts';
 import type { Catalogue, TaskStamp } from './catalogue.ts';
 import { bucketCount, bucketOf, type Digest, digestOf } from './digest.ts';
 
-/** Maximum size of one batch of tasks. A larger batch could overfill the send queue, which closes the link. */
-const batchLimit = { bytes: 4 * 1024 * 1024, tasks: 500 } as const;
+/**
+ * Maximum size of one batch of tasks. A full catalogue needs four lists of entries, which get a batch each. Larger
+ * batches could overfill the send queue, which closes the link.
+ */
+const batchLimit = { bytes: 2 * 1024 * 1024, tasks: 500 } as const;
 /** The tasks known here and their digest, at one revision of the catalogue. */
 interface Inventory {
   readonly revision: number;
@@ -162,6 +165,10 @@ export class Sync {
       firstOmittedTask === undefined || bucket < bucketOf(firstOmittedTask);
     const entries = stamps.filter(({ task }) => isComplete(bucketOf(task))).map(({ task, stamp }) => ({ task, stamp }));
     step.send(to, { type: 'sync-entries', buckets: buckets.filter(isComplete), entries, reply: wantsReply });
+    // The rest cannot wait for a later sync. Its first buckets would differ again, by the oldest tombstones of a PC that
+    // lacks newer ones.
+    const rest = buckets.filter((bucket) => !isComplete(bucket));
+    if (rest.length > 0 && rest.length < buckets.length) this.#sendEntries(to, rest, wantsReply, step);
   }
 
   #inventoryFor(peer: PeerId): Inventory {

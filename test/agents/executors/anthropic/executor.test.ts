@@ -55,6 +55,19 @@ describe('the tools', () => {
     expect(bench.read('b.txt')).toBe('ONE TWO THREE\n');
   });
 
+  test('refuse a picture that the API would reject, and say why', async () => {
+    // Each header says 1,280 × 9,000 pixels.
+    const headers = {
+      'page.png': '89504e470d0a1a0a0000000d494844520000050000002328',
+      'page.gif': '47494638396100052823',
+      'page.jpg': 'ffd8ffe000040000ffc000110823280500',
+      'page.webp': '524946460000000057454250565038580a00000000000000ff0400272300',
+    };
+    for (const [name, hex] of Object.entries(headers)) writeFileSync(join(bench.cwd, name), hex.padEnd(80, '0'), 'hex');
+    await bench.run(await executorOf(conversation([turn(Object.keys(headers).map((name) => read(name))), done])));
+    expect(resultsOf()).toEqual(Array(4).fill(expect.stringContaining('1280 × 9000 pixels, and a side may have 8000')));
+  });
+
   test('read an issue’s pictures and files, and nothing else beside the clone', async () => {
     const folder = join(bench.cwd, '../agent/attachments');
     const data = 'R0lGODlhAQABAAAAACwAAAAAAQABAAACAkQBADs=';

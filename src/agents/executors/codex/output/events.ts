@@ -9,6 +9,8 @@ const itemSchema = z.object({
   type: z.string(),
   /** Set for `agent_message` and `reasoning` items. */
   text: z.string().optional(),
+  /** `final_answer` for a message to the user, also one that a tool sends during the turn. */
+  phase: z.string().nullish(),
   /** Set for `error` items, which are only warnings. */
   message: z.string().optional(),
   status: z.string().optional(),

@@ -1,5 +1,6 @@
 import { firstLine } from '../../../../base/lines.ts';
 import type { OutputStream } from '../../../../sandbox/processes/supervised.ts';
+import { parseQuestion } from '../../../prompt/last-message.ts';
 import { JsonLineReader } from '../../cli/json-lines.ts';
 import { deniedEvent, maxProgressLength, outputEvent, progressEvents } from '../../cli/output.ts';
 import type { ExecutorEvent } from '../../executor.ts';
@@ -21,6 +22,7 @@ export class CodexTranscript {
    */
   madeProgress = true;
   readonly #cwd: string;
+  readonly #sentToUser: string[] = [];
   readonly #lineReader = new JsonLineReader();
 
   constructor(cwd: string) {
@@ -63,7 +65,10 @@ export class CodexTranscript {
 
   #onCompleted(item: CodexItem): readonly ExecutorEvent[] {
     if (item.type === 'agent_message') {
-      this.lastMessage = item.text ?? null;
+      const { text = null } = item;
+      // A question may refer to options that the model has sent with a tool. Only the log has those.
+      this.lastMessage = parseQuestion(text) === null ? text : [...this.#sentToUser, text].join('\n\n');
+      if (item.phase === 'final_answer' && text !== null) this.#sentToUser.push(text);
       return firstLineAsProgress(item.text ?? '');
     }
     if (item.status !== 'declined') return [];
