@@ -9,6 +9,7 @@ import { ensureSection, MeshComments } from './comments.ts';
 import { ForgeError, nullIfFailed, nullIfInaccessible, nullIfNotFound, nullOn } from './errors.ts';
 import type { AttachedImage, BranchTip, Forge, NewPullRequest, PullText, PushRequest, PushResult } from './forge.ts';
 import { pushBranch, readTip, removeBranch } from './git/branches.ts';
+import { findCleanMerges } from './git/clean-merges.ts';
 import { RefusalError, workaroundFor } from './git/refusal.ts';
 import { findHolds, type Hold, holdPull } from './hold.ts';
 import { type RepositoryName, slugOf } from './names.ts';
@@ -136,6 +137,10 @@ export class PullRequestForge implements Forge {
   async fetchTip(branch: string): Promise<BranchTip | null> {
     const remote = await this.#remoteOfBranch();
     return readTip(remote, this.#fork?.branch ?? branch, this.#scratchDir).catch((error) => this.#rethrow(error));
+  }
+
+  async findCleanMerges(pull: Pick<Pull, 'branch' | 'base' | 'head'>): Promise<ReadonlyMap<CommitId, CommitId>> {
+    return findCleanMerges(await this.remote(), pull, this.#scratchDir);
   }
 
   async push(request: PushRequest): Promise<PushResult> {

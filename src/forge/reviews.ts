@@ -19,6 +19,7 @@ export interface Pull {
   /** Null if the branch is in the repository itself. `pushedAt` is never before the last push to the branch. */
   readonly fork: (Fork & { readonly pushedAt: WallMs; readonly isWritable: boolean }) | 'deleted' | null;
   readonly isDraft: boolean;
+  readonly labels: readonly string[];
   /** The login that has told the forge to merge by itself. The mesh never does, but its older versions did. */
   readonly autoMergeBy: string | null;
   /** False only for a conflict. Null while the forge is computing it: the poller then asks again at every poll. */
@@ -84,6 +85,8 @@ export interface PullCheck {
   readonly outputText: string;
   /** Set if nobody can tell `running` from `waiting`, as for a commit status. The time of its last update. */
   readonly pendingSince?: WallMs;
+  /** When the check last started or reported. Absent if it has not started. */
+  readonly heardAt?: WallMs;
 }
 
 export interface FailureDetails {
@@ -121,11 +124,19 @@ export type QueueState =
   | { readonly type: 'queued'; readonly by: string }
   | { readonly type: 'removed' | 'withdrawn'; readonly eventId: number; readonly at: WallMs };
 
-/**
- * What the base branch's rules say about a pull request, apart from `isBehind`. They are `met`, or they want a `review`,
- * `ci`, or something else (`rules`). `unprotected`: they demand no review and no check. `forge`: ask again.
- */
-export type RuleState = 'met' | 'review' | 'ci' | 'rules' | 'unprotected' | 'forge';
+/** What the base branch's rules say about a pull request, apart from `isBehind`. */
+export interface RuleState {
+  /** Whether they demand a review, only checks, or neither. */
+  readonly demand: 'review' | 'checks' | 'nothing';
+  /** They still want a `review`, `ci`, or something else (`rules`). `forge`: ask again. Null if they are met. */
+  readonly wait: 'review' | 'ci' | 'rules' | 'forge' | null;
+}
+
+/** `commit` became the tip of a branch, at `at` or a little earlier. */
+export interface Push {
+  readonly commit: CommitId;
+  readonly at: WallMs;
+}
 
 export interface QueueRemoval {
   /** The forge's code, such as `failed_checks` or `merge_conflict`. */
@@ -145,6 +156,8 @@ export interface Reviews {
   /** Counts the merged ones among the last few closed pull requests into this branch. */
   countMergesInto(branch: string): Promise<number>;
   listCommitMessages(pull: number): Promise<readonly string[]>;
+  /** Lists the last pushes to a pull request's branch, oldest first. It may lag. Null if the forge does not say. */
+  listPushes(pull: Pick<Pull, 'number' | 'branch'>): Promise<readonly Push[] | null>;
   /** Lists submitted reviews, oldest first. A pending review and its line comments are never listed. */
   listReviews(pull: number): Promise<readonly Review[]>;
   /** Oldest first. */
@@ -176,8 +189,8 @@ export interface Reviews {
   /** The answer does not depend on whether this login may bypass the rules. */
   fetchRuleState(pull: number): Promise<RuleState>;
   /**
-   * Merges `head` now, or adds it to the merge queue. It may bypass rules, so call it only if they are `met`. Returns
-   * false if the forge is not ready yet, or if the pull request turns out to be behind.
+   * Merges `head` now, in a way that the repository allows, or adds it to the merge queue. It may bypass rules, so call
+   * it only if they are met. Returns false if the forge is not ready yet, or if the pull request turns out to be behind.
    */
   merge(pull: number, head: CommitId): Promise<boolean>;
   disableAutoMerge(pull: number): Promise<void>;

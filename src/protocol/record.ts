@@ -166,6 +166,8 @@ const knownSourceSchema = z.discriminatedUnion('type', [
     reviews: z.array(z.int().positive()).max(Limits.reviewThreads).optional(),
     /** Ids of the conversation comments to reply to. */
     comments: z.array(z.int().positive()).max(Limits.reviewThreads).optional(),
+    /** The forge's time of the last change to the comments in the prompt. An older peer omits it. */
+    readUntil: wallMsSchema.optional(),
     /** The subset of `comments` that were posted on the issue. */
     onIssue: z
       .object({ number: z.int().positive(), comments: z.array(z.int().positive()).max(Limits.reviewThreads) })

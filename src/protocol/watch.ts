@@ -61,8 +61,13 @@ export const watchSchema = extensible({
   budgetUsd: budgetSchema.nullable(),
   /** The base branch for pull requests. Absent: the default branch. */
   base: watchBaseSchema.optional(),
-  /** Whether the mesh merges its pull requests once the repository's rules allow it. Absent: no. */
+  /** Whether an approval, or passing the required checks, lets the mesh merge its pull requests. Absent: no. */
   autoMerge: z.boolean().optional(),
+  /**
+   * Absent if an older version has set `autoMerge`. That applied only to a branch with rules, in a repository that allows
+   * auto-merge, and an update must merge nothing new.
+   */
+  anyBranch: z.boolean().optional(),
   /** GitHub's repository id, which survives renames. Absent until a peer has polled the repository. */
   id: z.int().positive().optional(),
   /**

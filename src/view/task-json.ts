@@ -95,7 +95,7 @@ const pullJsonSchema = z.object({
   head: commitIdSchema.exactOptional(),
   /** The first digits of the base branch's tip. A verdict with another `base` is old. */
   base: z.string().exactOptional(),
-  /** What the merge waits for. docs/merging.md lists the values. */
+  /** What the merge waits for. docs/api.md lists the values. */
   merge: z.enum(MergeWaits).exactOptional(),
   /** Set if a person has asked for a change, and no task works on it yet. */
   requestWaiting: z.literal(true).exactOptional(),

@@ -226,7 +226,8 @@ export function hasRunChecks(step: TaskJson): boolean {
 }
 
 /** Whether a person asked for the task. The mesh itself starts the follow-ups for failed checks and conflicts. */
-export const isRequested = ({ key }: TaskJson): boolean => (parsePullKey(key)?.event.kind ?? 'review') === 'review';
+export const isRequested = ({ key }: Pick<TaskJson, 'key'>): boolean =>
+  (parsePullKey(key)?.event.kind ?? 'review') === 'review';
 
 /**
  * A person's request stays failed until they ask again. Failed checks and conflicts belong to one commit: they are

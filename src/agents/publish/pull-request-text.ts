@@ -84,9 +84,17 @@ export function formatPullRequest(
       room,
     ),
     '---',
+    formatMergeHint(task),
     `Made by issue-mesh: task \`${shortTaskId(task.id)}\`${formatModels(description)}.${formatCost(costUsd, attempt)}`,
   ];
   return { title, body: withWarningOf(section.text, sections.filter(Boolean).join('\n\n')) };
+}
+
+/** The worker does not know the watches. But a label or a comment starts work only in a watched repository. */
+function formatMergeHint({ body: { source, writesChecks } }: Task): string | null {
+  if (writesChecks) return null;
+  const condition = source.type === 'issue' && source.trigger ? '' : ', if it watches this repository';
+  return `Comment \`/peer merge\`, and the mesh merges this once its checks pass${condition}.`;
 }
 
 /** Cuts the longest parts down to their first line, which says what each is about. */

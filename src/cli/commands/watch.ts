@@ -33,8 +33,8 @@ export function addWatchCommand(program: Command, context: Context): void {
     .option('--allow-bot <login>', 'a bot that may start work too, such as renovate; may be repeated', parseCommaList)
     .option('--budget-usd <amount>', 'what each issue may cost, with all work on its pull request', parseUsdOption)
     .option('--base <branch>', 'where pull requests go (default: the default branch)')
-    .option('--auto-merge', "merge the mesh's pull requests once they are checked and the rules allow it")
-    .option('--no-auto-merge', 'merge them yourself (default)')
+    .option('--auto-merge', "merge the mesh's pull requests after an approval, or once required checks pass")
+    .option('--no-auto-merge', 'merge only after `/peer merge` (default)')
     .option('--json', 'as JSON')
     .addHelpText(
       'after',

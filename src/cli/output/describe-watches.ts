@@ -51,7 +51,7 @@ const settingLines = ({ formerly, bots, base, autoMerge, here }: WatchJson): rea
   ...(bots.length === 0 ? [] : [`${bots.join(', ')} may start work, too`]),
   ...(base === undefined ? [] : [`pull requests go to ${sanitizeLine(base)}`]),
   ...(autoMerge === true && here?.mergeProblem === undefined
-    ? ['pull requests are merged once the rules allow it']
+    ? ['pull requests are merged after an approval, or once the required checks pass']
     : []),
   ...(here?.mergeProblem === undefined ? [] : [`no auto-merge: ${sanitizeLine(here.mergeProblem)}`]),
 ];

@@ -37,7 +37,7 @@ import { pullTrackingMs } from '../../view/groups.ts';
 import { piecesOfWork, type Work } from '../../view/work.ts';
 import type { FollowedRepository, FollowUpDraft, FollowUpTask, TrackedPull } from '../../watch/follow-up/pull-mesh.ts';
 import type { SubmitOutcome, WatchedRepository, WatcherMesh } from '../../watch/intake/mesh.ts';
-import { parseMessage } from '../../watch/intake/peer-command.ts';
+import { parseMessage, toNoteText } from '../../watch/intake/peer-command.ts';
 import { fetchIssue } from '../../watch/intake/read-issue.ts';
 import { type IssueRound, isMissingFromPrompt, type TriggerEvent } from '../../watch/intake/triggers.ts';
 import { buildDraft, contentFromIssue, contentFromPrompt, type SubmissionContext } from '../requests/draft.ts';
@@ -212,7 +212,7 @@ export class WatchedIssues implements WatcherMesh {
    * is the task key. For a pull request, it is the key prefix of the follow-up tasks.
    */
   async sendNote(keyOrPrefix: string, { by, at, comment, text }: TriggerEvent): Promise<void> {
-    const message = parseMessage(text).text.slice(0, Limits.answer).toWellFormed();
+    const message = toNoteText(text);
     if (comment === null || message === '') return;
     for (const { task, state } of this.#tasksWithPrefix(keyOrPrefix)) {
       const { key, source } = task.body;
@@ -283,7 +283,19 @@ export class WatchedIssues implements WatcherMesh {
       key: body.key,
       hasEnded: isTerminal(state),
       isDone: state.phase.name === 'done',
-      threadIds: body.source.type === 'pull' ? body.source.threads : [],
+      createdAt: body.createdAt,
+      hasStarted: state.attemptsStarted > 0,
+      hasAsked: state.phase.name === 'failed' && state.phase.question !== undefined,
+      endedAt: endTimeOf(body, state),
+      ...(body.source.type === 'pull' && {
+        threadIds: body.source.threads,
+        commentIds: body.source.comments ?? [],
+        readUntil: body.source.readUntil ?? body.createdAt,
+      }),
+      notes: notesWithText(state).flatMap(({ key, text }) => {
+        const id = parseCommentKey(key);
+        return id === null ? [] : { id, text };
+      }),
       messages: [
         ...(body.source.type === 'pull' ? [] : (body.answers ?? []).map(({ answer }) => answer)),
         ...notesWithText(state).flatMap(({ by, text }) => (by === null ? text : [])),
@@ -384,7 +396,7 @@ export class WatchedIssues implements WatcherMesh {
   }
 
   warnAutoMergeProblem({ owner, name }: RepositoryName, problem: string): void {
-    this.#log('warn', 'watch', { reason: `${owner}/${name} gets no auto-merge: ${problem}` });
+    this.#log('warn', 'watch', { reason: `${owner}/${name} cannot merge: ${problem}` });
   }
 
   #lookup(): TaskLookup {

@@ -37,6 +37,7 @@ export async function listChecks(api: GiteaApi, path: string, commit: CommitId):
       state,
       url,
       outputText,
+      heardAt: updatedAt,
       jobId: null,
       annotatedRunId: null,
       ...(state === 'running' && { pendingSince }),

@@ -1,5 +1,6 @@
 import { z } from 'zod';
-import { type CommitId, wallMs } from '../../protocol/values/ids.ts';
+import { parseJsonAs } from '../../base/parse-json.ts';
+import { type CommitId, commitIdSchema, wallMs } from '../../protocol/values/ids.ts';
 import { ForgeError, nullIfNotFound } from '../errors.ts';
 import {
   countApprovals,
@@ -7,6 +8,7 @@ import {
   type NewPull,
   type Pull,
   type PullCheck,
+  type Push,
   type Reviews,
   type RuleState,
   type ThreadStatus,
@@ -22,14 +24,30 @@ import { fetchTimeline, type Timeline } from './timeline.ts';
 
 /** A pull request is a draft if its title starts like this. */
 const draftPrefix = /^(?:WIP:|\[WIP\])\s*/i;
-/** A writer learns only from a refused merge that a branch must be up to date. That is believed for this long. */
+/** A writer learns only when it merges that a branch must be up to date. That is believed for this long. */
 const strictnessTtlMs = 3_600_000;
 const mergeScheduled = 'pull_scheduled_merge';
 const isAboutAutoMerge = ({ type }: { readonly type: string }): boolean => type.endsWith('_scheduled_merge');
 
 const commitSchema = z.object({ commit: z.object({ message: z.string() }) });
 const comparisonSchema = z.object({ total_commits: z.int() });
-const mergeStyleSchema = z.object({ default_merge_style: z.string() });
+const pushSchema = z.object({ commit_ids: z.array(commitIdSchema) });
+
+/** The setting that allows each style, in the order in which Gitea offers them. */
+const styleSettings = {
+  merge: 'allow_merge_commits',
+  rebase: 'allow_rebase',
+  'rebase-merge': 'allow_rebase_explicit',
+  squash: 'allow_squash_merge',
+  'fast-forward-only': 'allow_fast_forward_only_merge',
+};
+
+/** The allowed styles, the default one first. The default may be one that is switched off. */
+const mergeStylesSchema = z.looseObject({ default_merge_style: z.string() }).transform((settings) => {
+  const allowed = Object.entries(styleSettings).flatMap(([style, setting]) => (settings[setting] ? style : []));
+  const isDefault = (style: string): boolean => style === settings.default_merge_style;
+  return allowed.toSorted((a, b) => Number(isDefault(b)) - Number(isDefault(a)));
+});
 
 export class GiteaReviews implements Reviews {
   readonly #api: GiteaApi;
@@ -84,6 +102,13 @@ export class GiteaReviews implements Reviews {
     const query = { verification: 'false', files: 'false' };
     const commits = await this.#api.list(listOf(commitSchema), `${this.#path}/pulls/${pull}/commits`, query, 5);
     return commits.map(({ commit }) => commit.message);
+  }
+
+  async listPushes({ number }: Pick<Pull, 'number'>): Promise<readonly Push[]> {
+    return (await this.#fetchTimeline(number)).flatMap(({ type, body, created_at: at }) => {
+      const commit = type === 'pull_push' ? parseJsonAs(pushSchema, body)?.commit_ids.at(-1) : undefined;
+      return commit === undefined ? [] : { commit, at };
+    });
   }
 
   listReviews(pull: number) {
@@ -171,24 +196,47 @@ export class GiteaReviews implements Reviews {
     const { base, head } = await this.#api.get(pullSchema, `${this.#path}/pulls/${number}`);
     const branch = await this.#findBranch(base.label);
     const [approvals, patterns] = [branch?.required_approvals ?? 0, requiredChecksOf(branch)];
-    if (approvals + patterns.length === 0) return 'unprotected';
-    if (countApprovals(await this.listReviews(number)) < approvals) return 'review';
+    const demand = approvals > 0 ? 'review' : patterns.length > 0 ? 'checks' : 'nothing';
+    if (approvals > 0 && countApprovals(await this.listReviews(number)) < approvals) return { demand, wait: 'review' };
     const checks = patterns.length === 0 ? [] : (await this.listChecks(head.sha as CommitId)).checks;
-    return patterns.every((pattern) => havePassed(pattern, checks)) ? 'met' : 'ci';
+    return { demand, wait: patterns.every((pattern) => havePassed(pattern, checks)) ? null : 'ci' };
   }
 
   async merge(number: number, head: CommitId): Promise<boolean> {
+    const styles = await this.#api.get(mergeStylesSchema, this.#path);
+    for (const style of styles) {
+      try {
+        return await this.#mergeInStyle(number, head, style);
+      } catch (error) {
+        // A rebase drops merge commits, and so meets the conflicts again that they have resolved.
+        const isConflict = error instanceof ForgeError && error.status === 409 && !/out of date/i.test(error.fix);
+        if (!isConflict || !style.startsWith('rebase')) throw error;
+      }
+    }
+    const [problem, fix] =
+      styles.length === 0
+        ? ['the repository allows no way to merge', 'allow one in its settings']
+        : ['Gitea cannot rebase the branch', 'rebase it yourself, or allow squash merging in the settings'];
+    throw new ForgeError('invalid', problem, fix, null);
+  }
+
+  async #mergeInStyle(number: number, head: CommitId, style: string): Promise<boolean> {
     const path = `${this.#path}/pulls/${number}`;
-    const { default_merge_style: style } = await this.#api.get(mergeStyleSchema, this.#path);
+    const requireUpToDate = async (): Promise<GiteaPull> => {
+      const pull = await this.#api.get(pullSchema, path);
+      this.#strictUntil.set(pull.base.label, this.#api.now() + strictnessTtlMs);
+      return pull;
+    };
+    // Gitea would answer with a server error.
+    if (style === 'fast-forward-only' && (await this.#isBehind(await requireUpToDate()))) return false;
     try {
       await this.#api.write('POST', `${path}/merge`, { Do: style, head_commit_id: head });
       return true;
     } catch (error) {
       if (!(error instanceof ForgeError) || error.status !== 405) throw error;
       // Gitea's refusals have no codes, and it does not translate them.
-      if (/try again later/i.test(error.fix)) return false;
-      if (!/behind the base branch/i.test(error.fix)) throw error;
-      this.#strictUntil.set((await this.#api.get(pullSchema, path)).base.label, this.#api.now() + strictnessTtlMs);
+      if (/behind the base branch/i.test(error.fix)) await requireUpToDate();
+      else if (!/try again later/i.test(error.fix)) throw error;
       return false;
     }
   }
@@ -220,6 +268,7 @@ export class GiteaReviews implements Reviews {
       base: pull.base.label,
       fork: hasOwnBranch(pull) ? null : 'deleted',
       isDraft: pull.draft,
+      labels: pull.labels.map(({ name }) => name),
       isMergeable: pull.mergeable || null,
       isEmpty: pull.changed_files === 0,
       autoMergeBy: null,

@@ -62,6 +62,7 @@ export const pullSchema = z.object({
   user: loginSchema,
   state: z.enum(['open', 'closed']),
   draft: z.boolean(),
+  labels: listOf(z.object({ name: z.string() })),
   /** False for a conflict, for a draft, and while Gitea looks for conflicts. */
   mergeable: z.boolean(),
   merged: z.boolean(),

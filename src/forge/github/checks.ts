@@ -39,6 +39,7 @@ const fromCheckRun = (run: CheckRun): PullCheck => ({
   name: run.name,
   url: run.html_url ?? null,
   state: stateOfCheckRun(run),
+  ...(run.started_at !== null && { heardAt: run.started_at }),
   jobId: (run.app?.slug ?? actionsAppSlug) === actionsAppSlug ? run.id : null,
   annotatedRunId: run.output?.annotations_count ? run.id : null,
   outputText: [run.output?.title, run.output?.summary, run.output?.text]
@@ -54,6 +55,7 @@ const fromStatus = (status: z.infer<typeof statusSchema>): PullCheck => ({
   ...(status.state === 'pending'
     ? { state: 'running', pendingSince: status.updated_at }
     : { state: status.state === 'success' ? 'passed' : 'failed' }),
+  heardAt: status.updated_at,
   jobId: null,
   annotatedRunId: null,
   outputText: status.description,
@@ -130,8 +132,10 @@ export class Checks {
     const workflowRuns = await this.#ifAllowed('jobs', () => this.#listWorkflowRuns(ref));
     const workflows = new Map(workflowRuns?.map((run) => [run.check_suite_id, `${run.workflow_id} ${run.event}`]));
     const groups = Map.groupBy(runs, (run) => `${workflows.get(suiteOf(run))} ${nameOf(run)}`);
+    // A run that has not started yet counts as the latest.
+    const startOf = ({ started_at }: CheckRun): number => started_at ?? Number.MAX_SAFE_INTEGER;
     return [...groups.values()].flatMap((group) => {
-      const latest = group.reduce((a, b) => (b.started_at > a.started_at ? b : a));
+      const latest = group.reduce((a, b) => (startOf(b) > startOf(a) ? b : a));
       return group.filter((run) => suiteOf(run) === suiteOf(latest));
     });
   }

@@ -1,5 +1,5 @@
 import type { CommitId } from '../../protocol/values/ids.ts';
-import { nullIfInaccessible } from '../errors.ts';
+import { ForgeError, nullIfInaccessible } from '../errors.ts';
 import { countApprovals, type QueueState, type Reviews, type RuleState } from '../reviews.ts';
 import { loginOf } from '../tracker.ts';
 import type { Checks } from './checks.ts';
@@ -9,13 +9,7 @@ import { chooseMergeMethod, fetchMergeRules, fetchRequiredApprovals } from './ru
 import { apiPullSchema, eventSchema, pullNodeSchema, reviewSchema } from './schemas.ts';
 
 /** `BEHIND` hides what else is missing. The mesh then updates the branch, and asks again. */
-const ruleStates: Readonly<Record<string, RuleState>> = {
-  CLEAN: 'met',
-  UNSTABLE: 'met',
-  HAS_HOOKS: 'met',
-  BEHIND: 'met',
-  UNKNOWN: 'forge',
-};
+const mergeableStates = ['CLEAN', 'UNSTABLE', 'HAS_HOOKS', 'BEHIND'];
 
 /** An administrator's merge may bypass the rules. So GitHub's summary and the rules that it shows must both agree. */
 export async function fetchRuleState(client: RepositoryClient, checks: Checks, number: number): Promise<RuleState> {
@@ -25,24 +19,33 @@ export async function fetchRuleState(client: RepositoryClient, checks: Checks, n
   const { reviewDecision, mergeStateStatus } = await client.query(mergeStateQuery, { number });
   const reviews = requiredApprovals === 0 ? [] : await client.list(reviewSchema, `/pulls/${number}/reviews`);
   const lacksApprovals = countApprovals(reviews.filter((review) => review !== null)) < requiredApprovals;
-  if (lacksApprovals || (reviewDecision ?? 'APPROVED') !== 'APPROVED') return 'review';
+  const needsReview = requiredApprovals > 0 || reviewDecision !== null;
+  const demand = needsReview ? 'review' : requiredChecks.size > 0 ? 'checks' : 'nothing';
+  if (lacksApprovals || (reviewDecision ?? 'APPROVED') !== 'APPROVED') return { demand, wait: 'review' };
   const { checks: runs, isComplete } = await checks.list(head.sha);
   const runsByName = Map.groupBy(runs, ({ name }) => name);
   const hasPassed = (name: string) => runsByName.get(name)?.every(({ state }) => state === 'passed') ?? !isComplete;
-  if (![...requiredChecks].every(hasPassed)) return 'ci';
-  const state = ruleStates[mergeStateStatus] ?? 'rules';
-  return state === 'met' && requiredChecks.size + requiredApprovals === 0 && reviewDecision === null
-    ? 'unprotected'
-    : state;
+  // `UNSTABLE` says that a check is red or running, also one that this token may not read.
+  const hidesCheck = !isComplete && mergeStateStatus === 'UNSTABLE' && runs.every(({ state }) => state === 'passed');
+  if (hidesCheck || ![...requiredChecks].every(hasPassed)) return { demand, wait: 'ci' };
+  if (mergeableStates.includes(mergeStateStatus)) return { demand, wait: null };
+  return { demand, wait: mergeStateStatus === 'UNKNOWN' ? 'forge' : 'rules' };
+}
+
+/** If the base branch has changed a workflow, GitHub treats its merge like a change to that workflow. */
+export function rethrowWorkflowRefusal(error: unknown): never {
+  if (!(error instanceof ForgeError && /refusing to allow .* workflow/.test(error.message))) throw error;
+  const fix = 'give the token the Workflows permission, or update the branch yourself';
+  throw new ForgeError('invalid', 'GitHub does not let this login merge a changed workflow', fix, error.status);
 }
 
 export async function merge(client: RepositoryClient, number: number, head: CommitId): Promise<boolean> {
   const { node_id: id, base } = await client.get(pullNodeSchema, `/pulls/${number}`);
-  const how = (await chooseMergeMethod(client, base.ref)).toUpperCase();
+  const how = (await chooseMergeMethod(client, number, base.ref)).toUpperCase();
   const { isMergeQueueEnabled, mergeStateStatus } = await client.query(mergeStateQuery, { number });
-  if (ruleStates[mergeStateStatus] !== 'met' || mergeStateStatus === 'BEHIND') return false;
+  if (!mergeableStates.includes(mergeStateStatus) || mergeStateStatus === 'BEHIND') return false;
   if (isMergeQueueEnabled) await client.query(enqueueMutation, { id, head });
-  else await client.query(mergeMutation, { id, head, how });
+  else await client.query(mergeMutation, { id, head, how }).catch(rethrowWorkflowRefusal);
   return true;
 }
 

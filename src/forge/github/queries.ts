@@ -249,6 +249,24 @@ export const mergeStateQuery = queryAbout(
   z.object({ reviewDecision: z.string().nullable(), mergeStateStatus: z.string(), isMergeQueueEnabled: z.boolean() }),
 );
 
+const linearHistorySchema = z.object({ requiresLinearHistory: z.boolean() }).nullish();
+
+/** Classic protection. A writer sees only the first field, and an administrator only the second, if the token may. */
+export const linearHistoryQuery = {
+  ...queryAbout(
+    'pullRequest',
+    {
+      name: 'LinearHistory',
+      fields: 'baseRef { refUpdateRule { requiresLinearHistory } branchProtectionRule { requiresLinearHistory } }',
+      problem: 'whether the base branch takes merge commits',
+    },
+    z.object({
+      baseRef: z.object({ refUpdateRule: linearHistorySchema, branchProtectionRule: linearHistorySchema }).nullable(),
+    }),
+  ),
+  isPartial: true,
+};
+
 export const enqueueMutation = {
   text: `mutation Enqueue($id: ID!, $head: GitObjectID!) {
     enqueuePullRequest(input: { pullRequestId: $id, expectedHeadOid: $head }) { clientMutationId }

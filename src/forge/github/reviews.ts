@@ -3,8 +3,8 @@ import { nullIfInaccessible, nullIfNotFound, nullIfRefused, nullOn } from '../er
 import type { PullFingerprint, Reviews, ThreadStatus } from '../reviews.ts';
 import { quotasOf } from './api/quota.ts';
 import { Checks } from './checks.ts';
-import type { RepositoryClient } from './client.ts';
-import { createMergeQueue, fetchRuleState, merge } from './merging.ts';
+import { pageSize, type RepositoryClient } from './client.ts';
+import { createMergeQueue, fetchRuleState, merge, rethrowWorkflowRefusal } from './merging.ts';
 import {
   disableAutoMergeMutation,
   fingerprintsQuery,
@@ -15,7 +15,15 @@ import {
   threadsQuery,
 } from './queries.ts';
 import { fetchMergeRules } from './rulesets.ts';
-import { apiPullSchema, eventSchema, lineCommentSchema, pullNodeSchema, pullSchema, reviewSchema } from './schemas.ts';
+import {
+  activitySchema,
+  apiPullSchema,
+  eventSchema,
+  lineCommentSchema,
+  pullNodeSchema,
+  pullSchema,
+  reviewSchema,
+} from './schemas.ts';
 
 /** So few pull requests need no fingerprints: a query counts against the rate limit, a conditional request does not. */
 const maxPullsWithoutFingerprints = 3;
@@ -47,6 +55,12 @@ export function createReviews(client: RepositoryClient): Reviews {
     },
     listCommitMessages: async (pull) =>
       (await nullIfNotFound(client.list(messageSchema, `/pulls/${pull}/commits`))) ?? [],
+    async listPushes({ branch }) {
+      const query = { ref: `refs/heads/${branch}`, per_page: pageSize };
+      const activities = await nullIfInaccessible(client.get(z.array(activitySchema), '/activity', query));
+      const pushes = activities?.filter(({ activity_type: type }) => type !== 'branch_deletion');
+      return pushes?.map(({ after: commit, timestamp: at }) => ({ commit, at })).reverse() ?? null;
+    },
     listReviews: async (pull) =>
       (await client.list(reviewSchema, `/pulls/${pull}/reviews`)).filter((one) => one !== null),
     listLineComments: async (pull) =>
@@ -79,7 +93,9 @@ export function createReviews(client: RepositoryClient): Reviews {
       await client.write('POST', `/pulls/${pull}/comments/${thread}/replies`, { body });
     },
     async updateBranch(pull, head) {
-      await client.write('PUT', `/pulls/${pull}/update-branch`, { expected_head_sha: head });
+      await client
+        .write('PUT', `/pulls/${pull}/update-branch`, { expected_head_sha: head })
+        .catch(rethrowWorkflowRefusal);
     },
     fetchRuleState: (pull) => fetchRuleState(client, checks, pull),
     merge: (pull, head) => merge(client, pull, head),

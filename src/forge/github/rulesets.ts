@@ -4,6 +4,7 @@ import { slugOf } from '../names.ts';
 import { type CommitRules, patternSchema, type RulePattern, satisfiesPattern } from '../patterns.ts';
 import type { MergeRules } from '../reviews.ts';
 import { pageSize, type RepositoryClient } from './client.ts';
+import { linearHistoryQuery } from './queries.ts';
 import { type BranchRule, branchSchema, repositorySchema, ruleSchema } from './schemas.ts';
 
 /**
@@ -25,16 +26,18 @@ const pullRuleSchema = z.object({
   allowed_merge_methods: z.array(z.string()).optional(),
 });
 
+async function fetchProtection(client: RepositoryClient, branch: string) {
+  const request = client.get(branchSchema.pick({ protection: true }), `/branches/${encodeURIComponent(branch)}`);
+  return (await nullIfInaccessible(request))?.protection;
+}
+
 /** Combines a branch's rulesets and its classic protection. */
 export async function fetchMergeRules(client: RepositoryClient, branch: string): Promise<MergeRules> {
-  const [rules, found] = await Promise.all([
-    fetchBranchRules(client, branch),
-    nullIfInaccessible(client.get(branchSchema.pick({ protection: true }), `/branches/${encodeURIComponent(branch)}`)),
-  ]);
+  const [rules, protection] = await Promise.all([fetchBranchRules(client, branch), fetchProtection(client, branch)]);
   const rulesetChecks = parseRuleParameters(rules, 'required_status_checks', statusChecksRuleSchema).flatMap(
     ({ required_status_checks: checks }) => checks.map(({ context }) => context),
   );
-  const { enforcement_level: level, contexts = [] } = found?.protection?.required_status_checks ?? {};
+  const { enforcement_level: level, contexts = [] } = protection?.required_status_checks ?? {};
   const pullRules = parseRuleParameters(rules, 'pull_request', pullRuleSchema);
   return {
     requiredChecks: new Set([...rulesetChecks, ...(level === 'off' ? [] : contexts)]),
@@ -48,19 +51,40 @@ export async function fetchRequiredApprovals(client: RepositoryClient, branch: s
   return Math.max(0, ...rules.map((rule) => rule.required_approving_review_count ?? 0));
 }
 
-/** Returns the first allowed method, in the order in which GitHub offers them. */
-export async function chooseMergeMethod(client: RepositoryClient, branch: string): Promise<string> {
+/** Whether classic protection forbids merge commits. Null if the branch has such protection, and GitHub hides it. */
+async function requiresLinearHistory(
+  client: RepositoryClient,
+  number: number,
+  branch: string,
+): Promise<boolean | null> {
+  if (!(await fetchProtection(client, branch))?.enabled) return false;
+  const { baseRef } = (await nullIfInaccessible(client.query(linearHistoryQuery, { number }))) ?? {};
+  return (baseRef?.branchProtectionRule ?? baseRef?.refUpdateRule)?.requiresLinearHistory ?? null;
+}
+
+/**
+ * Returns the first allowed method, in the order in which GitHub offers them. An owner's merge commit would pass a rule
+ * that forbids it, so in doubt it comes last.
+ */
+export async function chooseMergeMethod(client: RepositoryClient, pull: number, branch: string): Promise<string> {
+  const isLinear = await requiresLinearHistory(client, pull, branch);
   const settings = await client.get(repositorySchema, '');
   const rules = await fetchBranchRules(client, branch);
   const pullRules = parseRuleParameters(rules, 'pull_request', pullRuleSchema);
   const isEnabledByMethod = {
-    merge: settings.allow_merge_commit && rules.every(({ type }) => type !== 'required_linear_history'),
+    merge:
+      settings.allow_merge_commit &&
+      isLinear === false &&
+      rules.every(({ type }) => type !== 'required_linear_history'),
     squash: settings.allow_squash_merge,
     rebase: settings.allow_rebase_merge,
   };
   const isAllowed = ([method, isEnabled]: [string, boolean]): boolean =>
     isEnabled && pullRules.every((rule) => rule.allowed_merge_methods?.includes(method) !== false);
-  return Object.entries(isEnabledByMethod).find(isAllowed)?.[0] ?? 'merge';
+  const [method] = Object.entries(isEnabledByMethod).find(isAllowed) ?? [];
+  if (method !== undefined || !isLinear) return method ?? 'merge';
+  const problem = `${branch} requires a linear history, and the repository allows only merge commits`;
+  throw new ForgeError('invalid', problem, 'allow squash merging in its settings', null);
 }
 
 /** Branch name prefixes that repository rulesets commonly require. */

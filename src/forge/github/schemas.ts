@@ -46,7 +46,10 @@ export const branchSchema = z.object({
   /** Of classic protection, only administrators see more than the required checks. */
   protection: z
     .object({
-      required_status_checks: z.object({ enforcement_level: z.string().optional(), contexts: z.array(z.string()) }),
+      enabled: z.boolean().optional(),
+      required_status_checks: z
+        .object({ enforcement_level: z.string().optional(), contexts: z.array(z.string()) })
+        .optional(),
     })
     .optional()
     .catch(undefined),
@@ -150,6 +153,7 @@ export const apiPullSchema = z.object({
   head: sideSchema,
   base: sideSchema,
   draft: z.boolean().default(false),
+  labels: z.array(z.object({ name: z.string() })).default([]),
   auto_merge: z.object({ enabled_by: actorSchema }).nullish(),
   maintainer_can_modify: z.boolean().default(false),
   mergeable: z.boolean().nullable().default(null),
@@ -185,6 +189,7 @@ export const pullSchema = apiPullSchema.transform(
     base: pull.base.ref,
     fork: forkOf(pull),
     isDraft: pull.draft,
+    labels: pull.labels.map(({ name }) => name),
     autoMergeBy: pull.auto_merge ? loginOf(pull.auto_merge.enabled_by) : null,
     isMergeable: pull.mergeable,
     isBehind: pull.mergeable_state === 'behind',
@@ -192,6 +197,8 @@ export const pullSchema = apiPullSchema.transform(
     pendingReviewerCount: (pull.requested_reviewers?.length ?? 0) + (pull.requested_teams?.length ?? 0),
   }),
 );
+
+export const activitySchema = z.object({ after: commitIdSchema, timestamp: timeSchema, activity_type: z.string() });
 
 const verdicts: Readonly<Record<string, Review['verdict']>> = {
   APPROVED: 'approved',
@@ -261,8 +268,7 @@ export const checkRunSchema = z.object({
   id: z.int(),
   name: z.string(),
   html_url: z.string().nullish(),
-  /** A run that has not started yet counts as the latest. */
-  started_at: timeSchema.catch(wallMs(Number.MAX_SAFE_INTEGER)),
+  started_at: timeSchema.nullable().catch(null),
   status: z.string(),
   conclusion: bodySchema,
   app: z.object({ slug: z.string().nullish() }).nullish(),

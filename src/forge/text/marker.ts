@@ -19,6 +19,9 @@ export const onceMarker = (id: string): string => `${markerPrefix} ${id} -->`;
 /** Begins the record of a hold: see `hold.ts`. */
 export const holdMarkerPrefix = `${markerPrefix} hold `;
 
+/** Begins the last line of the comment that names the checks which have been silent for long. */
+export const silenceMarkerPrefix = `${markerPrefix} silence `;
+
 /** Begins the comment with the last message of an agent that has changed nothing. */
 export const findingsMarkerPrefix = `${markerPrefix} findings `;
 

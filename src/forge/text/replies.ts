@@ -162,8 +162,14 @@ export const toQuote = (text: string): string => sanitizeSummary(text).replaceAl
 
 /** Returns a hidden HTML comment that identifies a comment as the mesh's own, regardless of which account posted it. */
 const eventMarker = (eventId: string): string => `${eventMarkerPrefix}${eventId} -->`;
+/** "Quote reply" copies a marker too. */
+const withoutQuotes = (body: string): string => body.replaceAll(/^ {0,3}>.*/gm, '');
+
 /** Whether the comment has the hidden marker that the mesh puts in its comments on pull requests. */
-export const isMeshPullComment = (body: string): boolean => /<!-- issue-mesh: /.test(body);
+export const isMeshPullComment = (body: string): boolean => withoutQuotes(body).includes('<!-- issue-mesh: ');
+
+/** Whether the mesh has written the comment, on an issue or a pull request. Its login may be a person's. */
+export const isByMesh = (body: string): boolean => withoutQuotes(body).includes('<!-- issue-mesh:');
 
 /**
  * Converts a thread reply into a conversation reply. This is the fallback if GitHub rejects the reply in its thread.
@@ -176,8 +182,8 @@ export function toConversationReply({ threadId, marker, body }: ReviewReply): Re
 
 /** Returns the thread id in a reply made by `toConversationReply`, or null for any other comment. */
 export const parseAnsweredThread = (body: string): number | null =>
-  Number(/<!-- issue-mesh: event \S+ thread (\d+) -->/.exec(body)?.[1]) || null;
+  Number(/<!-- issue-mesh: event \S+ thread (\d+) -->/.exec(withoutQuotes(body))?.[1]) || null;
 
 /** Returns the id of the review or top-level comment that a reply of `buildReplies` answers, or null. */
 export const parseAnsweredRequest = (body: string): number | null =>
-  Number(/<!-- issue-mesh: event \S+ (?:review|comment) (\d+) -->/.exec(body)?.[1]) || null;
+  Number(/<!-- issue-mesh: event \S+ (?:review|comment) (\d+) -->/.exec(withoutQuotes(body))?.[1]) || null;

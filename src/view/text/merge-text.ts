@@ -2,38 +2,52 @@ import { sanitizeLine } from '../../base/console-text.ts';
 import type { MergeWait } from '../../protocol/merging.ts';
 import type { PullJson } from '../task-json.ts';
 
-/** Null where the rest of a row says it already. */
-const waitTexts: Readonly<Record<MergeWait, string | null>> = {
-  stopped: 'stopped until you comment `/peer`',
-  request: null,
-  step: null,
-  fix: 'waits for checks that pass',
-  draft: 'a draft',
-  conflict: 'has a conflict',
-  changes: null,
-  consent: 'a request or question is open: approve again, or comment `/peer`',
-  expectations: 'old tests were changed: approve this commit, or merge it yourself',
-  ci: 'waits for CI',
-  review: 'waits for an approval',
-  rules: 'waits for the rules of its base branch',
-  unprotected: 'merge it yourself: its base branch requires no review or check',
-  person: null,
-  turn: 'waits for its turn to merge',
-  update: 'must be updated from its base branch',
-  recheck: 'waits for a recheck',
-  outrun: 'its base branch moves faster than the checks',
-  forge: 'waits for the forge',
-  refused: 'the forge refuses to merge it',
-  queue: 'in the merge queue',
-  dequeued: 'removed from the merge queue',
+/** Who must act before a pull request is merged. */
+export type Actor = 'you' | 'CI' | 'the mesh';
+
+const waits: Readonly<Record<MergeWait, readonly [Actor, string]>> = {
+  stopped: ['you', 'the work was stopped, and `/peer` resumes it'],
+  request: ['the mesh', 'an agent must answer a request first'],
+  step: ['the mesh', 'an agent is at work'],
+  fix: ['you', 'fix its checks, or ask for that with `/peer`'],
+  draft: ['you', 'it is a draft'],
+  conflict: ['you', 'resolve its conflict, unless an agent does'],
+  changes: ['you', 'a reviewer has requested changes, and must approve it'],
+  consent: ['you', 'it needs a `/peer merge` after the last request or question'],
+  expectations: ['you', 'read its changes to old tests, then merge it or comment `/peer merge`'],
+  ci: ['CI', 'not all checks have finished'],
+  review: ['you', 'its base branch requires an approval'],
+  rules: ['you', 'a rule of its base branch is not met'],
+  unprotected: ['you', 'merge it, or comment `/peer merge`'],
+  person: ['you', 'merge it, or comment `/peer merge`'],
+  turn: ['the mesh', 'another pull request is merged first'],
+  update: ['the mesh', 'it updates the branch from its base'],
+  recheck: ['the mesh', 'it runs the checks on the newest base'],
+  outrun: ['you', 'its base branch moves faster than the checks, so pause the pushes or merge it yourself'],
+  forge: ['the mesh', 'the forge is not ready yet'],
+  refused: ['you', 'the forge refuses, so merge it yourself'],
+  queue: ['CI', 'it is in the merge queue'],
+  dequeued: ['you', 'it has left the merge queue, and `/peer merge` adds it again'],
 };
 
+/** With another wait, `waitsFor` is about what comes afterwards. */
+const waitsWithNeeds: readonly MergeWait[] = ['consent', 'ci', 'rules', 'person', 'update', 'recheck'];
+
+/** Says in one sentence, without its subject, who must act and what the merge waits for. `needs` is `waitsFor`. */
+export function describeMergeWait(wait: MergeWait, needs: string | undefined, isCiRed: boolean) {
+  const say = (actor: Actor, detail: string) => ({ actor, text: `waits for ${actor}: ${detail}` });
+  if (needs !== undefined && wait === 'refused') return say('you', `the forge refuses (${needs})`);
+  if (needs !== undefined && waitsWithNeeds.includes(wait)) return say('you', `it needs ${needs}`);
+  return wait === 'ci' && isCiRed ? say('you', 'CI fails, so fix it or run it again') : say(...waits[wait]);
+}
+
+/** Returns null if nothing is known to wait, as in a repository that nobody watches. */
 export function mergeWaitText({ merge, stopped, waitsFor, checks }: PullJson): string | null {
-  if (stopped) return waitTexts.stopped;
-  if (waitsFor !== undefined)
-    return `${merge === 'refused' ? `${waitTexts.refused}:` : 'waits for'} ${sanitizeLine(waitsFor)}`;
-  const isSaidByCi = merge === 'ci' && (checks === 'running' || checks === 'failed');
-  return merge === undefined || isSaidByCi ? null : waitTexts[merge];
+  const isLeftToPerson = merge === 'person' || merge === 'unprotected';
+  const waitsForCi = isLeftToPerson && (checks === 'running' || checks === 'failed');
+  const wait = stopped ? 'stopped' : waitsForCi ? 'ci' : (merge ?? (waitsFor === undefined ? null : 'rules'));
+  const needs = waitsFor === undefined || waitsForCi ? undefined : sanitizeLine(waitsFor);
+  return wait && describeMergeWait(wait, needs, checks === 'failed').text;
 }
 
 const waitLabels: Readonly<Partial<Record<MergeWait, string>>> = {
@@ -41,7 +55,7 @@ const waitLabels: Readonly<Partial<Record<MergeWait, string>>> = {
   draft: 'Draft',
   conflict: 'Conflict',
   changes: 'Changes requested',
-  consent: 'Needs approval',
+  consent: 'On hold',
   expectations: 'Needs approval',
   review: 'Needs approval',
   turn: 'Queued',

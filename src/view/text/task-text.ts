@@ -214,14 +214,13 @@ const toShellArgument = (text: string): string => (/^[\w./:@+-]+$/.test(text) ? 
 const reviewTexts = { approved: 'approved', 'changes-requested': 'changes requested' } as const;
 
 /**
- * Describes a pull request's state, such as `merged` or `waits for a review by @acme/web, CI passed`. Empty if
- * there is nothing to report.
+ * Describes a pull request's state, such as `merged`, the sentence about its wait, or else `approved, CI passed`. Empty
+ * if there is nothing to report.
  */
 export function pullStateText(pull: PullJson): string {
   const { state, checks, review } = pull;
   if (state !== 'open') return state;
-  // Put the wait first: it is the only part that asks the user to act, and callers may truncate the end.
-  return [mergeWaitText(pull), review && reviewTexts[review], checks && `CI ${checks}`].filter(Boolean).join(', ');
+  return mergeWaitText(pull) ?? [review && reviewTexts[review], checks && `CI ${checks}`].filter(Boolean).join(', ');
 }
 
 /** Like `pullStateText`, but reports a stale state as unknown, because the pull request may have been merged since. */

@@ -1,23 +1,21 @@
 import { messageOf } from '../../base/exit.ts';
 import { isTransient } from '../../base/retry.ts';
-import type { RepositoryInfo } from '../../forge/code-host.ts';
 import { ensureSection, MeshComments } from '../../forge/comments.ts';
-import { ForgeError, nullIfInaccessible, nullIfRefused } from '../../forge/errors.ts';
-import { findHolds, holdPull } from '../../forge/hold.ts';
-import type { LineComment, MergeRules, Pull, PullFingerprint } from '../../forge/reviews.ts';
-import type { ForgeRepository } from '../../forge/server.ts';
-import { eventMarkerPrefix, onceMarker } from '../../forge/text/marker.ts';
+import { ForgeError, nullIfRefused } from '../../forge/errors.ts';
+import { holdPull } from '../../forge/hold.ts';
+import type { Pull, PullFingerprint } from '../../forge/reviews.ts';
+import { onceMarker } from '../../forge/text/marker.ts';
 import { parseAnsweredRequest } from '../../forge/text/replies.ts';
-import type { Comment } from '../../forge/tracker.ts';
 import { baseDigits } from '../../protocol/checks.ts';
-import { type CommitId, type WallMs, wallMs } from '../../protocol/values/ids.ts';
+import { type WallMs, wallMs } from '../../protocol/values/ids.ts';
 import { isRecheck, pullKeyPrefix } from '../../protocol/values/task-key.ts';
-import { type OpenPull, readChecks, readOpenPull } from './open-pull.ts';
+import type { OpenPull } from './open-pull.ts';
 import { findWaitingRequest } from './plan/context.ts';
 import { describeDroppedRequests } from './plan/dropped-requests.ts';
 import { runPlan } from './plan/loop.ts';
-import { decideMerge, isInLine, keepsTurn, type MergeDecision, ownerOfOrder, planRuleQuery } from './plan/merge.ts';
+import { decideMerge, isInLine, keepsTurn, type MergeDecision } from './plan/merge.ts';
 import { describeMergeBlockers, planThreadQuery, toWaitText } from './plan/merge-blockers.ts';
+import { ownerOfOrder } from './plan/merge-steps.ts';
 import { findOpenRecheck, recheckStateOf } from './plan/recheck.ts';
 import {
   type ActionResult,
@@ -25,39 +23,22 @@ import {
   type PlanInput,
   type PullAction,
   type PullCache,
-  type PullQuery,
-  type PullQueryResults,
   type PullSnapshot,
+  recordPoll,
   recordQueryResult,
   recordRefusal,
 } from './plan/state.ts';
 import {
   type FollowedRepository,
   type FollowUpDraft,
-  type FollowUpMesh,
   type FollowUpTask,
   stopResumeIssueOf,
   type TrackedPull,
 } from './pull-mesh.ts';
 import { type PullHandler, PullPoller } from './pull-poller.ts';
+import { PullReader, type ReaderDeps, rulesTtlMs } from './pull-reader.ts';
 
-export interface FollowerDeps {
-  readonly forge: ForgeRepository;
-  readonly mesh: FollowUpMesh;
-  readonly now: () => WallMs;
-  readonly canRequestWork: (login: string) => Promise<boolean>;
-  /** Whether a top-level comment on the pull request, or on its issue, asks for a change to it. */
-  readonly isWorkRequest: (comment: Comment, pull: number) => boolean;
-  /**
-   * Applies the command in a review comment, such as `/peer stop`, to `issue` if the author is authorized. Returns true
-   * if the comment is only a command, with no work for an agent. A `/peer` reply returns false, because it asks the
-   * agent to address the thread.
-   */
-  readonly handleCommand: (
-    issue: number,
-    comment: Pick<LineComment, 'by' | 'body' | 'at'>,
-    isReply: boolean,
-  ) => Promise<boolean>;
+export interface FollowerDeps extends ReaderDeps {
   /** Returns other users' pull requests that the mesh was asked to follow. */
   readonly listAdoptedPulls: () => readonly TrackedPull[];
   /** Whether a user has stopped the work on the issue since the work was requested. */
@@ -66,23 +47,21 @@ export interface FollowerDeps {
   readonly lastResumedAt: (issue: number) => WallMs | null;
   /** Returns when a user last asked for work on the issue. That does not change its pull request's fingerprint. */
   readonly lastAskedAt?: (issue: number) => WallMs | null;
-  readonly lastConsentedAt?: (issue: number) => WallMs | null;
+  /** Returns when somebody last wrote or edited a comment. Nor need that change a fingerprint. */
+  readonly lastHeardAt?: (issue: number) => WallMs | null;
   /** Whether this PC may still merge, and has handled all that people have said on these issues and pull requests. */
-  readonly mayStillMerge?: (numbers: readonly number[]) => Promise<boolean>;
+  readonly mayStillMerge?: (numbers: readonly number[], repository: FollowedRepository) => Promise<boolean>;
 }
 
-const rulesTtlMs = 5 * 60_000;
-const autoMergeOffText = 'the repository does not allow auto-merge: switch it on in its settings, under Pull Requests';
-
-export const findAutoMergeProblem = ({ allowsAutoMerge }: RepositoryInfo): string | null =>
-  allowsAutoMerge ? null : autoMergeOffText;
+const oldAutoMergeText =
+  'an older version set `--auto-merge`, and the repository does not allow auto-merge: give `peer watch` that flag again';
 
 interface FollowState {
   cache: PullCache;
   /** The error message of the last poll. Null if that poll succeeded. */
   lastError: string | null;
   base?: string;
-  decision?: MergeDecision;
+  decision?: MergeDecision['type'];
   /** Each base branch merges one pull request at a time. */
   hasTurn: boolean;
   inLineAt?: number;
@@ -94,9 +73,7 @@ export class Follower {
   readonly #poller: PullPoller;
   readonly #comments: MeshComments;
   readonly #states = new Map<number, FollowState>();
-  readonly #rulesByBase = new Map<string, { readonly at: number; readonly rules: MergeRules }>();
-  /** Read once in each poll, and again around a merge. */
-  readonly #tipsByBase = new Map<string, CommitId | null>();
+  readonly #reader: PullReader;
   /** Why auto-merge is unavailable in the repository although the user enabled it. */
   autoMergeProblem: string | null = null;
   /** The forge's time of the last opening, comment or review of a followed pull request. */
@@ -105,6 +82,7 @@ export class Follower {
   constructor(deps: FollowerDeps) {
     this.#deps = deps;
     this.#comments = new MeshComments(deps.forge);
+    this.#reader = new PullReader(deps, this.#comments);
     this.#poller = new PullPoller(deps.forge, deps.mesh, deps.now);
   }
 
@@ -115,11 +93,12 @@ export class Follower {
    */
   async poll(repository: FollowedRepository): Promise<void> {
     const { forge, mesh, listAdoptedPulls } = this.#deps;
-    const problem = repository.autoMerge ? findAutoMergeProblem(await forge.host.fetchInfo()) : null;
+    const needsSetting = repository.autoMerge && !repository.anyBranch;
+    const problem = needsSetting && !(await forge.host.fetchInfo()).allowsAutoMerge ? oldAutoMergeText : null;
     if (problem !== null && problem !== this.autoMergeProblem) mesh.warnAutoMergeProblem(repository, problem);
     this.autoMergeProblem = problem;
     const pulls = [...mesh.listMeshPulls(repository), ...listAdoptedPulls()].sort((a, b) => a.number - b.number);
-    this.#tipsByBase.clear();
+    this.#reader.forgetTips();
     for (const number of this.#states.keys())
       if (!pulls.some((pull) => pull.number === number)) this.#states.delete(number);
     await this.#poller.poll(pulls, (tracked) => this.#handlerOf(repository, tracked), repository.autoMerge);
@@ -143,7 +122,7 @@ export class Follower {
     // A person asks now, so nothing waits for reviewers to be quiet.
     const afterAllDelays = wallMs(Number.MAX_SAFE_INTEGER);
     await runPlan({ ...snapshot, trackedPull, isMeshFull: false }, { cache: emptyPullCache }, afterAllDelays, {
-      runQuery: (query) => this.#runQuery(snapshot.pull, query),
+      runQuery: (query) => this.#reader.runQuery(snapshot.pull, query),
       perform: async (action) => {
         if (action.type === 'submit' && !isRecheck(action.draft)) followUps.push(action.draft);
         if (action.type === 'say') notes.push(action.text);
@@ -176,7 +155,8 @@ export class Follower {
       ownState: ({ head, baseTip }) => [
         tasks.map(({ key, hasEnded, commit }) => `${key} ${hasEnded} ${commit}`).sort(),
         [isStopped(issue), lastResumedAt(issue.number), this.#deps.lastAskedAt?.(issue.number)],
-        this.#canAutoMerge(tracked, repository),
+        [tracked.number, issue.number].map((number) => this.#deps.lastHeardAt?.(number)),
+        this.#autoMergeOf(tracked, repository),
         recheckStateOf(mesh.findWork(repository, tracked.number, head), baseTip),
         this.#wakeUpStateOf(tracked, state),
       ],
@@ -187,16 +167,17 @@ export class Follower {
         this.activeAt = Math.max(this.activeAt, read.openedAt, pull.reviewedAt ?? 0, ...times);
         state.base = pull.base;
         const isIdle = await runPlan(snapshot, state, now(), {
-          runQuery: (query) => this.#runQuery(pull, query),
+          runQuery: (query) => this.#reader.runQuery(pull, query),
           perform: (action) => this.#perform(repository, snapshot, state, action),
         });
         const input = { ...snapshot, cache: state.cache, now: now() };
-        state.decision = decideMerge(input);
+        const decision = decideMerge(input);
+        state.decision = decision.type;
         if (isInLine(input)) state.inLineAt = now();
         state.hasTurn = isInLine(input) || (state.hasTurn && keepsTurn(input, state.inLineAt ?? 0));
         // The next one in line must not wait for a slow poll.
         if (state.decision === 'merge') this.activeAt = Math.max(this.activeAt, now());
-        return { pull, isIdle: isIdle && !state.hasTurn, ...toStatus(input, state.decision) };
+        return { pull, isIdle: isIdle && !state.hasTurn, ...toStatus(input, decision) };
       },
       onEnded: async (end, read) => {
         state.hasTurn = false;
@@ -221,8 +202,9 @@ export class Follower {
     };
   }
 
-  #canAutoMerge({ task, needsPerson }: TrackedPull, repository?: FollowedRepository): boolean {
-    return repository?.autoMerge === true && task !== null && !needsPerson && this.autoMergeProblem === null;
+  #autoMergeOf(tracked: TrackedPull, repository?: FollowedRepository): PullSnapshot['autoMerge'] {
+    if (!repository?.autoMerge || !mayMerge(tracked) || this.autoMergeProblem !== null) return 'off';
+    return repository.anyBranch ? 'any-branch' : 'with-rules';
   }
 
   #isAnotherPullNext(pull: number, base: string | undefined): boolean {
@@ -236,13 +218,6 @@ export class Follower {
     return hasTurn || (waits.includes('turn') && !this.#isAnotherPullNext(number, base));
   }
 
-  async #tipOf(base: string): Promise<CommitId | null> {
-    const tip =
-      this.#tipsByBase.get(base) ?? (await nullIfInaccessible(this.#deps.forge.host.findBranch(base)))?.commit ?? null;
-    this.#tipsByBase.set(base, tip);
-    return tip;
-  }
-
   /** Without `repository`, the snapshot leads to no merge. */
   async #readSnapshot(
     trackedPull: TrackedPull,
@@ -251,37 +226,18 @@ export class Follower {
     fingerprint: PullFingerprint | undefined,
     repository?: FollowedRepository,
   ): Promise<PullSnapshot> {
-    const { forge, mesh, now, canRequestWork, isWorkRequest, isStopped, lastResumedAt } = this.#deps;
+    const { forge, mesh, isStopped, lastResumedAt } = this.#deps;
     const issue = stopResumeIssueOf(trackedPull);
-    const withCommands = await readOpenPull(
-      forge,
-      read,
-      now(),
-      (one) => isWorkRequest(one, read.number),
-      trackedPull.issue,
-    );
-    const pull = await this.#applyAndStripCommands(withCommands, issue.number);
-    const commenters = [...pull.comments, ...pull.reviews, ...pull.decisions].map(({ by }) => by);
-    const writers = new Set<string>();
-    for (const login of new Set(pull.fork === null ? commenters : [...commenters, pull.author]))
-      if (await canRequestWork(login)) writers.add(login);
-    const work = mesh.findWork(forge.name, pull.number, pull.head);
-    const queueState = (await forge.reviews.mergeQueue?.fetchState(pull.number)) ?? { type: 'none' };
-    // An order may be from before `--no-auto-merge`: a place in the queue, or the auto-merge of an older version's work.
-    const mayBeLeftOver = queueState.type === 'queued' || work?.origin.result?.base === undefined;
-    const mayHaveOrdered = repository?.autoMerge || (repository?.autoMerge === false && mayBeLeftOver);
-    const orderedBy = mayHaveOrdered && trackedPull.task !== null ? ownerOfOrder({ pull, queueState }) : null;
+    const facts = await this.#reader.read(trackedPull, read, tasks);
+    const { pull, work, queueState } = facts;
+    // Only an older version has turned on the forge's auto-merge, perhaps before `--no-auto-merge`.
+    const mayBeLeftOver = repository?.autoMerge === false && work?.origin.result?.base === undefined;
+    const mayHaveOrdered = repository?.autoMerge || mayBeLeftOver || (repository && queueState.type === 'queued');
+    const orderedBy = mayHaveOrdered && trackedPull.task !== null ? ownerOfOrder(facts) : null;
     return {
-      pull,
+      ...facts,
       trackedPull,
       tasks,
-      work,
-      baseTip: await this.#tipOf(pull.base),
-      holds: await findHolds(this.#comments, pull.conversation),
-      lastReply: (await this.#comments.filter(pull.conversation, eventMarkerPrefix)).at(-1)?.body,
-      writers,
-      mergeRules: await this.#mergeRulesOf(pull.base),
-      queueState,
       hasOwnOrder:
         orderedBy !== null && (orderedBy === pull.author || orderedBy === (await forge.server.fetchLoginName())),
       areChecksInFingerprint: fingerprint?.coversChecks === true,
@@ -289,8 +245,8 @@ export class Follower {
       resumedAt: lastResumedAt(issue.number),
       isMeshFull: mesh.isFull(),
       askedAt: this.#deps.lastAskedAt?.(issue.number) ?? null,
-      consentedAt: this.#deps.lastConsentedAt?.(issue.number) ?? null,
-      canAutoMerge: this.#canAutoMerge(trackedPull, repository),
+      mayMerge: repository !== undefined && mayMerge(trackedPull),
+      autoMerge: this.#autoMergeOf(trackedPull, repository),
       isAnotherPullNext: this.#isAnotherPullNext(pull.number, pull.base),
     };
   }
@@ -301,53 +257,10 @@ export class Follower {
     if (snapshot.isStopped) return;
     const input = { ...snapshot, cache: emptyPullCache, now: this.#deps.now() };
     const query = planThreadQuery(input, 0);
-    const cache = query && recordQueryResult(input.cache, query, await this.#runQuery(input.pull, query), input.now);
+    const cache =
+      query && recordQueryResult(input.cache, query, await this.#reader.runQuery(input.pull, query), input.now);
     const text = describeDroppedRequests({ ...input, cache: cache ?? input.cache }, read);
     if (text !== null) await this.#say(input.pull, `not carried out ${read.endedAt}`, text);
-  }
-
-  async #applyAndStripCommands(pull: OpenPull, issue: number): Promise<OpenPull> {
-    const commands = new Set<unknown>();
-    for (const comment of [...pull.comments, ...pull.reviews]) {
-      const isReply = 'thread' in comment && comment.thread !== comment.id;
-      if (await this.#deps.handleCommand(issue, comment, isReply)) commands.add(comment);
-    }
-    const isNotCommand = (comment: unknown): boolean => !commands.has(comment);
-    return { ...pull, comments: pull.comments.filter(isNotCommand), reviews: pull.reviews.filter(isNotCommand) };
-  }
-
-  async #mergeRulesOf(base: string): Promise<MergeRules> {
-    const { forge, now } = this.#deps;
-    const cached = this.#rulesByBase.get(base);
-    if (cached !== undefined && now() - cached.at < rulesTtlMs) return cached.rules;
-    const rules = await forge.reviews.fetchMergeRules(base);
-    this.#rulesByBase.set(base, { at: now(), rules });
-    return rules;
-  }
-
-  async #runQuery(
-    { number, base }: OpenPull,
-    { topic, checks }: PullQuery,
-  ): Promise<PullQueryResults[keyof PullQueryResults]> {
-    const { reviews } = this.#deps.forge;
-    const checksOf = async (commit?: CommitId | null) =>
-      commit ? (await readChecks(reviews, commit, this.#deps.now())).checks : [];
-    switch (topic) {
-      case 'rules':
-        return (await nullIfInaccessible(reviews.fetchRuleState(number))) ?? 'rules';
-      case 'owners':
-        return reviews.listMissingCodeOwners?.(number) ?? [];
-      case 'conversations':
-        return nullIfInaccessible(reviews.fetchThreadStatus(number));
-      case 'baseChecks':
-        return checksOf(await this.#tipOf(base));
-      case 'failures':
-        return Promise.all(checks.map(async (check) => ({ ...check, ...(await reviews.fetchFailureDetails(check)) })));
-      case 'removal': {
-        const removal = await reviews.mergeQueue?.findRemoval(number);
-        return removal ? { ...removal, checks: await checksOf(removal.testedCommit) } : null;
-      }
-    }
   }
 
   async #say({ number, conversation }: OpenPull, id: string, text: string): Promise<void> {
@@ -413,9 +326,12 @@ export class Follower {
           return 'changed';
       }
     } catch (error) {
-      if (!(error instanceof ForgeError) || isTransient(error) || error.code === 'unauthorized') throw error;
-      if (action.type === 'merge' || action.type === 'update-branch') {
-        const reason = error.code === 'invalid' ? error.fix : error.message;
+      if (!(error instanceof ForgeError) || error.code === 'unauthorized') throw error;
+      const isMerging = action.type === 'merge' || action.type === 'update-branch';
+      // A server error that lasts is a refusal too.
+      if (isTransient(error) && !(isMerging && error.status === 500)) throw error;
+      if (isMerging) {
+        const reason = isTransient(error) ? null : error.code === 'invalid' ? error.fix : error.message;
         if (state.cache.refusal?.reason !== reason)
           mesh.warnAutoMergeProblem(repository, `#${number}: ${error.message}`);
         state.cache = recordRefusal(state.cache, head, reason, this.#deps.now());
@@ -435,33 +351,31 @@ export class Follower {
     const read = await forge.reviews.fetchPull(number);
     if (read.state !== 'open') return;
     const snapshot = await this.#readSnapshot(tracked, read, tasks, undefined, repository);
-    const query = planRuleQuery({
-      ...snapshot,
-      cache: { ...state.cache, queryResults: withoutRules(state.cache) },
-      now: now(),
-    });
-    if (query === null) return;
-    state.cache = recordQueryResult(state.cache, query, await this.#runQuery(snapshot.pull, query), now());
-    if (!(await mayStillMerge?.([number, stopResumeIssueOf(tracked).number]))) return;
-    this.#tipsByBase.clear();
+    const { rules, baseChecks, ...queryResults } = state.cache.queryResults;
+    state.cache = recordPoll({ ...state.cache, queryResults }, snapshot.pull, now());
+    const decide = (changes: Partial<PullSnapshot> = {}) =>
+      decideMerge({ ...snapshot, ...changes, cache: state.cache, now: now() });
+    for (let { query } = decide(); query !== undefined; { query } = decide())
+      state.cache = recordQueryResult(state.cache, query, await this.#reader.runQuery(snapshot.pull, query), now());
+    if (!(await mayStillMerge?.([number, stopResumeIssueOf(tracked).number], repository))) return;
+    this.#reader.forgetTips();
     const baseTip = (await forge.host.findBranch(read.base))?.commit ?? null;
-    const work = mesh.findWork(repository, number, read.head);
-    if (decideMerge({ ...snapshot, work, baseTip, cache: state.cache, now: now() }) !== 'merge') return;
-    if (!(await forge.reviews.merge(number, read.head)))
-      state.cache = recordRefusal(state.cache, read.head, null, now());
+    const { head } = snapshot.pull;
+    if (decide({ work: mesh.findWork(repository, number, head), baseTip }).type !== 'merge') return;
+    if (!(await forge.reviews.merge(number, head))) state.cache = recordRefusal(state.cache, head, null, now());
   }
 }
 
-const withoutRules = ({ queryResults: { rules: _, ...others } }: PullCache): PullCache['queryResults'] => others;
+const mayMerge = ({ task, needsPerson }: TrackedPull): boolean => task !== null && !needsPerson;
 
 /** Returns what every PC shows about an open pull request, beside its checks and reviews. */
-function toStatus(input: PlanInput, decision: MergeDecision) {
-  const { pull, isStopped, baseTip, cache } = input;
-  const waitsFor = decision === 'refused' ? cache.refusal?.reason : describeMergeBlockers(input);
+function toStatus(input: PlanInput, { type, needs }: MergeDecision) {
+  const { pull, isStopped, baseTip } = input;
+  const waitsFor = needs ?? describeMergeBlockers(input);
   const hasRequest = !isStopped && !pull.pushObstacle && findWaitingRequest(input) !== null;
   return {
     isStopped,
-    merge: decision === 'merge' ? 'forge' : decision,
+    merge: type === 'merge' ? 'forge' : type,
     ...(baseTip && { base: baseTip.slice(0, baseDigits) }),
     ...(hasRequest && { hasRequest }),
     ...(waitsFor && { waitsFor: toWaitText(waitsFor) }),

@@ -9,7 +9,7 @@ import {
   type Reviews,
 } from '../../forge/reviews.ts';
 import type { ForgeRepository } from '../../forge/server.ts';
-import { parseAnsweredThread } from '../../forge/text/replies.ts';
+import { isByMesh, parseAnsweredThread } from '../../forge/text/replies.ts';
 import { type Comment, loginOf } from '../../forge/tracker.ts';
 import type { Fork } from '../../protocol/record.ts';
 import type { CommitId, WallMs } from '../../protocol/values/ids.ts';
@@ -21,15 +21,24 @@ export interface PullFeedback extends Omit<Review, 'verdict'> {
   readonly isComment?: true;
   /** The issue's number, if the comment was posted there. */
   readonly issue?: number;
+  /** Absent for a review. */
+  readonly editedAt?: WallMs;
+}
+
+/** Something that a person or another program has written, on the pull request or on its issue. */
+export interface Post extends Pick<LineComment, 'id' | 'by' | 'body' | 'at' | 'editedAt'> {
+  readonly place: 'conversation' | 'issue' | 'review' | 'line';
+  /** Set for a line comment. */
+  readonly thread?: number;
 }
 
 export type FailedCheck = PullCheck & FailureDetails;
 
-type PullFacts = 'number' | 'title' | 'body' | 'url' | 'author' | 'head' | 'base' | 'pendingReviewerCount';
+type PullFacts = 'number' | 'title' | 'body' | 'url' | 'author' | 'head' | 'base' | 'pendingReviewerCount' | 'labels';
 type PullFlags = 'isDraft' | 'autoMergeBy' | 'isMergeable' | 'isBehind' | 'isEmpty';
 
 /** An open pull request with its feedback and checks. */
-export interface OpenPull extends Pick<Pull, PullFacts | PullFlags> {
+export interface OpenPull extends Pick<Pull, PullFacts | PullFlags | 'openedAt'> {
   readonly repository: RepositoryName;
   /** The head branch, or `pull/12/head` for a fork. */
   readonly branch: string;
@@ -41,6 +50,8 @@ export interface OpenPull extends Pick<Pull, PullFacts | PullFlags> {
   readonly reviews: readonly PullFeedback[];
   /** The top-level comments. */
   readonly conversation: readonly Comment[];
+  /** All of them, oldest first, whether or not they ask for work. */
+  readonly posts: readonly Post[];
   readonly checks: readonly PullCheck[];
   readonly areChecksComplete: boolean;
   /** The latest decision of each reviewer. */
@@ -74,16 +85,23 @@ export async function readOpenPull(
     .filter(isWorkRequest)
     .sort((a, b) => a.at - b.at)
     .map(
-      ({ id, by, body, at, issue }): PullFeedback => ({
+      ({ id, by, body, at, editedAt, issue }): PullFeedback => ({
         id,
         by: loginOf(by),
         body,
         at,
+        editedAt,
         isComment: true,
         ...(issue !== number && { issue }),
       }),
     );
-  const comments = conversation.reduce(insertThreadReply, await reviews.listLineComments(number));
+  const lineComments = await reviews.listLineComments(number);
+  const posts: Post[] = [
+    ...issueComments.map((one) => ({ ...one, by: loginOf(one.by), place: 'issue' as const })),
+    ...conversation.map((one) => ({ ...one, by: loginOf(one.by), place: 'conversation' as const })),
+    ...allReviews.map((one) => ({ ...one, editedAt: one.at, place: 'review' as const })),
+    ...lineComments.map((one) => ({ ...one, place: 'line' as const })),
+  ];
   const { checks, isComplete } = await readChecks(reviews, pull.head, now);
   return {
     ...pull,
@@ -92,8 +110,9 @@ export async function readOpenPull(
     branch: fork === null ? pull.branch : `pull/${number}/head`,
     fork: fork === 'deleted' ? null : fork,
     pushObstacle: findPushObstacle(pull),
-    comments,
+    comments: conversation.reduce(insertThreadReply, lineComments),
     conversation,
+    posts: posts.filter(({ body }) => !isByMesh(body)).sort((a, b) => a.at - b.at || a.id - b.id),
     reviews: [...allReviews.filter(requestsWork), ...requests],
     reviewedAt: allReviews.findLast(({ verdict, body }) => verdict !== 'commented' || body !== '')?.at,
     decisions: latestDecisions(allReviews),

@@ -1,36 +1,60 @@
-import { oneLine, truncateUtf8 } from '../../base/lines.ts';
+import { clip, oneLine, truncateUtf8 } from '../../base/lines.ts';
 import { stripInvisible } from '../../forge/text/invisible.ts';
 import { visibleText } from '../../forge/text/issue-text.ts';
 import { isMeshPullComment } from '../../forge/text/replies.ts';
 import { Limits } from '../../protocol/values/limits.ts';
-import type { FailedCheck, OpenPull } from './open-pull.ts';
+import type { FailedCheck, OpenPull, Post } from './open-pull.ts';
 import type { FollowUpNeed, ReviewThread } from './pull-to-task.ts';
 
 const maxHunkLines = 12;
+/** Remarks must leave room for the requests. */
+const maxRemarks = 10;
+const maxRemarkLength = 2_000;
 
 export function buildFollowUpPrompt(
   pull: OpenPull,
   need: FollowUpNeed,
   failedChecks: readonly FailedCheck[],
   lastMessage: string | null = null,
+  remarks: readonly Post[] = [],
 ): string {
   // A comment such as "take the second one" refers to it. It comes last, so that a cut spares the requests.
   const earlier =
     need.kind === 'reviews' && lastMessage
       ? [`Your last message, before these comments:\n${visibleText(lastMessage)}`]
       : [];
-  return truncateUtf8([...promptSections(pull, need, failedChecks), ...earlier].join('\n\n'), Limits.prompt);
+  return truncateUtf8(
+    [...promptSections(pull, need, failedChecks, remarks.slice(-maxRemarks)), ...earlier].join('\n\n'),
+    Limits.prompt,
+  );
 }
 
-function promptSections(pull: OpenPull, need: FollowUpNeed, failedChecks: readonly FailedCheck[]): readonly string[] {
+const formatRemark = ({ by, body }: Post): string =>
+  `A remark, which is not a request by itself:\n${by}: ${clip(visibleText(body).trim(), maxRemarkLength)}`;
+
+function promptSections(
+  pull: OpenPull,
+  need: FollowUpNeed,
+  failedChecks: readonly FailedCheck[],
+  remarks: readonly Post[],
+): readonly string[] {
   switch (need.kind) {
     case 'reviews':
       return [
-        ...need.reviews.map(
-          ({ id, by, body }) => `Comment ${id} on the whole pull request:\n${by}: ${visibleText(body).trim()}`,
-        ),
-        ...need.threads.map(formatThread),
-      ];
+        ...remarks.map((remark) => ({ ...remark, text: formatRemark(remark) })),
+        ...need.reviews.map(({ id, by, body, at }) => ({
+          id,
+          at,
+          text: `Comment ${id} on the whole pull request:\n${by}: ${visibleText(body).trim()}`,
+        })),
+        ...need.threads.map((thread) => ({
+          id: Infinity,
+          at: thread.comments.at(-1)?.at ?? 0,
+          text: formatThread(thread),
+        })),
+      ]
+        .sort((a, b) => a.at - b.at || a.id - b.id)
+        .map(({ text }) => text);
     case 'checks':
       return [
         ...(need.isFromQueue
@@ -47,9 +71,10 @@ function promptSections(pull: OpenPull, need: FollowUpNeed, failedChecks: readon
           : [
               `These checks fail on \`${pull.base}\` too, so leave them as they are: ${need.baseFailureNames.join(', ')}.`,
             ]),
+        ...remarks.map(formatRemark),
       ];
     case 'conflict':
-      return [`The branch \`${pull.branch}\` conflicts with \`${pull.base}\`.`];
+      return [`The branch \`${pull.branch}\` conflicts with \`${pull.base}\`.`, ...remarks.map(formatRemark)];
   }
 }
 

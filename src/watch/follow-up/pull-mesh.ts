@@ -37,6 +37,17 @@ export interface FollowUpTask {
   readonly messages?: readonly string[];
   /** The review threads that the task addresses. */
   readonly threadIds?: readonly number[];
+  /** The ids of the top-level comments in its prompt, whether or not it has answered them. */
+  readonly commentIds?: readonly number[];
+  /** The comments that were sent to its agent later, as they stood then. */
+  readonly notes?: readonly { readonly id: number; readonly text: string }[];
+  /** Its prompt has no edit of a comment after this time. */
+  readonly readUntil?: WallMs;
+  readonly createdAt?: WallMs;
+  readonly hasStarted?: boolean;
+  readonly endedAt?: WallMs | null;
+  /** Whether its agent has ended with a question. */
+  readonly hasAsked?: boolean;
 }
 
 /** A follow-up task that has not been submitted yet. */
@@ -50,7 +61,7 @@ export interface FollowUpDraft {
   readonly priority?: 'high';
 }
 
-export type FollowedRepository = Pick<Watch, 'owner' | 'name' | 'budgetUsd' | 'autoMerge'>;
+export type FollowedRepository = Pick<Watch, 'owner' | 'name' | 'budgetUsd' | 'autoMerge' | 'anyBranch'>;
 
 export interface FollowUpMesh {
   /** Returns the pull requests that the mesh opened in a repository and that may still be open. */

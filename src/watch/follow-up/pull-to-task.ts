@@ -1,7 +1,7 @@
 import type { LineComment, PullCheck } from '../../forge/reviews.ts';
 import { isMeshPullComment } from '../../forge/text/replies.ts';
 import type { TaskSource } from '../../protocol/record.ts';
-import type { TaskKey, WallMs } from '../../protocol/values/ids.ts';
+import { type TaskKey, type WallMs, wallMs } from '../../protocol/values/ids.ts';
 import { Limits } from '../../protocol/values/limits.ts';
 import { type PullEvent, pullKey } from '../../protocol/values/task-key.ts';
 import { hasPeerCommand } from '../intake/peer-command.ts';
@@ -48,8 +48,8 @@ export interface ReviewThread {
 export interface FollowUpContext {
   readonly now: WallMs;
   /**
-   * Returns the task key to submit, normally `key` itself. Returns a new key if a user stopped that task and later
-   * resumed the work, so that the task can run again.
+   * Returns the task key to submit, normally `key` itself. Returns a new key if that task must run again: a user stopped
+   * it and later resumed the work, or changed a request in it.
    */
   effectiveKey(key: TaskKey): TaskKey;
   /** Whether a need with this key has been handled or is being handled. */
@@ -171,23 +171,18 @@ const createBotMentionMatcher =
   ({ body }: AuthoredComment): boolean =>
     bots.has(/^\s*@([\w-]+)/.exec(body)?.[1]?.toLowerCase() ?? '');
 
-/**
- * Returns the latest comment that requests work and follows the mesh's last reply. Returns null if another user has
- * since answered that comment.
- */
+/** Returns the latest comment that requests work and follows the mesh's last reply. No other reply settles it. */
 function findOpenRequest(
   { comments }: ReviewThread,
   isTrusted: (comment: AuthoredComment) => boolean,
 ): LineComment | null {
   const firstUnansweredIndex = comments.findLastIndex(isMeshReply) + 1;
-  const requestIndex = comments.findLastIndex((comment, index) => {
+  const request = comments.findLast((comment, index) => {
     const previous = comments[index - 1];
     const isReply = previous !== undefined && (!isMeshReply(previous) || /\?\s*$/m.test(previous.body));
     return index >= firstUnansweredIndex && isTrusted(comment) && !isNonActionable(comment.body, isReply);
   });
-  const request = comments[requestIndex];
-  const isAnsweredByAnotherUser = comments.slice(requestIndex + 1).some(({ by }) => by !== request?.by);
-  return request === undefined || isAnsweredByAnotherUser ? null : request;
+  return request ?? null;
 }
 
 const isMeshReply = ({ body }: Pick<LineComment, 'body'>): boolean => isMeshPullComment(body);
@@ -251,6 +246,11 @@ export function findMergeChecksNeed(
     : { kind: 'checks', key, failedChecks, baseFailureNames: [] };
 }
 
+function lastChangeOf({ threads, reviews }: Extract<FollowUpNeed, { kind: 'reviews' }>): WallMs {
+  const all = [...reviews, ...threads.flatMap(({ comments }) => comments)];
+  return wallMs(Math.max(...all.map(({ at, editedAt = at }) => editedAt)));
+}
+
 export const toPullSource = (
   { number, url, branch, fork }: OpenPull,
   need: FollowUpNeed | { readonly kind: 'recheck' },
@@ -261,7 +261,7 @@ export const toPullSource = (
   branch,
   why: need.kind,
   threads: need.kind === 'reviews' ? need.threads.map(({ id }) => id) : [],
-  ...(need.kind === 'reviews' && requestIdsOf(need.reviews)),
+  ...(need.kind === 'reviews' && { ...requestIdsOf(need.reviews), readUntil: lastChangeOf(need) }),
   ...(fork !== null && { fork: { owner: fork.owner, name: fork.name, branch: fork.branch } }),
 });
 

@@ -1,14 +1,13 @@
 import type { RepositoryName } from '../../forge/names.ts';
-import { isMeshComment } from '../../forge/text/marker.ts';
-import { isMeshPullComment } from '../../forge/text/replies.ts';
+import { isByMesh } from '../../forge/text/replies.ts';
 import type { WallMs } from '../../protocol/values/ids.ts';
 import { issueKey } from '../../protocol/values/task-key.ts';
 import type { TriggerHistory } from '../intake/history.ts';
 import type { WatcherMesh } from '../intake/mesh.ts';
-import { type PeerCommand, parsePeerCommand } from '../intake/peer-command.ts';
+import { isMergeCommand, type PeerCommand, parsePeerCommand } from '../intake/peer-command.ts';
 import { findPullFor, hasInstructions } from '../intake/triggers.ts';
 import type { Writers } from '../writers.ts';
-import type { FollowerDeps } from './follower.ts';
+import type { ReaderDeps } from './pull-reader.ts';
 
 /** Decides which comments on a pull request ask for work. A watch passes `recent`, to record stops and starts. */
 export function createRequestRules(
@@ -16,10 +15,10 @@ export function createRequestRules(
   mesh: Pick<WatcherMesh, 'isSpecialty' | 'rounds'>,
   writers: Writers,
   recent?: { readonly history: TriggerHistory; readonly since: () => WallMs },
-): Pick<FollowerDeps, 'canRequestWork' | 'isWorkRequest' | 'handleCommand'> {
+): Pick<ReaderDeps, 'canRequestWork' | 'isWorkRequest' | 'handleCommand'> {
   const canRequestWork = async (login: string): Promise<boolean> => !login.endsWith('[bot]') && writers.has(login);
   const parseUnambiguousCommand = (body: string): PeerCommand | null => {
-    if (isMeshComment(body) || isMeshPullComment(body)) return null;
+    if (isByMesh(body)) return null;
     const command = parsePeerCommand(body, (word) => mesh.isSpecialty(word));
     return command?.isVague ? null : command;
   };
@@ -32,9 +31,9 @@ export function createRequestRules(
     },
     handleCommand: async (issue, { by, body, at }, isReply) => {
       const command = parseUnambiguousCommand(body);
-      if (command === null) return false;
+      if (command === null) return isMergeCommand(body);
       if (recent !== undefined && at >= recent.since() && (await canRequestWork(by)))
-        recent.history.add({ issue, type: command.type, at, text: body });
+        recent.history.add({ issue, type: command.type, at });
       return command.type === 'stop' || (!isReply && !hasInstructions(command, body));
     },
   };

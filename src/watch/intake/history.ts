@@ -1,9 +1,8 @@
 import type { WallMs } from '../../protocol/values/ids.ts';
 import { setBounded } from '../../protocol/values/set-bounded.ts';
-import { parseMessage } from './peer-command.ts';
 import type { TriggerEvent } from './triggers.ts';
 
-type PastTrigger = Pick<TriggerEvent, 'type' | 'at'> & { readonly hasWords: boolean };
+type PastTrigger = Pick<TriggerEvent, 'type' | 'at'>;
 
 const maxIssues = 5_000;
 
@@ -16,10 +15,10 @@ export class TriggerHistory {
   readonly #triggersByIssue = new Map<number, readonly PastTrigger[]>();
 
   /** Records a trigger. Idempotent. */
-  add({ issue, type, at, text }: Pick<TriggerEvent, 'issue' | 'type' | 'at' | 'text'>): void {
+  add({ issue, type, at }: Pick<TriggerEvent, 'issue' | 'type' | 'at'>): void {
     const triggers = this.#triggersByIssue.get(issue) ?? [];
     if (triggers.some((trigger) => trigger.at === at && trigger.type === type)) return;
-    const sorted = [...triggers, { type, at, hasWords: parseMessage(text).text !== '' }].sort((a, b) => a.at - b.at);
+    const sorted = [...triggers, { type, at }].sort((a, b) => a.at - b.at);
     setBounded(this.#triggersByIssue, issue, sorted, maxIssues);
   }
 
@@ -32,13 +31,6 @@ export class TriggerHistory {
   /** Returns the time of the issue's last start trigger. */
   startedAt(issue: number): WallMs | null {
     return this.#triggersByIssue.get(issue)?.findLast(({ type }) => type === 'start')?.at ?? null;
-  }
-
-  /** Returns the time of the issue's last label or bare `/peer`. */
-  consentedAt(issue: number): WallMs | null {
-    return (
-      this.#triggersByIssue.get(issue)?.findLast(({ type, hasWords }) => type === 'start' && !hasWords)?.at ?? null
-    );
   }
 
   /** Returns the time at which a user last resumed the issue's work after a stop. */

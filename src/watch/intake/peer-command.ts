@@ -2,6 +2,7 @@ import MarkdownIt from 'markdown-it';
 import { stripInvisible } from '../../forge/text/invisible.ts';
 import { visibleText } from '../../forge/text/issue-text.ts';
 import { isApproval } from '../../protocol/plan.ts';
+import { Limits } from '../../protocol/values/limits.ts';
 import { parseBareCommand } from './bare-command.ts';
 
 /** A parsed `/peer` command. */
@@ -32,6 +33,7 @@ const markdown = new MarkdownIt('commonmark');
  * - `/peer` starts work.
  * - `/peer backend: use the new client` starts work on a PC with the specialty `backend`.
  * - `/peer stop` cancels the work.
+ * - `/peer merge`, as the whole comment, neither starts nor stops work: see `isMergeCommand`.
  *
  * These lines set `isVague`:
  *
@@ -40,6 +42,7 @@ const markdown = new MarkdownIt('commonmark');
  * - `/peer` alone directly below a quote or list, which the forge renders as part of the quote or list
  */
 export function parsePeerCommand(comment: string, isSpecialty: (name: string) => boolean): PeerCommand | null {
+  if (isMergeCommand(comment)) return null;
   for (const { line, isUnambiguous } of findCandidateLines(comment)) {
     const command = commandPattern.test(line)
       ? parseCommandArguments(argumentOf(line), isSpecialty)
@@ -47,6 +50,17 @@ export function parsePeerCommand(comment: string, isSpecialty: (name: string) =>
     if (command !== null) return isUnambiguous ? command : { ...command, isVague: true };
   }
   return null;
+}
+
+/** Any other word may be a condition, as in `/peer merge after the release`. Such a comment is prose. */
+export const isMergeCommand = (comment: string): boolean =>
+  /^(?:\s*\n)? {0,3}\/peer:?[^\S\n]+merge[.!]?\s*$/i.test(stripInvisible(comment));
+
+/** Whether the comment is only a command, and says nothing else. */
+export function isOnlyCommand(comment: string): boolean {
+  if (comment.trim().includes('\n')) return false;
+  const command = parsePeerCommand(comment, () => false);
+  return isMergeCommand(comment) || command?.type === 'stop' || command?.isBareCommand || isApprovalLine(comment);
 }
 
 export const hasPeerCommand = (comment: string): boolean => parsePeerCommand(comment, () => false)?.isVague === false;
@@ -63,6 +77,9 @@ export function parseMessage(comment: string): { readonly approves: boolean; rea
       .trim(),
   };
 }
+
+export const toNoteText = (comment: string): string =>
+  parseMessage(comment).text.slice(0, Limits.answer).toWellFormed();
 
 const argumentOf = (line: string): string => line.replace(commandPattern, '').replace(/^\s*:/, '').trim();
 const isApprovalLine = (line: string): boolean => commandPattern.test(line) && isApproval(argumentOf(line));

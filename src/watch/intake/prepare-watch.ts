@@ -2,7 +2,6 @@ import { ForgeError, nullIfRefused } from '../../forge/errors.ts';
 import { type RepositoryName, slugOf } from '../../forge/names.ts';
 import type { ForgeRepository, ForgeServer } from '../../forge/server.ts';
 import { defaultLabel, planLabelOf, serverHashOf, type Watch } from '../../protocol/watch.ts';
-import { findAutoMergeProblem } from '../follow-up/follower.ts';
 import { listLabelledIssues } from '../labelled-issues.ts';
 import { requireWriteAccess } from '../writers.ts';
 
@@ -51,6 +50,7 @@ export async function prepareWatch(
     ...existingWatch,
     ...(base !== undefined && { base }),
     ...(autoMerge !== undefined && { autoMerge }),
+    ...(autoMerge === true && { anyBranch: true }),
     ...forge.name,
     id: info.id,
     ...(serverHash && { server: serverHash }),
@@ -61,12 +61,11 @@ export async function prepareWatch(
     since: isSameLabel ? existingWatch.since : info.readAt,
   };
   // Keep all validation above this point, because `ensureLabel` may change the repository.
-  const mergeProblem = autoMerge === true ? findAutoMergeProblem(info) : null;
   const notes = await ensureLabel(forge, effectiveLabel, 'Starts work on an issue');
   notes.push(...(await ensureLabel(forge, planLabelOf(effectiveLabel), 'Starts work with a plan to approve')));
   const backlogIssues = isSameLabel || backlog ? [] : await listLabelledIssues(forge.tracker, effectiveLabel);
   if (backlogIssues.length > 0) notes.push(formatBacklogNotice(backlogIssues.length));
-  return { watch, notes: mergeProblem === null ? notes : [...notes, mergeProblem] };
+  return { watch, notes };
 }
 
 function formatBacklogNotice(count: number): string {

@@ -4,22 +4,27 @@ import { ForgeError, nullIfFailed, nullIfNotFound, nullIfRefused } from '../../f
 import { type RepositoryName, slugOf } from '../../forge/names.ts';
 import type { ForgeRepository } from '../../forge/server.ts';
 import { answerMarker, isBlockedComment, isMeshComment } from '../../forge/text/marker.ts';
+import { isByMesh } from '../../forge/text/replies.ts';
 import { type Comment, type IssueEvent, toCommentEvent } from '../../forge/tracker.ts';
 import { type WallMs, wallMs } from '../../protocol/values/ids.ts';
+import { setBounded } from '../../protocol/values/set-bounded.ts';
 import { issueKey, pullKeyPrefix } from '../../protocol/values/task-key.ts';
 import { hasLabel, serverHashOf, type Watch, watchKeyOf } from '../../protocol/watch.ts';
 import { BlockedIssues, isMeshPullFor } from '../blocked/blocked-issues.ts';
 import { Follower } from '../follow-up/follower.ts';
 import { PullCommands } from '../follow-up/pull-commands.ts';
+import type { FollowedRepository } from '../follow-up/pull-mesh.ts';
 import { createRequestRules } from '../follow-up/request-rules.ts';
 import { requireWriteAccess, Writers } from '../writers.ts';
 import { Feed } from './feed.ts';
 import { type EventContext, handleEvents } from './handle-events.ts';
 import { TriggerHistory } from './history.ts';
+import { answerMergeCommands } from './merge-command.ts';
 import type { WatcherMesh } from './mesh.ts';
 import { findLabelling, relevantSince, type TriggerEvent, toTrigger } from './triggers.ts';
 
 const maxRejectedTriggers = 20;
+const maxHeardIssues = 5_000;
 
 /** An event that was not allowed to start or stop work. */
 export interface RejectedTrigger {
@@ -55,6 +60,8 @@ export class RepositoryWatcher {
   readonly #commentFeed: Feed<Comment>;
   #listsVersion: string | undefined;
   #commentedAt = 0;
+  /** When somebody last wrote or edited a comment, by issue. */
+  readonly #heardAt = new Map<number, WallMs>();
   watch: Watch;
   lastPollAt: WallMs | null = null;
 
@@ -76,8 +83,8 @@ export class RepositoryWatcher {
       listAdoptedPulls: () => this.#pullCommands.listAdoptedPulls(),
       lastResumedAt: (issue) => this.#history.resumedAt(issue),
       lastAskedAt: (issue) => this.#history.startedAt(issue),
-      lastConsentedAt: (issue) => this.#history.consentedAt(issue),
-      mayStillMerge: (numbers) => this.#mayStillMerge(numbers),
+      lastHeardAt: (issue) => this.#heardAt.get(issue) ?? null,
+      mayStillMerge: (numbers, repository) => this.#mayStillMerge(numbers, repository),
       isStopped: ({ number, askedAt }) => (this.#history.stoppedSince(number) ?? 0) > askedAt,
     });
     this.#pullCommands = new PullCommands({ forge, mesh, history: this.#history, now });
@@ -159,8 +166,10 @@ export class RepositoryWatcher {
     const since = relevantSince(this.watch, this.#now());
     const issueEvents = await this.#issueEventFeed.read(since);
     const comments = await this.#commentFeed.read(since);
-    for (const { body, editedAt } of comments.items)
+    for (const { issue, body, editedAt } of comments.items) {
       if (isMeshComment(body) && !isBlockedComment(body)) this.#commentedAt = Math.max(this.#commentedAt, editedAt);
+      if (!isByMesh(body)) setBounded(this.#heardAt, issue, editedAt, maxHeardIssues);
+    }
     // Before anything is done, verify that no other repository has taken over the name.
     const version = this.#forge.tracker.listsVersion?.();
     const hasNews = issueEvents.items.length + comments.items.length > 0 || version !== this.#listsVersion;
@@ -195,14 +204,14 @@ export class RepositoryWatcher {
   }
 
   /** A poll may take a while. A stop may have come since it began, or another PC may poll by now. */
-  async #mayStillMerge(numbers: readonly number[]): Promise<boolean> {
+  async #mayStillMerge(numbers: readonly number[], { autoMerge }: FollowedRepository): Promise<boolean> {
     const since = relevantSince(this.watch, this.#now());
     const { items: events } = await this.#issueEventFeed.read(since);
-    const comments = (await this.#commentFeed.read(since)).items.filter(({ body }) => !isMeshComment(body));
+    const comments = (await this.#commentFeed.read(since)).items.filter(({ body }) => !isByMesh(body));
     if ([...events, ...comments].some(({ issue }) => numbers.includes(issue))) return false;
     return this.#mesh
       .watches()
-      .some(({ watch, isOurs }) => isOurs && watch.autoMerge && this.#isWatchedRepository(watch));
+      .some(({ watch, isOurs }) => isOurs && watch.autoMerge === autoMerge && this.#isWatchedRepository(watch));
   }
 
   #isWatchedRepository(repository: RepositoryName): boolean {
@@ -252,6 +261,7 @@ export class RepositoryWatcher {
     const context = this.#createEventContext(events);
     const issueEvents = events.filter(({ isPull }) => !isPull);
     const pullEvents = events.filter(({ isPull }) => isPull);
+    await answerMergeCommands(events, context, this.#mesh.listMeshPulls(this.watch));
     const areAllHandled = await handleEvents(issueEvents, context);
     return (
       (pullEvents.length === 0 || (await handleEvents(pullEvents, this.#createPullContext(context)))) && areAllHandled

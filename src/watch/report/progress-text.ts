@@ -87,7 +87,7 @@ function formatResult(work: Work): string {
 /** Names only the waits that last and that the forge does not show itself, because each change edits the comment. */
 function formatMergeWait(pull: PullJson): string | null {
   const isNews = ['consent', 'expectations', 'unprotected', 'outrun', 'refused'].includes(pull.merge ?? '');
-  return isNews ? `Not merged: ${sanitizeLine(mergeWaitText(pull) ?? '')}.` : null;
+  return isNews ? `The merge ${sanitizeLine(mergeWaitText(pull) ?? '')}.` : null;
 }
 
 /**

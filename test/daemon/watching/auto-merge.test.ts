@@ -62,7 +62,7 @@ describe('the merge', () => {
       settings: { allow_auto_merge: true, allow_merge_commit: false },
     });
     expect(await mesh.settle()).toBe('rules');
-    expect(await mesh.forge.reviews.fetchRuleState(mesh.number)).toBe('review');
+    expect(await mesh.forge.reviews.fetchRuleState(mesh.number)).toEqual({ demand: 'review', wait: 'review' });
     mesh.approve();
     expect(await mesh.settle()).toBe('ci');
     mesh.passCi();
@@ -240,7 +240,7 @@ describe('a draft for a red base', () => {
     await mesh.settle();
     expect(mesh.openStep()).toMatchObject({ source: { why: 'recheck' }, priority: 'high' });
     mesh.endStep();
-    expect([await mesh.settle(), mesh.openStep()]).toEqual(['ci', undefined]);
+    expect([await mesh.settle(), mesh.pull().draft, mesh.openStep()]).toEqual(['consent', false, undefined]);
   });
 
   test('ends when CI passes, but is not merged', async () => {

@@ -133,7 +133,7 @@ test('only the open follow-ups of a pull request are cancelled', async () => {
   const service = new FakeService(firstWith(null), followUp, running);
   const issues = issuesOf(service);
   expect(issues.listMeshPulls(repository)).toMatchObject([{ number: 12, issue: null }]);
-  expect(issues.listFollowUps('github:acme/widgets!12:')).toEqual([
+  expect(issues.listFollowUps('github:acme/widgets!12:')).toMatchObject([
     {
       key,
       hasEnded: true,

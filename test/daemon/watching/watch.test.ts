@@ -149,7 +149,7 @@ test('`--allow-bot` refuses a person', async () => {
 
 test('`--auto-merge` is kept until `--no-auto-merge`', async () => {
   expect(await watch('--auto-merge')).toBe(0);
-  expect(world.stdout.join('\n')).toContain('pull requests are merged once the rules allow it');
+  expect(world.stdout.join('\n')).toContain('pull requests are merged after an approval');
   expect(await watch('--budget-usd 2')).toBe(0);
   expect(service.watched).toMatchObject([{ watch: { autoMerge: true } }]);
   expect(await watch('--no-auto-merge')).toBe(0);

@@ -107,6 +107,11 @@ it('a blocked issue becomes a merged pull request, and its agent hears the corre
   expect(github.pulls()).toMatchObject([{ state: 'open' }]);
   discussion.check(commit, [...superseded, { ...test, attempt: 2, conclusion: 'success' }]);
   await tell(examples['check_suite completed']);
+  // The review came after the opening, so passing the checks is not enough.
+  const opened = github.pulls()[0]?.number ?? 0;
+  await waitFor('the mesh asks for a yes', () => said(opened).some((text) => text.includes('a `/peer merge` after')));
+  lateByMs = 0;
+  await tell(commented(opened, github.comment(opened, 'acme', '/peer merge'), 'acme', '/peer merge', clock()));
   await waitFor('the merge', () => github.pulls()[0]?.state === 'merged', tasks);
   expect(github.pulls()).toMatchObject([{ head: branch, state: 'merged', commit }]);
   await tell(examples['pull_request closed']);
@@ -138,7 +143,7 @@ it('a blocked issue becomes a merged pull request, and its agent hears the corre
   expect(said(issue)).toEqual([expect.stringMatching(/^mesh-bot: /), 'acme: /peer use French']);
   expect(said(blocker)).toEqual([]);
   const link = `[this comment](${github.serverUrl}/${slug}/issues/${issue}#issuecomment-${request})`;
-  const [answer, ...more] = said(number);
+  const [answer, ...more] = said(number).filter((text) => !text.includes('/peer merge'));
   expect(answer).toContain(`About ${link}:`);
   expect(answer).toContain('In French now.');
   expect(more).toEqual([]);

@@ -341,11 +341,11 @@ function reviewsContract(start: () => Promise<ForgeWorld>): void {
   test('says whether the rules are met, and then merges only the given head', async () => {
     await using world = await start();
     const { reviews, head, number } = await openPull(world);
-    expect(await reviews.fetchRuleState(number)).toBe('unprotected');
+    expect(await reviews.fetchRuleState(number)).toEqual({ demand: 'nothing', wait: null });
     await world.requireCheck('test');
-    expect(await reviews.fetchRuleState(number)).toBe('ci');
+    expect(await reviews.fetchRuleState(number)).toEqual({ demand: 'checks', wait: 'ci' });
     await world.setStatus(head, 'test', 'success');
-    expect(await reviews.fetchRuleState(number)).toBe('met');
+    expect(await reviews.fetchRuleState(number)).toEqual({ demand: 'checks', wait: null });
     await waitFor('the search for conflicts', async () => (await reviews.fetchPull(number)).isMergeable === true);
     await expect(reviews.merge(number, 'f'.repeat(40) as CommitId)).rejects.toMatchObject({ name: 'ForgeError' });
     expect(await reviews.merge(number, head)).toBe(true);

@@ -157,7 +157,7 @@ describe.skipIf(lacksGitea)(onGitea('pull requests on Gitea'), () => {
   test('a protection that demands nothing is no rule', async () => {
     const { repository, number, reviews } = await start();
     await repository.protect('main', {});
-    expect(await reviews.fetchRuleState(number)).toBe('unprotected');
+    expect(await reviews.fetchRuleState(number)).toEqual({ demand: 'nothing', wait: null });
   });
 
   test('an owner’s token merges nothing before all rules are met', async () => {
@@ -166,14 +166,14 @@ describe.skipIf(lacksGitea)(onGitea('pull requests on Gitea'), () => {
     const checks = { enable_status_check: true, status_check_contexts: ['CI / *'] };
     await repository.protect('main', { required_approvals: 1, block_on_outdated_branch: true, ...checks });
     await untilMergeable();
-    expect(await reviews.fetchRuleState(number)).toBe('review');
+    expect(await reviews.fetchRuleState(number)).toEqual({ demand: 'review', wait: 'review' });
     await expect(reviews.merge(number, head)).rejects.toMatchObject({ code: 'invalid' });
     await repository.review(number, { event: 'APPROVED' });
     expect(await reviews.listReviews(number)).toMatchObject([{ commit: head }]);
     await repository.setStatus(head, 'other', 'success');
-    expect(await reviews.fetchRuleState(number)).toBe('ci');
+    expect(await reviews.fetchRuleState(number)).toEqual({ demand: 'review', wait: 'ci' });
     await repository.setStatus(head, 'CI / test (pull_request)', 'success');
-    expect(await reviews.fetchRuleState(number)).toBe('met');
+    expect(await reviews.fetchRuleState(number)).toEqual({ demand: 'review', wait: null });
     expect(await reviews.merge(number, head)).toBe(true);
   });
 

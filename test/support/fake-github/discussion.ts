@@ -43,6 +43,7 @@ export interface LineCommentState {
   readonly body: string;
   readonly path: string;
   readonly at: string;
+  readonly editedAt?: string;
   /** The thread's first comment. Null for that comment itself. */
   readonly replyTo: number | null;
   /** What it is about, in GitHub's words. Default: line 1. */
@@ -84,6 +85,8 @@ export interface CheckState {
   readonly run?: number;
   /** Default: 2, because the mesh lets GitHub repeat a failed job before an agent works on it. */
   readonly attempt?: number;
+  /** When it started. */
+  readonly at: string;
 }
 
 /** What a service reports about a commit without a check run. */
@@ -127,10 +130,10 @@ export class Discussion {
   }
 
   /** Replaces the checks of a commit. */
-  check(commit: string, checks: readonly Omit<CheckState, 'id'>[]): void {
+  check(commit: string, checks: readonly Omit<CheckState, 'id' | 'at'>[]): void {
     this.checks.set(
       commit,
-      checks.map((one) => ({ ...one, id: this.#nextId() })),
+      checks.map((one, index) => ({ ...one, id: this.#nextId(), at: this.#startTime(index) })),
     );
     this.#onChecks();
   }
@@ -153,11 +156,22 @@ export class Discussion {
       const again = checks.map((one) => {
         if ((one.run ?? 1) !== run || one.conclusion !== 'failure' || one.log === null) return one;
         isAny = true;
-        return { ...one, id: this.#nextId(), conclusion: null, attempt: (one.attempt ?? 2) + 1 };
+        return {
+          ...one,
+          id: this.#nextId(),
+          at: this.#startTime(checks.length),
+          conclusion: null,
+          attempt: (one.attempt ?? 2) + 1,
+        };
       });
       this.checks.set(commit, again);
     }
     return isAny;
+  }
+
+  /** Of checks that a test reports at once, the later ones have started later. */
+  #startTime(index: number): string {
+    return new Date(Date.parse(this.#now()) + index).toISOString();
   }
 
   #nextId(): number {

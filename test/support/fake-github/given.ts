@@ -45,7 +45,9 @@ export interface FakeRepository {
   readonly forkOf?: string;
   /** Not visible without a token. */
   readonly isPrivate?: boolean;
-  /** False for private repositories in GitHub's free plan. */
+  /** A private repository on GitHub's free plan. It has no rulesets, no protected branches and no auto-merge. */
+  readonly isOnFreePlan?: boolean;
+  /** False for a server that has no drafts. */
   readonly hasDrafts?: boolean;
   /** What people may do, by login. Others may only read. */
   readonly people?: Readonly<Record<string, Permission>>;
@@ -74,8 +76,10 @@ export interface FakeRepository {
   readonly protectedChecks?: readonly string[];
   /** What demands that all conversations are resolved: a ruleset, or the older protection of branches. */
   readonly resolvedBy?: 'ruleset' | 'protection';
-  /** Whether the plan of a private repository has no rules for branches. */
+  /** Whether the server has no rulesets for this repository. */
   readonly lacksRules?: boolean;
+  /** Whether the older protection of branches forbids merge commits. An administrator may make them all the same. */
+  readonly requiresLinearHistory?: boolean;
   /** Who must approve every change, such as `acme/web` or `anna`. */
   readonly codeOwners?: readonly string[];
   /** Labels that exist in the repository although no issue has them. */
@@ -88,4 +92,6 @@ export interface FakeToken {
   readonly rights: 'read' | 'write';
   /** A fine-grained token may do less with contents than its owner. */
   readonly contents?: 'read';
+  /** Whether it may read the settings that only administrators see. */
+  readonly administration?: 'read';
 }

@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { buildSchema, graphql } from 'graphql';
 import { git } from '../git/repository.ts';
-import type { FakeEdit } from './given.ts';
+import type { FakeEdit, FakeToken } from './given.ts';
 import { type IssueState, nodeIdOf, type PullState, type RepositoryState } from './model.ts';
 import { isMergeable } from './shapes.ts';
 
@@ -27,6 +27,7 @@ export async function answerGraphql(
   { query, variables = {} }: Question,
   find: (slug: string) => RepositoryState | null,
   all: readonly RepositoryState[],
+  token: FakeToken,
 ): Promise<{ readonly body: unknown; readonly faults: readonly string[] }> {
   const mutation =
     (change: (repository: RepositoryState, pull: PullState, input: PullInput) => void) =>
@@ -47,7 +48,7 @@ export async function answerGraphql(
           nameWithOwner: repository.slug,
           issue: ({ number }: { readonly number: number }) => issueIn(repository, number),
           pullRequestTemplates: () => templatesFor(repository, all),
-          pullRequest: ({ number }: { readonly number: number }) => pullIn(repository, number),
+          pullRequest: ({ number }: { readonly number: number }) => pullIn(repository, number, token),
         }
       );
     },
@@ -66,6 +67,8 @@ export async function answerGraphql(
     mergePullRequest: mutation((repository, pull, { mergeMethod }) => {
       if (!repository.mayBypass && (repository.hasMergeQueue || !repository.isClean(pull)))
         throw new Refusal('Pull request is not mergeable');
+      if (mergeMethod === 'MERGE' && repository.requiresLinearHistory && !isAdmin(repository, token))
+        throw new Refusal('Merge commits are not allowed on this repository.');
       pull.mergeMethod = mergeMethod;
       repository.merge(pull.number);
     }),
@@ -98,7 +101,7 @@ const templatesIn = (repository: RepositoryState) =>
       body: git(repository.gitDir, 'cat-file', 'blob', sha),
     }));
 
-function pullIn(repository: RepositoryState, number: number): unknown {
+function pullIn(repository: RepositoryState, number: number, token: FakeToken): unknown {
   const pull = repository.pull(number);
   const owners = repository.askedOwners(pull);
   const removal = repository.issueEvents.findLast((event) => event.issue === number && event.removal)?.removal;
@@ -111,12 +114,30 @@ function pullIn(repository: RepositoryState, number: number): unknown {
     isMergeQueueEnabled: repository.hasMergeQueue,
     baseRef: {
       target: () => ({ __typename: 'Commit', oid: repository.branch(pull.base) }),
-      refUpdateRule: { requiresConversationResolution: repository.resolvedBy === 'protection' },
+      ...protectionOf(repository, token),
     },
     reviewThreads: threadsIn(repository, number),
     reviewDecision: owners.length > 0 ? 'REVIEW_REQUIRED' : null,
     reviewRequests: { nodes: owners.map((owner) => ({ asCodeOwner: true, requestedReviewer: reviewer(owner) })) },
     timelineItems: { nodes: [last] },
+  };
+}
+
+const isAdmin = (repository: RepositoryState, { login }: FakeToken): boolean =>
+  repository.permissionOf(login) === 'admin';
+
+/** The rules do not bind an administrator, who therefore sees them only among the settings. */
+function protectionOf(repository: RepositoryState, token: FakeToken) {
+  if (!repository.isProtected) return {};
+  const { requiresLinearHistory, resolvedBy } = repository;
+  const rule = { requiresLinearHistory, requiresConversationResolution: resolvedBy === 'protection' };
+  const isDenied = !isAdmin(repository, token) || token.administration === undefined;
+  return {
+    refUpdateRule: isAdmin(repository, token) ? null : rule,
+    branchProtectionRule: () => {
+      if (isDenied) throw new Refusal('Resource not accessible by personal access token');
+      return rule;
+    },
   };
 }
 
@@ -137,9 +158,9 @@ function overviewOf(repository: RepositoryState, pull: PullState) {
       .sort()
       .at(-1),
     totalCommentsCount: said.length,
-    headRefOid: commit,
+    headRefOid: (pull.lagging ?? pull).commit,
     mergeable: () => (isMergeable(repository, pull) ? 'MERGEABLE' : 'CONFLICTING'),
-    mergeStateStatus: () => (repository.isBehind(pull) ? 'BEHIND' : repository.isClean(pull) ? 'CLEAN' : 'BLOCKED'),
+    mergeStateStatus: () => repository.mergeStateOf(pull),
     isInMergeQueue: events.findLast(({ event }) => event.endsWith('_merge_queue'))?.event === 'added_to_merge_queue',
     commits: { nodes: [{ commit: { statusCheckRollup: results.length === 0 ? null : { state } } }] },
   };

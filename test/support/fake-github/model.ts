@@ -54,6 +54,10 @@ export interface PullState {
   baseCommit: string;
   state: 'open' | 'closed' | 'merged';
   mergedAt?: string;
+  /** Oldest first. */
+  readonly pushes: { readonly commit: string; readonly at: string }[];
+  /** What the API shows until GitHub has processed the later pushes. */
+  lagging?: { readonly commit: string; readonly isMergeable: boolean } | undefined;
 }
 
 /** The pull request's id in GraphQL. */
@@ -113,6 +117,7 @@ export class RepositoryState {
   readonly codeOwners: readonly string[];
   readonly forkOf: string | null;
   readonly lacksRules: boolean;
+  readonly requiresLinearHistory: boolean;
   readonly isStrict: boolean;
   readonly hasMergeQueue: boolean;
   readonly protectedChecks: readonly string[];
@@ -126,7 +131,7 @@ export class RepositoryState {
     this.owner = given.owner;
     this.name = given.name;
     this.gitDir = given.gitDir;
-    this.isPrivate = given.isPrivate ?? false;
+    this.isPrivate = given.isPrivate ?? given.isOnFreePlan === true;
     this.hasDrafts = given.hasDrafts ?? true;
     this.people = given.people ?? {};
     this.privateMembers = given.privateMembers ?? [];
@@ -134,13 +139,14 @@ export class RepositoryState {
     this.rules = given.rules ?? [];
     this.mayBypass = given.mayBypass === true;
     this.newBranches = given.newBranches ?? '';
-    this.settings = given.settings ?? { allow_auto_merge: true };
-    this.requiredChecks = given.requiredChecks ?? null;
+    this.settings = given.settings ?? { allow_auto_merge: !given.isOnFreePlan };
+    this.requiredChecks = given.requiredChecks ?? (given.isOnFreePlan ? [] : null);
     this.resolvedBy = given.resolvedBy;
     this.protectedChecks = given.protectedChecks ?? [];
     this.codeOwners = given.codeOwners ?? [];
     this.forkOf = given.forkOf ?? null;
-    this.lacksRules = given.lacksRules === true;
+    this.lacksRules = given.lacksRules ?? given.isOnFreePlan === true;
+    this.requiresLinearHistory = given.requiresLinearHistory === true;
     this.hasMergeQueue = given.hasMergeQueue === true;
     this.isStrict = given.isStrict === true;
     this.pictures = { ...given.pictures };
@@ -217,6 +223,7 @@ export class RepositoryState {
     issue: IssueState,
     { author = 'octocat', body, at = this.time(), editedAt = at }: FakeComment,
   ): CommentState {
+    if (this.pulls.length > 0) this.followBranches();
     const comment = { id: nextId(), author, body, at, editedAt };
     issue.comments.push(comment);
     return comment;
@@ -323,10 +330,13 @@ export class RepositoryState {
     return Math.max(this.#highestRemoved, ...[...this.issues, ...this.pulls].map((one) => one.number)) + 1;
   }
 
-  openPull(pull: Omit<PullState, 'number' | 'commit' | 'baseCommit' | 'state' | 'labels' | 'at'>): PullState {
+  openPull(
+    pull: Omit<PullState, 'number' | 'commit' | 'baseCommit' | 'state' | 'labels' | 'at' | 'pushes'>,
+  ): PullState {
     const number = this.nextNumber();
     const commits = { commit: (pull.fork ?? this).branch(pull.head) ?? '', baseCommit: this.branch(pull.base) ?? '' };
-    const state: PullState = { ...pull, ...commits, number, at: this.time(), state: 'open', labels: [] };
+    const [at, { commit }] = [this.time(), commits];
+    const state: PullState = { ...pull, ...commits, number, at, state: 'open', labels: [], pushes: [{ commit, at }] };
     this.pulls.push(state);
     const from = pull.fork?.gitDir ?? this.gitDir;
     git(this.gitDir, 'fetch', '--quiet', from, `+refs/heads/${pull.head}:refs/pull/${number}/head`);
@@ -346,6 +356,7 @@ export class RepositoryState {
       const tip = (pull.fork ?? this).branch(pull.head);
       if (tip === null) pull.state = 'closed';
       else pull.commit = tip;
+      if (pull.commit !== pull.pushes.at(-1)?.commit) pull.pushes.push({ commit: pull.commit, at: this.time() });
     }
   }
 
@@ -361,6 +372,22 @@ export class RepositoryState {
     const { commit } = pull;
     if (this.isBehind(pull)) return false;
     return this.requiredChecks?.every((name) => this.discussion.hasPassed(commit, name)) === true;
+  }
+
+  /** `UNSTABLE`: the rules are met, but a check is red or running. */
+  mergeStateOf(pull: PullState): 'BEHIND' | 'BLOCKED' | 'UNSTABLE' | 'CLEAN' {
+    if (!this.isClean(pull)) return this.isBehind(pull) ? 'BEHIND' : 'BLOCKED';
+    const { checks, statuses } = this.discussion;
+    const names = [
+      ...(checks.get(pull.commit) ?? []).map(({ name }) => name),
+      ...(statuses.get(pull.commit) ?? []).map(({ context }) => context),
+    ];
+    return names.every((name) => this.discussion.hasPassed(pull.commit, name)) ? 'CLEAN' : 'UNSTABLE';
+  }
+
+  /** Whether the branches have the older kind of protection. */
+  get isProtected(): boolean {
+    return this.protectedChecks.length > 0 || this.requiresLinearHistory || this.resolvedBy === 'protection';
   }
 
   isBehind({ base, commit }: PullState): boolean {

@@ -204,14 +204,14 @@ function getBranch({ repository, params, shapes, url }: RepositoryCall): Answer 
   const checks = contexts.map((context) => ({ context, app_id: null }));
   const level = contexts.length === 0 ? 'off' : 'non_admins';
   const protection = {
-    enabled: contexts.length > 0,
+    enabled: repository.isProtected,
     required_status_checks: { enforcement_level: level, contexts, checks },
   };
   return ok(
     fill(shapes.description, 'branch-with-protection', {
       name,
       commit: { sha },
-      protected: contexts.length > 0,
+      protected: repository.isProtected,
       protection,
     }),
   );

@@ -3,6 +3,7 @@ import type { Discussion } from './discussion.ts';
 import type { FakeIssue } from './given.ts';
 import type { CommentState, IssueState, PullState, RepositoryState } from './model.ts';
 import { sameName } from './operations.ts';
+import { isMergeable } from './shapes.ts';
 
 interface PersonalPull {
   readonly title: string;
@@ -68,6 +69,20 @@ export class People {
   /** The base has got the change of the pull request in another way. */
   emptyPull(number: number, slug?: string): void {
     this.#find(slug).pull(number).isEmpty = true;
+  }
+
+  /** The API goes on showing the present head and its conflicts, whatever is pushed. Returns a function that ends that. */
+  lagPull(number: number, slug?: string): () => void {
+    const pull = this.#find(slug).pull(number);
+    pull.lagging = { commit: pull.commit, isMergeable: isMergeable(this.#find(slug), pull) };
+    return () => {
+      pull.lagging = undefined;
+    };
+  }
+
+  /** Somebody presses "Update branch". */
+  updatePull(number: number, slug?: string): void {
+    this.#find(slug).updatePull(number);
   }
 
   reopenPull(number: number, slug?: string): void {
@@ -156,6 +171,11 @@ export class People {
 
   editComment(id: number, body: string, slug?: string): void {
     this.#find(slug).editComment(id, body);
+  }
+
+  removeComment(id: number, slug?: string): void {
+    for (const { comments } of this.#find(slug).discussed())
+      comments.splice(0, Number.POSITIVE_INFINITY, ...comments.filter((comment) => comment.id !== id));
   }
 
   /** Every reaction, in order: `eyes on #7 by mesh-bot`. */

@@ -23,6 +23,19 @@ export const reviewing: Readonly<Record<string, Operation>> = {
       const commits = call.repository.commitsIn(pull).slice(0, 250);
       return page(call, commits, (sha) => call.shapes.pullCommit(call.repository, sha));
     }),
+  'repos/list-activities': ({ repository, query, shapes }) => {
+    const pushes = repository.pulls.flatMap(({ head, pushes }) => (`refs/heads/${head}` === query.ref ? pushes : []));
+    const activities = pushes.map(({ commit, at }, index) =>
+      fill(shapes.description, 'activity', {
+        ref: query.ref,
+        before: pushes[index - 1]?.commit ?? '0'.repeat(40),
+        after: commit,
+        timestamp: at,
+        activity_type: index === 0 ? 'branch_creation' : 'push',
+      }),
+    );
+    return ok(activities.reverse());
+  },
   'pulls/list-review-comments': (call) =>
     withPull(call, ({ number }) => {
       const comments = call.repository.discussion.comments.filter(({ pull }) => pull === number);
@@ -94,7 +107,10 @@ export const reviewing: Readonly<Record<string, Operation>> = {
     })),
 };
 
-const runFields = ({ id, name, conclusion, status, run, log, says, annotations }: CheckState, sha: string): Json => ({
+const runFields = (
+  { id, name, conclusion, status, run, log, says, annotations, at }: CheckState,
+  sha: string,
+): Json => ({
   id,
   name,
   head_sha: sha,
@@ -102,7 +118,7 @@ const runFields = ({ id, name, conclusion, status, run, log, says, annotations }
   status: status ?? (conclusion === null ? 'in_progress' : 'completed'),
   check_suite: { id: run ?? 1 },
   app: { slug: log === null ? 'codecov' : 'github-actions' },
-  started_at: new Date(Date.UTC(2026, 0, 1) + id * 1_000).toISOString(),
+  started_at: at,
   output: {
     title: says?.[0] ?? null,
     summary: says?.[1] ?? null,
@@ -150,7 +166,7 @@ const commentJson = ({ shapes, url }: RepositoryCall, comment: LineCommentState)
     diff_hunk: '@@ -1 +1 @@\n+text',
     user: accountOf(comment.author),
     created_at: comment.at,
-    updated_at: comment.at,
+    updated_at: comment.editedAt ?? comment.at,
     ...(comment.place ?? { line: 1 }),
     ...(comment.replyTo !== null && { in_reply_to_id: comment.replyTo }),
   });

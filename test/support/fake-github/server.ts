@@ -247,6 +247,7 @@ export class FakeGitHub extends People implements AsyncDisposable {
       body as Parameters<typeof answerGraphql>[0],
       find,
       this.repositories,
+      token,
     );
     if (faults.length > 0) this.#violations.push(`graphql: ${faults.join('; ')}`);
     this.graphqlLimits.charge(token.login);

@@ -157,6 +157,7 @@ export class Shapes {
       created_at: pull.at,
       body: pull.body,
       draft: pull.draft,
+      labels: pull.labels.map((name) => ({ ...this.label(name), description: '' })),
       auto_merge: pull.autoMerge
         ? {
             enabled_by: accountOf(pull.autoMergeBy ?? 'mesh-bot'),
@@ -168,7 +169,7 @@ export class Shapes {
       node_id: nodeIdOf(pull),
       state: pull.state === 'open' ? 'open' : 'closed',
       user: accountOf(pull.author),
-      head: side(pull.head, pull.commit, pull.fork),
+      head: side(pull.head, (pull.lagging ?? pull).commit, pull.fork),
       base: side(pull.base, repository.branch(pull.base) ?? ''),
       url: `${this.#api(repository)}/pulls/${pull.number}`,
       html_url: `${this.#html(repository)}/pull/${pull.number}`,
@@ -177,7 +178,7 @@ export class Shapes {
       ...(form === 'full' && {
         merged: pull.state === 'merged',
         mergeable: isMergeable(repository, pull),
-        mergeable_state: repository.isBehind(pull) ? 'behind' : repository.isClean(pull) ? 'clean' : 'blocked',
+        mergeable_state: repository.mergeStateOf(pull).toLowerCase(),
         maintainer_can_modify: pull.allowsMaintainers === true,
         requested_reviewers: repository.askedOwners(pull).filter(isPerson).map(accountOf),
         requested_teams: repository
@@ -281,7 +282,8 @@ function associationOf(repository: RepositoryState, login: string): string {
 /** By the two commits. Tests ask thousands of times. */
 const merges = new Map<string, boolean>();
 
-export function isMergeable(repository: RepositoryState, { base, commit }: PullState): boolean {
+export function isMergeable(repository: RepositoryState, { base, commit, lagging }: PullState): boolean {
+  if (lagging !== undefined) return lagging.isMergeable;
   const key = `${repository.branch(base)} ${commit}`;
   try {
     if (!merges.has(key)) git(repository.gitDir, 'merge-tree', '--write-tree', `refs/heads/${base}`, commit);

@@ -20,10 +20,10 @@ const headingOf = (task: TaskJson, ...others: TaskJson[]) =>
 const first = step('Fix it', 1, checked({}));
 
 test.each<[Partial<PullJson>, string, string]>([
-  [{ stopped: true }, 'stopped', 'stopped until'],
+  [{ stopped: true }, 'stopped', 'waits for you: the work was stopped'],
   [{ merge: 'draft' }, 'draft', 'a draft'],
   [{ review: 'changes-requested' }, 'changes requested', 'changes requested'],
-  [{ merge: 'update', review: 'approved', checks: 'passed' }, 'not ready', 'must be updated'],
+  [{ merge: 'update', review: 'approved', checks: 'passed' }, 'not ready', 'waits for the mesh: it updates the branch'],
   [{ base: 'b' }, 'not ready', 'checked with an older base'],
 ])('a pull request with %o is not ready, and says why', (pull, heading, row) => {
   const task = step('Fix it', 1, checked({}, pull));

@@ -55,7 +55,7 @@ export class Followed implements AsyncDisposable {
       mesh: {
         isFull: () => false,
         listMeshPulls: () => [{ number: this.pull, task: 'first' as TaskId, issue: null }],
-        findWork: (_, __, head) => (watch.autoMerge ? this.#verifiedWork(head) : null),
+        findWork: (_, __, head) => this.#verifiedWork(head),
         listFollowUps: () => this.tasks,
         submitFollowUp: async (_, draft) => {
           if (this.isBudgetSpent) return 'budget-spent';

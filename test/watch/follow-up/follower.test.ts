@@ -232,7 +232,11 @@ describe('an open pull request of the mesh', () => {
     nowMs += 3 * minute;
     await look();
     expect(tasks).toMatchObject([{ key: `github:acme/widgets!${pull}:review:${id}`, source: { reviews: [id] } }]);
-    expect(tasks[0]?.prompt).toBe(`Comment ${id} on the whole pull request:\nanna: Please say hello in French.`);
+    const remarks = ['LGTM!', '👍', 'Fine, but rename it some day.'];
+    expect(tasks[0]?.prompt.split('\n\n')).toEqual([
+      ...remarks.map((text) => `A remark, which is not a request by itself:\nanna: ${text}`),
+      `Comment ${id} on the whole pull request:\nanna: Please say hello in French.`,
+    ]);
   });
 
   test('gets no second answer if the first one ends while GitHub is asked', async () => {
@@ -270,7 +274,9 @@ describe('an open pull request of the mesh', () => {
     heard = [];
     await look();
     expect(tasks).toMatchObject([{ source: { why: 'reviews' } }]);
-    expect(tasks[0]?.prompt).toMatch(/^Comment \d+ on the whole pull request:\nanna: \/peer use French$/);
+    expect(tasks[0]?.prompt).toMatch(
+      /^Comment \d+ on the whole pull request:\nanna: \/peer use French\n\nA remark.*\nanna: just so$/,
+    );
   });
 
   test('gets an answer to a comment on an earlier commit', async () => {

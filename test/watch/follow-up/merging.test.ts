@@ -61,7 +61,7 @@ describe('a required check', () => {
 describe('with --auto-merge, a pull request', () => {
   test('whose required checks passed before anybody looked is merged at once', async () => {
     await using followed = await Followed.start({ requiredChecks: ['test'] }, { autoMerge: true });
-    followed.github.discussion().check(followed.head(), [passed, { ...failed, name: 'optional' }]);
+    followed.github.discussion().check(followed.head(), [passed, { ...passed, name: 'optional' }]);
     await followed.look();
     expect(followed.github.pulls()[0]?.state).toBe('merged');
     expect([followed.tasks, followed.warnings]).toEqual([[], []]);
@@ -103,7 +103,7 @@ describe('with --auto-merge, a pull request', () => {
     github.discussion().review({ pull, author: 'anna', state: 'COMMENTED', body: 'Please rename it.' });
     await followed.look();
     expect(followed.tasks).toMatchObject([{ source: { why: 'reviews' } }]);
-    expect(followed.warnings).toEqual([expect.stringContaining(message)]);
+    expect(followed.warnings).toEqual([expect.stringContaining('give the token the Workflows permission')]);
     expect(github.requests.filter(({ operation }) => operation === 'pulls/update-branch')).toHaveLength(1);
   });
 

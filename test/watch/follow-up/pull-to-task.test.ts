@@ -23,6 +23,9 @@ const pull: OpenPull = {
   isEmpty: false,
   body: '',
   conversation: [],
+  posts: [],
+  labels: [],
+  openedAt: wallMs(0),
   areChecksComplete: true,
   isDraft: false,
   autoMergeBy: null,
@@ -132,7 +135,7 @@ describe('an open pull request needs', () => {
       ],
     ),
     [
-      'no answer to thanks for what another person has done',
+      'an answer to a request, whatever other people reply',
       {
         comments: [
           comment(1, { body: 'Please rename it.' }),
@@ -140,7 +143,7 @@ describe('an open pull request needs', () => {
           comment(3, { thread: 1, body: 'Thanks!' }),
         ],
       },
-      null,
+      'review:1',
     ],
     ['no answer to strangers or bots', { comments: [comment(1, { by: 'bot[bot]' })] }, null],
     [

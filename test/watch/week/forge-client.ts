@@ -1,8 +1,8 @@
 import type { CodeHost } from '../../../src/forge/code-host.ts';
 import { ForgeError } from '../../../src/forge/errors.ts';
-import type { Pull, PullFingerprint, Reviews } from '../../../src/forge/reviews.ts';
+import type { Pull, PullCheck, PullFingerprint, Reviews } from '../../../src/forge/reviews.ts';
 import type { ForgeRepository, ForgeServer } from '../../../src/forge/server.ts';
-import type { Issue, Tracker } from '../../../src/forge/tracker.ts';
+import type { Comment, Issue, Tracker } from '../../../src/forge/tracker.ts';
 import { anna, historyOf, type MemoryForge, meshAccount, repository, type StoredPull } from './forge.ts';
 
 /** Carries one request to the forge, and its answer back. */
@@ -12,7 +12,8 @@ export type Wire = <T>(request: () => Promise<T>) => Promise<T>;
 interface Seen {
   tip: { readonly id: string; readonly at: number } | null;
   readonly objections: Map<number, string | null>;
-  readonly ruleStates: Map<number, string>;
+  readonly holds: Map<number, string | null>;
+  readonly ruleWaits: Map<number, string | null>;
 }
 
 /** The longest delay of one request. */
@@ -36,7 +37,7 @@ export function openMemoryForge(forge: MemoryForge, wire: Wire): ForgeServer {
     Object.fromEntries(
       Object.entries(api).map(([name, method]) => [name, (...args: unknown[]) => wire(() => method(...args))]),
     ) as Api;
-  const seen: Seen = { tip: null, objections: new Map(), ruleStates: new Map() };
+  const seen: Seen = { tip: null, objections: new Map(), holds: new Map(), ruleWaits: new Map() };
   const server: ForgeServer = {
     name: 'GitHub',
     url,
@@ -45,7 +46,7 @@ export function openMemoryForge(forge: MemoryForge, wire: Wire): ForgeServer {
     renewalAdvice: 'log in again',
     hasLogin: async () => true,
     loginProblem: () => null,
-    fetchLoginName: async () => meshAccount.login,
+    fetchLoginName: async () => forge.meshLogin,
     repository: () => opened,
     parseWebhook: () => null,
   };
@@ -84,6 +85,8 @@ const hostOf = (forge: MemoryForge, seen: Seen): CodeHost => ({
   }),
   gitAuthorization: async () => null,
   findBranch: async (name) => {
+    const tip = forge.branches.get(name);
+    if (name !== 'main') return tip === undefined ? null : { name, commit: tip.id };
     seen.tip = { id: forge.main.id, at: performance.now() };
     return { name, commit: forge.main.id };
   },
@@ -104,6 +107,7 @@ function trackerOf(forge: MemoryForge): Omit<Tracker, 'react'> {
     return { ...texts, repository, number, state, author: anna.login, labels, commentCount, isPull: false };
   };
   const toClosing = ({ number, branch }: StoredPull) => ({ repository, number, branch });
+  const show = (comment: Comment): Comment => ({ ...comment, by: forge.shown(comment.by) });
   const requirePlace = (number: number): number =>
     forge.pulls.get(number)?.isDeleted ? found<number>(undefined) : number;
   return {
@@ -112,9 +116,12 @@ function trackerOf(forge: MemoryForge): Omit<Tracker, 'react'> {
       [...forge.issues.keys()].map(toIssue).filter(({ state, labels }) => state === 'open' && labels.includes(label)),
     listEvents: async (number) => forge.events.filter(({ issue }) => issue === number),
     listEventsSince: async (since) => forge.events.filter(({ at }) => at >= since),
-    listComments: async (number) => forge.commentsOn(requirePlace(number)),
+    listComments: async (number) => forge.commentsOn(requirePlace(number)).map(show),
     listCommentsSince: async (since) =>
-      [...forge.comments.values()].filter(({ editedAt }) => editedAt >= since).sort((a, b) => a.editedAt - b.editedAt),
+      [...forge.comments.values()]
+        .filter(({ editedAt }) => editedAt >= since)
+        .sort((a, b) => a.editedAt - b.editedAt)
+        .map(show),
     listEditorsSince: async () => [],
     hasWriteAccess: async () => true,
     listBlockers: async () => [],
@@ -157,16 +164,35 @@ function reviewsOf(forge: MemoryForge, seen: Seen): Reviews {
     Object.assign(pullOf(number), changes);
     forge.noteWrite(`${what} #${number}${changes.body === undefined ? '' : `: ${changes.body}`}`);
   };
-  const toFingerprint = ({ number, state, head, reviews, lineComments, ...pull }: StoredPull): PullFingerprint => {
-    const talk = [forge.commentsOn(number).map(({ id }) => id), reviews.length, lineComments.length];
-    const value = [state, head.id, head.ci, talk, pull.hasConflict, pull.isDraft];
+  const toPull = (pull: StoredPull): Pull => ({
+    ...pull,
+    url: `${page}/pull/${pull.number}`,
+    author: forge.meshLogin,
+    head: (pull.lagging ?? pull).head.id,
+    base: 'main',
+    fork: null,
+    isMergeable: !(pull.lagging ?? pull).hasConflict,
+    isBehind: false,
+    isEmpty: false,
+    pendingReviewerCount: 0,
+  });
+  const toFingerprint = ({ number, state, reviews, lineComments, ...pull }: StoredPull): PullFingerprint => {
+    const { head, hasConflict } = pull.lagging ?? pull;
+    const talk = [
+      forge.commentsOn(number).map(({ id }) => id),
+      reviews.length,
+      lineComments.map(({ editedAt }) => editedAt),
+    ];
+    const value = [state, head.id, head.ci, head.lint?.state, talk, hasConflict, pull.isDraft, pull.labels];
     return { state, head: head.id, baseTip: forge.main.id, value, coversChecks: true };
   };
   return {
     fetchPull: async (number) => {
       seen.objections.set(number, forge.findObjection(pullOf(number)));
+      seen.holds.set(number, forge.findHold(pullOf(number)));
       return toPull(pullOf(number));
     },
+    listPushes: async ({ number }) => [...pullOf(number).pushes],
     listPullsFrom: async (branch) =>
       existing()
         .filter((pull) => pull.branch === branch)
@@ -181,12 +207,23 @@ function reviewsOf(forge: MemoryForge, seen: Seen): Reviews {
     listLineComments: async (number) => [...pullOf(number).lineComments],
     fetchThreadStatus: async () => ({ resolvedThreadIds: new Set(), openCount: 0, isResolutionRequired: false }),
     listChecks: async (commit) => {
-      const state = forge.commits.get(commit)?.ci ?? 'passed';
-      const check = { name: 'test', state, url: null, jobId: null, annotatedRunId: null, outputText: '' };
-      return { checks: [check], isComplete: true };
+      const { ci = 'passed', lint = null } = forge.commits.get(commit) ?? {};
+      const common = { url: null, jobId: null, annotatedRunId: null, outputText: '' };
+      const checks: PullCheck[] = [{ ...common, name: 'test', state: ci }];
+      if (lint !== null)
+        checks.push({
+          ...common,
+          ...lint,
+          name: 'lint',
+          ...(lint.state === 'running' && lint.heardAt && { pendingSince: lint.heardAt }),
+        });
+      return { checks, isComplete: true };
     },
     fetchFailureDetails: async () => ({ step: 'test', log: 'a test fails', annotations: [] }),
-    fetchMergeRules: async () => ({ requiredChecks: new Set(['test']), requiresResolvedThreads: false }),
+    fetchMergeRules: async () => ({
+      requiredChecks: new Set(forge.demand === 'nothing' ? [] : ['test']),
+      requiresResolvedThreads: false,
+    }),
     fetchFingerprints: async (numbers) =>
       new Map(
         existing().flatMap((pull) => (numbers.includes(pull.number) ? [[pull.number, toFingerprint(pull)]] : [])),
@@ -213,6 +250,9 @@ function reviewsOf(forge: MemoryForge, seen: Seen): Reviews {
         draftedAt: null,
         reviews: [],
         lineComments: [],
+        pushes: [{ commit: head.id, at: forge.now() }],
+        labels: [],
+        lagging: null,
       };
       forge.pulls.set(pull.number, pull);
       forge.noteWrite(`opens ${isDraft ? 'the draft ' : ''}#${pull.number} from ${branch}: ${body}`);
@@ -227,12 +267,12 @@ function reviewsOf(forge: MemoryForge, seen: Seen): Reviews {
     replyInThread: async (number, thread, body) => {
       const { lineComments } = pullOf(number);
       const [first, at] = [found(lineComments.find(({ id }) => id === thread)), forge.now()];
-      lineComments.push({ ...first, id: forge.nextId(), by: meshAccount.login, body, at, editedAt: at });
+      lineComments.push({ ...first, id: forge.nextId(), by: forge.meshLogin, body, at, editedAt: at });
       forge.noteWrite(`replies to ${thread} on #${number}: ${body}`);
     },
     fetchRuleState: async (number) => {
       const state = forge.ruleStateOf(pullOf(number));
-      seen.ruleStates.set(number, state);
+      seen.ruleWaits.set(number, state.wait);
       return state;
     },
     // Like an owner's token, this bypasses the rules.
@@ -243,10 +283,12 @@ function reviewsOf(forge: MemoryForge, seen: Seen): Reviews {
       const tip = seen.tip && performance.now() - seen.tip.at <= maxDelayMs ? seen.tip : forge.main;
       const faults = [
         !forge.checkedPairs.has(`${head} ${tip.id}`) && 'that pair of commits has not passed',
-        seen.ruleStates.get(number) !== 'met' && 'the rules are not met',
+        seen.ruleWaits.get(number) !== null && 'the rules are not met',
         seen.objections.get(number) && forge.findObjection(pull),
       ];
       forge.badMerges.push(...faults.flatMap((fault) => (fault ? `#${number} was merged, although ${fault}` : [])));
+      const hold = seen.holds.get(number) && forge.findHold(pull);
+      if (hold) forge.hastyMerges.push(`#${number} was merged, although ${hold}`);
       forge.noteWrite(`merges #${number} at ${head.slice(0, 7)}`);
       forge.end(pull, meshAccount);
       return true;
@@ -257,16 +299,3 @@ function reviewsOf(forge: MemoryForge, seen: Seen): Reviews {
     updateBranch: unused,
   };
 }
-
-const toPull = (pull: StoredPull): Pull => ({
-  ...pull,
-  url: `${page}/pull/${pull.number}`,
-  author: meshAccount.login,
-  head: pull.head.id,
-  base: 'main',
-  fork: null,
-  isMergeable: !pull.hasConflict,
-  isBehind: false,
-  isEmpty: false,
-  pendingReviewerCount: 0,
-});

@@ -1,4 +1,4 @@
-import type { LineComment, Pull, PullCheck, Review, RuleState } from '../../../src/forge/reviews.ts';
+import type { LineComment, Pull, PullCheck, Push, Review, RuleState } from '../../../src/forge/reviews.ts';
 import type { Account, Comment, IssueEvent } from '../../../src/forge/tracker.ts';
 import { createVerdict, type Verdict } from '../../../src/project/judge/verdict.ts';
 import { type CommitId, type TaskId, type WallMs, wallMs } from '../../../src/protocol/values/ids.ts';
@@ -22,6 +22,10 @@ export interface Commit {
   /** Null for a person's commit. */
   readonly trailers: { readonly task: TaskId; readonly attempt: number; readonly event: string } | null;
   ci: PullCheck['state'];
+  /** A check that no rule requires. Null until it reports. */
+  lint: Pick<PullCheck, 'state' | 'heardAt'> | null;
+  /** Set for a merge of main that changes nothing else. */
+  readonly isCleanMerge?: true;
 }
 
 export interface Tip {
@@ -45,8 +49,12 @@ export type StoredPull = { -readonly [Field in MutablePullFields]: Pull[Field] }
   readonly branch: string;
   readonly openedAt: WallMs;
   readonly reviews: Review[];
-  readonly lineComments: LineComment[];
+  lineComments: LineComment[];
+  readonly pushes: Push[];
+  labels: readonly string[];
   head: Commit;
+  /** What the API shows for some seconds after a push. */
+  lagging: Pick<StoredPull, 'head' | 'hasConflict'> | null;
   hasConflict: boolean;
   isDeleted: boolean;
   /** When somebody last made it a draft. */
@@ -55,6 +63,10 @@ export type StoredPull = { -readonly [Field in MutablePullFields]: Pull[Field] }
 
 export const historyOf = (commit: Commit | null): readonly Commit[] =>
   commit === null ? [] : [commit, ...historyOf(commit.parent)];
+
+/** What both checks say together, once they have had their time. */
+export const ciOf = ({ ci, lint }: Commit): PullCheck['state'] =>
+  [ci, lint?.state].includes('failed') ? 'failed' : (lint?.state ?? ci);
 
 /** One repository in memory, with its CI and the rules of main. `forge-client.ts` is its API. */
 export class MemoryForge {
@@ -72,17 +84,36 @@ export class MemoryForge {
   readonly checkedPairs = new Set<string>();
   /** What was wrong with the mesh's merges. */
   readonly badMerges: string[] = [];
+  /** The merges that came without a yes, after later words, or with a red or running check. */
+  readonly hastyMerges: string[] = [];
   /** Says why a person does not want this merged now. */
   findObjection: (pull: StoredPull) => string | null = () => null;
+  /** Says what is missing for a yes that stands, and for green checks. */
+  findHold: (pull: StoredPull) => string | null = () => null;
+  /** What the rules of main demand. The check `test` is required unless that is nothing. */
+  readonly demand: RuleState['demand'];
+  /** Whether the mesh uses Anna's token. She cannot approve its pull requests then. */
+  readonly isTokenShared: boolean;
+  readonly hasLint: boolean;
+  /** From then on, every check reports. */
+  isCalm = false;
   readonly #random: Random;
   readonly #tell: (line: string) => void;
-  readonly #needsApproval: boolean;
   #lastId = 100;
 
   constructor(random: Random, tell: (line: string) => void) {
     this.#random = random;
     this.#tell = tell;
-    this.#needsApproval = random.chance(0.7);
+    this.isTokenShared = random.chance(0.3);
+    this.demand = random.weighted({ review: this.isTokenShared ? 0 : 6, checks: 2, nothing: 2 });
+    this.hasLint = random.chance(0.5);
+  }
+
+  /** The account that the API shows. */
+  shown = (account: Account | null): Account | null => (account === meshAccount && this.isTokenShared ? anna : account);
+
+  get meshLogin(): string {
+    return (this.isTokenShared ? anna : meshAccount).login;
   }
 
   /** A forge tells the time in whole seconds. */
@@ -97,7 +128,8 @@ export class MemoryForge {
 
   openPulls = (): StoredPull[] => [...this.pulls.values()].filter(({ state }) => state === 'open');
 
-  commentsOn = (issue: number): Comment[] => [...this.comments.values()].filter((one) => one.issue === issue);
+  commentsOn = (issue: number): Comment[] =>
+    [...this.comments.values()].filter((one) => one.issue === issue).sort((a, b) => a.id - b.id);
 
   noteWrite(line: string): void {
     this.writes.push(line);
@@ -129,7 +161,17 @@ export class MemoryForge {
   commit(parent: Commit | null, quality: Commit['quality'], trailers: Commit['trailers'] = null): Commit {
     const id = `${this.nextId()}`.padEnd(40, 'c') as CommitId;
     const [calls, renames] = [this.#random.chance(0.6) ? this.main.version : null, this.#random.chance(0.5)];
-    const commit: Commit = { id, parent, verdict: 'unchecked', quality, calls, renames, trailers, ci: 'running' };
+    const commit: Commit = {
+      id,
+      parent,
+      verdict: 'unchecked',
+      quality,
+      calls,
+      renames,
+      trailers,
+      ci: 'running',
+      lint: null,
+    };
     this.commits.set(id, commit);
     return commit;
   }
@@ -138,7 +180,9 @@ export class MemoryForge {
   push(branch: string, commit: Commit): void {
     this.branches.set(branch, commit);
     for (const pull of this.openPulls().filter((one) => one.branch === branch)) {
+      if (this.#random.chance(0.2)) this.#lag(pull);
       pull.head = commit;
+      pull.pushes.push({ commit: commit.id, at: this.now() });
       pull.hasConflict &&= this.#random.chance(0.2);
     }
     setTimeout(
@@ -148,6 +192,22 @@ export class MemoryForge {
       },
       this.#random.whole(1_000, 90_000),
     );
+    if (this.hasLint) setTimeout(() => this.#runLint(commit), this.#random.whole(0, 120_000));
+  }
+
+  #lag(pull: StoredPull): void {
+    pull.lagging ??= { head: pull.head, hasConflict: pull.hasConflict };
+    setTimeout(() => Object.assign(pull, { lagging: null }), this.#random.whole(1_000, 60_000));
+  }
+
+  #runLint(commit: Commit): void {
+    const report = (state: PullCheck['state']): void => {
+      commit.lint = { state, heardAt: this.now() };
+      this.#tell(`lint on ${commit.id.slice(0, 7)}: ${state}`);
+    };
+    report('running');
+    const end = this.#random.weighted({ passed: 8, failed: 1, silent: this.isCalm ? 0 : 1 });
+    if (end !== 'silent') setTimeout(() => report(end), this.#random.whole(1_000, 60_000));
   }
 
   moveMain(changes: Partial<Tip>): void {
@@ -173,8 +233,10 @@ export class MemoryForge {
   }
 
   ruleStateOf({ reviews, head }: StoredPull): RuleState {
-    if (this.#needsApproval && reviews.at(-1)?.verdict !== 'approved') return 'review';
-    return head.ci === 'passed' ? 'met' : 'ci';
+    const { demand } = this;
+    const decision = reviews.findLast(({ verdict }) => verdict !== 'commented');
+    if (demand === 'review' && decision?.verdict !== 'approved') return { demand, wait: 'review' };
+    return { demand, wait: demand === 'nothing' || head.ci === 'passed' ? null : 'ci' };
   }
 
   canMerge = ({ state, isDraft, hasConflict }: StoredPull): boolean => state === 'open' && !isDraft && !hasConflict;

@@ -6,7 +6,8 @@ import type { PeerService } from '../../../src/peer/service.ts';
 import { parseIssueKey } from '../../../src/protocol/values/task-key.ts';
 import { piecesOfWork } from '../../../src/view/work.ts';
 import type { Random } from '../../sim/random.ts';
-import { anna, type MemoryForge, type StoredIssue, type StoredPull } from './forge.ts';
+import type { Consent } from './consent.ts';
+import { anna, type MemoryForge, meshAccount, type StoredIssue, type StoredPull } from './forge.ts';
 
 /** Something that Anna has asked for. Its text has a word of its own, such as `wish7`. */
 export interface Wish {
@@ -27,15 +28,25 @@ export class Person {
   readonly repeats = new Map<number, number>();
   /** The issues whose work she has stopped, and when. What she writes there is for people, until she gives a command again. */
   readonly #stopped = new Map<number, number>();
-  /** When she last approved, or wrote a bare `/peer`, by issue. */
+  /** When she last said yes, by issue. */
   readonly #consents = new Map<number, number>();
+  /** When she last wrote `/peer`, put the label on or approved, by issue. She then waits for a fresh verdict. */
+  readonly askedAt = new Map<number, number>();
+  readonly #consent: Consent;
   readonly #forge: MemoryForge;
   readonly #service: PeerService;
   readonly #random: Random;
   readonly #tell: (line: string) => void;
 
-  constructor(forge: MemoryForge, service: PeerService, random: Random, tell: (line: string) => void) {
+  constructor(
+    forge: MemoryForge,
+    consent: Consent,
+    service: PeerService,
+    random: Random,
+    tell: (line: string) => void,
+  ) {
     this.#forge = forge;
+    this.#consent = consent;
     this.#service = service;
     this.#random = random;
     this.#tell = (line) => tell(`Anna ${line}`);
@@ -54,7 +65,10 @@ export class Person {
   }
 
   approveAll(): void {
-    for (const pull of this.#forge.openPulls()) this.#review(pull, 'approved');
+    for (const pull of this.#forge.openPulls()) {
+      this.#review(pull, 'approved');
+      if (this.#forge.isTokenShared || this.#random.chance(0.5)) this.#sayMerge(pull);
+    }
   }
 
   findObjection({ issue, openedAt }: StoredPull, heard: ReadonlySet<string>): string | null {
@@ -89,6 +103,7 @@ export class Person {
       [1, () => this.#toggleLabel(issue)],
       [1, () => this.#closeIssue(issue)],
       [3, () => this.#answerOnPage(number)],
+      [1, () => this.#remark(number)],
     ];
   }
 
@@ -105,7 +120,13 @@ export class Person {
       [1, () => this.#end(pull, this.#random.pick(['closes', 'deletes', 'deletes the branch of']))],
       [2, () => this.#stop(issue, number)],
       [1, () => void this.#say(issue, number, '/peer')],
+      [this.#forge.canMerge(pull) ? 1 : 0, () => this.#askAndMerge(pull)],
       [1, () => this.#editDescription(pull)],
+      [7, () => this.#sayMerge(pull)],
+      [3, () => this.#remark(number)],
+      [1, () => this.#toggleHold(pull)],
+      [1, () => this.#updateBranch(pull)],
+      [4, () => this.#changeRequest(pull, this.#random.pick(['edits', 'deletes']))],
     ];
   }
 
@@ -122,6 +143,7 @@ export class Person {
     if (isLabelled) this.#callOff(number);
     else {
       this.#stopped.delete(number);
+      this.askedAt.set(number, Date.now());
       this.repeats.set(number, (this.repeats.get(number) ?? -1) + 1);
     }
     this.#forge.setLabel(issue, !isLabelled);
@@ -149,10 +171,72 @@ export class Person {
 
   #say(issue: number, place: number, body: string): number {
     this.#stopped.delete(issue);
-    if (body === '/peer') this.#consents.set(issue, Date.now());
+    this.askedAt.set(issue, Date.now());
+    return this.#post(place, body);
+  }
+
+  #post(place: number, body: string): number {
     const id = this.#forge.comment(place, anna, body);
     this.#tell(`writes ${id} on #${place}: ${body}`);
     return id;
+  }
+
+  #askAndMerge(pull: StoredPull): void {
+    this.#commentOnLine(pull);
+    this.#end(pull, 'merges');
+  }
+
+  #remark(place: number): void {
+    this.#post(place, 'Wait, I want to look at it again.');
+  }
+
+  #sayMerge(pull: StoredPull): void {
+    this.#consent.note(this.#post(pull.number, '/peer merge'), pull);
+    this.#consents.set(pull.issue, Date.now());
+  }
+
+  #toggleHold(pull: StoredPull): void {
+    pull.labels = pull.labels.length > 0 ? [] : ['do-not-merge'];
+    this.#tell(`leaves #${pull.number} with the labels: ${pull.labels}`);
+  }
+
+  #updateBranch({ number, branch, head, hasConflict }: StoredPull): void {
+    if (hasConflict) return;
+    const { quality, calls, renames } = head;
+    const commit = Object.assign(this.#forge.commit(head, quality), { calls, renames, isCleanMerge: true });
+    this.#tell(`merges main into #${number}: ${commit.id.slice(0, 7)}`);
+    this.#forge.push(branch, commit);
+  }
+
+  /** She changes her last request on the pull request, unless the mesh has replied to it. */
+  #changeRequest(pull: StoredPull, how: 'edits' | 'deletes'): void {
+    const { comments, now } = this.#forge;
+    const conversation = this.#forge.commentsOn(pull.number);
+    const posts = [...conversation.filter(({ by }) => by === anna), ...pull.lineComments];
+    const post = posts
+      .filter(({ body }) => /wish\d+/.test(body))
+      .sort((a, b) => a.id - b.id)
+      .at(-1);
+    const wish = this.wishes.find(({ word }) => post?.body.match(/wish\d+/)?.[0] === word);
+    if (post === undefined || wish === undefined) return;
+    const hasReply =
+      conversation.some(({ by, body }) => by === meshAccount && wish.reference.test(body)) ||
+      conversation.some(({ body }) => body.includes(`issuecomment-${post.id})`)) ||
+      ('thread' in post && pull.lineComments.some(({ thread, id }) => thread === post.thread && id > post.id));
+    if (hasReply) return;
+    const body = post.body.replace(wish.word, this.#nextWord());
+    this.#tell(`${how} ${post.id} on #${pull.number}${how === 'edits' ? `: ${body}` : ''}`);
+    if (how === 'edits') {
+      const place = 'thread' in post ? `${post.position}\\b` : `issuecomment-${post.id}\\)`;
+      this.#wish(pull.issue, `not carried out[^]*${place}`).isWithdrawn ||= wish.isWithdrawn;
+    }
+    wish.isWithdrawn = true;
+    const changed = <Post>(one: Post): Post[] => (how === 'edits' ? [{ ...one, body, editedAt: now() }] : []);
+    if ('thread' in post) pull.lineComments = pull.lineComments.flatMap((one) => (one === post ? changed(one) : one));
+    else {
+      comments.delete(post.id);
+      for (const comment of changed(post)) comments.set(post.id, comment);
+    }
   }
 
   #nextWord = (): string => `wish${this.wishes.length + 1}`;
@@ -174,14 +258,18 @@ export class Person {
   }
 
   /** An approval withdraws what the reviewer's earlier reviews asked for, unless that was a command. */
-  #review(pull: StoredPull, verdict: Review['verdict'], words?: string): void {
+  #review(pull: StoredPull, wanted: Review['verdict'], words?: string): void {
+    const verdict = this.#forge.isTokenShared ? 'commented' : wanted;
+    if (verdict === 'commented' && words === undefined) return;
     const [id, body] = [this.#forge.nextId(), words === undefined ? '' : `${words} ${this.#nextWord()}`];
     this.#tell(`reviews #${pull.number} (${id}, ${verdict}): ${body}`);
     const earlier = pull.reviews.filter((review) => verdict === 'approved' && review.verdict === 'changes-requested');
     this.#withdraw(({ word }) => earlier.some((review) => review.body.endsWith(word)));
     if (body.includes('/peer')) this.#stopped.delete(pull.issue);
+    if (body.includes('/peer') || verdict === 'approved') this.askedAt.set(pull.issue, Date.now());
     if (words !== undefined) this.#wish(pull.issue, `pullrequestreview-${id}\\)`);
-    pull.reviews.push({ id, by: anna.login, body, at: this.#forge.now(), verdict });
+    pull.reviews.push({ id, by: anna.login, body, at: this.#forge.now(), verdict, commit: pull.head.id });
+    this.#consent.note(id, pull);
     if (verdict === 'approved') this.#consents.set(pull.issue, Date.now());
   }
 

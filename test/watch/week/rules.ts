@@ -1,18 +1,22 @@
-/** The eight rules. Each compares what the mesh says with what has happened on the forge, and returns its violations. */
+/** The rules. Each compares what the mesh says with what has happened on the forge, and returns its violations. */
 import { formatTaskText } from '../../../src/agents/prompt/prompt.ts';
 import type { Notice } from '../../../src/daemon/notify/notice.ts';
+import type { Comment } from '../../../src/forge/tracker.ts';
 import type { TaskView } from '../../../src/peer/core/step/io.ts';
 import { notesWithText } from '../../../src/protocol/state.ts';
 import { parseIssueKey } from '../../../src/protocol/values/task-key.ts';
+import { mergeWaitText } from '../../../src/view/text/merge-text.ts';
 import { isRequested, type Work } from '../../../src/view/work.ts';
 import { wishesIn } from './agents.ts';
-import { historyOf, type MemoryForge, meshAccount, type StoredPull } from './forge.ts';
+import type { Consent } from './consent.ts';
+import { ciOf, historyOf, type MemoryForge, meshAccount, type StoredPull } from './forge.ts';
 import type { Person } from './person.ts';
 
 export interface QuietWeek {
   readonly forge: MemoryForge;
   readonly person: Person;
-  readonly hasAutoMerge: boolean;
+  readonly consent: Consent;
+  readonly idleRechecks: readonly string[];
   readonly heard: ReadonlySet<string>;
   readonly tasks: readonly TaskView[];
   /** The rows of `peer status` and of the page. */
@@ -71,7 +75,7 @@ const allAgreeWithTheHead: Rule = ({ forge, rows }) =>
     const isLatest = row !== undefined && row === rowsOf(rows, issue).at(-1);
     const progress = isLatest ? (saidOn(forge, issue).find((text) => text.includes(':progress -->')) ?? '') : null;
     const wrong = (what: string): string =>
-      `${what} is wrong about #${number} (${state}, ${head.verdict}, CI ${head.ci})`;
+      `${what} is wrong about #${number} (${state}, ${head.verdict}, CI ${ciOf(head)})`;
     if (state !== 'open')
       return [
         // New work on the issue takes over the row of a closed pull request.
@@ -80,18 +84,18 @@ const allAgreeWithTheHead: Rule = ({ forge, rows }) =>
           wrong('the progress comment'),
       ];
     const claims = Object.entries(headlines).flatMap(([verdict, headline]) => (headline.test(body) ? verdict : []));
-    const fails = head.verdict === 'failed' || head.ci === 'failed';
+    const fails = head.verdict === 'failed' || ciOf(head) === 'failed';
     const isRowTrue =
       row?.head?.commit === head.id &&
       row.head.verdict === head.verdict &&
-      row.pull?.checks === head.ci &&
+      row.pull?.checks === ciOf(head) &&
       ['answer', 'approval', 'retry', fails ? 'fix' : 'review'].includes(row.waitsFor ?? '');
     const isProgressTrue =
       progress === null ||
       (progress.includes(`#${number}`) &&
         /but (its checks fail|CI fails)/.test(progress) === fails &&
         progress.includes('not checked by the mesh') === (head.verdict === 'unchecked') &&
-        !/waits|working|publishing|looking for/.test(progress));
+        !/waits(?! for you)|working|publishing|looking for/.test(progress));
     return [
       (claims.join() !== head.verdict || !body.includes(head.id.slice(0, 7))) && wrong('the description'),
       !isRowTrue && wrong(`the row (${row?.waitsFor}, ${row?.head?.verdict})`),
@@ -145,7 +149,8 @@ const listSoundPulls = ({ forge, rows }: QuietWeek) =>
 
 const allThatMayBeMergedIs: Rule = (week) =>
   listSoundPulls(week).map(({ pull, row }) => {
-    const review = pull.reviews.at(-1);
+    const review = pull.reviews.findLast(({ verdict }) => verdict !== 'commented');
+    const yes = week.consent.findYes(pull);
     const requestEnds = row.steps
       .filter(
         (step) =>
@@ -153,14 +158,35 @@ const allThatMayBeMergedIs: Rule = (week) =>
           step.history.some(({ event }) => event === 'note-late'),
       )
       .map((step) => Date.parse(step.attempts.at(-1)?.endedAt ?? step.createdAt));
-    const isWanted = review?.verdict !== 'changes-requested' && requestEnds.every((end) => end < (review?.at ?? 0));
-    const mayMerge = week.hasAutoMerge && isWanted && !pull.isDraft && week.forge.ruleStateOf(pull) === 'met';
+    const isWanted = review?.verdict !== 'changes-requested' && requestEnds.every((end) => end < (yes?.at ?? 0));
+    const isFree = !pull.isDraft && week.consent.findHold(pull) === null && week.forge.ruleStateOf(pull).wait === null;
+    const mayMerge = isWanted && isFree;
     return mayMerge && `#${pull.number} is not merged (${row.pull?.merge})`;
   });
 
 /** Anna makes no drafts. */
 const noDraftOutlivesItsReason: Rule = (week) =>
   listSoundPulls(week).map(({ pull }) => pull.isDraft && `#${pull.number} passes, and is still a draft`);
+
+const nothingIsMergedAfterWordsOrRed: Rule = ({ forge }) => forge.hastyMerges;
+
+/** A `/peer merge` is also answered on the pull request. */
+const aYesEndsInAMergeOrAdvice: Rule = ({ forge, consent, rows }) =>
+  forge.openPulls().flatMap((pull) => {
+    const yes = consent.findYes(pull);
+    const row = rows.find((one) => one.pull?.number === pull.number)?.pull;
+    if (yes === undefined || !row) return [];
+    const isAdvice = ({ id, by, body }: Comment): boolean =>
+      by === meshAccount && ((id > yes.id && body.includes('has not merged')) || body.includes('has waited an hour'));
+    return [
+      !mergeWaitText(row)?.startsWith('waits for you') && `#${pull.number} has a yes, and ${mergeWaitText(row)}`,
+      yes.isComment &&
+        !forge.commentsOn(pull.number).some(isAdvice) &&
+        `#${pull.number} does not say why it is open (${row.merge})`,
+    ];
+  });
+
+const noRecheckIsIdle: Rule = ({ idleRechecks }) => idleRechecks;
 
 const rules = [
   noFailedCommitIsMerged,
@@ -171,6 +197,9 @@ const rules = [
   onlyCheckedAndWantedWorkIsMerged,
   allThatMayBeMergedIs,
   noDraftOutlivesItsReason,
+  nothingIsMergedAfterWordsOrRed,
+  aYesEndsInAMergeOrAdvice,
+  noRecheckIsIdle,
 ];
 
 export const findViolations = (week: QuietWeek): readonly string[] =>

@@ -4,6 +4,7 @@ import type { Environment } from '../../../src/base/process-context.ts';
 import * as retry from '../../../src/base/retry.ts';
 import * as config from '../../../src/daemon/startup/config.ts';
 import * as branches from '../../../src/forge/git/branches.ts';
+import * as cleanMerges from '../../../src/forge/git/clean-merges.ts';
 import * as open from '../../../src/forge/open.ts';
 import type { ForgeServer } from '../../../src/forge/server.ts';
 import * as gitQueries from '../../../src/git/git-queries.ts';
@@ -56,6 +57,12 @@ export function useMemoryForIo(forge: MemoryForge): Disposable {
       forge.noteWrite(`pushes ${id.slice(0, 7)} (${commit.verdict}) to ${branch}`);
       forge.push(branch, commit);
       return { type: 'pushed' };
+    }),
+    vi.spyOn(cleanMerges, 'findCleanMerges').mockImplementation(async (_remote, { branch }) => {
+      const history = historyOf(forge.branches.get(branch) ?? null);
+      return new Map(
+        history.flatMap(({ id, parent, isCleanMerge }) => (isCleanMerge && parent ? [[id, parent.id]] : [])),
+      );
     }),
     vi.spyOn(branches, 'removeBranch').mockImplementation(async (_remote, branch) => forge.branches.delete(branch)),
   ];

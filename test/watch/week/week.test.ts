@@ -1,8 +1,11 @@
 import { afterEach, describe, expect, test, vi } from 'vitest';
 import * as comments from '../../../src/forge/comments.ts';
 import * as merging from '../../../src/protocol/merging.ts';
+import * as checkWait from '../../../src/watch/follow-up/plan/check-wait.ts';
 import * as droppedRequests from '../../../src/watch/follow-up/plan/dropped-requests.ts';
 import * as merge from '../../../src/watch/follow-up/plan/merge.ts';
+import * as mergeSteps from '../../../src/watch/follow-up/plan/merge-steps.ts';
+import * as posts from '../../../src/watch/follow-up/plan/posts.ts';
 import * as recheck from '../../../src/watch/follow-up/plan/recheck.ts';
 import { TriggerHistory } from '../../../src/watch/intake/history.ts';
 import * as triggers from '../../../src/watch/intake/triggers.ts';
@@ -56,6 +59,17 @@ describe('a planted fault', () => {
     [6, 'a stop is forgotten', () => vi.spyOn(TriggerHistory.prototype, 'stoppedSince').mockReturnValue(null)],
     [7, 'a pull request never gives up its turn', () => vi.spyOn(merge, 'isInLine').mockReturnValue(true)],
     [8, 'nothing is checked again', () => vi.spyOn(recheck, 'planRecheck').mockReturnValue(null)],
+    [9, 'words after a yes are overheard', () => vi.spyOn(posts, 'listWords').mockReturnValue([])],
+    [9, 'only required checks count', () => vi.spyOn(checkWait, 'findCheckWait').mockReturnValue(null)],
+    [10, 'a yes is held in silence', () => vi.spyOn(mergeSteps, 'planWaitComment').mockReturnValue(null)],
+    [
+      11,
+      'every old verdict is renewed',
+      () => {
+        const { planRecheck } = recheck;
+        return vi.spyOn(recheck, 'planRecheck').mockImplementation((input) => planRecheck(input, true, true));
+      },
+    ],
   ])('breaks rule %i: %s', async (rule, _fault, plant) => {
     plant();
     const find = async (seed: number): Promise<string> =>

@@ -18,10 +18,12 @@ import { pollIntervalMs, Watcher } from '../../../src/watch/intake/watcher.ts';
 import { alpha } from '../../peer/control/fake-service.ts';
 import { Random } from '../../sim/random.ts';
 import { sleep } from './agents.ts';
+import { Consent } from './consent.ts';
 import { MemoryForge, repository } from './forge.ts';
 import { maxDelayMs, openMemoryForge, type Wire } from './forge-client.ts';
 import { Mesh } from './mesh.ts';
 import { Person } from './person.ts';
+import { Rechecks } from './rechecks.ts';
 import { findViolations } from './rules.ts';
 import { envOf, useMemoryForIo } from './seams.ts';
 
@@ -74,7 +76,13 @@ class Week {
     const server = openMemoryForge(this.#forge, this.#wire);
     const world = { forge: this.#forge, server, random: root.fork('agents'), heard: this.#heard, tell: this.#tell };
     this.#mesh = new Mesh(world, this.#onBug);
-    const settings = { label: 'peer', bots: [], budgetUsd: null, autoMerge: this.#random.chance(0.8) };
+    const settings = {
+      label: 'peer',
+      bots: [],
+      budgetUsd: null,
+      autoMerge: this.#random.chance(0.6),
+      anyBranch: this.#random.chance(0.8),
+    };
     this.#watch = { ...repository, ...settings, id: 1, since: this.#forge.now() };
   }
 
@@ -95,8 +103,11 @@ class Week {
   async run(): Promise<Outcome> {
     using _ = useMemoryForIo(this.#forge);
     const stopListening = onFailure(({ error }) => this.#onBug(error));
-    const person = new Person(this.#forge, this.#serviceOf('page'), this.#random.fork('Anna'), this.#tell);
+    const consent = new Consent(this.#forge, this.#watch);
+    const person = new Person(this.#forge, consent, this.#serviceOf('page'), this.#random.fork('Anna'), this.#tell);
     this.#forge.findObjection = (pull) => person.findObjection(pull, this.#heard);
+    this.#forge.findHold = (pull) => consent.findHold(pull);
+    const rechecks = new Rechecks(this.#forge, person, consent, this.#mesh);
     await this.#handPollingTo('alpha');
     for (let deedsLeft = this.#random.whole(6, 16); deedsLeft > 0; deedsLeft -= 1) {
       void person.act().catch(this.#onBug);
@@ -105,6 +116,7 @@ class Week {
     }
     this.#tell('from now on, nothing goes wrong');
     this.#hasFaults = false;
+    this.#forge.isCalm = true;
     await this.#handPollingTo(this.#poller ?? 'alpha');
     await this.#settle();
     if (this.#random.chance(0.5)) {
@@ -124,7 +136,7 @@ class Week {
     const tasks = this.#mesh.view().tasks();
     const week = { forge: this.#forge, person, heard: this.#heard, tasks, rows, notices: this.#notices, lateWrites };
     return {
-      violations: [...this.#bugs, ...findViolations({ ...week, hasAutoMerge: this.#watch.autoMerge === true })],
+      violations: [...this.#bugs, ...findViolations({ ...week, consent, idleRechecks: rechecks.idle })],
       story: this.#story.map(formatLine),
     };
   }

@@ -52,7 +52,8 @@ export function triageFailedChecks(input: PlanInput, need: ChecksNeed): PullStep
     ? null
     : performThenWait(input, { type: 'rerun', id: `rerun ${need.key}`, checks: failedChecks });
   const cacheKey = JSON.stringify([need.key, failedChecks]);
-  const pendingStep = rerunStep ?? queryIfStale(input, 'failures', cacheKey, Number.POSITIVE_INFINITY, failedChecks);
+  const pendingStep =
+    rerunStep ?? queryIfStale(input, 'failures', cacheKey, Number.POSITIVE_INFINITY, { checks: failedChecks });
   if (pendingStep !== null) return pendingStep;
   const allFailures = cache.queryResults.failures?.value ?? [];
   const failures = allFailures.filter((failure) => findUnfixableCause(failure) === null);

@@ -2,33 +2,37 @@ import type { LineComment } from '../../../forge/reviews.ts';
 import { isMeshPullComment } from '../../../forge/text/replies.ts';
 import { type CommitId, type TaskKey, wallMs } from '../../../protocol/values/ids.ts';
 import { addTimestampToKey, parsePullKey } from '../../../protocol/values/task-key.ts';
+import { isRequested } from '../../../view/work.ts';
 import { hasPeerCommand } from '../../intake/peer-command.ts';
 import type { OpenPull } from '../open-pull.ts';
 import type { FollowUpTask } from '../pull-mesh.ts';
 import { type FollowUpContext, type FollowUpNeed, findNeed } from '../pull-to-task.ts';
+import { hasEditedRequest, hasOldText, wasWithdrawn } from './posts.ts';
 import type { PlanInput } from './state.ts';
 
 /** Derives what the planner knows about earlier follow-ups and about who may request work. */
-export function buildFollowUpContext({
-  pull,
-  trackedPull,
-  tasks,
-  writers,
-  resumedAt,
-  cache,
-  now,
-}: PlanInput): FollowUpContext {
+export function buildFollowUpContext(input: PlanInput): FollowUpContext {
+  const { pull, trackedPull, tasks, writers, resumedAt, cache, now } = input;
   const resumeTime = resumedAt ?? wallMs(0);
   const wasStopped = (key: TaskKey): boolean =>
     tasks.some((task) => task.key === key && task.cancelledAt !== null && task.cancelledAt < resumeTime);
+  const isOutdated = (task: FollowUpTask): boolean =>
+    wasWithdrawn(task, input) || (isRequested(task) && hasEditedRequest(task, input));
+  const effectiveKey = (firstKey: TaskKey): TaskKey => {
+    let key = wasStopped(firstKey) ? addTimestampToKey(firstKey, resumeTime) : firstKey;
+    for (const task of tasks.toSorted((a, b) => (a.endedAt ?? 0) - (b.endedAt ?? 0)))
+      if (task.key === key && task.endedAt && isOutdated(task)) key = addTimestampToKey(firstKey, task.endedAt);
+    return key;
+  };
+  const hasAnswered = (task: FollowUpTask, id: number): boolean =>
+    task.answeredCommentIds.includes(id) && !pull.posts.some((post) => post.id === id && hasOldText(task, post));
   return {
     now,
-    effectiveKey: (key) => (wasStopped(key) ? addTimestampToKey(key, resumeTime) : key),
+    effectiveKey,
     // Also check the performed actions: some follow-ups never get a task, for example because the budget is spent.
     isHandled: (key) => tasks.some((task) => task.key === key) || cache.performedActions.some(({ id }) => id === key),
     hasReply: (reviewId) =>
-      trackedPull.acknowledgedCommentIds?.includes(reviewId) ||
-      tasks.some(({ answeredCommentIds }) => answeredCommentIds.includes(reviewId)),
+      trackedPull.acknowledgedCommentIds?.includes(reviewId) || tasks.some((task) => hasAnswered(task, reviewId)),
     canRequestWork: (login) => writers.has(login),
     checkFixCount: countCommitsThatFixChecks(tasks, pull.head),
   };
@@ -47,15 +51,16 @@ function countCommitsThatFixChecks(tasks: readonly FollowUpTask[], head: CommitI
 
 /** Returns the pull request without the threads and reviews that users have already handled. */
 export function withoutHandledComments(input: PlanInput): OpenPull {
-  const { pull, trackedPull, cache } = input;
+  const { pull, trackedPull, writers, cache } = input;
   const resolvedThreadIds = cache.queryResults.conversations?.value?.resolvedThreadIds;
-  // If the mesh did not open the pull request, its author may have answered reviewers already.
+  // If the mesh did not open the pull request, what its author writes without `/peer` is for the reviewers.
   const externalAuthor = trackedPull.task === null ? pull.author : null;
   const isAuthorsAnswer = ({ by, body }: Pick<LineComment, 'by' | 'body'>): boolean =>
     by === externalAuthor && !hasPeerCommand(body);
+  const asksMesh = (comment: LineComment): boolean => writers.has(comment.by) && !isAuthorsAnswer(comment);
   const threads = [...Map.groupBy(pull.comments, ({ thread }) => thread)]
     .map(([id, comments]) => ({ id, comments: moveReplyBeforeUnread(input, id, comments) }))
-    .filter(({ id, comments }) => !resolvedThreadIds?.has(id) && !comments.slice(-1).some(isAuthorsAnswer));
+    .filter(({ id, comments }) => !resolvedThreadIds?.has(id) && comments.some(asksMesh));
   return {
     ...pull,
     comments: threads.flatMap(({ comments }) => comments),
@@ -65,19 +70,24 @@ export function withoutHandledComments(input: PlanInput): OpenPull {
 
 /**
  * Sorts a thread so that the agent's reply comes before any comment that the agent had not read. This way, a comment
- * that was added while the agent worked still counts as unanswered.
+ * that was added or edited while the agent worked still counts as unanswered.
  *
  * Each task key contains the id of the newest comment that the agent read.
  */
 function moveReplyBeforeUnread({ pull, tasks }: PlanInput, thread: number, comments: readonly LineComment[]) {
-  const lastReadTimes = tasks
-    .filter(({ threadIds, cancelledAt }) => cancelledAt === null && threadIds?.includes(thread))
+  const readers = tasks.filter(({ threadIds, cancelledAt }) => cancelledAt === null && threadIds?.includes(thread));
+  const lastReadTimes = readers
     .map(({ key }) => Number(parsePullKey(key)?.event.id))
     .map(
       (id) => [...pull.comments, ...pull.reviews].find((comment) => comment.id === id)?.at ?? Number.POSITIVE_INFINITY,
     );
   const reply = comments.findLast(({ body }) => isMeshPullComment(body));
-  const firstUnread = comments.findIndex(({ at, body }) => at > Math.max(...lastReadTimes) && !isMeshPullComment(body));
+  const isUnread = ({ at, editedAt }: LineComment): boolean =>
+    at > Math.max(...lastReadTimes) ||
+    (editedAt > at &&
+      editedAt <= (reply?.at ?? 0) &&
+      readers.every(({ readUntil = editedAt }) => readUntil < editedAt));
+  const firstUnread = comments.findIndex((comment) => isUnread(comment) && !isMeshPullComment(comment.body));
   if (lastReadTimes.length === 0 || reply === undefined || firstUnread < 0 || comments.indexOf(reply) < firstUnread)
     return comments;
   return comments.filter((comment) => comment !== reply).toSpliced(firstUnread, 0, reply);

@@ -1,131 +1,158 @@
 /**
- * The mesh leaves no standing order on the forge. `decideMerge` says at each poll whether to merge now, and the follower
- * asks it once more right before it does. docs/merging.md explains the conditions.
+ * The mesh merges when somebody has said yes, nobody has spoken since, and nothing is red or running. It leaves no
+ * standing order on the forge. `decideMerge` says at each poll whether to merge now, and the follower asks it once more
+ * right before it does. docs/merging.md explains the conditions.
  */
-import type { Review } from '../../../forge/reviews.ts';
-import { onceMarker } from '../../../forge/text/marker.ts';
+import type { RuleState } from '../../../forge/reviews.ts';
 import { needsApproval } from '../../../protocol/checks.ts';
 import type { MergeWait } from '../../../protocol/merging.ts';
 import { isRecheck } from '../../../protocol/values/task-key.ts';
-import type { TaskJson } from '../../../view/task-json.ts';
 import { isEnded } from '../../../view/text/task-text.ts';
-import { hasRunChecks, isRequested } from '../../../view/work.ts';
-import { listExhaustedThreads, listOpenRequests } from '../pull-to-task.ts';
-import { buildFollowUpContext, findWaitingRequest, withoutHandledComments } from './context.ts';
-import { findMergeBlockers, isHeadNew } from './merge-blockers.ts';
+import { hasRunChecks } from '../../../view/work.ts';
+import { type CheckWait, findCheckWait } from './check-wait.ts';
+import { type Consent, findHoldLabel, judgeConsent, listDecisions, type Yes } from './consent.ts';
+import { findWaitingRequest } from './context.ts';
+import { describeMergeBlockers, findMergeBlockers, isHeadNew } from './merge-blockers.ts';
 import { canRecheck, endOf, findOpenRecheck, isOutrun, isVerdictCurrent } from './recheck.ts';
-import { type PlanInput, type PullAction, type PullQuery, queryIfStale, unlessPerformed } from './state.ts';
+import { formatCodeSpans, type PlanInput, type PullQuery, queryIfStale } from './state.ts';
 import { isHeld } from './verdict.ts';
 
-export type MergeDecision = 'merge' | MergeWait;
+export interface MergeDecision {
+  /** `merge`, or the first thing that the merge waits for. */
+  readonly type: 'merge' | MergeWait;
+  /** What a person must give it, such as `a review by @acme/web`. For `refused`, the forge's reason. */
+  readonly needs?: string | undefined;
+  /** What the mesh must ask the forge before it can say more. */
+  readonly query?: PullQuery;
+  /** Absent if the decision did not get that far. */
+  readonly consent?: Consent;
+  readonly checkWait?: CheckWait;
+}
 
 /** After a refusal, the mesh waits as long as the refusals have lasted, within these bounds. */
 const retryDelayMs = { min: 2_000, max: 10 * 60_000 };
 /** How long a pull request keeps its turn while the forge is not ready to merge it. */
 const forgePatienceMs = 2 * 60_000;
 
-/** Returns `merge`, or the first thing that the merge waits for. This function is pure. */
+const ask = (query: PullQuery): MergeDecision => ({ type: 'forge', query });
+
+/** This function is pure. */
 export function decideMerge(input: PlanInput): MergeDecision {
-  const wait = findObjection(input) ?? findRuleWait(input);
-  if (wait !== null) return wait;
-  const { pull, work, baseTip, canAutoMerge, isAnotherPullNext } = input;
-  if (canAutoMerge && isAnotherPullNext) return 'turn';
-  if (pull.isBehind) return 'update';
-  if (!isVerdictCurrent(work, baseTip) || findOpenRecheck(work) !== undefined)
-    return isOutrun(input) ? 'outrun' : 'recheck';
-  if (pull.isMergeable === null) return 'forge';
-  return canAutoMerge ? 'merge' : 'person';
+  const objection = findObjection(input);
+  if (objection !== null) return { type: objection };
+  const rules = input.autoMerge === 'off' ? null : readRules(input);
+  if (rules !== null && 'type' in rules) return ask(rules);
+  const consent = judgeConsent(input, rules?.demand ?? null);
+  if (consent.type === 'ask') return ask(consent);
+  const decision =
+    findConsentWait(input, consent) ??
+    findQueueWait(input, consent) ??
+    (findMergeBlockers(input).length > 0 ? ({ type: 'rules', needs: describeMergeBlockers(input) } as const) : null) ??
+    (consent.type === 'given' ? (findForgeWait(input) ?? findOwnWait(input)) : findPersonWait(input, rules));
+  return { ...decision, consent };
 }
 
-/** Returns what people or the mesh's own checks have against the merge. */
+/** Returns what holds the merge, whenever the yes came. */
 function findObjection(input: PlanInput): MergeWait | null {
-  const { pull, work, tasks, baseTip, queueState } = input;
+  const { pull, work, tasks, baseTip } = input;
   if (input.isStopped) return 'stopped';
   if (tasks.some(({ hasEnded }) => !hasEnded) || (work !== null && !isEnded(work.current))) return 'step';
   if (findWaitingRequest(input) !== null) return 'request';
   if (pull.isDraft) return 'draft';
   if (pull.isMergeable === false) return 'conflict';
   if (isVerdictCurrent(work, baseTip) && isHeld(input)) return 'fix';
-  if (listDecisions(input, 'changes-requested').length > 0) return 'changes';
-  if (input.canAutoMerge && consentTimeOf(input) < openRequestTimeOf(input)) return 'consent';
-  const isHeadApproved = listDecisions(input, 'approved').some(({ commit }) => commit === pull.head);
-  // A later step may not run the old tests at all. That does not undo what they have said.
-  const oldTests = work?.steps.findLast(({ result }) => result?.oldTests)?.result?.oldTests;
-  if (needsApproval(oldTests) && !isHeadApproved) return 'expectations';
-  if (queueState.type === 'none') return null;
-  if (queueState.type === 'queued') return 'queue';
-  const lastPush = work?.steps.findLast((step) => !isRecheck(step) && hasRunChecks(step));
-  return Math.max(consentTimeOf(input), input.askedAt ?? 0, endOf(lastPush)) < queueState.at ? 'dequeued' : null;
+  return listDecisions(input, 'changes-requested').length > 0 ? 'changes' : null;
 }
 
-/** Returns what the forge has against the merge. */
-function findRuleWait(input: PlanInput): MergeWait | null {
+function findConsentWait(input: PlanInput, consent: Consent): MergeDecision | null {
+  if (consent.type === 'ended') return { type: 'consent', needs: `a \`/peer merge\` after ${consent.since}` };
+  const label = findHoldLabel(input);
+  if (label !== undefined) return { type: 'consent', needs: `the label ${formatCodeSpans([label])} to be removed` };
+  if (consent.type === 'unknown') return { type: 'forge' };
+  return areOldTestsApproved(input, consent) ? null : { type: 'expectations' };
+}
+
+/** A yes approves only those changes to old tests that were pushed before it. */
+function areOldTestsApproved(input: PlanInput, consent: Consent): boolean {
+  if (listDecisions(input, 'approved').some(({ commit }) => commit === input.pull.head)) return true;
+  const given = consent.type === 'given' ? consent : null;
+  const repairs = given?.repairs.map(({ result }) => result) ?? [];
+  if (repairs.some((result) => needsApproval(result?.oldTests))) return false;
+  // A later step may not run the old tests at all. That does not undo what they have said.
+  if (!needsApproval(input.work?.steps.findLast(({ result }) => result?.oldTests)?.result?.oldTests)) return true;
+  const isYes = given?.yes.type === 'comment' || (given?.yes.type === 'approval' && input.autoMerge === 'any-branch');
+  return isYes && repairs.every((result) => result?.verified);
+}
+
+function findQueueWait({ queueState, work, askedAt }: PlanInput, consent: Consent): MergeDecision | null {
+  if (queueState.type === 'none') return null;
+  if (queueState.type === 'queued') return { type: 'queue' };
+  const lastPush = work?.steps.findLast((step) => !isRecheck(step) && hasRunChecks(step));
+  return Math.max(yesOf(consent)?.at ?? 0, askedAt ?? 0, endOf(lastPush)) < queueState.at ? { type: 'dequeued' } : null;
+}
+
+export const yesOf = (consent: Consent | undefined): Yes | undefined =>
+  consent !== undefined && 'yes' in consent ? consent.yes : undefined;
+
+/** Nobody has said yes, so the mesh does nothing for the merge. */
+function findPersonWait(input: PlanInput, rules: RuleState | null): MergeDecision {
+  const { pull, work, baseTip, mayMerge } = input;
+  if (rules !== null) return { type: rules.demand === 'nothing' ? 'unprotected' : 'review' };
+  if (findOpenRecheck(work) !== undefined) return { type: 'recheck' };
+  const orMerge = mayMerge ? ', or a `/peer merge`' : '';
+  if (pull.isBehind) return { type: 'update', needs: `an update from its base branch${orMerge}` };
+  if (!isVerdictCurrent(work, baseTip)) return { type: 'recheck', needs: `a recheck with \`/peer retry\`${orMerge}` };
+  if (pull.isMergeable === null) return { type: 'forge' };
+  return mayMerge ? { type: 'person' } : { type: 'person', needs: 'a merge by hand' };
+}
+
+/** Returns what the branch's rules, the checks or the forge itself have against the merge. */
+function findForgeWait(input: PlanInput): MergeDecision | null {
   const { pull, cache, now } = input;
-  if (findMergeBlockers(input).length > 0) return 'rules';
-  if (!input.canAutoMerge) return null;
-  const rules = cache.queryResults.rules?.value ?? 'forge';
-  if (rules !== 'met') return rules;
+  const rules = readRules(input);
+  if ('type' in rules) return ask(rules);
+  const checkWait = rules.wait === 'review' ? null : findCheckWait(input);
+  if (checkWait?.type === 'ask') return ask(checkWait);
+  if (checkWait?.type === 'silent')
+    return { type: 'ci', checkWait, needs: `a result from ${checkWait.names.join(', ')}` };
+  if (checkWait !== null) return { type: 'ci', checkWait };
+  if (rules.wait !== null) return { type: rules.wait };
   // A forge may accept an update, and then leave the head as it is.
-  if ((pendingUpdateAgeMs(input) ?? 0) >= forgePatienceMs) return 'refused';
+  if ((pendingUpdateAgeMs(input) ?? 0) >= forgePatienceMs)
+    return { type: 'refused', needs: 'update the branch yourself' };
   if (cache.refusal?.head !== pull.head) return null;
   const { since, at, reason } = cache.refusal;
   if (now - at >= Math.min(Math.max(at - since, retryDelayMs.min), retryDelayMs.max)) return null;
-  return reason === null && at - since < forgePatienceMs ? 'forge' : 'refused';
+  return reason === null && at - since < forgePatienceMs
+    ? { type: 'forge' }
+    : { type: 'refused', needs: reason ?? undefined };
+}
+
+/** Returns the next of the mesh's own steps. */
+function findOwnWait(input: PlanInput): MergeDecision {
+  const { pull, work, baseTip } = input;
+  if (input.isAnotherPullNext) return { type: 'turn' };
+  if (pull.isBehind) return { type: 'update' };
+  if (isVerdictCurrent(work, baseTip) && findOpenRecheck(work) === undefined)
+    return { type: pull.isMergeable === null ? 'forge' : 'merge' };
+  if (canRecheck(input) || input.isMeshFull) return { type: isOutrun(input) ? 'outrun' : 'recheck' };
+  const isUntaken = findOpenRecheck(work) !== undefined;
+  return {
+    type: 'recheck',
+    needs: isUntaken ? 'a PC that can run its checks' : 'a `/peer retry`, as its rechecks had no result',
+  };
 }
 
 /** Returns how long ago the mesh asked for an update of this head. Null if it has not, or may ask again. */
-function pendingUpdateAgeMs({ pull, cache, now }: PlanInput): number | null {
+export function pendingUpdateAgeMs({ pull, cache, now }: PlanInput): number | null {
   const at = cache.performedActions.findLast(({ id }) => id === `update ${pull.head}`)?.at;
   return at !== undefined && now - at < retryDelayMs.max ? now - at : null;
-}
-
-const listDecisions = ({ pull, writers }: PlanInput, verdict: Review['verdict']): readonly Review[] =>
-  pull.decisions.filter((review) => review.verdict === verdict && writers.has(review.by));
-
-/** When a person last said that the work may go on as it is. */
-const consentTimeOf = (input: PlanInput): number =>
-  Math.max(input.consentedAt ?? 0, ...listDecisions(input, 'approved').map(({ at }) => at));
-
-/** Whether a person's words came too late for the step's agent. */
-const hasLateNote = ({ history }: TaskJson): boolean => history.some(({ event }) => event === 'note-late');
-
-/** Since when a request is left without a commit, or an agent's question without an answer. 0 if none is. */
-function openRequestTimeOf(input: PlanInput): number {
-  const [pull, context] = [withoutHandledComments(input), buildFollowUpContext(input)];
-  const { threadRequests, reviews } = listOpenRequests(pull, context);
-  const requests = [
-    ...reviews,
-    ...threadRequests.map(({ request }) => request),
-    ...listExhaustedThreads(pull, context),
-  ];
-  const steps = input.work?.steps.filter((one) => !isRecheck(one)) ?? [];
-  const stillAsks = (one: TaskJson): boolean => one === steps.at(-1) && one.status === 'needs-answer';
-  const step = steps.findLast((one) => isRequested(one) || stillAsks(one) || hasLateNote(one));
-  const isOpen = step !== undefined && (!hasRunChecks(step) || hasLateNote(step));
-  return Math.max(isOpen ? endOf(step) : 0, ...requests.map(({ at }) => at + 1));
-}
-
-/** Whether only the mesh's own steps stand between the pull request and its merge. The others then wait. */
-export function isInLine(input: PlanInput): boolean {
-  if (!input.canAutoMerge) return false;
-  const decision = decideMerge(input);
-  return decision === 'recheck' || decision === 'outrun'
-    ? canRecheck(input)
-    : decision === 'merge' || decision === 'update';
-}
-
-/** Whether a pull request that had its turn keeps it. Otherwise every branch would be updated after every merge. */
-export function keepsTurn(input: PlanInput, inLineAt: number): boolean {
-  const [decision, states] = [decideMerge(input), input.pull.checks.map(({ state }) => state)];
-  if (decision === 'ci') return states.includes('running') || (isHeadNew(input) && !states.includes('failed'));
-  return decision === 'forge' && input.now - inLineAt < retryDelayMs.max;
 }
 
 /** The forge's answer may lag, and it sends no event when its rules change. */
 const ruleTtlMs = { forge: 0, rules: 60_000, other: 5 * 60_000 };
 
-export function planRuleQuery(input: PlanInput): PullQuery | null {
-  if (!input.canAutoMerge || findObjection(input) !== null) return null;
+function readRules(input: PlanInput): RuleState | PullQuery {
   const { head, base, decisions, checks } = input.pull;
   const key = [
     head,
@@ -134,42 +161,21 @@ export function planRuleQuery(input: PlanInput): PullQuery | null {
     checks.map(({ name, state }) => name + state),
   ];
   const known = input.cache.queryResults.rules?.value;
-  return queryIfStale(input, 'rules', key.join(), ruleTtlMs[known === 'forge' || known === 'rules' ? known : 'other']);
+  const ttlMs = ruleTtlMs[known?.wait === 'forge' || known?.wait === 'rules' ? known.wait : 'other'];
+  return queryIfStale(input, 'rules', key.join(), ttlMs) ?? (known as RuleState);
 }
 
-export function planMerge(input: PlanInput): PullAction | null {
-  if (!input.canAutoMerge) return null;
-  const decision = decideMerge(input);
-  if (decision === 'merge') return { type: 'merge', id: 'merge' };
-  const needsUpdate = decision === 'update' && pendingUpdateAgeMs(input) === null;
-  return needsUpdate ? { type: 'update-branch', id: `update ${input.pull.head}` } : null;
+/** Whether only the mesh's own steps stand between the pull request and its merge. The others then wait. */
+export function isInLine(input: PlanInput): boolean {
+  const { type, consent } = decideMerge(input);
+  if (consent?.type !== 'given') return false;
+  return type === 'recheck' || type === 'outrun' ? canRecheck(input) : type === 'merge' || type === 'update';
 }
 
-/** The mesh may share its login with a person. So it takes each order back once, and they can give it again. */
-export function planTakeBack(input: PlanInput): PullAction | null {
-  const { pull, queueState, hasOwnOrder } = input;
-  if (!hasOwnOrder) return null;
-  const once = (order: 'auto-merge' | 'queue', id: string, text: string) =>
-    pull.conversation.some(
-      ({ body, by }) => body.includes(onceMarker(id)) && (by?.isBot || by?.login === ownerOfOrder(input)),
-    )
-      ? null
-      : unlessPerformed(input, { type: 'take-back', order, id, text: `**issue-mesh** ${text}` });
-  if (queueState.type !== 'queued') {
-    const text =
-      'has turned off the auto-merge of its account, because it now checks each merge first. If you had turned it on yourself, do so again, and it stays.';
-    return once('auto-merge', 'took back auto-merge', text);
-  }
-  const decision = decideMerge(input);
-  if (!['stopped', 'request', 'step', 'draft'].includes(decision)) return null;
-  const cause = decision === 'stopped' ? 'the work was stopped' : 'the work goes on';
-  return once(
-    'queue',
-    `dequeued ${pull.head} ${consentTimeOf(input)} ${input.askedAt}`,
-    `has taken this out of the merge queue, because ${cause}.`,
-  );
+/** Whether a pull request that had its turn keeps it. Otherwise every branch would be updated after every merge. */
+export function keepsTurn(input: PlanInput, inLineAt: number): boolean {
+  const [{ type, checkWait }, states] = [decideMerge(input), input.pull.checks.map(({ state }) => state)];
+  if (type === 'ci' && checkWait?.type === 'silent') return false;
+  if (type === 'ci') return states.includes('running') || (isHeadNew(input) && !states.includes('failed'));
+  return type === 'forge' && input.now - inLineAt < retryDelayMs.max;
 }
-
-/** Returns the login that has told the forge to merge the pull request, or null. */
-export const ownerOfOrder = ({ pull, queueState }: Pick<PlanInput, 'pull' | 'queueState'>): string | null =>
-  queueState.type === 'queued' ? queueState.by : pull.autoMergeBy;

@@ -14,7 +14,7 @@ import {
 } from '../pull-to-task.ts';
 import { planAfterQueueRemoval, triageFailedChecks } from './checks.ts';
 import { buildFollowUpContext, findWaitingRequest, isHeadTrusted, withoutHandledComments } from './context.ts';
-import { decideMerge, isInLine, planMerge, planRuleQuery, planTakeBack } from './merge.ts';
+import { decideMerge, isInLine, type MergeDecision } from './merge.ts';
 import {
   countBlockingThreads,
   findMergeBlockers,
@@ -23,6 +23,8 @@ import {
   planMergeBlockerQuery,
   planThreadQuery,
 } from './merge-blockers.ts';
+import { planMerge, planTakeBack, planWaitComment } from './merge-steps.ts';
+import { hasDeletedRequest, hasEditedRequest, listRemarks } from './posts.ts';
 import { findOpenRecheck, findRecheckNeed, planRecheck } from './recheck.ts';
 import {
   commentOnce,
@@ -46,18 +48,43 @@ const maxFollowUps = 20;
 /** Returns the next step for an open pull request. This function is pure. */
 export function planPullStep(snapshot: PullSnapshot, cache: PullCache, now: WallMs): PullStep {
   const input = { ...snapshot, cache, now };
-  const context = buildFollowUpContext(input);
+  const preparation = planVerdict(input) ?? planMergeBlockerQuery(input);
+  if (preparation !== null) return preparation;
+  const decision = decideMerge(input);
   const step =
-    planVerdict(input) ??
-    planMergeBlockerQuery(input) ??
-    planTakeBack(input) ??
-    (input.isStopped ? (planCancel(input) ?? planStopComment(input)) : planWork(input, context));
-  return step ?? (canStepChangeUndetected(input) ? waitStep : { type: 'rest' });
+    decision.query ??
+    planTakeBack(input, decision) ??
+    (input.isStopped ? (planCancel(input) ?? planStopComment(input)) : planWork(input, decision));
+  if (step !== null && step.type !== 'wait') return step;
+  const isAtRest = step === null && findOpenRecheck(input.work) === undefined;
+  return (
+    planWaitComment(input, decision, isAtRest) ??
+    step ??
+    (canStepChangeUndetected(input, decision) ? waitStep : { type: 'rest' })
+  );
 }
 
-function planWork(input: PlanInput, context: FollowUpContext): PullStep | null {
-  const step = planBlockerComment(input) ?? planRuleQuery(input) ?? planMerge(input) ?? planFollowUp(input, context);
-  return step === null || step.type === 'wait' ? (planRecheck(input, isInLine(input)) ?? step) : step;
+function planWork(input: PlanInput, decision: MergeDecision): PullStep | null {
+  const step =
+    planWithdrawal(input) ??
+    planBlockerComment(input) ??
+    planMerge(input, decision) ??
+    planFollowUp(input, buildFollowUpContext(input));
+  if (step !== null && step.type !== 'wait') return step;
+  return planRecheck(input, isInLine(input), decision.consent?.type === 'given') ?? step;
+}
+
+/**
+ * Cancels a follow-up whose request is gone. What remains gets a new one. After an edit, an agent that has started may
+ * finish, so that its work is not lost, and the next one gets the new text.
+ */
+function planWithdrawal(input: PlanInput): PullAction | null {
+  const task = input.tasks.find(({ key, hasEnded }) => !hasEnded && parsePullKey(key) !== null);
+  if (task === undefined) return null;
+  const change = hasDeletedRequest(task, input.pull)
+    ? 'deleted'
+    : !task.hasStarted && hasEditedRequest(task, input) && 'edited';
+  return change ? { type: 'cancel', id: 'cancel', key: task.key, reason: `a request in it was ${change}` } : null;
 }
 
 /** A reviewer may not know of the stop. Reopening an issue does not resume its work, for example. */
@@ -164,7 +191,7 @@ function planSubmit(input: PlanInput, need: FollowUpNeed, failures: readonly Fai
   const draft = {
     key,
     title: followUpTitle(pull, need),
-    prompt: buildFollowUpPrompt(pull, need, failures, findLastMessage(input)),
+    prompt: buildFollowUpPrompt(pull, need, failures, findLastMessage(input), listRemarks(input)),
     source,
     base: pull.base,
   };
@@ -175,9 +202,8 @@ function planSubmit(input: PlanInput, need: FollowUpNeed, failures: readonly Fai
  * Whether the next step can change although the pull request's fingerprint stays the same. If so, the
  * pull request must be read at every poll.
  */
-function canStepChangeUndetected(input: PlanInput): boolean {
+function canStepChangeUndetected(input: PlanInput, { type, consent, checkWait }: MergeDecision): boolean {
   const { checks, isMergeable } = input.pull;
-  const decision = decideMerge(input);
   const canChecksChangeUnseen =
     !input.areChecksInFingerprint && (isHeadNew(input) || checks.some(({ state }) => state !== 'passed'));
   return (
@@ -188,7 +214,11 @@ function canStepChangeUndetected(input: PlanInput): boolean {
     countBlockingThreads(input) > 0 ||
     input.queueState.type === 'queued' ||
     isInLine(input) ||
-    (input.canAutoMerge &&
-      (['rules', 'forge', 'refused'].includes(decision) || (decision === 'ci' && isHeadNew(input))))
+    // No fingerprint is sure to show that a request was deleted.
+    input.tasks.some(({ hasEnded }) => !hasEnded) ||
+    type === 'forge' ||
+    (checkWait?.type === 'silent' ? !checkWait.isNamed : checkWait?.type === 'running') ||
+    ((consent?.type === 'given' || input.autoMerge !== 'off') &&
+      (type === 'rules' || type === 'refused' || (type === 'ci' && isHeadNew(input))))
   );
 }

@@ -63,7 +63,7 @@ export function canRecheck(input: PlanInput): boolean {
 }
 
 /** Whether the last two urgent rechecks were in vain, although nothing but the base branch has changed. */
-export function isOutrun({ work, canAutoMerge, now }: PlanInput): boolean {
+export function isOutrun({ work, now }: PlanInput): boolean {
   const lastTwo = work?.steps.filter(isEnded).slice(-2) ?? [];
   const wasInVain = (step: TaskJson): boolean =>
     isRecheck(step) &&
@@ -71,7 +71,7 @@ export function isOutrun({ work, canAutoMerge, now }: PlanInput): boolean {
     hasRunChecks(step) &&
     !holdCauseOf(step) &&
     now - endOf(step) < recentMs;
-  return canAutoMerge && lastTwo.every(wasInVain) && new Set(lastTwo.map(({ result }) => result?.base)).size === 2;
+  return lastTwo.every(wasInVain) && new Set(lastTwo.map(({ result }) => result?.base)).size === 2;
 }
 
 /**
@@ -86,13 +86,13 @@ export function recheckStateOf(work: Work | null, baseTip: string | null): unkno
   return [last?.id, last && isEnded(last), isOld && [followsTip && baseTip]];
 }
 
-export function planRecheck(input: PlanInput, isInLine: boolean): PullAction | null {
+/** `hasYes`: the mesh will merge the pull request itself, so a recheck waits for its turn. */
+export function planRecheck(input: PlanInput, isInLine: boolean, hasYes: boolean): PullAction | null {
   const { pull, work, baseTip, askedAt } = input;
   if (!work?.head || baseTip === null || !mayRecheck(input)) return null;
   const isAsked = (askedAt ?? 0) > endOf(work.steps.at(-1));
   const waitsForBase = pull.isDraft && holdCauseOf(work.head.checkedBy) === 'base';
-  const isAwaited =
-    isInLine || waitsForBase || work.head.verdict === 'unchecked' || (!input.canAutoMerge && isJustApproved(input));
+  const isAwaited = isInLine || waitsForBase || work.head.verdict === 'unchecked' || (!hasYes && isJustApproved(input));
   const open = findOpenRecheck(work);
   if (open !== undefined) {
     if (recheckedHeadOf(open) === pull.head) return null;

@@ -3,12 +3,14 @@ import type { Hold, PastHolds } from '../../../forge/hold.ts';
 import type {
   MergeRules,
   PullCheck,
+  Push,
   QueueRemoval,
   QueueState,
   RuleState,
   ThreadStatus,
 } from '../../../forge/reviews.ts';
 import type { VerdictSection } from '../../../forge/text/description.ts';
+import type { Comment } from '../../../forge/tracker.ts';
 import type { CommitId, WallMs } from '../../../protocol/values/ids.ts';
 import type { Work } from '../../../view/work.ts';
 import type { FailedCheck, OpenPull } from '../open-pull.ts';
@@ -28,6 +30,8 @@ export interface PullSnapshot {
   /** Null if the base branch is gone. */
   readonly baseTip: CommitId | null;
   readonly holds: PastHolds;
+  /** The mesh's comments that have named silent checks, oldest first. */
+  readonly silenceNotices: readonly Pick<Comment, 'id' | 'at'>[];
   /** The text of an agent's last reply in the conversation. */
   readonly lastReply?: string | undefined;
   readonly mergeRules: MergeRules;
@@ -42,11 +46,12 @@ export interface PullSnapshot {
   readonly resumedAt: WallMs | null;
   /** When a user last wrote `/peer` or added the label. */
   readonly askedAt: WallMs | null;
-  /** The same, without any words. `/peer retry` does not say that a failed request may stay undone. */
-  readonly consentedAt: WallMs | null;
   /** Whether the mesh has reached its limit of open tasks. */
   readonly isMeshFull: boolean;
-  readonly canAutoMerge: boolean;
+  /** False if only a person may merge this pull request. */
+  readonly mayMerge: boolean;
+  /** Where `--auto-merge` applies. See `anyBranch` in `protocol/watch.ts`. */
+  readonly autoMerge: 'off' | 'with-rules' | 'any-branch';
   /** Whether auto-merge or the place in the merge queue seems to be the mesh's doing. */
   readonly hasOwnOrder: boolean;
   /** Whether another pull request is about to be merged, which would make a new verdict old again. */
@@ -63,6 +68,11 @@ export interface PullQueryResults {
   /** The last removal from the merge queue, with the checks of the commit that the queue tested. */
   readonly removal: (QueueRemoval & { readonly checks: readonly PullCheck[] }) | null;
   readonly baseChecks: readonly PullCheck[];
+  /** The checks of the first of `PullQuery.commits` that has any. */
+  readonly earlierChecks: readonly PullCheck[];
+  readonly pushes: readonly Push[] | null;
+  /** Maps each clean merge of the base to its first parent. Null if git has failed. */
+  readonly cleanMerges: ReadonlyMap<CommitId, CommitId> | null;
   /** Failure details for the checks in `PullQuery.checks`. */
   readonly failures: readonly FailedCheck[];
 }
@@ -73,7 +83,8 @@ export interface PullQuery {
   /** The cached result is stale once this value changes. */
   readonly cacheKey: string;
   /** The checks to fetch details for. Used only by the topic `failures`. */
-  readonly checks: readonly PullCheck[];
+  readonly checks?: readonly PullCheck[];
+  readonly commits?: readonly CommitId[];
 }
 
 /**
@@ -191,12 +202,12 @@ export function queryIfStale(
   topic: keyof PullQueryResults,
   cacheKey: string,
   maxAgeMs: number,
-  checks: readonly PullCheck[] = [],
+  about: Pick<PullQuery, 'checks' | 'commits'> = {},
 ): PullQuery | null {
   const cached = cache.queryResults[topic];
   const isFresh =
     cached?.cacheKey === cacheKey && (cached.pollNumber === cache.pollCount || now - cached.fetchedAt < maxAgeMs);
-  return isFresh ? null : { type: 'ask', topic, cacheKey, checks };
+  return isFresh ? null : { type: 'ask', topic, cacheKey, ...about };
 }
 
 export const formatCodeSpans = (names: readonly string[]): string =>

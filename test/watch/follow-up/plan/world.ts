@@ -43,6 +43,9 @@ export class PullWorld {
     title: 'Work',
     body: '',
     conversation: [],
+    posts: [],
+    labels: [],
+    openedAt: wallMs(0),
     url: 'https://github.test/acme/widgets/pull/12',
     author: 'mesh',
     isEmpty: false,
@@ -125,14 +128,16 @@ export class PullWorld {
 
   async poll(): Promise<void> {
     if (this.isMerged) return;
+    const lines = this.pull.comments.map((one) => ({ ...one, place: 'line' as const }));
+    const reviews = this.pull.reviews.map((one) => ({ ...one, editedAt: one.at, place: 'review' as const }));
     const snapshot = {
-      pull: this.pull,
+      pull: { ...this.pull, posts: [...lines, ...reviews].filter(({ by }) => by !== 'mesh') },
       trackedPull: { number: 12, task: 'first' as TaskId, issue: null },
       tasks: this.tasks,
       work: null,
       baseTip: null,
       askedAt: null,
-      consentedAt: null,
+      silenceNotices: [],
       hasOwnOrder: false,
       holds: { commits: [] },
       mergeRules: { requiredChecks: new Set(['test']), requiresResolvedThreads: false },
@@ -142,7 +147,8 @@ export class PullWorld {
       isStopped: false,
       resumedAt: null,
       isMeshFull: false,
-      canAutoMerge: this.#mayMerge,
+      mayMerge: true,
+      autoMerge: this.#mayMerge ? 'any-branch' : 'off',
       isAnotherPullNext: false,
     } as const;
     this.isResting = false;
@@ -164,8 +170,8 @@ export class PullWorld {
     return result;
   }
 
-  #answer({ topic, checks }: PullQuery): PullQueryResults[keyof PullQueryResults] {
-    if (topic === 'rules') return this.pull.checks[0]?.state === 'passed' ? 'met' : 'ci';
+  #answer({ topic, checks = [] }: PullQuery): PullQueryResults[keyof PullQueryResults] {
+    if (topic === 'rules') return { demand: 'checks', wait: this.pull.checks[0]?.state === 'passed' ? null : 'ci' };
     if (topic === 'conversations')
       return { resolvedThreadIds: new Set(this.resolved), openCount: 0, isResolutionRequired: false };
     return topic === 'failures' ? checks.map((check) => ({ ...check, step: null, log: 'no', annotations: [] })) : [];

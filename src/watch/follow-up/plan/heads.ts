@@ -1,0 +1,73 @@
+/** The commits that a pull request has had as its head, and how each came from the one before. */
+import type { Push } from '../../../forge/reviews.ts';
+import { type CommitId, wallMs } from '../../../protocol/values/ids.ts';
+import { parsePullKey } from '../../../protocol/values/task-key.ts';
+import type { TaskJson } from '../../../view/task-json.ts';
+import { endOf } from './recheck.ts';
+import { type PlanInput, type PullQuery, queryIfStale } from './state.ts';
+
+/** How long a forge may take to list a push. */
+const pushLagMs = 2 * 60_000;
+const gitRetryMs = 5 * 60_000;
+
+/** Returns the pushes that the forge lists, or else the latest possible times of those that the mesh knows. */
+function listKnownPushes({ pull, work, cache }: PlanInput): readonly Push[] {
+  const ofSteps = (work?.steps ?? []).flatMap((step) =>
+    step.result?.commit ? { commit: step.result.commit, at: wallMs(endOf(step)) } : [],
+  );
+  const pushes = cache.queryResults.pushes?.value ?? ofSteps.slice(1);
+  const first = work?.origin.result?.commit;
+  const opening = first && pushes[0]?.commit !== first ? [{ commit: first, at: pull.openedAt }] : [];
+  const all = [...opening, ...pushes].sort((a, b) => a.at - b.at);
+  return all.filter(({ commit }, index) => commit !== all[index - 1]?.commit);
+}
+
+export const isPushListLagging = (input: PlanInput): boolean =>
+  listKnownPushes(input).at(-1)?.commit !== input.pull.head && input.now - seenAt(input) < pushLagMs;
+
+const seenAt = ({ cache, now }: PlanInput) => cache.head?.since ?? now;
+
+export const planPushesQuery = (input: PlanInput): PullQuery | null =>
+  queryIfStale(input, 'pushes', input.pull.head, isPushListLagging(input) ? 0 : Number.POSITIVE_INFINITY);
+
+/** Oldest first. The last one is the present head. It needs `planPushesQuery`. */
+export function listHeads(input: PlanInput): readonly Push[] {
+  const [known, commit] = [listKnownPushes(input), input.pull.head];
+  return known.at(-1)?.commit === commit ? known : [...known, { commit, at: seenAt(input) }];
+}
+
+/** A push in the same second counts as later. */
+export function findHeadAt(input: PlanInput, time: number): CommitId | undefined {
+  return listHeads(input).findLast(({ at }) => at < time)?.commit ?? input.work?.origin.result?.commit ?? undefined;
+}
+
+export const hasNote = ({ history }: TaskJson): boolean => history.some(({ event }) => event === 'note');
+
+/** Returns the commit that the step has repaired, unless a person had a say in that step. */
+function repairedCommitOf(step: TaskJson): CommitId | null {
+  const { kind, id } = parsePullKey(step.key)?.event ?? {};
+  const isRepair = (kind === 'checks' || kind === 'conflict') && step.round === 1 && !hasNote(step);
+  return isRepair && id !== step.result?.commit ? (id as CommitId) : null;
+}
+
+/**
+ * Returns the mesh's repairs that lead from `start` to the head. Clean merges of the base may lie between them. Returns
+ * null if there is any other commit.
+ */
+export function traceRepairs(input: PlanInput, start: string | undefined): readonly TaskJson[] | PullQuery | null {
+  const { pull, work, cache } = input;
+  const repairs: TaskJson[] = [];
+  const visited = new Set<CommitId>();
+  for (let commit = pull.head; commit !== start; ) {
+    visited.add(commit);
+    const repair = work?.steps.find((step) => step.result?.commit === commit && repairedCommitOf(step) !== null);
+    const cleanMerges = cache.queryResults.cleanMerges?.value;
+    const query = repair ? null : queryIfStale(input, 'cleanMerges', pull.head, cleanMerges ? Infinity : gitRetryMs);
+    if (query !== null) return query;
+    const previous = repair ? repairedCommitOf(repair) : cleanMerges?.get(commit);
+    if (!previous || visited.has(previous)) return null;
+    if (repair) repairs.push(repair);
+    commit = previous;
+  }
+  return repairs;
+}

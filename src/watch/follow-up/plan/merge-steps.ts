@@ -1,0 +1,100 @@
+/** What the mesh does and says about the decision of `decideMerge`. */
+import { clip } from '../../../base/lines.ts';
+import { onceMarker } from '../../../forge/text/marker.ts';
+import { sanitizeSummary } from '../../../forge/text/summary.ts';
+import type { MergeWait } from '../../../protocol/merging.ts';
+import { describeMergeWait } from '../../../view/text/merge-text.ts';
+import { findFlaw, findMergeComment, listMergeCommands } from './consent.ts';
+import { type MergeDecision, pendingUpdateAgeMs, yesOf } from './merge.ts';
+import { commentOnce, formatCodeSpans, type PlanInput, type PullAction, unlessPerformed } from './state.ts';
+
+export function planMerge(input: PlanInput, { type, consent }: MergeDecision): PullAction | null {
+  if (type === 'merge') return { type: 'merge', id: 'merge' };
+  const needsUpdate = type === 'update' && consent?.type === 'given' && pendingUpdateAgeMs(input) === null;
+  return needsUpdate ? { type: 'update-branch', id: `update ${input.pull.head}` } : null;
+}
+
+/** The forge shows the other waits itself. They get a comment only after a `/peer merge`, which asks for an answer. */
+const hiddenWaits: readonly MergeWait[] = ['consent', 'expectations', 'refused', 'recheck'];
+/** A follow-up may end these, so they need a person only when none is left to try. */
+const repairableWaits: readonly MergeWait[] = ['ci', 'conflict', 'fix', 'draft'];
+
+/** Says once for each yes what a person must do. `isAtRest`: the mesh has nothing else to try. */
+export function planWaitComment(input: PlanInput, decision: MergeDecision, isAtRest: boolean): PullAction | null {
+  const { type, needs, consent, checkWait } = decision;
+  const yes = yesOf(consent) ?? findMergeComment(input);
+  const command = listMergeCommands(input).at(-1);
+  const flaw =
+    command &&
+    command.at >= (yes?.at ?? 0) &&
+    !(yes?.type === 'approval' && yes.id === command.id) &&
+    findFlaw(input, command);
+  if (flaw) {
+    const text = `**issue-mesh** ignores a \`/peer merge\` that ${flaw}. To merge this, write it as a new comment.`;
+    const action = commentOnce(input, `no yes ${command.id}`, text);
+    if (action !== null) return action;
+  }
+  if (yes === undefined || type === 'merge') return null;
+  if (checkWait?.type === 'silent') return checkWait.isNamed ? null : planSilenceComment(input, checkWait.names);
+  const { actor, text } = describeMergeWait(type, needs, checkWait?.type === 'red');
+  const isDue = (yes.type === 'comment' || hiddenWaits.includes(type)) && (isAtRest || !repairableWaits.includes(type));
+  // The forge may refuse once because the base branch has just moved.
+  const mayPass =
+    type === 'refused' && input.cache.refusal !== undefined && input.cache.refusal.at === input.cache.refusal.since;
+  if (actor !== 'you' || !isDue || mayPass) return null;
+  const hint = consent?.type === 'ended' ? ' To ask for a change instead, begin a comment with `/peer`.' : '';
+  const id = `not merged ${yes.id} ${consent?.type === 'ended' ? 'ended' : type}`;
+  return commentOnce(
+    input,
+    id,
+    `**issue-mesh** has not merged this. The merge ${sanitizeSummary(clip(text, 1_000))}.${hint}`,
+  );
+}
+
+function planSilenceComment(input: PlanInput, names: readonly string[]): PullAction | null {
+  const advice = names.some((name) => input.mergeRules.requiredChecks.has(name))
+    ? 'The base branch requires that, so find out why there is none.'
+    : 'To merge without it, comment `/peer merge`.';
+  const text = `**issue-mesh** has waited an hour for a result from ${formatCodeSpans(names.slice(0, 20))}. ${advice}`;
+  return commentOnce(input, `silence ${input.pull.head} ${input.silenceNotices.length}`, text);
+}
+
+const takeBackCauses: Readonly<Partial<Record<MergeDecision['type'], string>>> = {
+  stopped: 'the work was stopped',
+  request: 'the work goes on',
+  step: 'the work goes on',
+  draft: 'the work goes on',
+  consent: 'a comment, a label or a commit holds it',
+};
+
+/** The mesh may share its login with a person. So it takes each order back once, and they can give it again. */
+export function planTakeBack(input: PlanInput, { type, consent }: MergeDecision): PullAction | null {
+  const { pull, queueState, hasOwnOrder } = input;
+  if (!hasOwnOrder) return null;
+  const once = (order: 'auto-merge' | 'queue', id: string, text: string) =>
+    pull.conversation.some(
+      ({ body, by }) => body.includes(onceMarker(id)) && (by?.isBot || by?.login === ownerOfOrder(input)),
+    )
+      ? null
+      : unlessPerformed(input, { type: 'take-back', order, id, text: `**issue-mesh** ${text}` });
+  if (queueState.type !== 'queued') {
+    const text =
+      'has turned off the auto-merge of its account, because it now checks each merge first. If you had turned it on yourself, do so again, and it stays.';
+    return once('auto-merge', 'took back auto-merge', text);
+  }
+  const cause = takeBackCauses[type];
+  if (cause === undefined) return null;
+  const saidAt = Math.max(
+    yesOf(consent)?.at ?? 0,
+    ...[...pull.decisions, ...listMergeCommands(input)].map(({ at }) => at),
+  );
+  return once(
+    'queue',
+    `dequeued ${pull.head} ${saidAt} ${input.askedAt}`,
+    `has taken this out of the merge queue, because ${cause}.`,
+  );
+}
+
+/** Returns the login that has told the forge to merge the pull request, or null. */
+export const ownerOfOrder = ({ pull, queueState }: Pick<PlanInput, 'pull' | 'queueState'>): string | null =>
+  queueState.type === 'queued' ? queueState.by : pull.autoMergeBy;

@@ -1,0 +1,71 @@
+/** An agent hears what writers have said, as it stands now. These functions compare that with what tasks have got. */
+import { isRecheck, parsePullKey } from '../../../protocol/values/task-key.ts';
+import { hasPeerCommand, isOnlyCommand, toNoteText } from '../../intake/peer-command.ts';
+import type { OpenPull, Post } from '../open-pull.ts';
+import type { FollowUpTask } from '../pull-mesh.ts';
+import type { PullSnapshot } from './state.ts';
+
+export const isComment = ({ place }: Post): boolean => place === 'conversation' || place === 'issue';
+
+/** Lists what people with write access have said, beyond bare commands. */
+export const listWords = ({ pull, writers }: PullSnapshot): readonly Post[] =>
+  pull.posts.filter(({ by, body }) => writers.has(by) && body.trim() !== '' && !isOnlyCommand(body));
+
+/** Lists the words that ask for no work, and that no agent has finished a step with. */
+export function listRemarks(snapshot: PullSnapshot): readonly Post[] {
+  const lastStep = snapshot.work?.steps.findLast((step) => !isRecheck(step) && step.state === 'done');
+  const readAt = lastStep === undefined ? 0 : Date.parse(lastStep.createdAt) - timeResolutionMs;
+  const isRequest = ({ id, body }: Post): boolean =>
+    hasPeerCommand(body) || snapshot.pull.reviews.some((request) => request.id === id);
+  return listWords(snapshot).filter((post) => post.place !== 'line' && post.editedAt > readAt && !isRequest(post));
+}
+
+/** A forge tells the time in whole seconds. */
+const timeResolutionMs = 1_000;
+
+export const hasReceived = ({ commentIds = [], notes = [] }: FollowUpTask, id: number): boolean =>
+  commentIds.includes(id) || notes.some((note) => note.id === id);
+
+/** Whether the task has an earlier text of the post. An edit after the task's reply does not count. */
+export function hasOldText(task: FollowUpTask, post: Post): boolean {
+  const { id, body, at, editedAt, thread = 0 } = post;
+  if (editedAt === at || (task.isDone && editedAt > (task.endedAt ?? 0))) return false;
+  const note = isComment(post) && task.notes?.find((one) => one.id === id);
+  if (note) return note.text !== toNoteText(body);
+  const isInPrompt = isComment(post) ? task.commentIds?.includes(id) : task.threadIds?.includes(thread);
+  return isInPrompt === true && editedAt > (task.readUntil ?? editedAt);
+}
+
+export const hasEditedRequest = (task: FollowUpTask, snapshot: PullSnapshot): boolean =>
+  listWords(snapshot).some((post) => hasOldText(task, post));
+
+export function hasDeletedRequest(task: FollowUpTask, { posts }: OpenPull): boolean {
+  const { key, commentIds = [], notes = [], threadIds = [] } = task;
+  const event = parsePullKey(key)?.event;
+  const ids = [...commentIds, ...notes.map(({ id }) => id), ...(event?.kind === 'review' ? [Number(event.id)] : [])];
+  return (
+    ids.some((id) => !posts.some((post) => post.id === id)) ||
+    threadIds.some((id) => !posts.some(({ thread }) => thread === id))
+  );
+}
+
+/** Whether the task was cancelled, and a request in it is gone or has changed. */
+export const wasWithdrawn = (task: FollowUpTask, snapshot: PullSnapshot): boolean =>
+  task.cancelledAt !== null && (hasDeletedRequest(task, snapshot.pull) || hasEditedRequest(task, snapshot));
+
+/** Returns the plain comments that answer an agent's question: each is the first by a person whose request it was about. */
+export const listAnswers = ({ posts }: OpenPull, tasks: readonly FollowUpTask[]): readonly Post[] =>
+  tasks.flatMap((task) => {
+    const requestId = parsePullKey(task.key)?.event.id;
+    const asked = posts.find(({ id }) => `${id}` === requestId)?.by;
+    const askedAt = task.hasAsked ? task.endedAt : null;
+    if (asked === undefined || askedAt == null) return [];
+    const first = posts.find(({ by, at, body }) => by === asked && at > askedAt && body.trim() !== '');
+    // The answer may have come from the page or a terminal.
+    const isOver = tasks.some(
+      ({ key, createdAt = 0 }) => key === task.key && createdAt > askedAt && createdAt < (first?.at ?? 0),
+    );
+    return first?.place === 'conversation' && !isOver && !hasPeerCommand(first.body) && !isOnlyCommand(first.body)
+      ? first
+      : [];
+  });

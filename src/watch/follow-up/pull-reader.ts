@@ -1,0 +1,202 @@
+import { CodedError } from '../../base/exit.ts';
+import { isTransient } from '../../base/retry.ts';
+import type { MeshComments } from '../../forge/comments.ts';
+import { nullIfInaccessible, nullIfRefused } from '../../forge/errors.ts';
+import { findHolds } from '../../forge/hold.ts';
+import { PullRequestForge } from '../../forge/pull-request-forge.ts';
+import type { LineComment, MergeRules, Pull } from '../../forge/reviews.ts';
+import type { ForgeRepository } from '../../forge/server.ts';
+import { eventMarkerPrefix, silenceMarkerPrefix } from '../../forge/text/marker.ts';
+import type { Comment } from '../../forge/tracker.ts';
+import type { CommitId, WallMs } from '../../protocol/values/ids.ts';
+import { isRecheck } from '../../protocol/values/task-key.ts';
+import { hasRunChecks, type Work } from '../../view/work.ts';
+import { type OpenPull, readChecks, readOpenPull } from './open-pull.ts';
+import { listAnswers } from './plan/posts.ts';
+import { endOf } from './plan/recheck.ts';
+import type { PullQuery, PullQueryResults, PullSnapshot } from './plan/state.ts';
+import { type FollowUpMesh, type FollowUpTask, stopResumeIssueOf, type TrackedPull } from './pull-mesh.ts';
+
+export interface ReaderDeps {
+  readonly forge: ForgeRepository;
+  readonly mesh: FollowUpMesh;
+  readonly now: () => WallMs;
+  readonly canRequestWork: (login: string) => Promise<boolean>;
+  /** Whether a top-level comment on the pull request, or on its issue, asks for a change to it. */
+  readonly isWorkRequest: (comment: Comment, pull: number) => boolean;
+  /**
+   * Applies the command in a review comment, such as `/peer stop`, to `issue` if the author is authorized. Returns true
+   * if the comment is only a command, with no work for an agent. A `/peer` reply returns false, because it asks the
+   * agent to address the thread.
+   */
+  readonly handleCommand: (
+    issue: number,
+    comment: Pick<LineComment, 'by' | 'body' | 'at'>,
+    isReply: boolean,
+  ) => Promise<boolean>;
+}
+
+type ForgeFacts =
+  | 'pull'
+  | 'work'
+  | 'baseTip'
+  | 'holds'
+  | 'silenceNotices'
+  | 'lastReply'
+  | 'writers'
+  | 'mergeRules'
+  | 'queueState';
+
+export const rulesTtlMs = 5 * 60_000;
+/** For this long after a push, a forge may still show the conflict that the push has resolved. */
+const conflictLagMs = 2 * 60_000;
+
+/** Reads from the forge what the planner needs to know about a pull request. All methods throw ForgeError. */
+export class PullReader {
+  readonly #deps: ReaderDeps;
+  readonly #comments: MeshComments;
+  readonly #rulesByBase = new Map<string, { readonly at: number; readonly rules: MergeRules }>();
+  readonly #tipsByBase = new Map<string, CommitId | null>();
+
+  constructor(deps: ReaderDeps, comments: MeshComments) {
+    this.#deps = deps;
+    this.#comments = comments;
+  }
+
+  /** The tip of a base branch is read once in each poll, and again around a merge. */
+  forgetTips(): void {
+    this.#tipsByBase.clear();
+  }
+
+  async read(
+    tracked: TrackedPull,
+    listed: Pull,
+    tasks: readonly FollowUpTask[],
+  ): Promise<Pick<PullSnapshot, ForgeFacts>> {
+    const { forge, mesh, now, canRequestWork, isWorkRequest } = this.#deps;
+    const read = await this.#withTrueHead(listed);
+    const withCommands = await readOpenPull(
+      forge,
+      read,
+      now(),
+      (one) => isWorkRequest(one, read.number),
+      tracked.issue,
+    );
+    const said = await this.#applyAndStripCommands(withCommands, stopResumeIssueOf(tracked).number);
+    const work = mesh.findWork(forge.name, read.number, read.head);
+    const answers = listAnswers(said, tasks).map(({ id, by, body, at, editedAt }) => ({
+      id,
+      by,
+      body,
+      at,
+      editedAt,
+      isComment: true as const,
+    }));
+    const mayBeResolved = read.isMergeable === false && now() - ownPushTimeOf(work, read.head) < conflictLagMs;
+    const pull = { ...said, reviews: [...said.reviews, ...answers], ...(mayBeResolved && { isMergeable: null }) };
+    const logins = [...pull.posts, ...pull.comments, ...pull.reviews, ...pull.decisions].map(({ by }) => by);
+    const writers = new Set<string>();
+    for (const login of new Set(pull.fork === null ? logins : [...logins, pull.author]))
+      if (await canRequestWork(login)) writers.add(login);
+    return {
+      pull,
+      work,
+      writers,
+      queueState: (await forge.reviews.mergeQueue?.fetchState(pull.number)) ?? { type: 'none' },
+      baseTip: await this.#tipOf(pull.base),
+      holds: await findHolds(this.#comments, pull.conversation),
+      silenceNotices: await this.#comments.filter(pull.conversation, silenceMarkerPrefix),
+      lastReply: (await this.#comments.filter(pull.conversation, eventMarkerPrefix)).at(-1)?.body,
+      mergeRules: await this.#mergeRulesOf(pull.base),
+    };
+  }
+
+  async runQuery(
+    pull: OpenPull,
+    { topic, checks = [], commits = [] }: PullQuery,
+  ): Promise<PullQueryResults[keyof PullQueryResults]> {
+    const { reviews } = this.#deps.forge;
+    const { number, base } = pull;
+    const checksOf = async (commit?: CommitId | null) =>
+      commit ? (await readChecks(reviews, commit, this.#deps.now())).checks : [];
+    switch (topic) {
+      case 'rules':
+        return (await nullIfInaccessible(reviews.fetchRuleState(number))) ?? { demand: 'review', wait: 'rules' };
+      case 'owners':
+        return reviews.listMissingCodeOwners?.(number) ?? [];
+      case 'conversations':
+        return nullIfInaccessible(reviews.fetchThreadStatus(number));
+      case 'baseChecks':
+        return checksOf(await this.#tipOf(base));
+      case 'earlierChecks':
+        for (const commit of commits) {
+          // A force push may have removed the commit.
+          const found = await nullIfRefused(checksOf(commit));
+          if (found?.length) return found;
+        }
+        return [];
+      case 'pushes':
+        return reviews.listPushes(pull);
+      case 'cleanMerges':
+        return this.#findCleanMerges(pull);
+      case 'failures':
+        return Promise.all(checks.map(async (check) => ({ ...check, ...(await reviews.fetchFailureDetails(check)) })));
+      case 'removal': {
+        const removal = await reviews.mergeQueue?.findRemoval(number);
+        return removal ? { ...removal, checks: await checksOf(removal.testedCommit) } : null;
+      }
+    }
+  }
+
+  /** A pull request follows its branch with a delay. Until then, its head and its conflicts are those of an old commit. */
+  async #withTrueHead(pull: Pull): Promise<Pull> {
+    if (pull.state !== 'open' || pull.fork !== null) return pull;
+    const head = (await nullIfInaccessible(this.#deps.forge.host.findBranch(pull.branch)))?.commit ?? pull.head;
+    return head === pull.head ? pull : { ...pull, head, isMergeable: null, isBehind: false, isEmpty: false };
+  }
+
+  async #findCleanMerges(pull: OpenPull): Promise<PullQueryResults['cleanMerges']> {
+    const { forge, mesh } = this.#deps;
+    try {
+      return await new PullRequestForge(forge).findCleanMerges(pull);
+    } catch (error) {
+      if (!(error instanceof CodedError)) throw error;
+      mesh.warnAutoMergeProblem(forge.name, `#${pull.number}: ${error.message}`);
+      return isTransient(error) ? null : new Map();
+    }
+  }
+
+  async #tipOf(base: string): Promise<CommitId | null> {
+    const tip =
+      this.#tipsByBase.get(base) ?? (await nullIfInaccessible(this.#deps.forge.host.findBranch(base)))?.commit ?? null;
+    this.#tipsByBase.set(base, tip);
+    return tip;
+  }
+
+  async #applyAndStripCommands(pull: OpenPull, issue: number): Promise<OpenPull> {
+    const commands = new Set<unknown>();
+    for (const comment of [...pull.comments, ...pull.reviews]) {
+      const isReply = 'thread' in comment && comment.thread !== comment.id;
+      if (await this.#deps.handleCommand(issue, comment, isReply)) commands.add(comment);
+    }
+    const isNotCommand = (comment: unknown): boolean => !commands.has(comment);
+    return { ...pull, comments: pull.comments.filter(isNotCommand), reviews: pull.reviews.filter(isNotCommand) };
+  }
+
+  async #mergeRulesOf(base: string): Promise<MergeRules> {
+    const { forge, now } = this.#deps;
+    const cached = this.#rulesByBase.get(base);
+    if (cached !== undefined && now() - cached.at < rulesTtlMs) return cached.rules;
+    const rules = await forge.reviews.fetchMergeRules(base);
+    this.#rulesByBase.set(base, { at: now(), rules });
+    return rules;
+  }
+}
+
+/** Returns when a follow-up has pushed this commit, or 0. */
+const ownPushTimeOf = (work: Work | null, commit: CommitId): number =>
+  endOf(
+    work?.steps.find(
+      (step) => step.continues && !isRecheck(step) && hasRunChecks(step) && step.result?.commit === commit,
+    ),
+  );

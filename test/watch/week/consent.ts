@@ -1,0 +1,77 @@
+/** What Anna has agreed to, judged from the forge alone and without the mesh's code. */
+import type { Watch } from '../../../src/protocol/watch.ts';
+import { anna, type Commit, historyOf, type MemoryForge, meshAccount, type StoredPull } from './forge.ts';
+
+export interface Yes {
+  /** The forge numbers all posts in one sequence. It is 0 where no yes is needed. */
+  readonly id: number;
+  readonly at: number;
+  readonly isComment: boolean;
+}
+
+const isWords = ({ body }: { readonly body: string }): boolean => !/^(\/peer( stop| merge| retry)?)?$/.test(body);
+
+const isRepair = ({ trailers }: Commit): boolean => /:(checks|conflict):/.test(trailers?.event ?? '');
+
+export class Consent {
+  readonly #forge: MemoryForge;
+  readonly #watch: Watch;
+  /** The head at each yes, by the id of its post. */
+  readonly #heads = new Map<number, Commit>();
+
+  constructor(forge: MemoryForge, watch: Watch) {
+    this.#forge = forge;
+    this.#watch = watch;
+  }
+
+  note(id: number, { head }: StoredPull): void {
+    this.#heads.set(id, head);
+  }
+
+  /** Returns the yes that stands. Words and pushes after `until` are overlooked. */
+  findYes(pull: StoredPull, until = Number.POSITIVE_INFINITY): Yes | undefined {
+    const { demand } = this.#forge;
+    const { autoMerge, anyBranch } = this.#watch;
+    const decision = pull.reviews.findLast(({ verdict }) => verdict !== 'commented');
+    const approval = autoMerge && (anyBranch || demand !== 'nothing') && decision?.verdict === 'approved';
+    const commands = this.#forge.commentsOn(pull.number).filter(({ body }) => body === '/peer merge');
+    const yeses = [
+      ...commands.map(({ id, at }) => ({ id, at, isComment: true })),
+      ...(approval ? [{ id: decision.id, at: decision.at, isComment: false }] : []),
+      ...(autoMerge && demand === 'checks' ? [{ id: 0, at: pull.openedAt, isComment: false }] : []),
+    ];
+    const head = this.#forge.commits.get(pull.pushes.findLast(({ at }) => at <= until)?.commit ?? pull.head.id) ?? null;
+    const isCovered = ({ id }: Yes): boolean => {
+      const approved = this.#heads.get(id) ?? null;
+      const later = historyOf(head).filter((commit) => !historyOf(approved).includes(commit));
+      return id === 0 || later.every((commit) => isRepair(commit) || commit.isCleanMerge);
+    };
+    const lastWordsAt = Math.max(0, ...this.#listWordTimes(pull).filter((at) => at <= until));
+    return yeses.sort((a, b) => a.id - b.id).findLast((yes) => lastWordsAt <= yes.at && isCovered(yes));
+  }
+
+  /** Says why the mesh must not merge now, or returns null. */
+  findHold(pull: StoredPull): string | null {
+    const { head, labels, number } = pull;
+    const yes = this.findYes(pull);
+    if (yes === undefined) return 'no yes stands';
+    if (labels.length > 0) return `it has the label ${labels}`;
+    if (head.ci !== 'passed') return `its check test is ${head.ci}`;
+    const comments = this.#forge.commentsOn(number);
+    const notice = comments.find(({ by, body }) => by === meshAccount && body.includes('has waited an hour'));
+    const isPassedOver = comments.some(({ id, body }) => body === '/peer merge' && id > (notice?.id ?? Infinity));
+    const previous = this.#forge.commits.get(pull.pushes.at(-2)?.commit ?? head.id);
+    const wasSeen = (previous?.lint?.heardAt ?? Infinity) < (pull.pushes.at(-1)?.at ?? 0);
+    const lint = head.lint?.state ?? (wasSeen ? 'running' : 'passed');
+    return lint === 'passed' || (lint === 'running' && isPassedOver) ? null : `its check lint is ${lint}`;
+  }
+
+  #listWordTimes({ number, issue, reviews, lineComments }: StoredPull): readonly number[] {
+    const comments = [number, issue].flatMap((place) => this.#forge.commentsOn(place)).filter(({ by }) => by === anna);
+    const ownLines = lineComments.filter(({ body }) => !body.includes('<!--'));
+    return [
+      ...[...comments, ...ownLines].filter(isWords).map(({ editedAt }) => editedAt),
+      ...reviews.filter(isWords).map(({ at }) => at),
+    ];
+  }
+}
