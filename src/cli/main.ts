@@ -124,7 +124,9 @@ export async function run(rawArgs: readonly string[], io: ProcessIo): Promise<Ex
     return code;
   } catch (error) {
     const exitReport = toExitReport(error, isCommand(firstArg) ? firstArg : '');
-    if (exitReport.message !== null) context.err(`peer: ${exitReport.message}`);
+    const isPeerOff = exitReport.exitCode === ExitCodes.noPeer;
+    const fullDisk = isPeerOff ? await (await import('./full-disk.ts')).describeFullDisk(context.env) : null;
+    if (exitReport.message !== null) context.err(`peer: ${fullDisk ?? exitReport.message}`);
     const isDebug = exitReport.message !== null && context.env.LOG_LEVEL === 'debug';
     if (isDebug && error instanceof Error) context.err(error.stack ?? error.message);
     return exitReport.exitCode;

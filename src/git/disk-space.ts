@@ -6,17 +6,19 @@ import { spawnJob } from '../base/supervisor.ts';
 import { systemDrive } from '../base/systems/wsl.ts';
 import { WorkspaceError } from './errors.ts';
 
-/** Returns the free space on the folder's disk, in bytes. */
-export type FreeSpaceReader = (folder: string) => Promise<number>;
+/** Returns the free space on the folder's disk, in bytes. It may remove caches to reach `wantedBytes`. */
+export type FreeSpaceReader = (folder: string, wantedBytes?: number) => Promise<number>;
 
 /**
  * Returns the free space for a folder, in bytes. On WSL, the Linux disk is an image file on the Windows drive
  * `hostDrive`, so the smaller of the two values applies.
  */
-export async function freeBytesOf(folder: string, hostDrive = systemDrive()): Promise<number> {
+export async function freeBytesOn(folder: string, hostDrive: string | null): Promise<number> {
   const freeBytes = await freeDiskBytes(folder);
   return hostDrive === null ? freeBytes : Math.min(freeBytes, await freeDiskBytes(hostDrive).catch(() => freeBytes));
 }
+
+export const freeBytesOf: FreeSpaceReader = (folder) => freeBytesOn(folder, systemDrive());
 
 const gib = 1024 ** 3;
 /** Minimum free space to start an attempt. Agents need room for builds and dependencies. */
@@ -41,8 +43,8 @@ export async function requireFreeSpace(
   packfileBytes: number,
   readFreeBytes: FreeSpaceReader,
 ): Promise<void> {
-  const freeBytes = await readFreeBytes(folder);
   const requiredBytes = Math.max(minFreeBytesToStart, checkoutSizeFactor * packfileBytes);
+  const freeBytes = await readFreeBytes(folder, requiredBytes);
   if (freeBytes >= requiredBytes) return;
   const [freeGib, requiredGib] = [freeBytes, requiredBytes].map((bytes) => (bytes / gib).toFixed(1));
   throw new WorkspaceError(
@@ -80,7 +82,7 @@ export class DiskSpaceMonitor {
 
   constructor(folder: string, readFreeBytes: FreeSpaceReader) {
     const poll = async (): Promise<void> => {
-      const freeBytes = await readFreeBytes(folder).catch(() => Infinity);
+      const freeBytes = await readFreeBytes(folder, minFreeBytesToStart).catch(() => Infinity);
       if (this.#isClosed) return;
       if (freeBytes >= minFreeBytesToRun) return schedulePoll((freeBytes - minFreeBytesToRun) / maxWriteBytesPerMs);
       this.abortReason = `less than ${minFreeBytesToRun / gib} GiB were left free for agents on this PC's disk while it worked`;

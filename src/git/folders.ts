@@ -98,19 +98,30 @@ export async function removeFolder(path: string): Promise<void> {
  * seconds, and `fs.rm` would occupy the thread pool that the peer's database needs.
  */
 export async function removeFolderInBackground(path: string, trashDir: string): Promise<void> {
+  const deleteTrashed = await moveToTrash(path, trashDir);
+  spawnJob('deleting the folder of an attempt', deleteTrashed);
+}
+
+/** Like `removeFolderInBackground`, but resolves only when the space is free. */
+export async function removeFolderAtOnce(path: string, trashDir: string): Promise<void> {
+  const deleteTrashed = await moveToTrash(path, trashDir);
+  await deleteTrashed();
+}
+
+/** Returns the function that deletes the folder there. */
+export async function moveToTrash(path: string, trashDir: string): Promise<() => Promise<unknown>> {
   const trashedPath = join(trashDir, randomUUID());
   try {
     await mkdir(trashDir, { recursive: true, mode: 0o700 });
     await rename(path, trashedPath);
   } catch {
     // The trash is on another file system, or the disk is full.
-    return removeFolder(path);
+    await removeFolder(path);
+    return async () => {};
   }
   // Use a single shell script, so that the deletion finishes even if the peer exits first.
   const script = 'rm -rf -- "$1" || { chmod -R u+rwX "$1"; rm -rf -- "$1"; }';
-  spawnJob('deleting the folder of an attempt', () =>
-    run('nice', ['sh', '-c', script, 'sh', trashedPath], { timeoutMs: noTimeoutMs }),
-  );
+  return () => run('nice', ['sh', '-c', script, 'sh', trashedPath], { timeoutMs: noTimeoutMs });
 }
 
 /**

@@ -11,6 +11,7 @@ import {
   requireWritableDisk,
 } from './disk-space.ts';
 import { WorkspaceError } from './errors.ts';
+import { removeFolderAtOnce } from './folders.ts';
 import { GitError, type GitOptions, type GitRemote, git, quietFetchArgs } from './git.ts';
 import { hasCommit, isAncestor, resolveCommit } from './git-queries.ts';
 
@@ -46,6 +47,7 @@ const unusedMirrorTtlMs = 90 * 24 * 3_600_000;
 export class Mirrors {
   readonly #folder: string;
   readonly #readFreeBytes: FreeSpaceReader;
+  /** The last operation on each mirror that has any. */
   readonly #queues = new Map<string, Promise<unknown>>();
   /** Number of active references to each mirror. */
   readonly #refCounts = new Map<string, number>();
@@ -126,6 +128,13 @@ export class Mirrors {
     }
   }
 
+  /** Removes the mirror in this folder, unless it is in use or being fetched. A fetch that lacks space may call this. */
+  async evict(name: string): Promise<void> {
+    const dir = this.pathOf(name);
+    if (this.#isInUse(dir) || this.#queues.has(dir.replace(/\.new$/, ''))) return;
+    await this.#runExclusive(dir, () => removeFolderAtOnce(dir, join(this.#folder, '..', 'tmp')));
+  }
+
   /**
    * Throws if the disk is full or not writable. Call this after a git failure to find out whether the disk caused it.
    */
@@ -150,10 +159,10 @@ export class Mirrors {
 
   #runExclusive<T>(dir: string, action: () => Promise<T>): Promise<T> {
     const result = (this.#queues.get(dir) ?? Promise.resolve()).then(action);
-    this.#queues.set(
-      dir,
-      result.catch(() => {}),
-    );
+    const queue: Promise<unknown> = result
+      .catch(() => {})
+      .then(() => this.#queues.get(dir) === queue && this.#queues.delete(dir));
+    this.#queues.set(dir, queue);
     return result;
   }
 

@@ -47,6 +47,12 @@ interface SandboxUnavailableProblem {
   readonly reason: string;
 }
 
+/** No peer can run, because the disk with the state folder is full. */
+interface FullDiskProblem {
+  readonly type: 'disk-full';
+  readonly folder: string;
+}
+
 /** A problem that the user must fix before the PCs can work together. */
 export type Problem =
   | ConnectionObstacle
@@ -54,6 +60,7 @@ export type Problem =
   | OverloadProblem
   | LockedOutProblem
   | RepeatedFailure
+  | FullDiskProblem
   | SandboxUnavailableProblem;
 
 interface NetworkSymptoms {
@@ -140,6 +147,8 @@ export function formatProblem(problem: Problem): string {
       return `the mesh ${problem.mesh} takes only invited PCs, and does not know this PC: run \`peer invite\` on one of its PCs, then \`peer join\` and \`peer restart\` here`;
     case 'sandbox-gone':
       return `the sandbox of this PC is gone, so it takes no work: ${problem.reason}; then run \`peer restart\`, or start with \`--sandbox off\` to work without one`;
+    case 'disk-full':
+      return `the disk with ${problem.folder} is full, so no peer can run here: free some space, and a peer that waits for it goes on by itself`;
     case 'keeps-failing':
       return `${problem.name} keeps failing on this PC (${oneLine(problem.reason, maxReasonLength)}): the peer keeps trying, and its log has the details`;
     case 'clock-off': {

@@ -1,6 +1,6 @@
 import { execFileSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import type { FakeRepository } from '../support/fake-github/given.ts';
 import { type FakeGitHub, type FakeGitHubOptions, startFakeGitHub } from '../support/fake-github/server.ts';
 import { branchesOf, git, makeBareRepository } from '../support/git/repository.ts';
@@ -118,6 +118,7 @@ export class Scene implements AsyncDisposable {
   push(branch: string, path: string, text: string): string {
     const folder = mkdtempSync(join(this.mesh.folder, 'person-'));
     git(folder, 'clone', '--quiet', '--branch', branch, this.bare, '.');
+    mkdirSync(dirname(join(folder, path)), { recursive: true });
     writeFileSync(join(folder, path), text);
     git(folder, 'add', '--all');
     git(folder, 'commit', '--quiet', '--message', `Change ${path}`);

@@ -14,6 +14,7 @@ export const OtherVersions = [
   'third-release',
   'fourth-release',
   'fifth-release',
+  'sixth-release',
   'later',
 ] as const;
 export type OtherVersion = (typeof OtherVersions)[number];

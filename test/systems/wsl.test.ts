@@ -4,7 +4,7 @@ import { describe, expect, it } from 'vitest';
 import { isLinux } from '../../src/base/systems/linux.ts';
 import { createWindowsPathPredicate, isWsl, systemDrive } from '../../src/base/systems/wsl.ts';
 import { openInBrowser } from '../../src/cli/browser.ts';
-import { freeBytesOf } from '../../src/git/disk-space.ts';
+import { freeBytesOn } from '../../src/git/disk-space.ts';
 import { findTools } from '../../src/sandbox/files/tools.ts';
 import { useFolder } from '../agents/support.ts';
 import { World } from '../cli/world.ts';
@@ -42,8 +42,8 @@ it("Windows' folders on the PATH are no tools of the sandbox", async () => {
 describe.runIf(isLinux)('in WSL', () => {
   it('a full C: leaves no space, whatever the virtual disk says', async () => {
     expect(statfsSync('/proc').bavail).toBe(0);
-    expect(await freeBytesOf(folder.path, '/proc')).toBe(0);
-    expect(await freeBytesOf(folder.path, join(folder.path, 'not-mounted'))).toBeGreaterThan(0);
+    expect(await freeBytesOn(folder.path, '/proc')).toBe(0);
+    expect(await freeBytesOn(folder.path, join(folder.path, 'not-mounted'))).toBeGreaterThan(0);
   });
 
   it("Windows' browser opens", async () => {

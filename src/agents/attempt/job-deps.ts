@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto';
 import { resolve } from 'node:path';
 import { defaultBackoffMs } from '../../base/retry.ts';
 import type { Forge } from '../../forge/forge.ts';
-import { freeBytesOf } from '../../git/disk-space.ts';
+import { type FreeSpaceReader, freeBytesOf } from '../../git/disk-space.ts';
 import { Mirrors } from '../../git/mirror.ts';
 import type { Workspace } from '../../git/workspace/workspace.ts';
 import { Workspaces } from '../../git/workspace/workspaces.ts';
@@ -14,6 +14,7 @@ import type { PreflightResult } from '../publish/preflight.ts';
 import type { Publisher } from '../publish/publisher.ts';
 import { openPackages } from '../testing/project-settings.ts';
 import { RepositoryAccess } from './access.ts';
+import { freeingCaches } from './caches.ts';
 import { AttemptLogs } from './reporting/attempt-log.ts';
 import type { AgentRunnerOptions } from './runner-options.ts';
 
@@ -65,17 +66,15 @@ export function createJobDeps(options: AgentRunnerOptions) {
     ...options,
   };
   const { home, host, forgeFor, freeBytes, retentionStatusOf } = resolvedOptions;
-  const mirrors = new Mirrors(home, freeBytes);
+  const freeBytesForWork: FreeSpaceReader = freeingCaches(freeBytes, () => ({ home, mirrors, workspaces }));
+  const mirrors = new Mirrors(home, freeBytesForWork);
+  const remapsClones = resolvedOptions.sandboxes.isInPlace !== true;
+  const workspaces = new Workspaces(home, mirrors, retentionStatusOf, remapsClones, freeBytes);
   return {
     ...resolvedOptions,
+    freeBytes: freeBytesForWork,
     mirrors,
-    workspaces: new Workspaces(
-      home,
-      mirrors,
-      retentionStatusOf,
-      resolvedOptions.sandboxes.isInPlace !== true,
-      freeBytes,
-    ),
+    workspaces,
     access: new RepositoryAccess(host, forgeFor, mirrors),
     packages: openPackages(home, resolvedOptions.setup),
     logs: new AttemptLogs(home),

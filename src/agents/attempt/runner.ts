@@ -1,5 +1,5 @@
 import { secrets } from '../../base/secrets/secrets.ts';
-import { spawnJob } from '../../base/supervisor.ts';
+import { every, spawnJob } from '../../base/supervisor.ts';
 import { setGitProcessTag } from '../../git/git.ts';
 import type {
   AgentReport,
@@ -29,6 +29,7 @@ import type { AgentRunnerOptions } from './runner-options.ts';
 
 /** Minimum interval between log cleanups. */
 const pruneIntervalMs = 3_600_000;
+const cachePruneIntervalMs = 24 * 3_600_000;
 
 /**
  * Runs this PC's attempts. At startup, it removes the folders and processes that a previous peer process left behind.
@@ -42,6 +43,7 @@ export class Runner implements AgentRunner {
   readonly #idleRehearsals = new IdleRehearsals();
   #isClosing = false;
   #logsPrunedAt = 0;
+  readonly #stopPruning = every('removing old caches', cachePruneIntervalMs, () => this.#pruneCaches());
 
   constructor(options: AgentRunnerOptions) {
     this.#deps = createJobDeps(options);
@@ -133,6 +135,7 @@ export class Runner implements AgentRunner {
   /** Stops all jobs and reviews. Resolves when they have ended and are cleaned up. */
   async close(): Promise<void> {
     this.#isClosing = true;
+    this.#stopPruning();
     for (const controller of this.#reviews.values()) controller.abort();
     for (const { job } of this.#activeJobs.values()) job.stop('superseded');
     await this.#idleRehearsals.pause();
@@ -158,7 +161,11 @@ export class Runner implements AgentRunner {
     await removeComposeProjects(this.#deps.processTagPrefix);
     await this.#deps.workspaces.cleanUpAfterCrash();
     await this.#pruneLogs();
-    // Run these in the background: jobs need not wait for them.
+    this.#pruneCaches();
+  }
+
+  /** Runs in the background: jobs need not wait for it. */
+  #pruneCaches(): void {
     spawnJob('removing old warm checkouts', () => this.#deps.workspaces.bases.prune());
     spawnJob('removing unused tools', () => this.#deps.packages.prune());
     spawnJob('removing old mirrors', () => this.#deps.mirrors.prune());

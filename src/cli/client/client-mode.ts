@@ -26,6 +26,7 @@ import { waitUntil } from '../../peer/wait-until.ts';
 import { createVoucher } from '../../protocol/mesh/member.ts';
 import { hostIdSchema } from '../../protocol/values/ids.ts';
 import type { Context } from '../context.ts';
+import { findFullDisk } from '../full-disk.ts';
 import { withProgress } from '../output/progress.ts';
 
 /** Timeout for finding the first peer. On a busy PC, the handshake alone can take 10 s. */
@@ -96,6 +97,8 @@ export async function openClient(context: Context, origin: TaskOrigin): Promise<
     await rm(folder, { recursive: true });
     throw error;
   });
+  const fullDisk = await findFullDisk(context.env);
+  if (fullDisk !== null) service.problems = () => [fullDisk];
   const socket = join(folder, 'peer.sock');
   const readCosts = await readCostLedger(service, locateHome(context.env).costs, 'mesh' in origin);
   const controlServer = await serveControl(service, socket, () => {}, { ...stubControlDeps, readCosts });

@@ -11,6 +11,7 @@ import { forgeAddress, withServer } from '../../forge/address.ts';
 import { createForgeResolver } from '../../forge/open.ts';
 import { createVisibleFolder, removeVisibleFolderIfEmpty } from '../../git/workspace/visible-folder.ts';
 import { locateHome } from '../../peer/home/home.ts';
+import { commandScratchOf } from '../../peer/home/scratch.ts';
 import { dryRun } from '../../project/dry-run.ts';
 import { listEnvironment } from '../../project/environment/report.ts';
 import { Programs } from '../../project/run/programs.ts';
@@ -60,10 +61,11 @@ export async function dryRunRepository(context: Context, repo: string, flags: St
     },
   ];
   const sandboxes = await withSharedAccess(isSandboxed ? sandboxSupport.sandboxes : noSandboxFactory, options, env);
-  await mkdir(home.scratch, { recursive: true, mode: 0o700 });
+  const ownScratch = commandScratchOf(home);
+  await mkdir(ownScratch, { recursive: true, mode: 0o700 });
   const scratchFolder = sandboxes.isInPlace
-    ? await createVisibleFolder(home.folder, 'rehearsals', home.scratch)
-    : home.scratch;
+    ? await createVisibleFolder(home.folder, 'rehearsals', ownScratch)
+    : ownScratch;
   const abortController = new AbortController();
   const onSignal = (): void => abortController.abort(usageError('the rehearsal was stopped'));
   process.once('SIGINT', onSignal).once('SIGTERM', onSignal);

@@ -52,7 +52,9 @@ export function describeStatus(status: StatusJson, nowMs: number, columns: numbe
  * peers.
  */
 function problemLines({ problems, peer, peers, names, lost }: StatusJson): readonly string[] {
-  if (peers.every(({ self }) => !self)) return ['the peer of this PC is not running: `peer start` starts it'];
+  const whyOff = problems.find(({ type }) => type === 'disk-full')?.text;
+  if (peers.every(({ self }) => !self))
+    return [sanitizeLine(whyOff ?? 'the peer of this PC is not running: `peer start` starts it')];
   const otherProblems = problems.filter((problem) => !isAlert(problem));
   if (otherProblems.length > 0) return otherProblems.map(({ text }) => `problem: ${sanitizeLine(text)}`);
   if (peers.length > 1 || lost.length > 0) return [];

@@ -62,7 +62,8 @@ function summaryText({ mesh, tasks }: ScreenState): string {
   const activeCount = [...tasks.values()].filter(({ state }) => state === 'assigned' || state === 'publishing').length;
   const cost = meshUsd === 0 && meshDailyBudgetUsd === null ? [] : [`${formatUsd(meshUsd, meshDailyBudgetUsd)} today`];
   const isLocalPeerOff = mesh.peers.every(({ self }) => !self);
-  const localPeerHint = isLocalPeerOff ? ['not running on this PC: `peer start`'] : [];
+  const fix = mesh.problems.some(({ type }) => type === 'disk-full') ? 'its disk is full' : '`peer start`';
+  const localPeerHint = isLocalPeerOff ? [`not running on this PC: ${fix}`] : [];
   return [
     '',
     pluralize(mesh.peers.length, 'PC'),

@@ -11,6 +11,7 @@ import type { Log } from '../../peer/driver.ts';
 import type { Home } from '../../peer/home/home.ts';
 import type { Identity } from '../../peer/home/identity.ts';
 import { allKeysOf, commitSecretOf, firstKeyOf } from '../../peer/home/mesh.ts';
+import { listLeftovers } from '../../peer/home/scratch.ts';
 import { createLibp2pNetwork } from '../../peer/network/libp2p.ts';
 import type { Network } from '../../peer/network/network.ts';
 import { createSoloNetwork } from '../../peer/network/solo.ts';
@@ -50,8 +51,8 @@ export async function startService(
 ): Promise<StartedService> {
   const { identity, store, restoredState } = await openPeerState(home, log);
   secrets.register('the key of this peer', identity.privateKey.raw.subarray(0, 32));
-  // Deleting the scratch folder is safe: the store is now locked, so no other peer uses this state folder.
-  await removeFolder(home.scratch);
+  // The store is now locked, so no other peer uses this state folder.
+  for (const path of await listLeftovers(home)) await removeFolder(path);
   setTraceFolder(home.scratch);
   setPipesFolder(home.scratch);
   const host = hostIdSchema.parse(identity.peer);

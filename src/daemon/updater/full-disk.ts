@@ -2,25 +2,23 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { unwrapSuppressedError } from '../../base/files/dispose-stack.ts';
 import type { ProcessContext } from '../../base/process-context.ts';
 import { freeBytesOf } from '../../git/disk-space.ts';
-import { probeWriteError } from '../../peer/home/files.ts';
+import { tryRemoveFolder } from '../../git/folders.ts';
+import { minFreeBytesForPeer, probeWriteError } from '../../peer/home/files.ts';
 import { locateHome } from '../../peer/home/home.ts';
 import { StoreError } from '../../peer/store/store.ts';
-
-/** Free disk space that is required before the peer restarts. With less, it would soon fail again. */
-const minFreeBytes = 64 * 2 ** 20;
 
 /** Errors for exhausted space, inodes, quota or file descriptors. These may clear up without intervention. */
 const transientErrorCodes = ['ENOSPC', 'EDQUOT', 'EMFILE', 'ENFILE'];
 
 interface DiskProbe {
-  /** Whether the folder has at least `minFreeBytes` free and a test write succeeds. */
+  /** Whether the folder has at least `minFreeBytesForPeer` free and a test write succeeds. */
   readonly hasFreeSpace: (folder: string) => Promise<boolean>;
   readonly intervalMs: number;
 }
 
 const defaultDiskProbe: DiskProbe = {
   hasFreeSpace: async (folder) =>
-    (await freeBytesOf(folder)) >= minFreeBytes && (await probeWriteError(folder)) === null,
+    (await freeBytesOf(folder)) >= minFreeBytesForPeer && (await probeWriteError(folder)) === null,
   intervalMs: 1_000,
 };
 
@@ -36,10 +34,12 @@ export async function waitForDiskSpace(
   { hasFreeSpace, intervalMs }: DiskProbe = defaultDiskProbe,
 ): Promise<void> {
   const error = unwrapSuppressedError(thrown);
-  const { folder } = locateHome(env);
+  const { folder, downloads } = locateHome(env);
   if (!(error instanceof StoreError) || error.code !== 'unwritable') throw error;
   if (!transientErrorCodes.includes(error.systemErrorCode ?? '') && (await hasFreeSpace(folder))) throw error;
   err(`peer: ${error.message}. The peer starts again once it can write.`);
+  // Caches give way first.
+  if (error.systemErrorCode === 'ENOSPC' || error.systemErrorCode === 'EDQUOT') await tryRemoveFolder(downloads);
   do await delay(intervalMs);
   while (!(await hasFreeSpace(folder)));
 }

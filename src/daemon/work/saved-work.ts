@@ -11,6 +11,7 @@ import { readRemoteBranches } from '../../git/mirror.ts';
 import { type ControlClient, rethrowAsOutdatedPeer } from '../../peer/control/client.ts';
 import type { LineageJson, WorkJson } from '../../peer/control/work-schemas.ts';
 import { locateHome } from '../../peer/home/home.ts';
+import { commandScratchOf } from '../../peer/home/scratch.ts';
 import { formatRepository } from '../../protocol/record.ts';
 import type { CommitId } from '../../protocol/values/ids.ts';
 import type { TaskJson } from '../../view/task-json.ts';
@@ -26,7 +27,7 @@ export const transferTimeoutMs = 11 * 60_000;
  * share this process's temp folder.
  */
 export const createScratchFolder = ({ env }: Pick<ProcessContext, 'env'>) =>
-  createTempFolder('work-', locateHome(env).scratch);
+  createTempFolder('work-', commandScratchOf(locateHome(env)));
 
 export interface CurrentWork extends WorkJson {
   /** The tip of the branch that the work aims at. Set if people have pushed, because they may have merged or rebased. */

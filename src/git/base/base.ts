@@ -15,7 +15,7 @@ import { ecosystems } from '../../ecosystems/table.ts';
 import { type CommitId, commitIdSchema } from '../../protocol/values/ids.ts';
 import { isWithin } from '../../sandbox/files/visible-files.ts';
 import { type FreeSpaceReader, minFreeGibToKeepWarm } from '../disk-space.ts';
-import { attemptPaths, removeFolderInBackground } from '../folders.ts';
+import { attemptPaths, moveToTrash, removeFolderInBackground } from '../folders.ts';
 import {
   bytesOf,
   type FolderRecord,
@@ -201,8 +201,13 @@ export class BaseFolder {
     });
   }
 
-  removeUnlessLeased(): Promise<void> {
-    return this.#runExclusive(async () => (this.leasedViews.size === 0 ? this.#remove(this.#dir) : undefined));
+  /** Resolves when the space is free. */
+  async removeUnlessLeased(): Promise<void> {
+    if (this.leasedViews.size > 0) return;
+    const remove = await this.#runExclusive(async () =>
+      this.leasedViews.size === 0 && (await exists(this.#dir)) ? moveToTrash(this.#dir, this.#trashDir) : null,
+    );
+    await remove?.();
   }
 
   /** Resolves when the operations that have started are over. */

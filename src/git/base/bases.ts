@@ -126,8 +126,13 @@ export class Bases {
     let remainingBytes = maxTotalBytes;
     for (const { id, bytes, usedAtMs } of bases.toSorted((a, b) => b.usedAtMs - a.usedAtMs)) {
       remainingBytes -= bytes;
-      if (remainingBytes < 0 || Date.now() - usedAtMs > maxUnusedMs) await this.#folderOf(id).removeUnlessLeased();
+      if (remainingBytes < 0 || Date.now() - usedAtMs > maxUnusedMs) await this.evict(id);
     }
+  }
+
+  /** Removes the base in this folder, unless it is in use. */
+  evict(id: string): Promise<void> {
+    return this.#folderOf(id).removeUnlessLeased();
   }
 
   /** Stops the resets. The next process finishes them. */

@@ -22,7 +22,7 @@ import { fetchCommit, type Mirror, type Mirrors, readRemoteBranches } from '../m
 import { readArtifacts, readAttemptRecord } from './attempt-record.ts';
 import { type Baseline, withPristineClone } from './baseline.ts';
 import { packRetainedWork } from './pack-retained.ts';
-import { pruneRetainedWorkspaces, retainWorkspace } from './retained.ts';
+import { listRetainedWorkspaces, pruneRetainedWorkspaces, retainWorkspace } from './retained.ts';
 import { checkOutStartPoint, findStartPoint, hasMerge, type StartPoint } from './start-point.ts';
 import { hasUnsavedWork } from './unsaved.ts';
 import { createVisibleFolder, findVisibleFolder, removeVisibleFolderIfEmpty } from './visible-folder.ts';
@@ -130,6 +130,13 @@ export class Workspaces {
   /** Removes retained workspaces that have expired or that no task needs. */
   pruneRetained(): Promise<void> {
     return pruneRetainedWorkspaces(this.#workFolder, (task) => this.#isDoneOrCancelled(task));
+  }
+
+  /** Returns the names of the mirrors that retained workspaces read. */
+  async listMirrorsOfRetained(): Promise<readonly string[]> {
+    const retained = await listRetainedWorkspaces(this.#workFolder);
+    const records = await Promise.all(retained.map(({ path }) => readAttemptRecord(path)));
+    return records.flatMap((record) => record?.mirror ?? []);
   }
 
   async #shouldRetain(root: string): Promise<boolean> {

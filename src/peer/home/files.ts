@@ -56,6 +56,9 @@ const diskAdviceByCode: Readonly<Record<string, string>> = {
 export const diskErrorAdvice = (code: unknown): string =>
   diskAdviceByCode[String(code)] ?? 'check the owner of its folder, and the disk';
 
+/** A peer that has stopped on a full disk waits for this much free space. With less, it would soon fail again. */
+export const minFreeBytesForPeer = 64 * 2 ** 20;
+
 const probeBytes = 1024 ** 2;
 
 /** Writes a test file into the folder. Returns the error code on failure, or null on success. */

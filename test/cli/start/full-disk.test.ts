@@ -1,5 +1,5 @@
 import { spawnSync } from 'node:child_process';
-import { mkdtempSync, rmSync, statfsSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, mkdtempSync, rmSync, statfsSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it } from 'vitest';
@@ -51,6 +51,22 @@ it('a peer that finds a full disk starts once there is room', async ({ skip }) =
     return peer?.stderr.includes('starts again once it can write') && peer;
   });
   expect(stderr).toMatch(/^peer: cannot write to .*; free some space on that disk/m);
+  for (const args of [['status'], ['pause']]) {
+    const command = new CliRun(args, { PEER_HOME: join(disk, 'home') });
+    await waitFor('the command has ended', () => command.isOver);
+    expect(command.stderr).toMatch(/^peer: the disk with \S+ is full, so no peer can run here: free some space/m);
+  }
   rmSync(download());
   await peer.ready();
+});
+
+it('a peer that starts empties its scratch folder, except where another command works', async () => {
+  const scratch = join(disk, 'home', 'tmp');
+  const folders = [`command-${process.pid}`, `command-${spawnSync('true').pid}`, 'other'].map((name) =>
+    join(scratch, name),
+  );
+  for (const folder of folders) mkdirSync(folder, { recursive: true });
+  peer = start();
+  await peer.ready();
+  expect(folders.map(existsSync)).toEqual([true, false, false]);
 });

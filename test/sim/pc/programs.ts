@@ -49,6 +49,7 @@ export const releaseOf = {
   'third-release': 'third',
   'fourth-release': 'fourth',
   'fifth-release': 'fifth',
+  'sixth-release': 'sixth',
 } as const;
 
 const loaded = new Map<OtherVersion, Program>();
@@ -70,6 +71,7 @@ const lacking: Readonly<Record<Release, readonly string[]>> = {
   third: ['kept sessions'],
   fourth: [],
   fifth: [],
+  sixth: [],
 };
 
 async function released(release: Release): Promise<Program> {
