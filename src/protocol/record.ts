@@ -308,6 +308,15 @@ const draftShape = {
   allowWorkflows: z.boolean().optional(),
   /** Set by `peer doctor --fix`. The task may publish `.peer/checks.yml`, and is to change nothing else. */
   writesChecks: z.boolean().optional(),
+  /** Set if the issue is the part with this `number` of the plan for the issue `parent`. Follow-ups inherit it. */
+  part: z.object({ parent: z.int().positive(), number: z.int().positive() }).optional(),
+  /** Set for the last agent, which compares the base branch with an issue whose parts are done. */
+  afterParts: z.literal(true).optional(),
+  /**
+   * Set if the task is no work, but an order about the issue's parts: see `parts/orders.ts`. `seen` orders nothing. It
+   * shows an older PC that a comment has been dealt with.
+   */
+  order: z.enum(['approve', 'stop', 'resume', 'seen']).optional().catch('seen'),
   /**
    * The model that the user requested. If absent, the settings of the worker's PC and of the specialist (the agent's
    * role) decide.

@@ -36,6 +36,8 @@ export const resultSchema = extensible({
     number: z.int().positive(),
     url: z.string().max(1_000),
     state: z.enum(['open', 'closed', 'merged']),
+    /** Set if it was opened as `Part of #N`, and so leaves its issue open. */
+    isPartial: z.literal(true).optional(),
   }).nullable(),
   /** Set if a schedule had nothing to do. Its branch then does not exist. */
   nothingToDo: z.literal(true).optional(),

@@ -3,6 +3,7 @@ import { bytesToHex, utf8ToBytes } from '@noble/hashes/utils.js';
 import { z } from 'zod';
 import { baseDigits } from './checks.ts';
 import { MergeWaits } from './merging.ts';
+import { partsStatusSchema } from './parts/status.ts';
 import { extensible } from './values/bounds.ts';
 import { editSchema } from './values/edits.ts';
 import { commitIdSchema, wallMsSchema } from './values/ids.ts';
@@ -124,6 +125,8 @@ export const pullStatusSchema = extensible({
    * if nothing is known to block the merge.
    */
   waitsFor: z.string().max(Limits.mergeBlockerText).optional(),
+  /** Set if `number` is not that of a pull request, but of an issue that is built in parts. */
+  parts: partsStatusSchema.optional().catch(undefined),
   /** When the pull request was merged or closed, according to GitHub. Absent if unknown. */
   endedAt: wallMsSchema.optional(),
   /** The GitHub login of the user who merged or closed the pull request. Absent if unknown. */

@@ -50,6 +50,10 @@ export const Limits = {
   question: 1_000,
   /** An agent's plan, which a user must approve. */
   plan: 16_000,
+  /** The parts of one plan. */
+  parts: 8,
+  /** The title of a part, which becomes that of an issue. A forge allows 255 characters. */
+  partTitle: 200,
   /** A user's answer to a question, or the text of a note. */
   answer: 2_000,
   /** Question and answer pairs per task. */

@@ -457,6 +457,7 @@ export class Membership {
       ...(status.polls && { polls: status.polls }),
       ...(status.circle && { circle: status.circle }),
       notes: true,
+      parts: true,
       version,
       sentAt,
       addresses: this.#addresses(),

@@ -1,4 +1,5 @@
-import { findPlan, findSummary } from '../../../protocol/plan.ts';
+import { plainApproval, toOrder } from '../../../protocol/parts/orders.ts';
+import { findPlan, findSummary, planLengthOf } from '../../../protocol/plan.ts';
 import {
   buildsOnEarlierWork,
   type Draft,
@@ -22,10 +23,11 @@ export type RetryCommand = Extract<Command, { type: 'retry' }>;
  */
 export function createRetryDraft(entry: CatalogueEntry, command: RetryCommand, question: string | null): Draft {
   const { task, state } = entry;
-  const { source } = task.body;
   const { trigger } = command;
-  const draft = { ...draftOf(task), ...(trigger && source.type === 'issue' && { source: { ...source, trigger } }) };
   const plan = findPlan(entry);
+  // Also an agent that was not asked for a plan may present one. Its work then waits for an approval too.
+  const source = planLengthOf(state) === null ? task.body.source : withPlan(task.body.source, 'wanted');
+  const draft = { ...draftOf(task), source: trigger && source.type === 'issue' ? { ...source, trigger } : source };
   if (plan !== null && question !== null) return answerPlan(draft, command, question, plan, notesWithText(state));
   const message = (command.answer ?? command.words) === undefined ? null : findSummary(entry);
   if (state.phase.name === 'failed')
@@ -55,7 +57,8 @@ function answerPlan(
   plan: string,
   notes: readonly Note[],
 ): Draft {
-  const answer = command.answer ?? command.words ?? 'Yes.';
+  const answer = command.answer ?? command.words ?? plainApproval;
+  if (command.approve && command.inParts) return toOrder(draft, 'approve', plan, answer);
   const { answers = [], source, ...next } = applyRetry(draft, { ...command, answer }, question, notes);
   return {
     ...next,

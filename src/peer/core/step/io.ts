@@ -152,6 +152,8 @@ export type Command =
       readonly words?: string;
       /** Approves the task's plan. */
       readonly approve?: boolean;
+      /** Set if the approval makes parts. The next round is then an order to the poller, and starts no agent. */
+      readonly inParts?: boolean;
       /** The comment on the issue that has the answer. */
       readonly trigger?: Trigger;
     }

@@ -72,15 +72,19 @@ function isNewer(pull: PullRequestStatus, known: PullRequestStatus | undefined):
 
 const hasChanged = (a: PullRequestStatus, b: PullRequestStatus | undefined): boolean =>
   b === undefined ||
+  a.parts?.join() !== b.parts?.join() ||
   (
     ['state', 'checks', 'review', 'isStopped', 'waitsFor', 'endedAt', 'head', 'base', 'merge', 'hasRequest'] as const
   ).some((field) => a[field] !== b[field]);
 
+/** An order about parts gets the status of its issue, which has a number like a pull request. */
 function pullRefOf({
   task,
   state: { phase },
 }: CatalogueEntry): Pick<PullRequestStatus, 'repository' | 'number'> | null {
-  const { repository } = task.body;
+  const { repository, source, order } = task.body;
+  if (order !== undefined && source.type === 'issue' && repository.type === 'github')
+    return { repository: watchKeyOf(repository), number: source.number };
   if (phase.name !== 'done' || phase.result.pullRequest === null || repository.type !== 'github') return null;
   return { repository: watchKeyOf(repository), number: phase.result.pullRequest.number };
 }

@@ -1,0 +1,55 @@
+/**
+ * An order tells the poller what a person wants of an issue's parts. It is a task, so it is stored and reaches every PC
+ * as any other does. No PC works on it: the poller writes it into the record on the forge, and ends it.
+ *
+ * To an older PC, an order is a plan that needs a specialty which nobody has. So it starts no agent there either, and a
+ * `/peer` that such a PC reads on the parent only asks for a new plan.
+ */
+import { planQuestion } from '../plan.ts';
+import { buildsOnEarlierWork, type Draft, withPlan } from '../record.ts';
+import type { TaskState } from '../state.ts';
+import { type Watch, watchKeyOf } from '../watch.ts';
+import { parseParts } from './sections.ts';
+
+export type Order = NonNullable<Draft['order']>;
+
+/** The reason with which the poller ends an order that it has written down. */
+export const recordedReason = 'its parts are issues of their own';
+/** The reason with which the poller cancels the task of a part that is to start again after the stop. */
+export const parentStoppedReason = 'its parent issue is stopped';
+
+/** What stands for an approval without words. */
+export const plainApproval = 'Yes.';
+
+type WatchList = readonly { readonly watch: Watch }[];
+
+/** Whether the task's plan may have parts: it is new work on an issue, for the base branch of a watched repository. */
+export function mayHaveParts(draft: Draft, watches: WatchList): boolean {
+  const { source, repository, base, part, afterParts } = draft;
+  if (source.type !== 'issue' || repository.type !== 'github' || buildsOnEarlierWork(draft)) return false;
+  if (source.plan === 'approved' || part !== undefined || afterParts) return false;
+  return watches.some(({ watch }) => watchKeyOf(watch) === watchKeyOf(repository) && (watch.base ?? null) === base);
+}
+
+/** Whether approving this plan makes parts, and not one pull request. */
+export const makesParts = (draft: Draft, plan: string | null, watches: WatchList): boolean =>
+  plan !== null && mayHaveParts(draft, watches) && parseParts(plan).parts.length > 0;
+
+/** `draft` is that of the plan, or of an earlier order. */
+export function toOrder(draft: Draft, order: Order, plan: string, words = plainApproval): Draft {
+  return {
+    ...draft,
+    order,
+    source: withPlan(draft.source, 'wanted'),
+    requires: { specialties: ['issue-mesh-parts'], explicit: true, reason: 'the poller makes issues of its parts' },
+    answers: [{ question: planQuestion, answer: words, plan }],
+  };
+}
+
+/** Returns what a task orders. Null for other tasks, and for an approval that was withdrawn before it was recorded. */
+export function orderOf({ order, answers }: Draft, { phase }: TaskState) {
+  const { plan, answer } = answers?.at(-1) ?? {};
+  if (order === undefined || plan === undefined) return null;
+  if (phase.name === 'cancelled' && phase.reason !== recordedReason && order === 'approve') return null;
+  return { order, plan, words: answer === plainApproval ? '' : (answer ?? '') };
+}
