@@ -25,7 +25,7 @@ const pure = testsIn(
  * A file that takes more than 10 s belongs here.
  */
 const slow = [
-  ...testsIn('git', 'project', 'agents/attempt', 'agents/publish', 'agents/review'),
+  ...testsIn('git', 'project', 'agents/attempt', 'agents/publish', 'agents/review', 'watch/parts'),
   'test/forge/{git,github}/{git-forge,code-host,templates,contract}.test.ts',
   'test/forge/gitea/{contract,reviews,tracker,watch}.test.ts',
   ...testsIn('cli/service', 'cli/start', 'cli/work', 'daemon/updater'),

@@ -2,7 +2,9 @@ import type { ProcessContext } from '../base/process-context.ts';
 import { every, spawnJob } from '../base/supervisor.ts';
 import { openForge } from '../forge/open.ts';
 import { taskJson } from '../peer/control/json.ts';
+import type { Watches } from '../peer/control/tasks/parts.ts';
 import type { TaskView } from '../peer/core/step/io.ts';
+import { noRoundLinks } from '../peer/core/tasks/rounds.ts';
 import type { PeerService } from '../peer/service.ts';
 import { terminalPhaseOf } from '../protocol/state.ts';
 import { type WallMs, wallMs } from '../protocol/values/ids.ts';
@@ -52,7 +54,7 @@ export function startProgressReporter(
     const tasks = underCurrentNames(view, server.id)
       .tasks()
       .filter(({ task }) => task.body.repository.type === 'github')
-      .map(toReportedTask);
+      .map((task) => toReportedTask(task, polledWatches));
     const names = new Map<string, string>(view.names());
     const nameOf = (peer: string): string => names.get(peer) ?? 'another PC';
     for (const { watch } of polledWatches) spawnJob(jobName, () => comments.report(watch, tasks, nameOf));
@@ -83,10 +85,10 @@ export function startProgressReporter(
   };
 }
 
-export function toReportedTask(view: TaskView): ReportedTask {
-  const { base, answers, source } = view.task.body;
-  const isApproved = source.type !== 'pull' && source.plan === 'approved';
+export function toReportedTask(view: TaskView, watches: Watches = []): ReportedTask {
+  const { base, answers, source, order } = view.task.body;
+  const isApproved = order === 'approve' || (source.type !== 'pull' && source.plan === 'approved');
   const phase = terminalPhaseOf(view.state);
   const question = phase?.name === 'failed' ? phase.question : null;
-  return { task: taskJson({ ...view, progress: null }), base, answers, isApproved, question };
+  return { task: taskJson({ ...view, progress: null }, noRoundLinks, watches), base, answers, isApproved, question };
 }

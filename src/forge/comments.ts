@@ -34,8 +34,11 @@ export class MeshComments {
   readonly #forge: ForgeRepository;
   readonly #trustedLogins: Set<string>;
   #login: string | null = null;
+  readonly #trusts: ((login: string) => Promise<boolean>) | undefined;
 
-  constructor(forge: ForgeRepository) {
+  /** `trusts` replaces the rule for whose markers count. */
+  constructor(forge: ForgeRepository, trusts?: (login: string) => Promise<boolean>) {
+    this.#trusts = trusts;
     this.#forge = forge;
     this.#trustedLogins = new Set([forge.name.owner.toLowerCase()]);
   }
@@ -75,6 +78,7 @@ export class MeshComments {
   /** Anybody can copy a marker. The mesh comments as a bot, or as a user with write access. */
   async #isTrusted({ by }: Comment): Promise<boolean> {
     if (by === null) return false;
+    if (this.#trusts !== undefined) return this.#trusts(by.login);
     if (by.isBot || this.#trustedLogins.has(by.login.toLowerCase())) return true;
     const { server, tracker } = this.#forge;
     this.#login ??= await server.fetchLoginName();

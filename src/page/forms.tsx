@@ -1,6 +1,7 @@
 import { useState } from 'preact/hooks';
 import { messageOf } from '../base/exit.ts';
 import type { RetryRequest, StatusJson, SubmitReplyJson } from '../peer/control/schemas.ts';
+import { isInParts } from '../view/parts.ts';
 import type { TaskJson } from '../view/task-json.ts';
 import { isEnded } from '../view/text/task-text.ts';
 import { call } from './api.ts';
@@ -48,6 +49,8 @@ function follow(reply: SubmitReplyJson): string {
 const awaitsApproval = ({ status, plan }: TaskJson): boolean => status === 'needs-answer' && plan !== undefined;
 
 function replyWords(task: TaskJson): readonly [label: string, button: string] | null {
+  if (task.parts?.state === 'stopped') return ['Words for the agents of all parts, if you have any', 'Resume parts'];
+  if (isInParts(task)) return task.parts?.state === 'running' ? ['Words for the agents of all parts', 'Send'] : null;
   if (awaitsApproval(task)) return ['Or correct the plan', 'Send correction'];
   if (task.status === 'needs-answer') return ['Your answer', 'Send answer'];
   if (task.status === 'in-review') return ['Ask for more on this branch', 'Send request'];
@@ -57,6 +60,8 @@ function replyWords(task: TaskJson): readonly [label: string, button: string] | 
 
 export function TaskActions({ task, workId }: { task: TaskJson; workId: string }) {
   const { id, status } = task;
+  const hasParts = task.parts?.state === 'running';
+  const needsNoText = status === 'failed' || task.parts?.state === 'stopped';
   const { run, outcome } = useAction();
   const draft = useDraft(workId);
   // The task may end while a person types.
@@ -69,15 +74,22 @@ export function TaskActions({ task, workId }: { task: TaskJson; workId: string }
     });
   const dismiss = run(() => call('dismiss', { id }).then(() => 'Dismissed.'));
   const cancel = run(async () => {
-    if (!confirm('Cancel this task? Its saved work is deleted.')) return '';
+    if (
+      !confirm(
+        hasParts
+          ? 'Stop all parts? Their unpublished work is deleted.'
+          : 'Cancel this task? Its saved work is deleted.',
+      )
+    )
+      return '';
     const { type } = await call('cancel', { id });
     if (type === 'cancel-pending') return 'It will be cancelled when most of the PCs that store it are back.';
-    return type === 'cancelled' ? 'Cancelled.' : 'It is too late to cancel.';
+    return type !== 'cancelled' ? 'It is too late to cancel.' : hasParts ? 'The parts stop in a moment.' : 'Cancelled.';
   });
   const remark = draft.text === '' ? null : { answer: draft.text };
-  const isMainAction = status === 'failed' || (status === 'needs-answer' && !awaitsApproval(task));
+  const isMainAction = needsNoText || (status === 'needs-answer' && !awaitsApproval(task));
   return (
-    <form onSubmit={goOn(status === 'failed' ? { ...remark } : { answer: draft.text })}>
+    <form onSubmit={goOn(needsNoText ? { ...remark } : { answer: draft.text })}>
       {awaitsApproval(task) && (
         <button type="button" class="primary" onClick={goOn({ ...remark, approve: true })}>
           Approve plan{remark && ' with my text'}
@@ -86,7 +98,7 @@ export function TaskActions({ task, workId }: { task: TaskJson; workId: string }
       {label && (
         <label>
           {label}
-          <textarea required={status !== 'failed'} rows={2} {...draft.field} />
+          <textarea required={!needsNoText} rows={2} {...draft.field} />
         </label>
       )}
       <div class="row">
@@ -98,6 +110,11 @@ export function TaskActions({ task, workId }: { task: TaskJson; workId: string }
         {(status === 'failed' || status === 'needs-answer' || !isEnded(task)) && (
           <button type="button" class="plain" onClick={isEnded(task) ? dismiss : cancel}>
             {isEnded(task) ? 'Dismiss' : 'Cancel task'}
+          </button>
+        )}
+        {hasParts && (
+          <button type="button" class="plain" onClick={cancel}>
+            Stop all parts
           </button>
         )}
       </div>

@@ -84,7 +84,14 @@ function App() {
             </a>
           )}
           {path === '/new' && canAct() && <NewTask status={status} />}
-          {work && <WorkPage key={work.id} work={work} nameOf={createNameLookup(status)} />}
+          {work && (
+            <WorkPage
+              key={work.id}
+              work={work}
+              parent={pieces?.find(({ parts }) => parts?.some((part) => part.work?.id === work.id))}
+              nameOf={createNameLookup(status)}
+            />
+          )}
           {path.startsWith('/tasks/') && !work && <p>This PC does not know the task yet.</p>}
         </main>
       </div>

@@ -2,12 +2,14 @@ import { formatElapsed } from '../base/console-text.ts';
 import type { StatusJson } from '../peer/control/schemas.ts';
 import { formatUsd } from '../protocol/values/money.ts';
 import { taskSubjectOf } from '../view/follow-ups.ts';
-import { groupHeadings, groupWork } from '../view/groups.ts';
+import { groupHeadings, groupWork, rowsOf, type WorkRow } from '../view/groups.ts';
+import { isInParts, totalCostOf } from '../view/parts.ts';
 import type { Status } from '../view/statuses.ts';
 import { joinWords } from '../view/text/cause-text.ts';
 import { mergeWaitLabel } from '../view/text/merge-text.ts';
+import { findEndedPart, parentTexts } from '../view/text/parts-text.ts';
 import { lostPeerText, peerActivity, titlesByWorker } from '../view/text/peer-text.ts';
-import { stateTexts, type Tone } from '../view/text/status-label.ts';
+import { rowLabel, stateTexts, type Tone } from '../view/text/status-label.ts';
 import { createNameLookup, failureText, type PeerNameLookup } from '../view/text/task-text.ts';
 import { findMergeWait, removesTests, type Work } from '../view/work.ts';
 import { Line } from './text.tsx';
@@ -32,6 +34,9 @@ const badges: Readonly<Record<Status, readonly [string, Tone]>> = {
 function badgeOf(work: Work): readonly [string, Tone] {
   const { status, waitsFor, head, current } = work;
   if (waitsFor === 'approval') return ['Plan', 'warn'];
+  if (waitsFor === 'parts') return findEndedPart(work) ? ['Question', 'warn'] : ['In parts', 'plain'];
+  if (current.parts?.state === 'stopped') return ['Stopped', 'quiet'];
+  if (current.afterParts && current.result?.nothingToDo) return ['Done', 'good'];
   if (waitsFor === 'help') return ['Blocked', 'act'];
   if (waitsFor === 'fix' && head && removesTests(head)) return ['Removes tests', 'act'];
   if (waitsFor === 'fix') return [head?.verdict === 'failed' ? 'Checks fail' : 'CI fails', 'act'];
@@ -45,11 +50,12 @@ export const ago = (at: string): string => `${formatElapsed(Date.now() - Date.pa
 /** The status of a piece of work, where it belongs, what it has cost, and when it last changed. */
 export function Facts({ work }: { work: Work }) {
   const [text, tone] = badgeOf(work);
+  const costUsd = totalCostOf(work);
   return (
     <span class="facts">
       <span class={`badge ${tone}`}>{text}</span>
       <span class="clipped">{taskSubjectOf(work.origin).replace(/^.*\/(?=.)/, '')}</span>
-      {work.costUsd !== null && <span>{formatUsd(work.costUsd)}</span>}
+      {costUsd !== null && <span>{formatUsd(costUsd)}</span>}
       <span>{ago(work.changedAt)}</span>
     </span>
   );
@@ -58,9 +64,51 @@ export function Facts({ work }: { work: Work }) {
 export function stateLineOf(work: Work, nameOf: PeerNameLookup): string {
   const { waitsFor, status, current, pull } = work;
   if (waitsFor === 'approval') return 'The plan waits for your approval.';
+  if (work.parts && (isInParts(current) || current.result?.nothingToDo)) return parentTexts(work).join(' · ');
   if (waitsFor === null && status === 'cancelled') return failureText(current) ?? '';
   const progress = waitsFor === 'agent' && current.progress?.text;
   return [pull && `PR #${pull.number}`, ...stateTexts(work, nameOf, Date.now()), progress].filter(Boolean).join(' · ');
+}
+
+interface PartListProps {
+  readonly parent: Work;
+  readonly nameOf: PeerNameLookup;
+  readonly openId?: string | undefined;
+}
+
+/** The parts of an issue. One that has started leads to its own work. */
+export function PartList({ parent, nameOf, openId }: PartListProps) {
+  const toItem = (row: WorkRow) => {
+    if (row.part === undefined) return null;
+    const { number, title, issue, work } = row.part;
+    const { text, tone } = rowLabel(row, nameOf, Date.now());
+    const content = (
+      <>
+        <span>
+          {number}. <Line text={title} /> {issue !== null && <span class="quiet">#{issue}</span>}
+        </span>
+        <span class={`clipped ${tone}`}>
+          <Line text={[text, work?.costUsd && formatUsd(work.costUsd)].filter(Boolean).join(' · ')} />
+        </span>
+      </>
+    );
+    return (
+      <li key={number}>
+        {work === null ? (
+          <p class="card">{content}</p>
+        ) : (
+          <a href={`#/tasks/${work.id}`} class="card" aria-current={work.id === openId}>
+            {content}
+          </a>
+        )}
+      </li>
+    );
+  };
+  return (
+    <ol class="parts" aria-label="Parts">
+      {rowsOf(parent, Date.now()).map(toItem)}
+    </ol>
+  );
 }
 
 interface WorkListProps {
@@ -72,7 +120,7 @@ interface WorkListProps {
 
 export function WorkList({ status, pieces, news, openId }: WorkListProps) {
   const nameOf = createNameLookup(status);
-  const toRow = (work: Work) => (
+  const toCard = (work: Work) => (
     <a key={work.id} id={work.id} href={`#/tasks/${work.id}`} class="card" aria-current={work.id === openId}>
       <strong>
         {news.has(work.id) && <span class="new">New</span>}
@@ -84,6 +132,10 @@ export function WorkList({ status, pieces, news, openId }: WorkListProps) {
       <Facts work={work} />
     </a>
   );
+  const toRows = (work: Work) => [
+    toCard(work),
+    work.parts && <PartList key={`parts ${work.id}`} parent={work} nameOf={nameOf} openId={openId} />,
+  ];
   return (
     <nav aria-label="Work">
       {troublesOf(status).map((text) => (
@@ -101,11 +153,11 @@ export function WorkList({ status, pieces, news, openId }: WorkListProps) {
             {isFolded && newCount > 0 && <span class="new">{newCount} new</span>}
           </h2>
         );
-        if (!isFolded) return [heading, ...members.map(toRow)];
+        if (!isFolded) return [heading, ...members.flatMap(toRows)];
         return (
           <details key={name}>
             <summary>{heading}</summary>
-            {members.slice(0, maxEndedRows).map(toRow)}
+            {members.slice(0, maxEndedRows).flatMap(toRows)}
           </details>
         );
       })}

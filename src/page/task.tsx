@@ -8,6 +8,7 @@ import { formatUsd } from '../protocol/values/money.ts';
 import { followUpGoalOf } from '../view/follow-ups.ts';
 import type { TaskJson } from '../view/task-json.ts';
 import { checkResultText, foldChecks, oldTestsTexts, proofTexts } from '../view/text/check-text.ts';
+import { describeProposal, findEndedPart, steeringHint } from '../view/text/parts-text.ts';
 import { verdictText } from '../view/text/status-label.ts';
 import { isEnded, type PeerNameLookup, stepStatusWord } from '../view/text/task-text.ts';
 import { testProblemText } from '../view/text/test-problem-text.ts';
@@ -15,10 +16,10 @@ import { type Head, lastChangeTimeOf, summaryOf, type Work } from '../view/work.
 import { call, canAct } from './api.ts';
 import { TaskActions } from './forms.tsx';
 import { pause } from './live.ts';
-import { ago, Facts, stateLineOf } from './overview.tsx';
+import { ago, Facts, PartList, stateLineOf } from './overview.tsx';
 import { Line, Prose, visible } from './text.tsx';
 
-export function WorkPage({ work, nameOf }: { work: Work; nameOf: PeerNameLookup }) {
+export function WorkPage({ work, parent, nameOf }: { work: Work; parent: Work | undefined; nameOf: PeerNameLookup }) {
   const { origin, current, steps, status, published, pull, head } = work;
   const question = status === 'needs-answer' ? (current.plan ?? current.summary ?? current.question) : null;
   const summary = summaryOf(work);
@@ -30,6 +31,14 @@ export function WorkPage({ work, nameOf }: { work: Work; nameOf: PeerNameLookup 
         <Line text={origin.title} />
       </h2>
       <Facts work={work} />
+      {parent && (
+        <p>
+          Part {origin.part?.number} of{' '}
+          <a href={`#/tasks/${parent.id}`}>
+            <Line text={parent.origin.title} />
+          </a>
+        </p>
+      )}
       <p class={status === 'working' ? 'clipped' : ''}>{!question && <Line text={stateLineOf(work, nameOf)} />}</p>
       <p class="row">
         <WebLink url={pull?.url} isMain={status === 'in-review'}>
@@ -37,6 +46,16 @@ export function WorkPage({ work, nameOf }: { work: Work; nameOf: PeerNameLookup 
         </WebLink>
         <WebLink url={origin.issueUrl === pull?.url ? null : origin.issueUrl}>Issue</WebLink>
       </p>
+      {work.parts && <PartList parent={work} nameOf={nameOf} />}
+      {findEndedPart(work) && <p>{steeringHint(work)}.</p>}
+      {question && current.parts && (
+        <AgentText
+          title="If you approve"
+          text={describeProposal(current.parts)
+            .map((sentence) => `- ${sentence}`)
+            .join('\n')}
+        />
+      )}
       {question && <AgentText title={current.plan ? 'The plan' : 'The agent asks'} text={question} />}
       {summary && (
         <AgentText
@@ -59,9 +78,11 @@ export function WorkPage({ work, nameOf }: { work: Work; nameOf: PeerNameLookup 
         </p>
       )}
       <h3 class="quiet">Steps</h3>
-      {steps.map((step) => (
-        <Step key={step.id} step={step} work={work} nameOf={nameOf} />
-      ))}
+      {steps
+        .filter(({ order }) => order === undefined)
+        .map((step) => (
+          <Step key={step.id} step={step} work={work} nameOf={nameOf} />
+        ))}
     </>
   );
 }
@@ -82,7 +103,8 @@ const AgentText = ({ title, text }: { title: string; text: string }) => (
 function Step({ step, work, nameOf }: { step: TaskJson; work: Work; nameOf: PeerNameLookup }) {
   const { id, attempt, worker, costUsd, continues } = step;
   const isCurrent = step === work.current;
-  const name = followUpGoalOf(step) ?? (continues ? 'request' : step.plan ? 'plan' : 'task');
+  const name =
+    followUpGoalOf(step) ?? (continues ? 'request' : step.plan ? 'plan' : step.afterParts ? 'last look' : 'task');
   const text = step.summary ?? step.plan ?? step.question ?? step.answered ?? step.reason;
   const isShownAbove = step.result ? text === summaryOf(work) : isCurrent && work.waitsFor !== null;
   const facts = [

@@ -16,7 +16,19 @@ export const groupHeadings: Readonly<Record<GroupName, string>> = {
 
 export interface Group {
   readonly name: GroupName;
+  /** Without the work of parts. */
   readonly pieces: readonly Work[];
+  /** Each piece, followed by its parts. */
+  readonly rows: readonly WorkRow[];
+}
+
+export interface WorkRow {
+  readonly id: string;
+  /** For a part that has no work, that of its parent. */
+  readonly work: Work;
+  /** The group that the work would be in by itself. */
+  readonly group: GroupName;
+  readonly part?: NonNullable<Work['parts']>[number] & { readonly parent: Work };
 }
 
 /** How long a failure stays in "Needs you". A failure on Friday evening is still shown on Monday. */
@@ -27,20 +39,43 @@ export const attentionPeriodMs = 3 * 24 * 3_600_000;
  */
 export const pullTrackingMs = 14 * 24 * 3_600_000;
 
-/** Sorts pieces of work into groups, and omits empty groups. */
+/** Sorts pieces of work into groups, and omits empty groups. A parent and its parts go to the most urgent of theirs. */
 export function groupWork(pieces: readonly Work[], nowMs: number): readonly Group[] {
-  const groups = Map.groupBy(pieces, (work) => groupOf(work, nowMs));
+  const partIds = new Set(pieces.flatMap(({ parts = [] }) => parts.map(({ work }) => work?.id)));
+  const mostUrgentOf = (work: Work): GroupName | undefined => {
+    const names = rowsOf(work, nowMs).map(({ group }) => group);
+    return GroupNames.find((name) => name !== 'merged' && name !== 'ended' && names.includes(name)) ?? names[0];
+  };
+  const groups = Map.groupBy(
+    pieces.filter(({ id }) => !partIds.has(id)),
+    mostUrgentOf,
+  );
   return GroupNames.flatMap((name) => {
     const members = groups.get(name);
-    return members === undefined ? [] : [{ name, pieces: members.sort(sortOrders[name] ?? byLatestChange) }];
+    const sorted = members?.sort(sortOrders[name] ?? byLatestChange) ?? [];
+    return sorted.length === 0 ? [] : [{ name, pieces: sorted, rows: sorted.flatMap((work) => rowsOf(work, nowMs)) }];
   });
 }
 
-function groupOf({ status, waitsFor, pull, changedAt }: Work, nowMs: number): GroupName {
+export function rowsOf(parent: Work, nowMs: number): readonly WorkRow[] {
+  const own = { id: parent.id, work: parent, group: groupOf(parent, nowMs) };
+  const parts = (parent.parts ?? []).map((part): WorkRow => {
+    const { work, state, number } = part;
+    const isAsked = state === 'ended' && parent.waitsFor === 'parts';
+    const idleGroup =
+      state === 'done' ? 'merged' : parent.waitsFor === 'parts' && state !== 'skipped' ? 'waiting' : 'ended';
+    const group = isAsked ? 'person' : work !== null && state === 'started' ? groupOf(work, nowMs) : idleGroup;
+    return { id: work?.id ?? `${parent.id}-${number}`, work: work ?? parent, group, part: { ...part, parent } };
+  });
+  return [own, ...parts];
+}
+
+function groupOf({ status, waitsFor, pull, changedAt, current }: Work, nowMs: number): GroupName {
+  if (current.afterParts && current.result?.nothingToDo) return 'merged';
   if (waitsFor === null) return status === 'merged' ? 'merged' : 'ended';
   if (waitsFor === 'help') return 'person';
   if (waitsFor === 'agent') return 'working';
-  if (waitsFor === 'pc') return 'waiting';
+  if (waitsFor === 'pc' || waitsFor === 'parts') return 'waiting';
   if (nowMs - Date.parse(changedAt) < attentionPeriodMs && waitsFor !== 'request')
     return waitsFor === 'review' ? 'review' : 'person';
   // The mesh cannot tell whether a git server has merged a plain branch, so an old one counts as ended.
@@ -91,8 +126,8 @@ export function allocateLines(groups: readonly Group[], availableLines: number):
   for (const { groupNames, maxRows = Number.POSITIVE_INFINITY } of allocationSteps) {
     for (let rowIndex = 0, hasMoreRows = true; hasMoreRows && remainingLines > 0 && rowIndex < maxRows; rowIndex += 1) {
       hasMoreRows = false;
-      for (const [index, { name, pieces }] of groups.entries()) {
-        if (remainingLines < 1 || !groupNames.includes(name) || pieces.length <= rowIndex) continue;
+      for (const [index, { name, rows }] of groups.entries()) {
+        if (remainingLines < 1 || !groupNames.includes(name) || rows.length <= rowIndex) continue;
         hasMoreRows = true;
         if ((lineCounts[index] ?? 0) > rowIndex) continue;
         lineCounts[index] = rowIndex + 1;

@@ -1,9 +1,10 @@
+import { isInParts } from './parts.ts';
 import type { Status } from './statuses.ts';
 import type { TaskJson } from './task-json.ts';
 
 type StatusInput = Pick<
   TaskJson,
-  'state' | 'waiting' | 'question' | 'retriedAs' | 'result' | 'dismissed' | 'resolution'
+  'state' | 'waiting' | 'question' | 'retriedAs' | 'result' | 'dismissed' | 'resolution' | 'parts'
 >;
 
 /** Derives a task's user-facing status. `newer` stands for a state that only a newer version of issue-mesh knows. */
@@ -21,7 +22,7 @@ export function statusOf(task: StatusInput): Status {
       return dismissed || task.result?.nothingToDo ? 'dismissed' : resultStatus(task);
     case 'cancelled':
     case 'failed':
-      if (retriedAs !== null || resolution?.state === 'taken') return 'continued';
+      if (retriedAs !== null || resolution?.state === 'taken' || isInParts(task)) return 'continued';
       if (dismissed) return 'dismissed';
       return question === null ? state : 'needs-answer';
   }

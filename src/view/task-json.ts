@@ -2,6 +2,7 @@ import { z } from 'zod';
 import { declineGroupSchema, localApiCauseSchema } from '../protocol/causes.ts';
 import { OldTestResults, Proofs } from '../protocol/checks.ts';
 import { MergeWaits } from '../protocol/merging.ts';
+import { PartStates } from '../protocol/parts/status.ts';
 import { ResolutionStates } from '../protocol/resolution.ts';
 import { commitIdSchema, peerIdSchema, taskIdSchema } from '../protocol/values/ids.ts';
 import { Priorities, TriggerEvents } from '../protocol/values/names.ts';
@@ -101,8 +102,33 @@ const pullJsonSchema = z.object({
   requestWaiting: z.literal(true).exactOptional(),
   /** Set if a person has stopped the follow-ups. */
   stopped: z.literal(true).exactOptional(),
+  /** Set if it was opened as `Part of #N`, and so leaves its issue open. */
+  partial: z.literal(true).exactOptional(),
 });
 export type PullJson = z.infer<typeof pullJsonSchema>;
+
+const partJsonSchema = z.object({
+  /** Its position in the plan, from 1. */
+  number: z.int(),
+  title: z.string(),
+  specialties: z.array(z.string()),
+  /** The numbers of the parts that must be done first. */
+  after: z.array(z.int()),
+  /** The number of its own issue. Null if it has none yet, or if the poller has not told this PC. */
+  issue: z.int().nullable(),
+  /** `ended`: it is over without a merge, and a person must decide. `skipped`: they have given it up. */
+  state: z.enum(PartStates),
+});
+export type PartJson = z.infer<typeof partJsonSchema>;
+
+const partsJsonSchema = z.object({
+  /** `approved`: no poller has opened their issues yet. `closed`: the parent's issue is closed. */
+  state: z.enum(['proposed', 'approved', 'running', 'stopped', 'closed']),
+  list: z.array(partJsonSchema),
+  /** Of a proposal: the budget that each part and the last agent would get. Null means no limit. */
+  budgetUsd: costUsdSchema.exactOptional(),
+});
+export type PartsJson = z.infer<typeof partsJsonSchema>;
 
 /** A task as it appears in the API and in `--json` output. */
 export const taskJsonSchema = z.object({
@@ -214,6 +240,14 @@ export const taskJsonSchema = z.object({
   question: z.string().nullable(),
   /** The agent's whole plan, in Markdown. It waits for approval while `question` is set. */
   plan: z.string().exactOptional(),
+  /** The parts of the task's plan, or those that its `order` is about. */
+  parts: partsJsonSchema.exactOptional(),
+  /** Set if the task starts no agent, and only carries a person's command about the parts of its issue to the poller. */
+  order: z.enum(['approve', 'stop', 'resume', 'seen']).exactOptional(),
+  /** Set if the task works on the part with this `number` of the issue `parent`. */
+  part: z.object({ parent: z.int(), number: z.int() }).exactOptional(),
+  /** Set if the task looks for what the parts of its issue have missed. */
+  afterParts: z.literal(true).exactOptional(),
   /**
    * The agent's last message, in Markdown: its report, its answer, or its question with all that leads to it. For a
    * branch without a pull request, the agent's description comes first.

@@ -8,6 +8,7 @@ import { findHoldCause, type HoldCause, type MergeWait } from '../protocol/mergi
 import type { CommitId } from '../protocol/values/ids.ts';
 import { addUsd } from '../protocol/values/money.ts';
 import { isRecheck, parsePullKey } from '../protocol/values/task-key.ts';
+import { findParts, isInParts, type PartWith } from './parts.ts';
 import type { Status } from './statuses.ts';
 import type { PullJson, TaskJson } from './task-json.ts';
 import { isEnded } from './text/task-text.ts';
@@ -19,8 +20,9 @@ import { isWaitingForUser } from './text/wait-reason.ts';
  * - A person gives an `answer`, the `approval` of a plan, a `retry` after a failure, or `help` to PCs that cannot take
  *   the task. A head that is bad or fails CI needs a `fix`, and any other head a `review`.
  * - The mesh looks for a `pc`, runs an `agent`, or has yet to start on a `request`.
+ * - A parent waits for its `parts`.
  */
-type Need = 'answer' | 'approval' | 'retry' | 'help' | 'fix' | 'review' | 'pc' | 'agent' | 'request';
+type Need = 'answer' | 'approval' | 'retry' | 'help' | 'fix' | 'review' | 'pc' | 'agent' | 'request' | 'parts';
 
 /** The newest commit of the published branch. */
 export interface Head {
@@ -55,6 +57,8 @@ export interface Work {
   /** The cost of all steps. Null if none has reported a cost. */
   readonly costUsd: number | null;
   readonly changedAt: string;
+  /** Set once a plan with parts is approved. Their work is among the pieces too, and `costUsd` leaves it out. */
+  readonly parts?: readonly PartWith<Work>[];
 }
 
 /**
@@ -90,7 +94,22 @@ export function piecesOfWork(tasks: Iterable<TaskJson>): readonly Work[] {
     pieces.add(work);
     latestByKey.set(work.origin.key, work);
   }
-  return [...pieces];
+  const found = [...pieces];
+  return found.map((work) => withParts(work, found));
+}
+
+function withParts(work: Work, pieces: readonly Work[]): Work {
+  const parts = findParts(work, pieces);
+  if (parts === null) return work;
+  const changedAt = [work, ...parts.flatMap((part) => part.work ?? [])]
+    .map((one) => one.changedAt)
+    .toSorted()
+    .at(-1);
+  const parent = { ...work, parts, changedAt: changedAt ?? work.changedAt };
+  // The last agent's task speaks for itself.
+  if (!isInParts(work.current)) return parent;
+  const goesOn = work.current.parts?.state === 'approved' || work.current.parts?.state === 'running';
+  return { ...parent, status: goesOn ? 'working' : 'cancelled', waitsFor: goesOn ? 'parts' : null };
 }
 
 export const workWithStep = (pieces: readonly Work[], id: string): Work | undefined =>
@@ -237,7 +256,7 @@ function stillFails(step: TaskJson, steps: readonly TaskJson[], pull: PullJson |
   if (step.status !== 'failed' && step.status !== 'needs-answer') return false;
   // A network split may give one round two tasks, of which only one can publish.
   if (steps.some(({ key, round, result }) => key === step.key && round === step.round && result !== null)) return false;
-  const later = steps.slice(steps.indexOf(step) + 1).filter(({ state }) => state !== 'cancelled');
+  const later = steps.slice(steps.indexOf(step) + 1).filter((one) => one.state !== 'cancelled' || isInParts(one));
   if (isRequested(step)) return !later.some(isRequested);
   const event = parsePullKey(step.key)?.event;
   if (later.some(({ key, result }) => key === step.key || (result !== null && result.commit !== event?.id)))

@@ -176,6 +176,7 @@ export const plainPromptOf = (task: Task, context: Partial<PromptContext> = {}):
     textDuty: { type: 'write', template: null },
     screenshotCommand: null,
     merge: null,
+    mayHaveParts: false,
     hints: [],
     ...context,
   });

@@ -7,6 +7,7 @@ import type { MemberLimit } from '../../src/peer/rate-limiter.ts';
 import { restoreState } from '../../src/peer/restore.ts';
 import type { PeerService } from '../../src/peer/service.ts';
 import { type PeerOptions, startPeer } from '../../src/peer/start.ts';
+import type { AgentRunner } from '../../src/protocol/agent.ts';
 import type { Timing } from '../../src/protocol/timing.ts';
 import type { HostId } from '../../src/protocol/values/ids.ts';
 import { MemoryHub } from './network/memory-network.ts';
@@ -27,6 +28,7 @@ export interface Pc {
   readonly disk: MemoryDisk;
   /** Its fsync, which takes no time by default. */
   readonly sync?: Sync;
+  readonly capacity?: number;
 }
 
 export interface LocalPeer {
@@ -56,9 +58,9 @@ export class LocalMesh implements AsyncDisposable {
   /** The running peers, each with a promise that rejects if it dies. */
   readonly #running = new Map<PeerService, Promise<void>>();
 
-  /** Its agents work until `workEnds`. */
-  constructor(workEnds: Promise<void> = Promise.resolve()) {
-    this.#agents = agentsThatFail(workEnds);
+  /** Its agents work until `workEnds`, or do what `agents` says. */
+  constructor(workEnds: Promise<void> = Promise.resolve(), agents: Partial<AgentRunner> = {}) {
+    this.#agents = { ...agentsThatFail(workEnds), ...agents };
     this.#firstDeath.promise.catch(() => {});
   }
 
@@ -72,7 +74,7 @@ export class LocalMesh implements AsyncDisposable {
   }
 
   async start(
-    { name, identity, disk, sync }: Pc,
+    { name, identity, disk, sync, capacity = 1 }: Pc,
     timing: Partial<Timing> = {},
     rateLimit?: MemberLimit,
   ): Promise<LocalPeer> {
@@ -86,7 +88,7 @@ export class LocalMesh implements AsyncDisposable {
       role: 'peer',
       name,
       specialties: ['general'],
-      capacity: 1,
+      capacity,
       version: '0.0.0',
       host: 'here' as HostId,
       executor: { name: 'script' },

@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { formatLocalTime } from '../../src/base/console-text.ts';
 import { describeTasks } from '../../src/cli/output/describe-tasks.ts';
 import { taskJson } from '../../src/peer/control/json.ts';
-import { allocateLines, type GroupName, groupWork } from '../../src/view/groups.ts';
+import { allocateLines, type GroupName, groupWork, rowsOf } from '../../src/view/groups.ts';
 import { withStatus } from '../../src/view/status.ts';
 import type { TaskJson } from '../../src/view/task-json.ts';
 import { workLabel } from '../../src/view/text/status-label.ts';
@@ -201,7 +201,10 @@ it('names an attempt by the number that `peer logs --attempt` takes', () => {
 it('each group shows a task; then what needs a person and what is worked on get their room, and last what is past', () => {
   const many = (name: GroupName, count: number) => ({
     name,
-    pieces: piecesOfWork(Array.from({ length: count }, (_, index) => task(`${index}`, 1))),
+    pieces: [],
+    rows: piecesOfWork(Array.from({ length: count }, (_, index) => task(`${index}`, 1))).flatMap((work) =>
+      rowsOf(work, 0),
+    ),
   });
   const groups = [many('person', 30), many('working', 2), many('merged', 300)];
   expect(allocateLines(groups, 12)).toEqual([7, 2, 0]);

@@ -17,7 +17,7 @@ export async function downloadAttachments(
   forge: Pick<Forge, 'fetchImage' | 'fetchAttachment'>,
   folder: string,
 ): Promise<Task> {
-  const { source, prompt } = task.body;
+  const { source, prompt, part } = task.body;
   if (source.type === 'prompt') return task;
   const localPaths = new Map<string, string>();
   const save = async (key: string, name: string, bytes: Uint8Array): Promise<void> => {
@@ -27,7 +27,9 @@ export async function downloadAttachments(
     localPaths.set(key, path);
   };
   for (const [index, id] of findImageIds(prompt).slice(0, maxAttachments).entries()) {
-    const image = await forge.fetchImage?.(source.number, id);
+    // A part has its parent's text, with the pictures of that issue.
+    const image =
+      (await forge.fetchImage?.(source.number, id)) ?? (part && (await forge.fetchImage?.(part.parent, id)));
     if (image) await save(id, `picture-${index + 1}.${image.extension}`, image.bytes);
   }
   for (const [index, url] of findFileUrls(prompt).slice(0, maxAttachments).entries()) {

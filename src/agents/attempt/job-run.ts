@@ -318,6 +318,7 @@ export class JobRun {
     const promptContext = await preparePromptContext({
       ...resources,
       job: this.#job,
+      mayHaveParts: this.#deps.mayHaveParts(this.#job.task.body),
       workspace,
       tests,
       forgeRejections,

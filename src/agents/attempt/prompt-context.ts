@@ -13,6 +13,7 @@ import type { AttemptResources } from './job-deps.ts';
 
 interface PromptDeps extends AttemptResources {
   readonly job: Job;
+  readonly mayHaveParts: boolean;
   readonly workspace: Workspace;
   readonly tests: AttemptTests;
   /** Why the forge rejected earlier commits. */
@@ -29,6 +30,7 @@ export async function preparePromptContext(deps: PromptDeps): Promise<PromptCont
     textDuty: await prepareTextDuty(deps),
     screenshotCommand: await findScreenshotCommand(sandbox),
     merge: await workspace.describeMerge(signal),
+    mayHaveParts: deps.mayHaveParts,
     checkCommands: tests.commandLines,
     hints: [...workspace.agentHints, ...tests.setupNotes, ...preflight.promptNotes, ...forgeRejections],
   };

@@ -2,7 +2,7 @@ import type { ForgeResolver } from '../../forge/forge.ts';
 import type { FreeSpaceReader } from '../../git/disk-space.ts';
 import type { SetupSettings, VerifySettings } from '../../project/settings.ts';
 import type { RetentionStatus } from '../../protocol/agent.ts';
-import type { Repository } from '../../protocol/record.ts';
+import type { Draft, Repository } from '../../protocol/record.ts';
 import type { HostId, TaskId } from '../../protocol/values/ids.ts';
 import type { SandboxFactory } from '../../sandbox/sandbox.ts';
 import type { CheckpointFiles } from '../checkpoint/files.ts';
@@ -42,6 +42,8 @@ export interface AgentRunnerOptions {
   readonly retentionStatusOf?: (task: TaskId) => RetentionStatus;
   /** Returns the base branch that the repository's watch names, if any. */
   readonly watchedBranchOf?: (repository: Repository) => string | null;
+  /** Whether a poller would build the parts of this task's plan. */
+  readonly mayHaveParts?: (draft: Draft) => boolean;
   /** Creates the agents' sandboxes. If omitted, agents run unconfined. */
   readonly sandboxes?: SandboxFactory;
   /**

@@ -1,4 +1,3 @@
-import { stripInvisible } from '../../forge/text/invisible.ts';
 import type { SnapshotCommit, WorkSnapshot } from '../../git/commit/snapshot.ts';
 import { describeWorkProblem, type WorkProblem, workProblemPrompt } from '../../git/commit/work-problem.ts';
 import { createWorkflowsOnlyError } from '../../git/commit/workflows.ts';
@@ -12,11 +11,11 @@ import type { Job } from '../../protocol/agent.ts';
 import { isHandover } from '../../protocol/agent.ts';
 import { isPlanning } from '../../protocol/record.ts';
 import type { CommitId } from '../../protocol/values/ids.ts';
-import { Limits } from '../../protocol/values/limits.ts';
 import { HostFaultError } from '../../sandbox/host-fault-error.ts';
 import type { Checkpointer } from '../checkpoint/checkpointer.ts';
 import type { Executor, ExecutorEvent, ExecutorOutcome } from '../executors/executor.ts';
 import { hasNothingToDo, joinMessages, parseQuestion, withoutMarkers } from '../prompt/last-message.ts';
+import { checkPlan, hasPartSections, parseProposal } from '../prompt/parts.ts';
 import {
   buildFollowUpPrompts,
   buildHandoverPrompts,
@@ -82,6 +81,8 @@ export type WorkOutcome =
  * publishing).
  */
 type CheckedWork = WorkOutcome | Extract<WorkSnapshot, { type: 'complaint' }>;
+
+type FinalOutcome = Extract<WorkOutcome, { type: 'planned' | 'unchanged' | 'failed' }>;
 
 /** New files beside the agent's commits. */
 interface UncommittedFiles {
@@ -155,8 +156,8 @@ export class WorkLoop {
 
   async #runToOutcome(): Promise<WorkOutcome> {
     try {
-      const outcome = await this.#startFirstRun();
-      if (isPlanning(this.#deps.job.task.body)) return await this.#takePlan(outcome);
+      const outcome = await this.#takePlan(await this.#startFirstRun());
+      if (outcome.type === 'planned' || outcome.type === 'unchanged') return outcome;
       if (outcome.type !== 'finished') return this.#toUnfinishedOutcome(outcome);
       const summary = this.#isAnsweringPerson ? outcome.summary : await this.#keepWork(outcome.summary);
       const result = await this.#fixUntilDone(summary);
@@ -170,16 +171,29 @@ export class WorkLoop {
     }
   }
 
-  /** The agent's last message is its plan, whatever it has done. A person must see all that they approve. */
-  async #takePlan(outcome: ExecutorOutcome, mayShorten = true): Promise<WorkOutcome> {
-    if (outcome.type !== 'finished' && outcome.type !== 'asked') return this.#toUnfinishedOutcome(outcome);
-    const plan = stripInvisible((outcome.type === 'asked' ? outcome.question : outcome.summary) ?? '').toWellFormed();
+  /**
+   * Returns the plan that the agent presents, or else its outcome. A person must see all that they approve. A plan that
+   * is too long, or whose parts are wrong, goes back to the agent once.
+   */
+  async #takePlan(outcome: ExecutorOutcome, mayCorrect = true): Promise<ExecutorOutcome | FinalOutcome> {
+    const { job, promptContext } = this.#deps;
+    const isWanted = isPlanning(job.task.body);
+    const text = isWanted ? readWantedPlan(outcome) : await this.#findProposal(outcome);
+    if (text === null) return outcome;
+    const { plan, problem, prompt } = checkPlan(text, promptContext.mayHaveParts, !isWanted);
     if (plan === '') return { type: 'failed', reason: 'the agent presented no plan' };
     if (hasNothingToDo(plan)) return { type: 'unchanged', summary: plan };
-    if (plan.length <= Limits.plan) return { type: 'planned', plan };
-    if (mayShorten && this.#runs.canContinue)
-      return this.#takePlan(await this.#runAgent('Your plan is too long: shorten it.'), false);
-    return { type: 'failed', reason: `the plan has over ${Limits.plan} characters`, hasIgnoredFixRequests: true };
+    if (problem === null) return { type: 'planned', plan };
+    if (mayCorrect && this.#runs.canContinue) return this.#takePlan(await this.#runAgent(prompt), false);
+    return { type: 'failed', reason: problem, hasIgnoredFixRequests: true };
+  }
+
+  /** An agent that has done the work may still call its steps a plan. Without parts, that work is published. */
+  async #findProposal(outcome: ExecutorOutcome): Promise<string | null> {
+    const { promptContext, workspace } = this.#deps;
+    const plan = promptContext.mayHaveParts && outcome.type === 'finished' ? proposalOf(outcome) : null;
+    if (plan === null || hasPartSections(plan)) return plan;
+    return (await workspace.takeSnapshot(this.#signal)).type === 'unchanged' ? plan : null;
   }
 
   /** Reruns the agent until its work is publishable and the tests pass, or until a limit is reached. */
@@ -466,7 +480,9 @@ export class WorkLoop {
       if (!this.#runs.canContinue) break;
       // A new plan replaces the one before it.
       const previousSummary =
-        outcome.type === 'finished' && !isPlanning(this.#deps.job.task.body) ? outcome.summary : null;
+        outcome.type === 'finished' && !isPlanning(this.#deps.job.task.body) && proposalOf(outcome) === null
+          ? outcome.summary
+          : null;
       const next = await this.#runOnce('', this.#wholePrompt);
       outcome = next.type === 'finished' ? { ...next, summary: joinMessages(previousSummary, next.summary) } : next;
     }
@@ -522,6 +538,15 @@ export class WorkLoop {
     await this.earlyFetch;
     this.earlyFetch = null;
   }
+}
+
+const proposalOf = ({ summary, proposal }: Extract<ExecutorOutcome, { type: 'finished' }>): string | null =>
+  proposal ?? parseProposal(summary);
+
+/** The last message of an agent that was asked for a plan is that plan, whatever the agent has done. */
+function readWantedPlan(outcome: ExecutorOutcome): string | null {
+  if (outcome.type === 'asked') return outcome.question;
+  return outcome.type === 'finished' ? (proposalOf(outcome) ?? outcome.summary ?? '') : null;
 }
 
 const needsFix = (work: CheckedWork): boolean =>

@@ -6,6 +6,8 @@ import { nullIfFailed } from '../../forge/errors.ts';
 import type { Forge } from '../../forge/forge.ts';
 import { stripInvisible } from '../../forge/text/invisible.ts';
 import type { ReplyPictures } from '../../forge/text/replies.ts';
+import type { Job } from '../../protocol/agent.ts';
+import { formatIssueLine, parseClosedIssue, takePartOf } from './issue-line.ts';
 import { type AgentOutput, formatLeftOut, readLinkedPictures } from './output.ts';
 import { findShownPictures, type TextChange } from './present-text.ts';
 import {
@@ -20,6 +22,7 @@ import {
 } from './section.ts';
 
 export interface UpdateDeps {
+  readonly job?: Pick<Job, 'task'>;
   readonly forge: Pick<Forge, 'fetchPullText' | 'updatePullText' | 'uploadPicture' | 'removePicture' | 'isPrivate'>;
   /** Whether an agent of this work had lent files or passed secrets. No mask can read a picture. */
   readonly hadSecrets: () => boolean;
@@ -65,14 +68,17 @@ export async function updateText(
   const { before, after, isMarked, isEdited } = present;
   const room = Math.min(maxTextLength, maxDescriptionLength - markerRoom - before.length - after.length);
   const title = change.title === null ? present.title : toPullTitle(change.title);
+  // A reviewer may have found that the change leaves some of its issue undone.
+  const issue = isMarked && !deps.job?.task.body.part ? parseClosedIssue(before) : null;
+  const own = takePartOf(change.body, issue ?? 0);
+  const top =
+    issue && own.isPartial ? before.replace(formatIssueLine(issue, false), formatIssueLine(issue, true)) : before;
   const text =
-    uploaded === null
-      ? present.text
-      : sanitizeToFit(withNotices(change.body, uploaded.notices), uploaded.addresses, room);
+    uploaded === null ? present.text : sanitizeToFit(withNotices(own.text, uploaded.notices), uploaded.addresses, room);
   const section = isMarked
     ? formatAgentSection({ title, text, uploads: (uploaded ?? present).uploads, isEdited })
     : restoreLines(text, present.text);
-  const body = [before, section, after].filter(Boolean).join('\n\n');
+  const body = [top, section, after].filter(Boolean).join('\n\n');
   const update = async () => forge.updatePullText?.(pull, { body, ...(title !== present.title && { title }) });
   if ((await tryRequest(deps, update)) === null) return stays('the server refused the change');
   for (const url of present.uploads.values())

@@ -9,6 +9,7 @@ import { describeTimeout, runWithTimeLimits, type TimedCommandExit } from '../..
 import { buildAgentEnvironment } from '../../sandbox/processes/environment.ts';
 import { explainHiddenSiblings, explainUnsharedHomePath } from '../../sandbox/sharing.ts';
 import { answerPrefix, hasNothingToDo, parseQuestion } from '../prompt/last-message.ts';
+import { findProposalIn } from '../prompt/parts.ts';
 import type { Executor, ExecutorContext, ExecutorEvent, ExecutorOutcome, RunLimits, Usability } from './executor.ts';
 
 const maxTailLines = 10;
@@ -131,7 +132,10 @@ function outcomeOf(
   });
   switch (exit.type) {
     case 'exited':
-      if (exit.code === 0) return { type: 'finished', summary: message || null };
+      if (exit.code === 0) {
+        const proposal = findProposalIn(stdout);
+        return { type: 'finished', summary: message || null, ...(proposal !== null && { proposal }) };
+      }
       if (exit.code === questionExitCode && message !== '')
         return {
           type: 'asked',

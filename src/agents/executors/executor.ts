@@ -129,8 +129,8 @@ export type ExecutorEvent =
  * rejected login. The task is not at fault. `until` is the time to retry, or null if unknown.
  */
 export type ExecutorOutcome =
-  /** The agent has finished. `summary` is its last message. */
-  | { readonly type: 'finished'; readonly summary: string | null }
+  /** The agent has finished. `summary` is its last message. `proposal` is a plan that a program has printed before. */
+  | { readonly type: 'finished'; readonly summary: string | null; readonly proposal?: string }
   | { readonly type: 'failed'; readonly reason: string }
   /** The agent cannot continue without an answer from a user. `message` also has all that leads to the question. */
   | { readonly type: 'asked'; readonly question: string; readonly message?: string }

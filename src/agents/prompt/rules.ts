@@ -8,6 +8,7 @@ import { Limits } from '../../protocol/values/limits.ts';
 import { maxPictures, textFileName } from '../description/output.ts';
 import { answerPrefix, questionPrefix } from './last-message.ts';
 import { markAsMeshRules } from './mesh-rules.ts';
+import { formatRole, partsRule, proposalRule } from './parts.ts';
 import type { PullTemplate } from './pull-template.ts';
 
 /** What the agent does about the text of its pull request. */
@@ -25,6 +26,8 @@ export interface PromptContext {
   readonly textDuty: TextDuty;
   readonly screenshotCommand: string | null;
   readonly merge: PendingMerge | null;
+  /** Whether the agent may split the issue into parts. */
+  readonly mayHaveParts: boolean;
   /** The commands that will check the work. */
   readonly checkCommands: readonly string[];
   /** Facts about the clone, one bullet point each. */
@@ -38,7 +41,7 @@ export function formatRules(task: Task, context: PromptContext): string {
   const section = (heading: string, rules: Rules): string =>
     [`## ${heading}`, ...rules.flatMap((rule) => (rule ? `- ${rule.trimEnd()}` : []))].join('\n');
   const rest = isPlanning(task.body)
-    ? [section('Your words', [answerRule])]
+    ? [section('Your words', [answerRule, context.mayHaveParts && partsRule])]
     : [section('Your work', workRules(task, context)), section('Your words', wordRules(task, context))];
   return markAsMeshRules([section('Where you are', placeRules(task, context)), ...rest].join('\n\n'));
 }
@@ -63,9 +66,11 @@ const placeRules = ({ body }: Task, { isConfined, hints }: PromptContext): Rules
   ...hints,
 ];
 
-const workRules = ({ body }: Task, { checkCommands, merge }: PromptContext): Rules => [
+const workRules = ({ body }: Task, { checkCommands, merge, mayHaveParts }: PromptContext): Rules => [
   merge && formatMerge(merge),
+  formatRole(body),
   'Do what the task asks for, in the conventions of the code that is there. Add or change tests where the repository has tests.',
+  mayHaveParts && proposalRule,
   checkCommands.length === 1 &&
     `This command must pass when you are done: \`${checkCommands[0]}\`. It runs again on your commit.`,
   checkCommands.length > 1 &&
@@ -97,6 +102,10 @@ const answerRule = `People may want only an answer, or may call the work off. Th
 
 const wordRules = ({ body }: Task, { outputDir, textDuty, screenshotCommand }: PromptContext): Rules => [
   formatTextDuty(textDuty, `\`${textFileName}\` in \`$PEER_OUTPUT_DIR\` (${outputDir})`),
+  textDuty.type === 'write' &&
+    body.source.type === 'issue' &&
+    body.part === undefined &&
+    `If your change leaves some of the issue for a later pull request, give that file the line \`Part of #${body.source.number}.\` Otherwise the merge closes the issue.`,
   screenshotCommand !== null &&
     textDuty.type !== 'leave' &&
     `If you change how a page looks, show it before and after the whole change: start its server, take screenshots, and look at them. That file and your replies can show them, up to ${maxPictures}, as \`![After](after.png)\`. Adapt the size, name and address in: \`${screenshotCommand} http://localhost:3000/\``,

@@ -163,7 +163,7 @@ export class NewBranchPublisher implements Publisher {
     const agentText = splitReplies(description.summary);
     const outputDir = this.#deps.getOutputDir();
     const output = outputDir === null ? noOutput : await readOutput(outputDir, agentText.summary);
-    const { title, body } = formatPullRequest(
+    const { title, body, isPartial } = formatPullRequest(
       job.task,
       job.attempt,
       commit,
@@ -199,7 +199,8 @@ export class NewBranchPublisher implements Publisher {
       const version = versionOf(parseAgentSection({ title, body }));
       await updateText(this.#deps, result.pullRequest.number, { ...output, version }, false);
     }
-    return toOutcome(result);
+    const { pullRequest } = result;
+    return toOutcome(isPartial && pullRequest ? { ...result, pullRequest: { ...pullRequest, isPartial } } : result);
   }
 
   /**

@@ -7,6 +7,7 @@ import { holdCauseOfVerdict, type Verdict } from '../../project/judge/verdict.ts
 import type { Task } from '../../protocol/record.ts';
 import { type CommitId, shortTaskId } from '../../protocol/values/ids.ts';
 import { formatUsd } from '../../protocol/values/money.ts';
+import { formatIssueLine, takePartOf } from '../description/issue-line.ts';
 import { type AgentOutput, noOutput } from '../description/output.ts';
 import {
   checksHeading,
@@ -61,15 +62,17 @@ export function formatPullRequest(
   commit: CommitId,
   description: WorkDescription,
   costUsd: number,
-): { readonly title: string; readonly body: string } {
+): { readonly title: string; readonly body: string; readonly isPartial: boolean } {
   const { summary, review, output = noOutput } = description;
-  const { source } = task.body;
+  const { source, part } = task.body;
   const title = toPullTitle(output.title ?? description.title ?? task.body.title);
-  const text = sanitizeToFit(
-    withNotices(output.body || (summary ? `### Summary by the agent\n\n${summary}` : ''), output.notices),
-  );
+  const written = output.body || (summary ? `### Summary by the agent\n\n${summary}` : '');
+  const own = takePartOf(written, source.type === 'issue' ? source.number : 0);
+  // A part is done with its pull request.
+  const isPartial = own.isPartial && part === undefined;
+  const text = sanitizeToFit(withNotices(own.text, output.notices));
   const head = [
-    source.type === 'issue' && `Closes #${source.number}.`,
+    source.type === 'issue' && formatIssueLine(source.number, isPartial),
     formatAgentSection({ title, text, uploads: new Map(), isEdited: false }),
     text && checksHeading,
   ];
@@ -85,9 +88,9 @@ export function formatPullRequest(
     ),
     '---',
     formatMergeHint(task),
-    `Made by issue-mesh: task \`${shortTaskId(task.id)}\`${formatModels(description)}.${formatCost(costUsd, attempt)}`,
+    `Made by issue-mesh${part ? `, as part ${part.number} of #${part.parent}` : ''}: task \`${shortTaskId(task.id)}\`${formatModels(description)}.${formatCost(costUsd, attempt)}`,
   ];
-  return { title, body: withWarningOf(section.text, sections.filter(Boolean).join('\n\n')) };
+  return { title, isPartial, body: withWarningOf(section.text, sections.filter(Boolean).join('\n\n')) };
 }
 
 /** The worker does not know the watches. But a label or a comment starts work only in a watched repository. */

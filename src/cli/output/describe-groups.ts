@@ -3,9 +3,9 @@ import { shorten } from '../../base/width.ts';
 import type { PeersJson } from '../../peer/control/schemas.ts';
 import { allocateLines, type GroupName, groupHeadings, groupWork } from '../../view/groups.ts';
 import type { TaskJson } from '../../view/task-json.ts';
-import { workLabel } from '../../view/text/status-label.ts';
+import { rowLabel } from '../../view/text/status-label.ts';
 import { type PeerNameLookup, splitQuestion } from '../../view/text/task-text.ts';
-import { createTitleFormatter } from '../../view/text/titles.ts';
+import { createTitleFormatter, rowTitle } from '../../view/text/titles.ts';
 import { explainWait } from '../../view/text/wait-reason.ts';
 import { piecesOfWork } from '../../view/work.ts';
 import { taskFootnotes } from './describe-tasks.ts';
@@ -33,15 +33,13 @@ export function describeGroups(
   const titleOf = createTitleFormatter(tasks);
   const groups = groupWork(piecesOfWork(tasks), nowMs);
   const rowsPerGroup = allocateLines(groups, maxLines);
-  const visibleWork = groups.flatMap((group, index) =>
-    group.pieces.slice(0, rowsPerGroup[index]).map((work) => ({ group: group.name, work })),
-  );
+  const visibleWork = groups.flatMap((group, index) => group.rows.slice(0, rowsPerGroup[index]));
   const titleWidth = terminalWidth === null ? Number.POSITIVE_INFINITY : Math.floor(terminalWidth * titleWidthRatio);
-  const rows = visibleWork.map(({ group, work }) => [
-    work.current.id.slice(0, 8),
-    shorten(sanitizeLine(titleOf(work.origin)), titleWidth),
-    (terminalWidth === null && isBlockedGroup(group) ? questionOrWaitReason(work.current) : null) ??
-      workLabel(work, group, nameOf, nowMs).text,
+  const rows = visibleWork.map((row) => [
+    row.part?.work === null ? '' : row.work.current.id.slice(0, 8),
+    shorten(sanitizeLine(rowTitle(row, titleOf)), titleWidth),
+    (terminalWidth === null && isBlockedGroup(row.group) ? questionOrWaitReason(row.work.current) : null) ??
+      rowLabel(row, nameOf, nowMs).text,
   ]);
   // Lay out all rows as one table, so that the columns align across groups.
   const [, ...lines] = formatTable(['', '', ''], rows, { terminalWidth }).split('\n');
@@ -53,7 +51,7 @@ export function describeGroups(
   ]);
   const blockedTasks = visibleWork.flatMap(({ group, work }) => (isBlockedGroup(group) ? [work.current] : []));
   const footnotes = terminalWidth === null ? [] : taskFootnotes(blockedTasks);
-  const truncationHint = groups.some((group, index) => group.pieces.length > (rowsPerGroup[index] ?? 0))
+  const truncationHint = groups.some((group, index) => group.rows.length > (rowsPerGroup[index] ?? 0))
     ? [`\`peer tasks\` lists all ${tasks.length} tasks`]
     : [];
   return joinSections(groups.some(({ name }) => name === 'person') ? [] : alertsOnlySection, ...sections, [

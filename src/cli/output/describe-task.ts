@@ -1,10 +1,11 @@
 import { formatDateTime, formatLocalTime, sanitizeLine } from '../../base/console-text.ts';
 import { parseIssueKey } from '../../protocol/values/task-key.ts';
+import { rowsOf } from '../../view/groups.ts';
 import type { BidJson, TaskJson } from '../../view/task-json.ts';
 import { causeText } from '../../view/text/cause-text.ts';
 import { checkResultText, failedTestsText, foldChecks, oldTestsTexts, proofTexts } from '../../view/text/check-text.ts';
 import { mergeWaitLabel } from '../../view/text/merge-text.ts';
-import { stateTexts, verdictText } from '../../view/text/status-label.ts';
+import { rowLabel, stateTexts, verdictText } from '../../view/text/status-label.ts';
 import { type DetailRow, taskDetails } from '../../view/text/task-details.ts';
 import {
   costText,
@@ -20,6 +21,7 @@ import {
   submitterText,
   triggerText,
 } from '../../view/text/task-text.ts';
+import { rowTitle } from '../../view/text/titles.ts';
 import { findMergeWait, isBad, piecesOfWork, summaryOf, type Work, withHeadOf, workWithStep } from '../../view/work.ts';
 import { formatTable, joinSections, wrapLines } from './table.ts';
 
@@ -54,6 +56,7 @@ export function describeTask(
   return joinSections(
     [`${task.id.slice(0, 16)}  ${headingOf(task, work)}`, task.title].map(wrapWithIndent(0)),
     details.flatMap(([label, text]) => (text === null ? [] : [`${label.padEnd(10)} ${text}`])).map(wrapWithIndent(11)),
+    formatTableSection(['PART', 'TASK', 'STATE', 'COST'], work === null ? [] : partRows(work, nameOf)),
     agentText === undefined ? [] : planLines(agentText, columns),
     formatTableSection(
       [hasNewerCommits(checked) ? 'CHECK OF AN EARLIER COMMIT' : 'CHECK', 'RESULT'],
@@ -158,7 +161,7 @@ function submissionRows(task: TaskJson, nameOf: PeerNameLookup, isVerbose: boole
     // Specialties inferred from the issue are only a preference: any PC may take the task.
     [
       requiresExplicit || requires.length === 0 ? 'requires' : 'prefers',
-      `${requires.join(', ') || 'nothing'} (${requiresReason})`,
+      task.order ? null : `${requires.join(', ') || 'nothing'} (${requiresReason})`,
     ],
     ['stored by', isVerbose ? peersText(task.electors) : null],
   ];
@@ -169,6 +172,18 @@ function checkRows({ id, result }: TaskJson, isVerbose: boolean): readonly (read
   const rows = (isVerbose ? [...shown, ...folded] : shown).map((check) => [check.command, checkResultText(check)]);
   const rest = isVerbose ? result?.omittedChecks && `${result.omittedChecks} more` : summary;
   return rest ? [...rows, [rest, `see \`peer logs ${id.slice(0, 8)}\``]] : rows;
+}
+
+function partRows(parent: Work, nameOf: PeerNameLookup): readonly (readonly string[])[] {
+  const nowMs = Date.now();
+  return rowsOf(parent, nowMs).flatMap((row) => {
+    if (row.part === undefined) return [];
+    const { work } = row.part;
+    const title = rowTitle(row, () => '').slice(2);
+    return [
+      [title, work?.current.id.slice(0, 8) ?? '-', rowLabel(row, nameOf, nowMs).text, costText(work?.costUsd ?? null)],
+    ];
+  });
 }
 
 type Attempt = TaskJson['attempts'][number];

@@ -1,6 +1,7 @@
 import { type ExitCode, ExitCodes, failedError } from '../../base/exit.ts';
 import type { SubmitReplyJson } from '../../peer/control/client.ts';
 import { taskSubjectOf } from '../../view/follow-ups.ts';
+import { isInParts } from '../../view/parts.ts';
 import type { TaskJson } from '../../view/task-json.ts';
 import { sanitizeTitle, taskName } from '../../view/text/task-name.ts';
 import { resultText } from '../../view/text/task-text.ts';
@@ -90,7 +91,9 @@ function printEndedTask(context: Context, task: TaskJson, { follow, json }: Outp
  * Returns the exit code for a command that waited for the task. A task that the user took over with `peer checkout
  * --take` counts as cancelled.
  */
-export function exitCodeOf({ state, resolution }: TaskJson): ExitCode {
+export function exitCodeOf(task: TaskJson): ExitCode {
+  const { state, resolution } = task;
+  if (isInParts(task)) return ExitCodes.done;
   if (resolution?.state === 'taken') return ExitCodes.cancelled;
   return state === 'failed' || state === 'cancelled' ? ExitCodes[state] : ExitCodes.done;
 }

@@ -2,7 +2,8 @@ import { widthOf } from '../../base/width.ts';
 import { formatUsd } from '../../protocol/values/money.ts';
 import { groupHeadings } from '../../view/groups.ts';
 import { isCostUnknown, lostPeerText, peerActivity, titlesByWorker } from '../../view/text/peer-text.ts';
-import { type StatusLabel, type Tone, workLabel } from '../../view/text/status-label.ts';
+import { rowLabel, type StatusLabel, type Tone } from '../../view/text/status-label.ts';
+import { rowTitle } from '../../view/text/titles.ts';
 import { type PeerRow, type TaskRow, taskRows } from './rows.ts';
 import type { ScreenState } from './state.ts';
 import { fitSpan, highlightLine, type Line, type Span, type Style, span } from './terminal/text.ts';
@@ -138,7 +139,7 @@ function renderTaskLine(state: ScreenState, row: TaskRow, width: number): Line {
       span(` ${groupHeadings[row.group]}`, 'bold', ...(row.group === 'person' ? (['red'] as const) : [])),
       span(` ${row.count}`, 'dim'),
     ];
-  const statusLabel = workLabel(row.work, row.group, state.nameOf, state.nowMs);
+  const statusLabel = rowLabel(row, state.nameOf, state.nowMs);
   const sharedWidth = width - 4;
   const leftByState = sharedWidth - widthOf(statusSpan(statusLabel).text);
   const hasFreeText = row.work.current.question !== null || row.work.waitsFor === 'retry';
@@ -146,7 +147,7 @@ function renderTaskLine(state: ScreenState, row: TaskRow, width: number): Line {
     Math.floor(sharedWidth * titleWidthRatio),
     Math.max(leftByState, hasFreeText ? readableTitleWidth : minTitleWidth),
   );
-  return [span('   '), fitSpan(span(state.titleOf(row.work.origin)), titleWidth), span(' '), statusSpan(statusLabel)];
+  return [span('   '), fitSpan(span(rowTitle(row, state.titleOf)), titleWidth), span(' '), statusSpan(statusLabel)];
 }
 
 /** Styles for each tone of a status label. `act` means that the user must act. */

@@ -1,5 +1,5 @@
 import type { PeersJson } from '../../peer/control/schemas.ts';
-import { allocateLines, type Group, type GroupName, groupWork } from '../../view/groups.ts';
+import { allocateLines, type Group, type GroupName, groupWork, type WorkRow } from '../../view/groups.ts';
 import type { PeerJson } from '../../view/peer-json.ts';
 import type { TaskJson } from '../../view/task-json.ts';
 import type { PeerNameLookup } from '../../view/text/task-text.ts';
@@ -7,9 +7,7 @@ import { piecesOfWork, type Work } from '../../view/work.ts';
 import type { ListRow } from './list.ts';
 
 /** A row of the task list: a group heading (null id) or a piece of work. */
-export type TaskRow =
-  | { readonly id: null; readonly group: GroupName; readonly count: number }
-  | { readonly id: string; readonly group: GroupName; readonly work: Work };
+export type TaskRow = { readonly id: null; readonly group: GroupName; readonly count: number } | WorkRow;
 
 export function filterTaskGroups(
   tasks: Iterable<TaskJson>,
@@ -28,23 +26,27 @@ export function filterTaskGroups(
       nameOf(current.worker),
     ]);
   return groups
-    .map(({ name, pieces }) => ({ name, pieces: pieces.filter(isMatch) }))
+    .map(({ name, rows }) => {
+      const parentOf = ({ part, work }: WorkRow): Work => part?.parent ?? work;
+      const pieces = [...new Set(rows.filter(({ work }) => isMatch(work)).map(parentOf))];
+      return { name, pieces, rows: rows.filter((row) => pieces.includes(parentOf(row))) };
+    })
     .filter(({ pieces }) => pieces.length > 0);
 }
 
 /** Returns a heading row for each group, followed by its work. With `maxRows`, each group shows only its first rows. */
 export function taskRows(groups: readonly Group[], maxRows = Number.POSITIVE_INFINITY): readonly TaskRow[] {
   const rowsPerGroup = maxRows === Number.POSITIVE_INFINITY ? [] : allocateLines(groups, maxRows);
-  return groups.flatMap(({ name: group, pieces }, index): readonly TaskRow[] => [
+  return groups.flatMap(({ name: group, pieces, rows }, index): readonly TaskRow[] => [
     { id: null, group, count: pieces.length },
-    ...pieces.slice(0, rowsPerGroup[index]).map((work) => ({ id: work.id, group, work })),
+    ...rows.slice(0, rowsPerGroup[index]),
   ]) satisfies readonly ListRow[];
 }
 
 /** Returns the row that the screen selects by itself: the work that has been running the longest, or else the first. */
 export function autoSelectedTaskId(groups: readonly Group[]): string | null {
-  const work = (groups.find(({ name }) => name === 'working') ?? groups[0])?.pieces[0];
-  return work?.id ?? null;
+  const rows = groups.flatMap((group) => group.rows);
+  return (rows.find(({ group }) => group === 'working') ?? rows[0])?.id ?? null;
 }
 
 export const splitFilterWords = (filter: string): readonly string[] =>

@@ -61,7 +61,7 @@ export interface ScreenState {
 }
 
 export const selectedWork = ({ cursors, groups }: ScreenState): Work | null =>
-  groups.flatMap(({ pieces }) => pieces).find(({ id }) => id === cursors.tasks.id) ?? null;
+  groups.flatMap(({ rows }) => rows).find(({ id }) => id === cursors.tasks.id)?.work ?? null;
 
 export const selectedTask = (state: ScreenState): TaskJson | null => selectedWork(state)?.current ?? null;
 

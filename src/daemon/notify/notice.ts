@@ -4,6 +4,7 @@ import { isRecheck } from '../../protocol/values/task-key.ts';
 import { followUpGoalOf, taskSubjectOf } from '../../view/follow-ups.ts';
 import type { TaskJson } from '../../view/task-json.ts';
 import { mergeWaitLabel } from '../../view/text/merge-text.ts';
+import { findEndedPart, steeringHint } from '../../view/text/parts-text.ts';
 import { verdictText } from '../../view/text/status-label.ts';
 import { answerHint } from '../../view/text/task-text.ts';
 import { explainWait } from '../../view/text/wait-reason.ts';
@@ -67,6 +68,13 @@ export function newsOf(work: Work): News | null {
     case 'answer':
     case 'approval':
       return failure('An agent asks a question', answerHint(current));
+    case 'parts': {
+      const part = findEndedPart(work);
+      if (part === undefined) return null;
+      const topic = `${work.id} part ${part.number} ${part.work?.origin.id ?? ''}`;
+      const detail = `part ${part.number} has ended without a merge; ${steeringHint(work)}`;
+      return { step: current, topic, detail, event: 'failed', title: 'A part needs you', mayPass: true };
+    }
     case 'retry':
       return failure('A task has failed', `see \`peer task ${current.id.slice(0, 8)}\``);
     case 'help': {
@@ -97,6 +105,10 @@ export function newsOf(work: Work): News | null {
       return { ...about(current), topic: `ci ${head?.commit}`, event: 'failed', title, mayPass: true };
     }
     default:
+      if (current.afterParts && current.result?.nothingToDo)
+        return { ...about(current), event: 'finished', title: 'All parts are done', detail: 'nothing is left to do' };
+      // The parent speaks for its parts.
+      if (work.origin.part !== undefined) return null;
       // Only a person merges or deletes a branch that has no pull request.
       if ((status !== 'merged' && status !== 'closed') || pull === null) return null;
       return { ...about(current), event: status, title: `A pull request was ${status}` };

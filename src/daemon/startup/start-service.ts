@@ -18,6 +18,7 @@ import { createSoloNetwork } from '../../peer/network/solo.ts';
 import type { PeerService } from '../../peer/service.ts';
 import { startPeer } from '../../peer/start.ts';
 import type { Store } from '../../peer/store/store.ts';
+import { mayHaveParts } from '../../protocol/parts/orders.ts';
 import { hostIdSchema } from '../../protocol/values/ids.ts';
 import { watchKeyOf } from '../../protocol/watch.ts';
 import { keepAwake } from '../../sandbox/processes/keep-awake.ts';
@@ -111,6 +112,7 @@ export async function startService(
           (repository.type === 'github' &&
             getWatches().find(({ key }) => key === watchKeyOf(repository))?.watch.base) ||
           null,
+        mayHaveParts: (draft) => mayHaveParts(draft, getWatches()),
         retentionStatusOf: getRetentionStatus,
         meshSecret: commitSecretOf(mesh),
       }),

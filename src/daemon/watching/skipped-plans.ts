@@ -1,6 +1,8 @@
 import { spawnJob } from '../../base/supervisor.ts';
+import type { TaskView } from '../../peer/core/step/io.ts';
 import type { View } from '../../peer/core/view.ts';
 import type { PeerService } from '../../peer/service.ts';
+import { planLengthOf } from '../../protocol/plan.ts';
 import { buildsOnEarlierWork, draftOf, isPlanning, type Task, withPlan } from '../../protocol/record.ts';
 import { isTerminal } from '../../protocol/state.ts';
 import type { TaskId } from '../../protocol/values/ids.ts';
@@ -9,9 +11,17 @@ import { findLatestTask } from './renamed-view.ts';
 
 const reason = 'an older PC started it without a plan';
 
+/** Whether the task is to present a plan, or has presented one unasked. */
+export const isAboutPlan = ({ task: { body }, state }: TaskView): boolean =>
+  body.order === undefined && (isPlanning(body) || planLengthOf(state) !== null);
+
 /** Whether new work on an issue begins with a plan. After a plan, a comment that starts again is not an approval. */
-export const needsPlan = (labels: readonly string[], watchLabel: string, isComment: boolean, last?: Task): boolean =>
-  hasPlanLabel(labels, watchLabel) || (isComment && last !== undefined && isPlanning(last.body));
+export const needsPlan = (
+  labels: readonly string[],
+  watchLabel: string,
+  isComment: boolean,
+  last: TaskView | null,
+): boolean => hasPlanLabel(labels, watchLabel) || (isComment && last !== null && isAboutPlan(last));
 
 /**
  * An older PC knows no plans, and submits ordinary work instead. Cancels that work, and submits it again with a plan.
@@ -44,6 +54,6 @@ function skipsPlan(view: View, { id, body }: Task): boolean {
   if (source.type !== 'issue' || source.plan || repository.type !== 'github' || buildsOnEarlierWork(body)) return false;
   const label = view.watches().find((entry) => entry.key === watchKeyOf(repository))?.watch.label ?? defaultLabel;
   // The first release cannot see tasks with a plan, so its round may have any number.
-  const last = findLatestTask(view, key, id)?.task;
+  const last = findLatestTask(view, key, id);
   return needsPlan(source.labels, label, source.trigger?.event === 'comment', last);
 }

@@ -87,7 +87,9 @@ export function startWatching(
     const view = watcher !== null && event.type === 'task' ? service.view().task(event.task) : null;
     if (view?.task.body.repository.type !== 'github') return;
     const endedAt = endTimeOf(view.task.body, view.state);
-    if (endedAt !== null) watcher?.noteTaskEnd(watchKeyOf(view.task.body.repository), endedAt);
+    const key = watchKeyOf(view.task.body.repository);
+    if (endedAt !== null) watcher?.noteTaskEnd(key, endedAt);
+    else if (view.task.body.order !== undefined) watcher?.noteOrder(key);
   });
   const pollUnwatchedPulls = unwatchedPullsPoll(service, watchedIssues, server, clock.now);
   const schedules = watchSchedules(context, service, server);

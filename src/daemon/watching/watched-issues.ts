@@ -7,21 +7,28 @@ import { ForgeError } from '../../forge/errors.ts';
 import type { RepositoryName } from '../../forge/names.ts';
 import { openForge } from '../../forge/open.ts';
 import { taskJson } from '../../peer/control/json.ts';
-import type { TaskView } from '../../peer/core/step/io.ts';
+import type { Reply, TaskView } from '../../peer/core/step/io.ts';
 import { isDuplicate } from '../../peer/core/tasks/rounds.ts';
 import type { Log } from '../../peer/driver.ts';
 import type { PeerService } from '../../peer/service.ts';
+import { makesParts } from '../../protocol/parts/orders.ts';
+import { findPlan } from '../../protocol/plan.ts';
 import {
   type Draft,
   draftOf as draftOfTask,
   draftSchema,
   existingBranchOf,
-  isPlanning,
   type TaskSource,
-  type Trigger as TriggerRecord,
 } from '../../protocol/record.ts';
 import { endTimeOf, isTerminal, notesWithText, type TaskState } from '../../protocol/state.ts';
-import { type CommitId, type TaskId, type TaskKey, type WallMs, wallMs } from '../../protocol/values/ids.ts';
+import {
+  type CommitId,
+  type PeerId,
+  type TaskId,
+  type TaskKey,
+  type WallMs,
+  wallMs,
+} from '../../protocol/values/ids.ts';
 import { Limits } from '../../protocol/values/limits.ts';
 import { addUsd, remainingUsd } from '../../protocol/values/money.ts';
 import { commentKey, parseCommentKey } from '../../protocol/values/notes.ts';
@@ -39,13 +46,21 @@ import type { FollowedRepository, FollowUpDraft, FollowUpTask, TrackedPull } fro
 import type { SubmitOutcome, WatchedRepository, WatcherMesh } from '../../watch/intake/mesh.ts';
 import { parseMessage, toNoteText } from '../../watch/intake/peer-command.ts';
 import { fetchIssue } from '../../watch/intake/read-issue.ts';
-import { type IssueRound, isMissingFromPrompt, type TriggerEvent } from '../../watch/intake/triggers.ts';
+import {
+  type IssueRound,
+  isMissingFromPrompt,
+  type TriggerEvent,
+  toTriggerRecord,
+} from '../../watch/intake/triggers.ts';
+import type { PreparedTask } from '../../watch/parts/mesh.ts';
 import { buildDraft, contentFromIssue, contentFromPrompt, type SubmissionContext } from '../requests/draft.ts';
+import { PartsTasks } from './parts-tasks.ts';
 import { alsoUnderFormerNames, findLatestTask, type TaskLookup, underCurrentNames } from './renamed-view.ts';
-import { needsPlan } from './skipped-plans.ts';
+import { isAboutPlan, needsPlan } from './skipped-plans.ts';
 
 /** Turns issues of watched repositories into tasks. */
 export class WatchedIssues implements WatcherMesh {
+  readonly parts: PartsTasks;
   readonly #requestOrigin: SubmissionContext;
   readonly #service: PeerService;
   readonly #log: Log;
@@ -57,10 +72,17 @@ export class WatchedIssues implements WatcherMesh {
     this.#requestOrigin = { env, cwd: '/', warn: () => {} };
     this.#service = service;
     this.#specialists = resolveSpecialists(specialists);
+    this.parts = new PartsTasks(service, this.#requestOrigin, () => this.#lookup(), log);
   }
 
   watches(): ReturnType<WatcherMesh['watches']> {
-    return this.#service.view().watches();
+    const view = this.#service.view();
+    const isOlder = (poller: PeerId): boolean =>
+      view.peers().some(({ advert }) => advert.peer === poller && !advert.parts);
+    return view.watches().map((entry) => {
+      const isNeeded = entry.poller && isOlder(entry.poller.peer) && this.parts.listParents(entry.watch).length > 0;
+      return isNeeded ? { ...entry, keepsParts: true } : entry;
+    });
   }
 
   async advertisePollable(keys: Parameters<WatcherMesh['advertisePollable']>[0]): Promise<void> {
@@ -95,6 +117,7 @@ export class WatchedIssues implements WatcherMesh {
         if (!isDuplicate(end))
           inherited = hasPublished ? null : { prompt, readUntil: readUntil ?? requestedAt, answers: texts };
         const mergeTarget = taskView?.task.body.base === null ? ('default-branch' as const) : ('named-base' as const);
+        const isPartial = end?.name === 'done' && end.result.pullRequest?.isPartial === true;
         // Never let the end time precede the request time, as it could if this PC's clock is behind. Otherwise the
         // trigger event would look unhandled and start the same work again.
         const endFields = {
@@ -104,8 +127,9 @@ export class WatchedIssues implements WatcherMesh {
           ...(readUntil !== undefined && { readUntil, answers: texts }),
           ...(hadNothingToDo && { hadNothingToDo }),
           ...(taskView?.state.notes && { notedCommentIds: noteCommentIds(taskView.state) }),
-          ...(taskView !== null && isPlanning(taskView.task.body) && { isPlanning: true }),
-          ...(taskView?.pull?.state === 'merged' && { merged: mergeTarget, mergedAt: taskView.pull.endedAt }),
+          ...(taskView !== null && isAboutPlan(taskView) && { isPlanning: true }),
+          ...(taskView?.pull?.state === 'merged' &&
+            !isPartial && { merged: mergeTarget, mergedAt: taskView.pull.endedAt }),
         };
         // A failure needs no user attention if the task was pruned or retried.
         if (end?.name !== 'failed' || taskView === null || rounds.some((other) => other.round > round))
@@ -139,9 +163,17 @@ export class WatchedIssues implements WatcherMesh {
    * Handles a trigger event: answers the agent's open question, or else submits the issue. Returns the reason for a
    * refusal, or null.
    */
-  async startTask(repository: WatchedRepository, trigger: TriggerEvent): Promise<string | null> {
+  async startTask(
+    repository: WatchedRepository,
+    trigger: TriggerEvent,
+    prepared?: PreparedTask,
+  ): Promise<string | null> {
     try {
-      const result = (await this.#submitAnswer(repository, trigger)) ?? (await this.submit(repository, trigger));
+      const submit = async (): Promise<SubmitOutcome> =>
+        prepared === undefined
+          ? this.submit(repository, trigger)
+          : toOutcome(await this.parts.submit(repository, prepared, toTriggerRecord(trigger)));
+      const result = (await this.#submitAnswer(repository, trigger)) ?? (await submit());
       return 'refused' in result ? result.refused : null;
     } catch (error) {
       // Report a permanent error as a refusal. For example, an untrusted user may have edited the issue since the
@@ -163,7 +195,7 @@ export class WatchedIssues implements WatcherMesh {
     const trigger = toTriggerRecord(triggerEvent);
     const issue = await fetchIssue(openForge(this.#requestOrigin.env).repository({ owner, name }), number, { trigger });
     if (issue.state === 'closed') return { refused: 'the issue is closed: reopen it first' };
-    const lastTask = findLatestTask(this.#lookup(), issueKey({ owner, name }, number))?.task;
+    const lastTask = findLatestTask(this.#lookup(), issueKey({ owner, name }, number));
     const flags = {
       priority: 'normal',
       plan: triggerEvent.isPlanLabel || needsPlan(issue.labels, label, trigger.event === 'comment', lastTask),
@@ -182,9 +214,7 @@ export class WatchedIssues implements WatcherMesh {
       draft: draftSchema.parse({ ...draft, source: triggeredSource }),
       again: false,
     });
-    if (reply.type === 'refused') return { refused: reply.reason, isFull: reply.full === true };
-    if (!('task' in reply)) throw new Error(`bug: a submission was answered with ${reply.type}`);
-    return { task: reply.task };
+    return toOutcome(reply);
   }
 
   /** Submits all new comments as the answer to the agent's question. Returns null if there is no open question. */
@@ -192,7 +222,8 @@ export class WatchedIssues implements WatcherMesh {
     const latest = findLatestTask(this.#lookup(), issueKey(repository, event.issue));
     if (latest?.state.phase.name !== 'failed' || latest.state.phase.question === undefined) return null;
     const messages = [...(event.earlierTexts ?? []), event.text].map(parseMessage);
-    const approve = isPlanning(latest.task.body) && messages.some(({ approves }) => approves);
+    const approve = isAboutPlan(latest) && messages.some(({ approves }) => approves);
+    const inParts = approve && makesParts(latest.task.body, findPlan(latest), this.watches());
     const answer = messages.flatMap(({ text }) => text || []).join('\n\n');
     // A new round reads the whole issue, with comments of any length.
     if ((answer === '' && !approve) || answer.length > Limits.answer) return null;
@@ -201,6 +232,7 @@ export class WatchedIssues implements WatcherMesh {
       task: latest.task.id,
       trigger: toTriggerRecord(event),
       ...(approve && { approve }),
+      ...(inParts && { inParts }),
       ...(answer !== '' && { answer }),
     });
     // If the question was already answered, return null. The caller then submits the comment as a new round.
@@ -431,6 +463,12 @@ export class WatchedIssues implements WatcherMesh {
   }
 }
 
+function toOutcome(reply: Reply): SubmitOutcome {
+  if (reply.type === 'refused') return { refused: reply.reason, isFull: reply.full === true };
+  if (!('task' in reply)) throw new Error(`bug: a submission was answered with ${reply.type}`);
+  return { task: reply.task };
+}
+
 const commentIdsToAnswer = ({
   reviews = [],
   comments = [],
@@ -441,10 +479,3 @@ const noteCommentIds = ({ notes = [] }: TaskState): readonly number[] =>
 
 const hasPullTrackingExpired = ({ attempts }: TaskState): boolean =>
   Date.now() - (attempts.at(-1)?.endedAt ?? 0) > pullTrackingMs;
-
-const toTriggerRecord = ({ by, at, comment }: TriggerEvent): TriggerRecord => ({
-  event: comment === null ? 'label' : 'comment',
-  by: by?.login ?? 'ghost',
-  at,
-  ...(comment !== null && { comment }),
-});

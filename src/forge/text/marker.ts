@@ -28,6 +28,9 @@ export const findingsMarkerPrefix = `${markerPrefix} findings `;
 /** Begins the last line of an agent's reply on a pull request. */
 export const eventMarkerPrefix = `${markerPrefix} event `;
 
+/** Begins the record of a plan with parts, its entries, and the issue of each part: see `watch/parts/record.ts`. */
+export const partsMarkerPrefix = `${markerPrefix} parts `;
+
 export const quoteMarkerPrefix = `${markerPrefix}quote `;
 
 /** Identifies the quote of an issue whose text has this hash. */

@@ -1,4 +1,4 @@
-import { clip } from '../../base/lines.ts';
+import { clip, oneLine } from '../../base/lines.ts';
 import { neutralizeClosingWords, sanitizeForForge } from '../../base/sanitize-for-forge.ts';
 import { secrets } from '../../base/secrets/secrets.ts';
 import { toCodeBlock } from './code-block.ts';
@@ -40,6 +40,10 @@ export function sanitizePlan(plan: string): string {
   const isWhole = text.length <= 2 * defaultMaxLength && lettersOf(visibleText(text)) === lettersOf(plan);
   return neutralizeClosingWords(isWhole ? text : toCodeBlock(plan, defaultMaxLength));
 }
+
+/** Sanitizes a line that is no Markdown, such as a title. It also fits into a cell of a table. */
+export const sanitizeText = (text: string): string =>
+  escapeMarkdown(sanitizeForForge(oneLine(stripInvisible(text), 1_000))).replaceAll('|', '\\|');
 
 const lettersOf = (text: string): string => text.replaceAll(/[^\p{L}\p{N}]/gu, '');
 

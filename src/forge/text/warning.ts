@@ -5,7 +5,10 @@ const alertPattern = /^> \[!WARNING\]\n(?:>[^\n]*\n)+\n/;
 const markedPattern = new RegExp(String.raw`^${start}.*?^${end}\s*`, 'ms');
 
 /** Matches what the mesh writes above the agent's words. It may be empty. */
-export const topPattern = new RegExp(String.raw`^(?:Closes #\d+\.(?:\r?\n){2})?(?:${start}.*?\n${end}\s*)?`, 's');
+export const topPattern = new RegExp(
+  String.raw`^(?:(?:Closes|Part of) #\d+\.(?:\r?\n){2})?(?:${start}.*?\n${end}\s*)?`,
+  's',
+);
 
 /** Returns an alert and a blank line, or an empty string. Each paragraph must be one line. */
 export const formatWarning = (paragraphs: readonly string[]): string =>

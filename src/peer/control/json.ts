@@ -30,6 +30,7 @@ import { formatProblem } from '../problems.ts';
 import type { PeerService } from '../service.ts';
 import type { FoundTask } from './lookup.ts';
 import type { NodeJson, PeersJson, SpendJson, StatusJson } from './schemas.ts';
+import { partsFieldsOf, type Watches } from './tasks/parts.ts';
 import { refreshStall } from './tasks/stall.ts';
 import { findWatchProblems, stubWatchService, type WatchService, watchesJson } from './watches.ts';
 
@@ -42,7 +43,11 @@ const dayMs = 24 * 3_600_000;
  */
 const pullStaleAfterMs = 15 * 60_000;
 
-export function taskJson(view: TaskView, { retryOf, retriedAs }: RoundLinks = noRoundLinks): TaskJson {
+export function taskJson(
+  view: TaskView,
+  { retryOf, retriedAs }: RoundLinks = noRoundLinks,
+  watches: Watches = [],
+): TaskJson {
   const { body, id } = view.task;
   const { attempts, attemptsStarted } = view.state;
   const phase = terminalPhaseOf(view.state) ?? view.state.phase;
@@ -52,6 +57,8 @@ export function taskJson(view: TaskView, { retryOf, retriedAs }: RoundLinks = no
   const summary = findSummary(view);
   const existing = existingBranchOf(body);
   const { resolution } = view;
+  // No PC is meant to take an order.
+  const stalled = body.order !== undefined && view.stalled?.type === 'declined' ? null : view.stalled;
   const isDismissed = resolution?.state === 'dismissed' || resolution?.state === 'taken';
   return withStatus({
     id,
@@ -94,11 +101,12 @@ export function taskJson(view: TaskView, { retryOf, retriedAs }: RoundLinks = no
     question: retriedAs === null && !isDismissed ? question : null,
     ...(retriedAs !== null && question !== null && { answered: question }),
     ...(plan !== null && { plan }),
+    ...partsFieldsOf(view, watches),
     ...(summary !== null && { summary }),
     ...(isDismissed && { dismissed: true as const }),
     ...(resolution && { resolution: { ...resolution, at: toIsoTime(resolution.at) } }),
-    stalled: view.stalled && stallText(view.stalled, toIsoTime),
-    waiting: view.stalled && stallJson(view.stalled),
+    stalled: stalled && stallText(stalled, toIsoTime),
+    waiting: stalled && stallJson(stalled),
     cancelPending: view.cancelPending,
     // The saved work of a retried task is shown on the retry instead.
     keptWork: retriedAs === null ? savedWorkJson(view.keptWork) : null,
@@ -113,11 +121,13 @@ function triggerJson(source: TaskSource): TaskJson['trigger'] {
 }
 
 /** Converts all tasks to JSON. Each task links to its previous round and, if it was retried, to the latest round. */
-export function tasksJson(view: Pick<View, 'tasks' | 'rounds' | 'peers'>): TaskJson[] {
-  const peers = view.peers();
+export function tasksJson(view: Pick<View, 'tasks' | 'rounds' | 'peers' | 'watches'>): TaskJson[] {
+  const [peers, watches] = [view.peers(), view.watches()];
   return view
     .tasks()
-    .map((task) => taskJson({ ...task, stalled: refreshStall(task, peers) }, roundLinksOf(view, task.task.body)));
+    .map((task) =>
+      taskJson({ ...task, stalled: refreshStall(task, peers) }, roundLinksOf(view, task.task.body), watches),
+    );
 }
 
 const roundLinksOf = (view: Pick<View, 'rounds'>, { key, round }: Pick<Tombstone, 'key' | 'round'>): RoundLinks =>
@@ -179,11 +189,12 @@ function prunedResultJson(result: TaskResult, { endedAt, resolution }: Tombstone
 }
 
 /** Converts a lookup result, either a full task or a tombstone, to JSON. */
-export const foundTaskJson = (view: Pick<View, 'rounds' | 'peers'>, task: FoundTask): TaskJson =>
+export const foundTaskJson = (view: Pick<View, 'rounds' | 'peers' | 'watches'>, task: FoundTask): TaskJson =>
   task.type === 'found'
     ? taskJson(
         { ...task.view, stalled: refreshStall(task.view, view.peers()) },
         roundLinksOf(view, task.view.task.body),
+        view.watches(),
       )
     : tombstoneJson(task.tombstone, roundLinksOf(view, task.tombstone));
 
@@ -392,7 +403,7 @@ function branchStateJson({ task, resolution }: TaskView): { readonly branchState
 
 /** Adds the last poll to the pull request of a result. The task pushed `commit`, and ended at `endedAt`. */
 function pullJson(
-  { number, url, state: stateAtEnd }: NonNullable<TaskResult['pullRequest']>,
+  { number, url, state: stateAtEnd, isPartial }: NonNullable<TaskResult['pullRequest']>,
   poll: PullRequestStatus | null,
   commit: TaskResult['commit'],
   endedAt: WallMs | null,
@@ -417,6 +428,7 @@ function pullJson(
     ...(merge !== undefined && { merge }),
     ...(hasRequest && { requestWaiting: true }),
     ...(poll?.isStopped && { stopped: true }),
+    ...(isPartial && { partial: true }),
   };
 }
 

@@ -1,8 +1,10 @@
 import { formatElapsed, formatLocalTime } from '../../base/console-text.ts';
 import { followUpGoalOf } from '../follow-ups.ts';
-import type { GroupName } from '../groups.ts';
+import type { GroupName, WorkRow } from '../groups.ts';
+import { isInParts } from '../parts.ts';
 import type { TaskJson } from '../task-json.ts';
 import { type Head, isBad, removesTests, type Work } from '../work.ts';
+import { parentTexts, partText } from './parts-text.ts';
 import { nextRoundText, type PeerNameLookup, pullStateOrUnknownText, splitQuestion, statusWord } from './task-text.ts';
 import { formatWaitReason } from './wait-reason.ts';
 
@@ -36,15 +38,29 @@ export function workLabel(work: Work, group: GroupName, nameOf: PeerNameLookup, 
   return { text: parts.filter(Boolean).join(' · '), tone: waitsFor === 'fix' && !isPast ? 'act' : groupTones[group] };
 }
 
+/** Like `workLabel`, for a row that may be that of a part. */
+export function rowLabel({ work, group, part }: WorkRow, nameOf: PeerNameLookup, nowMs: number): StatusLabel {
+  const text = part && partText(part, part.parent);
+  if (text) return { text, tone: groupTones[group] };
+  const label = workLabel(work, group, nameOf, nowMs);
+  // No heading says so above a part.
+  return part && work.status === 'merged' ? { ...label, text: `merged · ${label.text}` } : label;
+}
+
 /** Says what open work waits for, most important first, such as `approved, CI passed` and `reviewed by codex`. */
 export function stateTexts(work: Work, nameOf: PeerNameLookup, nowMs: number): readonly string[] {
   const { current, waitsFor, pull, head, published } = work;
+  if (isInParts(current)) return parentTexts(work);
   if (waitsFor === null) return [];
   // A row names only the verdicts that call for a closer look.
   const verdictTexts = head && (isBad(head) || head.isOld || head.verdict === 'unchecked') ? [verdictText(head)] : [];
   if (waitsFor === 'request') return ['a request waits', ...verdictTexts];
   if (waitsFor !== 'review' && waitsFor !== 'fix') {
-    const texts = [followUpGoalOf(current), stepText(work, nameOf, nowMs), pull?.requestWaiting && 'a request waits'];
+    const texts = [
+      followUpGoalOf(current) ?? (current.afterParts && 'last look'),
+      stepText(work, nameOf, nowMs),
+      pull?.requestWaiting && 'a request waits',
+    ];
     return texts.filter((text) => typeof text === 'string');
   }
   const agentReview = work.steps.find(({ result }) => result?.commit === head?.commit)?.result?.secondLook;
@@ -70,6 +86,7 @@ function findingText(head: Head): string {
 }
 
 function stepText({ current, waitsFor }: Work, nameOf: PeerNameLookup, nowMs: number): string {
+  if (current.question !== null && current.parts) return `has a plan in ${current.parts.list.length} parts`;
   if (current.question !== null) return `asks: ${splitQuestion(current.question).questionText}`;
   if (waitsFor === 'retry') return `failed: ${current.reason}`;
   if (waitsFor === 'agent') return runningTaskText(current, nameOf, nowMs);
@@ -89,7 +106,9 @@ function runningTaskText(task: TaskJson, nameOf: PeerNameLookup, nowMs: number):
     .join(' · ');
 }
 
-function endText({ status, pull, current }: Work): string {
+function endText(work: Work): string {
+  const { status, pull, current, parts } = work;
+  if (parts !== undefined && (isInParts(current) || current.result?.nothingToDo)) return parentTexts(work).join(' · ');
   switch (status) {
     // The group heading already says "Merged".
     case 'merged':

@@ -1,8 +1,10 @@
 import { formatElapsed, formatLocalTime, sanitizeName } from '../../base/console-text.ts';
 import { formatUsd } from '../../protocol/values/money.ts';
 import { parsePullKey } from '../../protocol/values/task-key.ts';
+import { totalCostOf } from '../parts.ts';
 import type { TaskJson } from '../task-json.ts';
 import { isBad, type Work } from '../work.ts';
+import { describeProposal, parentTexts, steeringHint } from './parts-text.ts';
 import { explainPlacement } from './placement-reason.ts';
 import { verdictText } from './status-label.ts';
 import {
@@ -45,7 +47,9 @@ export function taskDetails(
         : null,
     ],
     resolutionRow(task, nowMs),
-    ['next', nextStepText(task, nameOf) ?? fixHint(task, work)],
+    ['parts', work?.parts ? parentTexts(work).join(' · ') : proposalText(task)],
+    ['part', task.part ? `${task.part.number} of issue #${task.part.parent}` : null],
+    ['next', nextStepText(task, nameOf) ?? fixHint(task, work) ?? (work && steeringHint(work))],
     [statusWord(task), explainWait(task)],
     [
       'cancel',
@@ -60,13 +64,28 @@ export function taskDetails(
     ],
     ['why', explainPlacement(task, nameOf)],
     ['saved', checkpointsText(task, nowMs)],
-    ['cost', costUsd === null && budgetUsd === null ? null : formatUsd(costUsd ?? 0, budgetUsd)],
+    [
+      'cost',
+      work?.parts
+        ? totalCostText(work)
+        : costUsd === null && budgetUsd === null
+          ? null
+          : formatUsd(costUsd ?? 0, budgetUsd),
+    ],
     ['model', modelsText(task)],
     ['twice?', mayRunTwice(task) && !hasLostMajority(task) ? 'a disconnected PC may also be working on it' : null],
     ['follows', retryOf?.slice(0, 8) ?? null],
     ['duplicate', duplicateOf && `of ${duplicateOf.slice(0, 8)}`],
   ];
 }
+
+function totalCostText(work: Work): string | null {
+  const usd = totalCostOf(work);
+  return usd === null ? null : `${formatUsd(usd)}, with the plan and the parts`;
+}
+
+const proposalText = ({ parts, status }: TaskJson): string | null =>
+  parts && status === 'needs-answer' ? describeProposal(parts).join(' ') : null;
 
 /** The mesh fixes failed CI by itself. A head that failed the mesh's own checks waits for a person. */
 function fixHint({ id }: TaskJson, work: Work | null): string | null {

@@ -8,6 +8,7 @@ import {
 } from '../../base/console-text.ts';
 import { majorityOf } from '../../election/majority.ts';
 import { formatUsd } from '../../protocol/values/money.ts';
+import { isInParts } from '../parts.ts';
 import type { PullJson, TaskJson } from '../task-json.ts';
 import { mergeWaitText } from './merge-text.ts';
 import { testProblemText } from './test-problem-text.ts';
@@ -60,7 +61,9 @@ export const hasLostMajority = ({ electors }: Pick<TaskJson, 'electors'>): boole
   electors.filter(({ reachable }) => reachable).length < majorityOf(electors.length);
 
 /** Returns the status as a display word. `stalled` means that the task's electors are unreachable. */
-export function statusWord({ status, state, waiting, answered, resolution, result }: TaskJson): string {
+export function statusWord(task: TaskJson): string {
+  const { status, state, waiting, answered, resolution, result, parts } = task;
+  if (isInParts(task)) return parts?.state === 'stopped' ? 'stopped' : 'in parts';
   if (result?.nothingToDo) return 'done';
   switch (status) {
     case 'waiting':
@@ -85,14 +88,16 @@ export const stepStatusWord = (step: TaskJson): string => (step.result ? 'done' 
 /**
  * Returns why a task failed: the agent's question if it ended with one (answered or not), or else the failure reason.
  */
-export function failureText({ question, answered, reason }: TaskJson): string | null {
+export function failureText(task: TaskJson): string | null {
+  const { question, answered, reason } = task;
+  if (isInParts(task)) return null;
   const finalQuestion = question ?? answered;
   return finalQuestion == null ? reason : splitQuestion(finalQuestion).questionText;
 }
 
 /** Only work that failed or was cancelled is `retried`. After an answer, a result or a takeover, it `goes on`. */
-export const nextRoundWord = ({ result, answered, resolution }: TaskJson): string =>
-  result === null && answered === undefined && resolution?.state !== 'taken' ? 'retried' : 'goes on';
+export const nextRoundWord = ({ result, answered, resolution, order }: TaskJson): string =>
+  result === null && (answered ?? order) === undefined && resolution?.state !== 'taken' ? 'retried' : 'goes on';
 
 /** Points to the next round, such as `retried as 3f9a01c2`. Returns null if there is none. */
 export const nextRoundText = (task: TaskJson): string | null =>
@@ -160,7 +165,9 @@ export const peersText = (peers: TaskJson['electors']): string =>
   peers.map(({ name, reachable }) => `${sanitizeName(name)}${reachable ? '' : ' (unreachable)'}`).join(', ');
 
 /** Describes the result: the pull request, or else the branch and a command that shows it. */
-export function resultText({ id, repository, result, attempts }: TaskJson): string {
+export function resultText(task: TaskJson): string {
+  const { id, repository, result, attempts } = task;
+  if (isInParts(task)) return `\`peer task ${id.slice(0, 8)}\` shows them`;
   if (result === null) return '-';
   if (result.nothingToDo) return 'nothing to do';
   const { pullRequest, branch, branchState, verified, testProblem, secondLook } = result;

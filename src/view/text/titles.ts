@@ -1,7 +1,15 @@
 import { parseIssueKey } from '../../protocol/values/task-key.ts';
+import type { WorkRow } from '../groups.ts';
 import type { TaskJson } from '../task-json.ts';
 
 export type TitleFormatter = (task: Pick<TaskJson, 'key' | 'title'>) => string;
+
+/** Formats the title of a row. That of a part begins with a branch of its parent's tree: `├ 2. Add the page #4`. */
+export function rowTitle({ work, part }: WorkRow, titleOf: TitleFormatter): string {
+  if (part === undefined) return titleOf(work.origin);
+  const { number, issue, title, parent } = part;
+  return `${number === parent.parts?.length ? '└' : '├'} ${number}. ${title}${issue === null ? '' : ` #${issue}`}`;
+}
 
 /** Returns the repository name in a task key, such as `widgets`. Empty for a task without an issue. */
 const repositoryNameOf = (key: string): string => parseIssueKey(key)?.repository.split('/')[1] ?? '';

@@ -5,12 +5,16 @@ import type { ForgeRepository } from '../../forge/server.ts';
 import { blockedMarker, isBlockedComment, progressMarker } from '../../forge/text/marker.ts';
 import type { ClosingPull, Comment, Tracker } from '../../forge/tracker.ts';
 import { isBranchForIssue } from '../../protocol/record.ts';
+import type { TaskKey } from '../../protocol/values/ids.ts';
 import { setBounded } from '../../protocol/values/set-bounded.ts';
 import { issueKey } from '../../protocol/values/task-key.ts';
 import { canQuote } from '../comments.ts';
-import type { WatcherMesh } from '../intake/mesh.ts';
 import type { IssueRound } from '../intake/triggers.ts';
 import { listLabelledIssues } from '../labelled-issues.ts';
+
+interface Rounds {
+  rounds(key: TaskKey): readonly IssueRound[];
+}
 
 /** Asking for the pull requests that close an issue is expensive. */
 const closingPullsTtlMs = 10 * 60_000;
@@ -23,14 +27,14 @@ const maxCachedIssues = 1_000;
  */
 export class BlockedIssues {
   readonly #forge: ForgeRepository;
-  readonly #mesh: Pick<WatcherMesh, 'rounds'>;
+  readonly #mesh: Rounds;
   readonly #now: () => number;
   readonly #comments: MeshComments;
   readonly #closingPulls = new Map<number, { readonly at: number; readonly pulls: readonly ClosingPull[] }>();
   /** Null until the first `sync`, which scans all labelled issues for older "blocked" comments. */
   #blockedIssues: Set<number> | null = null;
 
-  constructor(forge: ForgeRepository, mesh: Pick<WatcherMesh, 'rounds'>, now: () => number) {
+  constructor(forge: ForgeRepository, mesh: Rounds, now: () => number) {
     this.#forge = forge;
     this.#mesh = mesh;
     this.#now = now;
@@ -41,8 +45,12 @@ export class BlockedIssues {
     return this.#blockedIssues?.has(issue) === true;
   }
 
-  /** Updates the set of blocked issues from the comments that have not been processed yet. */
-  async sync(label: string, newComments: readonly Comment[]): Promise<void> {
+  /**
+   * Updates the set of blocked issues from the comments that have not been processed yet. Returns the older comments
+   * that it has read for this.
+   */
+  async sync(label: string, newComments: readonly Comment[]): Promise<readonly Comment[]> {
+    const scanned: Comment[] = [];
     const blockedIssues = this.#blockedIssues ?? new Set();
     const syncedIssues = new Set<number>();
     for (const comment of await this.#comments.filter(newComments, progressMarker)) {
@@ -53,9 +61,12 @@ export class BlockedIssues {
     const unscannedIssues = this.#blockedIssues === null ? await listLabelledIssues(this.#forge.tracker, label) : [];
     for (const { number, commentCount } of unscannedIssues) {
       if (commentCount === 0 || syncedIssues.has(number) || this.#hasOpenTask(number)) continue;
-      if (isBlockedComment((await this.#comments.list(number, progressMarker))[0]?.body)) blockedIssues.add(number);
+      const comments = await this.#forge.tracker.listComments(number);
+      scanned.push(...comments);
+      if (isBlockedComment((await this.#comments.filter(comments, progressMarker))[0]?.body)) blockedIssues.add(number);
     }
     this.#blockedIssues = blockedIssues;
+    return scanned;
   }
 
   /** Returns what the issue waits for, such as `#5`. If it waits, posts or updates the comment that says so. */

@@ -4,6 +4,8 @@ import type { TaskId } from '../../protocol/values/ids.ts';
 import type { Watch } from '../../protocol/watch.ts';
 import { BlockedIssues, formatBlockers } from '../blocked/blocked-issues.ts';
 import { listLabelledIssues } from '../labelled-issues.ts';
+import { trustOf } from '../parts/families.ts';
+import { findRecord } from '../parts/read-family.ts';
 import { Writers } from '../writers.ts';
 import { findRefusalReason } from './authorization.ts';
 import type { SubmitOutcome, WatcherMesh } from './mesh.ts';
@@ -23,13 +25,20 @@ export async function submitBacklog(forge: ForgeRepository, watch: Watch, mesh: 
   const backlog: { readonly issue: number; readonly task: TaskId }[] = [];
   const notes: string[] = [];
   const writers = new Writers(forge);
+  const isTrusted = trustOf(forge, writers, () => watch);
   const blockedIssues = new BlockedIssues(forge, mesh, Date.now);
-  for (const { number: issue } of await listLabelledIssues(forge.tracker, watch.label)) {
+  for (const { number: issue, commentCount } of await listLabelledIssues(forge.tracker, watch.label)) {
     const event = findLabelling(await forge.tracker.listEvents(issue), watch);
     const trigger = event && toTrigger(event, { ...watch, since: event.at }, () => false);
     const refusal = trigger && (await findRefusalReason(trigger.by, watch, writers));
     if (!trigger || refusal !== null) {
       notes.push(`#${issue}: ${refusal ?? `${forge.server.name} does not say who put the label on`}`);
+      continue;
+    }
+    const { record } =
+      (commentCount > 0 && (await findRecord({ forge, isTrusted }, await forge.tracker.listComments(issue)))) || {};
+    if (record !== undefined && !record.progress.isEnded) {
+      notes.push(`#${issue} is built in parts`);
       continue;
     }
     const blockers = await blockedIssues.reportBlockers(issue);

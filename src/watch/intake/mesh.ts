@@ -2,6 +2,7 @@ import type { RepositoryName } from '../../forge/names.ts';
 import type { TaskId, TaskKey } from '../../protocol/values/ids.ts';
 import type { Watch, WatchKey } from '../../protocol/watch.ts';
 import type { FollowUpMesh } from '../follow-up/pull-mesh.ts';
+import type { PartsMesh, PreparedTask } from '../parts/mesh.ts';
 import type { IssueRound, TriggerEvent } from './triggers.ts';
 
 export type WatchedRepository = Pick<Watch, 'owner' | 'name' | 'label' | 'budgetUsd' | 'base'>;
@@ -11,12 +12,15 @@ export type SubmitOutcome = { readonly task: TaskId } | { readonly refused: stri
 
 /** The mesh operations that the watcher depends on. */
 export interface WatcherMesh extends FollowUpMesh {
+  readonly parts: PartsMesh;
   /** Lists all watched repositories. */
   watches(): readonly {
     readonly key: WatchKey;
     readonly watch: Watch;
     /** Whether this PC polls the repository. */
     readonly isOurs: boolean;
+    /** Set if this PC polls too, because the poller is an older PC that would leave parts waiting. */
+    readonly keepsParts?: true;
     /** Set if this PC has left the polling to a peer on a newer, incompatible release. */
     readonly isLeft?: true;
   }[];
@@ -30,7 +34,7 @@ export interface WatcherMesh extends FollowUpMesh {
   listIssuesWithOpenTask(repository: RepositoryName): readonly number[];
   isSpecialty(name: string): boolean;
   /** Submits the issue. Returns null on success, or the reason for the refusal. @throws ForgeError */
-  startTask(repository: WatchedRepository, trigger: TriggerEvent): Promise<string | null>;
+  startTask(repository: WatchedRepository, trigger: TriggerEvent, prepared?: PreparedTask): Promise<string | null>;
   /** Sends a comment as a note to the agents of the tasks whose key starts with `keyPrefix`. */
   sendNote(keyPrefix: string, trigger: TriggerEvent): Promise<void>;
   /** Cancels the open tasks with this key. */

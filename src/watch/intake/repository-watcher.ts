@@ -15,6 +15,7 @@ import { Follower } from '../follow-up/follower.ts';
 import { PullCommands } from '../follow-up/pull-commands.ts';
 import type { FollowedRepository } from '../follow-up/pull-mesh.ts';
 import { createRequestRules } from '../follow-up/request-rules.ts';
+import { Families, trustOf } from '../parts/families.ts';
 import { requireWriteAccess, Writers } from '../writers.ts';
 import { Feed } from './feed.ts';
 import { type EventContext, handleEvents } from './handle-events.ts';
@@ -50,6 +51,7 @@ export class RepositoryWatcher {
   readonly #history = new TriggerHistory();
   readonly #blockedIssues: BlockedIssues;
   readonly #pullCommands: PullCommands;
+  readonly #families: Families;
   #rejectedTriggers: readonly RejectedTrigger[] = [];
   /** Events of issues whose work was postponed because too many tasks are open. The next poll retries these events. */
   #postponedEvents: readonly IssueEvent[] = [];
@@ -84,11 +86,14 @@ export class RepositoryWatcher {
       lastResumedAt: (issue) => this.#history.resumedAt(issue),
       lastAskedAt: (issue) => this.#history.startedAt(issue),
       lastHeardAt: (issue) => this.#heardAt.get(issue) ?? null,
-      mayStillMerge: (numbers, repository) => this.#mayStillMerge(numbers, repository),
+      mayStillMerge: (numbers, repository) =>
+        this.#mayStillMerge([...numbers, ...this.#families.parentsOf(numbers)], repository),
       isStopped: ({ number, askedAt }) => (this.#history.stoppedSince(number) ?? 0) > askedAt,
     });
     this.#pullCommands = new PullCommands({ forge, mesh, history: this.#history, now });
     this.#blockedIssues = new BlockedIssues(forge, mesh, now);
+    const isTrusted = trustOf(forge, this.#writers, () => this.watch);
+    this.#families = new Families({ forge, mesh, now, isTrusted, watch: () => this.watch }, this.#history);
     this.#issueEventFeed = new Feed(
       (since) => forge.tracker.listEventsSince(since),
       ({ at }) => at,
@@ -176,7 +181,8 @@ export class RepositoryWatcher {
     const needsCheck = hasNews || (version === undefined && !this.#isWatchedRepository(await this.#fetchInfo()));
     const currentWatch = needsCheck ? await this.checkAccess() : this.watch;
     if (!this.#isWatchedRepository(currentWatch)) return currentWatch;
-    await this.#blockedIssues.sync(this.watch.label, comments.items);
+    const olderComments = await this.#blockedIssues.sync(this.watch.label, comments.items);
+    await this.#families.sync([...olderComments, ...comments.items], issueEvents.items);
     const issuesAtWork = this.#mesh.listIssuesWithOpenTask(this.watch);
     const leftNotes = this.#notes.filter(({ issue }) => !issuesAtWork.includes(issue));
     // Of two events in the same second, the later one in this list wins.
@@ -196,8 +202,10 @@ export class RepositoryWatcher {
     comments.commit();
     this.#listsVersion = version;
     if (!(await this.#stopWorkOnRemovedIssues())) return this.checkAccess();
-    // Poll the pull requests first, because a merge may unblock an issue.
+    await this.#families.takeOrders();
+    // Poll the pull requests first, because a merge may unblock an issue or a part.
     await this.#pullRequestFollower.poll(this.watch);
+    await this.#families.reconcile();
     const unblockedIssues = this.#mesh.isFull() ? [] : await this.#blockedIssues.recheckAll();
     for (const issue of unblockedIssues) await this.#startUnblocked(issue);
     return currentWatch;
@@ -259,10 +267,11 @@ export class RepositoryWatcher {
   /** Starts and stops work as the events request. Returns false if the events must be retried. @throws ForgeError */
   async handleEvents(events: readonly IssueEvent[]): Promise<boolean> {
     const context = this.#createEventContext(events);
-    const issueEvents = events.filter(({ isPull }) => !isPull);
+    const issueEvents = events.filter((event) => !event.isPull && !this.#families.steers(event));
     const pullEvents = events.filter(({ isPull }) => isPull);
     await answerMergeCommands(events, context, this.#mesh.listMeshPulls(this.watch));
-    const areAllHandled = await handleEvents(issueEvents, context);
+    const areSteered = await handleEvents(this.#families.listSteering(events), this.#families.eventContextFor(context));
+    const areAllHandled = (await handleEvents(issueEvents, context)) && areSteered;
     return (
       (pullEvents.length === 0 || (await handleEvents(pullEvents, this.#createPullContext(context)))) && areAllHandled
     );
@@ -281,7 +290,7 @@ export class RepositoryWatcher {
   /** Whether handling the event requires earlier events, which only `poll` fetches. */
   needsHistory({ type, issue }: IssueEvent): boolean {
     // Closing an issue may unblock other issues.
-    if (type === 'closed' || this.#blockedIssues.has(issue)) return true;
+    if (type === 'closed' || this.#blockedIssues.has(issue) || this.#families.has(issue)) return true;
     return this.#mesh.rounds(issueKey(this.watch, issue)).some(({ pull }) => pull !== null);
   }
 
@@ -305,7 +314,13 @@ export class RepositoryWatcher {
       writers: this.#writers,
       isAtTaskLimit: () => mesh.isFull(),
       postpone: (issue) => this.#postponedIssues.add(issue),
-      start: (trigger) => mesh.startTask(repository, trigger),
+      start: async (trigger) => {
+        const prepared = await this.#families.prepare(trigger);
+        if (prepared === 'steered') return null;
+        return prepared && 'refused' in prepared
+          ? prepared.refused
+          : mesh.startTask(repository, trigger, prepared ?? undefined);
+      },
       sendNote: (trigger) => {
         const isNote = (event: IssueEvent): boolean => event.type === 'comment' && event.comment === trigger.comment;
         this.#notes = [...this.#notes.filter((note) => !isNote(note)), ...events.filter(isNote)];

@@ -1,6 +1,7 @@
 import { isMeshComment } from '../../forge/text/marker.ts';
 import { isMeshPullComment } from '../../forge/text/replies.ts';
 import type { Account, IssueEvent } from '../../forge/tracker.ts';
+import type { Trigger } from '../../protocol/record.ts';
 import { type WallMs, wallMs } from '../../protocol/values/ids.ts';
 import { hasLabel, hasPlanLabel, planLabelOf, type Watch } from '../../protocol/watch.ts';
 import { type PeerCommand, parseMessage, parsePeerCommand } from './peer-command.ts';
@@ -69,6 +70,13 @@ export function toTrigger(
   return { ...common, ...command, event: 'comment', comment: event.comment, text: event.body };
 }
 
+export const toTriggerRecord = ({ by, at, comment }: TriggerEvent): Trigger => ({
+  event: comment === null ? 'label' : 'comment',
+  by: by?.login ?? 'ghost',
+  at,
+  ...(comment !== null && { comment }),
+});
+
 /** Finds the last event of an issue, however old, that put on one of the watch's labels which is still there. */
 export function findLabelling(events: readonly IssueEvent[], { label }: Watch): IssueEvent | undefined {
   const lastEventOf = (name: string) => events.findLast((event) => 'label' in event && hasLabel([event.label], name));
@@ -92,7 +100,7 @@ export interface IssueRound {
   readonly pull: number | null;
   /**
    * The branch into which the pull request was merged. `named-base` means a base branch that the task specified. Absent
-   * if no merge is known.
+   * if no merge is known, or if it has done only a part of the issue.
    */
   readonly merged?: 'default-branch' | 'named-base';
   readonly mergedAt?: WallMs | undefined;

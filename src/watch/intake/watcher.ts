@@ -100,7 +100,8 @@ export class Watcher {
       state.cancelTimer();
       this.#states.delete(key);
     }
-    for (const { key, watch, isOurs } of watches) {
+    for (const { key, watch, ...entry } of watches) {
+      const isOurs = entry.isOurs || entry.keepsParts === true;
       const existingState = this.#states.get(key);
       if (existingState === undefined) {
         const state: WatchState = {
@@ -166,6 +167,13 @@ export class Watcher {
     const delayMs = this.#pollIntervalMs(state);
     state.taskEndedAt = Math.max(state.taskEndedAt, at);
     if (this.#pollIntervalMs(state) < delayMs) this.#schedule(key, state, this.#nextDelayMs(state));
+  }
+
+  /** An order about parts waits for the poller, and so does a person. */
+  noteOrder(key: WatchKey): void {
+    this.refresh();
+    const state = this.#states.get(key);
+    if (state?.isPoller && !this.#isClosed) this.#pollSoon(key, state);
   }
 
   close(): void {

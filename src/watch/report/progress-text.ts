@@ -1,11 +1,14 @@
 import { inlineCode, oneLine } from '../../base/lines.ts';
 import { toQuote } from '../../forge/text/replies.ts';
 import { sanitizePlan, sanitizeSummary } from '../../forge/text/summary.ts';
+import { parentStoppedReason } from '../../protocol/parts/orders.ts';
 import type { Draft } from '../../protocol/record.ts';
 import { formatUsd } from '../../protocol/values/money.ts';
 import { type PullEvent, parsePullKey } from '../../protocol/values/task-key.ts';
+import { isInParts } from '../../view/parts.ts';
 import type { PullJson, TaskJson } from '../../view/task-json.ts';
 import { mergeWaitText } from '../../view/text/merge-text.ts';
+import { describeProposal } from '../../view/text/parts-text.ts';
 import { isEnded, modelsText } from '../../view/text/task-text.ts';
 import { isBad, removesTests, type Work } from '../../view/work.ts';
 
@@ -60,6 +63,8 @@ const referenceOf = ({ pull, published }: Work): string =>
 
 function formatEnd(work: Work, otherBase: string | null): string {
   if (work.status === 'closed') return `stopped: ${referenceOf(work)} was closed without a merge. ${restartHint}`;
+  if (work.pull?.partial)
+    return `has done a part of this issue: ${referenceOf(work)} is merged. For the next part, comment \`/peer\`.`;
   if (otherBase === null) return `is done: ${referenceOf(work)} is merged.`;
   return `is done: ${referenceOf(work)} is merged into ${inlineCode(otherBase)}.\n\nOnly a merge into the default branch closes an issue, so close this one when you are ready. Issues that it blocks do not wait for that.`;
 }
@@ -95,16 +100,15 @@ function formatMergeWait(pull: PullJson): string | null {
  * work, because a label does not subscribe them to the issue.
  */
 export function formatNotice(task: TaskJson): string {
-  return `**issue-mesh** ${formatProblem(task)}\n\n${formatHint(task)}${formatPlan(task)}${formatMention(task)}`;
+  return `**issue-mesh** ${formatProblem(task)}${formatProposal(task)}\n\n${formatHint(task)}${formatPlan(task)}${formatMention(task.trigger?.by)}`;
 }
 
 /** Formats the comment with the last message of an agent that has changed nothing. */
 export const formatFindings = (task: TaskJson): string =>
-  `**issue-mesh** has changed nothing. Its agent says:\n\n${toQuote(task.summary ?? '')}${formatMention(task)}`;
+  `**issue-mesh** has changed nothing. Its agent says:\n\n${toQuote(task.summary ?? '')}${formatMention(task.trigger?.by)}`;
 
-function formatMention({ trigger }: TaskJson): string {
-  const login = trigger?.by ?? '';
-  return /^[\w.-]+$/.test(login) && login !== 'ghost' ? `\n\n@${login}` : '';
+export function formatMention(login: string | null | undefined): string {
+  return login && /^[\w.-]+$/.test(login) && login !== 'ghost' ? `\n\n@${login}` : '';
 }
 
 /** What a notice says once the work has gone on, or has ended. */
@@ -115,6 +119,13 @@ export function formatPastNotice(task: TaskJson, answer: Answer | null): string 
       : `**${answer.isApproval ? 'Approved' : 'Answered'} on the page or in a terminal:**\n\n${toQuote(answer.text)}`;
   return `${heading}\n\nEarlier: **issue-mesh** ${formatProblem(task)}${formatPlan(task)}`;
 }
+
+const formatProposal = ({ parts }: TaskJson): string =>
+  parts === undefined
+    ? ''
+    : `\n\n${describeProposal(parts)
+        .map((sentence) => `- ${sentence.replaceAll('$', '\\$')}`)
+        .join('\n')}`;
 
 const formatPlan = ({ plan }: TaskJson): string => (plan === undefined ? '' : `\n\n---\n\n${sanitizePlan(plan)}`);
 
@@ -150,6 +161,9 @@ const formatFollowUp = (task: TaskJson): string =>
 function formatState(task: TaskJson, nameOf: WorkerNameLookup): string {
   const location = nameOf === null || task.worker === null ? '' : ` on ${sanitizeLine(nameOf(task.worker))}`;
   if (task.resolution?.state === 'taken') return 'stopped: a person has taken the work over.';
+  if (isInParts(task)) return 'has split this issue into parts: see below.';
+  if (task.reason === parentStoppedReason) return `stopped, together with #${task.part?.parent}.`;
+  if (task.afterParts && task.result?.nothingToDo) return 'is done: see below.';
   const pull = parsePullKey(task.key);
   const goal = pull === null ? '' : ` to ${followUpGoals[pull.event.kind]} #${pull.number}`;
   switch (task.state) {

@@ -52,7 +52,8 @@ export function listWantedComments(
     const isActive = !isEnded(current) || pull?.state === 'open' || isRecent(changedAt);
     const isAsked = steps.some((step) => step.key === origin.key && wasAskedHere(step));
     if (issue?.repository !== watchKeyOf(repository) || !isAsked || !isActive) return [];
-    const base = byId.get(origin.id)?.base;
+    // The mesh closes a part on any base branch.
+    const base = origin.part ? null : byId.get(origin.id)?.base;
     const formatBody: WantedComment['formatBody'] = ({ isPrivate, defaultBranch }) =>
       `${progressMarker}\n${formatProgress(work, isPrivate ? nameOf : null, base === defaultBranch ? null : base)}`;
     return [{ issue: issue.number, marker: progressMarker, work, formatBody }];
@@ -75,7 +76,8 @@ export function listWantedComments(
   const findingsOf = (work: Work, step: TaskJson): readonly WantedComment[] => {
     const issue = parseIssueKey(step.key);
     if (issue?.repository !== watchKeyOf(repository) || !wasAskedHere(step)) return [];
-    if (!step.result?.nothingToDo || !step.summary || !isRecent(lastChangeTimeOf(step))) return [];
+    // The last agent's answer comes with the closing of its issue.
+    if (step.afterParts || !step.result?.nothingToDo || !step.summary || !isRecent(lastChangeTimeOf(step))) return [];
     const marker = `${findingsMarkerPrefix}${step.id} -->`;
     return [{ issue: issue.number, marker, work, formatBody: () => `${marker}\n${formatFindings(step)}` }];
   };

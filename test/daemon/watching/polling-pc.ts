@@ -91,7 +91,11 @@ export async function watchedMesh(
     const comments = new ProgressComments(openForge(env), clock, wallMs(0), clock.now);
     return async (): Promise<void> => {
       await watcher.poll();
-      await comments.report(watch, [...service.views.values()].map(toReportedTask), () => pc);
+      await comments.report(
+        watch,
+        [...service.views.values()].map((view) => toReportedTask(view)),
+        () => pc,
+      );
       await clock.pass(30_000);
     };
   };

@@ -12,6 +12,7 @@ import { pollingForge } from '../../forge/polling.ts';
 import type { FakeRepository } from '../../support/fake-github/given.ts';
 import { type FakeGitHub, startFakeGitHub } from '../../support/fake-github/server.ts';
 import { git, makeBareRepository } from '../../support/git/repository.ts';
+import { noParts } from '../parts/no-parts.ts';
 import { VirtualClock } from './virtual-clock.ts';
 
 /** A fake GitHub in virtual time, and a mesh whose tasks a test ends by hand. */
@@ -85,6 +86,7 @@ export class WatchedWorld implements AsyncDisposable {
           return key === issueKey(repository, issue) && tasks.some(({ endedAt }) => endedAt === null) ? issue : [];
         }),
       forgottenUntil: () => this.forgottenUntil,
+      parts: noParts,
       isSpecialty: () => false,
       isFull: () => this.isFull,
       startTask: async (repository, { issue, at }) => {

@@ -1,6 +1,7 @@
 import type { StopReason } from '@agentclientprotocol/sdk';
 import { oneLine } from '../../../base/lines.ts';
 import { hasNothingToDo, parseQuestion } from '../../prompt/last-message.ts';
+import { parseProposal } from '../../prompt/parts.ts';
 import { outageOutcome } from '../api-proxy/refusals.ts';
 import { type ExecutorOutcome, failedOutcome } from '../executor.ts';
 
@@ -56,7 +57,7 @@ export function outcomeOfTurn(turn: PromptResult, reminded: PromptResult, isTool
     return failedOutcome(`the agent stopped (${reminded.stopReason})${excerpt === '' ? '' : `: ${excerpt}`}`);
   const error = isConfirmed ? undefined : messages.findLast((text) => errorPattern.test(text));
   if (error !== undefined) return outcomeOfError(error);
-  if (isToolUseMissing && parseQuestion(summary) === null && !hasNothingToDo(summary))
+  if (isToolUseMissing && (parseQuestion(summary) ?? parseProposal(summary)) === null && !hasNothingToDo(summary))
     return outcomeOfError(`the agent used no tool; it said: ${excerpt || 'nothing'}`);
   return { type: 'finished', summary: summary || null };
 }

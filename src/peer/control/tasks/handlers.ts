@@ -15,6 +15,7 @@ import {
   findTaskToRetry,
 } from '../lookup.ts';
 import type { Handlers } from '../routes.ts';
+import { followOrder, sendOrder } from './parts.ts';
 import { type RetryResult, retryTask } from './retry.ts';
 import { bindLocalPathToThisPc, type CreateDraft, submitReplyJson } from './submission.ts';
 
@@ -53,7 +54,11 @@ export function taskHandlers(
       throw new ControlError('conflict', `${reason}: submit it with --again`);
     },
     cancel: async ({ id }) => {
-      const { task, title } = identify(requireTask(service, id, findTaskToCancel));
+      const found = requireTask(service, id, findTaskToCancel);
+      const { task, title } = identify(found);
+      const order =
+        found.type === 'found' && (await sendOrder(service, followOrder(service.view(), found.view), 'stop'));
+      if (order) return { type: order.type === 'submitted' ? 'cancelled' : 'cancel-pending', task, title };
       return { ...(await service.sendCommand({ type: 'cancel', task, reason: 'cancelled by a person' })), task, title };
     },
     adopt: async ({ id }) => {

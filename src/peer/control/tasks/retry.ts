@@ -1,6 +1,7 @@
 import { randomBytes, randomUUID } from 'node:crypto';
 import type { z } from 'zod';
-import { findSummary, isApproval, planLengthOf } from '../../../protocol/plan.ts';
+import { makesParts } from '../../../protocol/parts/orders.ts';
+import { findPlan, findSummary, isApproval, planLengthOf } from '../../../protocol/plan.ts';
 import { type ContinuedBranch, type Draft, draftOf, handoverOf, withEarlierWork } from '../../../protocol/record.ts';
 import { isTerminal } from '../../../protocol/state.ts';
 import { shortTaskId, type TaskId, wallMs } from '../../../protocol/values/ids.ts';
@@ -14,6 +15,7 @@ import { ControlError } from '../errors.ts';
 import { foundTaskJson } from '../json.ts';
 import type { retryRequestSchema } from '../schemas.ts';
 import { findLineage, type Lineage } from './lineage.ts';
+import { followOrder, sendOrder } from './parts.ts';
 import type { NoteSentReply } from './submission.ts';
 
 type RetryRequest = z.output<typeof retryRequestSchema>;
@@ -30,13 +32,21 @@ export interface RetryResult {
  * - An open task gets the user's text as a note.
  * - A failed task gets its next round, which continues the saved work. So does a task that has only answered.
  * - Published work gets a round on the same branch. Only a retry of work that is no draft repeats it on a new branch.
+ * - The parts of an issue are resumed, and their agents get the text.
  */
-export async function retryTask(service: PeerService, found: TaskView, request: RetryRequest): Promise<RetryResult> {
+export async function retryTask(service: PeerService, named: TaskView, request: RetryRequest): Promise<RetryResult> {
+  const found = followOrder(service.view(), named);
   const { answer, words, allowWorkflows, model, budgetUsd, timeoutMs } = request;
   const approve = request.approve || (isApproval(answer ?? '') && planLengthOf(found.state) !== null);
   // An approval is for the plan that the user has read, not for a newer one.
-  if (approve) return { reply: await service.sendCommand({ type: 'retry', task: found.task.id, ...request, approve }) };
+  if (approve) {
+    const inParts = makesParts(named.task.body, findPlan(named), service.view().watches());
+    const approval = { ...request, approve, ...(inParts && { inParts }) };
+    return { reply: await service.sendCommand({ type: 'retry', task: named.task.id, ...approval }) };
+  }
   const text = words ?? answer;
+  const orderReply = await sendOrder(service, found, 'resume', text);
+  if (orderReply !== null) return { reply: orderReply };
   const lineage = findLineage(service.view(), found);
   const { newest, openBranch } = lineage;
   const isDraft = found.state.phase.name === 'done' && found.state.phase.result.verified === false;
