@@ -41,7 +41,7 @@ import {
 } from '../../protocol/values/task-key.ts';
 import { type PullRequestStatus, watchKeyOf } from '../../protocol/watch.ts';
 import { pullTrackingMs } from '../../view/groups.ts';
-import { piecesOfWork, type Work } from '../../view/work.ts';
+import { piecesOfWork, type Work, workWithStep } from '../../view/work.ts';
 import type { FollowedRepository, FollowUpDraft, FollowUpTask, TrackedPull } from '../../watch/follow-up/pull-mesh.ts';
 import type { SubmitOutcome, WatchedRepository, WatcherMesh } from '../../watch/intake/mesh.ts';
 import { parseMessage, toNoteText } from '../../watch/intake/peer-command.ts';
@@ -352,7 +352,17 @@ export class WatchedIssues implements WatcherMesh {
     const facts = { repository: key, number, state: 'open', checks: null, review: null, isStopped: false } as const;
     // The poller has just read this head, so no task has pushed later.
     const pull = { ...facts, head, at: wallMs(Number.MAX_SAFE_INTEGER) };
-    return piecesOfWork(steps.map((step) => taskJson({ ...step, pull })))[0] ?? null;
+    const [work] = piecesOfWork(steps.map((step) => taskJson({ ...step, pull })));
+    if (work === undefined) return null;
+    // Earlier rounds, such as a question or a plan, have their share of the cost.
+    const keys = new Set(steps.map(({ task }) => task.body.key));
+    const rounds = this.#lookup()
+      .tasks()
+      .filter(({ task }) => keys.has(task.body.key));
+    return {
+      ...work,
+      costUsd: workWithStep(piecesOfWork(rounds.map((round) => taskJson(round))), work.id)?.costUsd ?? work.costUsd,
+    };
   }
 
   async submitFollowUp(

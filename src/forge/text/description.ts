@@ -2,6 +2,7 @@
 
 import type { HoldCause } from '../../protocol/merging.ts';
 import type { CommitId } from '../../protocol/values/ids.ts';
+import { formatUsd } from '../../protocol/values/money.ts';
 import { withoutWarning, withWarningOf } from './warning.ts';
 
 export interface VerdictSection {
@@ -12,6 +13,8 @@ export interface VerdictSection {
   readonly cause?: HoldCause | null;
   /** The id of the recheck that the verdict comes from. It replaces an earlier verdict about the same commit. */
   readonly recheck?: string | undefined;
+  /** The cost of the whole work, for the description's last line. */
+  readonly costUsd?: number | null;
 }
 
 const startOf = ({ commit, verdict, cause, recheck }: Omit<VerdictSection, 'text'>): string =>
@@ -44,7 +47,19 @@ export const formatSection = (section: VerdictSection): string =>
  * Returns the description with this section. A verdict about the same commit stays, because the PC that ran the
  * checks wrote it, with their logs. A description from which a person has removed the section stays as it is.
  */
-export function withSection(body: string, section: VerdictSection): string {
+export const withSection = (body: string, section: VerdictSection): string =>
+  withCost(withVerdict(body, section), section.costUsd);
+
+const footerPattern = /(?<=\n)(?<made>Made by issue-mesh\b.*?\.)(?: It cost (?<cost>\$[\d.]+\d)[ a-z]*\.)?(?=\s*$)/;
+
+/** Questions and follow-ups add to the cost that the first worker wrote. */
+function withCost(body: string, costUsd: number | null = null): string {
+  const { made, cost } = footerPattern.exec(body)?.groups ?? {};
+  if (made === undefined || !costUsd || cost === formatUsd(costUsd)) return body;
+  return body.replace(footerPattern, () => `${made} It cost ${formatUsd(costUsd)} in all.`);
+}
+
+function withVerdict(body: string, section: VerdictSection): string {
   const [current] = sectionPattern.exec(body) ?? [];
   const getsVerdict =
     section.verdict !== 'unchecked' && current?.startsWith(startOf({ commit: section.commit, verdict: 'unchecked' }));

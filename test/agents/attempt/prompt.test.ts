@@ -220,3 +220,13 @@ test('a description fits on GitHub when each of its parts is as long as it can b
   expect(body.length).toBeLessThan(65_536);
   expect(body).toMatch(/^Closes #7.*Not ready.*Reviewed by codex.*Deleted tests.*changes to workflows.*Made by/s);
 });
+
+test.each([0, 0.84])('a description that opened at $%d gets the cost of the whole work, once', (firstUsd) => {
+  const commit = 'c'.repeat(40) as CommitId;
+  const description = { summary: 'Made by issue-mesh: me. It cost $0.01.', verdict: createVerdict('not-run') };
+  const { body } = formatPullRequest(taskFor('/r'), 2, commit, description, firstUsd);
+  const updated = (text: string, costUsd: number) =>
+    withSection(text, { commit, verdict: 'unchecked', text: '', costUsd });
+  expect(updated(body, firstUsd)).toBe(body);
+  expect(updated(updated(body, 1), 2.31)).toBe(body.replace(/`\.[^`]*$/, () => '`. It cost $2.31 in all.'));
+});

@@ -1,4 +1,4 @@
-import { readdirSync } from 'node:fs';
+import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { isRecheck } from '../../../src/protocol/values/task-key.ts';
@@ -7,10 +7,10 @@ import { waitFor } from '../../support/wait.ts';
 import { Scene, slug } from '../support.ts';
 
 const test = 'require("node:test")("greets", () => require("node:fs").readFileSync("greeting.txt"));';
-/** `lint` fails on main too, which the peer finds out once, and remembers. */
+/** The peer finds out once, and remembers, that `prepare.sh` cannot work and that `lint` fails on main too. */
 const workflow = `on: pull_request
 jobs:
-  test: { runs-on: ubuntu-latest, steps: [{ run: npm test }] }
+  test: { runs-on: ubuntu-latest, steps: [{ run: sh prepare.sh }, { run: npm test }] }
   lint: { runs-on: ubuntu-latest, steps: [{ run: sh lint.sh }] }
 `;
 
@@ -28,6 +28,7 @@ it.skipIf(whyNotReleased !== null)(
     const alpha = scene.peer('alpha');
     scene.push('main', 'package.json', JSON.stringify({ scripts: { test: 'node --test' } }));
     scene.push('main', 'greeting.test.js', test);
+    scene.push('main', 'prepare.sh', 'no-such-program');
     scene.push('main', 'lint.sh', 'echo "greeting.txt:1: too short"; exit 1');
     scene.push('main', '.github/workflows/ci.yml', workflow);
     const pull = () => scene.github.pulls()[0] ?? expect.unreachable();
@@ -45,7 +46,9 @@ it.skipIf(whyNotReleased !== null)(
     const recheck = await waitFor('the recheck', async () => (await rechecks()).find(({ result }) => result), rechecks);
     expect(recheck.result).toMatchObject({ verified: true, commit: head });
     await waitFor('its verdict', () => pull().body?.includes(`verdict ${head} passed`), pull);
-    expect(readdirSync(join(alpha.home, 'checks'))).toHaveLength(1);
+    const [memory = ''] = readdirSync(join(alpha.home, 'checks'));
+    const { findings } = JSON.parse(readFileSync(join(alpha.home, 'checks', memory), 'utf8'));
+    expect(Object.values(findings)).toMatchObject([{ droppedSteps: expect.any(Object) }]);
     const [costsBefore, { body }] = [await costs(), pull()];
 
     await alpha.update();

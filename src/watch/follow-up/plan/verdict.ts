@@ -2,6 +2,7 @@
 import { hasSection, withSection } from '../../../forge/text/description.ts';
 import { needsApproval } from '../../../protocol/checks.ts';
 import { isRecheck } from '../../../protocol/values/task-key.ts';
+import { isEnded } from '../../../view/text/task-text.ts';
 import { hasRunChecks, holdCauseOf } from '../../../view/work.ts';
 import { describeHead } from '../../report/head-text.ts';
 import { findMissingChecks } from './merge-blockers.ts';
@@ -39,11 +40,24 @@ function planDescription(input: PlanInput): PullAction | null {
   if (trackedPull.task === null || !work?.head || work.current.state === 'publishing') return null;
   const { verdict, checkedBy } = work.head;
   const recheck = checkedBy && isRecheck(checkedBy) ? checkedBy.id.slice(0, 8) : undefined;
-  const section = { commit: pull.head, verdict, text: describeHead(work.head), cause: holdCauseOf(checkedBy), recheck };
+  // The cost of a running agent changes all the time.
+  const costUsd = isEnded(work.current) ? work.costUsd : null;
+  const section = {
+    commit: pull.head,
+    verdict,
+    text: describeHead(work.head),
+    cause: holdCauseOf(checkedBy),
+    recheck,
+    costUsd,
+  };
   // What an older PC wrote about the first commit is true, and has the logs.
   const isTrue = work.head.checkedBy?.id === trackedPull.task && !hasSection(pull.body);
   if (isTrue || withSection(pull.body, section) === pull.body) return null;
-  return unlessPerformed(input, { type: 'describe', id: `describe ${pull.head} ${checkedBy?.id}`, section });
+  return unlessPerformed(input, {
+    type: 'describe',
+    id: `describe ${pull.head} ${checkedBy?.id}${costUsd ? ` ${costUsd}` : ''}`,
+    section,
+  });
 }
 
 /** `markReady` leaves a draft that a person has made. */
