@@ -7,6 +7,7 @@
 import { parseArgs } from 'node:util';
 import { run } from '../test/sim/run.ts';
 import { applicationTasks } from './bench/application.ts';
+import { failoverBesideRelease, idleBesideRelease, taskBesideRelease } from './bench/beside-release.ts';
 import { commandTimes, installedSize } from './bench/commands.ts';
 import { commentToAgent } from './bench/comment.ts';
 import { baseline, type Figure, failover, idleTraffic, latencies, throughput } from './bench/figures.ts';
@@ -40,6 +41,9 @@ const parts: readonly (readonly [string, () => Promise<readonly Figure[]>])[] = 
   ['one task at a time', () => latencies(quick ? 40 : 200)],
   ['all tasks at once', () => throughput(quick ? 200 : 1_000)],
   ['a real task', () => realTask(quick ? 3 : 10, quick ? null : { rounds: 3, commits: 10 })],
+  ['beside the release: a task', () => taskBesideRelease(quick ? 5 : 15)],
+  ['beside the release: three PCs', () => idleBesideRelease(quick ? 3 : 10, quick ? 15 : 60)],
+  ['beside the release: failover', () => failoverBesideRelease(quick ? 2 : 7)],
   ['a tested task', () => testedTasks(quick ? 2 : 5, quick ? 0.1 : 1, values.project)],
   ['an application', () => applicationTasks(quick ? 2 : 5)],
   ['a comment on Gitea', () => commentToAgent(quick ? 3 : 10)],

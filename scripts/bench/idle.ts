@@ -3,9 +3,8 @@ import { readFileSync } from 'node:fs';
 import { setTimeout as delay } from 'node:timers/promises';
 import { Mesh } from '../../test/support/mesh.ts';
 import { TerminalRun } from '../../test/support/system/terminal.ts';
+import { ownCpuMs } from './cpu.ts';
 import { type Figure, figure, quantile } from './figures.ts';
-
-const ticksPerSecond = 100;
 
 /** What `peer start` costs on each of five PCs while nothing happens. Linux only. */
 export async function peersIdle(seconds: number): Promise<readonly Figure[]> {
@@ -13,11 +12,11 @@ export async function peersIdle(seconds: number): Promise<readonly Figure[]> {
   // Until then, V8 compiles what runs often, and collects what the start has left.
   await delay(30_000);
   const pids = mesh.peers.map(({ pid }) => String(pid));
-  const before = pids.map(ticksOf);
+  const before = pids.map(ownCpuMs);
   await delay(seconds * 1_000);
-  const ticks = pids.map((pid, index) => ticksOf(pid) - (before[index] ?? 0));
+  const cpuMs = pids.map((pid, index) => ownCpuMs(pid) - (before[index] ?? 0));
   return [
-    figure('idle peer: CPU', (quantile(ticks, 0.5) / ticksPerSecond / seconds) * 100, '% of a core', 0.3),
+    figure('idle peer: CPU', quantile(cpuMs, 0.5) / seconds / 10, '% of a core', 0.2),
     figure('idle peer: memory', quantile(pids.map(residentMb), 0.5), 'MB', 90),
   ];
 }
@@ -38,22 +37,11 @@ export async function screenIdle(seconds: number): Promise<readonly Figure[]> {
   const [, pid = ''] = /^ *(\d+) \S*node .* status$/m.exec(shown) ?? [];
   // The program is not idle right after its start.
   await delay(3_000);
-  const [before, bytes] = [ticksOf(pid), run.output.length];
+  const [before, bytes] = [ownCpuMs(pid), run.output.length];
   await delay(seconds * 1_000);
-  const cpu = ((ticksOf(pid) - before) / ticksPerSecond / seconds) * 100;
+  const cpu = (ownCpuMs(pid) - before) / seconds / 10;
   return [
     figure('idle live screen: CPU', cpu, '% of a core', 1),
     figure('idle live screen: output', (run.output.length - bytes) / seconds, 'bytes/s'),
   ];
-}
-
-/**
- * CPU time in user mode and in the kernel, in clock ticks: fields 14 and 15 of proc_pid_stat(5). Counts them after the
- * program's name, which may contain spaces.
- */
-function ticksOf(pid: string): number {
-  const fields = readFileSync(`/proc/${pid}/stat`, 'utf8')
-    .replace(/^.*\) /s, '')
-    .split(' ');
-  return Number(fields[11]) + Number(fields[12]);
 }
