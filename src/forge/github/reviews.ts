@@ -1,13 +1,12 @@
 import { z } from 'zod';
-import { nullIfInaccessible, nullIfNotFound, nullIfRefused, nullOn } from '../errors.ts';
-import type { PullFingerprint, Reviews, ThreadStatus } from '../reviews.ts';
-import { quotasOf } from './api/quota.ts';
+import { nullIfInaccessible, nullIfNotFound } from '../errors.ts';
+import type { Reviews, ThreadStatus } from '../reviews.ts';
 import { Checks } from './checks.ts';
 import { pageSize, type RepositoryClient } from './client.ts';
+import { Fingerprints } from './fingerprints.ts';
 import { createMergeQueue, fetchRuleState, merge, rethrowWorkflowRefusal } from './merging.ts';
 import {
   disableAutoMergeMutation,
-  fingerprintsQuery,
   type GraphqlQuery,
   markDraftMutation,
   markReadyMutation,
@@ -25,15 +24,11 @@ import {
   reviewSchema,
 } from './schemas.ts';
 
-/** So few pull requests need no fingerprints: a query counts against the rate limit, a conditional request does not. */
-const maxPullsWithoutFingerprints = 3;
-/** GitHub aborts a query after 10 seconds. */
-const pullsPerQuery = 50;
-
 const messageSchema = z.object({ commit: z.object({ message: z.string() }) }).transform(({ commit }) => commit.message);
 
 export function createReviews(client: RepositoryClient): Reviews {
   const checks = new Checks(client);
+  const fingerprints = new Fingerprints(client);
   const mutate = async (pull: number, mutation: GraphqlQuery<unknown>): Promise<void> => {
     await client.query(mutation, { id: (await client.get(pullNodeSchema, `/pulls/${pull}`)).node_id });
   };
@@ -70,7 +65,8 @@ export function createReviews(client: RepositoryClient): Reviews {
     fetchFailureDetails: (check) => checks.fetchFailureDetails(check),
     rerunChecks: (failedChecks) => checks.rerun(failedChecks),
     fetchMergeRules: (base) => fetchMergeRules(client, base),
-    fetchFingerprints: (pulls, isMerging) => fetchFingerprints(client, pulls, isMerging),
+    fetchFingerprints: (pulls, isMerging) => fingerprints.fetch(pulls, isMerging),
+    invalidateChecks: () => fingerprints.invalidate(),
     createPull: ({ branch: head, isDraft: draft, ...pull }) =>
       client.post(pullSchema, '/pulls', { ...pull, head, draft }),
     markDraft: (pull) => mutate(pull, markDraftMutation),
@@ -118,21 +114,6 @@ async function fetchThreadStatus(client: RepositoryClient, number: number): Prom
     openCount: threads.length - resolved.length,
     isResolutionRequired: page.baseRef?.refUpdateRule?.requiresConversationResolution === true,
   };
-}
-
-async function fetchFingerprints(client: RepositoryClient, numbers: readonly number[], isMerging: boolean) {
-  const fingerprints = new Map<number, PullFingerprint>();
-  const now = client.now();
-  if (numbers.length <= maxPullsWithoutFingerprints || quotasOf(client.settings.login).graphql.nextPollAt(now) > now)
-    return fingerprints;
-  for (let offset = 0; offset < numbers.length; offset += pullsPerQuery) {
-    const request = client.query(fingerprintsQuery(numbers.slice(offset, offset + pullsPerQuery)), { isMerging });
-    const response = await nullOn(['rate-limited', 'malformed'], nullIfRefused(request));
-    if (response === null) break;
-    for (const [alias, fingerprint] of Object.entries(response.repository))
-      if (fingerprint) fingerprints.set(Number(alias.slice(1)), fingerprint);
-  }
-  return fingerprints;
 }
 
 async function listMissingCodeOwners(client: RepositoryClient, number: number): Promise<readonly string[]> {

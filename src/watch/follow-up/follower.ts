@@ -154,7 +154,7 @@ export class Follower {
     return {
       ownState: ({ head, baseTip }) => [
         tasks.map(({ key, hasEnded, commit }) => `${key} ${hasEnded} ${commit}`).sort(),
-        [isStopped(issue), lastResumedAt(issue.number), this.#deps.lastAskedAt?.(issue.number)],
+        [isStopped(issue), lastResumedAt(issue.number), this.#deps.lastAskedAt?.(issue.number) ?? tracked.askedAt],
         [tracked.number, issue.number].map((number) => this.#deps.lastHeardAt?.(number)),
         this.#autoMergeOf(tracked, repository),
         recheckStateOf(mesh.findWork(repository, tracked.number, head), baseTip),

@@ -9,11 +9,11 @@ import type { ForgeRepository } from '../../forge/server.ts';
 import { eventMarkerPrefix, silenceMarkerPrefix } from '../../forge/text/marker.ts';
 import type { Comment } from '../../forge/tracker.ts';
 import type { CommitId, WallMs } from '../../protocol/values/ids.ts';
-import { isRecheck } from '../../protocol/values/task-key.ts';
-import { hasRunChecks, type Work } from '../../view/work.ts';
+import { isRecheck, parsePullKey } from '../../protocol/values/task-key.ts';
+import type { Work } from '../../view/work.ts';
 import { type OpenPull, readChecks, readOpenPull } from './open-pull.ts';
 import { listAnswers } from './plan/posts.ts';
-import { endOf } from './plan/recheck.ts';
+import { endOf, isVerdictCurrent } from './plan/recheck.ts';
 import type { PullQuery, PullQueryResults, PullSnapshot } from './plan/state.ts';
 import { type FollowUpMesh, type FollowUpTask, stopResumeIssueOf, type TrackedPull } from './pull-mesh.ts';
 
@@ -92,7 +92,8 @@ export class PullReader {
       editedAt,
       isComment: true as const,
     }));
-    const mayBeResolved = read.isMergeable === false && now() - ownPushTimeOf(work, read.head) < conflictLagMs;
+    const baseTip = await this.#tipOf(read.base);
+    const mayBeResolved = read.isMergeable === false && now() - resolutionTimeOf(work, baseTip) < conflictLagMs;
     const pull = { ...said, reviews: [...said.reviews, ...answers], ...(mayBeResolved && { isMergeable: null }) };
     const logins = [...pull.posts, ...pull.comments, ...pull.reviews, ...pull.decisions].map(({ by }) => by);
     const writers = new Set<string>();
@@ -103,7 +104,7 @@ export class PullReader {
       work,
       writers,
       queueState: (await forge.reviews.mergeQueue?.fetchState(pull.number)) ?? { type: 'none' },
-      baseTip: await this.#tipOf(pull.base),
+      baseTip,
       holds: await findHolds(this.#comments, pull.conversation),
       silenceNotices: await this.#comments.filter(pull.conversation, silenceMarkerPrefix),
       lastReply: (await this.#comments.filter(pull.conversation, eventMarkerPrefix)).at(-1)?.body,
@@ -193,10 +194,9 @@ export class PullReader {
   }
 }
 
-/** Returns when a follow-up has pushed this commit, or 0. */
-const ownPushTimeOf = (work: Work | null, commit: CommitId): number =>
-  endOf(
-    work?.steps.find(
-      (step) => step.continues && !isRecheck(step) && hasRunChecks(step) && step.result?.commit === commit,
-    ),
-  );
+/** Returns when a follow-up has pushed the head, if it was to resolve a conflict or has merged with `baseTip`. Else 0. */
+function resolutionTimeOf(work: Work | null, baseTip: CommitId | null): number {
+  const step = work?.head?.checkedBy;
+  if (!step?.continues || isRecheck(step)) return 0;
+  return parsePullKey(step.key)?.event.kind === 'conflict' || isVerdictCurrent(work, baseTip) ? endOf(step) : 0;
+}

@@ -77,8 +77,9 @@ describe('the poller', () => {
 
     const before = github.requests.length;
     await mesh.start('beta')();
-    // The one query asks whether the rules of main are met.
+    // The queries ask for an overview, and whether the rules of main are met.
     expect(github.requests.slice(before).filter(({ method }) => method !== 'GET')).toMatchObject([
+      { operation: 'graphql' },
       { operation: 'graphql' },
     ]);
   });

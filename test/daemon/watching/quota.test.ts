@@ -45,6 +45,34 @@ test('an idle hour with ten pull requests costs three requests for each poll', a
   expect(await mesh.requestsOf(pollAnHour)).toBeLessThanOrEqual(3 * 120);
 });
 
+test('an idle repository needs one more request a poll for any number of pull requests, and no quota for it', async () => {
+  const idleHour = async (count: number) => {
+    await using mesh = await withPulls(count);
+    const poll = mesh.start('alpha');
+    const pollAnHour = async (): Promise<void> => {
+      for (let polls = 0; polls < 120; polls += 1) await poll();
+    };
+    for (let polls = 0; polls < 40; polls += 1) await poll();
+    const before = mesh.github.requests.length;
+    await pollAnHour();
+    const requests = mesh.github.requests.slice(before);
+    return [requests.length, requests.filter(({ operation }) => operation === 'graphql').length];
+  };
+  expect([await idleHour(0), await idleHour(3)]).toEqual([
+    [240, 0],
+    [360, 12],
+  ]);
+});
+
+test('a review of an idle pull request is found at the next poll', async () => {
+  await using mesh = await withPulls(1);
+  const poll = mesh.start('alpha');
+  for (let polls = 0; polls < 23; polls += 1) await poll();
+  mesh.github.discussion().review({ pull: mesh.pulls[0] ?? 0, author: 'anna', state: 'COMMENTED', body: 'Rename it.' });
+  await poll();
+  expect(mesh.submitted()).toHaveLength(1);
+});
+
 test('a pull request that rests is read again when its checks fail, or when it is merged', async () => {
   await using mesh = await withPulls(4);
   const poll = mesh.start('alpha');

@@ -38,6 +38,7 @@ export async function answerGraphql(
       if (repository === undefined || pull === undefined) throw new Error('Could not resolve to a node');
       if ((input.expectedHeadOid ?? pull.commit) !== pull.commit) throw new Refusal('Head branch was modified.');
       change(repository, pull, input);
+      pull.editedAt = repository.time();
       return { pullRequest: { isDraft: pull.draft } };
     };
   const rootValue = {
@@ -102,6 +103,8 @@ const templatesIn = (repository: RepositoryState) =>
     }));
 
 function pullIn(repository: RepositoryState, number: number, token: FakeToken): unknown {
+  if (!repository.pulls.some((one) => one.number === number))
+    throw new Refusal(`Could not resolve to a PullRequest with the number of ${number}.`);
   const pull = repository.pull(number);
   const owners = repository.askedOwners(pull);
   const removal = repository.issueEvents.findLast((event) => event.issue === number && event.removal)?.removal;
@@ -144,20 +147,17 @@ function protectionOf(repository: RepositoryState, token: FakeToken) {
 function overviewOf(repository: RepositoryState, pull: PullState) {
   const { discussion, issueEvents } = repository;
   const { number, commit } = pull;
-  const said = [
-    ...[...discussion.comments, ...discussion.reviews].filter((one) => one.pull === number),
-    ...(repository.conversationOf(number)?.comments ?? []),
-  ];
   const events = issueEvents.filter(({ issue }) => issue === number);
-  const results = (discussion.checks.get(commit) ?? []).map(({ conclusion }) => conclusion);
+  const statuses = new Map(discussion.statuses.get(commit)?.map(({ context, state }) => [context, state]));
+  const results = [
+    ...(discussion.checks.get(commit) ?? []).map(({ conclusion }) => conclusion),
+    ...[...statuses.values()].map((state) => (state === 'pending' ? null : state)),
+  ];
   const state = results.includes('failure') ? 'FAILURE' : results.includes(null) ? 'PENDING' : 'SUCCESS';
   return {
     state: pull.state.toUpperCase(),
-    updatedAt: [pull, ...said, ...events]
-      .map(({ at }) => at)
-      .sort()
-      .at(-1),
-    totalCommentsCount: said.length,
+    updatedAt: repository.updateTimeOf(pull),
+    totalCommentsCount: repository.postsOn(number).length,
     headRefOid: (pull.lagging ?? pull).commit,
     mergeable: () => (isMergeable(repository, pull) ? 'MERGEABLE' : 'CONFLICTING'),
     mergeStateStatus: () => repository.mergeStateOf(pull),

@@ -54,6 +54,8 @@ export interface PullState {
   baseCommit: string;
   state: 'open' | 'closed' | 'merged';
   mergedAt?: string;
+  /** When its title, its description or its state as a draft last changed. */
+  editedAt?: string;
   /** Oldest first. */
   readonly pushes: { readonly commit: string; readonly at: string }[];
   /** What the API shows until GitHub has processed the later pushes. */
@@ -365,6 +367,19 @@ export class RepositoryState {
     const pull = this.pulls.find((one) => one.number === number);
     if (pull === undefined) throw new Error(`${this.slug} has no pull request ${number}`);
     return pull;
+  }
+
+  postsOn(number: number): readonly { readonly at: string }[] {
+    const { comments, reviews } = this.discussion;
+    const onLines = [...comments, ...reviews].filter(({ pull }) => pull === number);
+    return [...onLines, ...(this.conversationOf(number)?.comments ?? [])];
+  }
+
+  /** The edit of a comment does not count. */
+  updateTimeOf(pull: PullState): string {
+    const events = this.issueEvents.filter(({ issue }) => issue === pull.number);
+    const times = [...pull.pushes, ...this.postsOn(pull.number), ...events].map(({ at }) => at);
+    return [...times, pull.editedAt ?? pull.at].sort().at(-1) ?? pull.at;
   }
 
   /** Whether the rules for merging are met. */

@@ -106,6 +106,7 @@ export const operations: Readonly<Record<string, Operation>> = {
     const pull = call.repository.pull(Number(call.params.pull_number));
     if (call.body.title !== undefined) pull.title = String(call.body.title);
     if (call.body.body !== undefined) pull.body = String(call.body.body);
+    pull.editedAt = call.repository.time();
     return getPull(call);
   },
   'pulls/update-branch': ({ repository, params }) => {
@@ -283,6 +284,7 @@ function listPulls(call: RepositoryCall): Answer {
     .filter(({ head }) => branch === undefined || (head === branch && sameName(owner, repository.owner)))
     .filter(({ base }) => query.base === undefined || base === query.base)
     .sort((a, b) => (query.direction === 'asc' ? a.number - b.number : b.number - a.number));
+  if (query.sort === 'updated') pulls.sort((a, b) => repository.updateTimeOf(b).localeCompare(repository.updateTimeOf(a)));
   return page(call, pulls, (pull) => shapes.pull(repository, pull, 'simple'));
 }
 

@@ -155,6 +155,7 @@ export class Shapes {
       number: pull.number,
       title: pull.title,
       created_at: pull.at,
+      updated_at: repository.updateTimeOf(pull),
       body: pull.body,
       draft: pull.draft,
       labels: pull.labels.map((name) => ({ ...this.label(name), description: '' })),

@@ -209,7 +209,8 @@ describe('a conversation that is not resolved', () => {
     ask(followed);
     for (const _ of ['first', 'second', 'third']) await followed.look(minute);
     expect(followed.told).not.toHaveProperty('waitsFor');
-    expect(followed.github.requests.filter(({ path }) => path.includes('graphql'))).toHaveLength(1);
+    // The others are the overviews.
+    expect(followed.github.requests.filter(({ path }) => path.includes('graphql'))).toHaveLength(1 + 3);
   });
 });
 

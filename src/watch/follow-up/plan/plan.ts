@@ -14,7 +14,7 @@ import {
 } from '../pull-to-task.ts';
 import { planAfterQueueRemoval, triageFailedChecks } from './checks.ts';
 import { buildFollowUpContext, findWaitingRequest, isHeadTrusted, withoutHandledComments } from './context.ts';
-import { decideMerge, isInLine, type MergeDecision } from './merge.ts';
+import { decideMerge, isInLine, type MergeDecision, yesOf } from './merge.ts';
 import {
   countBlockingThreads,
   findMergeBlockers,
@@ -217,6 +217,8 @@ function canStepChangeUndetected(input: PlanInput, { type, consent, checkWait }:
     // No fingerprint is sure to show that a request was deleted.
     input.tasks.some(({ hasEnded }) => !hasEnded) ||
     type === 'forge' ||
+    // A fingerprint shows only the worst result of all checks, and none of those on the base branch.
+    (checkWait?.type === 'red' && yesOf(consent)?.type !== 'opening') ||
     (checkWait?.type === 'silent' ? !checkWait.isNamed : checkWait?.type === 'running') ||
     ((consent?.type === 'given' || input.autoMerge !== 'off') &&
       (type === 'rules' || type === 'refused' || (type === 'ci' && isHeadNew(input))))
