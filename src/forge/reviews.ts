@@ -89,6 +89,12 @@ export interface PullCheck {
   readonly heardAt?: WallMs;
 }
 
+/** Gitea names a job after its event too, which on the base branch is another one: `CI / test (push)`. */
+export function isSameCheck(a: PullCheck, b: PullCheck): boolean {
+  const [first, second] = [a, b].map(({ name }) => name.replace(/ \((?:push|pull_request)\)$/, ''));
+  return first === second;
+}
+
 export interface FailureDetails {
   /** The name of the step that failed. */
   readonly step: string | null;

@@ -184,8 +184,8 @@ const knownSourceSchema = z.discriminatedUnion('type', [
      */
     fork: forkSchema.optional(),
     /**
-     * The original request: the title and text of the task that opened the pull request. Absent if the mesh did not
-     * open the pull request, or if an older peer submitted the follow-up.
+     * What came before: the task that opened the pull request, people's answers to it, and the agent's last reply. Only
+     * an agent without its conversation gets this. Absent if there is none, or if an older peer submitted the follow-up.
      */
     origin: utf8StringSchema(Limits.originalTaskText).optional(),
   }),

@@ -27,7 +27,7 @@ export class Scene implements AsyncDisposable {
 
   /**
    * `agent` is what works on the issues: a command, which is to change a file, or other flags of `peer start`. `now` is
-   * GitHub's clock, and `tokens` are for peers that a test adds later.
+   * GitHub's clock, and `tokens` are for peers that a test adds later, or give a PC another login.
    */
   static async start(
     starts: readonly PeerStart[],
@@ -50,7 +50,7 @@ export class Scene implements AsyncDisposable {
       repositories: [
         { id, owner: 'acme', name: 'widgets', gitDir: bare, issues, people: { 'mesh-bot': 'write' }, ...repository },
       ],
-      tokens: [...starts.map(({ name }) => tokenOf(name)), ...tokens],
+      tokens: [...tokens, ...starts.map(({ name }) => tokenOf(name))],
       ...(now !== undefined && { now }),
     });
     const scene = new Scene(mesh, github, bare);

@@ -48,14 +48,14 @@ const formatChanges = (files: readonly string[]): string =>
 /** For more work on a published branch. `changedFiles` have changed there since the session ended. */
 export function buildFollowUpPrompts(task: Task, context: PromptContext, changedFiles: readonly string[]): Resumption {
   const { source } = task.body;
-  const intro = `There is more to do on your published work. ${newRulesText} ${formatChanges(changedFiles)}`;
+  const intro = `There is more to do on your published work. The folder and the rules below are new, and your other rules still hold. ${formatChanges(changedFiles)}`;
   const [known, news] =
     source.type === 'pull'
       ? [formatOrigin(source, task.id), formatPullRequest(task.body, source, task.id)]
       : [formatRequest(task), ''];
   return {
-    prompt: joinSections(formatTitle(task), known),
-    followUp: joinSections(intro, formatRules(task, context), news, formatAnswers(task)),
+    prompt: joinSections(formatTitle(task), formatRules(task, context, 'standing'), known),
+    followUp: joinSections(intro, formatRules(task, context, 'changing'), news, formatAnswers(task)),
   };
 }
 
@@ -129,7 +129,7 @@ function formatRequest({ id, body }: Task): string {
     case 'issue':
       return formatIssue(body, source, id);
     case 'pull':
-      return joinSections(formatPullRequest(body, source, id), formatOrigin(source, id));
+      return joinSections(formatOrigin(source, id), formatPullRequest(body, source, id));
   }
 }
 
@@ -164,19 +164,36 @@ function formatPullRequest({ prompt }: Task['body'], { number, url, why }: PullS
   return [
     `## The pull request (#${number}, ${url})`,
     `Its branch is checked out, with all work so far. ${followUpInstructions[why]}`,
-    wrapUntrusted(why === 'reviews' ? 'It says what they want.' : 'It describes what is wrong.', prompt, taskId),
+    // No stranger has a word in the prompt for a conflict.
+    why === 'conflict'
+      ? prompt
+      : wrapUntrusted(why === 'reviews' ? 'It says what they want.' : 'It describes what is wrong.', prompt, taskId),
   ].join('\n');
 }
 
 const formatOrigin = ({ origin }: PullSource, taskId: string): string =>
   origin === undefined
     ? ''
-    : `## What the pull request is for\n${wrapUntrusted('It is the first request.', origin, taskId)}`;
+    : `## What came before\n${wrapUntrusted('It is the history of the pull request.', origin, taskId)}`;
 
-/** Returns the truncated text of the task that opened a pull request, as context for its follow-ups. */
-export function formatOriginalTask({ source, title, prompt }: Draft): string {
-  const text = `${source.type === 'issue' ? `Issue #${source.number}` : 'The first task'}: ${title}\n\n${prompt}`;
-  return truncateUtf8(text, Limits.originalTaskText);
+/** Returns the task that opened a pull request and what was said since, as context for its follow-ups. */
+export function formatOriginalTask({ source, title, prompt, answers = [] }: Draft, lastMessage?: string): string {
+  const request = `${source.type === 'issue' ? `Issue #${source.number}` : 'The first task'}: ${title}\n\n${prompt}`;
+  // A plan has been carried out.
+  const exchanges = answers
+    .filter(({ plan }) => plan === undefined)
+    .map(({ question, answer }) =>
+      question ? `You asked: ${question}\nThe answer was: ${answer}` : `People added: ${answer}`,
+    );
+  const room = Limits.originalTaskText;
+  const since = truncateUtf8(
+    [...exchanges, lastMessage ?? []]
+      .flat()
+      .map((text) => `\n\n${text}`)
+      .join(''),
+    (3 * room) / 4,
+  );
+  return truncateUtf8(request, room - Buffer.byteLength(since)) + since;
 }
 
 /**

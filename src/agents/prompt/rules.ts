@@ -34,12 +34,18 @@ export interface PromptContext {
   readonly hints: readonly string[];
 }
 
-/** Those that do not apply are false or null. */
-type Rules = readonly (string | false | null)[];
+/** Those that do not apply are false or null. A `standing` one holds in every attempt, so a conversation has it already. */
+type Rules = readonly (string | { readonly standing: string } | false | null)[];
 
-export function formatRules(task: Task, context: PromptContext): string {
-  const section = (heading: string, rules: Rules): string =>
-    [`## ${heading}`, ...rules.flatMap((rule) => (rule ? `- ${rule.trimEnd()}` : []))].join('\n');
+export function formatRules(task: Task, context: PromptContext, only?: 'standing' | 'changing'): string {
+  const section = (heading: string, rules: Rules): string => {
+    const texts = rules.flatMap((rule) => {
+      if (!rule) return [];
+      const [kind, text] = typeof rule === 'string' ? ['changing', rule] : ['standing', rule.standing];
+      return (only ?? kind) === kind ? `- ${text.trimEnd()}` : [];
+    });
+    return [`## ${heading}`, ...texts].join('\n');
+  };
   const rest = isPlanning(task.body)
     ? [section('Your words', [answerRule, context.mayHaveParts && partsRule])]
     : [section('Your work', workRules(task, context)), section('Your words', wordRules(task, context))];
@@ -62,14 +68,17 @@ const placeRules = ({ body }: Task, { isConfined, hints }: PromptContext): Rules
   isConfined
     ? 'A sandbox blocks most hosts other than package registries, so expect `git fetch` and `gh` to fail. The branches are already here, as `origin/*`.'
     : "This is a person's own PC, without a sandbox: leave their files alone, and remove the containers that you start.",
-  'Your programs end with your turn. One that ends with `Killed` needed too much memory.',
+  { standing: 'Your programs end with your turn. One that ends with `Killed` needed too much memory.' },
   ...hints,
 ];
 
 const workRules = ({ body }: Task, { checkCommands, merge, mayHaveParts }: PromptContext): Rules => [
   merge && formatMerge(merge),
   formatRole(body),
-  'Do what the task asks for, in the conventions of the code that is there. Add or change tests where the repository has tests.',
+  {
+    standing:
+      'Do what the task asks for, in the conventions of the code that is there. Add or change tests where the repository has tests.',
+  },
   mayHaveParts && proposalRule,
   checkCommands.length === 1 &&
     `This command must pass when you are done: \`${checkCommands[0]}\`. It runs again on your commit.`,
@@ -81,9 +90,11 @@ const workRules = ({ body }: Task, { checkCommands, merge, mayHaveParts }: Promp
   existingBranchOf(body) === null
     ? 'Commit your work, new files included, with a message in the style of the earlier ones. To correct it later, amend your own commit.'
     : 'The commits that are here are published: do not amend or rebase them. Add a commit, new files included, whose message says what it changes.',
-  'Do not push: your work is published for you.',
-  !body.allowWorkflows &&
-    'Change CI workflows (`.github/workflows` and the like) only where the task asks for it. The reviewer gets those changes as a patch, and the checks run without them.',
+  { standing: 'Do not push: your work is published for you.' },
+  !body.allowWorkflows && {
+    standing:
+      'Change CI workflows (`.github/workflows` and the like) only where the task asks for it. The reviewer gets those changes as a patch, and the checks run without them.',
+  },
 ];
 
 function formatMerge({ branch, commit, conflicts, newCommits }: PendingMerge): string {
@@ -109,11 +120,15 @@ const wordRules = ({ body }: Task, { outputDir, textDuty, screenshotCommand }: P
   screenshotCommand !== null &&
     textDuty.type !== 'leave' &&
     `If you change how a page looks, show it before and after the whole change: start its server, take screenshots, and look at them. That file and your replies can show them, up to ${maxPictures}, as \`![After](after.png)\`. Adapt the size, name and address in: \`${screenshotCommand} http://localhost:3000/\``,
-  `Your last message is for the person who asked, in Markdown, with at most ${Limits.plan} characters. After a change, a few sentences are enough.`,
-  answerRule,
+  {
+    standing: `Your last message is for the person who asked, in Markdown, with at most ${Limits.plan} characters. After a change, a few sentences are enough.`,
+  },
+  { standing: answerRule },
   scheduledRunOf(body) !== null &&
     'This task runs on a schedule. If there is nothing to do this time, change nothing and say so.',
-  `Where something is open, choose the simplest sensible reading and say so. Only if you cannot go on without a person, explain why, and end your last message with a line that starts with \`${questionPrefix}\`.`,
+  {
+    standing: `Where something is open, choose the simplest sensible reading and say so. Only if you cannot go on without a person, explain why, and end your last message with a line that starts with \`${questionPrefix}\`.`,
+  },
 ];
 
 function formatTextDuty(duty: TextDuty, file: string): string {

@@ -31,7 +31,7 @@ import {
 } from '../../protocol/values/ids.ts';
 import { Limits } from '../../protocol/values/limits.ts';
 import { addUsd, remainingUsd } from '../../protocol/values/money.ts';
-import { commentKey, parseCommentKey } from '../../protocol/values/notes.ts';
+import { commentKey, type Note, parseCommentKey } from '../../protocol/values/notes.ts';
 import {
   extractPullKeyPrefix,
   isRecheck,
@@ -42,7 +42,14 @@ import {
 import { type PullRequestStatus, watchKeyOf } from '../../protocol/watch.ts';
 import { pullTrackingMs } from '../../view/groups.ts';
 import { piecesOfWork, type Work, workWithStep } from '../../view/work.ts';
-import type { FollowedRepository, FollowUpDraft, FollowUpTask, TrackedPull } from '../../watch/follow-up/pull-mesh.ts';
+import type {
+  ExpiredPull,
+  FollowedRepository,
+  FollowUpDraft,
+  FollowUpTask,
+  TrackedPull,
+} from '../../watch/follow-up/pull-mesh.ts';
+import { readAnswer } from '../../watch/intake/later-words.ts';
 import type { SubmitOutcome, WatchedRepository, WatcherMesh } from '../../watch/intake/mesh.ts';
 import { parseMessage, toNoteText } from '../../watch/intake/peer-command.ts';
 import { fetchIssue } from '../../watch/intake/read-issue.ts';
@@ -124,9 +131,16 @@ export class WatchedIssues implements WatcherMesh {
           endedAt: endedAt && wallMs(Math.max(requestedAt, endedAt)),
           pull: pull?.number ?? null,
           hasAsked: hasAskedQuestion,
+          ...(endedAt === null && { startedAt: taskView?.state.attempts.at(-1)?.startedAt }),
           ...(readUntil !== undefined && { readUntil, answers: texts }),
           ...(hadNothingToDo && { hadNothingToDo }),
-          ...(taskView?.state.notes && { notedCommentIds: noteCommentIds(taskView.state) }),
+          ...(taskView?.state.notes && {
+            notedCommentIds: noteCommentIds(taskView.state),
+            notes: commentNotesOf(taskView.state),
+          }),
+          ...(!isRetry &&
+            trigger.comment !== undefined && { request: { comment: trigger.comment, readAt: createdAt } }),
+          ...(hasAskedQuestion && trigger && { askedLogin: trigger.by }),
           ...(taskView !== null && isAboutPlan(taskView) && { isPlanning: true }),
           ...(taskView?.pull?.state === 'merged' &&
             !isPartial && { merged: mergeTarget, mergedAt: taskView.pull.endedAt }),
@@ -224,9 +238,14 @@ export class WatchedIssues implements WatcherMesh {
     const messages = [...(event.earlierTexts ?? []), event.text].map(parseMessage);
     const approve = isAboutPlan(latest) && messages.some(({ approves }) => approves);
     const inParts = approve && makesParts(latest.task.body, findPlan(latest), this.watches());
-    const answer = messages.flatMap(({ text }) => text || []).join('\n\n');
+    const commands = messages.flatMap(({ text }) => text || []).join('\n\n');
+    if (commands === '' && !approve) return null;
+    const forge = openForge(this.#requestOrigin.env).repository(repository);
+    const round = this.rounds(issueKey(repository, event.issue)).at(-1);
+    const whole = round === undefined ? commands : await readAnswer(forge, event, round);
+    const answer = whole.length > Limits.answer && approve ? commands : whole;
     // A new round reads the whole issue, with comments of any length.
-    if ((answer === '' && !approve) || answer.length > Limits.answer) return null;
+    if (answer.length > Limits.answer) return null;
     const reply = await this.#service.sendCommand({
       type: 'retry',
       task: latest.task.id,
@@ -285,21 +304,33 @@ export class WatchedIssues implements WatcherMesh {
     }
   }
 
+  async withdrawTask(key: TaskKey): Promise<void> {
+    for (const { task, endedAt } of this.rounds(key))
+      if (endedAt === null)
+        await this.#service.sendCommand({ type: 'cancel', task, reason: 'its request was deleted' });
+  }
+
+  async tellAgent(key: TaskKey, note: Note): Promise<void> {
+    for (const { task, state } of this.#tasksWithPrefix(key)) {
+      const isNew = task.body.key === key && !isTerminal(state) && !state.notes?.some((one) => one.key === note.key);
+      // Requests must still find room.
+      if (isNew && (state.notes?.length ?? 0) < Limits.notes - 2)
+        await this.#service.sendCommand({ type: 'note', task: task.id, note });
+    }
+  }
+
   listMeshPulls(repository: RepositoryName): readonly TrackedPull[] {
-    const key = watchKeyOf(repository);
     const pulls = new Map<number, TrackedPull>();
-    for (const { task, state, pull } of this.#lookup().tasks()) {
+    for (const { number, expiredAt, task, state, pull } of this.#listOpeningTasks(repository)) {
+      if (Date.now() > expiredAt) continue;
       const { body } = task;
-      if (state.phase.name !== 'done' || body.repository.type !== 'github' || existingBranchOf(body) !== null) continue;
-      const { pullRequest } = state.phase.result;
-      if (pullRequest === null || watchKeyOf(body.repository) !== key || hasPullTrackingExpired(state)) continue;
       const round = this.rounds(body.key).find((candidate) => candidate.task === task.id);
       const issue =
         body.source.type === 'issue' && round !== undefined
           ? { number: body.source.number, askedAt: round.requestedAt }
           : null;
-      pulls.set(pullRequest.number, {
-        number: pullRequest.number,
+      pulls.set(number, {
+        number,
         task: task.id,
         issue,
         acknowledgedCommentIds: noteCommentIds(state),
@@ -310,13 +341,33 @@ export class WatchedIssues implements WatcherMesh {
     return [...pulls.values()];
   }
 
+  listExpiredPulls(repository: RepositoryName): readonly ExpiredPull[] {
+    const all = this.#listOpeningTasks(repository);
+    const followed = new Set(all.flatMap(({ number, expiredAt }) => (Date.now() > expiredAt ? [] : number)));
+    return all.filter(({ number, pull }) => !followed.has(number) && (pull?.state ?? 'open') === 'open');
+  }
+
+  /** Lists the tasks that have opened a pull request, each with the time until which the mesh follows it. */
+  #listOpeningTasks(repository: RepositoryName): readonly (TaskView & ExpiredPull)[] {
+    const key = watchKeyOf(repository);
+    return this.#lookup()
+      .tasks()
+      .flatMap((view) => {
+        const [{ body }, { phase, attempts }] = [view.task, view.state];
+        if (phase.name !== 'done' || body.repository.type !== 'github' || existingBranchOf(body) !== null) return [];
+        const { pullRequest } = phase.result;
+        if (pullRequest === null || watchKeyOf(body.repository) !== key) return [];
+        return { ...view, number: pullRequest.number, expiredAt: (attempts.at(-1)?.endedAt ?? 0) + pullTrackingMs };
+      });
+  }
+
   listFollowUps(prefix: string): readonly FollowUpTask[] {
     return this.#agentTasksOnPull(prefix).map(({ task: { body }, state }) => ({
       key: body.key,
       hasEnded: isTerminal(state),
       isDone: state.phase.name === 'done',
       createdAt: body.createdAt,
-      hasStarted: state.attemptsStarted > 0,
+      startedAt: state.attempts.at(-1)?.startedAt,
       hasAsked: state.phase.name === 'failed' && state.phase.question !== undefined,
       endedAt: endTimeOf(body, state),
       ...(body.source.type === 'pull' && {
@@ -324,10 +375,7 @@ export class WatchedIssues implements WatcherMesh {
         commentIds: body.source.comments ?? [],
         readUntil: body.source.readUntil ?? body.createdAt,
       }),
-      notes: notesWithText(state).flatMap(({ key, text }) => {
-        const id = parseCommentKey(key);
-        return id === null ? [] : { id, text };
-      }),
+      notes: commentNotesOf(state),
       messages: [
         ...(body.source.type === 'pull' ? [] : (body.answers ?? []).map(({ answer }) => answer)),
         ...notesWithText(state).flatMap(({ by, text }) => (by === null ? text : [])),
@@ -406,10 +454,10 @@ export class WatchedIssues implements WatcherMesh {
     const spentUsd = tasks.reduce((sum, { state }) => addUsd(sum, state.spentUsd), 0);
     const unspentUsd = budgetUsd === null ? null : remainingUsd(budgetUsd, spentUsd);
     const limits = { ...baseDraft.limits, budgetUsd: unspentUsd };
-    const source = originalTask === null ? draft.source : { ...draft.source, origin: formatOriginalTask(baseDraft) };
-    // The plan is carried out.
-    const answers = baseDraft.answers?.filter(({ plan }) => plan === undefined);
-    return { ...baseDraft, ...draft, source, limits, answers };
+    if (originalTask === null) return { ...baseDraft, ...draft, limits };
+    // The earlier answers are history now, which an agent with its conversation does not need again.
+    const origin = formatOriginalTask(baseDraft, draft.source.origin);
+    return { ...baseDraft, ...draft, source: { ...draft.source, origin }, limits, answers: undefined };
   }
 
   /** Returns the drafts of the unfinished tasks on a pull request. Submitting one again returns its task. */
@@ -487,5 +535,8 @@ const commentIdsToAnswer = ({
 const noteCommentIds = ({ notes = [] }: TaskState): readonly number[] =>
   notes.flatMap(({ key }) => parseCommentKey(key) ?? []);
 
-const hasPullTrackingExpired = ({ attempts }: TaskState): boolean =>
-  Date.now() - (attempts.at(-1)?.endedAt ?? 0) > pullTrackingMs;
+const commentNotesOf = (state: TaskState): readonly { readonly id: number; readonly text: string }[] =>
+  notesWithText(state).flatMap(({ key, text }) => {
+    const id = parseCommentKey(key);
+    return id === null ? [] : { id, text };
+  });

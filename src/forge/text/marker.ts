@@ -22,6 +22,9 @@ export const holdMarkerPrefix = `${markerPrefix} hold `;
 /** Begins the last line of the comment that names the checks which have been silent for long. */
 export const silenceMarkerPrefix = `${markerPrefix} silence `;
 
+/** Begins the last line of the comment that says that the mesh no longer follows a pull request. */
+export const unfollowedMarkerPrefix = `${markerPrefix} unfollowed `;
+
 /** Begins the comment with the last message of an agent that has changed nothing. */
 export const findingsMarkerPrefix = `${markerPrefix} findings `;
 

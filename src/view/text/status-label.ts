@@ -1,9 +1,9 @@
 import { formatElapsed, formatLocalTime } from '../../base/console-text.ts';
 import { followUpGoalOf } from '../follow-ups.ts';
-import type { GroupName, WorkRow } from '../groups.ts';
+import { type GroupName, pullTrackingMs, type WorkRow } from '../groups.ts';
 import { isInParts } from '../parts.ts';
 import type { TaskJson } from '../task-json.ts';
-import { type Head, isBad, removesTests, type Work } from '../work.ts';
+import { type Head, isBad, lastChangeTimeOf, removesTests, type Work } from '../work.ts';
 import { parentTexts, partText } from './parts-text.ts';
 import { nextRoundText, type PeerNameLookup, pullStateOrUnknownText, splitQuestion, statusWord } from './task-text.ts';
 import { formatWaitReason } from './wait-reason.ts';
@@ -67,10 +67,14 @@ export function stateTexts(work: Work, nameOf: PeerNameLookup, nowMs: number): r
   return [
     pull === null && `branch ${published?.result?.branch}`,
     ...verdictTexts,
-    pull && pullStateOrUnknownText(pull),
+    pull && (isUnfollowed(work, nowMs) ? 'no longer followed after two weeks' : pullStateOrUnknownText(pull)),
     agentReview && (agentReview.remarks === null ? 'not reviewed' : `reviewed by ${agentReview.by}`),
   ].flatMap((text) => text || []);
 }
+
+/** The pull request says how to resume. */
+const isUnfollowed = ({ pull, origin }: Work, nowMs: number): boolean =>
+  pull?.unknownSince !== undefined && nowMs - Date.parse(lastChangeTimeOf(origin)) > pullTrackingMs;
 
 export const verdictText = (head: Head): string =>
   head.isOld && !isBad(head) ? 'checked with an older base' : findingText(head);

@@ -47,7 +47,7 @@ export interface FollowerDeps extends ReaderDeps {
   readonly lastResumedAt: (issue: number) => WallMs | null;
   /** Returns when a user last asked for work on the issue. That does not change its pull request's fingerprint. */
   readonly lastAskedAt?: (issue: number) => WallMs | null;
-  /** Returns when somebody last wrote or edited a comment. Nor need that change a fingerprint. */
+  /** Returns when somebody last changed a comment or a label. Nor need that change a fingerprint. */
   readonly lastHeardAt?: (issue: number) => WallMs | null;
   /** Whether this PC may still merge, and has handled all that people have said on these issues and pull requests. */
   readonly mayStillMerge?: (numbers: readonly number[], repository: FollowedRepository) => Promise<boolean>;
@@ -292,6 +292,9 @@ export class Follower {
           await mesh.cancelFollowUps(action.key ?? pullKeyPrefix(repository, number), action.reason);
           // Retry at the next poll: a task that is being published cannot be cancelled.
           return 'later';
+        case 'tell':
+          await mesh.tellAgent(action.key, action.note);
+          return 'done';
         case 'warn':
           mesh.warnFollowUpProblem(repository, number, action.problem);
           return 'done';

@@ -9,7 +9,7 @@ import {
   type Reviews,
 } from '../../forge/reviews.ts';
 import type { ForgeRepository } from '../../forge/server.ts';
-import { isByMesh, parseAnsweredThread } from '../../forge/text/replies.ts';
+import { isByMesh, isMeshPullComment, parseAnsweredThread } from '../../forge/text/replies.ts';
 import { type Comment, loginOf } from '../../forge/tracker.ts';
 import type { Fork } from '../../protocol/record.ts';
 import type { CommitId, WallMs } from '../../protocol/values/ids.ts';
@@ -31,6 +31,8 @@ export interface Post extends Pick<LineComment, 'id' | 'by' | 'body' | 'at' | 'e
   /** Set for a line comment. */
   readonly thread?: number;
 }
+
+export const isComment = ({ place }: Post): boolean => place === 'conversation' || place === 'issue';
 
 export type FailedCheck = PullCheck & FailureDetails;
 
@@ -112,7 +114,9 @@ export async function readOpenPull(
     pushObstacle: findPushObstacle(pull),
     comments: conversation.reduce(insertThreadReply, lineComments),
     conversation,
-    posts: posts.filter(({ body }) => !isByMesh(body)).sort((a, b) => a.at - b.at || a.id - b.id),
+    posts: posts
+      .filter((post) => !(isComment(post) ? isByMesh : isMeshPullComment)(post.body))
+      .sort((a, b) => a.at - b.at || a.id - b.id),
     reviews: [...allReviews.filter(requestsWork), ...requests],
     reviewedAt: allReviews.findLast(({ verdict, body }) => verdict !== 'commented' || body !== '')?.at,
     decisions: latestDecisions(allReviews),

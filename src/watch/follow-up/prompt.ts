@@ -10,24 +10,23 @@ const maxHunkLines = 12;
 /** Remarks must leave room for the requests. */
 const maxRemarks = 10;
 const maxRemarkLength = 2_000;
+const maxLastMessageBytes = 16 * 1024;
 
 export function buildFollowUpPrompt(
   pull: OpenPull,
   need: FollowUpNeed,
   failedChecks: readonly FailedCheck[],
-  lastMessage: string | null = null,
+  question: string | null = null,
   remarks: readonly Post[] = [],
 ): string {
-  // A comment such as "take the second one" refers to it. It comes last, so that a cut spares the requests.
-  const earlier =
-    need.kind === 'reviews' && lastMessage
-      ? [`Your last message, before these comments:\n${visibleText(lastMessage)}`]
-      : [];
-  return truncateUtf8(
-    [...promptSections(pull, need, failedChecks, remarks.slice(-maxRemarks)), ...earlier].join('\n\n'),
-    Limits.prompt,
-  );
+  const earlier = need.kind === 'reviews' && question ? [formatLastMessage(question)] : [];
+  const sections = [...earlier, ...promptSections(pull, need, failedChecks, remarks.slice(-maxRemarks))];
+  return truncateUtf8(sections.join('\n\n'), Limits.prompt);
 }
+
+/** A comment such as "take the second one" refers to it. */
+export const formatLastMessage = (message: string): string =>
+  truncateUtf8(`Your last message, before the new comments:\n${visibleText(message)}`, maxLastMessageBytes);
 
 const formatRemark = ({ by, body }: Post): string =>
   `A remark, which is not a request by itself:\n${by}: ${clip(visibleText(body).trim(), maxRemarkLength)}`;

@@ -3,13 +3,14 @@ import type { ForgeRepository } from '../../forge/server.ts';
 import { type WallMs, wallMs } from '../../protocol/values/ids.ts';
 import type { EventContext } from '../intake/handle-events.ts';
 import type { TriggerHistory } from '../intake/history.ts';
+import type { WatcherMesh } from '../intake/mesh.ts';
 import { maxEventAgeMs } from '../intake/triggers.ts';
 import { findPushObstacle } from './open-pull.ts';
-import type { FollowUpMesh, TrackedPull } from './pull-mesh.ts';
+import type { ExpiredPull, TrackedPull } from './pull-mesh.ts';
 
 interface PullCommandsDeps {
   readonly forge: ForgeRepository;
-  readonly mesh: Pick<FollowUpMesh, 'listMeshPulls'>;
+  readonly mesh: Pick<WatcherMesh, 'listMeshPulls' | 'listExpiredPulls'>;
   readonly history: TriggerHistory;
   readonly now: () => WallMs;
 }
@@ -73,5 +74,16 @@ export class PullCommands {
       if (meshPullNumbers.has(number) || askedAt === null || askedAt < now() - maxEventAgeMs) return [];
       return { number, task: null, issue: null, askedAt };
     });
+  }
+
+  /** Returns the mesh's own and the adopted pull requests whose time is over, unless a user has asked again. */
+  listExpiredPulls(): readonly ExpiredPull[] {
+    const { forge, mesh, history, now } = this.#deps;
+    const adopted = [...this.#adoptedPullNumbers].map((number) => ({
+      number,
+      expiredAt: (history.startedAt(number) ?? now()) + maxEventAgeMs,
+    }));
+    const isFollowed = (pull: number) => adopted.some(({ number, expiredAt }) => number === pull && expiredAt >= now());
+    return [...mesh.listExpiredPulls(forge.name), ...adopted].filter(({ number }) => !isFollowed(number));
   }
 }

@@ -1,6 +1,7 @@
 import type { RepositoryName } from '../../forge/names.ts';
 import type { TaskSource } from '../../protocol/record.ts';
 import { type CommitId, type TaskId, type TaskKey, type WallMs, wallMs } from '../../protocol/values/ids.ts';
+import type { Note } from '../../protocol/values/notes.ts';
 import type { PullRequestStatus, Watch } from '../../protocol/watch.ts';
 import type { Work } from '../../view/work.ts';
 
@@ -21,6 +22,12 @@ export interface TrackedPull {
   /** Set if only a person may merge it. */
   readonly needsPerson?: boolean;
   readonly lastStatus?: PullRequestStatus | null;
+}
+
+/** A pull request that the mesh no longer follows, and that may still be open. */
+export interface ExpiredPull {
+  readonly number: number;
+  readonly expiredAt: number;
 }
 
 export interface FollowUpTask {
@@ -44,7 +51,8 @@ export interface FollowUpTask {
   /** Its prompt has no edit of a comment after this time. */
   readonly readUntil?: WallMs;
   readonly createdAt?: WallMs;
-  readonly hasStarted?: boolean;
+  /** When its last attempt began. Absent before the first. */
+  readonly startedAt?: WallMs | undefined;
   readonly endedAt?: WallMs | null;
   /** Whether its agent has ended with a question. */
   readonly hasAsked?: boolean;
@@ -81,6 +89,8 @@ export interface FollowUpMesh {
     draft: FollowUpDraft,
     repository: FollowedRepository,
   ): Promise<'done' | 'later' | 'budget-spent'>;
+  /** Sends a note to the agent of the open task with this key. Repeating it changes nothing. */
+  tellAgent(key: TaskKey, note: Note): Promise<void>;
   /** Cancels the open tasks whose key starts with the prefix. */
   cancelFollowUps(prefix: string, reason: string): Promise<void>;
   warnFollowUpProblem(repository: RepositoryName, number: number, problem: string): void;

@@ -18,6 +18,7 @@ import {
   markIfForgotten,
   relevantSince,
   type TriggerEvent,
+  toAnswer,
   toTrigger,
   wasMissed,
 } from './triggers.ts';
@@ -80,8 +81,14 @@ export async function handleEvents(events: readonly IssueEvent[], context: Event
     trigger.isForgotten ? null : formatUnactionableReply(trigger, context.listRounds(trigger.issue), context.now());
   const needsAction = (trigger: TriggerEvent): boolean =>
     isUnhandled(trigger, context.listRounds(trigger.issue)) || replyFor(trigger) !== null;
-  const triggers = events
-    .flatMap((event) => toTrigger(event, watch, context.isSpecialty) ?? [])
+  const commands = events.flatMap((event) => toTrigger(event, watch, context.isSpecialty) ?? []);
+  const answers = events.flatMap((event) =>
+    event.type === 'comment' && event.at >= watch.since
+      ? (toAnswer(event, context.listRounds(event.issue), commands) ?? [])
+      : [],
+  );
+  // Of two triggers in the same second, the later one wins: a comment may come with the closing of its issue.
+  const triggers = [...answers, ...commands]
     .map((trigger) => clarify(trigger, context.listRounds(trigger.issue)))
     .map((trigger) => markIfForgotten(trigger, context.forgottenUntil()));
   const recipientsOf = context.followUps ?? context.listRounds;

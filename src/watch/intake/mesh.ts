@@ -1,7 +1,7 @@
 import type { RepositoryName } from '../../forge/names.ts';
 import type { TaskId, TaskKey } from '../../protocol/values/ids.ts';
 import type { Watch, WatchKey } from '../../protocol/watch.ts';
-import type { FollowUpMesh } from '../follow-up/pull-mesh.ts';
+import type { ExpiredPull, FollowUpMesh } from '../follow-up/pull-mesh.ts';
 import type { PartsMesh, PreparedTask } from '../parts/mesh.ts';
 import type { IssueRound, TriggerEvent } from './triggers.ts';
 
@@ -39,4 +39,7 @@ export interface WatcherMesh extends FollowUpMesh {
   sendNote(keyPrefix: string, trigger: TriggerEvent): Promise<void>;
   /** Cancels the open tasks with this key. */
   cancelTasks(key: TaskKey, trigger: TriggerEvent): Promise<void>;
+  /** Cancels the open task with this key, because the comment that asked for it is gone. */
+  withdrawTask(key: TaskKey): Promise<void>;
+  listExpiredPulls(repository: RepositoryName): readonly ExpiredPull[];
 }

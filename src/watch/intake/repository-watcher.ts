@@ -11,6 +11,7 @@ import { setBounded } from '../../protocol/values/set-bounded.ts';
 import { issueKey, pullKeyPrefix } from '../../protocol/values/task-key.ts';
 import { hasLabel, serverHashOf, type Watch, watchKeyOf } from '../../protocol/watch.ts';
 import { BlockedIssues, isMeshPullFor } from '../blocked/blocked-issues.ts';
+import { ExpiredPulls } from '../follow-up/expired-pulls.ts';
 import { Follower } from '../follow-up/follower.ts';
 import { PullCommands } from '../follow-up/pull-commands.ts';
 import type { FollowedRepository } from '../follow-up/pull-mesh.ts';
@@ -20,6 +21,7 @@ import { requireWriteAccess, Writers } from '../writers.ts';
 import { Feed } from './feed.ts';
 import { type EventContext, handleEvents } from './handle-events.ts';
 import { TriggerHistory } from './history.ts';
+import { followRequests } from './later-words.ts';
 import { answerMergeCommands } from './merge-command.ts';
 import type { WatcherMesh } from './mesh.ts';
 import { findLabelling, relevantSince, type TriggerEvent, toTrigger } from './triggers.ts';
@@ -51,6 +53,7 @@ export class RepositoryWatcher {
   readonly #history = new TriggerHistory();
   readonly #blockedIssues: BlockedIssues;
   readonly #pullCommands: PullCommands;
+  readonly #expiredPulls: ExpiredPulls;
   readonly #families: Families;
   #rejectedTriggers: readonly RejectedTrigger[] = [];
   /** Events of issues whose work was postponed because too many tasks are open. The next poll retries these events. */
@@ -62,7 +65,7 @@ export class RepositoryWatcher {
   readonly #commentFeed: Feed<Comment>;
   #listsVersion: string | undefined;
   #commentedAt = 0;
-  /** When somebody last wrote or edited a comment, by issue. */
+  /** When somebody last wrote or edited a comment, or changed a label, by issue. */
   readonly #heardAt = new Map<number, WallMs>();
   watch: Watch;
   lastPollAt: WallMs | null = null;
@@ -91,6 +94,7 @@ export class RepositoryWatcher {
       isStopped: ({ number, askedAt }) => (this.#history.stoppedSince(number) ?? 0) > askedAt,
     });
     this.#pullCommands = new PullCommands({ forge, mesh, history: this.#history, now });
+    this.#expiredPulls = new ExpiredPulls(forge);
     this.#blockedIssues = new BlockedIssues(forge, mesh, now);
     const isTrusted = trustOf(forge, this.#writers, () => this.watch);
     this.#families = new Families({ forge, mesh, now, isTrusted, watch: () => this.watch }, this.#history);
@@ -173,8 +177,9 @@ export class RepositoryWatcher {
     const comments = await this.#commentFeed.read(since);
     for (const { issue, body, editedAt } of comments.items) {
       if (isMeshComment(body) && !isBlockedComment(body)) this.#commentedAt = Math.max(this.#commentedAt, editedAt);
-      if (!isByMesh(body)) setBounded(this.#heardAt, issue, editedAt, maxHeardIssues);
+      if (!isByMesh(body)) this.#hear(issue, editedAt);
     }
+    for (const { issue, at } of issueEvents.items) this.#hear(issue, at);
     // Before anything is done, verify that no other repository has taken over the name.
     const version = this.#forge.tracker.listsVersion?.();
     const hasNews = issueEvents.items.length + comments.items.length > 0 || version !== this.#listsVersion;
@@ -202,13 +207,23 @@ export class RepositoryWatcher {
     comments.commit();
     this.#listsVersion = version;
     if (!(await this.#stopWorkOnRemovedIssues())) return this.checkAccess();
+    for (const issue of issuesAtWork)
+      await followRequests(this.#forge, this.#mesh, this.#writers, issue, {
+        now: this.#now(),
+        heardAt: this.#heardAt.get(issue) ?? 0,
+      });
     await this.#families.takeOrders();
     // Poll the pull requests first, because a merge may unblock an issue or a part.
     await this.#pullRequestFollower.poll(this.watch);
+    await this.#expiredPulls.report(this.#pullCommands.listExpiredPulls());
     await this.#families.reconcile();
     const unblockedIssues = this.#mesh.isFull() ? [] : await this.#blockedIssues.recheckAll();
     for (const issue of unblockedIssues) await this.#startUnblocked(issue);
     return currentWatch;
+  }
+
+  #hear(issue: number, at: WallMs): void {
+    setBounded(this.#heardAt, issue, wallMs(Math.max(at, this.#heardAt.get(issue) ?? 0)), maxHeardIssues);
   }
 
   /** A poll may take a while. A stop may have come since it began, or another PC may poll by now. */

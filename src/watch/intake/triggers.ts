@@ -1,10 +1,9 @@
-import { isMeshComment } from '../../forge/text/marker.ts';
-import { isMeshPullComment } from '../../forge/text/replies.ts';
+import { isByMesh } from '../../forge/text/replies.ts';
 import type { Account, IssueEvent } from '../../forge/tracker.ts';
 import type { Trigger } from '../../protocol/record.ts';
 import { type WallMs, wallMs } from '../../protocol/values/ids.ts';
 import { hasLabel, hasPlanLabel, planLabelOf, type Watch } from '../../protocol/watch.ts';
-import { type PeerCommand, parseMessage, parsePeerCommand } from './peer-command.ts';
+import { isMergeCommand, type PeerCommand, parseMessage, parsePeerCommand } from './peer-command.ts';
 
 /** A request to start or stop work on an issue. Its author's permission has not been checked yet. */
 export interface TriggerEvent extends PeerCommand {
@@ -62,7 +61,7 @@ export function toTrigger(
     return { ...bareTrigger, type, event: 'label', ...(isPlanLabel && { isPlanLabel }) };
   }
   // The mesh's own comments may quote a `/peer` line.
-  if (isMeshComment(event.body) || isMeshPullComment(event.body)) return null;
+  if (isByMesh(event.body)) return null;
   const command = parsePeerCommand(event.body, isSpecialty);
   const previousCommand = event.previousBody === null ? null : parsePeerCommand(event.previousBody, isSpecialty);
   if (command === null || (previousCommand?.type === command.type && previousCommand.isVague === command.isVague))
@@ -76,6 +75,27 @@ export const toTriggerRecord = ({ by, at, comment }: TriggerEvent): Trigger => (
   at,
   ...(comment !== null && { comment }),
 });
+
+/**
+ * Returns a trigger if the event is a plain comment by the person whom an agent has asked. A plan needs a command, and
+ * so does a question that one of the `commands` has called off.
+ */
+export function toAnswer(
+  event: IssueEvent,
+  rounds: readonly IssueRound[],
+  commands: readonly TriggerEvent[],
+): TriggerEvent | null {
+  if (event.type !== 'comment' || isByMesh(event.body) || isMergeCommand(event.body)) return null;
+  const { issue, by, at, comment, body: text } = event;
+  const round = rounds.find(({ needsPerson, askedLogin, isPlanning }) => needsPerson && askedLogin && !isPlanning);
+  if (round === undefined || !hasEndedBefore(at, round) || by?.login !== round.askedLogin || by?.isBot) return null;
+  const isOverridden = (other: TriggerEvent): boolean =>
+    other.comment === comment ||
+    (other.issue === issue && other.type === 'stop' && hasEndedBefore(other.at, round) && other.at <= at);
+  if (commands.some(isOverridden) || parseMessage(text).text === '') return null;
+  const command = { type: 'start', isBareCommand: false, isVague: false, specialties: [] } as const;
+  return { ...command, event: 'comment', issue, by, at, comment, text };
+}
 
 /** Finds the last event of an issue, however old, that put on one of the watch's labels which is still there. */
 export function findLabelling(events: readonly IssueEvent[], { label }: Watch): IssueEvent | undefined {
@@ -94,6 +114,14 @@ export interface IssueRound {
   readonly answers?: readonly string[];
   /** The comments that were sent to its agent. */
   readonly notedCommentIds?: readonly number[];
+  /** The same, with the texts that they had then. */
+  readonly notes?: readonly { readonly id: number; readonly text: string }[];
+  /** The comment that started it, and when the mesh read that. */
+  readonly request?: { readonly comment: number; readonly readAt: WallMs };
+  /** When the last attempt of an open task began. */
+  readonly startedAt?: WallMs | undefined;
+  /** The person whom its question mentions. */
+  readonly askedLogin?: string;
   /** Null while the task is open. */
   readonly endedAt: WallMs | null;
   /** Number of the pull request that the task opened, or adds to. */

@@ -139,12 +139,13 @@ function formatProblem({ key, plan, question, summary, reason }: TaskJson): stri
 
 const restartHint = 'To try again, put the label on again or comment `/peer`.';
 
-function formatHint({ id, key, plan, question, keptWork, continues }: TaskJson): string {
+function formatHint({ id, key, plan, question, keptWork, continues, trigger }: TaskJson): string {
   const shortId = id.slice(0, 8);
   const kind = parsePullKey(key)?.event.kind;
   if (plan !== undefined)
     return 'To approve it, comment `/peer approve`. Any other comment that starts with `/peer` corrects it.';
-  if (question !== null) return 'To answer, write a comment that starts with `/peer`.';
+  if (question !== null)
+    return `To answer, write a comment that starts with \`/peer\`.${trigger ? ' If you started this work, your next comment counts without it.' : ''}`;
   if (keptWork?.finished)
     return `The work is finished and saved. Once the cause is removed, \`peer retry ${shortId}\` publishes it.`;
   if (continues === undefined && kind === undefined) return restartHint;

@@ -195,7 +195,7 @@ test('a follow-up knows the issue of its pull request, as data', () => {
     origin,
   } as const;
   expect(plainPromptOf(taskFor('/r', { source, prompt: 'Rename it.' }))).toMatch(
-    /Rename it\..*<issue-text-\w+>\nIssue #7: Greet\n\nSay hello\.\n<\/issue-text/s,
+    /<issue-text-\w+>\nIssue #7: Greet\n\nSay hello\.\n<\/issue-text.*Rename it\./s,
   );
 });
 

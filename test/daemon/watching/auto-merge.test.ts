@@ -1,59 +1,9 @@
 import { describe, expect, test, vi } from 'vitest';
 import { PullRequestForge } from '../../../src/forge/pull-request-forge.ts';
-import { formatSection } from '../../../src/forge/text/description.ts';
 import { OldTestResults } from '../../../src/protocol/checks.ts';
-import { splitPlan } from '../../../src/protocol/plan.ts';
-import { assign, endAttempt, initialState, isTerminal, type TaskResult } from '../../../src/protocol/state.ts';
-import type { CommitId } from '../../../src/protocol/values/ids.ts';
-import { alpha } from '../../peer/control/fake-service.ts';
-import type { FakeRepository } from '../../support/fake-github/given.ts';
-import { git } from '../../support/git/repository.ts';
-import { watchedMesh } from './polling-pc.ts';
+import { branch, startWithPull as start } from './open-pull.ts';
 
-const branch = 'peer/issue-7';
 const redBase = { verified: false, testProblem: { code: 'fails-on-base', subject: 'npm test' } };
-
-/** Issue 7 has a verified pull request. `main` requires the check `test`, but the mesh's token may bypass all rules. */
-async function start(rules: Partial<FakeRepository> = {}, autoMerge = true) {
-  const mesh = await watchedMesh([{ number: 7, title: 'Fix it' }], undefined, autoMerge, {
-    requiredChecks: ['test'],
-    mayBypass: true,
-    ...rules,
-  });
-  const { github, bare, service, clock } = mesh;
-  const number = mesh.publish(7, formatSection({ commit: mesh.commit, verdict: 'passed', text: 'Verified.' }), true);
-  const poll = mesh.start('alpha');
-  await clock.pass(1_000);
-  const head = () => git(bare, 'rev-parse', branch) as CommitId;
-  const openTask = () => service.tasks().find(({ state }) => !isTerminal(state));
-  const pull = () => github.pulls()[0] ?? expect.unreachable();
-  return {
-    ...mesh,
-    number,
-    head,
-    pull,
-    openStep: () => openTask()?.task.body,
-    said: () => github.comments(number).map(({ body }) => body),
-    push: (to: string) =>
-      git(bare, 'update-ref', `refs/heads/${to}`, git(bare, 'commit-tree', 'main^{tree}', '-p', to, '-m', 'more')),
-    passCi: () => github.discussion().check(head(), [{ name: 'test', step: 'Run', log: '', conclusion: 'success' }]),
-    approve: (author = 'anna', commit = head()) =>
-      github.discussion().review({ pull: number, author, state: 'APPROVED', body: '', commit }),
-    /** Polls, and returns what the merge waits for. */
-    async settle() {
-      for (const _ of ['act', 'see']) await poll();
-      return pull().state === 'merged' ? 'merged' : service.tasks()[0]?.pull?.merge;
-    },
-    /** Ends the open task. By default, it has checked the head with the tip of main. */
-    endStep(findings: Partial<TaskResult> = {}, summary = '') {
-      const pullRequest = { number, url: 'u', state: 'open' } as const;
-      const result = { branch, commit: head(), pullRequest, verified: true, base: mesh.tip(), ...findings };
-      const state = endAttempt(assign(initialState, alpha, clock.now()), { type: 'done', result }, clock.now());
-      const story = splitPlan(summary, { at: clock.now(), by: alpha, attempt: 1 });
-      service.change({ ...(openTask() ?? expect.unreachable()), state, story });
-    },
-  };
-}
 
 describe('the merge', () => {
   test('waits for every rule, although the token may bypass them, and uses an allowed method', async () => {

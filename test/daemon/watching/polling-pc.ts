@@ -4,7 +4,7 @@ import { WatchedIssues } from '../../../src/daemon/watching/watched-issues.ts';
 import { openForge } from '../../../src/forge/open.ts';
 import type { Command, Reply } from '../../../src/peer/core/step/io.ts';
 import { baseDigits } from '../../../src/protocol/checks.ts';
-import { assign, endAttempt, initialState } from '../../../src/protocol/state.ts';
+import { assign, cancel, endAttempt, initialState } from '../../../src/protocol/state.ts';
 import { type CommitId, wallMs } from '../../../src/protocol/values/ids.ts';
 import { issueKey } from '../../../src/protocol/values/task-key.ts';
 import { type Watch, watchKeyOf } from '../../../src/protocol/watch.ts';
@@ -22,7 +22,8 @@ import { VirtualClock } from '../../watch/intake/virtual-clock.ts';
 export async function watchedMesh(
   issues: readonly FakeIssue[],
   base?: string,
-  autoMerge = false,
+  /** `true` is as an older version has set it. */
+  autoMerge: boolean | 'any-branch' = false,
   rules: Partial<FakeRepository> = {},
 ) {
   const world = new World();
@@ -38,7 +39,8 @@ export async function watchedMesh(
     since: clock.now(),
     bots: [],
     budgetUsd: null,
-    autoMerge,
+    autoMerge: autoMerge !== false,
+    ...(autoMerge === 'any-branch' && { anyBranch: true }),
     ...(base && { base }),
   };
   if (base !== undefined) git(setup.bare, 'branch', base, 'main');
@@ -52,6 +54,11 @@ export async function watchedMesh(
       service.views.set(view.task.id, view);
       return { type: 'submitted', task: view.task.id };
     }
+    const view = 'task' in command && typeof command.task === 'string' ? service.views.get(command.task) : undefined;
+    if (view && command.type === 'cancel')
+      service.change({ ...view, state: cancel(view.state, command.reason, null, clock.now()) });
+    if (view && command.type === 'note')
+      service.change({ ...view, state: { ...view.state, notes: [...(view.state.notes ?? []), command.note] } });
     for (const pull of command.type === 'pulls' ? command.pulls : []) {
       for (const [id, view] of service.views) {
         const { phase } = view.state;

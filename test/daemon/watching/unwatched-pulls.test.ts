@@ -61,7 +61,7 @@ test('this PC tells what became of its own pull requests', async () => {
 });
 
 test.each([
-  ['asks twice for a repository that is gone, however many pull requests it had', null, 2],
+  ['asks three times for a repository that is gone, however many pull requests it had', null, 3],
   ['leaves a watched repository to the PC that polls it', { name: 'widgets' }, 0],
   [
     'leaves a repository that was renamed to those who watch it under its new name',

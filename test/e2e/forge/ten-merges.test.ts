@@ -14,15 +14,16 @@ const files = { 'ports/0': '0\n', 'test.sh': '! sort ports/* | uniq -d | sed "s/
 const agent = `prompt=$(cat); set -- $(echo "$prompt" | grep -o 'Service [0-9]* port [0-9]*' | head -n 1)
 case "$prompt" in *'claimed twice'*) echo "10$2" ;; *) echo "$4" ;; esac > "ports/$2"`;
 
-describe.skipIf(lacksGitea)(onGitea('ten pull requests that are approved at once'), () => {
+describe.skipIf(lacksGitea)(onGitea('ten pull requests that get a yes at once'), () => {
   const gitea = useGitea();
 
   it.each([
-    ['may be behind', false],
-    ['must be up to date', true],
-  ])('are all merged and keep main green, where a branch %s', async (_, isStrict) => {
+    ['may be behind', { required_approvals: 1 }],
+    ['must be up to date', { required_approvals: 1, block_on_outdated_branch: true }],
+    ['has no rules, and one account does everything', null],
+  ])('are all merged and keep main green, where a branch %s', async (_, rule) => {
     const repository = await GiteaRepository.create(gitea, files);
-    await repository.protect('main', { required_approvals: 1, block_on_outdated_branch: isStrict });
+    if (rule !== null) await repository.protect('main', rule);
     const args = ['--executor', 'command', '--command', agent];
     // Ann owns the repository.
     await using mesh = await Mesh.start(
@@ -45,16 +46,19 @@ describe.skipIf(lacksGitea)(onGitea('ten pull requests that are approved at once
 
     const issues: number[] = [];
     for (const [index, port] of ports.entries())
-      issues.push(await repository.openIssue(`Service ${index + 1} port ${port}`));
+      issues.push(await repository.openIssue(`Service ${index + 1} port ${port}`, '', gitea.ann));
     await Promise.all(
       issues.map((issue) => living().json(['submit', `${repository.slug}#${issue}`, '--verify', 'sh test.sh'])),
     );
     await until('all are verified', async () => (await tasks()).every(({ result }) => result?.verified));
-    await living().json(['watch', '--repo', repository.url, '--auto-merge']);
-    await until('all wait for an approval', async () =>
-      (await tasks()).every(({ result }) => result?.pullRequest?.merge === 'review'),
+    await living().json(['watch', '--repo', repository.url, ...(rule ? ['--auto-merge'] : [])]);
+    await until('all wait for a yes', async () =>
+      (await tasks()).every(({ result }) => result?.pullRequest?.merge === (rule ? 'review' : 'person')),
     );
-    for (const { number } of await repository.pulls()) await repository.review(number, { event: 'APPROVED' });
+    for (const { number } of await repository.pulls())
+      await (rule
+        ? repository.review(number, { event: 'APPROVED' })
+        : repository.comment(number, '/peer merge', gitea.ann));
     for (let count = 1; count <= ports.length; count += 1) {
       await until(`merge ${count}`, async () => (await countMerged()) >= count);
       if (count === 4) await mesh.peer((await living().status()).watches[0]?.poller?.name ?? '').end('SIGKILL');

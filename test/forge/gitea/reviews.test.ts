@@ -1,5 +1,8 @@
 import { describe, expect, test, vi } from 'vitest';
+import { messageOf } from '../../../src/base/exit.ts';
+import { PullRequestForge } from '../../../src/forge/pull-request-forge.ts';
 import type { CommitId } from '../../../src/protocol/values/ids.ts';
+import { git } from '../../support/git/repository.ts';
 import { GiteaRepository, workflow } from '../../support/gitea/repository.ts';
 import { lacksGitea, onGitea, useGitea } from '../../support/gitea/server.ts';
 import { waitFor } from '../../support/wait.ts';
@@ -175,6 +178,60 @@ describe.skipIf(lacksGitea)(onGitea('pull requests on Gitea'), () => {
     await repository.setStatus(head, 'CI / test (pull_request)', 'success');
     expect(await reviews.fetchRuleState(number)).toEqual({ demand: 'review', wait: null });
     expect(await reviews.merge(number, head)).toBe(true);
+  });
+
+  /** `main` has moved, and the repository allows only these ways to merge. */
+  async function startWithStyles(...settings: readonly string[]) {
+    const world = await start();
+    const all = ['merge_commits', 'rebase', 'rebase_explicit', 'squash_merge', 'fast_forward_only_merge'];
+    const allowed = Object.fromEntries(all.map((name) => [`allow_${name}`, settings.includes(name)]));
+    await gitea.ann.send('PATCH', world.repository.path, { has_pull_requests: true, ...allowed });
+    await world.repository.commit('main', 'other.txt', 'other\n');
+    const merge = () =>
+      waitFor('Gitea is ready', async () =>
+        world.reviews.merge(world.number, (await world.reviews.fetchPull(world.number)).head),
+      );
+    return { ...world, merge };
+  }
+
+  test('merges in an allowed style if the default one is switched off', async () => {
+    const { merge, repository } = await startWithStyles('squash_merge');
+    await merge();
+    expect(git(repository.clone(), 'rev-list', '--merges', 'main')).toBe('');
+  });
+
+  test('a fast-forward needs an update first, which is a clean merge and is listed as a push', async () => {
+    const { merge, repository, number, head, reviews, untilMergeable } =
+      await startWithStyles('fast_forward_only_merge');
+    await untilMergeable();
+    expect(await reviews.merge(number, head)).toBe(false);
+    expect(await reviews.fetchPull(number)).toMatchObject({ isBehind: true });
+    await reviews.updateBranch(number, head);
+    const pull = await reviews.fetchPull(number);
+    await waitFor('the push', async () => (await reviews.listPushes(pull))?.at(-1)?.commit === pull.head);
+    const cleanMerges = await new PullRequestForge(clientOf(gitea, repository)).findCleanMerges(pull);
+    expect([...cleanMerges]).toEqual([[pull.head, head]]);
+    await merge();
+  });
+
+  test.each([
+    [['rebase'], 'rebase it yourself'],
+    [['rebase', 'squash_merge'], 'merged'],
+  ])('a resolved conflict cannot be rebased, so with %j the outcome is: %s', async (styles, outcome) => {
+    const { repository, number, reviews, untilMergeable } = await startWithStyles(...styles);
+    await repository.commit('main', 'greeting.txt', 'hola\n');
+    const clone = repository.clone();
+    git(clone, 'checkout', '--quiet', 'topic');
+    git(clone, 'merge', '--quiet', '--strategy-option=ours', 'main');
+    git(clone, 'push', '--quiet');
+    const head = git(clone, 'rev-parse', 'HEAD') as CommitId;
+    const tryMerge = () => reviews.merge(number, head).then((isMerged) => isMerged && 'merged', messageOf);
+    await waitFor(
+      'the push',
+      async () => (await reviews.listPushes({ number, branch: 'topic' }))?.at(-1)?.commit === head,
+    );
+    await untilMergeable();
+    expect(await waitFor('Gitea is ready', tryMerge)).toContain(outcome);
   });
 
   test('a warning has not passed, because Forgejo does not merge on it', async () => {

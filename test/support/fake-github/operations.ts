@@ -284,7 +284,8 @@ function listPulls(call: RepositoryCall): Answer {
     .filter(({ head }) => branch === undefined || (head === branch && sameName(owner, repository.owner)))
     .filter(({ base }) => query.base === undefined || base === query.base)
     .sort((a, b) => (query.direction === 'asc' ? a.number - b.number : b.number - a.number));
-  if (query.sort === 'updated') pulls.sort((a, b) => repository.updateTimeOf(b).localeCompare(repository.updateTimeOf(a)));
+  if (query.sort === 'updated')
+    pulls.sort((a, b) => repository.updateTimeOf(b).localeCompare(repository.updateTimeOf(a)));
   return page(call, pulls, (pull) => shapes.pull(repository, pull, 'simple'));
 }
 

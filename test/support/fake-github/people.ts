@@ -71,13 +71,10 @@ export class People {
     this.#find(slug).pull(number).isEmpty = true;
   }
 
-  /** The API goes on showing the present head and its conflicts, whatever is pushed. Returns a function that ends that. */
-  lagPull(number: number, slug?: string): () => void {
+  /** The API goes on showing the present head and its conflicts, or else `shown`, whatever is pushed. */
+  lagPull(number: number, shown: Partial<PullState['lagging']> = {}, slug?: string): void {
     const pull = this.#find(slug).pull(number);
-    pull.lagging = { commit: pull.commit, isMergeable: isMergeable(this.#find(slug), pull) };
-    return () => {
-      pull.lagging = undefined;
-    };
+    pull.lagging = { commit: pull.commit, isMergeable: isMergeable(this.#find(slug), pull), ...shown };
   }
 
   /** Somebody presses "Update branch". */

@@ -1,11 +1,13 @@
 import { expect, test } from 'vitest';
 import { describeTask } from '../../../src/cli/output/describe-task.ts';
 import { newsOf } from '../../../src/daemon/notify/notice.ts';
+import { MergeWaits } from '../../../src/protocol/merging.ts';
 import { warnAboutRepeating } from '../../../src/view/follow-ups.ts';
 import type { PullJson, TaskJson } from '../../../src/view/task-json.ts';
 import { stateTexts } from '../../../src/view/text/status-label.ts';
+import { pullStateText } from '../../../src/view/text/task-text.ts';
 import { findMergeWait, piecesOfWork } from '../../../src/view/work.ts';
-import { commit, failed, followUp, pushed, step } from '../steps.ts';
+import { at, commit, failed, followUp, pushed, step } from '../steps.ts';
 
 function checked(findings: Partial<NonNullable<TaskJson['result']>>, pull: Partial<PullJson> = {}) {
   const { state, result } = pushed(1, true, pull);
@@ -29,6 +31,33 @@ test.each<[Partial<PullJson>, string, string]>([
   const task = step('Fix it', 1, checked({}, pull));
   expect(headingOf(task)).toBe(heading);
   expect(stateTexts(workOf(task), () => 'pc', 0).join()).toContain(row);
+});
+
+test.each<[Partial<PullJson>, string]>([
+  [
+    { merge: 'expectations', review: 'approved', checks: 'passed' },
+    'waits for you: read its changes to old tests, then merge it or comment `/peer merge`',
+  ],
+  [{ merge: 'person', checks: 'running' }, 'waits for CI: not all checks have finished'],
+  [{ merge: 'ci', checks: 'failed' }, 'waits for you: CI fails, so fix it or run it again'],
+  [{ merge: 'rules', waitsFor: 'a review by @acme/web' }, 'waits for you: it needs a review by @acme/web'],
+  [{ merge: 'step', waitsFor: 'a review by @acme/web' }, 'waits for the mesh: an agent is at work'],
+  [{ review: 'approved', checks: 'passed' }, 'approved, CI passed'],
+])('%o reads: %s', (pull, text) => {
+  expect(pullStateText(pushed(1, true, pull).result.pullRequest)).toBe(text);
+});
+
+test.each(MergeWaits)('the wait %s is one sentence that says who must act', (merge) => {
+  expect(pullStateText(pushed(1, true, { merge }).result.pullRequest)).toMatch(/^waits for (you|CI|the mesh): [^.:]+$/);
+});
+
+test('a pull request that the mesh no longer follows says so', () => {
+  const work = workOf(step('Fix it', 1, checked({}, { unknownSince: at(2) })));
+  const rowAfter = (days: number) => stateTexts(work, () => 'pc', Date.parse(at(2)) + days * 24 * 3_600_000).join();
+  expect([rowAfter(13), rowAfter(15)]).toEqual([
+    expect.stringContaining('not known'),
+    'no longer followed after two weeks',
+  ]);
 });
 
 test('a recheck renews the verdict, and never speaks for the work', () => {

@@ -62,6 +62,7 @@ export class Followed implements AsyncDisposable {
           this.tasks.push({ ...draft, commit: null, hasEnded: false, cancelledAt: null, answeredCommentIds: [] });
           return 'done';
         },
+        tellAgent: async () => {},
         cancelFollowUps: async () => {},
         warnFollowUpProblem: (_, __, problem) => void this.warnings.push(problem),
         warnAutoMergeProblem: (_, problem) => void this.warnings.push(problem),

@@ -63,6 +63,7 @@ beforeEach(async () => {
       tasks.push({ ...draft, commit: null, hasEnded: false, cancelledAt: null, answeredCommentIds: [] });
       return 'done';
     },
+    tellAgent: async () => {},
     cancelFollowUps: async () => {
       tasks = tasks.map((task) => (task.hasEnded ? task : { ...task, hasEnded: true, cancelledAt: now() }));
     },

@@ -81,6 +81,7 @@ function followerOf(tasks: (FollowUpTask & FollowUpDraft)[], askedAt: () => Wall
       findWork: () => null,
       listFollowUps: () => tasks,
       broadcastPulls: async () => {},
+      tellAgent: async () => {},
       cancelFollowUps: async () => {},
       warnFollowUpProblem: () => {},
       warnAutoMergeProblem: () => {},

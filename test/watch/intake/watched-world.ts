@@ -98,6 +98,9 @@ export class WatchedWorld implements AsyncDisposable {
         for (const stored of this.#keysOf(key)) this.end(stored);
       },
       sendNote: async () => {},
+      tellAgent: async () => {},
+      withdrawTask: async () => {},
+      listExpiredPulls: () => [],
       listMeshPulls: () => [],
       findWork: () => null,
       listFollowUps: () => [],

@@ -1,5 +1,5 @@
 /** Is anything red or running? Every check on the head counts, required or not. */
-import type { PullCheck } from '../../../forge/reviews.ts';
+import { isSameCheck, type PullCheck } from '../../../forge/reviews.ts';
 import { findMergeComment } from './consent.ts';
 import { findHeadAt, listHeads, planPushesQuery } from './heads.ts';
 import { type PlanInput, type PullQuery, queryIfStale } from './state.ts';
@@ -23,7 +23,8 @@ function findRedWait(input: PlanInput): CheckWait | PullQuery | null {
   const red = input.pull.checks.filter(isRed);
   const query = red.length === 0 ? null : queryIfStale(input, 'baseChecks', input.pull.base, 0);
   if (query !== null) return query;
-  const onBase = ({ name }: PullCheck) => input.cache.queryResults.baseChecks?.value.filter((one) => one.name === name);
+  const onBase = (check: PullCheck) =>
+    input.cache.queryResults.baseChecks?.value.filter((one) => isSameCheck(one, check));
   const own = red.filter((check) => !onBase(check)?.some(({ state }) => state === check.state));
   if (own.length === 0) return null;
   return { type: own.every((check) => onBase(check)?.some(({ state }) => state === 'running')) ? 'running' : 'red' };

@@ -1,4 +1,4 @@
-import type { PullCheck } from '../../../forge/reviews.ts';
+import { isSameCheck, type PullCheck } from '../../../forge/reviews.ts';
 import { toConventionalTitle } from '../../../forge/text/conventional-commits.ts';
 import type { FailedCheck } from '../open-pull.ts';
 import { type ChecksNeed, type FollowUpContext, findMergeChecksNeed } from '../pull-to-task.ts';
@@ -37,9 +37,9 @@ export function triageFailedChecks(input: PlanInput, need: ChecksNeed): PullStep
   const { pull, cache } = input;
   const baseChecksQuery = queryIfStale(input, 'baseChecks', pull.base, 0);
   if (baseChecksQuery !== null) return baseChecksQuery;
-  const failsOnBase = ({ name }: PullCheck): boolean =>
+  const failsOnBase = (check: PullCheck): boolean =>
     cache.queryResults.baseChecks?.value.some(
-      (baseCheck) => baseCheck.name === name && baseCheck.state === 'failed',
+      (baseCheck) => isSameCheck(baseCheck, check) && baseCheck.state === 'failed',
     ) === true;
   const failedChecks = need.failedChecks.filter((check) => !failsOnBase(check));
   const baseFailureNames = need.failedChecks.filter(failsOnBase).map(({ name }) => name);

@@ -5,11 +5,11 @@ import { isRecheck, parsePullKey } from '../../../protocol/values/task-key.ts';
 import type { TaskJson } from '../../../view/task-json.ts';
 import { hasRunChecks, isRequested } from '../../../view/work.ts';
 import { isMergeCommand } from '../../intake/peer-command.ts';
-import type { Post } from '../open-pull.ts';
+import { isComment, type Post } from '../open-pull.ts';
 import { listExhaustedThreads, listOpenRequests } from '../pull-to-task.ts';
 import { buildFollowUpContext, withoutHandledComments } from './context.ts';
 import { findHeadAt, isPushListLagging, planPushesQuery, traceRepairs } from './heads.ts';
-import { hasReceived, isComment, listWords, wasWithdrawn } from './posts.ts';
+import { hasReceived, listWords, wasWithdrawn } from './posts.ts';
 import { endOf } from './recheck.ts';
 import type { PlanInput, PullQuery } from './state.ts';
 
@@ -72,7 +72,7 @@ function judgeYes(input: PlanInput, yes: Yes): Consent | PullQuery {
   if (yes.type === 'opening') return { type: 'given', yes, repairs: [] };
   const repairs = planPushesQuery(input) ?? traceRepairs(input, yes.commit || findHeadAt(input, yes.at));
   if (repairs !== null) return 'type' in repairs ? repairs : { type: 'given', yes, repairs };
-  const mayStand = (!yes.commit && isPushListLagging(input)) || input.cache.queryResults.cleanMerges?.value === null;
+  const mayStand = isPushListLagging(input) || input.cache.queryResults.cleanMerges?.value === null;
   return mayStand ? { type: 'unknown' } : { type: 'ended', yes, since: `the commit ${input.pull.head.slice(0, 7)}` };
 }
 

@@ -50,6 +50,12 @@ function repairedCommitOf(step: TaskJson): CommitId | null {
   return isRepair && id !== step.result?.commit ? (id as CommitId) : null;
 }
 
+/** A repair builds on whatever was pushed while it waited or ran. Only the forge's list shows that nothing was. */
+function followsDirectly({ cache }: PlanInput, commit: CommitId, previous: CommitId | null): boolean {
+  const commits = cache.queryResults.pushes?.value?.map((push) => push.commit) ?? [];
+  return previous !== null && commits[commits.indexOf(commit) - 1] === previous;
+}
+
 /**
  * Returns the mesh's repairs that lead from `start` to the head. Clean merges of the base may lie between them. Returns
  * null if there is any other commit.
@@ -60,7 +66,9 @@ export function traceRepairs(input: PlanInput, start: string | undefined): reado
   const visited = new Set<CommitId>();
   for (let commit = pull.head; commit !== start; ) {
     visited.add(commit);
-    const repair = work?.steps.find((step) => step.result?.commit === commit && repairedCommitOf(step) !== null);
+    const repair = work?.steps.find(
+      (step) => step.result?.commit === commit && followsDirectly(input, commit, repairedCommitOf(step)),
+    );
     const cleanMerges = cache.queryResults.cleanMerges?.value;
     const query = repair ? null : queryIfStale(input, 'cleanMerges', pull.head, cleanMerges ? Infinity : gitRetryMs);
     if (query !== null) return query;

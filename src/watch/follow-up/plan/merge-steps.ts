@@ -19,6 +19,11 @@ const hiddenWaits: readonly MergeWait[] = ['consent', 'expectations', 'refused',
 /** A follow-up may end these, so they need a person only when none is left to try. */
 const repairableWaits: readonly MergeWait[] = ['ci', 'conflict', 'fix', 'draft'];
 
+const hints: Readonly<Record<string, string>> = {
+  ended: ' To ask for a change instead, begin a comment with `/peer`.',
+  refused: ' Once the cause is gone, the mesh tries again within ten minutes.',
+};
+
 /** Says once for each yes what a person must do. `isAtRest`: the mesh has nothing else to try. */
 export function planWaitComment(input: PlanInput, decision: MergeDecision, isAtRest: boolean): PullAction | null {
   const { type, needs, consent, checkWait } = decision;
@@ -42,8 +47,9 @@ export function planWaitComment(input: PlanInput, decision: MergeDecision, isAtR
   const mayPass =
     type === 'refused' && input.cache.refusal !== undefined && input.cache.refusal.at === input.cache.refusal.since;
   if (actor !== 'you' || !isDue || mayPass) return null;
-  const hint = consent?.type === 'ended' ? ' To ask for a change instead, begin a comment with `/peer`.' : '';
-  const id = `not merged ${yes.id} ${consent?.type === 'ended' ? 'ended' : type}`;
+  const cause = consent?.type === 'ended' ? 'ended' : type;
+  const hint = hints[cause] ?? '';
+  const id = `not merged ${yes.id} ${cause}`;
   return commentOnce(
     input,
     id,

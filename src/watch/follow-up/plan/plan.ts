@@ -1,7 +1,9 @@
 import type { WallMs } from '../../../protocol/values/ids.ts';
 import { parsePullKey } from '../../../protocol/values/task-key.ts';
+import { toRemarkNote } from '../../intake/later-words.ts';
+import { toNoteText } from '../../intake/peer-command.ts';
 import type { FailedCheck } from '../open-pull.ts';
-import { buildFollowUpPrompt, followUpTitle } from '../prompt.ts';
+import { buildFollowUpPrompt, followUpTitle, formatLastMessage } from '../prompt.ts';
 import { stopResumeIssueOf } from '../pull-mesh.ts';
 import {
   type FollowUpContext,
@@ -67,6 +69,7 @@ export function planPullStep(snapshot: PullSnapshot, cache: PullCache, now: Wall
 function planWork(input: PlanInput, decision: MergeDecision): PullStep | null {
   const step =
     planWithdrawal(input) ??
+    planRemarkNote(input) ??
     planBlockerComment(input) ??
     planMerge(input, decision) ??
     planFollowUp(input, buildFollowUpContext(input));
@@ -83,8 +86,25 @@ function planWithdrawal(input: PlanInput): PullAction | null {
   if (task === undefined) return null;
   const change = hasDeletedRequest(task, input.pull)
     ? 'deleted'
-    : !task.hasStarted && hasEditedRequest(task, input) && 'edited';
+    : task.startedAt === undefined && hasEditedRequest(task, input) && 'edited';
   return change ? { type: 'cancel', id: 'cancel', key: task.key, reason: `a request in it was ${change}` } : null;
+}
+
+/** Sends the remarks that were made before an agent started, and that its prompt lacks. */
+function planRemarkNote(input: PlanInput): PullAction | null {
+  const task = input.tasks.find(({ hasEnded }) => !hasEnded);
+  if (task === undefined) return null;
+  const { key, createdAt = 0, startedAt = Number.POSITIVE_INFINITY } = task;
+  // A task from the page or a terminal has none.
+  const isByPoller = parsePullKey(key) !== null && input.tasks.filter((one) => one.key === key).length === 1;
+  for (const { id, by, at, body } of listRemarks(input)) {
+    const note = toRemarkNote(id, by, at, toNoteText(body));
+    const isLeftOut = at <= startedAt && (!isByPoller || at > createdAt) && note.text !== '';
+    const action =
+      isLeftOut && unlessPerformed(input, { type: 'tell', id: `tell ${createdAt} ${note.key}`, key, note });
+    if (action) return action;
+  }
+  return null;
 }
 
 /** A reviewer may not know of the stop. Reopening an issue does not resume its work, for example. */
@@ -168,10 +188,10 @@ function planStepForNeed(input: PlanInput, need: FollowUpNeed): PullStep | null 
   return triageResult?.type === 'fixable' ? planSubmit(input, triageResult.need, triageResult.failures) : triageResult;
 }
 
-/** Returns the agent's open question, or else its last reply in the conversation. */
-function findLastMessage({ work, lastReply }: PlanInput): string | null {
+/** Returns the agent's open question, with all that leads to it. */
+function findQuestion({ work }: PlanInput): string | null {
   const { question, summary } = work?.current ?? {};
-  return question ? (summary ?? question) : (lastReply ?? null);
+  return question ? (summary ?? question) : null;
 }
 
 function planSubmit(input: PlanInput, need: FollowUpNeed, failures: readonly FailedCheck[] = []): PullAction {
@@ -187,11 +207,16 @@ function planSubmit(input: PlanInput, need: FollowUpNeed, failures: readonly Fai
       }
     );
   }
-  const source = { ...toPullSource(pull, need), ...(trackedPull.task === null && { adopted: true as const }) };
+  const question = findQuestion(input);
+  const source = {
+    ...toPullSource(pull, need),
+    ...(trackedPull.task === null && { adopted: true as const }),
+    ...(need.kind === 'reviews' && !question && input.lastReply && { origin: formatLastMessage(input.lastReply) }),
+  };
   const draft = {
     key,
     title: followUpTitle(pull, need),
-    prompt: buildFollowUpPrompt(pull, need, failures, findLastMessage(input), listRemarks(input)),
+    prompt: buildFollowUpPrompt(pull, need, failures, question, listRemarks(input)),
     source,
     base: pull.base,
   };

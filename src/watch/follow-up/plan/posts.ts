@@ -1,11 +1,9 @@
 /** An agent hears what writers have said, as it stands now. These functions compare that with what tasks have got. */
 import { isRecheck, parsePullKey } from '../../../protocol/values/task-key.ts';
 import { hasPeerCommand, isOnlyCommand, toNoteText } from '../../intake/peer-command.ts';
-import type { OpenPull, Post } from '../open-pull.ts';
+import { isComment, type OpenPull, type Post } from '../open-pull.ts';
 import type { FollowUpTask } from '../pull-mesh.ts';
 import type { PullSnapshot } from './state.ts';
-
-export const isComment = ({ place }: Post): boolean => place === 'conversation' || place === 'issue';
 
 /** Lists what people with write access have said, beyond bare commands. */
 export const listWords = ({ pull, writers }: PullSnapshot): readonly Post[] =>
@@ -36,8 +34,8 @@ export function hasOldText(task: FollowUpTask, post: Post): boolean {
   return isInPrompt === true && editedAt > (task.readUntil ?? editedAt);
 }
 
-export const hasEditedRequest = (task: FollowUpTask, snapshot: PullSnapshot): boolean =>
-  listWords(snapshot).some((post) => hasOldText(task, post));
+export const hasEditedRequest = (task: FollowUpTask, { pull, writers }: PullSnapshot): boolean =>
+  pull.posts.some((post) => writers.has(post.by) && hasOldText(task, post));
 
 export function hasDeletedRequest(task: FollowUpTask, { posts }: OpenPull): boolean {
   const { key, commentIds = [], notes = [], threadIds = [] } = task;

@@ -11,7 +11,8 @@ import type {
 } from '../../../forge/reviews.ts';
 import type { VerdictSection } from '../../../forge/text/description.ts';
 import type { Comment } from '../../../forge/tracker.ts';
-import type { CommitId, WallMs } from '../../../protocol/values/ids.ts';
+import type { CommitId, TaskKey, WallMs } from '../../../protocol/values/ids.ts';
+import type { Note } from '../../../protocol/values/notes.ts';
 import type { Work } from '../../../view/work.ts';
 import type { FailedCheck, OpenPull } from '../open-pull.ts';
 import type { FollowUpDraft, FollowUpTask, TrackedPull } from '../pull-mesh.ts';
@@ -95,6 +96,7 @@ export type PullAction = { readonly id: string } & (
   | { readonly type: 'warn'; readonly problem: string }
   | { readonly type: 'submit'; readonly draft: FollowUpDraft }
   | { readonly type: 'cancel'; readonly reason: string; readonly key?: string }
+  | { readonly type: 'tell'; readonly key: TaskKey; readonly note: Note }
   | { readonly type: 'rerun'; readonly checks: readonly PullCheck[] }
   | { readonly type: 'retitle'; readonly title: string }
   | { readonly type: 'merge' }

@@ -1,0 +1,38 @@
+import { MeshComments } from '../../forge/comments.ts';
+import { nullIfRefused } from '../../forge/errors.ts';
+import type { ForgeRepository } from '../../forge/server.ts';
+import { onceMarker, unfollowedMarkerPrefix } from '../../forge/text/marker.ts';
+import type { ExpiredPull } from './pull-mesh.ts';
+
+const text =
+  '**issue-mesh** has stopped following this pull request, after two weeks. To resume for two more, comment `/peer` here. It then answers reviews and fixes checks again, but you merge it yourself.';
+
+/** Says once on an open pull request that the mesh no longer follows it. */
+export class ExpiredPulls {
+  readonly #forge: ForgeRepository;
+  readonly #comments: MeshComments;
+  readonly #reportedUntil = new Map<number, number>();
+
+  constructor(forge: ForgeRepository) {
+    this.#forge = forge;
+    this.#comments = new MeshComments(forge);
+  }
+
+  /** @throws ForgeError */
+  async report(pulls: readonly ExpiredPull[]): Promise<void> {
+    for (const pull of pulls.toSorted((a, b) => b.expiredAt - a.expiredAt)) {
+      if ((this.#reportedUntil.get(pull.number) ?? 0) >= pull.expiredAt) continue;
+      await nullIfRefused(this.#say(pull));
+      this.#reportedUntil.set(pull.number, pull.expiredAt);
+    }
+  }
+
+  async #say({ number, expiredAt }: ExpiredPull): Promise<void> {
+    if ((await this.#forge.reviews.fetchPull(number)).state !== 'open') return;
+    // The pull request may have been resumed and have expired again, which a PC that starts later does not know.
+    const said = await this.#comments.list(number, unfollowedMarkerPrefix);
+    if (said.some(({ at }) => at >= expiredAt)) return;
+    const marker = onceMarker(`unfollowed ${expiredAt}`);
+    await this.#comments.ensure(number, { marker, body: `${text}\n\n${marker}`, isFinal: true });
+  }
+}

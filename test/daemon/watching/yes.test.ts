@@ -1,0 +1,392 @@
+import { describe, expect, test } from 'vitest';
+import { PullRequestForge } from '../../../src/forge/pull-request-forge.ts';
+import { OldTestResults } from '../../../src/protocol/checks.ts';
+import { git } from '../../support/git/repository.ts';
+import { branch, startWithPull } from './open-pull.ts';
+
+/** No `--auto-merge`, and no rules. */
+const onFreePlan = () => startWithPull({ isOnFreePlan: true, requiredChecks: [], mayBypass: false }, false);
+type Mesh = Awaited<ReturnType<typeof onFreePlan>>;
+
+const job = (name: string, conclusion: 'success' | 'failure' | null) => ({ name, step: 'Run', log: '', conclusion });
+const report = (mesh: Mesh, ...jobs: ReturnType<typeof job>[]) => mesh.github.discussion().check(mesh.head(), jobs);
+
+/** Commits a file on top of a branch, without moving the branch. */
+function commitFile({ bare }: Mesh, file: string, ...parents: readonly string[]): string {
+  git(bare, 'read-tree', parents[0] ?? '');
+  git(bare, 'update-index', '--add', '--cacheinfo', `100644,${git(bare, 'rev-parse', 'main:a.txt')},${file}`);
+  return git(bare, 'commit-tree', git(bare, 'write-tree'), ...parents.flatMap((one) => ['-p', one]), '-m', file);
+}
+const moveMain = (mesh: Mesh) => git(mesh.bare, 'update-ref', 'refs/heads/main', commitFile(mesh, 'b.txt', 'main'));
+
+describe('`/peer merge`', () => {
+  test('merges in a private repository on the free plan, after a recheck and without an agent', async () => {
+    await using mesh = await onFreePlan();
+    expect(await mesh.settle()).toBe('person');
+    mesh.push('main');
+    await mesh.say('/Peer merge.\r\n');
+    expect(await mesh.settle()).toBe('recheck');
+    mesh.endStep();
+    expect(await mesh.settle()).toBe('merged');
+    expect([mesh.submitted(), mesh.notices()]).toMatchObject([[{ why: 'recheck' }], []]);
+    expect(mesh.github.reactions()).toEqual([`eyes on a comment on #${mesh.number} by mesh-bot`]);
+  });
+
+  test.each([
+    ['by a stranger', '/peer merge', 'eve'],
+    ['by a bot', '/peer merge', 'renovate[bot]'],
+    ['in a quote', '> /peer merge', 'anna'],
+    ['in a code block', '    /peer merge', 'anna'],
+    ['in an agent’s reply', '/peer merge\n\n<!-- issue-mesh: event 1 commit -->', 'anna'],
+  ])('is no yes %s', async (_, body, by) => {
+    await using mesh = await onFreePlan();
+    await mesh.say(body, by);
+    expect([await mesh.settle(), mesh.submitted()]).toEqual(['person', []]);
+  });
+
+  test('with more words is a request, and no yes afterwards if it is cut down', async () => {
+    await using mesh = await onFreePlan();
+    const id = await mesh.say('/peer merge after the release');
+    expect(await mesh.settle()).toBe('step');
+    mesh.endStep();
+    await mesh.settle();
+    mesh.github.editComment(id, '/peer merge');
+    expect(await mesh.settle()).toBe('person');
+    expect(mesh.notices()).toEqual([expect.stringContaining('ignores a `/peer merge` that was edited')]);
+  });
+
+  test('is no yes if an older version has given it to an agent', async () => {
+    await using mesh = await onFreePlan();
+    const id = await mesh.say('/peer x');
+    await mesh.settle();
+    mesh.endStep();
+    const { at } = mesh.github.comments(mesh.number)[0] ?? expect.unreachable();
+    await mesh.clock.pass(Date.parse(at) - mesh.clock.now());
+    mesh.github.editComment(id, '/peer merge');
+    await mesh.clock.pass(120_000);
+    expect(await mesh.settle()).toBe('person');
+    expect(mesh.notices()).toEqual([expect.stringContaining('that went to an agent')]);
+  });
+
+  test('in the wrong place starts and merges nothing, and says where it belongs', async () => {
+    await using mesh = await onFreePlan();
+    const { github, number } = mesh;
+    git(mesh.bare, 'branch', 'mine', branch);
+    const foreign = github.openPull({ title: 'Mine', head: 'mine', base: 'main', author: 'anna' });
+    for (const place of [7, foreign]) await mesh.say('/peer merge', 'anna', place);
+    github.discussion().review({ pull: number, author: 'anna', state: 'COMMENTED', body: '/peer merge' });
+    expect([await mesh.settle(), mesh.submitted()]).toEqual(['person', []]);
+    expect(github.comments(7).map(({ body }) => body)).toContainEqual(
+      expect.stringContaining('on the pull request itself'),
+    );
+    expect(github.comments(foreign).at(-1)?.body).toContain('merges only its own pull requests');
+    expect(mesh.notices()).toEqual([expect.stringContaining('is part of a review')]);
+  });
+
+  test('does not end a stop, and says so', async () => {
+    await using mesh = await onFreePlan();
+    await mesh.say('/peer stop');
+    await mesh.say('/peer merge');
+    expect(await mesh.settle()).toBe('stopped');
+    expect(mesh.notices()).toEqual([expect.stringContaining('waits for you: the work was stopped')]);
+  });
+
+  test('does not pass the rules of the branch with an owner’s token', async () => {
+    const rules = [{ type: 'pull_request', parameters: { ...noReviewRules, required_approving_review_count: 1 } }];
+    await using mesh = await startWithPull({ requiredChecks: [], rules }, false);
+    await mesh.say('/peer merge');
+    expect(await mesh.settle()).toBe('review');
+    expect(mesh.notices()).toEqual([expect.stringContaining('its base branch requires an approval')]);
+  });
+});
+
+const noReviewRules = {
+  dismiss_stale_reviews_on_push: false,
+  require_code_owner_review: false,
+  require_last_push_approval: false,
+  required_review_thread_resolution: false,
+};
+
+describe('an approval', () => {
+  test.each([
+    ['is a yes with `--auto-merge`, also on the free plan', 'any-branch', 'merged'],
+    ['is none without that flag', false, 'person'],
+    ['is none there if an older version has set the flag', true, 'person'],
+  ] as const)('%s', async (_, autoMerge, outcome) => {
+    await using mesh = await startWithPull({ isOnFreePlan: true, requiredChecks: [] }, autoMerge);
+    expect(await mesh.settle()).not.toBe('merged');
+    mesh.approve();
+    expect(await mesh.settle()).toBe(outcome);
+  });
+
+  test('merges nothing new into a branch without rules, until the flag is given again', async () => {
+    await using mesh = await startWithPull({ requiredChecks: [] }, true);
+    mesh.approve();
+    expect(await mesh.settle()).toBe('unprotected');
+  });
+});
+
+describe('after a yes,', () => {
+  test.each(['the pull request', 'its issue'])(
+    'words on %s hold the merge, and the mesh says so once',
+    async (place) => {
+      await using mesh = await startWithPull({ requiredChecks: [] }, 'any-branch');
+      mesh.approve();
+      for (const words of ['Wait, do not merge yet', 'I mean it']) {
+        await mesh.say(words, 'anna', place === 'its issue' ? 7 : mesh.number);
+        expect(await mesh.settle()).toBe('consent');
+      }
+      await mesh.say('/peer');
+      await mesh.settle();
+      if (mesh.openStep()) mesh.endStep();
+      expect([await mesh.settle(), mesh.waitsFor()]).toEqual([
+        'consent',
+        'a `/peer merge` after what anna has written',
+      ]);
+      expect(mesh.notices()).toEqual([expect.stringContaining('it needs a `/peer merge` after what anna has written')]);
+      await mesh.say('/peer merge');
+      expect(await mesh.settle()).toBe('merged');
+    },
+  );
+
+  test('words in the same second, an edit, and a quote of the mesh hold it too', async () => {
+    await using mesh = await onFreePlan();
+    const { github, number } = mesh;
+    const earlier = await mesh.say('Fine');
+    await mesh.say('/peer merge');
+    github.comment(number, 'anna', '> Done.\n> <!-- issue-mesh: event 1 commit -->\n\nIs it?');
+    expect(await mesh.settle()).toBe('consent');
+    await mesh.say('/peer merge');
+    await mesh.clock.pass(1_000);
+    github.editComment(earlier, 'Not fine');
+    expect(await mesh.settle()).toBe('consent');
+  });
+
+  test('strangers, bots and the mesh with a person’s token hold nothing', async () => {
+    await using mesh = await onFreePlan();
+    await mesh.say('/peer merge');
+    await mesh.say('Do not merge', 'eve');
+    await mesh.say('Coverage fell', 'codecov[bot]');
+    await mesh.say('Done.\n\n<!-- issue-mesh: event 1 commit -->');
+    expect(await mesh.settle()).toBe('merged');
+  });
+
+  test('words count from the opening where the branch requires only checks', async () => {
+    await using mesh = await startWithPull();
+    await mesh.say('Let me look first');
+    mesh.passCi();
+    expect(await mesh.settle()).toBe('consent');
+    mesh.approve();
+    expect(await mesh.settle()).toBe('merged');
+  });
+
+  test.each(['do-not-merge', 'do-not-merge/hold', '⛔ DON’T MERGE', 'status: on hold'])(
+    'the label %s holds it',
+    async (label) => {
+      await using mesh = await onFreePlan();
+      for (const name of [label, 'threshold']) mesh.github.label(mesh.number, name, 'anna');
+      await mesh.say('/peer merge');
+      expect([await mesh.settle(), mesh.notices()]).toEqual(['consent', [expect.stringContaining(label)]]);
+      mesh.github.label(mesh.number, label, 'anna', 'unlabeled');
+      expect(await mesh.settle()).toBe('merged');
+    },
+  );
+
+  test('words take it out of the merge queue', async () => {
+    await using mesh = await startWithPull({ requiredChecks: [], hasMergeQueue: true }, false);
+    await mesh.say('/peer merge');
+    expect(await mesh.settle()).toBe('queue');
+    await mesh.say('Wait');
+    await mesh.settle();
+    expect(await mesh.forge.reviews.mergeQueue?.fetchState(mesh.number)).toMatchObject({ type: 'withdrawn' });
+  });
+});
+
+describe('a yes', () => {
+  /** Says yes, and lets an agent repair a red check. */
+  async function repaired(mesh: Mesh, findings = {}) {
+    report(mesh, job('lint', 'failure'));
+    await mesh.say('/peer merge');
+    expect(await mesh.settle()).toBe('step');
+    mesh.push(branch);
+    mesh.endStep(findings);
+    report(mesh, job('lint', 'success'));
+    return mesh.settle();
+  }
+
+  test('lasts through the mesh’s own repair', async () => {
+    await using mesh = await onFreePlan();
+    expect(await repaired(mesh)).toBe('merged');
+  });
+
+  test('ends with a person’s commit that a repair has built on', async () => {
+    await using mesh = await onFreePlan();
+    report(mesh, job('lint', 'failure'));
+    await mesh.say('/peer merge');
+    await mesh.settle();
+    mesh.push(branch);
+    await mesh.poll();
+    mesh.push(branch);
+    mesh.endStep();
+    report(mesh, job('lint', 'success'));
+    expect(await mesh.settle()).toBe('consent');
+  });
+
+  test('approves the changes to old tests before it, and not those of a later repair', async () => {
+    await using mesh = await onFreePlan();
+    expect(await repaired(mesh, { oldTests: OldTestResults.indexOf('fail') })).toBe('expectations');
+    await mesh.say('/peer merge');
+    expect(await mesh.settle()).toBe('merged');
+  });
+
+  test('ends with a person’s commit, also if no PC saw the two apart', async () => {
+    await using mesh = await onFreePlan();
+    await mesh.say('/peer merge');
+    await mesh.clock.pass(1_000);
+    mesh.push(branch);
+    await mesh.settle();
+    mesh.endStep();
+    expect(await mesh.settle()).toBe('consent');
+    expect(mesh.notices()).toEqual([expect.stringContaining(`after the commit ${mesh.head().slice(0, 7)}`)]);
+  });
+
+  test('covers a person’s commit before it, also if no PC saw the two apart', async () => {
+    await using mesh = await onFreePlan();
+    mesh.push(branch);
+    await mesh.say('/peer merge');
+    await mesh.settle();
+    mesh.endStep();
+    expect(await mesh.settle()).toBe('merged');
+  });
+
+  test('does not cover the commit for a request that was still open', async () => {
+    await using mesh = await onFreePlan();
+    await mesh.say('/peer use cents');
+    await mesh.say('/peer merge');
+    expect(await mesh.settle()).toBe('step');
+    mesh.push(branch);
+    mesh.endStep();
+    expect(await mesh.settle()).toBe('consent');
+  });
+
+  test.each([
+    ['lasts through a clean merge of the base', false, 'merged'],
+    ['ends with a merge of the base that changes more', true, 'consent'],
+  ])('%s', async (_, changesMore, outcome) => {
+    await using mesh = await onFreePlan();
+    await mesh.say('/peer merge');
+    moveMain(mesh);
+    await mesh.clock.pass(1_000);
+    if (changesMore) git(mesh.bare, 'update-ref', `refs/heads/${branch}`, commitFile(mesh, 'evil.txt', branch, 'main'));
+    else mesh.github.updatePull(mesh.number);
+    await mesh.settle();
+    mesh.endStep();
+    expect(await mesh.settle()).toBe(outcome);
+  });
+});
+
+describe('a check that is not required', () => {
+  test('holds the merge while it runs, and when it is red after a failed repair', async () => {
+    await using mesh = await onFreePlan();
+    report(mesh, job('lint', null));
+    await mesh.say('/peer merge');
+    expect([await mesh.settle(), mesh.notices()]).toEqual(['ci', []]);
+    report(mesh, job('lint', 'failure'));
+    expect(await mesh.settle()).toBe('step');
+    mesh.endStep({ verified: null, base: undefined });
+    expect([await mesh.settle(), mesh.notices()]).toEqual(['ci', [expect.stringContaining('waits for you: CI fails')]]);
+    await mesh.say('/peer merge');
+    expect(await mesh.settle()).toBe('ci');
+    mesh.github.discussion().check(git(mesh.bare, 'rev-parse', 'main'), [job('lint (push)', 'failure')]);
+    expect(await mesh.settle()).toBe('merged');
+  });
+
+  test('holds it if only GitHub’s summary shows it to this token', async () => {
+    await using mesh = await onFreePlan();
+    mesh.github.plan('checks/list-for-ref', { type: 'answer', status: 403 });
+    mesh.github.discussion().check(mesh.head(), [{ name: 'codecov', log: null, conclusion: 'failure' }]);
+    await mesh.say('/peer merge');
+    expect(await mesh.settle()).toBe('ci');
+  });
+
+  test('of the previous head counts as running, is named after an hour, and is then passed over', async () => {
+    await using mesh = await onFreePlan();
+    report(mesh, job('lint', 'success'));
+    mesh.push(branch);
+    await mesh.say('/peer merge');
+    await mesh.settle();
+    mesh.endStep();
+    await mesh.say('/peer merge');
+    expect([await mesh.settle(), mesh.notices()]).toEqual(['ci', []]);
+    await mesh.clock.pass(3_600_000);
+    expect([await mesh.settle(), mesh.waitsFor()]).toEqual(['ci', 'a result from lint']);
+    expect(mesh.notices()).toEqual([expect.stringMatching(/an hour for a result from `lint`.*comment `\/peer merge`/)]);
+    await mesh.say('/peer merge');
+    expect(await mesh.settle()).toBe('merged');
+  });
+});
+
+test('a required check is not passed over, however long it is silent', async () => {
+  await using mesh = await startWithPull({}, false);
+  report(mesh, job('test', null));
+  await mesh.say('/peer merge');
+  await mesh.clock.pass(3_700_000);
+  await mesh.settle();
+  await mesh.say('/peer merge');
+  expect([await mesh.settle(), mesh.notices()]).toEqual(['ci', [expect.stringContaining('The base branch requires')]]);
+});
+
+describe('the way to merge', () => {
+  test.each([
+    ['a writer', 'write', true, 'SQUASH'],
+    ['an owner, from whom GitHub hides the rule', 'admin', true, 'SQUASH'],
+    ['a writer', 'write', false, 'MERGE'],
+  ] as const)('with the token of %s (%s) and a linear history (%s) is %s', async (_, rights, isLinear, method) => {
+    const rules = { requiresLinearHistory: isLinear, protectedChecks: ['test'] };
+    await using mesh = await startWithPull({ ...rules, people: { anna: 'write', 'mesh-bot': rights } }, false);
+    mesh.passCi();
+    await mesh.say('/peer merge');
+    expect([await mesh.settle(), mesh.pull().mergeMethod]).toEqual(['merged', method]);
+  });
+
+  test('needs an update that the token may not make, and the pull request names the permission once', async () => {
+    await using mesh = await startWithPull({ isStrict: true, requiredChecks: [] }, false);
+    const message =
+      'refusing to allow a GitHub App to create or update workflow `ci.yml` without `workflows` permission';
+    for (let count = 0; count < 10; count += 1)
+      mesh.github.plan('pulls/update-branch', { type: 'answer', status: 403, message });
+    mesh.push('main');
+    await mesh.say('/peer merge');
+    for (const _ of [1, 2, 3]) await mesh.settle();
+    expect(mesh.notices()).toEqual([expect.stringContaining('give the token the Workflows permission')]);
+  });
+});
+
+describe('a pull request that lags behind a push', () => {
+  test('stays a draft if the new commit fails', async () => {
+    await using mesh = await onFreePlan();
+    await mesh.say('/peer use cents');
+    await mesh.settle();
+    mesh.github.lagPull(mesh.number);
+    mesh.push(branch);
+    const hold = { commit: mesh.head(), reason: 'it fails.', mayDraft: true };
+    await new PullRequestForge(mesh.forge).hold(mesh.number, hold);
+    mesh.endStep({ verified: false });
+    expect([await mesh.settle(), mesh.pull().draft]).toEqual(['draft', true]);
+  });
+
+  test.each(['its head and its conflict', 'only its conflict'])(
+    'starts no second agent while it shows %s',
+    async (what) => {
+      await using mesh = await onFreePlan();
+      const oldHead = mesh.head();
+      mesh.github.lagPull(mesh.number, { isMergeable: false });
+      await mesh.settle();
+      mesh.push(branch);
+      mesh.github.lagPull(mesh.number, { isMergeable: false, commit: what.startsWith('only') ? mesh.head() : oldHead });
+      mesh.endStep();
+      await mesh.say('/peer merge');
+      expect([await mesh.settle(), mesh.submitted()]).toMatchObject(['forge', [{ why: 'conflict' }]]);
+    },
+  );
+});
