@@ -25,7 +25,15 @@ const pure = testsIn(
  * A file that takes more than 10 s belongs here.
  */
 const slow = [
-  ...testsIn('git', 'project', 'agents/attempt', 'agents/publish', 'agents/review', 'watch/parts'),
+  ...testsIn(
+    'git',
+    'project/run',
+    'agents/testing',
+    'agents/attempt',
+    'agents/publish',
+    'agents/review',
+    'watch/parts',
+  ),
   'test/forge/{git,github}/{git-forge,code-host,templates,contract}.test.ts',
   'test/forge/gitea/{contract,reviews,tracker,watch}.test.ts',
   ...testsIn('cli/service', 'cli/start', 'cli/work', 'daemon/updater'),
@@ -62,7 +70,7 @@ const builtPrograms = {
 
 /** Starting these tests last would leave a core idle. */
 const longest = [
-  'project/real-tools',
+  'project/run/real-tools',
   'project/run/setup/incremental',
   'e2e/versions/released',
   'e2e/versions/released-home',
@@ -86,13 +94,16 @@ class LongestFirst extends BaseSequencer {
   }
 }
 
+/** In another time zone, an agent's prompt would name a file that sets UTC. */
+const env = { ...compileCache, TZ: 'UTC' };
+
 type Project = TestProjectInlineConfiguration;
 type Settings = NonNullable<Project['test']>;
 
 /** Many tests mostly wait for a process or a deadline, so there are more workers than cores. */
 const project = (name: string, settings: Settings): Project => ({
   extends: false,
-  test: { name, maxWorkers: 4, maxConcurrency: 2, fsModuleCache: true, env: compileCache, ...testLimits, ...settings },
+  test: { name, maxWorkers: 4, maxConcurrency: 2, fsModuleCache: true, env, ...testLimits, ...settings },
 });
 
 /** Test files share their modules. Isolation would load them again for each file, which takes a tenth of the time. */
@@ -127,7 +138,7 @@ export default defineConfig({
         include: selectFrom(e2e),
         globalSetup: 'test/support/vitest/build-quick.ts',
         sequence: { groupOrder: 2 },
-        env: { ...compileCache, FUZZ_INPUTS: '20000' },
+        env: { ...env, FUZZ_INPUTS: '20000' },
       }),
       project('fuzz', { include: testsIn('fuzz'), env: { FUZZ_INPUTS: process.env.FUZZ_INPUTS ?? '1000000' } }),
       // YEAR_TASKS sets the tasks of a compressed year, SOAK_RUNS the runs of each kill test, STRANGERS the connections.
@@ -138,7 +149,7 @@ export default defineConfig({
           'test/e2e/mesh/kill.test.ts',
           'test/chaos/{kill-publishing,many-kills,strangers}.test.ts',
         ],
-        env: { ...compileCache, SOAK_RUNS: process.env.SOAK_RUNS ?? '20', STRANGERS: process.env.STRANGERS ?? '20000' },
+        env: { ...env, SOAK_RUNS: process.env.SOAK_RUNS ?? '20', STRANGERS: process.env.STRANGERS ?? '20000' },
       }),
       project('containers', { include: containers }),
       thirdParty('claude-code'),

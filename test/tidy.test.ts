@@ -69,6 +69,24 @@ const pure: Rule = ({ path, code, imports }) => {
   return [...used, ...foreign.map(({ from }) => `imports ${from}`)];
 };
 
+/** The reader gets its files from a `Tree`, so it may wait. All else that reaches the PC belongs to the runner. */
+const runsNothing: Rule = (source) => {
+  if (!isUnder(source.path, ['src/project/read', 'src/project/judge'])) return [];
+  const allowed = isUnder(source.path, ['src/project/read']) ? ['waiting', 'the process'] : [];
+  const targets = source.imports.map((one) => (isOurs(one) ? targetOf(source, one) : one.from));
+  return [
+    ...impurities
+      .filter(([what, pattern]) => !allowed.includes(what) && pattern.test(source.code))
+      .map(([what]) => `uses ${what}`),
+    ...targets
+      .filter(
+        (target) =>
+          isUnder(target, ['src/project/run', 'src/sandbox', 'src/base/files']) || /^node:(?!path|util)/.test(target),
+      )
+      .map((target) => `imports ${target}`),
+  ];
+};
+
 /** Which of our folders each folder may import. The first entry that matches a path applies. */
 const layers: readonly (readonly [folder: string, mayImport: readonly string[]])[] = [
   ['src/base', ['src/base']],
@@ -201,6 +219,7 @@ function importCycles(sources: readonly Source[]): readonly string[] {
 
 const rules = {
   pure,
+  runsNothing,
   layered,
   libp2pOnlyInTheNetwork,
   forgeNeutral,
@@ -222,6 +241,10 @@ describe('the source', () => {
 
   it('is pure in the protocol, the election and the core', () => {
     expect(violations(rules.pure, sources)).toEqual([]);
+  });
+
+  it('reads and judges a pipeline without running anything', () => {
+    expect(violations(rules.runsNothing, sources)).toEqual([]);
   });
 
   it('imports only from its own and lower layers', () => {
@@ -280,6 +303,9 @@ describe('the rules', () => {
     ['pure', 'src/protocol/a.ts', "import { readFileSync } from 'node:fs';"],
     ['pure', 'src/protocol/a.ts', "import {\n  readFileSync,\n} from 'fs';"],
     ['pure', 'src/protocol/a.ts', "import 'level';"],
+    ['runsNothing', 'src/project/read/a.ts', "import { b } from '../run/b.ts';"],
+    ['runsNothing', 'src/project/read/a.ts', "import { readFile } from 'node:fs/promises';"],
+    ['runsNothing', 'src/project/judge/a.ts', 'const a = await b;'],
     ['layered', 'src/protocol/a.ts', "import type { B } from '../election/b.ts';"],
     ['layered', 'src/election/a.ts', "import { b } from '../peer/core/b.ts';"],
     ['layered', 'src/election/a.ts', "export { b } from '../agents/b.ts';"],

@@ -67,7 +67,7 @@ const stateFolder: Readonly<Record<Exclude<keyof Home, 'folder'>, string>> = {
   clones: 'Where your own clones are, so that commits get [your identity](handover.md#the-author) there.',
   mirrors: 'Copies of repositories. They may be deleted while no peer runs.',
   downloads:
-    'The [warm checkout](testing.md#the-next-task-is-warm) of each repository, and its working copies. It may be deleted.',
+    'The [warm checkout](warm-checkout.md#the-next-task-is-warm) of each repository, and its working copies. It may be deleted.',
   checks:
     'What the peer has [learned](testing.md#what-the-peer-remembers) about the checks of each repository. It may be deleted.',
   workspaces: 'Clones of agents. `kept-*` folders hold unpublished work.',

@@ -69,6 +69,8 @@ export interface Ecosystem {
   readonly skipLines?: readonly RegExp[];
   /** The same for failed tests. */
   readonly failLines?: readonly RegExp[];
+  /** Set if its other lines are about single tests, so that only this one says that the run has failed. */
+  readonly failedRunLine?: RegExp;
   /** Its group has a mark for each test, as in `..F.s`. The marks count only if the runner prints no summary. */
   readonly progressLine?: RegExp;
   /** Matches a line that shows that tests have run, but not how many. */

@@ -41,20 +41,21 @@ export const javascript: Ecosystem = {
   ignored: ['node_modules', '.nyc_output', '.next', '.nuxt', '.turbo', '*.tsbuildinfo'],
   homeCaches: ['.npm/_cacache', '.local/share/pnpm', 'Library/pnpm', '.yarn/berry', '.bun/install/cache'],
   summaryLines: [
-    // node:test and tape; mocha, ava and Bun; jest and vitest; Jasmine
+    // node:test and tape; mocha, ava and Bun; jest and vitest; Jasmine; Playwright
     /^[#ℹ] pass (?<tests>\d+)$/,
     /^(?<tests>\d+) (?:passing(?: \(|$)|tests? passed$|pass$)/,
     /^Tests:? (?:\d+ \w+(?:,| \|) )*?(?:(?<tests>\d+) passed|\d+ (?:failed|skipped|todo)(?:, \d+ total| \(\d+\))$)/,
     /^(?<tests>\d+) specs?, (?<failed>\d+) failures?(?:, (?<skipped>\d+) pending spec)?/,
+    /^(?<tests>\d+) passed \([\d.]+(?:ms|[smh])\)$/,
   ],
   skipLines: [
     /^[#ℹ] (?:skip|skipped|todo) (?<skipped>\d+)$/,
-    /^(?<skipped>\d+) (?:pending|tests? skipped|skip)$/,
+    /^(?<skipped>\d+) (?:pending|(?:tests? )?skipped|skip)$/,
     /^Tests:? (?:\d+ [a-z ]+(?:,| \|) )*(?<skipped>\d+) skipped/,
   ],
   failLines: [
     /^[#ℹ] fail (?<failed>\d+)$/,
-    /^(?<failed>\d+) (?:failing|tests? failed|fail)$/,
+    /^(?<failed>\d+) (?:failing|(?:tests? )?failed|fail)$/,
     /^Tests:? (?<failed>\d+) failed/,
   ],
   installed: ['node_modules', '.yarn', '.pnp.cjs', '.pnp.loader.mjs'],

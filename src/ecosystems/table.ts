@@ -61,6 +61,7 @@ const go: Ecosystem = {
   summaryLines: [/^--- (?:PASS: (?<tests>)|SKIP: )/],
   skipLines: [/^--- SKIP: (?<skipped>)/],
   failLines: [/^--- FAIL: (?<failed>)/],
+  failedRunLine: /^FAIL +\S+ (?:[\d.]+s|\[(?:build|setup) failed\])$/,
   uncountedLine: /^(?:ok|FAIL) +\S+ (?:\(cached\)|[\d.]+s)(?!.*\[no tests to run\])/,
   isSeparateProject: alwaysSeparate,
   testsAllProjects: true,

@@ -7,6 +7,19 @@ import { readRegularFile } from '../base/files/regular-file.ts';
 /** Size limit for reading a file. Ample for any manifest. */
 const maxFileBytes = 1024 * 1024;
 
+interface TrackedFile {
+  readonly path: string;
+  readonly modeAndId: string;
+}
+
+/** Returns null if the file cannot be read. */
+export type FileReader = (file: TrackedFile) => Promise<string | null>;
+
+export async function readCloneFile(clone: string, path: string): Promise<string | null> {
+  const file = join(clone, path);
+  return (await isInsideClone(clone, file)) ? readRegularFile(file, maxFileBytes) : null;
+}
+
 /** The tracked files of a clone, or of one of its folders. Paths are relative to that folder. */
 export class Tree {
   readonly clone: string;
@@ -15,16 +28,23 @@ export class Tree {
   /** Maps each path to its git mode and object id, joined in one string. */
   readonly #files: ReadonlyMap<string, string>;
   readonly #root: Tree;
+  readonly #readFile: FileReader;
 
-  private constructor(clone: string, folder: string, files: ReadonlyMap<string, string>, root: Tree | null) {
+  private constructor(clone: string, folder: string, files: ReadonlyMap<string, string>, root: Tree | FileReader) {
     this.clone = clone;
     this.folder = folder;
     this.#files = files;
-    this.#root = root ?? this;
+    this.#root = root instanceof Tree ? root : this;
+    this.#readFile = root instanceof Tree ? root.#readFile : root;
   }
 
-  static of(clone: string, files: readonly { readonly path: string; readonly modeAndId: string }[]): Tree {
-    return new Tree(clone, '', new Map(files.map(({ path, modeAndId }) => [path, modeAndId])), null);
+  /** By default, the contents are those in the clone. */
+  static of(
+    clone: string,
+    files: readonly TrackedFile[],
+    readFile: FileReader = ({ path }) => readCloneFile(clone, path),
+  ): Tree {
+    return new Tree(clone, '', new Map(files.map(({ path, modeAndId }) => [path, modeAndId])), readFile);
   }
 
   get root(): Tree {
@@ -54,9 +74,10 @@ export class Tree {
 
   /** Reads an untrusted file safely. Returns an empty string if it is missing, too large or not a regular file. */
   async read(path: string): Promise<string> {
-    const file = join(this.clone, this.folder, path);
-    if (!this.has(path) || !(await isInsideClone(this.clone, file))) return '';
-    return ((await readRegularFile(file, maxFileBytes)) ?? '').replace(/^\uFEFF/, '');
+    const modeAndId = this.#files.get(path);
+    const text =
+      modeAndId === undefined ? null : await this.#readFile({ path: posix.join(this.folder, path), modeAndId });
+    return (text ?? '').replace(/^\uFEFF/, '');
   }
 
   /** Parses a TOML file. Returns an empty object if the file is malformed; the build tool reports that error later. */

@@ -7,7 +7,7 @@ import type { CheckRow } from '../protocol/checks.ts';
 import { formatUsd } from '../protocol/values/money.ts';
 import { followUpGoalOf } from '../view/follow-ups.ts';
 import type { TaskJson } from '../view/task-json.ts';
-import { checkResultText, foldChecks, oldTestsTexts, proofTexts } from '../view/text/check-text.ts';
+import { checkResultText, emptyDatabaseText, foldChecks, oldTestsTexts, proofTexts } from '../view/text/check-text.ts';
 import { describeProposal, findEndedPart, steeringHint } from '../view/text/parts-text.ts';
 import { verdictText } from '../view/text/status-label.ts';
 import { isEnded, type PeerNameLookup, stepStatusWord } from '../view/text/task-text.ts';
@@ -156,7 +156,7 @@ function Fold(props: { title: ComponentChildren; isOpen: boolean; children: Comp
 const checkTones: Readonly<Record<string, string>> = { passed: 'good', failed: 'act', removed: 'act' };
 
 function Checks({ head }: { head: Head }) {
-  const { checks = [], omittedChecks, testProblem, proof, oldTests } = head.checkedBy?.result ?? {};
+  const { checks = [], omittedChecks, testProblem, proof, oldTests, hasEmptyDatabase } = head.checkedBy?.result ?? {};
   const { shown, folded, summary } = foldChecks(checks, omittedChecks);
   const toRow = ({ command, ...check }: CheckRow) => (
     <p key={command} class="row check">
@@ -173,6 +173,7 @@ function Checks({ head }: { head: Head }) {
       {shown.map(toRow)}
       {oldTests && <p>{oldTestsTexts[oldTests]}</p>}
       {proof && <p>{proofTexts[proof]}</p>}
+      {hasEmptyDatabase && <p>{emptyDatabaseText}</p>}
       {testProblem && <Line text={testProblemText(testProblem)} />}
       {summary && (
         <Fold title={summary} isOpen={false}>

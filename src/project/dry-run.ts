@@ -15,19 +15,22 @@ import type { Repository } from '../protocol/record.ts';
 import type { TimeLimits } from '../sandbox/limits/time-limits.ts';
 import { composeProjectName, removeComposeProject } from '../sandbox/processes/containers.ts';
 import type { Sandbox } from '../sandbox/sandbox.ts';
-import { deriveEnvironment } from './environment/environment.ts';
-import type { EnvironmentReport } from './environment/view-environment.ts';
-import type { Verdict } from './judge/verdict.ts';
+import { describeTool } from './judge/environment.ts';
+import { chooseWay } from './judge/suite.ts';
+import type { EnvironmentRow, Verdict } from './judge/verdict.ts';
+import type { Pipeline } from './pipeline.ts';
+import { printChecksFile } from './read/print-checks-file.ts';
 import { isInSideFolder } from './read/projects.ts';
-import { planWorkflows } from './read/workflows/plan-workflows.ts';
-import { type SetupResult, withNewCheckout } from './run/checkout.ts';
+import { readPipeline } from './read/read-pipeline.ts';
+import { listSteps } from './results.ts';
+import { type Checkout, type SetupResult, withNewCheckout } from './run/checkout.ts';
+import type { Target } from './run/job.ts';
 import { CheckMemory } from './run/memory.ts';
 import type { Programs } from './run/programs.ts';
+import { predict } from './run/rehearse.ts';
 import { type ShellEvent, testTimeoutMs } from './run/shell/shell.ts';
+import { StartingCommit } from './run/starting-commit.ts';
 import type { ProjectSettings } from './settings.ts';
-import { computeVerdict } from './testing/compute-verdict.ts';
-import { planRehearsal, type Rehearsal, rehearseJobs, rehearseTests } from './testing/rehearse.ts';
-import { type Revision, StartingCommit } from './testing/starting-commit.ts';
 
 export interface DryRunRequest {
   readonly repository: Repository;
@@ -42,13 +45,18 @@ export interface DryRunRequest {
   readonly limits: TimeLimits;
   readonly signal: AbortSignal;
   readonly onCloned: (branch: string, durationMs: number) => void;
+  /** Called before anything runs. */
+  readonly onRead: (pipeline: Pipeline) => void;
   readonly onEvent: (event: ShellEvent) => void;
   readonly onNotice: (text: string) => void;
 }
 
 export interface DryRunResult {
   readonly setup: SetupResult;
-  readonly environment: EnvironmentReport;
+  readonly pipeline: Pipeline;
+  readonly environment: readonly EnvironmentRow[];
+  /** The pipeline as a `.peer/checks.yml`. Null if it has no tests. */
+  readonly checksFile: string | null;
   /** The verdict that a harmless change would get. Null if checks are disabled. */
   readonly verdict: Verdict | null;
   /** Why a change to some other source file would not be verified. */
@@ -74,10 +82,26 @@ export async function dryRun(request: DryRunRequest): Promise<DryRunResult> {
     request.onCloned(branch, performance.now() - startedAt);
     const root = join(tempFolder, 'view');
     const view = { root, commit, files, mirrorDir, mirrors, remote, signal, trustedTip: commit, identity: null };
-    const withCheckout: Revision['withCheckout'] = (_, action) =>
+    const readFile = ({ path }: { path: string }) => readCommitFile(commit, path, { gitDir: mirrorDir, signal });
+    const tree = Tree.of(root, files, readFile);
+    const changedPaths = tree.paths.filter((path) => !isInSideFolder(path));
+    const pipeline = await readPipeline({
+      ...request,
+      baseBranch: branch,
+      start: tree,
+      tree,
+      changedPaths,
+      folder: '',
+    });
+    request.onRead(pipeline);
+    const checkouts: Checkout[] = [];
+    const withCheckout: Target['withCheckout'] = (_, action) =>
       withNewCheckout(
-        { ...request, folder: '', tagPrefix, readEnvironment: async () => environment },
-        action,
+        { ...request, folder: '', tagPrefix, changedPaths: [], readPipeline: async () => pipeline },
+        (checkout) => {
+          checkouts.push(checkout);
+          return action(checkout);
+        },
         async (isCold, use) => {
           const lease = bases.lease({ mirrorDir, branch, tip: commit, fingerprint: '' });
           await mkdir(root, { recursive: true });
@@ -91,50 +115,28 @@ export async function dryRun(request: DryRunRequest): Promise<DryRunResult> {
           });
         },
       );
-    const tree = Tree.of(root, files);
-    const readFile = (path: string) => readCommitFile(commit, path, { gitDir: mirrorDir, signal });
-    const source = {
-      files: tree.paths,
-      readFile,
-      repository,
-      baseBranch: branch,
-      changedPaths: null,
+    const deadline = { remainingLimits: () => ({ ...limits, wallMs: testTimeoutMs }), signal };
+    const target = { commit, tree, pipeline, changedPaths: [], withCheckout };
+    const { verdict, gap, input } = await predict(
+      target,
+      new StartingCommit(target, new CheckMemory(null), ''),
+      deadline,
+    );
+    const first = checkouts.find(({ setup }) => setup !== null);
+    const setup = first?.setup ?? (await withCheckout(deadline, (checkout) => checkout.setUp(deadline)));
+    const way = pipeline.suites.flatMap((suite) => chooseWay(suite, input));
+    const failingIds = listSteps(input.start).flatMap(({ id, type }) => (type === 'failed' ? [id] : []));
+    return {
+      setup,
+      pipeline,
+      environment: verdict.environment ?? checkouts[0]?.toolchain.tools.map(describeTool) ?? [],
+      checksFile: printChecksFile({ pipeline, way, failingIds }),
+      verdict: settings.verify === false ? null : verdict,
+      gap,
     };
-    const workflowJobs = await planWorkflows(source);
-    const environment = deriveEnvironment(workflowJobs, request);
-    const result = await predict({
-      start: new StartingCommit(
-        { commit, tree, withCheckout },
-        environment,
-        new CheckMemory(join(tempFolder, 'checks.json')),
-        '',
-      ),
-      workflowJobs: settings.verify === null ? workflowJobs : [],
-      changedPaths: tree.paths.filter((path) => !isInSideFolder(path)),
-      isConfined: request.isConfined,
-      deadline: { remainingLimits: () => ({ ...limits, wallMs: testTimeoutMs }), signal },
-    });
-    return settings.verify === false ? { ...result, verdict: null } : result;
   } finally {
     await bases.close();
     await removeComposeProject(composeProjectName(tagPrefix));
     await tryRemoveFolder(tempFolder);
   }
-}
-
-/** A harmless change behaves like the starting commit, so the runs are compared with themselves. */
-export async function predict(rehearsal: Rehearsal): Promise<DryRunResult & { readonly verdict: Verdict }> {
-  const view = await rehearseTests(rehearsal);
-  const planned = planRehearsal(rehearsal, view.plan.checks);
-  const { jobRuns, skipped } = await rehearseJobs(rehearsal, planned.jobs, view.durationMs);
-  const plan = { ...view.plan, skipped: [...planned.skipped, ...skipped, ...view.plan.skipped] };
-  const baseRuns = new Map([...view.runs, ...jobRuns.flatMap(({ runs }) => runs)].map((run) => [run.check.id, run]));
-  const input = { ...view, plan, jobRuns, baseRuns };
-  const verdict = computeVerdict({ ...input, plan: { ...plan, sources: [] } });
-  return {
-    setup: view.setup,
-    environment: view.environment,
-    verdict,
-    gap: verdict.type === 'passed' ? computeVerdict(input).reason : null,
-  };
 }

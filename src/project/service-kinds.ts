@@ -1,10 +1,8 @@
-import type { DeclaredService } from './read/workflows/workflow.ts';
-
-type Variables = Readonly<Record<string, string>>;
+import type { Service, Variables } from './pipeline.ts';
 
 /**
- * How the peer runs what an image would. The scripts run in `sh`, in an empty folder, with `$PORT` and `variables`. They
- * probe and change the server through its Unix socket, because nothing else can be behind that.
+ * How the peer runs what an image would. The scripts run in `sh`, in an empty folder, with `$PORT` and `variables`, and
+ * with the declared options as `$@`. They probe and change the server through its Unix socket, because nothing else can be behind that.
  */
 export interface ServiceKind {
   readonly title: string;
@@ -24,7 +22,7 @@ export interface ServiceKind {
   /** The extension that an image adds: its package, and its name for the server. */
   readonly extensions?: Readonly<Record<string, string>>;
   /** Reads the variables that the official image documents. */
-  readonly variables: (service: DeclaredService) => Variables | Promise<Variables>;
+  readonly variables: (service: Service) => Variables | Promise<Variables>;
   readonly initialize?: string;
   readonly start: string;
   readonly probe: string;
@@ -32,6 +30,8 @@ export interface ServiceKind {
   readonly configure?: string;
   /** Runs the SQL on its standard input. */
   readonly runSql?: string;
+  /** Matches the image's variables, options and first files that the peer cannot honour. */
+  readonly unsupported?: RegExp;
 }
 
 const postgres: ServiceKind = {
@@ -62,15 +62,17 @@ create() { initdb -N -D data -E UTF8 -U "$PGUSER" --pwfile=password -A trust "$@
 { [ -n "$SORTS_AS_ENGLISH" ] && { create --locale=en_US.UTF-8 || create --locale=C.UTF-8 --locale-provider=icu --icu-locale=en-US; }; } 2> /dev/null ||
   create --locale=C.UTF-8
 printf 'local all all trust\\nhost all all all %s\\n' "$AUTH" > data/pg_hba.conf`,
-  start: 'postgres -D data -k "$PWD" -h 127.0.0.1,::1 -F -c full_page_writes=off -c synchronous_commit=off',
+  start:
+    'postgres "$@" -D data -p "$PORT" -k "$PWD" -h 127.0.0.1,::1 -F -c full_page_writes=off -c synchronous_commit=off',
   probe: 'pg_isready -q -d postgres',
   configure: `[ "$POSTGRES_DB" = postgres ] || createdb -- "$POSTGRES_DB"
 export PGDATABASE="$POSTGRES_DB"
 [ -z "$EXTENSION" ] || psql -Xqc "create extension $EXTENSION"`,
   runSql: 'psql -Xq -v ON_ERROR_STOP=1',
+  unsupported: /^POSTGRES_INITDB_ARGS$/,
 };
 
-function mysqlVariables({ env }: DeclaredService): Variables {
+function mysqlVariables({ env }: Service): Variables {
   const read = (name: string): string => env[`MARIADB_${name}`] || env[`MYSQL_${name}`] || '';
   const quote = (text: string): string => `'${text.replaceAll(/['\\]/g, '$&$&')}'`;
   const [database, user, rootPassword] = [read('DATABASE'), read('USER'), read('ROOT_PASSWORD')];
@@ -91,22 +93,24 @@ function mysqlVariables({ env }: DeclaredService): Variables {
     MYSQL_ROOT_PASSWORD: rootPassword,
     MYSQL_USER: hasUser ? user : '',
     MYSQL_PASSWORD: read('PASSWORD'),
+    SKIP_TZINFO: read('INITDB_SKIP_TZINFO'),
   };
 }
 
 /** The data is thrown away, so nothing needs to reach the disk. */
-const mysqlOptions = '--no-defaults --datadir="$PWD/data" --innodb-flush-log-at-trx-commit=0 --skip-innodb-doublewrite';
+const mysqlOptions = '--datadir="$PWD/data" --innodb-flush-log-at-trx-commit=0 --skip-innodb-doublewrite';
 
-const mysqlFamily = (server: string, client: string, options: string) => ({
+const mysqlFamily = (server: string, client: string, tzinfo: string, options: string) => ({
   port: 3306,
   program: server,
   folders: ['/usr/sbin', '/usr/libexec'],
   lineLength: 2 as const,
   variables: mysqlVariables,
-  start: `${server} ${mysqlOptions} --socket="$PWD/socket" --port="$PORT" --skip-name-resolve --skip-log-bin ${options}`,
+  start: `${server} --no-defaults --skip-log-bin ${options} "$@" ${mysqlOptions} --socket="$PWD/socket" --port="$PORT" --skip-name-resolve`,
   probe: `${client} --no-defaults -S socket -u root -e 'select 1'`,
   // MySQL accepts a password without TLS only after that user's first login. In CI, the health check makes it.
-  configure: `${client} --no-defaults -S socket -u root -e "$SQL"
+  configure: `[ -n "$SKIP_TZINFO" ] || ${tzinfo} /usr/share/zoneinfo 2> /dev/null | ${client} --no-defaults -S socket -u root mysql || :
+${client} --no-defaults -S socket -u root -e "$SQL"
 log_in() { MYSQL_PWD="$2" ${client} --no-defaults -h 127.0.0.1 -P "$PORT" -u "$1" -e 'do 1'; }
 log_in root "$MYSQL_ROOT_PASSWORD"
 [ -z "$MYSQL_USER" ] || log_in "$MYSQL_USER" "$MYSQL_PASSWORD"
@@ -118,23 +122,24 @@ const mysql: ServiceKind = {
   ...mysqlFamily(
     'mysqld',
     'mysql',
+    'mysql_tzinfo_to_sql',
     '--loose-mysqlx=0 --performance-schema=0 --secure-file-priv=NULL --innodb-flush-method=nosync',
   ),
   title: 'MySQL',
   images: /^(?:mysql(?:-server)?|percona(?:-server)?)$/,
   packages: ['mysql-server', 'mysql-client'],
   substitute: 'MariaDB',
-  initialize: `mysqld ${mysqlOptions} --innodb-flush-method=nosync --initialize-insecure`,
+  initialize: `mysqld --no-defaults "$@" ${mysqlOptions} --innodb-flush-method=nosync --initialize-insecure`,
 };
 
 const mariadb: ServiceKind = {
-  ...mysqlFamily('mariadbd', 'mariadb', '--character-set-server=utf8mb4'),
+  ...mysqlFamily('mariadbd', 'mariadb', 'mariadb-tzinfo-to-sql', '--character-set-server=utf8mb4'),
   title: 'MariaDB',
   images: /^mariadb$/,
   // conda-forge's `mariadb` is a client library.
   packages: [],
   substitute: 'MySQL',
-  initialize: `mariadb-install-db ${mysqlOptions} --skip-test-db --skip-name-resolve --auth-root-authentication-method=normal > /dev/null`,
+  initialize: `mariadb-install-db --no-defaults ${mysqlOptions} --skip-test-db --skip-name-resolve --auth-root-authentication-method=normal > /dev/null`,
 };
 
 const redisFamily = (name: string) => ({
@@ -145,12 +150,12 @@ const redisFamily = (name: string) => ({
   packages: [`${name}-server`],
   lineLength: 1 as const,
   // Only Bitnami's image reads a variable.
-  variables: ({ command, env, image }: DeclaredService) => ({
+  variables: ({ command, env, image }: Service) => ({
     PASSWORD:
-      /--requirepass ["']?([^\s"']+)/.exec(command)?.[1] ??
+      /--requirepass ["']?([^\s"']+)/.exec(command.join(' '))?.[1] ??
       (image.includes('bitnami') ? (env[`${name.toUpperCase()}_PASSWORD`] ?? '') : ''),
   }),
-  start: `${name}-server --port "$PORT" --unixsocket socket --save '' --requirepass "$PASSWORD"`,
+  start: `${name}-server "$@" --port "$PORT" --unixsocket socket --save '' --requirepass "$PASSWORD"`,
   probe: '[ -S socket ]',
 });
 
@@ -182,8 +187,10 @@ const mongodb: ServiceKind = {
     CREATE_USER: user && pwd ? await encodeMongoCommand({ createUser: user, pwd, roles: ['root'] }) : '',
   }),
   initialize: 'mkdir data',
-  start: `mongod --quiet --dbpath data --port "$PORT" --unixSocketPrefix "$PWD" --ipv6 --bind_ip_all --wiredTigerCacheSizeGB 0.25 \${CREATE_USER:+--auth}`,
+  start: `mongod "$@" --quiet --dbpath data --port "$PORT" --unixSocketPrefix "$PWD" --ipv6 --bind_ip_all --wiredTigerCacheSizeGB 0.25 \${CREATE_USER:+--auth}`,
   probe: '[ -S "mongodb-$PORT.sock" ] && "$NODE" -e "$CLIENT" "$PING"',
+  // Its client runs scripts and starts a replica set, and no package has it.
+  unsupported: /\.js$|^--replSet/,
   configure: '[ -z "$CREATE_USER" ] || "$NODE" -e "$CLIENT" "$CREATE_USER"',
 };
 
@@ -202,9 +209,17 @@ export function parseImage(image: string): { readonly name: string; readonly ver
   return { name, version: (/pg(\d+)/.exec(tag) ?? /^([1-9]\d*(?:\.\d+)?)/.exec(tag))?.[1] ?? null };
 }
 
-export const findServiceKind = ({ image }: DeclaredService): ServiceKind | undefined =>
+export const findServiceKind = ({ image }: Service): ServiceKind | undefined =>
   serviceKinds.find(({ images }) => images.test(parseImage(image).name));
 
 /** A mapping of another port than the image's own belongs to a server that was told to listen there. */
-export const portOf = ({ ports }: DeclaredService, { port }: ServiceKind): number =>
+export const portOf = ({ ports }: Service, { port }: ServiceKind): number =>
   ports[port] ?? Object.values(ports)[0] ?? port;
+
+/** `DB: postgres` chooses a database, and not a part of the tests. */
+export const namesService = (value: string, services: readonly Service[]): boolean =>
+  services.some(
+    ({ name, env, ports }) =>
+      value.includes(name) || [...Object.values(env), ...Object.values(ports).map(String)].includes(value),
+  ) ||
+  (services.length > 0 && /postgres|pgsql|mysql|mariadb|mongo|redis/i.test(value));

@@ -60,6 +60,8 @@ export const resultSchema = extensible({
   proof: z.int().nonnegative().optional(),
   /** A position in `OldTestResults`. Absent if the change leaves the old tests as they are. */
   oldTests: z.int().nonnegative().optional(),
+  /** Set if the tests had a database, which began without rows. */
+  emptyDb: z.literal(true).optional(),
   /**
    * The code review by a second agent before publishing. `by` is that agent, and `remarks` is the number of its
    * comments, or null if the review failed. Absent if no review was requested.

@@ -189,8 +189,8 @@ export class Bubblewrap implements Sandbox {
 
   async #createSetup(paths: AttemptPaths, { services = [] }: SandboxNeeds): Promise<AttemptSetup> {
     const { userHome } = this.#deps;
-    const tmp = join(paths.stateDir, 'tmp');
-    await mkdir(tmp, { recursive: true, mode: 0o700 });
+    const [tmp, aboveClone] = [join(paths.stateDir, 'tmp'), join(paths.stateDir, 'code')];
+    for (const folder of [tmp, aboveClone]) await mkdir(folder, { recursive: true, mode: 0o700 });
     const settings = await readRegistrySettings(userHome, process.env);
     await populateHome(sandboxHomeOf(paths), userHome, settings);
     const isService = (entry: string): boolean =>
@@ -209,6 +209,8 @@ export class Bubblewrap implements Sandbox {
         services.map(({ host }) => host),
       )),
       { type: 'writable', path: '/tmp', source: tmp },
+      // As in CI, what one command writes beside the clone is there for the next.
+      { type: 'writable', path: dirname(sandboxClonePath), source: aboveClone },
       { type: 'writable', path: sandboxClonePath, source: paths.clone },
       // The peer refers to files by the clone's host path, so make that path a symlink to the clone's sandbox path. Put
       // the symlink on a tmpfs, because bubblewrap fails if an earlier command has left the symlink behind.

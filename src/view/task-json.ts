@@ -229,6 +229,8 @@ export const taskJsonSchema = z.object({
       proof: z.enum(Proofs).nullable().exactOptional(),
       /** What the starting commit's tests do on the change. Absent if the change leaves them as they are. */
       oldTests: z.enum(OldTestResults).exactOptional(),
+      /** Set if the tests had a database. It began empty, so no migration has met a row. */
+      hasEmptyDatabase: z.literal(true).exactOptional(),
       /**
        * The code review that a second agent did before publishing. `by` names the reviewer. `remarks` is the number of
        * review comments, or null if the review failed.

@@ -1,7 +1,7 @@
 import { mkdirSync, readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it } from 'vitest';
-import { shop, whyNoPostgres } from '../project/environment/shop.ts';
+import { shop, whyNoPostgres } from '../agents/testing/shop.ts';
 import { whyNoSandbox } from '../sandbox/support.ts';
 import { makeBareRepository } from '../support/git/repository.ts';
 import { World } from './world.ts';
@@ -26,17 +26,18 @@ it('installs and tests as a task would, shows each command with its time, and le
   writeFileSync(join(world.home, 'config.json'), JSON.stringify({ setup: { [repo]: 'touch made' } }));
   const { code, stdout, stderr } = await rehearse(repo);
   expect(stdout).toMatch(
-    /ok +clone +main \([\d.]+ s\)\nok +install +touch made \([\d.]+ s\)\nok +test +make test \([\d.]+ s\)\nok +verdict +a harmless change would be verified$/,
+    /ok +clone +main \([\d.]+ s\)\nok +install +touch made \([\d.]+ s\)\nok +test +make test \([\d.]+ s\)\nok +verdict +a harmless change would be verified$/m,
   );
   expect(stderr).toContain('make test …');
   expect([code, readdirSync(join(world.home, 'tmp'))]).toEqual([0, []]);
 });
 
-it('shows the output of what fails, and the setting for a command of one’s own', async () => {
+it('shows the output of what fails, and names one way out', async () => {
   const repo = repositoryWith({ Makefile: 'test:\n\t@echo no calendar; false\n' });
   const { code, stdout, stderr } = await rehearse(repo);
   expect([code, stderr]).toEqual([1, expect.stringContaining('  no calendar')]);
-  expect(stdout).toContain(`"verify": { "${repo}": "YOUR COMMAND" }`);
+  expect(stdout).toContain('add --fix');
+  expect(stdout).not.toContain('"verify"');
 });
 
 it('shows the failing test, although a table of coverage follows it, and predicts the verdict', async () => {
@@ -51,7 +52,7 @@ it.skipIf((await whyNoSandbox()) !== null)('does not advise `allowHosts` for the
   const { stdout } = await rehearse(
     repositoryWith({ Makefile: `test:\n\t@node -e 'require("net").connect(5432, "db")'\n` }),
   );
-  expect(stdout).toContain('the checks ask for the service `db`');
+  expect(stdout).toContain('the sandbox has blocked `db`');
   expect(stdout).not.toContain('"allowHosts"');
 });
 
@@ -95,6 +96,22 @@ it('starts no task for --fix if the tests work, and needs a repository for it', 
   const { code, stdout } = await rehearse(repositoryWith({ Makefile: 'test:\n\t@echo ok 1\n' }), '--fix');
   expect([code, stdout]).toEqual([0, expect.stringContaining('No task was started: the tests work already')]);
   expect(await world.run(['doctor', '--fix'])).toBe(2);
+});
+
+it('shows the pipeline, and prints it as a file that gives the same verdict', async () => {
+  const files = { Makefile: 'test:\n\t@echo ok 1\n' };
+  const { stdout, stderr } = await rehearse(repositoryWith(files), '--json');
+  expect(stderr).toContain('job tests (tests)\n  test     make test');
+  const { checksFile } = JSON.parse(stdout);
+  expect(checksFile).toBe('jobs:\n  test:\n    steps:\n      - run: make test\n');
+  const withFile = makeBareRepository(join(world.folder, 'other.git'), { ...files, '.peer/checks.yml': checksFile });
+  const { stdout: both } = await rehearse(withFile);
+  expect(both).toMatch(/ok +verdict +a harmless change would be verified/);
+});
+
+it('does not call a suite without tests ok', async () => {
+  const { stdout } = await rehearse(repositoryWith({ Makefile: 'test:\n\t@echo "# pass 0"\n' }));
+  expect(stdout).toMatch(/^! +test +make test ran no test/m);
 });
 
 it('names sources that no test covers', async () => {

@@ -3,10 +3,11 @@ import { join } from 'node:path';
 import { awaitAll } from '../../base/await-all.ts';
 import type { Forge } from '../../forge/forge.ts';
 import { toAgentMessageOrThrow } from '../../forge/git/refusal.ts';
+import { initPublishRepository } from '../../git/commit/import.ts';
 import type { SnapshotCommit } from '../../git/commit/snapshot.ts';
 import { describeWorkProblem } from '../../git/commit/work-problem.ts';
 import type { Workspace } from '../../git/workspace/workspace.ts';
-import { toVerifiedFlag, verdictFromTrailer } from '../../project/judge/verdict.ts';
+import { createVerdict, toVerifiedFlag } from '../../project/judge/verdict.ts';
 import { retryCold } from '../../project/run/checkout.ts';
 import { Programs } from '../../project/run/programs.ts';
 import {
@@ -44,12 +45,14 @@ import { Grants } from '../publish/grants.ts';
 import { NewBranchPublisher } from '../publish/new-branch.ts';
 import { preflight } from '../publish/preflight.ts';
 import { type FinishedWork, publishWork } from '../publish/publish-work.ts';
-import type { Publisher, PublisherDeps, PublishOutcome } from '../publish/publisher.ts';
+import type { PublishedWork, Publisher, PublisherDeps, PublishOutcome } from '../publish/publisher.ts';
 import { runRecheck } from '../recheck/recheck.ts';
 import { chooseSpecialist } from '../specialists/catalogue.ts';
 import { hasFailedBefore } from '../specialists/model.ts';
 import type { Specialist } from '../specialists/specialist.ts';
 import { AttemptTests } from '../testing/attempt-tests.ts';
+import { checkMerge } from '../testing/check-merge.ts';
+import { loadVerdict, saveVerdict } from '../testing/saved-verdict.ts';
 import { createBasePolicy, type ViewContext } from '../testing/views.ts';
 import { withVerdict } from '../testing/with-verdict.ts';
 import { budgetExhaustedReason } from './agent-runs.ts';
@@ -59,7 +62,7 @@ import { Notes } from './notes.ts';
 import { type OpenedWorkspace, openWorkspace } from './open-workspace.ts';
 import { preparePromptContext } from './prompt-context.ts';
 import { AttemptReporter } from './reporting/attempt-reporter.ts';
-import { type FinishedOutcome, WorkLoop, type WorkOutcome } from './work-loop.ts';
+import { WorkLoop, type WorkOutcome } from './work-loop.ts';
 
 /** If an agent fails within this time, its installation on this PC is probably broken. */
 const immediateFailureMs = 10_000;
@@ -157,8 +160,7 @@ export class JobRun {
     if ('noAccess' in forge) return refusedResult(forge.noAccess);
     if (isRecheck(task.body)) return runRecheck(this.#viewContext, this.#job, forge);
     const publisher = this.#createPublisher(forge);
-    const earlierResult = await publisher.resumeEarlierPublish();
-    if (earlierResult !== null) return this.#withCost(earlierResult);
+    const earlierPush = await publisher.findEarlierPush();
     if ('reason' in executor) return refusedResult({ code: 'no-executor', fixes: [] });
     // Prepare the sandbox and the template in parallel with fetching the repository.
     let sandbox = this.#openSandbox();
@@ -173,20 +175,25 @@ export class JobRun {
           await sandbox.close();
           sandbox = this.#openSandbox();
         }
-        return this.#runInWorkspace({ ...resources, sandbox }, isCold);
+        return this.#runInWorkspace({ ...resources, sandbox }, earlierPush, isCold);
       });
     } finally {
       await sandbox.close();
     }
   }
 
-  async #runInWorkspace(resources: AttemptResources, isCold: boolean): Promise<AttemptResult> {
+  async #runInWorkspace(
+    resources: AttemptResources,
+    earlierPush: PublishedWork | null,
+    isCold: boolean,
+  ): Promise<AttemptResult> {
     const { workspace, resumedCheckpoint, publishedWork } = await this.#openWorkspace(resources, isCold);
     this.#workspace = workspace;
     let result: AttemptResult | null = null;
     const session = { sessionDir: workspace.sessionDir, task: this.#job.task };
     try {
-      if (publishedWork !== null) result = this.#withCost(await resources.publisher.adoptCommit(publishedWork));
+      const pushed = earlierPush ?? publishedWork;
+      if (pushed !== null) result = await this.#adoptCommit(workspace, pushed, resources);
       else if (resumedCheckpoint?.finished && !hasUnacknowledgedNotes(this.#job))
         result = await this.#publishSavedWork(workspace, resumedCheckpoint, resources).catch((error: unknown) =>
           this.#runAgent(workspace, resources, [toAgentMessageOrThrow(error)]),
@@ -282,21 +289,18 @@ export class JobRun {
     }
     if (outcome.type !== 'finished') return toUnfinishedResult(outcome, this.#costUsd);
     const commit = await this.#addResultTrailers(workspace, outcome);
+    await saveVerdict({ ...this.#viewContext, workspace }, commit, outcome.verdict);
     const [fetchResult] = await awaitAll([
       workLoop.earlyFetch ?? workspace.refreshMirror(this.#signal),
       checkpointer.save(commit, true),
     ]);
     this.#isFinishedWorkSaved = checkpointer.hasFinalCheckpoint;
-    const result = await this.#publish(workspace, resources, {
+    return this.#publish(workspace, resources, {
       ...outcome,
       commit,
       fetchResult,
       review: workLoop.review,
     });
-    // The branch may have got another commit, such as that of a duplicate task. Without a base, it gets a recheck.
-    const { base: _, ...withoutBase } = outcome.verdict;
-    const isAsChecked = result.type === 'done' && result.result.commit === commit;
-    return withVerdict(result, isAsChecked ? outcome.verdict : withoutBase);
   }
 
   /** Installs the clone's dependencies, and gathers everything that the agent needs. */
@@ -396,7 +400,10 @@ export class JobRun {
    * Recreates the commit with trailers for the test and review results. The new commit goes into a fresh git directory,
    * because the tests and the reviewer had write access to the old directory.
    */
-  async #addResultTrailers(workspace: Workspace, work: FinishedOutcome): Promise<SnapshotCommit> {
+  async #addResultTrailers(
+    workspace: Workspace,
+    work: Pick<FinishedWork, 'commit' | 'verdict'>,
+  ): Promise<SnapshotCommit> {
     if (work.verdict.checks.length === 0 && workspace.reviewTrailer === null) return work.commit;
     return workspace.recreateCommit(work.commit, toVerifiedFlag(work.verdict), this.#signal);
   }
@@ -411,22 +418,45 @@ export class JobRun {
     resources: AttemptResources,
   ): Promise<AttemptResult> {
     this.#reporter.reportProgress(`publishing what attempt ${attempt} has finished`);
-    const verifiedTrailer = workspace.restoredWork?.verified ?? null;
-    const snapshot = await workspace.takeSnapshot(this.#signal, verifiedTrailer);
+    const snapshot = await workspace.takeSnapshot(this.#signal);
     if (snapshot.type === 'unchanged') return this.#endWithoutChanges(null, workspace, resources.publisher);
     if (snapshot.type === 'complaint') return failedResult(describeWorkProblem(snapshot.complaint), this.#costUsd);
+    const fetchResult = await workspace.refreshMirror(this.#signal);
+    const context = { ...this.#viewContext, workspace, sandbox: resources.sandbox };
+    const verdict =
+      (await loadVerdict(context, snapshot.commit)) ??
+      (await checkMerge(
+        context,
+        (await workspace.removeWorkflowChanges(snapshot.commit, this.#signal)).commit ?? snapshot.commit,
+      ));
+    const commit = await this.#addResultTrailers(workspace, { commit: snapshot.commit, verdict });
     return this.#publish(workspace, resources, {
-      commit: snapshot.commit,
-      fetchResult: await workspace.refreshMirror(this.#signal),
+      commit,
+      fetchResult,
       summary: null,
-      verdict: verdictFromTrailer(verifiedTrailer),
+      verdict,
       review: workspace.reviewTrailer,
     });
   }
 
+  async #adoptCommit(workspace: Workspace, work: PublishedWork, { publisher, sandbox }: AttemptResources) {
+    const { commit, checks } = work;
+    const context = { ...this.#viewContext, workspace, sandbox };
+    await initPublishRepository({ base: commit, mirrorDir: workspace.mirror.dir, publishDir: workspace.publishDir });
+    const verdict =
+      checks === null
+        ? createVerdict('not-run')
+        : ((await loadVerdict(context, commit)) ?? (await checkMerge(context, commit)));
+    return withVerdict(this.#withCost(await publisher.adoptCommit(work, verdict)), verdict);
+  }
+
   async #publish(workspace: Workspace, resources: AttemptResources, work: FinishedWork): Promise<AttemptResult> {
     const deps = { ...resources, task: this.#job.task, workspace, signal: this.#signal };
-    const result = this.#withCost(await publishWork({ ...deps, reportProgress: this.#reporter.reportProgress }, work));
+    const outcome = this.#withCost(await publishWork({ ...deps, reportProgress: this.#reporter.reportProgress }, work));
+    // The branch may have got another commit, such as that of a duplicate task. Without a base, it gets a recheck.
+    const { base: _, ...withoutBase } = work.verdict;
+    const isAsChecked = outcome.type === 'done' && outcome.result.commit === work.commit;
+    const result = withVerdict(outcome, isAsChecked ? work.verdict : withoutBase);
     if (result.type !== 'done' || result.result.pullRequest !== null) return withSummary(result, work.summary);
     // No pull request shows the agent's description, so the summary does.
     const { title, body } = await readOutput(workspace.outputDir);

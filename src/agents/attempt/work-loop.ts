@@ -33,7 +33,7 @@ import { withModelAfterFailure } from '../specialists/model.ts';
 import type { Specialist } from '../specialists/specialist.ts';
 import type { AttemptTests } from '../testing/attempt-tests.ts';
 import { bringInBaseBranch, createConflictVerdict } from '../testing/base-branch.ts';
-import { buildFixTestsPrompt, describeChecks, describeVerdict } from '../testing/verdict-text.ts';
+import { buildFixTestsPrompt, listLogLines } from '../testing/verdict-text.ts';
 import type { ChangeUnderTest } from '../testing/verifier.ts';
 import { AgentRuns } from './agent-runs.ts';
 import type { JobDeps, StepDeps } from './job-deps.ts';
@@ -386,7 +386,7 @@ export class WorkLoop {
     this.#base ??= await workspace.advanceBaseline(await fetching, this.#signal);
     const base = this.#base;
     const merge = await workspace.mergeWithBaseline(publishable, this.#signal);
-    const change = merge.type === 'conflict' ? null : await tests.readChange(publishable, merge.commit, this.#signal);
+    const change = merge.type === 'conflict' ? null : await tests.readChange(merge.commit, this.#signal);
     // Somebody has made the same change on the base branch meanwhile.
     if (isNewWork && base.commit !== workspace.remoteBase && change?.changedPaths.length === 0)
       return { type: 'unchanged', summary };
@@ -394,7 +394,7 @@ export class WorkLoop {
     if (change === null) await checkpointer.save(commit);
     const verdict =
       change === null ? createConflictVerdict(base, merge) : { ...(await this.#runTests(commit, change)), base };
-    for (const line of [...describeChecks(verdict), describeVerdict(verdict)]) reportProgress(line);
+    for (const line of listLogLines(verdict, this.#deps.job.task.body.repository)) reportProgress(line);
     return { type: 'finished', summary, commit, base, merge, verdict };
   }
 

@@ -4,7 +4,7 @@ import { buildExplanation, buildReplies, splitReplies } from '../../forge/text/r
 import { WorkspaceError } from '../../git/errors.ts';
 import { isAncestor } from '../../git/git-queries.ts';
 import type { Mirror } from '../../git/mirror.ts';
-import { createVerdict, holdCauseOfVerdict, toVerifiedFlag } from '../../project/judge/verdict.ts';
+import { createVerdict, holdCauseOfVerdict, toVerifiedFlag, type Verdict } from '../../project/judge/verdict.ts';
 import type { ExistingBranch } from '../../protocol/record.ts';
 import type { CommitId } from '../../protocol/values/ids.ts';
 import { failedResult, unchangedResult } from '../attempt-result.ts';
@@ -37,10 +37,10 @@ export class ExistingBranchPublisher implements Publisher {
   }
 
   /** Accepts any branch tip that responds to the task's event, even if another task pushed it. */
-  async resumeEarlierPublish(): Promise<PublishOutcome | null> {
+  async findEarlierPush(): Promise<PublishedWork | null> {
     const { branch } = this.#target;
     const tip = await fetchTip(this.#deps, branch);
-    return tip?.event === this.#deps.event ? this.adoptCommit({ branch, commit: tip.commit, checks: tip }) : null;
+    return tip?.event === this.#deps.event ? { branch, commit: tip.commit, checks: tip } : null;
   }
 
   async inspectBranch({ dir, base }: Mirror): Promise<PublishedWork | null> {
@@ -57,8 +57,8 @@ export class ExistingBranchPublisher implements Publisher {
     throw new WorkspaceError('branch-taken', `pull request #${pull.number} is no longer open: ${fix}`);
   }
 
-  adoptCommit({ commit, checks }: PublishedWork): Promise<PublishOutcome> {
-    return this.#reply(commit, { summary: null, ...descriptionFromChecks(checks) }, checks !== null);
+  adoptCommit({ commit, checks }: PublishedWork, verdict: Verdict): Promise<PublishOutcome> {
+    return this.#reply(commit, { summary: null, verdict }, checks !== null);
   }
 
   /**
@@ -99,7 +99,7 @@ export class ExistingBranchPublisher implements Publisher {
     if (failure !== null) return failure;
     if (tipCommit === commit) return this.#reply(commit, await description);
     // The tip is another task's commit for the same event, so our checks say nothing about it.
-    return this.#reply(tipCommit, { summary: (await description).summary, ...descriptionFromChecks(tipChecks) });
+    return this.#reply(tipCommit, { summary: (await description).summary, ...descriptionFromChecks(tipChecks) }, false);
   }
 
   /** Reviewers get a reply even without a change. A person who asked for more gets the agent's words as a question. */
@@ -148,7 +148,8 @@ export class ExistingBranchPublisher implements Publisher {
       // What only describes a pushed commit is true even if this attempt has lost the task.
       if (replies.length > 0 || isReady) await acquireGrant(this.#deps, 'open', commit, commit);
       await forge.postReplies?.(pull.number, [...replies, ...explanation]);
-      if (hasVerdict && !isAdopted) await forge.describe?.(pull.number, toVerdictSection(commit, description));
+      if (hasVerdict && !isAdopted)
+        await forge.describe?.(pull.number, toVerdictSection(job.task, commit, description));
       if (isReady) await forge.markReady?.(pull.number, commit);
     };
     await withRetries(send, backoffMs, signal);

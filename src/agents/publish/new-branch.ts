@@ -4,7 +4,7 @@ import { readLocalTip } from '../../forge/git/branches.ts';
 import { buildReplies, type ChangeSummary, splitReplies } from '../../forge/text/replies.ts';
 import { WorkspaceError } from '../../git/errors.ts';
 import { type Mirror, readBranchTip } from '../../git/mirror.ts';
-import { toVerifiedFlag } from '../../project/judge/verdict.ts';
+import { toVerifiedFlag, type Verdict } from '../../project/judge/verdict.ts';
 import { candidateBranchesOf, scheduledRunOf } from '../../protocol/record.ts';
 import type { TaskResult } from '../../protocol/state.ts';
 import type { CommitId } from '../../protocol/values/ids.ts';
@@ -47,14 +47,11 @@ export class NewBranchPublisher implements Publisher {
     this.#branch = this.#candidateBranches[0];
   }
 
-  async resumeEarlierPublish(): Promise<PublishOutcome | null> {
-    const { publication, saved, notes = [] } = this.#deps.job;
-    // The description is in the saved work. `inspectBranch` finds the commit while the attempt restores that.
-    if (saved?.checkpoint.output && notes.length === 0) return null;
+  async findEarlierPush(): Promise<PublishedWork | null> {
+    const { publication } = this.#deps.job;
     for (const branch of publication === null ? [] : this.#candidateBranches) {
       const tip = await fetchTip(this.#deps, branch);
-      if (tip !== null && tip.commit === publication?.commit)
-        return this.adoptCommit({ branch, commit: tip.commit, checks: tip });
+      if (tip !== null && tip.commit === publication?.commit) return { branch, commit: tip.commit, checks: tip };
     }
     return null;
   }
@@ -84,9 +81,9 @@ export class NewBranchPublisher implements Publisher {
     throw new WorkspaceError('branch-taken', reason);
   }
 
-  adoptCommit({ branch, commit, checks }: PublishedWork): Promise<PublishOutcome> {
+  adoptCommit({ branch, commit, checks }: PublishedWork, verdict: Verdict): Promise<PublishOutcome> {
     this.#branch = branch;
-    return this.#openPullRequest(commit, { summary: null, ...descriptionFromChecks(checks) });
+    return this.#openPullRequest(commit, { summary: null, verdict, review: checks?.review ?? null });
   }
 
   /** If the connection fails or the branch has moved, reads the branch again and retries with a new grant. */

@@ -3,7 +3,7 @@ import type { BranchTip, Forge } from '../../forge/forge.ts';
 import type { CommitChecks } from '../../git/commit/commit.ts';
 import type { Mirror } from '../../git/mirror.ts';
 import type { FetchResult, Workspace } from '../../git/workspace/workspace.ts';
-import { verdictFromTrailer } from '../../project/judge/verdict.ts';
+import { createVerdict, type Verdict } from '../../project/judge/verdict.ts';
 import type { AgentReport, Job, PublishStep } from '../../protocol/agent.ts';
 import type { TaskResult } from '../../protocol/state.ts';
 import type { CommitId } from '../../protocol/values/ids.ts';
@@ -20,8 +20,8 @@ import type { WorkDescription } from './pull-request-text.ts';
 export interface Publisher {
   /** Whether the work is new. Otherwise people already review it, and not every request needs a change. */
   readonly isNewWork: boolean;
-  /** Finishes publishing a commit that an earlier attempt has pushed. Returns null if there is no such commit. */
-  resumeEarlierPublish(): Promise<PublishOutcome | null>;
+  /** Returns the commit that an earlier attempt has pushed, or null. */
+  findEarlierPush(): Promise<PublishedWork | null>;
   /**
    * Checks before an agent is paid that its work can be published. Returns the work that the task has already
    * published, or null.
@@ -29,7 +29,7 @@ export interface Publisher {
    */
   inspectBranch(mirror: Mirror): Promise<PublishedWork | null>;
   /** Accepts an already pushed commit as the result, and opens the pull request or replies on it. */
-  adoptCommit(work: PublishedWork): Promise<PublishOutcome>;
+  adoptCommit(work: PublishedWork, verdict: Verdict): Promise<PublishOutcome>;
   /** Pushes the commit, and opens the pull request or replies on it. */
   publish(request: PublishRequest): Promise<PublishOutcome>;
   /** Ends an attempt in which the agent changed nothing. `tip` is the commit that it started from. */
@@ -66,7 +66,7 @@ export interface PublishRequest {
 export interface PublishedWork {
   readonly branch: string;
   readonly commit: CommitId;
-  /** The test and review results from the commit's trailers. Null if unknown. */
+  /** The commit's trailers. Null if it is no longer the tip of its branch. */
   readonly checks: CommitChecks | null;
 }
 
@@ -90,8 +90,10 @@ export async function acquireGrant(
 export const fetchTip = ({ forge, backoffMs, signal }: PublisherDeps, branch: string): Promise<BranchTip | null> =>
   withRetries(() => forge.fetchTip(branch), backoffMs, signal);
 
-/** Rebuilds the test verdict and the review from the trailers of a published commit. */
+/** Describes another task's commit by its trailers. They can hold it back, and say too little to verify it. */
 export const descriptionFromChecks = (checks: CommitChecks | null): Pick<WorkDescription, 'verdict' | 'review'> => ({
-  verdict: verdictFromTrailer(checks?.verified ?? null),
+  verdict: createVerdict(checks?.verified === false ? 'failed' : 'not-run', {
+    reason: 'another task has made this commit',
+  }),
   review: checks?.review ?? null,
 });

@@ -78,7 +78,7 @@ export function formatPullRequest(
   ];
   const details = [review && formatReviewSection(review), ...formatOmissions(task, description)];
   const room = maxDescriptionLength - maxVerdictLength - footerRoom - head.join('\n\n').length;
-  const section = toVerdictSection(commit, description);
+  const section = toVerdictSection(task, commit, description);
   const sections = [
     ...head,
     formatSection(section),
@@ -112,10 +112,10 @@ function shortenToFit(parts: readonly string[], room: number): readonly string[]
 }
 
 /** Says what holds only for this commit. */
-export function toVerdictSection(commit: CommitId, description: WorkDescription): VerdictSection {
+export function toVerdictSection({ body }: Task, commit: CommitId, description: WorkDescription): VerdictSection {
   const { verdict, rebasedOntoBranch, mergedBaseBranch, lacksSignature, lacksSignOff } = description;
   const paragraphs = [
-    formatVerdictSection(verdict) ?? 'Not verified.',
+    formatVerdictSection(verdict, commit, body.repository) ?? 'Not verified.',
     rebasedOntoBranch && formatRebaseNotice(rebasedOntoBranch),
     mergedBaseBranch && formatMergeNotice(mergedBaseBranch),
     lacksSignature && missingSignatureText,

@@ -6,7 +6,6 @@ import { initPublishRepository } from '../../git/commit/import.ts';
 import { WorkspaceError } from '../../git/errors.ts';
 import type { Workspace } from '../../git/workspace/workspace.ts';
 import { toVerifiedFlag, type Verdict } from '../../project/judge/verdict.ts';
-import { testTimeoutMs } from '../../project/run/shell/shell.ts';
 import type { Job } from '../../protocol/agent.ts';
 import { existingBranchOf, resultBranchOf, type Task } from '../../protocol/record.ts';
 import type { CommitId } from '../../protocol/values/ids.ts';
@@ -14,10 +13,8 @@ import { Limits } from '../../protocol/values/limits.ts';
 import { recheckedHeadOf } from '../../protocol/values/task-key.ts';
 import type { JobDeps } from '../attempt/job-deps.ts';
 import { type AttemptResult, failedResult } from '../attempt-result.ts';
-import { AttemptTests } from '../testing/attempt-tests.ts';
-import { createConflictVerdict } from '../testing/base-branch.ts';
-import { describeChecks, describeVerdict, formatVerdictSection } from '../testing/verdict-text.ts';
-import type { TestContext } from '../testing/verifier.ts';
+import { checkMerge } from '../testing/check-merge.ts';
+import { describeVerdict, formatVerdictSection } from '../testing/verdict-text.ts';
 import { createBasePolicy, type ViewContext } from '../testing/views.ts';
 import { withVerdict } from '../testing/with-verdict.ts';
 
@@ -26,7 +23,10 @@ export async function runRecheck(context: JobDeps & ViewContext, job: Job, forge
   const workspace = await withRetries(() => openWorkspace(context, job, forge), context.backoffMs, context.signal);
   const sandbox = context.openSandbox();
   try {
-    return await checkMerge({ ...context, workspace, sandbox }, job);
+    const { tipAtStart: head, mirror, publishDir } = workspace;
+    await initPublishRepository({ base: head, mirrorDir: mirror.dir, publishDir });
+    const verdict = await checkMerge({ ...context, workspace, sandbox }, head, job.mustTest);
+    return verdict.base ? toRecheckResult(job.task, head, verdict) : failedResult(describeVerdict(verdict), null, true);
   } finally {
     await sandbox.close();
     // If the folder cannot be removed now, the peer removes it at its next start.
@@ -58,46 +58,21 @@ async function openWorkspace(context: JobDeps & ViewContext, { task, attempt }: 
   });
 }
 
-/** Takes the newest tip of the base branch, which may be newer than the one in the task's key. */
-async function checkMerge(context: TestContext, { task, mustTest }: Job): Promise<AttemptResult> {
-  const { workspace, signal, reportProgress } = context;
-  const { tipAtStart: head, mirror, publishDir } = workspace;
-  await initPublishRepository({ base: head, mirrorDir: mirror.dir, publishDir });
-  const base = await workspace.advanceBaseline({ isCurrent: true }, signal);
-  const merge = await workspace.mergeWithBaseline(head, signal);
-  if (merge.type === 'conflict') return failedResult(describeVerdict(createConflictVerdict(base, merge)), null, true);
-  reportProgress(`checking the merge with ${base.branch} at ${base.commit.slice(0, 10)}`);
-  const tests = await AttemptTests.open(context);
-  try {
-    if (mustTest) await tests.requireExecutables();
-    const deadline = { remainingLimits: () => ({ wallMs: testTimeoutMs, idleMs: task.body.limits.idleMs }), signal };
-    const verdict = {
-      ...(await tests.verify(await tests.readChange(merge.commit, merge.commit, signal), deadline)),
-      base,
-    };
-    signal.throwIfAborted();
-    for (const line of [...describeChecks(verdict), describeVerdict(verdict)]) reportProgress(line);
-    return toRecheckResult(task, head, verdict);
-  } finally {
-    await tests.close();
-  }
-}
-
 /** The summary goes into the description, and to the agent that fixes a failure. */
 export function toRecheckResult(task: Task, commit: CommitId, verdict: Verdict): AttemptResult {
   const pull = existingBranchOf(task.body)?.pull ?? null;
   const pullRequest = pull && { ...pull, state: 'open' as const };
   const result = { branch: resultBranchOf(task), commit, pullRequest, verified: toVerifiedFlag(verdict) };
-  const summary = formatSummary(verdict);
+  const summary = formatSummary(task, commit, verdict);
   return withVerdict({ type: 'done', result, costUsd: null, ...(summary && { summary }) }, verdict);
 }
 
 /** Shortens the output until the text fits. A cut through the text would leave a code block open. */
-function formatSummary(verdict: Verdict): string | undefined {
+function formatSummary({ body }: Task, commit: CommitId, verdict: Verdict): string | undefined {
   return [8_000, 2_000, 300]
     .map((maxLength) =>
       verdict.failures.map((failure) => ({ ...failure, output: clipMiddle(failure.output, maxLength) })),
     )
-    .flatMap((failures) => formatVerdictSection({ ...verdict, failures }) ?? [])
+    .flatMap((failures) => formatVerdictSection({ ...verdict, failures }, commit, body.repository) ?? [])
     .find((text) => text.length <= Limits.plan);
 }

@@ -1,137 +1,97 @@
-import { join, relative } from 'node:path';
-import { shellQuote } from '../../base/console-text.ts';
+import { join } from 'node:path';
 import { exists } from '../../base/files/inspect.ts';
 import { readRegularFile } from '../../base/files/regular-file.ts';
-import { clip, inlineCode } from '../../base/lines.ts';
 import { createCommand } from '../../ecosystems/ecosystem.ts';
-import { Tree } from '../../ecosystems/tree.ts';
-import { describeEnvironment, listEnvironment, nameService } from '../../project/environment/report.ts';
-import { declaresAnything, isSameCommand } from '../../project/environment/test-job.ts';
-import type { Verdict } from '../../project/judge/verdict.ts';
-import type { WorkflowJob } from '../../project/read/workflows/workflow.ts';
+import { commandNotFoundCode } from '../../project/judge/step.ts';
+import { createVerdict, type Verdict } from '../../project/judge/verdict.ts';
+import { stepIdsOf } from '../../project/pipeline.ts';
+import { toLintJob } from '../../project/read/ways.ts';
+import { nameService } from '../../project/results.ts';
 import { Checkout } from '../../project/run/checkout.ts';
-import { collide } from '../../project/run/services/services.ts';
 import type { Deadline } from '../../project/run/shell/shell.ts';
-import { withToolchain } from '../../project/run/tools/toolchain.ts';
-import { toActivationScript, withTestShell } from '../../project/run/variables.ts';
-import type { Check } from '../../project/testing/check.ts';
-import { commandNotFoundCode } from '../../project/testing/judge.ts';
-import { toCheck } from '../../project/testing/plan.ts';
-import { canRunCi } from '../../project/testing/plan-jobs.ts';
-import { isPlanning } from '../../protocol/record.ts';
 import type { CommitId } from '../../protocol/values/ids.ts';
 import { HostFaultError } from '../../sandbox/host-fault-error.ts';
 import { composeProjectName, removeComposeProject } from '../../sandbox/processes/containers.ts';
 import type { Sandbox } from '../../sandbox/sandbox.ts';
 import { cannotTestCause } from '../attempt-result.ts';
-import { meshLogEvent } from '../executors/cli/output.ts';
-import { projectSettingsFor } from './project-settings.ts';
+import { AgentEnvironment } from './agent-environment.ts';
+import { CommitReader } from './commit-reader.ts';
 import { formatSetupLogLines, formatSetupNotes } from './setup-text.ts';
 import { type ChangeUnderTest, type RestOfRehearsal, type TestContext, Verifier } from './verifier.ts';
 import { toCheckoutOptions, withSetupDeadline } from './views.ts';
-import { WorkflowReader } from './workflow-reader.ts';
 
-const maxPromptLines = 15;
-/** Bounds the wait for the agent in a repository with many applications. */
-const maxPreparedJobs = 4;
 const findHookScript = 'hook=$(git rev-parse --git-path hooks/pre-commit); [ -x "$hook" ] || exit 0';
 
 /** Sets up the project in an attempt's clone before the agent starts, and checks the agent's changes. */
 export class AttemptTests {
   readonly checkout: Checkout;
-  /** After the setup, it has the shell of the tests. */
-  agentSandbox: Sandbox;
   setupNotes: readonly string[] = [];
   readonly #context: TestContext;
+  readonly #reader: CommitReader;
   readonly #verifier: Verifier;
-  readonly #workflows: WorkflowReader;
-  /** The script that sets up the shell of the tests, if they have one of their own. */
-  #shellFile: string | null = null;
-  /** The checks for the task's folder, as it was before the agent started. */
-  #initialChecks: readonly Check[] = [];
-  #initialJobs: readonly WorkflowJob[] = [];
+  readonly #environment: AgentEnvironment;
   #hasHookFailed = false;
 
-  private constructor(context: TestContext, checkout: Checkout, workflows: WorkflowReader) {
+  private constructor(
+    context: TestContext,
+    checkout: Checkout,
+    reader: CommitReader,
+    verifier: Verifier,
+    environment: AgentEnvironment,
+  ) {
     this.#context = context;
     this.checkout = checkout;
-    this.agentSandbox = checkout.sandbox;
-    this.#workflows = workflows;
-    this.#verifier = new Verifier(context, checkout, workflows);
+    this.#reader = reader;
+    this.#verifier = verifier;
+    this.#environment = environment;
   }
 
   static async open(context: TestContext): Promise<AttemptTests> {
     const { workspace, sandbox } = context;
-    const folder = relative(workspace.clone, workspace.cwd);
-    const workflows = new WorkflowReader(context);
-    const options = {
-      ...toCheckoutOptions(context, { folder, logPrefix: '', readEnvironment: workflows.readEnvironment }),
+    const reader = new CommitReader(context);
+    const readPipeline = (tree: Checkout['tree']) => reader.readPipeline(tree, null);
+    const checkout = await Checkout.open({
+      ...toCheckoutOptions(context, { folder: reader.folder, logPrefix: '', changedPaths: [], readPipeline }),
       sandbox,
       paths: workspace.sandboxPaths,
-    };
-    const baseline = await workspace.getBaseline(context.signal);
-    const checkout = await Checkout.open({ ...options, view: workspace.view, baselineFiles: baseline.files });
-    const tests = new AttemptTests(context, checkout, workflows);
-    const workflowJobs = checkout.detectsChecks ? (await workflows.readStart()).jobs : [];
-    const runsCi = canRunCi({ workflowJobs, isConfined: checkout.shell.isConfined });
-    const plan = await checkout.planChecks({
-      changedPaths: checkout.taskPaths,
-      findings: await tests.#verifier.recallFindings(),
+      view: workspace.view,
+      baselineFiles: (await reader.readStart()).files,
     });
-    tests.#initialChecks = plan?.checks.filter(({ kind }) => kind === 'test' || !runsCi) ?? [];
-    tests.#initialJobs = workflowJobs;
-    return tests;
+    const verifier = new Verifier(context, checkout, reader);
+    const hasTwoWays = checkout.pipeline.suites.some(({ secondWay }) => secondWay.length > 0);
+    const environment = new AgentEnvironment(context, checkout, hasTwoWays ? await verifier.getStart() : null);
+    return new AttemptTests(context, checkout, reader, verifier, environment);
   }
 
-  /** The projects' own checks as shell lines, for the agent's prompt. */
+  /** After the setup, it has the shell of the tests. */
+  get agentSandbox(): Sandbox {
+    return this.#environment.sandbox;
+  }
+
+  /** The checks as shell lines, for the agent's prompt. */
   get commandLines(): readonly string[] {
-    const lines = this.#initialChecks.map(({ command: { name, folder, promptLine = name } }) =>
-      this.#toPromptLine(promptLine, folder),
-    );
-    // The project's tests come last.
-    return [...new Set(lines)].slice(-maxPromptLines);
-  }
-
-  /** Returns a line that works as typed in the agent's shell. */
-  #toPromptLine(command: string, folder: string): string {
-    const cwd = relative(this.#context.workspace.clone, this.#context.workspace.cwd);
-    const [line, path] = [clip(command, 1_000), relative(cwd, folder)];
-    const first = [
-      ...(this.#shellFile === null ? [] : [`. ${quotePath(this.#shellFile)}`]),
-      ...(path === '' ? [] : [`cd ${quotePath(path)}`]),
-    ];
-    if (first.length === 0) return line;
-    return line.includes('\n') ? [...first, line].join('\n') : `(${[...first, line].join(' && ')})`;
+    return this.#environment.commandLines;
   }
 
   /** Checks that this PC has the programs and servers that the project's tests need. Throws if any is missing. */
   async requireExecutables(): Promise<void> {
-    for (const { command, isRequired } of this.#initialChecks) {
-      if (!isRequired || (await this.checkout.canRun(command))) continue;
-      const { name } = command;
-      throw new HostFaultError(cannotTestCause(name), `this PC lacks a program that \`${name}\` needs`);
+    const { pipeline, services } = this.checkout;
+    const { testSteps, jobs } = this.#environment;
+    const requiredIds = stepIdsOf(pipeline.suites.flatMap((suite) => (suite.isRequired ? suite.firstWay : [])));
+    for (const step of testSteps.filter(({ id }) => requiredIds.includes(id))) {
+      if (step.type === 'command' && !(await this.checkout.canRun(step.command)))
+        throw new HostFaultError(cannotTestCause(step.name), `this PC lacks a program that \`${step.name}\` needs`);
     }
-    for (const { testJob, command } of this.#preparedChecks) {
-      const { services } = this.checkout.environment;
-      await services.start(testJob.job.services, this.#context.signal);
-      const failed = services.statusesOf().find((status) => status.type === 'failed');
+    for (const job of jobs) {
+      await services.start(job.services, this.#context.signal);
+      const failed = services.statusesOf(job.services, false).find((status) => status.type === 'failed');
       if (failed === undefined) continue;
-      this.#logFaults();
-      const cause = cannotTestCause(`${command.name} with ${nameService(failed)}`);
+      this.#environment.logFaults();
+      const cause = cannotTestCause(
+        `${testSteps.find((step) => job.steps.includes(step))?.name} with ${nameService(failed)}`,
+      );
       throw new HostFaultError(cause, `this PC cannot run ${nameService(failed)}: ${failed.problem.message}`);
     }
-  }
-
-  /** One suite for each test job whose environment the agent gets. */
-  get #preparedChecks() {
-    const checks = this.#initialChecks.flatMap(({ testJob, ...check }) =>
-      testJob && (declaresAnything(testJob) || check.ciCommand === 'used') ? [{ ...check, testJob }] : [],
-    );
-    const unique = [...new Map(checks.map((check) => [check.testJob, check])).values()].slice(0, maxPreparedJobs);
-    return unique.filter(({ testJob: { job } }, index) => {
-      const earlier = unique.slice(0, index).flatMap(({ testJob }) => testJob.job.services);
-      return !job.services.some((service) => earlier.some((other) => collide(service, other)));
-    });
   }
 
   /** Runs the project's setup. If a step fails, the agent still starts, and its prompt mentions the failure. */
@@ -141,83 +101,16 @@ export class AttemptTests {
       const setUp = async () => {
         // Checking out a few files again in the next task costs less than saving a large base.
         const result = await this.checkout.setUp(deadline, { maxUnsavedFiles: 100 });
-        await this.#prepare(deadline);
+        await this.#environment.prepare((await this.#reader.readStart()).tree, deadline);
         return result;
       };
-      return this.checkout.needsSetup || this.#preparedChecks.length > 0 ? workspace.runSetup(setUp, signal) : setUp();
+      const writesFiles = this.checkout.needsSetup || this.#environment.jobs.length > 0;
+      return writesFiles ? workspace.runSetup(setUp, signal) : setUp();
     });
     for (const line of formatSetupLogLines(lendResult, [...steps, ...builds])) reportProgress(line);
-    this.setupNotes = [
-      ...formatSetupNotes(workspace.clone, lendResult, [...steps, ...builds]),
-      ...(await this.#handOverEnvironment()),
-      ...(await this.#startRehearsal()),
-    ];
-  }
-
-  async #prepare(deadline: Deadline): Promise<void> {
-    const findings = await this.#verifier.recallFindings();
-    for (const { project, testJob, ciCommand } of this.#preparedChecks) {
-      if (project !== null) await this.checkout.ensureInstalled(project, deadline);
-      await this.checkout.environment.prepare(testJob, ciCommand === 'used', findings, deadline);
-    }
-  }
-
-  /** Gives the agent the shell of the tests, and returns notes on it. */
-  async #handOverEnvironment(): Promise<readonly string[]> {
-    const { environment, toolchain } = this.checkout;
-    const shell = environment.toTestShell(this.#initialChecks.map(({ command }) => command.folder));
-    if (toActivationScript(shell) !== '') {
-      this.#shellFile = join(this.#context.workspace.sandboxPaths.stateDir, 'env.sh');
-      this.agentSandbox = withToolchain(
-        await withTestShell(environment.services.sandbox, shell, this.#shellFile),
-        toolchain,
-      );
-    }
-    this.#logFaults();
-    const { report } = environment;
-    const line = describeEnvironment(report);
-    if (line !== null) this.#context.onEvent(meshLogEvent(line));
-    const hasServers = report.services.some(({ type }) => type === 'running');
-    const advice = hasServers
-      ? ' The servers are yours alone. The checks get empty ones, so put changes of the schema into a migration.'
-      : '';
-    const spareNotes = this.#preparedChecks
-      .filter(({ ciCommand, testJob, command }) => ciCommand === 'spare' && !isSameCommand(testJob.command, command))
-      .map(
-        ({ testJob: { command } }) =>
-          `If the test command below does not work here, use that of CI: ${inlineCode(this.#toPromptLine(command.text, command.folder), 1_500)}.`,
-      );
-    return [...(line === null ? [] : [line + advice]), ...spareNotes];
-  }
-
-  /** A step's output is in the log already. */
-  #logFaults(): void {
-    for (const { kind, state, text, tail } of listEnvironment(this.checkout.environment.report)) {
-      if (state !== 'broken' || kind === 'step') continue;
-      this.#context.reportProgress(`not available: ${text}`);
-      for (const line of tail?.split('\n').filter(Boolean) ?? []) this.#context.onEvent({ type: 'output', line });
-    }
-  }
-
-  /** Returns a note for the agent with the names of CI's jobs. It never gets their steps, which may do anything. */
-  async #startRehearsal(): Promise<readonly string[]> {
-    const { task, sandbox, workspace } = this.#context;
-    // Beside the agent, the checks need ports of their own. The user's own commands may also share its database.
-    const hasOwnCommands =
-      task.body.verify !== null || typeof projectSettingsFor(task.body.repository, this.#context).setup === 'string';
-    const names = await this.#verifier.startRehearsal(
-      { checks: this.#initialChecks, workflowJobs: this.#initialJobs },
-      {
-        canRun: !sandbox.isInPlace && !hasOwnCommands && !isPlanning(task.body),
-        isCold: workspace.view.built === null && this.checkout.canBecomeBase,
-      },
-    );
-    const list = names.slice(0, maxPromptLines).map((name) => inlineCode(name, 60));
-    return list.length === 0
-      ? []
-      : [
-          `These jobs of the repository's CI also run on your commit: ${list.join(', ')}. If the repository has a formatter, run it.`,
-        ];
+    const setupNotes = formatSetupNotes(workspace.clone, lendResult, [...steps, ...builds]);
+    this.setupNotes = [...setupNotes, ...(await this.#environment.handOver())];
+    await this.#verifier.startRehearsal();
   }
 
   get restOfRehearsal(): RestOfRehearsal | null {
@@ -242,24 +135,22 @@ export class AttemptTests {
     await this.#context.workspace.makeReadable();
   }
 
-  /** The clone must currently contain the files of `commit`. The checks run on `merge`, which may be the same commit. */
-  async readChange(commit: CommitId, merge: CommitId, signal: AbortSignal): Promise<ChangeUnderTest> {
-    const { workspace } = this.#context;
-    const target = await workspace.toViewTarget(merge, signal);
-    const tree = Tree.of(workspace.clone, target.files);
-    const changedPaths = tree.changedSince(Tree.of(workspace.clone, (await workspace.getBaseline(signal)).files));
-    const workflowJobs = this.checkout.detectsChecks ? await this.#workflows.readJobs(target, changedPaths) : [];
-    const { files } = merge === commit ? target : await workspace.toViewTarget(commit, signal);
-    const plan = await this.checkout.planChecks({ changedPaths }, Tree.of(workspace.clone, files));
-    const hasChecks = (plan?.checks.length ?? 0) + workflowJobs.length > 0;
-    return { target, contentHash: tree.hash(), changedPaths, plan, workflowJobs, hasChecks };
+  /** The checks run on `merge`, a commit in the workspace's `publishDir`. */
+  async readChange(merge: CommitId, signal: AbortSignal): Promise<ChangeUnderTest> {
+    const target = await this.#context.workspace.toViewTarget(merge, signal);
+    const tree = this.#reader.toTree(target);
+    const changedPaths = tree.changedSince((await this.#reader.readStart()).tree);
+    const pipeline = await this.#reader.readPipeline(tree, changedPaths);
+    return { target, tree, contentHash: tree.hash(), changedPaths, pipeline, hasChecks: pipeline.jobs.length > 0 };
   }
 
   async verify(change: ChangeUnderTest, deadline: Deadline): Promise<Verdict> {
-    const { commit } = await this.#context.workspace.getBaseline(deadline.signal);
+    const failures = await this.#environment.findForeignLines(change.tree, change.changedPaths);
+    if (failures.length > 0) return createVerdict('failed', { failures });
+    const { commit } = await this.#reader.readStart();
     const line = `${findHookScript}\ntrap "git reset --quiet --soft $(git rev-parse HEAD)" EXIT\ngit reset --quiet --soft ${commit} && "$hook"`;
-    const hookChecks = this.#hasHookFailed ? [toCheck('lint', toHookCommand(line))] : [];
-    return this.checkout.withFreePorts(() => this.#verifier.verify(change, hookChecks, deadline), deadline);
+    const hookJobs = this.#hasHookFailed ? [toLintJob({ command: toHookCommand(line), project: null })] : [];
+    return this.checkout.withFreePorts(() => this.#verifier.verify(change, hookJobs, deadline), deadline);
   }
 
   /**
@@ -267,6 +158,7 @@ export class AttemptTests {
    * exited.
    */
   async close(): Promise<void> {
+    this.#environment.close();
     await this.#verifier.stopRehearsal();
     await this.checkout.close();
     const removedCount = await removeComposeProject(composeProjectName(this.#context.processTagPrefix));
@@ -276,7 +168,5 @@ export class AttemptTests {
       );
   }
 }
-
-const quotePath = (path: string): string => (/^[\w./-]+$/.test(path) ? path : shellQuote(path));
 
 const toHookCommand = (line: string) => createCommand({ folder: '' }, 'git hook run pre-commit', line);

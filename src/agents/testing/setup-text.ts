@@ -1,10 +1,10 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { toCodeBlock } from '../../forge/text/code-block.ts';
+import { formatWithFolder } from '../../project/pipeline.ts';
 import type { SetupStep } from '../../project/run/setup/installer.ts';
 import type { LendResult } from '../../project/run/setup/lend.ts';
 import type { ShellEvent } from '../../project/run/shell/shell.ts';
-import { formatWithFolder } from '../../project/testing/check.ts';
 import { formatElapsed } from '../../sandbox/limits/time-limits.ts';
 import type { StepDeps } from '../attempt/job-deps.ts';
 
@@ -15,16 +15,16 @@ const activities: Partial<Record<ShellEvent['stage'], string>> = { install: 'set
 
 /**
  * Creates a listener that logs the events of the repository's setup and test commands. `prefix` marks commands that run
- * on the base commit.
+ * on the base commit, and `label` the output of a job that may run beside another.
  */
 export const createShellLogger =
-  ({ reportProgress, onEvent }: Pick<StepDeps, 'reportProgress' | 'onEvent'>, prefix = '') =>
+  ({ reportProgress, onEvent }: Pick<StepDeps, 'reportProgress' | 'onEvent'>, prefix = '', label?: string) =>
   (event: ShellEvent): void => {
     const activity = `${prefix}${activities[event.stage] ?? 'verifying'}`;
     const name = formatWithFolder(event.command.name, event.command.folder);
     if (event.type === 'started') return reportProgress(`${activity}: ${name}`);
     if (event.type === 'output') {
-      onEvent({ type: 'output', line: event.line });
+      onEvent({ type: 'output', line: label === undefined ? event.line : `[${label}] ${event.line}` });
       if (event.line.trim() !== '') onEvent({ type: 'progress', text: `${activity}: ${event.line}` });
       return;
     }

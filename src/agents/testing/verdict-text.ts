@@ -3,12 +3,13 @@ import { inlineCode } from '../../base/lines.ts';
 import { toCodeBlock } from '../../forge/text/code-block.ts';
 import { formatWarning } from '../../forge/text/warning.ts';
 import type { Base } from '../../git/mirror.ts';
-import { describeEnvironment } from '../../project/environment/report.ts';
+import { describeEnvironment } from '../../project/judge/environment.ts';
 import { type CheckReport, type FailureReport, isChangeAtFault, type Verdict } from '../../project/judge/verdict.ts';
-import { formatWithFolder } from '../../project/testing/check.ts';
+import { formatWithFolder } from '../../project/pipeline.ts';
 import { type CheckRow, needsApproval } from '../../protocol/checks.ts';
+import { formatRepository, type Repository } from '../../protocol/record.ts';
 import { checkResultText, formatCheckTable, oldTestsTexts, proofTexts } from '../../view/text/check-text.ts';
-import { testProblemText } from '../../view/text/test-problem-text.ts';
+import { hasWayOut, testProblemText, wayOutText } from '../../view/text/test-problem-text.ts';
 
 const maxShownFailures = 5;
 /** Characters of output for all failures together: enough to show them, and small enough for an agent's context. */
@@ -27,20 +28,27 @@ export function unverifiedReasonOf(
   if (problem !== null) return testProblemText(problem, pcDescription);
   if (type !== 'failed') return reason;
   const [first, ...others] = failures;
-  if (first === undefined) return 'verification failed in an earlier attempt, whose log has its output';
+  if (first === undefined) return 'its checks failed in another task, whose log has their output';
   return `${describeFailure(first)}${others.length === 0 ? '' : `, and ${pluralize(others.length, 'other command')} failed too`}`;
 }
 
-function describePassedChecks({ checks }: Verdict, verbs: readonly [singular: string, plural: string]): string {
+function describePassedChecks({ checks }: Verdict): string {
   const [first, ...others] = checks.filter(({ result }) => result === 'passed');
-  if (others.length > 0) return `${others.length + 1} checks ${verbs[1]}`;
-  return `${first === undefined ? 'verification' : inlineCode(first.name)} ${verbs[0]}`;
+  return others.length > 0 ? `${others.length + 1} checks` : inlineCode(first?.name ?? 'the checks');
 }
 
 export const describeVerdict = (verdict: Verdict): string =>
   verdict.type === 'passed'
-    ? `verified: ${describePassedChecks(verdict, ['passed', 'passed'])}`
+    ? `verified: ${describePassedChecks(verdict)} passed`
     : `not verified: ${unverifiedReasonOf(verdict) ?? 'the reason is unknown'}`;
+
+/** If the tests do not work on the starting commit, there is one way out. */
+function describeWayOut({ type, problem, checks }: Verdict, repository: Repository): readonly string[] {
+  const hasOnlyCi = type === 'not-run' && checks.length > 0 && checks.every(({ result }) => result !== 'passed');
+  return (problem === null ? hasOnlyCi : hasWayOut(problem))
+    ? [`To get the tests running, ${wayOutText(formatRepository(repository))}.`]
+    : [];
+}
 
 /** Names the cause, unless the check's own name says it. */
 export function describeResult(check: CheckReport): string {
@@ -74,18 +82,32 @@ export const listWarnings = (verdict: Verdict): readonly string[] => [
   ...namePaths('This change edits lint settings in', verdict.lintSettings),
 ];
 
-/** What the passing tests show, and what they do not. */
-const listRemarks = (verdict: Verdict): readonly string[] => [
-  ...(verdict.proof ? [proofTexts[verdict.proof]] : []),
-  ...(verdict.type === 'passed' && verdict.oldTests?.result === 'pass' ? describeOldTests(verdict) : []),
-  ...namePaths('Nothing here has run', verdict.unrunPaths),
+/** What the passing tests do not show. */
+const listGaps = ({ testsLeftToCi, unrunPaths }: Verdict): readonly string[] => [
+  ...namePaths('Only CI runs the tests of', testsLeftToCi),
+  ...namePaths('Nothing here has run', unrunPaths),
 ];
 
 /** Returns the lines for the log. Each check gets one, unless the verdict itself names the only check. */
 export function describeChecks(verdict: Verdict): readonly string[] {
-  const rows = verdict.checks.map((check) => `${label(check.name, check.folder)}: ${describeResult(check)}`);
-  return [...listWarnings(verdict), ...listRemarks(verdict), ...(rows.length < 2 ? [] : rows)];
+  const { problem, checks, proof, oldTests, environment = [] } = verdict;
+  const rows = checks.map((check) => `${label(check.name, check.folder)}: ${describeResult(check)}`);
+  const facts = problem === null ? null : describeEnvironment(environment);
+  return [
+    ...listWarnings(verdict),
+    ...(proof ? [proofTexts[proof]] : []),
+    ...(oldTests?.result === 'pass' ? describeOldTests(verdict) : []),
+    ...listGaps(verdict),
+    ...(rows.length < 2 ? [] : rows),
+    ...(facts === null ? [] : [facts]),
+  ];
 }
+
+export const listLogLines = (verdict: Verdict, repository: Repository): readonly string[] => [
+  ...describeChecks(verdict),
+  ...describeWayOut(verdict, repository),
+  describeVerdict(verdict),
+];
 
 const toCheckRow = ({ name, folder, result, cause, passedCount = 0, skippedCount = 0 }: CheckReport): CheckRow => ({
   command: formatWithFolder(name, folder),
@@ -101,28 +123,30 @@ export const toCheckRows = ({ checks }: Verdict): readonly CheckRow[] => checks.
  * Formats the verdict for a pull request. Command output goes into a code block, so that it cannot mention users or
  * close issues.
  */
-export function formatVerdictSection(verdict: Verdict): string | null {
-  const { base } = verdict;
-  const warning = formatWarning(listWarnings(verdict));
-  const rows = toCheckRows(verdict);
-  const against = base && rows.length > 0 ? ` Checked against ${describeBase(base)}.` : '';
-  const environment = verdict.environment && describeEnvironment(verdict.environment);
-  const table = [
-    ...(rows.length > 1 || rows[0]?.tests !== undefined ? [formatCheckTable(rows)] : []),
-    ...(environment ? [environment] : []),
-  ];
-  if (verdict.type === 'passed')
-    return [
-      `${warning}Verified: ${describePassedChecks(verdict, ['passes', 'pass'])}.${against}`,
-      ...table,
-      ...listRemarks(verdict),
-    ].join('\n\n');
-  const reason = unverifiedReasonOf(verdict);
+export function formatVerdictSection(verdict: Verdict, commit: string, repository: Repository): string | null {
+  const { type, base, proof, oldTests, environment = [], hasEmptyDatabase } = verdict;
+  const reason = type === 'passed' ? '' : unverifiedReasonOf(verdict);
   if (reason === null) return null;
-  const heading = isChangeAtFault(verdict) ? `**Not ready: ${reason}.**` : `Not verified: ${reason}.`;
+  const rows = toCheckRows(verdict);
+  const commits = base && rows.length > 0 && `${commit.slice(0, 10)}, merged with ${describeBase(base)}`;
+  const unverified = isChangeAtFault(verdict) ? `**Not ready: ${reason}.**` : `Not verified: ${reason}.`;
+  const heading =
+    type === 'passed'
+      ? [commits ? `Verified: ${commits}.` : 'Verified.']
+      : [unverified, commits && `Checked: ${commits}.`];
+  const notes = [
+    describeEnvironment(environment),
+    ...(oldTests?.result === 'pass' ? namePaths('Edited tests:', oldTests.paths) : []),
+  ];
+  const extras = { oldTests: oldTests?.result, proof, hasEmptyDatabase, notes: notes.flatMap((note) => note ?? []) };
   const output = formatFailures(verdict.failures);
-  const foldedOutput = output.length === 0 ? [] : ['<details><summary>Output</summary>', ...output, '</details>'];
-  return [warning + heading + against, ...table, ...foldedOutput].join('\n\n');
+  const parts = [
+    formatWarning(listWarnings(verdict)) + [...heading, ...listGaps(verdict)].filter(Boolean).join(' '),
+    formatCheckTable(rows, 0, extras),
+    ...(output.length === 0 ? [] : ['<details><summary>Output</summary>', ...output, '</details>']),
+    ...describeWayOut(verdict, repository),
+  ];
+  return parts.filter(Boolean).join('\n\n');
 }
 
 function formatFailures(failures: readonly FailureReport[]): readonly string[] {

@@ -1,31 +1,31 @@
 import { createHash } from 'node:crypto';
-import { join, relative } from 'node:path';
+import { join } from 'node:path';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { messageOf } from '../../base/exit.ts';
-import { Tree } from '../../ecosystems/tree.ts';
+import { mayHoldTests } from '../../ecosystems/table.ts';
+import type { Tree } from '../../ecosystems/tree.ts';
 import type { ViewTarget } from '../../git/workspace/baseline.ts';
-import type { Findings } from '../../project/environment/environment.ts';
+import { noResult } from '../../project/judge/old-tests.ts';
 import { createVerdict, type Verdict } from '../../project/judge/verdict.ts';
-import type { WorkflowJob } from '../../project/read/workflows/workflow.ts';
+import type { Job, Pipeline } from '../../project/pipeline.ts';
+import { isInSideFolder } from '../../project/read/projects.ts';
+import { findCheckEdits, listEditedPaths } from '../../project/read/test-edits.ts';
 import type { Checkout } from '../../project/run/checkout.ts';
+import type { Target } from '../../project/run/job.ts';
+import { measureIdleCores } from '../../project/run/job-queue.ts';
 import { CheckMemory } from '../../project/run/memory.ts';
+import { listUnknownJobs, rehearse } from '../../project/run/rehearse.ts';
 import { fingerprintTools } from '../../project/run/setup/fingerprint.ts';
 import { type Deadline, testTimeoutMs } from '../../project/run/shell/shell.ts';
-import type { Check } from '../../project/testing/check.ts';
-import { computeVerdict } from '../../project/testing/compute-verdict.ts';
-import { describeUncheckedEdits } from '../../project/testing/old-tests/old-tests.ts';
-import type { CheckPlan } from '../../project/testing/plan.ts';
-import { isRehearsed, planRehearsal, rehearseJobs, rehearseTests } from '../../project/testing/rehearse.ts';
-import { type Revision, StartingCommit } from '../../project/testing/starting-commit.ts';
-import { type Change, verifyChange } from '../../project/testing/verify-change.ts';
-import { formatRepository } from '../../protocol/record.ts';
+import { StartingCommit } from '../../project/run/starting-commit.ts';
+import { verifyChange } from '../../project/run/verify.ts';
+import { formatRepository, isPlanning } from '../../protocol/record.ts';
 import { isRecheck } from '../../protocol/values/task-key.ts';
 import type { StepDeps } from '../attempt/job-deps.ts';
 import { meshLogEvent } from '../executors/cli/output.ts';
 import { changesOnlyChecksFile, verifyChecksFile } from './checks-file.ts';
-import { commitWithoutEdits, readCheckEdits } from './edited-tests.ts';
-import { toEnvironment, type ViewContext, withCheckout } from './views.ts';
-import type { WorkflowReader } from './workflow-reader.ts';
+import type { CommitReader } from './commit-reader.ts';
+import { settingsOf, type ViewContext, withCheckout } from './views.ts';
 
 export interface TestContext extends ViewContext, StepDeps {}
 
@@ -34,64 +34,53 @@ export type RestOfRehearsal = (signal: AbortSignal) => Promise<void>;
 /** A commit by the agent. */
 export interface ChangeUnderTest {
   readonly target: ViewTarget;
+  readonly tree: Tree;
   /** Hash of the commit's files. Two commits with identical files have the same hash. */
   readonly contentHash: string;
   readonly changedPaths: readonly string[];
-  /** Null if checks are disabled. */
-  readonly plan: CheckPlan | null;
-  readonly workflowJobs: readonly WorkflowJob[];
+  readonly pipeline: Pipeline;
   readonly hasChecks: boolean;
 }
 
 /**
  * Judges the commits of one attempt. What is checked is what is published: the commit, in fresh views of the warm
- * checkout, in sandboxes that the agent has never used. `verify-change.ts` has the rules.
+ * checkout, in sandboxes that the agent has never used.
  */
 export class Verifier {
   /** Set if the rehearsal was stopped before its end. It needs nothing of the attempt's own folder. */
   restOfRehearsal: RestOfRehearsal | null = null;
   readonly #context: TestContext;
   readonly #agentCheckout: Checkout;
-  readonly #workflows: WorkflowReader;
-  readonly #blamedIds = new Set<string>();
+  readonly #reader: CommitReader;
   readonly #failedSuiteIds = new Set<string>();
   readonly #rehearsalAbort = new AbortController();
   #rehearsal = Promise.resolve();
   #start: StartingCommit | null = null;
 
-  constructor(context: TestContext, agentCheckout: Checkout, workflows: WorkflowReader) {
-    this.#workflows = workflows;
+  constructor(context: TestContext, agentCheckout: Checkout, reader: CommitReader) {
+    this.#reader = reader;
     this.#context = context;
     this.#agentCheckout = agentCheckout;
   }
 
-  async recallFindings(): Promise<Findings> {
-    return (await this.#getStart()).findings;
+  /** Beside anything else, a job needs ports of its own. The user's own setup may also share its database. */
+  get #canRunBeside(): boolean {
+    return !this.#context.sandbox.isInPlace && typeof settingsOf(this.#context).setup !== 'string';
   }
 
-  /**
-   * Runs on the starting commit what is not known yet, in the background. With `isCold`, the warm checkout is new, and
-   * lacks the caches of earlier rehearsals. Returns the names of the jobs that are expected to run on the change.
-   */
-  async startRehearsal(
-    { checks, workflowJobs }: { readonly checks: readonly Check[]; readonly workflowJobs: readonly WorkflowJob[] },
-    { canRun, isCold }: { readonly canRun: boolean; readonly isCold: boolean },
-  ): Promise<readonly string[]> {
-    const { task, onEvent } = this.#context;
-    const start = await this.#getStart();
-    const { isConfined } = this.#agentCheckout.shell;
-    const request = { start, workflowJobs, isConfined, changedPaths: this.#agentCheckout.taskPaths };
-    const listJobs = () => planRehearsal(request, checks).jobs;
-    if (isCold && canRun) for (const job of listJobs()) start.rememberJob(job, { rehearsedFor: undefined });
-    const findUnknownIds = () =>
-      checks.flatMap(({ id, kind }) => (kind === 'test' && !start.recall(id)?.isCurrent ? [id] : []));
-    const findUnknownJobs = () => listJobs().filter((job) => !isRehearsed(job, start));
-    const rehearse: RestOfRehearsal = async (signal) => {
+  /** Runs on the starting commit what is not known yet, in the background. */
+  async startRehearsal(): Promise<void> {
+    const { task, workspace, onEvent } = this.#context;
+    const { pipeline: expected, canBecomeBase } = this.#agentCheckout;
+    if (!this.#canRunBeside || task.body.verify !== null || isPlanning(task.body) || expected.jobs.length === 0) return;
+    const [start, baseline] = [await this.getStart(), await this.#reader.readStart()];
+    const target = this.#toTarget(baseline, await this.#reader.readPipeline(baseline.tree, null), [], '');
+    // A new warm checkout lacks the caches of earlier rehearsals.
+    if (workspace.view.built === null && canBecomeBase)
+      for (const job of target.pipeline.jobs) start.remember(job, { isGreen: undefined });
+    const run = (signal: AbortSignal, forVerdict: boolean): Promise<void> => {
       const remainingLimits = () => ({ wallMs: testTimeoutMs, idleMs: task.body.limits.idleMs });
-      const rehearsal = { ...request, deadline: { remainingLimits, signal } };
-      const ids = findUnknownIds();
-      const view = ids.length === 0 ? null : await rehearseTests(rehearsal, ids);
-      await rehearseJobs(rehearsal, findUnknownJobs(), view?.durationMs ?? 0);
+      return rehearse(target, start, listUnknownJobs(target.pipeline, start, forVerdict), { remainingLimits, signal });
     };
     const signal = AbortSignal.any([this.#context.signal, this.#rehearsalAbort.signal]);
     const log = (line: string): void => onEvent(meshLogEvent(`the rehearsal ${line}`));
@@ -99,16 +88,14 @@ export class Verifier {
       // The attempt first prepares the view that the checks will use. The rehearsal uses the same one.
       await nextTurn();
       log('has started');
-      await rehearse(signal);
+      await run(signal, true);
       log('has ended');
     };
-    if (canRun && findUnknownIds().length + findUnknownJobs().length > 0)
+    if (listUnknownJobs(target.pipeline, start, true).length > 0)
       this.#rehearsal = rehearseBesideAgent().catch((error: unknown) => {
-        if (signal.aborted) this.restOfRehearsal = rehearse;
+        if (signal.aborted) this.restOfRehearsal = (later) => run(later, false);
         log(signal.aborted ? 'was stopped' : `has failed: ${messageOf(error)}`);
       });
-    const jobs = listJobs().filter(({ id }) => workflowJobs.some((job) => job.id === id));
-    return [...new Set(jobs.map(({ group }) => group))];
   }
 
   /** No verdict waits for the rehearsal. What it has learned so far stays. */
@@ -117,73 +104,80 @@ export class Verifier {
     return this.#rehearsal;
   }
 
-  async verify(change: ChangeUnderTest, extraLints: readonly Check[], deadline: Deadline): Promise<Verdict> {
+  async verify(change: ChangeUnderTest, extraJobs: readonly Job[], deadline: Deadline): Promise<Verdict> {
     await this.stopRehearsal();
-    const { plan, target } = change;
-    const { workspace } = this.#context;
-    const edits = await readCheckEdits(workspace, change, deadline.signal);
-    const unchecked = describeUncheckedEdits(edits);
-    if (plan === null)
+    const { target, tree, changedPaths } = change;
+    const { task, workspace, reportProgress } = this.#context;
+    const baseline = await this.#reader.readStart();
+    const edits = await findCheckEdits(baseline.tree, tree, changedPaths);
+    if (settingsOf(this.#context).verify === false) {
+      const paths = listEditedPaths(edits).filter(mayHoldTests);
+      const unchecked = {
+        lintSettings: edits.lintSettings,
+        ...(paths.length > 0 && { oldTests: { ...noResult, paths } }),
+      };
       return createVerdict('not-run', { ...unchecked, reason: 'it is switched off for this repository' });
-    if (this.#context.task.body.writesChecks || changesOnlyChecksFile(change.changedPaths))
-      return this.#verifyChecksFile(change, deadline);
-    if (!change.hasChecks && extraLints.length === 0)
-      return { ...computeVerdict({ plan, runs: [], jobRuns: [], baseRuns: new Map() }), ...unchecked };
-    const revision = this.#toRevision(target, '');
-    const start = await this.#getStart();
-    const request: Change = {
-      ...change,
-      ...revision,
-      extraLints,
-      isConfined: this.#agentCheckout.shell.isConfined,
-      // A recheck must not blame the change for a base branch that has turned red.
-      mustPass: this.#context.task.body.verify !== null && !isRecheck(this.#context.task.body),
-      blamedIds: this.#blamedIds,
-      failedSuiteIds: this.#failedSuiteIds,
-      edits,
-      withOnlyPaths: async (paths) =>
-        this.#toRevision(await workspace.withOnlyPaths(target, paths, deadline.signal), 'with only the tests, '),
-      withoutEdits: async (undone) =>
-        this.#toRevision(await commitWithoutEdits(workspace, change, undone, deadline.signal), 'with the old tests, '),
+    }
+    if (task.body.writesChecks || changesOnlyChecksFile(changedPaths)) {
+      const pipeline = await this.#reader.readPipeline(
+        tree,
+        tree.paths.filter((path) => !isInSideFolder(path)),
+        tree,
+      );
+      return verifyChecksFile(
+        this.#toTarget(target, pipeline, changedPaths, ''),
+        this.#agentCheckout.shell.isConfined,
+        deadline,
+      );
+    }
+    const open = async (at: ViewTarget, logPrefix: string, known?: Pipeline): Promise<Target> => {
+      const pipeline = known ?? (await this.#reader.readPipeline(this.#reader.toTree(at), changedPaths));
+      return this.#toTarget(at, { ...pipeline, jobs: [...pipeline.jobs, ...extraJobs] }, changedPaths, logPrefix);
     };
-    return verifyChange(request, start, deadline);
+    return verifyChange({
+      change: await open(target, '', change.pipeline),
+      before: await open(baseline, 'without the change, '),
+      start: await this.getStart(),
+      edits,
+      // A recheck must not blame the change for a base branch that has turned red.
+      mustPass: task.body.verify !== null && !isRecheck(task.body),
+      failedSuiteIds: this.#failedSuiteIds,
+      withOnlyPaths: async (paths) =>
+        open(await workspace.withOnlyPaths(target, paths, deadline.signal), 'with only the tests, '),
+      withoutEdits: async (undone) =>
+        open(await this.#reader.commitWithoutEdits(target, changedPaths, undone), 'with the old tests, '),
+      idleMeter: this.#canRunBeside ? measureIdleCores : null,
+      onNotice: reportProgress,
+      deadline,
+    });
   }
 
-  #verifyChecksFile(change: ChangeUnderTest, deadline: Deadline): Promise<Verdict> {
-    const environment = toEnvironment(this.#context, change.workflowJobs);
-    const revision = this.#toRevision(change.target, '', async () => environment);
-    const withCheckout: Revision['withCheckout'] = ({ signal }, action) => revision.withCheckout({ signal }, action);
-    const { isConfined } = this.#agentCheckout.shell;
-    return verifyChecksFile({ ...revision, withCheckout }, environment, { ...change, isConfined, deadline });
-  }
-
-  async #getStart(): Promise<StartingCommit> {
-    const { task, workspace, home, sandboxes, signal } = this.#context;
-    const baseline = await workspace.getBaseline(signal);
-    if (this.#start?.revision.commit === baseline.commit) return this.#start;
+  async getStart(): Promise<StartingCommit> {
+    const { task, home, sandboxes } = this.#context;
+    const baseline = await this.#reader.readStart();
+    if (this.#start?.commit === baseline.commit) return this.#start;
     const name = createHash('sha256').update(formatRepository(task.body.repository)).digest('hex').slice(0, 16);
-    const memory = new CheckMemory(join(home, 'checks', `${name}.json`));
     // What fails for lack of a tool may work once its install has.
-    const installed = this.#agentCheckout.toolchain.tools.filter(({ source }) => source === 'installed');
-    const versions = installed.map(({ request, version }) => ` ${request.name} ${version}`).join('');
-    const tools = `${sandboxes.name} ${await fingerprintTools(join(home, 'config.json'))}${versions}`;
-    const environment = await this.#workflows.readEnvironment();
-    this.#start = new StartingCommit(this.#toRevision(baseline, 'without the change, '), environment, memory, tools);
+    const versions = this.#agentCheckout.toolchain.tools.map(({ request, version }) => `${request.name} ${version}`);
+    const pc = [sandboxes.name, await fingerprintTools(join(home, 'config.json')), ...versions].join(' ');
+    this.#start = new StartingCommit(baseline, new CheckMemory(join(home, 'checks', `${name}.json`)), pc);
     return this.#start;
   }
 
-  get #folder(): string {
-    return relative(this.#context.workspace.clone, this.#context.workspace.cwd);
-  }
-
-  #toRevision(target: ViewTarget, logPrefix: string, readEnvironment = this.#workflows.readEnvironment): Revision {
+  #toTarget(
+    { commit, files, source }: ViewTarget,
+    pipeline: Pipeline,
+    changedPaths: readonly string[],
+    logPrefix: string,
+  ): Target {
     const { workspace, onEvent } = this.#context;
+    const view = { commit, files, ...(source && { source }) };
     const at = {
-      ...target,
-      folder: this.#folder,
-      logPrefix,
-      readEnvironment,
-      ...(target.source && { before: this.#agentCheckout.initialState }),
+      ...view,
+      ...(source && { before: this.#agentCheckout.initialState }),
+      folder: this.#reader.folder,
+      changedPaths,
+      readPipeline: async () => pipeline,
     };
     // People watch the agent meanwhile, and its output fills the log. So the rehearsal only logs its commands.
     const quiet = {
@@ -194,9 +188,11 @@ export class Verifier {
       reportProgress: (line: string) => onEvent(meshLogEvent(line)),
     };
     return {
-      commit: target.commit,
-      tree: Tree.of(workspace.clone, target.files),
-      withCheckout: ({ signal, isRehearsal }, action) =>
+      commit,
+      tree: this.#reader.toTree(view),
+      pipeline,
+      changedPaths,
+      withCheckout: ({ signal, isRehearsal, label }, action) =>
         isRehearsal
           ? withCheckout(
               quiet,
@@ -204,7 +200,7 @@ export class Verifier {
               { ...at, signal, logPrefix: 'in the rehearsal, ', hasLowPriority: true },
               action,
             )
-          : withCheckout(this.#context, workspace.withView, { ...at, signal }, action),
+          : withCheckout(this.#context, workspace.withView, { ...at, signal, logPrefix, label }, action),
     };
   }
 }

@@ -4,14 +4,13 @@ import { DiskSpaceMonitor } from '../../git/disk-space.ts';
 import type { ViewTarget } from '../../git/workspace/baseline.ts';
 import type { WorkspaceContext } from '../../git/workspace/workspace-context.ts';
 import type { BasePolicy } from '../../git/workspace/workspaces.ts';
-import { deriveEnvironment, type Environment } from '../../project/environment/environment.ts';
 import { hasProjectFiles } from '../../project/read/projects.ts';
-import { planWorkflows } from '../../project/read/workflows/plan-workflows.ts';
-import type { WorkflowJob } from '../../project/read/workflows/workflow.ts';
+import { readPipeline } from '../../project/read/read-pipeline.ts';
 import { type Checkout, type CheckoutOptions, withNewCheckout } from '../../project/run/checkout.ts';
 import type { Programs } from '../../project/run/programs.ts';
 import { fingerprintSetup } from '../../project/run/setup/fingerprint.ts';
 import { createSetupDeadline, type Deadline } from '../../project/run/shell/shell.ts';
+import type { ProjectSettings } from '../../project/settings.ts';
 import type { Task } from '../../protocol/record.ts';
 import { HostFaultError } from '../../sandbox/host-fault-error.ts';
 import type { JobDeps, StepDeps } from '../attempt/job-deps.ts';
@@ -41,16 +40,14 @@ export async function createBasePolicy(
 ): Promise<BasePolicy> {
   const { repository, base } = context.task.body;
   const settings = projectSettingsFor(repository, context);
-  const readEnvironmentOf = (baseBranch: string) => async (tree: Tree) => {
-    const source = { files: tree.paths, readFile: (path: string) => tree.read(path), changedPaths: null };
-    return toEnvironment(context, await planWorkflows({ ...source, repository, baseBranch }));
-  };
+  const readPipelineOf = (branch: string) => (tree: Tree) =>
+    readPipeline({ ...toPipelineRequest(context, branch), start: tree, tree, changedPaths: null, folder: '' });
   const build: BasePolicy['build'] = (withView, at, branch) =>
     withSetupDeadline(context, (deadline) =>
       withCheckout(
         context,
         withView,
-        { ...at, folder: '', logPrefix: 'the warm checkout, ', readEnvironment: readEnvironmentOf(branch) },
+        { ...at, folder: '', logPrefix: 'the warm checkout, ', changedPaths: [], readPipeline: readPipelineOf(branch) },
         async (checkout) => {
           await checkout.setUp(deadline);
         },
@@ -67,11 +64,20 @@ export async function createBasePolicy(
   };
 }
 
-export function toEnvironment(context: ViewContext, jobs: readonly WorkflowJob[]): Environment {
-  const { name, isInPlace } = context.sandboxes;
-  const settings = projectSettingsFor(context.task.body.repository, context);
-  return deriveEnvironment(jobs, { settings, isConfined: name !== null, hasPrivateNetwork: isInPlace !== true });
+/** The task's own test command wins over that of the PC. */
+export function settingsOf(context: ViewContext): ProjectSettings {
+  const { repository, verify } = context.task.body;
+  const settings = projectSettingsFor(repository, context);
+  return { ...settings, verify: verify ?? settings.verify };
 }
+
+export const toPipelineRequest = (context: ViewContext, baseBranch: string) => ({
+  repository: context.task.body.repository,
+  baseBranch,
+  settings: settingsOf(context),
+  isConfined: context.sandboxes.name !== null,
+  hasPrivateNetwork: context.sandboxes.isInPlace !== true,
+});
 
 /** Runs `action` in a new view at a commit. `action` must call `checkout.setUp`. */
 export function withCheckout<T>(
@@ -84,28 +90,29 @@ export function withCheckout<T>(
   return withNewCheckout(options, action, (isCold, use) => withView({ ...at, isCold, signal }, use));
 }
 
-interface CheckoutPlace extends Pick<CheckoutOptions, 'before' | 'hasLowPriority' | 'readEnvironment'> {
+interface CheckoutPlace extends Pick<CheckoutOptions, 'before' | 'hasLowPriority' | 'changedPaths' | 'readPipeline'> {
   /** The subfolder that the task is about. */
   readonly folder: string;
   readonly logPrefix: string;
+  /** Begins each line of output in the log. */
+  readonly label?: string | undefined;
 }
 
 export function toCheckoutOptions(
   context: ViewContext,
-  { folder, logPrefix, before, hasLowPriority, readEnvironment }: CheckoutPlace,
+  { folder, logPrefix, label, before, hasLowPriority, changedPaths, readPipeline }: CheckoutPlace,
 ): Omit<CheckoutOptions, 'sandbox' | 'paths' | 'view'> {
-  const { repository, verify } = context.task.body;
-  const settings = projectSettingsFor(repository, context);
   return {
     before,
     hasLowPriority,
-    readEnvironment,
+    changedPaths,
+    readPipeline,
     programs: context.programs,
     signal: context.signal,
     folder,
-    settings: { ...settings, verify: verify ?? settings.verify },
+    settings: settingsOf(context),
     tagPrefix: context.processTagPrefix,
-    onEvent: createShellLogger(context, logPrefix),
+    onEvent: createShellLogger(context, logPrefix, label),
     onNotice: (text) => context.reportProgress(`${logPrefix}${text}`),
   };
 }

@@ -1,7 +1,7 @@
 import { clipMiddle } from '../../base/lines.ts';
 import { secrets } from '../../base/secrets/secrets.ts';
 import type { Verdict } from '../../project/judge/verdict.ts';
-import { formatWithFolder } from '../../project/testing/check.ts';
+import { formatWithFolder } from '../../project/pipeline.ts';
 import {
   baseDigits,
   CheckResults,
@@ -24,7 +24,7 @@ import { type AttemptResult, cannotTestCause } from '../attempt-result.ts';
  */
 export function withVerdict(
   attemptResult: AttemptResult,
-  { problem, checks, failures, proof, oldTests, base }: Verdict,
+  { problem, checks, failures, proof, oldTests, base, hasEmptyDatabase }: Verdict,
 ): AttemptResult {
   if (attemptResult.type !== 'done') return attemptResult;
   const { forkPoint, ...required } = {
@@ -36,6 +36,7 @@ export function withVerdict(
   const complete = {
     ...required,
     ...(forkPoint !== undefined && { forkPoint }),
+    ...(hasEmptyDatabase && { emptyDb: hasEmptyDatabase }),
     ...(proof !== undefined && { proof: Proofs.indexOf(proof) }),
   };
   const result = withChecks(complete, checks) ?? (fits(complete) ? complete : shortenProblem(required));

@@ -1,5 +1,6 @@
 import { Command } from 'commander';
 import { ExitCodes, usageError } from '../../base/exit.ts';
+import { stripControlCharacters } from '../../base/lines.ts';
 import type { Check } from '../../daemon/checks/finding.ts';
 import type { StartFlags } from '../../daemon/startup/start-options.ts';
 import { type Context, clientOf } from '../context.ts';
@@ -28,7 +29,7 @@ export function addDoctorCommand(program: Command, context: Context): void {
     .action(async ({ json, repo, fix = false }: DoctorFlags) => {
       if (fix && repo === undefined)
         throw usageError('--fix needs --repo, such as `peer doctor --repo acme/widgets --fix`');
-      const { checks, settings, advice, fixPrompt } = await runChecks(context, repo, fix);
+      const { checks, settings, advice, fixPrompt, checksFile } = await runChecks(context, repo, fix);
       const isHealthy = checks.every(({ state }) => state !== 'bad');
       const rows = checks.map(({ state, name, detail }) => [stateLabels[state], name, detail]);
       const layout = { terminalWidth: context.columns, overflow: 'wrap' } as const;
@@ -37,7 +38,7 @@ export function addDoctorCommand(program: Command, context: Context): void {
       print<'doctor'>(
         { ...context, columns: null, ...(startsTask && { out: context.err }) },
         json && !startsTask,
-        { ok: isHealthy, checks, ...(settings && { settings }) },
+        { ok: isHealthy, checks, ...(settings && { settings }), ...(checksFile && { checksFile }) },
         formatTable(['', 'CHECK', 'FOUND'], rows, layout) + advice,
       );
       if (startsTask) {
@@ -62,12 +63,21 @@ async function runChecks(context: Context, repo: string | undefined, fix: boolea
   if (repo === undefined) {
     const { runDoctorChecks } = await import('../doctor.ts');
     const checks = await withProgress(context, 'checking', runDoctorChecks(context, clientOf(context), flags));
-    return { checks, settings: null, advice: '', fixPrompt: null };
+    return { checks, settings: null, advice: '', fixPrompt: null, checksFile: null };
   }
   const { dryRunRepository } = await import('../dry-run/dry-run-repository.ts');
-  const { checks, settings, config: configPath, isVerified, fixPrompt } = await dryRunRepository(context, repo, flags);
+  const {
+    checks,
+    settings,
+    config: configPath,
+    isVerified,
+    fixPrompt,
+    checksFile,
+  } = await dryRunRepository(context, repo, flags);
   const settingsText = settings.map((line) => `\n  ${line}`).join(',');
   const advice = [
+    checksFile &&
+      `As .peer/checks.yml, this is:\n\n${checksFile.trimEnd().split('\n').map(stripControlCharacters).join('\n')}`,
     settingsText && `To fix this, add to ${configPath}, then restart the peer:${settingsText}`,
     !fix &&
       fixPrompt !== null &&
@@ -76,7 +86,13 @@ async function runChecks(context: Context, repo: string | undefined, fix: boolea
       fixPrompt === null &&
       `No task was started: ${isVerified ? 'the tests work already' : 'the cause is on this PC'}.`,
   ];
-  return { checks, settings, fixPrompt, advice: advice.map((text) => (text ? `\n\n${text}` : '')).join('') };
+  return {
+    checks,
+    settings,
+    fixPrompt,
+    checksFile,
+    advice: advice.map((text) => (text ? `\n\n${text}` : '')).join(''),
+  };
 }
 
 /** Loads the flags that the last `peer start` saved. A `peer start` without arguments reuses them. */

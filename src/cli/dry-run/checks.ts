@@ -1,10 +1,40 @@
 import { describeResult, unverifiedReasonOf } from '../../agents/testing/verdict-text.ts';
 import { sanitizeLine } from '../../base/console-text.ts';
+import { mayBeDatabase } from '../../base/service-address.ts';
 import { badFinding, type Check, goodFinding, warningFinding } from '../../daemon/checks/finding.ts';
 import type { DryRunResult } from '../../project/dry-run.ts';
-import { listEnvironment } from '../../project/environment/report.ts';
-import { formatWithFolder } from '../../project/testing/check.ts';
-import { suggestedSettingFor } from '../../view/text/test-problem-text.ts';
+import { formatWithFolder, jobsOf, type Pipeline, type TestRun } from '../../project/pipeline.ts';
+import type { TestProblem } from '../../protocol/causes.ts';
+
+/** Returns the line of config.json that opens the sandbox for this, or null. Tests delete what they find in a database. */
+function suggestedSettingFor({ code, subject }: TestProblem): string | null {
+  if (code === 'blocked-host' && !mayBeDatabase(subject)) return `"allowHosts": ${JSON.stringify([subject])}`;
+  return code === 'hidden-path' ? `"allowPaths": ${JSON.stringify([subject])}` : null;
+}
+
+/** Lists each job with its steps, and says which decide. */
+export function describePipeline(pipeline: Pipeline): readonly string[] {
+  const { suites, jobs } = pipeline;
+  const isIn = (id: string, key: 'firstWay' | 'secondWay' | 'serviceRuns') =>
+    jobsOf(
+      pipeline,
+      suites.flatMap((suite): readonly TestRun[] => suite[key]),
+    ).some((job) => job.id === id);
+  return jobs
+    .filter(({ steps }) => steps.length > 0)
+    .flatMap(({ id, name, declaredIn, services, steps }) => {
+      const roles = [
+        isIn(id, 'firstWay') && 'tests',
+        isIn(id, 'secondWay') && !isIn(id, 'firstWay') && 'tests in the second way',
+        services.length > 0 && `with ${services.map((service) => service.image || service.name).join(', ')}`,
+        declaredIn !== '' && `from ${declaredIn}`,
+      ].filter(Boolean);
+      const lines = steps.map((step) => `  ${step.role.padEnd(7)}  ${formatWithFolder(step.name, step.folder)}`);
+      return [`job ${name}${roles.length > 0 ? ` (${roles.join('; ')})` : ''}`, ...lines].map((line) =>
+        line.replace(/\S.*/, sanitizeLine),
+      );
+    });
+}
 
 /** Picks the last line that names an exception. The whole output has scrolled away by the doctor's end. */
 export const findErrorLine = (output: string): string | undefined =>
@@ -13,10 +43,10 @@ export const findErrorLine = (output: string): string | undefined =>
 /** A failed assertion shows only a symptom. */
 const namesCause = (output: string): boolean => findErrorLine(output)?.startsWith('Assertion') === false;
 
-/** Puts the environment between the clone and the commands. A command that CI's has replaced is not bad. */
+/** Puts the environment between the clone and the commands. A way that the other one has replaced is not bad. */
 export function orderChecks(checks: readonly Check[], { environment, verdict }: DryRunResult): readonly Check[] {
-  const rows = listEnvironment(environment).map(({ kind, text, declaredIn, state }): Check => {
-    const detail = sanitizeLine(kind === 'file' ? text : `${text}, from ${declaredIn}`);
+  const rows = environment.map(({ kind, text, declaredIn, state }): Check => {
+    const detail = sanitizeLine(declaredIn === '' ? text : `${text}, from ${declaredIn}`);
     return { name: kind, ...(state === 'works' ? goodFinding(detail) : warningFinding(detail)) };
   });
   return checks
@@ -48,10 +78,10 @@ export function summarizeDryRun(
       .filter(({ result }) => result === 'ci-only' || result === 'not-run')
       .map((check) => warn('check', `${formatWithFolder(check.name, check.folder)}: ${describeResult(check)}`)),
   ];
-  const commandSetting = (name: string): string => `"${name}": { ${JSON.stringify(repository)}: "YOUR COMMAND" }`;
   const causes = [verdict?.problem, ...(verdict?.checks ?? []).map(({ cause }) => cause)];
   const settings = [...new Set(causes.flatMap((cause) => (cause && suggestedSettingFor(cause)) ?? []))];
-  if (settings.length === 0 && hasSetupFailed) settings.push(commandSetting('setup'));
+  if (settings.length === 0 && hasSetupFailed)
+    settings.push(`"setup": { ${JSON.stringify(repository)}: "YOUR COMMAND" }`);
   if (verdict === null)
     return { checks: [...checks, { name: 'test', ...goodFinding('switched off in config.json') }], settings };
   if (verdict.type === 'passed')
@@ -59,13 +89,12 @@ export function summarizeDryRun(
       checks: [...checks, { name: 'verdict', ...goodFinding('a harmless change would be verified') }],
       settings,
     };
-  const broken = listEnvironment(environment).find(({ state }) => state === 'broken');
+  const broken = environment.find(({ state }) => state === 'broken');
   if (broken !== undefined) checks.push({ name: 'first fault', ...badFinding(sanitizeLine(broken.text)) });
-  else if (settings.length === 0 && environment.services.length === 0) settings.push(commandSetting('verify'));
   // A test can miss a file of the system without naming it. Only a run outside would show that, and the user decides on it.
   if (
     isSandboxed &&
-    environment.services.length === 0 &&
+    environment.every(({ kind }) => kind !== 'service') &&
     broken === undefined &&
     !verdict.failures.some(({ output }) => namesCause(output)) &&
     ['fails-on-base', 'not-comparable'].includes(verdict.problem?.code ?? '')

@@ -13,19 +13,18 @@ import { createVisibleFolder, removeVisibleFolderIfEmpty } from '../../git/works
 import { locateHome } from '../../peer/home/home.ts';
 import { commandScratchOf } from '../../peer/home/scratch.ts';
 import { dryRun } from '../../project/dry-run.ts';
-import { listEnvironment } from '../../project/environment/report.ts';
+import { toFailureReport } from '../../project/judge/failures.ts';
+import { formatWithFolder } from '../../project/pipeline.ts';
 import { Programs } from '../../project/run/programs.ts';
 import type { ShellEvent } from '../../project/run/shell/shell.ts';
-import { formatWithFolder } from '../../project/testing/check.ts';
-import { toFailureReport } from '../../project/testing/judge.ts';
-import { noTestsExitCode } from '../../project/testing/run-checks.ts';
+import { noTestsExitCode } from '../../project/run/step.ts';
 import { formatRepository } from '../../protocol/record.ts';
 import { formatElapsed } from '../../sandbox/limits/time-limits.ts';
 import { openSandboxes } from '../../sandbox/open-sandboxes.ts';
 import { noSandboxFactory } from '../../sandbox/sandbox.ts';
 import { withSharedAccess } from '../../sandbox/sharing.ts';
 import type { Context } from '../context.ts';
-import { findErrorLine, orderChecks, summarizeDryRun } from './checks.ts';
+import { describePipeline, findErrorLine, orderChecks, summarizeDryRun } from './checks.ts';
 import { buildFixPrompt } from './fix-prompt.ts';
 
 const timeLimits = { wallMs: defaultTaskTimeoutMs, idleMs: defaultIdleTimeoutMs };
@@ -84,21 +83,24 @@ export async function dryRunRepository(context: Context, repo: string, flags: St
       signal: abortController.signal,
       onCloned: (branch, tookMs) =>
         checks.push({ name: 'clone', ...goodFinding(`${sanitizeLine(branch)} (${formatElapsed(tookMs)})`) }),
+      onRead: (pipeline) => err(describePipeline(pipeline).join('\n') || 'the pipeline has no job'),
       onEvent: createCommandListener(context, checks),
       onNotice: (text) => err(`  ${sanitizeLine(text)}`),
     });
     const summary = summarizeDryRun(dryRunResult, formatRepository(repository), isSandboxed);
-    const broken = listEnvironment(dryRunResult.environment).find(({ tail }) => tail);
+    const broken = dryRunResult.environment.find(({ tail }) => tail);
     if (broken?.tail)
       err([sanitizeLine(broken.text), ...broken.tail.split('\n').slice(-maxTailLines).map(sanitizeLine)].join('\n  '));
     const allChecks = [...orderChecks(checks, dryRunResult), ...summary.checks];
-    const { verdict, environment } = dryRunResult;
+    const { verdict, environment, checksFile } = dryRunResult;
     // No file of the repository gives this PC a sandbox or a server, or overrides its own test command.
     const hasOwnCommand = projectSettingsFor(repository, options).verify !== null;
-    const isPcAtFault = !isSandboxed || hasOwnCommand || environment.services.some(({ type }) => type === 'failed');
+    const isPcAtFault =
+      !isSandboxed || hasOwnCommand || environment.some(({ kind, state }) => kind === 'service' && state === 'broken');
     const isVerified = verdict?.type === 'passed';
-    const fixPrompt = verdict === null || isVerified || isPcAtFault ? null : buildFixPrompt(allChecks, verdict);
-    return { checks: allChecks, settings: summary.settings, config: home.config, isVerified, fixPrompt };
+    const fixPrompt =
+      verdict === null || isVerified || isPcAtFault ? null : buildFixPrompt(allChecks, verdict, checksFile);
+    return { checks: allChecks, settings: summary.settings, config: home.config, isVerified, fixPrompt, checksFile };
   } finally {
     process.off('SIGINT', onSignal).off('SIGTERM', onSignal);
     if (sandboxes.isInPlace) await removeVisibleFolderIfEmpty(scratchFolder);
@@ -120,14 +122,15 @@ function createCommandListener({ err, isTerminal }: Context, checks: Check[]): (
     } else if (event.type === 'started') {
       err(`${name} …`);
     } else {
-      const { stage, failure, durationMs } = event;
+      const { stage, failure, tests, durationMs } = event;
       const durationText = `(${formatElapsed(durationMs)})`;
-      const hasNoTests = stage === 'test' && failure?.exitCode === noTestsExitCode;
-      // Each job has a setup of its own, and a slow job runs twice.
-      // The preparing steps are listed with the environment.
+      const hasNoTests =
+        stage === 'test' && (failure === null ? tests?.passed === 0 : failure.exitCode === noTestsExitCode);
+      // Each job has a setup of its own. The preparing steps are listed with the environment.
       if (listedNames.has(name) || stage === 'prepare') return;
       listedNames.add(name);
-      if (failure === null || hasNoTests) checks.push({ name: stage, ...goodFinding(`${name} ${durationText}`) });
+      if (hasNoTests) checks.push({ name: stage, ...warningFinding(`${name} ran no test ${durationText}`) });
+      else if (failure === null) checks.push({ name: stage, ...goodFinding(`${name} ${durationText}`) });
       else {
         // The verdict says whether the failure of an install or of a step of CI matters.
         const toFinding = stage === 'install' || stage === 'check' ? warningFinding : badFinding;

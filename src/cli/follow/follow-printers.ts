@@ -1,7 +1,14 @@
 import { sanitizeLine } from '../../base/console-text.ts';
 import { clip } from '../../base/lines.ts';
 import type { TaskJson } from '../../view/task-json.ts';
-import { checkResultText, failedTestsText, foldChecks, oldTestsTexts, proofTexts } from '../../view/text/check-text.ts';
+import {
+  checkResultText,
+  emptyDatabaseText,
+  failedTestsText,
+  foldChecks,
+  oldTestsTexts,
+  proofTexts,
+} from '../../view/text/check-text.ts';
 import {
   answerHint,
   failureText,
@@ -134,6 +141,7 @@ function formatEvidence({ result }: TaskJson): readonly string[] {
     ...(result?.failedTests ? [`tests: ${failedTestsText(result.failedTests)}`] : []),
     ...(result?.oldTests ? [`old tests: ${oldTestsTexts[result.oldTests]}`] : []),
     ...(result?.proof ? [`proof: ${proofTexts[result.proof]}`] : []),
+    ...(result?.hasEmptyDatabase ? [`data: ${emptyDatabaseText}`] : []),
   ];
 }
 

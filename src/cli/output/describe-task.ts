@@ -3,7 +3,14 @@ import { parseIssueKey } from '../../protocol/values/task-key.ts';
 import { rowsOf } from '../../view/groups.ts';
 import type { BidJson, TaskJson } from '../../view/task-json.ts';
 import { causeText } from '../../view/text/cause-text.ts';
-import { checkResultText, failedTestsText, foldChecks, oldTestsTexts, proofTexts } from '../../view/text/check-text.ts';
+import {
+  checkResultText,
+  emptyDatabaseText,
+  failedTestsText,
+  foldChecks,
+  oldTestsTexts,
+  proofTexts,
+} from '../../view/text/check-text.ts';
 import { mergeWaitLabel } from '../../view/text/merge-text.ts';
 import { rowLabel, stateTexts, verdictText } from '../../view/text/status-label.ts';
 import { type DetailRow, taskDetails } from '../../view/text/task-details.ts';
@@ -122,11 +129,12 @@ const agentMessageRows = ({ question, answered }: TaskJson): readonly DetailRow[
   splitQuestion(question ?? answered ?? '').introLines.map((line, index) => [index === 0 ? 'said' : '', line]);
 
 function testRows(task: TaskJson): readonly DetailRow[] {
-  const { proof, oldTests, failedTests } = (hasNewerCommits(task) ? null : task.result) ?? {};
+  const { proof, oldTests, failedTests, hasEmptyDatabase } = (hasNewerCommits(task) ? null : task.result) ?? {};
   return [
     ['tests', failedTests ? failedTestsText(failedTests) : null],
     ['old tests', oldTests ? oldTestsTexts[oldTests] : null],
     ['proof', proof ? proofTexts[proof] : null],
+    ['data', hasEmptyDatabase ? emptyDatabaseText : null],
   ];
 }
 

@@ -140,6 +140,8 @@ export const jsonOutputSchemas = {
       .readonly(),
     /** With `--repo`: lines for config.json that would fix the failed checks. */
     settings: z.array(z.string()).readonly().exactOptional(),
+    /** With `--repo`: the pipeline as a `.peer/checks.yml`. Absent if it has no tests. */
+    checksFile: z.string().exactOptional(),
   }),
   agents: z.object({
     agents: z

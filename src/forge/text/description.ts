@@ -35,13 +35,11 @@ export const hasSection = (body: string): boolean => sectionPattern.test(body);
 export const hasHoldCause = (body: string, cause: HoldCause): boolean =>
   /^<!-- issue-mesh:verdict \w+ \w+ (\w+)/m.exec(body)?.[1] === cause;
 
-export const formatSection = (section: VerdictSection): string =>
-  [
-    startOf(section),
-    indentMarkers(withoutWarning(section.text)),
-    `<sub>This is about commit ${section.commit.slice(0, 7)}.</sub>`,
-    end,
-  ].join('\n\n');
+export function formatSection(section: VerdictSection): string {
+  const shortId = section.commit.slice(0, 7);
+  const footer = section.text.includes(`: ${shortId}`) ? [] : [`<sub>This is about commit ${shortId}.</sub>`];
+  return [startOf(section), indentMarkers(withoutWarning(section.text)), ...footer, end].join('\n\n');
+}
 
 /**
  * Returns the description with this section. A verdict about the same commit stays, because the PC that ran the

@@ -197,14 +197,11 @@ export class Workspace {
     return sizeOnDisk([this.#context.root]);
   }
 
-  /**
-   * Commits the agent's work to `publishDir`. Leaves `publishDir` unchanged if there is nothing to commit.
-   * `testsPassed` is recorded in a commit trailer, and is null if no tests ran.
-   */
-  async takeSnapshot(signal: AbortSignal, testsPassed: boolean | null = null): Promise<WorkSnapshot> {
+  /** Commits the agent's work to `publishDir`. Leaves `publishDir` unchanged if there is nothing to commit. */
+  async takeSnapshot(signal: AbortSignal): Promise<WorkSnapshot> {
     const isMirrorCurrent = await this.#syncMirror(signal);
     return this.#withTempDir('snapshot-', async (scratch) => {
-      const request = { ...this.#snapshotRequest(scratch, signal), verified: testsPassed };
+      const request = this.#snapshotRequest(scratch, signal);
       const snapshot = await takeSnapshot(request, isMirrorCurrent);
       if (snapshot.type !== 'commit') return snapshot;
       // Replace `publishDir` instead of reusing it. The agent could have planted a repository there whose config runs a

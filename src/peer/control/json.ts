@@ -375,6 +375,7 @@ const resultJson = (
     failedTests,
     proof,
     oldTests,
+    emptyDb,
     secondLook,
   }: TaskResult,
   endedAt: WallMs | null,
@@ -392,6 +393,7 @@ const resultJson = (
   ...(failedTests && { failedTests: { count: failedTests.count, name: failedTests.name ?? null } }),
   proof: Proofs[proof ?? -1] ?? null,
   ...(oldTests !== undefined && { oldTests: OldTestResults[oldTests] ?? 'unknown' }),
+  ...(emptyDb && { hasEmptyDatabase: emptyDb }),
   ...(secondLook !== undefined && { secondLook: { by: secondLook.by, remarks: secondLook.remarks } }),
 });
 

@@ -1,65 +1,77 @@
+import { z } from 'zod';
 import { oneLine } from '../../base/lines.ts';
-import type { Base } from '../../git/mirror.ts';
-import { maxSubjectBytes, type TestProblem } from '../../protocol/causes.ts';
-import type { CheckResult, FailedTests, OldTestResult, Proof } from '../../protocol/checks.ts';
+import { maxSubjectBytes } from '../../protocol/causes.ts';
+import { CheckReasons, CheckResults, OldTestResults, Proofs } from '../../protocol/checks.ts';
 import { findHoldCause, type HoldCause } from '../../protocol/merging.ts';
-import type { EnvironmentReport } from '../environment/view-environment.ts';
-import type { CheckCause } from '../testing/check.ts';
+import { commitIdSchema } from '../../protocol/values/ids.ts';
 
-export interface CheckReport {
-  readonly name: string;
-  readonly folder: string;
-  readonly result: CheckResult;
-  readonly cause?: CheckCause | undefined;
+const texts = z.array(z.string()).readonly();
+
+const checkReportSchema = z.object({
+  name: z.string(),
+  folder: z.string(),
+  result: z.enum(CheckResults),
+  cause: z.object({ code: z.enum(CheckReasons), subject: z.string() }).optional(),
   /** How many tests have passed, if the output says so. */
-  readonly passedCount?: number | undefined;
-  readonly skippedCount?: number | undefined;
-}
+  passedCount: z.int().optional(),
+  skippedCount: z.int().optional(),
+});
+export type CheckReport = z.infer<typeof checkReportSchema>;
 
 /** A failed command, as people and the agent see it. */
-export interface FailureReport {
-  readonly command: string;
-  readonly folder: string;
-  /** Describes the failure, as a phrase that follows the command: "ended with exit code 1". */
-  readonly exitDescription: string;
+const failureReportSchema = z.object({
+  command: z.string(),
+  folder: z.string(),
+  /** A phrase that follows the command: "ended with exit code 1". */
+  exitDescription: z.string(),
   /** The end of the output, and the lines that name failures if they came earlier. */
-  readonly output: string;
-  /** The failures that the change added, if the base already had others. */
-  readonly newFailures?: readonly string[];
-  readonly failedTests?: FailedTests | undefined;
-}
+  output: z.string(),
+  /** The failures that the change added, if the starting commit already had others. */
+  newFailures: texts.optional(),
+  failedTests: z.object({ count: z.number(), name: z.string().optional() }).optional(),
+});
+export type FailureReport = z.infer<typeof failureReportSchema>;
 
-/** What the starting commit's tests do on a change that edits them. */
-export interface OldTestsReport {
-  readonly result: OldTestResult;
-  /** The edited tests, snapshots and settings. */
-  readonly paths: readonly string[];
-  /** The lines of the output that name the failures. */
-  readonly failureLines: readonly string[];
-}
+/** One fact about what the tests ran with. */
+const environmentRowSchema = z.object({
+  kind: z.enum(['tool', 'service', 'variables', 'step', 'sandbox']),
+  /** Markdown. What comes from the repository is in code spans. */
+  text: z.string(),
+  declaredIn: z.string(),
+  /** `missing`: the peer cannot give it, and the tests may do without. `broken`: it should work, and does not. */
+  state: z.enum(['works', 'missing', 'broken']),
+  /** The end of the log of what is broken. */
+  tail: z.string().optional(),
+});
+export type EnvironmentRow = z.infer<typeof environmentRowSchema>;
 
-/** What the repository's checks say about a commit. */
-export interface Verdict {
+/** What the repository's checks say about a commit. Every text, result and hold is made from this one record. */
+export const verdictSchema = z.object({
   /** `failed` makes the pull request a draft. `not-run` means that the checks prove nothing. */
-  readonly type: 'passed' | 'failed' | 'not-run';
-  /** Empty if an earlier attempt ran them. */
-  readonly checks: readonly CheckReport[];
+  type: z.enum(['passed', 'failed', 'not-run']),
+  checks: z.array(checkReportSchema).readonly(),
   /** The failures that decide. The change is at fault if the verdict is `failed` and has no `problem`. */
-  readonly failures: readonly FailureReport[];
+  failures: z.array(failureReportSchema).readonly(),
   /** Why the change is not verified, although it breaks no check. */
-  readonly problem: TestProblem | null;
+  problem: z.object({ code: z.string(), subject: z.string() }).nullable(),
   /** Why there is nothing to judge the change by. */
-  readonly reason: string | null;
-  /** The commit of the base branch that the verdict holds for. Absent if an earlier attempt ran the checks. */
-  readonly base?: Base;
-  readonly proof?: Proof;
-  readonly oldTests?: OldTestsReport;
+  reason: z.string().nullable(),
+  /** The commit of the base branch that it holds for. */
+  base: z.object({ branch: z.string(), commit: commitIdSchema }).optional(),
+  proof: z.enum(Proofs).optional(),
+  /** What the starting commit's tests do on a change that edits `paths`. */
+  oldTests: z.object({ result: z.enum(OldTestResults), paths: texts, failureLines: texts }).optional(),
   /** The files in which the change edits the settings of a linter. */
-  readonly lintSettings?: readonly string[];
+  lintSettings: texts.optional(),
   /** The files of a verified change that no check has run, such as a Dockerfile. */
-  readonly unrunPaths?: readonly string[];
-  readonly environment?: EnvironmentReport;
-}
+  unrunPaths: texts.optional(),
+  /** The test jobs that a verified change has not passed, because they cannot run here. */
+  testsLeftToCi: texts.optional(),
+  environment: z.array(environmentRowSchema).readonly().optional(),
+  /** Set if the tests had a database. It has no rows that a migration could fail on. */
+  hasEmptyDatabase: z.literal(true).optional(),
+});
+export type Verdict = z.infer<typeof verdictSchema>;
 
 export const createVerdict = (type: Verdict['type'], details: Partial<Verdict> = {}): Verdict => ({
   type,
@@ -78,10 +90,6 @@ export const toVerifiedFlag = (verdict: Verdict): boolean | null =>
 
 export const holdCauseOfVerdict = (verdict: Verdict): HoldCause | null =>
   findHoldCause({ verified: toVerifiedFlag(verdict), testProblem: verdict.problem, checks: verdict.checks });
-
-/** Rebuilds a verdict from the `verified` flag in a commit trailer. The trailer does not record the checks. */
-export const verdictFromTrailer = (verified: boolean | null): Verdict =>
-  createVerdict(verified === null ? 'not-run' : verified ? 'passed' : 'failed');
 
 /** Truncates a name so that it fits the `subject` of a `TestProblem`. Assumes up to four bytes per character. */
 export const toProblemSubject = (command: string): string => oneLine(command, maxSubjectBytes / 4);

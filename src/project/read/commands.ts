@@ -1,6 +1,7 @@
-/** What the words of a step say about it. They can keep a step from running or from counting, and never make it pass. */
+/** What the words of a command say about it. A wrong guess costs time, or a verdict that the repository's file can save. */
 
 import { posix } from 'node:path';
+import type { ProjectCommand } from '../../ecosystems/ecosystem.ts';
 import type { ScriptCommand } from './script.ts';
 
 /**
@@ -32,23 +33,8 @@ export const findPublishingCommand = (commands: string): string | undefined =>
       return publishingPatterns.some((pattern) => pattern.test(words));
     });
 
-const splitCommands = (script: string): readonly string[] =>
-  script
-    .replaceAll('\\\n', ' ')
-    .split(/\n|&&|;/)
-    .map((command) => command.trim())
-    .filter((command) => !/^(?:$|#)/.test(command));
-
-/** Many Rust projects call `rustup` where others use a setup action. The PC's own toolchain takes its place. */
-export const onlySelectsToolchain = (script: string): boolean =>
-  splitCommands(script).every((command) => /^rustup (?:default|update|component|self)\b/.test(command));
-
 const installPattern =
-  /^cd |^yarn$|^(?:python3? -I?m |uv )?(?:pip3?|pipx|p?npm|yarn|bun|corepack|bundle|gem|composer|poetry|pdm|uv|go|cargo|dotnet|apt(?:-get)?|apk|dnf|brew) (?:-\S+ |tool |mod )*(?:install|ci|i|sync|add|get|download|fetch|restore|enable|update)(?: |$)/;
-
-/** An install prepares a check, and is none itself. */
-export const onlyInstalls = (script: string): boolean =>
-  splitCommands(script).every((command) => installPattern.test(command));
+  /^yarn$|^(?:python3? -I?m |uv )?(?:pip3?|pipx|p?npm|yarn|bun|corepack|bundle|gem|composer|poetry|pdm|uv|go|cargo|dotnet|apt(?:-get)?|apk|dnf|brew) (?:-\S+ |tool |mod )*(?:install|ci|i|sync|add|get|download|fetch|restore|enable|update)(?: |$)/;
 
 /** What a command is for. `shell` changes only the shell or prints, and `other` may prepare the tests. */
 export type Role = 'shell' | 'docker' | 'install' | 'lint' | 'test' | 'other';
@@ -94,9 +80,66 @@ export function findRole({ words, text }: ScriptCommand): Role {
   return testIndex === -1 || prepares ? 'other' : 'test';
 }
 
-/** Such a command can fail a job, and needs the files that the job's tests write. */
-export const checksCoverage = ({ text }: ScriptCommand): boolean =>
-  /\b(?:coverage report|check[:-]coverage|coverage[:-]check|diff-cover|go-test-coverage)\b/.test(text);
+/** The programs that run the tests of only one ecosystem. A script or `make` may run those of any. */
+const runners: Readonly<Record<string, RegExp>> = {
+  JavaScript: /^(?:p?np[mx]|yarn|bunx?|node|deno|jest|vitest|mocha)$/,
+  Python: /^(?:python[\d.]*|py\.?test|uvx?|poetry|pdm|pipenv|hatch|[tn]ox|coverage|manage\.py)$/,
+  Go: /^(?:go|gotestsum)$/,
+  Rust: /^(?:cargo|cross)$/,
+  Maven: /^mvnw?$/,
+  Gradle: /^gradlew?$/,
+  Ruby: /^(?:bundle|rake|rails|rspec|ruby)$/,
+  PHP: /^(?:php|composer|phpunit|pest)$/,
+  Elixir: /^mix$/,
+};
+
+export const ecosystemOf = ({ words: [program = ''] }: ScriptCommand): string | undefined =>
+  Object.keys(runners).find((name) => runners[name]?.test(posix.basename(program)));
+
+const normalize = (line: string): string =>
+  line
+    .replace(/^(?:(?:uv|poetry|pdm) run |bundle exec )/, '')
+    .replace(/^(?:python3? (?:-m )?|\.\/)/, '')
+    .replace(/^(p?npm|yarn) run /, '$1 ')
+    .replaceAll(/ (?:-v+|-q|--verbose)(?= |$)/g, '');
+
+/** Options that select no tests. With any other, a command is not the project's own, and both run. */
+const neutralOptionPattern =
+  / (?:(?:-n|--parallel|--numprocesses)(?:[ =]?(?:auto|\d+))?|--?(?:colou?r|cov|junit|durations|tb|count=)\S*|--?|-r[aA]|-B|-race|-json|--(?:no-?input|no-fail-fast|locked|frozen|ci|runInBand|batch-mode))(?= |$)/g;
+
+type OwnCommand = Pick<ProjectCommand, 'name' | 'folder'>;
+
+export const isSameCommand = ({ words, folder }: ScriptCommand, own: OwnCommand): boolean =>
+  folder === own.folder && normalize(words.join(' ')) === normalize(own.name);
+
+/** Whether it runs and counts all that the project's own command does. Without `-v`, Go counts nothing. */
+export function coversCommand(command: ScriptCommand, own: OwnCommand): boolean {
+  const line = command.words.join(' ');
+  if (isSameCommand(command, own)) return true;
+  if (/^go test (?!.*-(?:v|json)\b)/.test(line)) return false;
+  return isSameCommand({ ...command, words: [line.replaceAll(neutralOptionPattern, '')] }, own);
+}
+
+/** An install of a project's packages that does just what the warm checkout has done. */
+export const plainInstallPattern =
+  /^(?:npm (?:ci|i|install|clean-install)|yarn(?: install)?|(?:pnpm|bun) (?:ci|i|install)|(?:bundle|composer) install)(?: +(?!-g|--global|--prefix)-\S+)*$/;
+
+/** The toolchain takes their place. */
+export const toolInstallPattern =
+  /^(?:rustup (?:default|update|component|self)|corepack|npm (?:i|install) (?:-g|--global) (?:p?npm|yarn|corepack)|curl .*\b(?:astral\.sh\/uv|python-poetry\.org|bun\.sh|get\.pnpm\.io))\b/;
+
+/** Other installs that the project's own command does not need, because the warm checkout has its packages. */
+const ownInstallPatterns = [
+  /^(?:(?:bundle|composer|poetry|pdm) (?:install|sync|config|info)|uv (?:sync|venv|python)|python3? -m venv|go (?:mod|get)|cargo (?:fetch|update)|dotnet restore|rustup|apt|apk|brew|gem (?:install bundler|update))\b/,
+  /^(?:python3? -I?m |(?:uv|pdm|poetry)(?: run)? )?pip[3x]? install(?: (?:-r \S+|--group \S+|-\S+|\.\S*|(?:pip|setuptools|wheel|uv|poetry|pdm|pytest|[tn]ox\S*|flake8|ruff|coverage)(?:[=<>~]\S+)?))*$/,
+];
+const buildPattern =
+  /^(?:(?:p?npm|yarn|bun)(?: run)? (?:build(?: |$)|docs?\b|bench|size|pack)|(?:npx )?(?:tsc|playwright install)\b|(?:go|cargo|dotnet|uv) (?:build|doc)|cargo test|(?:\.\/)?(?:mvnw?|gradlew?) |cmake |make(?: (?:all|build|-j\S*))*$|python3? -m build)/;
+
+export const isOwnInstall = ({ words }: ScriptCommand): boolean =>
+  [plainInstallPattern, ...ownInstallPatterns].some((pattern) => pattern.test(words.join(' ')));
+
+export const isBuild = ({ words }: ScriptCommand): boolean => buildPattern.test(words.join(' '));
 
 /** Matches the well-known actions that only prepare a machine or keep its files. Any other may change what passes. */
 export const preparingActionPattern =

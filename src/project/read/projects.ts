@@ -97,10 +97,6 @@ export const findProjectsForFolder = (projects: readonly Project[], folder: stri
 /** A changed source file. */
 export interface SourceFile {
   readonly path: string;
-  /** The name of its ecosystem. */
-  readonly ecosystem: string;
-  /** The folder of the project, or of the member of a workspace, that it belongs to. */
-  readonly folder: string;
   /** The ids of the projects whose tests vouch for it. */
   readonly testedBy: readonly string[];
 }
@@ -145,13 +141,7 @@ export async function findAffectedProjects(
     const ownTests = owner === undefined || untestedFolder !== undefined ? [] : [owner, ...users];
     // An install may compile the file as a native extension.
     const testedBy = [...ownTests, ...makefiles, ...byInput.filter(({ install }) => install !== null)];
-    const folder = untestedFolder ?? owner?.tree.folder ?? '';
-    sources.push({
-      path,
-      ecosystem: (owner?.ecosystem ?? language).name,
-      folder,
-      testedBy: testedBy.map(({ id }) => id),
-    });
+    sources.push({ path, testedBy: testedBy.map(({ id }) => id) });
   }
   return {
     changed: withTests.filter((project) => changed.has(project)),

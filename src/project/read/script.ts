@@ -9,7 +9,7 @@ export interface ScriptCommand {
   readonly start: number;
   /** The program and its arguments, without quotes. Empty for a loop or an `if`. */
   readonly words: readonly string[];
-  /** The `NAME=value` before the program, as written. */
+  /** The `NAME=value` before the program, without quotes. */
   readonly assignments: readonly string[];
   /** Where it runs, after each `cd` before it. Relative to the clone. */
   readonly folder: string;
@@ -54,10 +54,12 @@ function readWords(
   if (node?.type === 'AndOr' || node?.type === 'Pipeline') return readWords(node.commands[0]);
   if (node?.type !== 'Command' || node.name === undefined) return { words: [], assignments: [] };
   const words = [node.name, ...node.suffix].filter((one) => one.type === 'Word');
-  const assignments = node.prefix.filter((one) => one.type === 'Assignment').map(({ text }) => text);
+  const assignments = node.prefix
+    .filter((one) => one.type === 'Assignment')
+    .map(({ name, value }) => `${name}=${'value' in value ? value.value : '$'}`);
   if (node.name.value === 'env' && !words[1]?.text.startsWith('-')) {
     words.shift();
-    while (/^\w+=/.test(words[0]?.text ?? '')) assignments.push(words.shift()?.text ?? '');
+    while (/^\w+=/.test(words[0]?.text ?? '')) assignments.push(words.shift()?.value ?? '');
   }
   return { words: words.map(({ value }) => value), assignments };
 }

@@ -6,34 +6,24 @@ import { oneLine } from '../../base/lines.ts';
 import { parseJsonAs } from '../../base/parse-json.ts';
 import { createCommand, type ProjectCommand } from '../../ecosystems/ecosystem.ts';
 import { make } from '../../ecosystems/table.ts';
-import { isInFolder, Tree } from '../../ecosystems/tree.ts';
+import { Tree } from '../../ecosystems/tree.ts';
 import type { SaveRequest } from '../../git/base/base.ts';
 import type { View } from '../../git/base/view.ts';
 import type { LentFile } from '../../git/commit/checks/leaks.ts';
 import type { GitFileEntry } from '../../git/commit/staging/index-files.ts';
 import type { PristineClone } from '../../git/workspace/baseline.ts';
 import { noSandbox, type Sandbox } from '../../sandbox/sandbox.ts';
-import type { Environment } from '../environment/environment.ts';
-import { declaresAnything, findTestJob } from '../environment/test-job.ts';
-import { ViewEnvironment } from '../environment/view-environment.ts';
-import { findProjects, findProjectsForFolder, isInSideFolder, type Project } from '../read/projects.ts';
-import { findToolRequests, type ToolRequest } from '../read/tools/requests.ts';
+import { jobsOf, type Pipeline, type Step, usualWayOf } from '../pipeline.ts';
+import { findProjects, findProjectsForFolder, type Project } from '../read/projects.ts';
+import type { CommandFailure } from '../results.ts';
 import type { ProjectSettings } from '../settings.ts';
-import { withTestJobs } from '../testing/ci-tests.ts';
-import {
-  type CheckPlan,
-  createCheckPlan,
-  createCustomPlan,
-  findRemovedChecks,
-  type PlanRequest,
-} from '../testing/plan.ts';
 import type { Programs } from './programs.ts';
 import { Services } from './services/services.ts';
 import { Builder } from './setup/builder.ts';
 import { Installer, type Installs, installsSchema, type SetupStep, WarmSetupError } from './setup/installer.ts';
 import { type LendResult, lendFiles, removeLentFiles } from './setup/lend.ts';
-import { type CommandFailure, canRun, type Deadline, Shell, type ShellOptions } from './shell/shell.ts';
-import { type ProvidedTool, type Toolchain, withToolchain } from './tools/toolchain.ts';
+import { canRun, type Deadline, Shell, type ShellOptions } from './shell/shell.ts';
+import { type Toolchain, withToolchain } from './tools/toolchain.ts';
 
 export interface CheckoutOptions extends ShellOptions {
   readonly view: View;
@@ -44,8 +34,10 @@ export interface CheckoutOptions extends ShellOptions {
   /** The subfolder of the clone that the task is about. Empty for the repository root. */
   readonly folder: string;
   readonly settings: ProjectSettings;
-  /** Returns the environment of the starting commit. `tree` has the files of the view. */
-  readonly readEnvironment: (tree: Tree) => Promise<Environment>;
+  /** A project among the examples or documents counts only if one of these is in it. */
+  readonly changedPaths: readonly string[];
+  /** `tree` has the files of the view. */
+  readonly readPipeline: (tree: Tree) => Promise<Pipeline>;
   readonly programs: Programs;
   /** Aborts the attempt. A save of the warm checkout goes on when only a command is stopped, or it would be lost. */
   readonly signal: AbortSignal;
@@ -56,9 +48,7 @@ export interface CheckoutOptions extends ShellOptions {
 /** What the agent's checkout had before the agent started. */
 export interface StateBeforeChange {
   readonly baselineFiles: readonly GitFileEntry[] | undefined;
-  readonly projects: readonly Project[];
   readonly installs: Installs;
-  readonly tools: readonly ProvidedTool[];
 }
 
 export interface SetupResult {
@@ -98,16 +88,22 @@ export function withNewCheckout<T>(
   );
 }
 
-/** Installs and builds one view, and plans its checks. The view is the agent's, or a fresh one in which checks run. */
+/** Installs and builds one view. It is the agent's, or a fresh one in which a job runs. */
 export class Checkout {
   /** The sandbox, with the repository's tools and services. */
   readonly sandbox: Sandbox;
   readonly shell: Shell;
   readonly tree: Tree;
   readonly toolchain: Toolchain;
-  readonly environment: ViewEnvironment;
+  readonly services: Services;
+  readonly pipeline: Pipeline;
+  /** The installs and builds that have failed. */
+  readonly setupFailures = new Map<CommandFailure, ProjectCommand>();
+  /** Set by `setUp`. */
+  setup: SetupResult | null = null;
   readonly #options: CheckoutOptions;
-  readonly projects: readonly Project[];
+  readonly #projects: readonly Project[];
+  readonly #builds = new Map<string, CommandFailure | null>();
   readonly #installer: Installer;
   readonly #builder: Builder;
   readonly #baseTree: Tree | null;
@@ -121,18 +117,18 @@ export class Checkout {
     options: CheckoutOptions,
     tree: Tree,
     projects: readonly Project[],
-    environment: Environment,
+    pipeline: Pipeline,
     toolchain: Toolchain,
     customSetup: ProjectCommand | false | null,
   ) {
     this.#options = options;
     this.tree = tree;
-    this.projects = projects;
+    this.#projects = projects;
+    this.pipeline = pipeline;
     this.toolchain = toolchain;
     this.#customSetup = customSetup;
-    const services = new Services({ ...options, environment, tree });
-    this.environment = new ViewEnvironment(environment, toolchain.tools, services, this);
-    this.sandbox = withToolchain(services.sandbox, toolchain);
+    this.services = new Services({ ...options, pipeline, tree });
+    this.sandbox = withToolchain(this.services.sandbox, toolchain);
     this.shell = new Shell({ ...options, sandbox: this.sandbox });
     const { files, built } = options.view;
     const { before } = options;
@@ -156,24 +152,16 @@ export class Checkout {
   /** Detects the clone's projects and setup command, and provides its tools. Does not modify the clone. */
   static async open(options: CheckoutOptions): Promise<Checkout> {
     const tree = Tree.of(options.paths.clone, options.view.files);
-    const [projects, environment, customSetup] = await Promise.all([
-      findProjects(tree, options.folder),
-      options.readEnvironment(tree),
+    const [projects, pipeline, customSetup] = await Promise.all([
+      findProjects(tree, options.folder, options.changedPaths),
+      options.readPipeline(tree),
       findCustomSetup(tree, options),
     ]);
-    // Version files are read from the view, so that a change of one is tested with the new version.
-    const source = { files: tree.paths, readFile: (path: string) => tree.read(path) };
-    const folders = [
-      options.folder,
-      ...findProjectsForFolder(projects, options.folder).map((one) => one.tree.folder),
-      '',
-    ];
-    const requests = await findToolRequests(source, [...new Set(folders)], environment.setupActions);
-    const toolchain = await options.programs.provideTools(requests, {
+    const toolchain = await options.programs.provideTools(pipeline.tools, {
       signal: options.signal,
       onProgress: options.onNotice,
     });
-    return new Checkout(options, tree, projects, environment, toolchain, customSetup);
+    return new Checkout(options, tree, projects, pipeline, toolchain, customSetup);
   }
 
   /** Whether the clone has, or will get, files that git does not track. */
@@ -189,44 +177,12 @@ export class Checkout {
   }
 
   get initialState(): StateBeforeChange {
-    return {
-      baselineFiles: this.#options.baselineFiles,
-      projects: this.projects,
-      installs: this.#installer.installs,
-      tools: this.toolchain.tools,
-    };
-  }
-
-  /** A tool or a version that only the change asks for, and that this PC could not install. */
-  get missingNewTool(): ProvidedTool | undefined {
-    const { before = this.initialState } = this.#options;
-    const isOld = ({ name, range }: ToolRequest): boolean =>
-      before.tools.some(({ request }) => request.name === name && request.range === range);
-    return this.toolchain.tools.find(({ request, problem }) => problem !== null && !isOld(request));
-  }
-
-  /** False if the user has set or disabled the test command. */
-  get detectsChecks(): boolean {
-    return this.#options.settings.verify === null;
+    return { baselineFiles: this.#options.baselineFiles, installs: this.#installer.installs };
   }
 
   /** The clone's path, as commands see it. */
   get commandsCloneDir(): string {
     return this.sandbox.toSandboxPath(this.tree.clone, this.#options.paths);
-  }
-
-  /** What stands for the change before there is one: the task's folder, and the applications in it. */
-  get taskPaths(): readonly string[] {
-    const { folder } = this.#options;
-    const applications = this.projects.filter((project) => {
-      if (!isInFolder(project.tree.folder, folder)) return false;
-      const testJob = findTestJob(this.environment.declared.testJobs, project);
-      if (testJob === undefined) return false;
-      return testJob.command.folder === project.tree.folder
-        ? declaresAnything(testJob)
-        : testJob.job.services.length > 0;
-    });
-    return [...new Set([folder, ...applications.map(({ tree }) => tree.folder)])].map((one) => `${one}/`);
   }
 
   get lentPaths(): readonly string[] {
@@ -239,8 +195,8 @@ export class Checkout {
 
   /** The projects of the task's folder, and those that the base has installed, so that all of it stays current. */
   get #relevantProjects(): readonly Project[] {
-    const ofFolder = findProjectsForFolder(this.projects, this.#options.folder);
-    return this.projects.filter((project) => ofFolder.includes(project) || this.#baseSetup?.installs[project.id]);
+    const ofFolder = findProjectsForFolder(this.#projects, this.#options.folder);
+    return this.#projects.filter((project) => ofFolder.includes(project) || this.#baseSetup?.installs[project.id]);
   }
 
   /**
@@ -254,10 +210,9 @@ export class Checkout {
     this.#lentFiles = lendResult.files;
     // The clock of file times lags by up to 10 ms.
     this.#lentAtMs = Date.now() - 10;
-    const testJobs = this.#relevantProjects.map((project) => findTestJob(this.environment.declared.testJobs, project));
-    await this.environment.services.provide(
-      testJobs.flatMap((one) => one?.job.services ?? []),
-      deadline.signal,
+    const testJobs = jobsOf(this.pipeline, this.pipeline.suites.flatMap(usualWayOf));
+    await Promise.all(
+      testJobs.flatMap((job) => job.services).map((one) => this.services.provide(one, deadline.signal)),
     );
     const run = () => this.#installAndBuild(deadline, shouldBuild);
     const access = view.isTrusted && settings.setupNetwork === 'public' ? sandbox.publicAccess : undefined;
@@ -266,7 +221,7 @@ export class Checkout {
     const { installs } = this.#installer;
     // A build that has failed by itself is resumed later, and so is a first install beside one that works. A command
     // that was killed may have left half a file.
-    const firstInstalls = this.projects.filter(({ id }) => !this.#baseSetup?.installs[id]).map((one) => one.install);
+    const firstInstalls = this.#projects.filter(({ id }) => !this.#baseSetup?.installs[id]).map((one) => one.install);
     const canResume = (step: SetupStep): boolean =>
       builds.includes(step) || (Object.keys(installs).length > 0 && firstInstalls.includes(step.command));
     const isComplete = [...steps, ...builds].every(
@@ -284,7 +239,9 @@ export class Checkout {
       await this.#save({ setup, hasRunCommands }, view.saveChange);
     }
     this.#setUpAtMs = Date.now();
-    return { lendResult, steps, builds };
+    for (const step of steps) if (step.type === 'failed') this.setupFailures.set(step.failure, step.command);
+    this.setup = { lendResult, steps, builds };
+    return this.setup;
   }
 
   /**
@@ -295,7 +252,7 @@ export class Checkout {
     await this.shell.cleanUp();
     const isEdited = (path: string): boolean =>
       (lstatSync(join(this.tree.clone, path), { throwIfNoEntry: false })?.ctimeMs ?? Infinity) > this.#setUpAtMs;
-    const onlyFolders = this.projects
+    const onlyFolders = this.#projects
       .filter(
         ({ ecosystem, tree }) =>
           !tree.pathsMatching(ecosystem.sources).some((path) => isEdited(posix.join(tree.folder, path))),
@@ -328,7 +285,7 @@ export class Checkout {
     const { settings, view } = this.#options;
     const projects = this.#relevantProjects;
     // Nothing would update the outputs before the user's own test command.
-    await this.#builder.removeStaleOutputs(this.projects, typeof settings.verify === 'string');
+    await this.#builder.removeStaleOutputs(this.#projects, typeof settings.verify === 'string');
     const steps = await this.#installer.setUp(projects, this.#baseSetup?.installs ?? {}, deadline, shouldBuild);
     const [failure] = steps.flatMap((step) => (step.type === 'failed' ? [step.failure] : []));
     // The user's command may fail on top of its own earlier result, as `mkdir build` does.
@@ -351,30 +308,31 @@ export class Checkout {
     return { steps, builds: await this.#builder.build(this.tree, toBuild, options, deadline) };
   }
 
-  /** Plans the checks for a change. `tree` has the clone's current files. Returns null if checks are disabled. */
-  async planChecks(
-    request: Pick<PlanRequest, 'changedPaths' | 'findings'>,
-    tree = this.tree,
-  ): Promise<CheckPlan | null> {
-    const { settings, folder, before = this.initialState } = this.#options;
-    const { changedPaths } = request;
-    if (settings.verify === false) return null;
-    const environment = this.environment.declared;
-    if (settings.verify !== null) return createCustomPlan(settings.verify, tree.subtree(folder), environment);
-    const isKnown = tree === this.tree && !changedPaths.some(isInSideFolder);
-    const projects = isKnown ? this.projects : await findProjects(tree, folder, changedPaths);
-    const findUnbuiltPaths = (project: Project) => this.#builder.findUnbuiltPaths(project);
-    const plan = await createCheckPlan(projects, { ...request, findUnbuiltPaths });
-    const checks = [...plan.checks, ...findRemovedChecks(before.projects, projects, changedPaths, tree)];
-    return withTestJobs({ ...plan, checks }, { ...request, environment, projects, tree });
+  async ensureInstalled(projectId: string, deadline: Deadline): Promise<CommandFailure | null> {
+    const project = this.#projects.find(({ id }) => id === projectId);
+    const failure = project && (await this.#installer.ensureInstalled(project, deadline));
+    if (failure && project.install && !this.setupFailures.has(failure))
+      this.setupFailures.set(failure, project.install);
+    return failure ?? null;
   }
 
-  ensureInstalled(project: Project, deadline: Deadline): Promise<CommandFailure | null> {
-    return this.#installer.ensureInstalled(project, deadline);
-  }
-
-  onNotice(text: string): void {
-    this.#options.onNotice(text);
+  /** Builds what the warm checkout lacks for these suites, and returns the first failure. A shared build runs once. */
+  async build(suites: Step['builds'], deadline: Deadline, activate = (command: ProjectCommand) => command) {
+    for (const { projectId, folder } of suites) {
+      const project = this.#projects.find(({ id }) => id === projectId);
+      const installFailure = await this.ensureInstalled(projectId, deadline);
+      if (project === undefined || installFailure !== null) return installFailure;
+      const all = await project.ecosystem.findSuites(project.tree, null, this.#builder.findUnbuiltPaths(project));
+      const command = all.find((suite) => suite.folder === folder)?.build;
+      if (command === undefined) continue;
+      const key = `${command.folder} ${command.line}`;
+      if (!this.#builds.has(key)) this.#builds.set(key, await this.shell.run('build', activate(command), deadline));
+      const failure = this.#builds.get(key);
+      if (!failure) continue;
+      this.setupFailures.set(failure, command);
+      return failure;
+    }
+    return null;
   }
 
   /**
@@ -397,7 +355,7 @@ export class Checkout {
    * Stops all servers, and removes the user's copied files. Call only after all agent processes have exited.
    */
   async close(): Promise<void> {
-    await Promise.all([this.shell.cleanUp(), this.environment.services.stop()]);
+    await Promise.all([this.shell.cleanUp(), this.services.stop()]);
     await removeLentFiles(this.tree.clone, this.#lentFiles);
   }
 }

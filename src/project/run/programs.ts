@@ -1,8 +1,7 @@
-import type { ToolRequest } from '../read/tools/requests.ts';
-import type { DeclaredService } from '../read/workflows/workflow.ts';
+import type { Service, ToolRequest } from '../pipeline.ts';
+import type { Problem } from '../results.ts';
 import type { ServiceKind } from '../service-kinds.ts';
 import { provideServer, type ServerProgram } from './services/programs.ts';
-import type { Problem } from './services/server.ts';
 import { InstallError, type InstallOptions } from './tools/micromamba.ts';
 import type { Packages } from './tools/packages.ts';
 import { provideTools, type Toolchain } from './tools/toolchain.ts';
@@ -25,7 +24,7 @@ export class Programs {
   }
 
   async provideServer(
-    { image }: DeclaredService,
+    { image }: Service,
     kind: ServiceKind,
     options: InstallOptions,
   ): Promise<ServerProgram | Problem> {

@@ -6,8 +6,7 @@ import { mkdir, writeFile } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { shellQuote } from '../../base/console-text.ts';
 import { type Sandbox, withConfine } from '../../sandbox/sandbox.ts';
-
-export type Variables = Readonly<Record<string, string>>;
+import type { Variables } from '../pipeline.ts';
 
 /** What the shell of the tests has beyond that of the sandbox. */
 export interface TestShell {
@@ -17,6 +16,13 @@ export interface TestShell {
   /** They go before the PATH. */
   readonly pathDirs: readonly string[];
 }
+
+/** The first one wins. */
+export const joinShells = (shells: readonly TestShell[]): TestShell => ({
+  variables: Object.assign({}, ...shells.toReversed().map(({ variables }) => variables)),
+  serviceNames: shells.flatMap(({ serviceNames }) => serviceNames),
+  pathDirs: [...new Set(shells.flatMap(({ pathDirs }) => pathDirs))],
+});
 
 /** Names that could change an agent's key, model or address, or the program that holds them. */
 const agentNamePattern =
@@ -32,6 +38,21 @@ const toExport = ([name, value]: readonly [string, string]): string =>
 const entriesOf = (variables: Variables) => Object.entries(variables).filter(([name]) => !isReserved(name));
 
 export const toExports = (variables: Variables): string => entriesOf(variables).map(toExport).join('\n');
+
+/** Parses a step's `GITHUB_ENV` or `GITHUB_OUTPUT`: `NAME=value`, and `NAME<<END` with the lines up to `END`. */
+export function parseVariables(text: string): Variables {
+  const variables = new Map<string, string>();
+  const lines = text.split(/\r?\n/);
+  for (let index = 0; index < lines.length; index += 1) {
+    const [, name, sign, rest = ''] = /^(.+?)(=|<<)(.*)$/.exec(lines[index] ?? '') ?? [];
+    if (name === undefined) continue;
+    const end = sign === '=' ? index : lines.indexOf(rest, index + 1);
+    if (end === -1) break;
+    variables.set(name, sign === '=' ? rest : lines.slice(index + 1, end).join('\n'));
+    index = end;
+  }
+  return Object.fromEntries(variables);
+}
 
 /** The lines that turn a shell into that of the tests. What the PC passes on with `passEnv` wins, except over a dummy key or a service. */
 export function toActivationScript({ variables, serviceNames, pathDirs }: TestShell): string {

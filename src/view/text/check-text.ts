@@ -52,7 +52,8 @@ export function checkResultText({ result, reason, tests, skipped }: Omit<CheckRo
     return reason === null ? counts : `${counts}, and some steps are left to CI`;
   }
   const reasonText = reasonTexts[reason ?? ''];
-  return reasonText === undefined ? text : `${text}: ${reasonText}`;
+  // Beside a failure, it is a fact, and may not be the cause.
+  return reasonText === undefined ? text : `${text}${leftToCiResults.includes(result) ? ':' : ', and'} ${reasonText}`;
 }
 
 export function failedTestsText({ count, name }: { readonly count: number; readonly name: string | null }): string {
@@ -61,14 +62,14 @@ export function failedTestsText({ count, name }: { readonly count: number; reado
 }
 
 export const proofTexts: Readonly<Record<Proof, string>> = {
-  'fails-without': 'The new or changed tests fail without the rest of this change.',
-  'passes-without': 'The new or changed tests also pass without the rest of this change.',
+  'fails-without': 'The new tests fail on the old code, and pass on the new.',
+  'passes-without': 'The new tests pass on the old code too.',
   'no-new-tests': 'This change adds or changes no test.',
 };
 
 export const oldTestsTexts: Readonly<Record<OldTestResult, string>> = {
-  pass: 'The tests also pass as they were before this change.',
-  fail: 'Some tests now expect something else: as they were before, they fail with this change.',
+  pass: 'The old tests pass on the new code too.',
+  fail: 'The old tests fail on the new code, so the edited ones expect something else.',
   unknown: 'This change may weaken the tests: it is not known whether the old ones still run and pass.',
 };
 
@@ -90,8 +91,19 @@ export function foldChecks(checks: readonly CheckRow[], omittedCount = 0) {
   return { shown, folded, summary: count === 0 ? null : `${count} ${isAllLeftToCi ? 'left to CI' : 'more'}` };
 }
 
+export const emptyDatabaseText = 'The tests began with an empty database.';
+
+/** What else the table of checks says. `notes` are folded. */
+export interface TableExtras {
+  readonly oldTests?: OldTestResult | undefined;
+  readonly proof?: Proof | null | undefined;
+  readonly hasEmptyDatabase?: boolean | undefined;
+  readonly notes?: readonly string[];
+}
+
 /** Formats the checks of a result as Markdown for a forge. Returns an empty string if there are none. */
-export function formatCheckTable(checks: readonly CheckRow[], omittedCount = 0): string {
+export function formatCheckTable(checks: readonly CheckRow[], omittedCount = 0, extras: TableExtras = {}): string {
+  const { oldTests, proof, hasEmptyDatabase, notes = [] } = extras;
   const { shown, folded, summary } = foldChecks(checks, omittedCount);
   // A pipe ends a cell even inside a code span. A backslash before it would undo its escape.
   const toRow = (...cells: readonly string[]): string =>
@@ -100,12 +112,18 @@ export function formatCheckTable(checks: readonly CheckRow[], omittedCount = 0):
     const text = checkResultText(check);
     return toRow(inlineCode(check.command), check.result === 'failed' ? `**${text}**` : text);
   });
+  if (oldTests) rows.push(toRow('old tests', oldTestsTexts[oldTests]));
+  if (proof) rows.push(toRow('proof', proofTexts[proof]));
+  if (hasEmptyDatabase) rows.push(toRow('data', emptyDatabaseText));
+  const title = notes.length === 0 ? summary : summary === null ? 'Details' : `${summary}, and details`;
   const items = [
     ...folded.map((check) => `- ${inlineCode(check.command)}: ${checkResultText(check)}`),
     ...(omittedCount > 0 ? [`- ${omittedCount} more in the task's log`] : []),
   ];
   return [
     ...(rows.length === 0 ? [] : [[toRow('check', 'result'), toRow('---', '---'), ...rows].join('\n')]),
-    ...(summary === null ? [] : [`<details><summary>${summary}</summary>\n\n${items.join('\n')}\n\n</details>`]),
-  ].join('\n\n');
+    ...(title === null ? [] : [`<details><summary>${title}</summary>`, items.join('\n'), ...notes, '</details>']),
+  ]
+    .filter(Boolean)
+    .join('\n\n');
 }

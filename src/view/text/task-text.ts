@@ -11,7 +11,7 @@ import { formatUsd } from '../../protocol/values/money.ts';
 import { isInParts } from '../parts.ts';
 import type { PullJson, TaskJson } from '../task-json.ts';
 import { mergeWaitText } from './merge-text.ts';
-import { testProblemText } from './test-problem-text.ts';
+import { hasWayOut, testProblemText, wayOutText } from './test-problem-text.ts';
 
 export type PeerNameLookup = (peer: string | null) => string;
 
@@ -174,8 +174,11 @@ export function resultText(task: TaskJson): string {
   if (branchState !== undefined) return `branch ${branch} (${branchState})`;
   const checksFailText = `not ready: its checks fail (\`peer logs ${id.slice(0, 8)}\`)`;
   const notPassedText = verified === null ? 'not tested' : checksFailText;
+  const wayOut = testProblem && hasWayOut(testProblem) ? `; ${wayOutText(repository)}` : '';
   const testsSuffix =
-    verified === true ? '' : `, ${testProblem ? `not verified: ${testProblemText(testProblem)}` : notPassedText}`;
+    verified === true
+      ? ''
+      : `, ${testProblem ? `not verified: ${testProblemText(testProblem)}${wayOut}` : notPassedText}`;
   const reviewSuffix = secondLook === undefined ? '' : `, ${agentReviewText(secondLook)}`;
   const lossSuffix = attempts.some(({ lostSession }) => lostSession)
     ? ', the conversation was lost and the agent started a new one'

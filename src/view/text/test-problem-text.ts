@@ -1,48 +1,46 @@
 import { inlineCode } from '../../base/lines.ts';
-import { mayBeDatabase } from '../../base/service-address.ts';
 import type { TestProblem } from '../../protocol/causes.ts';
 
-/** Returns the config.json line that fixes the problem, or null if no setting does. */
-export function suggestedSettingFor({ code: problemCode, subject }: TestProblem): string | null {
-  const list = JSON.stringify([subject]);
-  if (problemCode === 'blocked-host' && !mayBeDatabase(subject)) return `"allowHosts": ${list}`;
-  return problemCode === 'hidden-path' ? `"allowPaths": ${list}` : null;
-}
+/** The other problems lie in the change, or pass by themselves. */
+export const hasWayOut = ({ code }: TestProblem): boolean =>
+  !['removed', 'no-count', 'unrun-file', 'download', 'unreadable', 'missing-version'].includes(code);
+
+export const wayOutText = (repository: string): string =>
+  `run ${toInlineCode(`peer doctor --repo ${repository} --fix`)}`;
 
 /**
- * Describes why the tests could not pass, and the fix, as a sentence fragment. `problem.subject` may come from an
+ * Describes why the tests could not pass, as a sentence fragment. `problem.subject` may come from an
  * agent, so it is quoted as inline code.
  */
 export function testProblemText(problem: TestProblem, pcDescription = 'the PC that did the work'): string {
   const subject = toInlineCode(problem.subject);
-  const fix = `add ${toInlineCode(suggestedSettingFor(problem) ?? '')} to config.json`;
   switch (problem.code) {
     case 'blocked-host':
-      return mayBeDatabase(problem.subject)
-        ? `the checks ask for the service ${subject}: ${serviceFix}`
-        : `the sandbox blocks ${subject}: ${fix}`;
+      return `the checks fail, and the sandbox has blocked ${subject}`;
     case 'local-service':
-      return `the checks ask for a service at ${subject}, and never get the PC's own: ${serviceFix}`;
+      return `the checks fail, and never get the PC's own service at ${subject}`;
     case 'hidden-path':
-      return `the sandbox hides ${subject}: ${fix}`;
+      return `the checks fail, and the sandbox hides ${subject}`;
     case 'missing-program':
       return `${subject} needs a program that is not on ${pcDescription}`;
     case 'missing-version':
       return `the repository asks for ${subject}, which is not on ${pcDescription}`;
     case 'no-route':
-      return `${subject} fails without the change too: it dials an address to which the sandbox has no route, so try \`--sandbox off\``;
+      return `${subject} fails without the change too, and dials an address to which the sandbox has no route`;
     case 'ci-service':
       return `the service ${subject} did not run on ${pcDescription}, and tests fail or may have skipped themselves`;
     case 'test-job':
       return `the job ${subject} runs tests that the project's own command may leave out, and did not pass on ${pcDescription}`;
+    case 'no-sandbox':
+      return `the steps of \`.peer/checks.yml\` need a sandbox, and ${pcDescription} has none`;
     case 'download':
       return `a download has failed in ${subject}`;
     case 'unreadable':
       return `there is a mistake in ${subject}`;
     case 'ci-variable':
-      return `the repository's CI sets ${subject}, and ${pcDescription} does not: set it in \`verify\`, or \`lend\` a file that has it`;
+      return `the repository's CI sets ${subject}, and ${pcDescription} does not`;
     case 'ci-step':
-      return `the repository's CI first runs ${subject}, which did not run on ${pcDescription}: do its work in \`setup\``;
+      return `the repository's CI first runs ${subject}, which did not run on ${pcDescription}`;
     case 'no-tests':
       return `${subject} ran no test`;
     case 'no-count':
@@ -59,7 +57,5 @@ export function testProblemText(problem: TestProblem, pcDescription = 'the PC th
       return 'only a later version of issue-mesh can say why';
   }
 }
-
-const serviceFix = 'declare it in `.peer/checks.yml`';
 
 const toInlineCode = (text: string): string => inlineCode(text, 250);

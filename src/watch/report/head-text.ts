@@ -1,7 +1,7 @@
 import { formatWarning } from '../../forge/text/warning.ts';
 import { needsApproval } from '../../protocol/checks.ts';
 import { isRecheck } from '../../protocol/values/task-key.ts';
-import { formatCheckTable, oldTestsTexts, proofTexts } from '../../view/text/check-text.ts';
+import { formatCheckTable, oldTestsTexts } from '../../view/text/check-text.ts';
 import type { Head } from '../../view/work.ts';
 
 const headlines: Readonly<Record<Head['verdict'], string>> = {
@@ -14,7 +14,8 @@ const headlines: Readonly<Record<Head['verdict'], string>> = {
 /** Says for a description what every PC knows about the head commit. A recheck's summary also has the logs. */
 export function describeHead({ verdict, checkedBy }: Head): string {
   if (checkedBy?.summary && isRecheck(checkedBy)) return checkedBy.summary;
-  const { checks = [], omittedChecks, proof, oldTests } = checkedBy?.result ?? {};
+  const { checks = [], omittedChecks, proof, oldTests, hasEmptyDatabase } = checkedBy?.result ?? {};
   const warning = formatWarning(needsApproval(oldTests) ? [oldTestsTexts[oldTests]] : []);
-  return `${warning}${headlines[verdict]}${proof ? ` ${proofTexts[proof]}` : ''}\n\n${formatCheckTable(checks, omittedChecks)}`.trim();
+  const table = formatCheckTable(checks, omittedChecks, { proof, oldTests, hasEmptyDatabase });
+  return `${warning}${headlines[verdict]}\n\n${table}`.trim();
 }

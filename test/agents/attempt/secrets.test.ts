@@ -2,7 +2,7 @@ import { readdirSync } from 'node:fs';
 import { beforeAll, describe, expect, test } from 'vitest';
 import { CommandExecutor } from '../../../src/agents/executors/command.ts';
 import { secrets } from '../../../src/base/secrets/secrets.ts';
-import { counted, useVerify } from '../../project/testing/support.ts';
+import { counted, useVerify } from '../testing/support.ts';
 import { person } from '../support.ts';
 
 const { pc, start } = useVerify();

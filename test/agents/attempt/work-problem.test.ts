@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { counted, useVerify } from '../../project/testing/support.ts';
+import { counted, useVerify } from '../testing/support.ts';
 
 const { pc, start } = useVerify();
 

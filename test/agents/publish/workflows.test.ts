@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { counted, useVerify, verifyTrailer } from '../../project/testing/support.ts';
+import { counted, useVerify, verifyTrailer } from '../testing/support.ts';
 import { savedWork } from '../support.ts';
 
 const { pc, start } = useVerify();

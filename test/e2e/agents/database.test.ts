@@ -1,7 +1,7 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
-import { shop, whyNoPostgres } from '../../project/environment/shop.ts';
+import { shop, whyNoPostgres } from '../../agents/testing/shop.ts';
 import { makeBareRepository } from '../../support/git/repository.ts';
 import { Mesh } from '../../support/mesh.ts';
 import { waitFor } from '../../support/wait.ts';

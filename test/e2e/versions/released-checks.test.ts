@@ -1,7 +1,6 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
-import { CheckMemory } from '../../../src/project/run/memory.ts';
 import { releasedProgram, whyNotReleased } from '../../support/programs/other-programs.ts';
 import { waitFor } from '../../support/wait.ts';
 import { Scene, slug } from '../support.ts';
@@ -19,7 +18,7 @@ case "$(cat greeting.txt)" in
 esac`;
 
 it.skipIf(whyNotReleased !== null)(
-  whyNotReleased ?? "the fifth release's remembered checks, proof and held pull request all go on after an update",
+  whyNotReleased ?? "the fifth release's proof and held pull request go on after an update, whatever it has remembered about checks",
   async () => {
     const start = { name: 'alpha', program: releasedProgram('fifth'), config: { maxFixes: 0 } };
     await using scene = await Scene.start([start], agent);
@@ -54,8 +53,6 @@ it.skipIf(whyNotReleased !== null)(
     const repaired = await ask('Make the tests pass.');
     expect(repaired.result).toMatchObject({ verified: true, checks: [{ result: 'passed', tests: 2 }] });
     await waitFor('the hold has ended', () => pull()?.draft === false, pull);
-    // An entry has the time of its run, so this version has not tested the starting commit again.
-    for (const [id, entry] of remembered) expect(new CheckMemory(memoryFile).get('checks', id)).toMatchObject(entry);
     const comments = scene.github.comments(pull()?.number ?? 0);
     expect(comments.filter(({ body }) => body.includes('advises against merging'))).toHaveLength(1);
     expect(scene.github.pulls()).toHaveLength(1);

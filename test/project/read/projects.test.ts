@@ -3,8 +3,8 @@ import { symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeEach, describe, expect, test, vi } from 'vitest';
 import { Tree } from '../../../src/ecosystems/tree.ts';
+import { findOwnCommands } from '../../../src/project/read/own-commands.ts';
 import { findProjects, findProjectsForFolder } from '../../../src/project/read/projects.ts';
-import { createCheckPlan } from '../../../src/project/testing/plan.ts';
 import { type Files, useFolder } from '../../agents/support.ts';
 import { writeTree } from '../support.ts';
 
@@ -23,16 +23,15 @@ const tested = manifest({ test: 'node test.js' });
 /** The builds and tests for a change to these files. */
 async function commands(files: Files, ...changed: readonly string[]): Promise<readonly string[]> {
   const changedPaths = changed.length === 0 ? ['/'] : changed;
-  const { checks } = await createCheckPlan(await findProjects(treeOf(files), '', changedPaths), { changedPaths });
+  const { lints, tests } = await findOwnCommands(await findProjects(treeOf(files), '', changedPaths), changedPaths);
+  const checks = [...lints, ...tests];
   return [...new Set(checks.flatMap(({ command }) => [...(command.build ? [command.build] : []), command]).map(named))];
 }
 
 /** The source files among these for which no project's tests vouch. */
 async function untested(files: Files, ...changedPaths: readonly string[]): Promise<readonly string[]> {
-  const { checks, sources } = await createCheckPlan(await findProjects(treeOf(files), '', changedPaths), {
-    changedPaths,
-  });
-  const tested = checks.flatMap(({ kind, project }) => (kind === 'test' && project ? [project.id] : []));
+  const { tests, sources } = await findOwnCommands(await findProjects(treeOf(files), '', changedPaths), changedPaths);
+  const tested = tests.map(({ project }) => project?.id);
   return sources.filter(({ testedBy }) => !testedBy.some((id) => tested.includes(id))).map(({ path }) => path);
 }
 
@@ -104,7 +103,7 @@ describe('the tests of a repository', () => {
       folder.path,
       ['package.json', 'Makefile'].map((path) => ({ path, modeAndId: '' })),
     );
-    expect((await createCheckPlan(await findProjects(tree), { changedPaths: ['/'] })).checks).toEqual([]);
+    expect((await findOwnCommands(await findProjects(tree), ['/'])).tests).toEqual([]);
   });
 });
 

@@ -1,15 +1,14 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { stringify } from 'yaml';
-import { planWorkflows } from '../../../src/project/read/workflows/plan-workflows.ts';
-import type { WorkflowJob } from '../../../src/project/read/workflows/workflow.ts';
+import { readWorkflows } from '../../../src/project/read/workflows/read-workflows.ts';
+import type { CiJob } from '../../../src/project/read/workflows/workflow.ts';
+import { $ } from '../support.ts';
 
 const ci = '.github/workflows/ci.yml';
-/** Writes an expression. */
-const $ = (expression: string): string => `\${{ ${expression} }}`;
 
 const planFiles = (files: Record<string, unknown>, changedPaths: readonly string[] | null = null, isOnGitHub = true) =>
-  planWorkflows({
+  readWorkflows({
     files: Object.keys(files),
     readFile: async (path) => (typeof files[path] === 'string' ? files[path] : stringify(files[path])),
     baseBranch: 'main',
@@ -21,9 +20,9 @@ const workflow = (jobs: object, rest: object = {}) => ({ on: 'pull_request', job
 const planJob = (steps: readonly unknown[], rest: object = {}) =>
   planFiles({ [ci]: workflow({ test: job(steps, rest) }) });
 /** The script of each step that runs, and the reason for each other one. */
-const brief = async (jobs: Promise<readonly WorkflowJob[]>) =>
+const brief = async (jobs: Promise<readonly CiJob[]>) =>
   (await jobs).flatMap(({ steps }) =>
-    steps.map((step) => (step.type === 'run' ? step.script : `${step.reason}: ${step.subject}`)),
+    steps.map(({ script, leftOut }) => (leftOut ? `${leftOut.code}: ${leftOut.subject}` : script)),
   );
 const composite = (steps: readonly unknown[], inputs: object = {}) => ({ inputs, runs: { using: 'composite', steps } });
 
@@ -90,7 +89,10 @@ describe('the workflows that a pull request starts', () => {
   it('name a step that only the push of the branch runs', async () => {
     const test = job([{ run: 'test' }, { run: 'lint', if: "github.event_name == 'push'" }]);
     const jobs = await planFiles({ [ci]: workflow({ test }, { on: ['push', 'pull_request'] }) });
-    expect(jobs.map(({ steps }) => steps)).toMatchObject([[{ script: 'test' }], [{ type: 'ci-only', name: 'lint' }]]);
+    expect(jobs.map(({ steps }) => steps)).toMatchObject([
+      [{ script: 'test' }],
+      [{ name: 'lint', leftOut: { subject: 'push' } }],
+    ]);
   });
 
   it('include a job that only the push of the branch starts, and no job twice', async () => {
@@ -120,25 +122,23 @@ describe('a step', () => {
       {
         id: `${ci}:test`,
         name: 'Tests',
+        env: { ROOT: 'x', LEVEL: '2', DATA: 'x/data' },
         services: [{ name: 'postgres', image: 'postgres:16' }],
         steps: [
           {
-            type: 'run',
             name: 'lint 3',
             script: 'lint 3\nmore',
             shell: ['bash', '--noprofile', '--norc', '-eo', 'pipefail', '{0}'],
             folder: 'api',
-            env: { ROOT: 'x', LEVEL: '3', DATA: 'x/data' },
+            env: { LEVEL: '3' },
             missingEnv: ['RUN', 'KEY'],
             mayFail: false,
           },
           {
-            type: 'run',
-            name: 'Test',
+            title: 'Test',
             script: 'test',
             shell: ['sh', '-e', '{0}'],
             folder: '',
-            env: { ROOT: 'x', LEVEL: '2', DATA: 'x/data' },
             missingEnv: ['RUN'],
             mayFail: true,
           },
@@ -185,11 +185,6 @@ describe('a step', () => {
     const actions = ['actions/checkout', 'pnpm/action-setup', 'Swatinem/rust-cache', 'dtolnay/rust-toolchain'];
     const steps = [...actions, 'hynek/setup-cached-uv'].map((name) => ({ uses: `${name}@v1` }));
     expect(await planJob(steps)).toEqual([]);
-  });
-
-  it('is not named if it only selects a Rust toolchain, which would look like the cause of a later failure', async () => {
-    const steps = [{ run: '# Latest\nrustup default beta && rustup update\n' }, { run: 'rustup update && cargo test' }];
-    expect(await brief(planJob(steps))).toEqual(['rustup update && cargo test']);
   });
 
   it('may have braces in the text of an expression', async () => {
@@ -286,7 +281,7 @@ describe('a job', () => {
       '.github/workflows/called.yml': workflow({ build: job(steps) }, { on }),
       'tools/make/action.yaml': composite([{ run, shell: 'bash' }], { target: null, jobs: { default: 2 } }),
     });
-    expect(await brief(jobs)).toEqual(['/clone/tools/make/make check -j2']);
+    expect(await brief(jobs)).toEqual([`${$('github.workspace')}/tools/make/make check -j2`]);
     expect(await jobs).toMatchObject([{ id: `${ci}:call/build`, name: 'call / build' }]);
   });
 });
@@ -362,7 +357,7 @@ describe('any workflow', () => {
       for (const saved of [anchored, `\uFEFF# CI\n${anchored}# end\n`.replaceAll('\n', '\r\n')])
         expect(JSON.stringify(await planFiles({ [ci]: saved }))).toBe(JSON.stringify(plan));
       for (const planned of plan.flatMap(({ steps }) => steps))
-        if (planned.type === 'run') expect(planned.script).not.toMatch(/\$\{\{|publish|sudo/);
+        if (planned.leftOut === null) expect(planned.script).not.toMatch(/\$\{\{ (?!env\.)|publish|sudo/);
     });
     await fc.assert(property, { seed: 26, numRuns: 60 });
   });

@@ -91,8 +91,15 @@ export class Attempt {
     const target = existingBranchOf(task.body);
     const event = `${task.body.key}/${task.body.round}`;
     const publisher = this.#createPublisher(event);
-    const earlier = await publisher.resumeEarlierPublish();
-    if (earlier !== null) return { ...earlier, costUsd: null } as AttemptResult;
+    const earlier = await publisher.findEarlierPush();
+    const pushed = earlier && forge.branches.get(earlier.branch);
+    if (earlier && pushed) {
+      const verdict = forge.check(pushed);
+      return withVerdict(
+        { ...(await publisher.adoptCommit(earlier, verdict)), costUsd: null } as AttemptResult,
+        verdict,
+      );
+    }
     const start = target && forge.branches.get(target.branch);
     if (start === undefined) return failedResult('the branch is gone', null, true);
     this.notes.open([]);

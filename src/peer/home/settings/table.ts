@@ -130,7 +130,7 @@ export const settings = {
   verify: {
     type: t.perRepository(t.commandOrNone, '"make check"'),
     ifUnset: "the repository's checks",
-    description: 'The command that [checks a result](testing.md#your-own-commands-and-files). `false` runs none.',
+    description: 'The command that [checks a result](warm-checkout.md#your-own-commands-and-files). `false` runs none.',
   },
   setup: {
     type: t.perRepository(t.commandOrNone, '"npm ci"'),

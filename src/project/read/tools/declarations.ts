@@ -12,8 +12,11 @@ export interface Declaration {
 /** Returns null if the file does not mention the tool. `text` has no BOM and no CR. */
 export type Reader = (text: string) => Declaration | null;
 
-/** A file's name, and how to read it. Without a reader, its presence shows that the tool is needed. */
-export type DeclaringFile = readonly [name: string, read?: Reader];
+/**
+ * A file's name, and how to read it. Without a reader, its presence shows that the tool is needed. `exactIf` names a file
+ * beside it which shows that a program refuses any other patch release.
+ */
+export type DeclaringFile = readonly [name: string, read?: Reader, exactIf?: readonly [name: string, pattern: RegExp]];
 
 const declare = (version: unknown): Declaration | null =>
   typeof version === 'string' || typeof version === 'number' ? { version: String(version).trim() } : null;

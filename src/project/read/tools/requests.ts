@@ -1,32 +1,15 @@
 import { posix } from 'node:path';
 import semver from 'semver';
 import { oneLine } from '../../../base/lines.ts';
+import { type ToolRequest, toolNames } from '../../pipeline.ts';
+import type { SetupAction } from '../workflows/workflow.ts';
 import { type Declaration, type DeclaringFile, versionFile } from './declarations.ts';
-import { type Tool, type ToolName, toolNames, tools } from './table.ts';
+import { type Tool, tools } from './table.ts';
 import { intersect, lineOf, parseVersion, toRange } from './versions.ts';
-
-/** A tool that a repository needs. */
-export interface ToolRequest {
-  readonly name: ToolName;
-  /** As declared, such as `lts/iron` or `>=3.12`. Null if nothing names a version. */
-  readonly version: string | null;
-  readonly declaredIn: string;
-  /** The semver range of the versions that fit. Null if all do. */
-  readonly range: string | null;
-  /** The plain version that the repository names. It is preferred to the others that fit. */
-  readonly pin: string | null;
-}
 
 interface Source {
   readonly files: readonly string[];
   readFile(path: string): Promise<string | null>;
-}
-
-export interface SetupAction {
-  /** Such as `actions/setup-node`. */
-  readonly action: string;
-  readonly inputs: Readonly<Record<string, string>>;
-  readonly declaredIn: string;
 }
 
 type Wish = Omit<ToolRequest, 'name'>;
@@ -36,9 +19,6 @@ const maxVersionLength = 100;
 
 const inputOf = (actions: Tool['otherActions'], action: string): string | undefined =>
   Object.entries(actions ?? {}).find(([name]) => name === action.toLowerCase().split('@')[0])?.[1];
-
-export const isSetupAction = (action: string): boolean =>
-  toolNames.some((name) => inputOf(tools[name].actions, action) !== undefined);
 
 /**
  * Finds the tools that a repository needs, and their versions. Setup actions come first, then the files of each folder
@@ -78,10 +58,14 @@ function createFileReader(source: Source): ReadFile {
 
 async function readFiles(tool: Tool, folder: string, files: readonly DeclaringFile[], readFile: ReadFile) {
   const wishes: Wish[] = [];
-  for (const [name, read] of files) {
+  for (const [name, read, exactIf] of files) {
     const path = posix.join(folder, name);
     const declaration = await readFile(path, read);
-    if (declaration !== null) wishes.push(toWish(tool, declaration, path));
+    if (declaration === null) continue;
+    const wish = toWish(tool, declaration, path);
+    const isExact =
+      exactIf && (await readFile(posix.join(folder, exactIf[0]), (text) => (exactIf[1].test(text) ? {} : null)));
+    wishes.push(isExact && wish.pin !== null ? { ...wish, range: toRange(wish.pin) } : wish);
   }
   return wishes;
 }

@@ -1,4 +1,5 @@
 import { join } from 'node:path';
+import type { ToolName, Variables } from '../../pipeline.ts';
 import {
   type DeclaringFile,
   driverFiles,
@@ -12,25 +13,6 @@ import {
   versionFile,
 } from './declarations.ts';
 import type { LineLength } from './versions.ts';
-
-export const toolNames = [
-  'node',
-  'python',
-  'go',
-  'ruby',
-  'java',
-  'bun',
-  'pnpm',
-  'yarn',
-  'uv',
-  'poetry',
-  'pdm',
-  'libpq',
-  'libmysqlclient',
-] as const;
-export type ToolName = (typeof toolNames)[number];
-
-export type Variables = Readonly<Record<string, string>>;
 
 /** All that the peer knows about one tool. */
 export interface Tool {
@@ -98,7 +80,7 @@ export const tools: Readonly<Record<ToolName, Tool>> = {
       ['.node-version', versionFile],
       ...managerFiles('node', 'nodejs'),
       ['package.json', inJson('volta', 'node')],
-      ['package.json', inJson('engines', 'node')],
+      ['package.json', inJson('engines', 'node'), ['yarn.lock', /^# yarn lockfile v1/m]],
       ['package.json'],
     ],
     actions: { 'actions/setup-node': 'node-version' },
@@ -162,7 +144,7 @@ export const tools: Readonly<Record<ToolName, Tool>> = {
     versionCommand: ['ruby', '--version'],
     lineLength: 2,
     files: [
-      ['.ruby-version', versionFile],
+      ['.ruby-version', versionFile, ['Gemfile', /^ruby\b.*\.ruby-version/m]],
       ...managerFiles('ruby'),
       ['Gemfile', enforced(matching(/^ruby[ (]+['"]([^'"]+)['"]/m))],
       ['Gemfile'],

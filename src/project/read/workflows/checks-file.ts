@@ -18,7 +18,6 @@ const service = z.strictObject({
   ports: z.array(scalar, 'expected a list, such as ["5432:5432"]').optional(),
   options: anything,
   credentials: anything,
-  volumes: anything,
 });
 
 const step = z

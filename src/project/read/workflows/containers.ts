@@ -2,15 +2,14 @@
 import { posix } from 'node:path';
 import { parseArgs, parseEnv } from 'node:util';
 import { z } from 'zod';
-import type { ScriptCommand } from '../script.ts';
+import { laterRunner, type Service, type Variables } from '../../pipeline.ts';
+import { listCommands, type ScriptCommand } from '../script.ts';
 import { resolveText, Unknown, type Values } from './expression.ts';
 import { type JobSyntax, readYaml } from './syntax.ts';
-import type { DeclaredService, WorkflowSource } from './workflow.ts';
-
-type Variables = Readonly<Record<string, string>>;
+import type { WorkflowSource } from './workflow.ts';
 
 /** Reads `5432`, `5433:5432` and `127.0.0.1:5433:5432/tcp`. Docker would choose a free port for the first form. */
-function parsePorts(texts: readonly string[]): DeclaredService['ports'] {
+function parsePorts(texts: readonly string[]): Service['ports'] {
   const pairs = texts.flatMap((text) => {
     const [, outer, inner] = /(?:(\d+):)?(\d+)(?:\/tcp)?$/.exec(text) ?? [];
     return inner === undefined ? [] : [[inner, Number(outer ?? inner) || Number(inner)] as const];
@@ -26,22 +25,27 @@ const parseAssignments = (texts: readonly string[], inherited: Variables): Varia
     }),
   );
 
+const splitWords = (line: string): readonly string[] => listCommands(line, '')[0]?.words ?? [];
+
 /** As in the runner, a service with an empty image does not start. */
-export function readJobServices(job: JobSyntax, contexts: Values, declaredIn: string): readonly DeclaredService[] {
+export function readJobServices(job: JobSyntax, contexts: Values, declaredIn: string): readonly Service[] {
   const toText = (value: unknown): string => {
     const text = resolveText(value, contexts);
     return text instanceof Unknown ? '' : text;
   };
   return Object.entries(job.services)
     .filter(([, { image }]) => resolveText(image, contexts) !== '')
-    .map(([name, { image, env, ports, command }]) => ({
+    .map(([name, { image, env, ports, command, volumes }]) => ({
       name,
       image: toText(image) || image,
       env: Object.fromEntries(Object.entries(env).map(([key, value]) => [key, toText(value)])),
       // A job in a container reaches a service by its name, at the image's own port.
       ports: job.container.image === '' ? parsePorts(ports.map(toText)) : {},
-      command: toText(command),
-      initFiles: [],
+      command: splitWords(toText(command)),
+      initFiles: listInitFiles(
+        volumes.map((text) => toText(text).replace(laterRunner.workspace, '.')),
+        '',
+      ),
       declaredIn,
     }));
 }
@@ -51,6 +55,10 @@ const valueOptions = (...names: readonly string[]) => Object.fromEntries(names.m
 const dockerOptions = {
   ...valueOptions('name', 'env-file', 'profile', 'project-name', 'pull', 'wait-timeout', 'network', 'restart', 'tmpfs'),
   ...valueOptions('health-cmd', 'health-interval', 'health-timeout', 'health-retries', 'platform', 'shm-size'),
+  ...valueOptions('net', 'network-alias', 'hostname', 'add-host', 'mount', 'ulimit', 'health-start-period', 'cpus'),
+  user: { ...repeated, short: 'u' },
+  memory: { ...repeated, short: 'm' },
+  label: { ...repeated, short: 'l' },
   file: { ...repeated, short: 'f' },
   env: { ...repeated, short: 'e' },
   publish: { ...repeated, short: 'p' },
@@ -81,7 +89,7 @@ export async function readStartedServices(
   env: Variables,
   source: WorkflowSource,
   declaredIn: string,
-): Promise<readonly DeclaredService[]> {
+): Promise<readonly Service[]> {
   const { isCompose, operands, valuesOf, startsServices } = parseDockerCommand(command);
   if (!startsServices) return [];
   if (isCompose) {
@@ -97,9 +105,10 @@ export async function readStartedServices(
     image: expand(image),
     env: parseAssignments(valuesOf('env').map(expand), env),
     ports: parsePorts(valuesOf('publish').map(expand)),
-    command: command.words.slice(command.words.lastIndexOf(image) + 1).join(' '),
+    command: command.words.slice(command.words.lastIndexOf(image) + 1),
   };
-  return [{ ...service, initFiles: [], declaredIn }];
+  const volumes = valuesOf('volume').map((volume) => volume.replace(/^\$\(?\{?(?:pwd|PWD)\}?\)?/, '.'));
+  return [{ ...service, initFiles: listInitFiles(volumes, command.folder), declaredIn }];
 }
 
 /** Compose looks in the working directory and its parents, and adds an override file beside the one that it finds. */
@@ -113,15 +122,22 @@ function findComposeFiles(folder: string, files: readonly string[]): readonly st
   return posix.dirname(folder) === folder ? [] : findComposeFiles(posix.dirname(folder), files);
 }
 
-/** Compose's `$NAME`, `${NAME}`, `${NAME:-default}`, `${NAME:?error}` and `$$`. */
+const listInitFiles = (volumes: readonly string[], folder: string): Service['initFiles'] =>
+  volumes.flatMap((volume) => {
+    const [, path, name = ''] = /^(.*?)\/?:\/docker-entrypoint-initdb\.d\/?([^:]*)/.exec(volume) ?? [];
+    return path === undefined ? [] : [{ path: posix.join(folder, path), name }];
+  });
+
+/** Compose's `$NAME`, `${NAME}`, `${NAME:-default}`, `${NAME:+other}`, `${NAME:?error}` and `$$`. A default may nest. */
 const interpolate = (text: string, variables: Variables): string =>
   text.replaceAll(
-    /\$(?:\$|(\w+)|\{(\w+)(?:(:?[-?])([^}]{0,1000}))?\})/g,
-    (_, bare?: string, braced?: string, operator?: string, fallback = '') => {
+    /\$(?:\$|(\w+)|\{(\w+)(?:(:?)([-?+])((?:[^{}]|\{(?:[^{}]|\{[^{}]*\})*\}){0,1000}))?\})/g,
+    (_, bare?: string, braced?: string, colon?: string, operator?: string, other = '') => {
       const name = bare ?? braced;
       if (name === undefined) return '$';
       const value = Object.hasOwn(variables, name) ? variables[name] : undefined;
-      return operator === ':-' ? value || fallback : (value ?? (operator === '-' ? fallback : ''));
+      const isSet = colon ? Boolean(value) : value !== undefined;
+      return operator === (isSet ? '+' : '-') ? interpolate(other, variables) : (value ?? '');
     },
   );
 
@@ -162,11 +178,11 @@ interface ComposeRequest {
   readonly profiles: readonly string[];
 }
 
-async function readCompose(request: ComposeRequest, source: WorkflowSource): Promise<readonly DeclaredService[]> {
+async function readCompose(request: ComposeRequest, source: WorkflowSource): Promise<readonly Service[]> {
   const { paths, envFiles, profiles } = request;
   const [declaredIn = 'compose.yaml'] = paths;
   const besideFile = (path: string): string => posix.join(posix.dirname(declaredIn), path);
-  const fromFiles = await readEnvFiles(envFiles.length > 0 ? envFiles : [besideFile('.env')], source);
+  const fromFiles = await readEnvFiles(envFiles.length > 0 ? envFiles : [besideFile('.env')], source, request.env);
   const variables = { ...fromFiles, ...request.env };
   const contents = await Promise.all(paths.map((path) => readYaml(source, path).catch(() => null)));
   const entries = contents.flatMap((content) => Object.entries(composeSchema.parse(content).services));
@@ -176,26 +192,26 @@ async function readCompose(request: ComposeRequest, source: WorkflowSource): Pro
       .get(name)
       ?.every(([, part]) => part.profiles.length === 0 || part.profiles.some((one) => profiles.includes(one)));
   const names = new Set(request.names.length > 0 ? request.names : [...partsByName.keys()].filter(isEnabled));
-  const services: DeclaredService[] = [];
+  const services: Service[] = [];
   // A Set iterator also visits elements added during the loop. A file that cannot be read stands for its services.
   for (const name of names.size > 0 ? names : [declaredIn]) {
     const parts = (partsByName.get(name) ?? []).map(([, part]) => part);
     const merged = (key: keyof (typeof parts)[number]): readonly string[] =>
       parts.flatMap((part) => part[key] ?? []).map((value) => interpolate(value, variables));
     for (const needed of merged('depends_on')) names.add(needed);
-    const initPaths = merged('volumes')
-      .filter((volume) => volume.includes(':/docker-entrypoint-initdb.d'))
-      .map((volume) => besideFile(volume.replace(/\/?:.*/, '')));
+    const command = (parts.findLast((part) => part.command.length > 0)?.command ?? []).map((word) =>
+      interpolate(word, variables),
+    );
     services.push({
       name,
       image: merged('image').at(-1) ?? '',
       env: {
-        ...(await readEnvFiles(merged('env_file').map(besideFile), source)),
+        ...(await readEnvFiles(merged('env_file').map(besideFile), source, variables)),
         ...parseAssignments(merged('environment'), variables),
       },
       ports: parsePorts(merged('ports')),
-      command: merged('command').join(' '),
-      initFiles: initPaths,
+      command: command.length === 1 ? splitWords(command.join('')) : command,
+      initFiles: listInitFiles(merged('volumes'), posix.dirname(declaredIn)),
       declaredIn,
     });
   }
@@ -203,13 +219,17 @@ async function readCompose(request: ComposeRequest, source: WorkflowSource): Pro
 }
 
 /** A file that is not committed is one that an earlier step copies from its template. */
-async function readEnvFiles(paths: readonly string[], source: WorkflowSource): Promise<Variables> {
+async function readEnvFiles(paths: readonly string[], source: WorkflowSource, outer: Variables): Promise<Variables> {
   const variables: Record<string, string> = {};
   for (const path of paths) {
     const names = ['', '.ci', '.test', '.example', '.sample', '.template', '.dist'].map((suffix) => path + suffix);
     const found = names.find((name) => source.files.includes(name));
     const content = found === undefined ? '' : ((await source.readFile(found)) ?? '');
-    Object.assign(variables, parseEnv(content.replace(/^\uFEFF/, '')));
+    const text = content.replace(/^\uFEFF/, '');
+    const values = parseEnv(text);
+    // A value may use the variables above it, unless it is in single quotes.
+    for (const [, name = '', quote] of text.matchAll(/^[ \t]*(?:export )?(\w+)[ \t]*=[ \t]*(')?/gm))
+      variables[name] = quote ? (values[name] ?? '') : interpolate(values[name] ?? '', { ...variables, ...outer });
   }
   return variables;
 }

@@ -1,8 +1,9 @@
 /** The events of a task's pull request: which workflows they start, and what expressions see of them. */
 import { formatRepository } from '../../../protocol/record.ts';
+import type { RunnerValues } from '../../pipeline.ts';
 import { isMapping, secret, Unknown, unknown, type Values } from './expression.ts';
 import type { Trigger } from './syntax.ts';
-import type { StepRunner, WorkflowSource } from './workflow.ts';
+import type { WorkflowSource } from './workflow.ts';
 
 const taskBranch = 'peer/issue-1';
 
@@ -127,20 +128,19 @@ export const withForgeValues = (contexts: Values, more: Values): Values => ({
   ...toForgeContexts(merge(contexts.github, more)),
 });
 
-/** Adds what is known only where and when a job runs. */
-export function withRunner(contexts: Values, { commits, tempDir }: StepRunner, workspace: string): Values {
-  const [head, base] = [{ sha: commits.head }, { sha: commits.base }];
+export function withRunner(contexts: Values, { workspace, temp, head, base }: RunnerValues): Values {
   const isPush = isMapping(contexts.github) && contexts.github.event_name === 'push';
-  const event = isPush ? { before: base.sha, after: head.sha } : { pull_request: { head, base } };
+  const event = isPush ? { before: base, after: head } : { pull_request: { head: { sha: head }, base: { sha: base } } };
   return {
-    ...withForgeValues(contexts, { ...head, workspace, event, event_path: `${tempDir}/event.json` }),
-    runner: merge(contexts.runner, { temp: tempDir }),
+    ...withForgeValues(contexts, { sha: head, workspace, event, event_path: `${temp}/event.json` }),
+    runner: merge(contexts.runner, { temp }),
   };
 }
 
-/** The event as JSON, without what only CI knows. */
-export const formatEvent = (contexts: Values): string =>
-  JSON.stringify(merge(contexts.github, {}).event, (_, value) => (value instanceof Unknown ? undefined : value));
+export const withoutUnknowns = (values: Values): Values =>
+  JSON.parse(JSON.stringify(values, (_, value) => (value instanceof Unknown ? undefined : value)));
+
+export const formatEvent = (contexts: Values): string => JSON.stringify(merge(contexts.github, {}).event);
 
 /** The runner mirrors each text of these two contexts in a variable: `github.base_ref` is `GITHUB_BASE_REF`. */
 export const listRunnerVariables = (contexts: Values): Record<string, string> =>

@@ -6,7 +6,7 @@ import { falsy } from '@actions/expressions/result';
 
 /** Stands for a value that only CI has. An expression that reads it is unknown too. */
 export class Unknown extends Error {
-  readonly reason: 'secret' | 'expression';
+  readonly reason: 'secret' | 'expression' | 'later';
   readonly subject: string;
 
   constructor(reason: Unknown['reason'], subject = '') {
@@ -17,6 +17,8 @@ export class Unknown extends Error {
 }
 export const unknown = new Unknown('expression');
 export const secret = new Unknown('secret');
+/** Stands for what an earlier step of the job decides. An expression that reads it stays as it is. */
+export const later = new Unknown('later');
 
 /** Plain data that may contain `Unknown`. The key `*` gives the value of all keys that are not listed. */
 export type Values = Readonly<Record<string, unknown>>;
@@ -95,6 +97,7 @@ function evaluate(expression: string, contexts: Values): unknown {
     const result = new PartialEvaluator(tree, new Context(contexts), functions).evaluate();
     return JSON.parse(JSON.stringify(result, data.replacer));
   } catch (thrown) {
+    if (thrown === later) return `\${{ ${expression.trim()} }}`;
     return new Unknown(thrown instanceof Unknown ? thrown.reason : 'expression', expression.trim());
   }
 }
@@ -127,8 +130,8 @@ export function resolveText(template: unknown, contexts: Values): string | Unkno
   return value instanceof Unknown ? value : toText(value);
 }
 
-/** Evaluates an `if`, in which `${{ }}` is optional. */
-export function resolveCondition(condition: string, contexts: Values): boolean | Unknown {
+/** Evaluates an `if`, in which `${{ }}` is optional. Returns a text if only a run can tell. */
+export function resolveCondition(condition: string, contexts: Values): boolean | string | Unknown {
   const value = resolve(condition.includes('${{') ? condition.trim() : `\${{${condition}}}`, contexts);
-  return value instanceof Unknown ? value : Boolean(value);
+  return value instanceof Unknown || (typeof value === 'string' && value.includes('${{')) ? value : Boolean(value);
 }

@@ -1,6 +1,6 @@
 import { resolveAll, resolveCondition, type Values } from './expression.ts';
 import { readYaml, type Step, type Trigger } from './syntax.ts';
-import type { CiOnlyStep, WorkflowSource } from './workflow.ts';
+import type { WorkflowSource } from './workflow.ts';
 
 /** What a job or a step inherits. */
 export interface Scope {
@@ -22,13 +22,6 @@ export function spend({ budget }: Scope, amount: number): void {
   budget.left -= amount;
   if (budget.left < 0) throw new Error('the workflow is too large');
 }
-
-export const ciOnly = (name: string, reason: CiOnlyStep['reason'], subject: string): CiOnlyStep => ({
-  type: 'ci-only',
-  name,
-  reason,
-  subject,
-});
 
 /** Returns the path that a `uses` names in the same repository, or null if it names another. */
 export const toLocalPath = (uses: string): string | null => (/^[.$]\//.test(uses) ? uses.slice(2) : null);

@@ -43,7 +43,13 @@ const stepsSchema = z
   .array(z.union([stepSchema, z.strictObject({ parallel: z.array(stepSchema) }).transform(({ parallel }) => parallel)]))
   .transform((steps) => steps.flat());
 
-export const serviceSchema = z.object({ image: text.catch(''), env: values, ports: list.catch([]), command: ignored });
+export const serviceSchema = z.object({
+  image: text.catch(''),
+  env: values,
+  ports: list.catch([]),
+  volumes: list.catch([]),
+  command: ignored,
+});
 
 export const jobSchema = z.strictObject({
   ...sharedKeys,

@@ -1,12 +1,15 @@
 import { randomUUID } from 'node:crypto';
-import { mkdir, mkdtemp, realpath, writeFile } from 'node:fs/promises';
+import { mkdir, mkdtemp, realpath } from 'node:fs/promises';
 import { basename, delimiter, join } from 'node:path';
+import { isInsideClone } from '../../../base/files/inspect.ts';
+import { copyRegularFile } from '../../../base/files/regular-file.ts';
 import { findNodeExecutable } from '../../../base/node-executable.ts';
 import { folderOf, type Tree } from '../../../ecosystems/tree.ts';
 import { tryRemoveFolder } from '../../../git/folders.ts';
 import { formatElapsed } from '../../../sandbox/limits/time-limits.ts';
 import { supervise } from '../../../sandbox/processes/supervised.ts';
-import type { DeclaredService } from '../../read/workflows/workflow.ts';
+import type { Service } from '../../pipeline.ts';
+import type { Problem } from '../../results.ts';
 import { portOf, type ServiceKind } from '../../service-kinds.ts';
 import type { ShellOptions } from '../shell/shell.ts';
 import { Tail } from '../shell/tail.ts';
@@ -14,14 +17,8 @@ import { toExports } from '../variables.ts';
 import type { ServerProgram } from './programs.ts';
 
 const startTimeoutMs = 3 * 60_000;
+const maxInitFileBytes = 1024 ** 3;
 const maxLogLength = 2_000;
-
-/** Why a tool or a service is not there. */
-export interface Problem {
-  readonly message: string;
-  /** The end of its log. */
-  readonly tail: string;
-}
 
 export interface Server {
   /** Resolves when it accepts connections, or has a problem. */
@@ -37,7 +34,8 @@ export interface Server {
  * go on while the peer reads the clone. Its supervisor kills it if the peer dies.
  */
 export async function startServer(
-  service: DeclaredService,
+  service: Service,
+  options: readonly string[],
   { kind, binFolder, readablePaths }: ServerProgram,
   { sandbox, paths, tagPrefix, tree }: Pick<ShellOptions, 'sandbox' | 'paths' | 'tagPrefix'> & { readonly tree: Tree },
 ): Promise<Server> {
@@ -54,9 +52,9 @@ export async function startServer(
   const command = await sandbox.confine(
     {
       file: '/bin/sh',
-      args: ['-c', [toExports(variables), toScript(kind, service, readyLine)].join('\n')],
+      args: ['-c', [toExports(variables), toScript(kind, service, readyLine)].join('\n'), 'sh', ...options],
       cwd: folder,
-      env: { PATH: [binFolder, process.env.PATH].join(delimiter), LANG: 'C', TZ: 'UTC' },
+      env: { PATH: [binFolder, process.env.PATH].join(delimiter), LANG: 'C', TZ: service.env.TZ || 'UTC' },
       processTag: `${tagPrefix}${randomUUID()}`,
       stdin: '/dev/null',
     },
@@ -91,14 +89,23 @@ export async function startServer(
   return server;
 }
 
-/** They come from the view, because they are part of the change, like a migration. */
-async function copyInitFiles({ initFiles }: DeclaredService, tree: Tree, folder: string): Promise<void> {
+/** Each with its name in the container, which decides their order. They are part of the change, like a migration. */
+export const listInitFiles = ({ initFiles }: Service, tree: Tree): Service['initFiles'] =>
+  initFiles.flatMap(({ path, name }) =>
+    tree.has(path)
+      ? [{ path, name: basename(name || path) }]
+      : tree.paths.filter((one) => folderOf(one) === path).map((one) => ({ path: one, name: basename(one) })),
+  );
+
+async function copyInitFiles(service: Service, tree: Tree, folder: string): Promise<void> {
   await mkdir(folder, { recursive: true });
-  for (const path of tree.paths.filter((one) => initFiles.includes(one) || initFiles.includes(folderOf(one))))
-    await writeFile(join(folder, basename(path)), await tree.read(path));
+  for (const { path, name } of listInitFiles(service, tree)) {
+    const file = join(tree.clone, path);
+    if (await isInsideClone(tree.clone, file)) await copyRegularFile(file, join(folder, name), maxInitFileBytes);
+  }
 }
 
-const toScript = (kind: ServiceKind, { env }: DeclaredService, readyLine: string): string => `set -e
+const toScript = (kind: ServiceKind, { env }: Service, readyLine: string): string => `set -e
 ${kind.initialize ?? ''}
 ${kind.start} >&2 &
 server=$!
@@ -107,6 +114,9 @@ ${kind.configure ?? ''}
 for file in init/*; do
   case $file in
     *.sql) ${kind.runSql ?? ':'} < "$file" ;;
+    *.sql.gz) gzip -dc "$file" | ${kind.runSql ?? ':'} ;;
+    *.sql.xz) xz -dc "$file" | ${kind.runSql ?? ':'} ;;
+    *.sql.zst) zstd -dc "$file" | ${kind.runSql ?? ':'} ;;
     *.sh) (${toExports(env)}
       bash -e "$file") ;;
   esac

@@ -1,27 +1,19 @@
 import { once } from 'node:events';
 import { delimiter } from 'node:path';
+import { awaitAll } from '../../../base/await-all.ts';
 import type { Tree } from '../../../ecosystems/tree.ts';
 import { formatElapsed } from '../../../sandbox/limits/time-limits.ts';
 import { type Sandbox, withConfine } from '../../../sandbox/sandbox.ts';
-import type { Environment } from '../../environment/environment.ts';
-import type { DeclaredService } from '../../read/workflows/workflow.ts';
-import { findServiceKind, portOf, type ServiceKind } from '../../service-kinds.ts';
+import type { Pipeline, Service } from '../../pipeline.ts';
+import type { Problem, ServiceStatus } from '../../results.ts';
+import { findServiceKind, portOf } from '../../service-kinds.ts';
 import type { Programs } from '../programs.ts';
 import type { ShellOptions } from '../shell/shell.ts';
 import type { ServerProgram } from './programs.ts';
-import { type Problem, type Server, startServer } from './server.ts';
-
-export type ServiceStatus = { readonly service: DeclaredService } & (
-  | { readonly type: 'running'; readonly program: ServerProgram; readonly port: number }
-  | { readonly type: 'failed'; readonly problem: Problem }
-  /** The peer has no row for its image. */
-  | { readonly type: 'unknown' }
-  /** The PC's own `setup` may start it. */
-  | { readonly type: 'left-to-setup' }
-);
+import { listInitFiles, type Server, startServer } from './server.ts';
 
 export interface ServicesOptions extends Pick<ShellOptions, 'sandbox' | 'paths' | 'tagPrefix'> {
-  readonly environment: Environment;
+  readonly pipeline: Pick<Pipeline, 'servicesStartedBy' | 'jobs'>;
   readonly programs: Programs;
   readonly tree: Tree;
   readonly onNotice: (text: string) => void;
@@ -30,10 +22,10 @@ export interface ServicesOptions extends Pick<ShellOptions, 'sandbox' | 'paths' 
 const noNetwork: Problem = { message: 'services need the private network of bubblewrap', tail: '' };
 
 /** Two jobs that declare the same server share it. */
-const keyOf = ({ image, env, ports }: DeclaredService): string => JSON.stringify([image, env, ports]);
+const keyOf = ({ image, env, ports, command }: Service): string => JSON.stringify([image, env, ports, command]);
 
 /** Whether two different servers want the same port, as those of two applications in one repository may. */
-export function collide(a: DeclaredService, b: DeclaredService): boolean {
+export function collide(a: Service, b: Service): boolean {
   const [kindOfA, kindOfB] = [findServiceKind(a), findServiceKind(b)];
   return (
     kindOfA !== undefined && kindOfB !== undefined && keyOf(a) !== keyOf(b) && portOf(a, kindOfA) === portOf(b, kindOfB)
@@ -46,16 +38,19 @@ export class Services {
   readonly sandbox: Sandbox;
   readonly #options: ServicesOptions;
   readonly #programs = new Set<ServerProgram>();
-  readonly #started = new Map<string, { readonly status: ServiceStatus; readonly server?: Server }>();
+  readonly #started = new Map<string, { status: ServiceStatus; server?: Server }>();
 
   constructor(options: ServicesOptions) {
     this.#options = options;
-    const { sandbox, environment } = options;
-    const known = environment.services.flatMap((service) => {
-      const kind = findServiceKind(service);
-      return kind === undefined ? [] : [{ host: service.name, port: portOf(service, kind) }];
-    });
-    const services = environment.servicesStartedBy === 'peer' ? known : [];
+    const { sandbox, pipeline } = options;
+    // The ports and names of all jobs' services belong to the sandbox, whether they run or not.
+    const known = pipeline.jobs
+      .flatMap((job) => job.services)
+      .flatMap((service) => {
+        const kind = findServiceKind(service);
+        return kind === undefined ? [] : [{ host: service.name, port: portOf(service, kind) }];
+      });
+    const services = this.areOwn ? known : [];
     this.sandbox = withConfine(sandbox, (command, needs, paths) => {
       const programs = [...this.#programs];
       const PATH = [command.env.PATH, ...programs.map(({ binFolder }) => binFolder)].join(delimiter);
@@ -68,59 +63,74 @@ export class Services {
     });
   }
 
-  /** Finds or installs the servers, and says how each would start. An install may need their `pg_config`. */
-  async provide(services: readonly DeclaredService[], signal: AbortSignal): Promise<readonly ServiceStatus[]> {
-    return Promise.all(
-      [...new Set(services)].map((service) => this.#provide(service, findServiceKind(service), signal)),
-    );
+  /** Whether the peer starts them. */
+  get areOwn(): boolean {
+    return this.#options.pipeline.servicesStartedBy === 'peer';
   }
 
-  async #provide(service: DeclaredService, kind: ServiceKind | undefined, signal: AbortSignal): Promise<ServiceStatus> {
-    const { environment, programs, onNotice } = this.#options;
-    if (environment.servicesStartedBy === 'setup') return { service, type: 'left-to-setup' };
-    if (kind === undefined) return { service, type: 'unknown' };
-    if (environment.servicesStartedBy === 'nobody') return { service, type: 'failed', problem: noNetwork };
-    const program = await programs.provideServer(service, kind, { signal, onProgress: onNotice });
-    if ('message' in program) return { service, type: 'failed', problem: program };
-    this.#programs.add(program);
-    return { service, type: 'running', program, port: portOf(service, kind) };
+  /** Finds or installs a server. An install of a project may need its `pg_config`. Returns null if the peer starts none. */
+  async provide(service: Service, signal: AbortSignal): Promise<ServerProgram | Problem | null> {
+    const { pipeline, programs, onNotice } = this.#options;
+    const kind = findServiceKind(service);
+    if (kind === undefined || pipeline.servicesStartedBy === 'setup') return null;
+    const program = this.areOwn
+      ? await programs.provideServer(service, kind, { signal, onProgress: onNotice })
+      : noNetwork;
+    if ('kind' in program) this.#programs.add(program);
+    return program;
   }
 
-  /** Starts those that do not run yet, and waits for them. A server of an earlier job gives up its port. */
-  async start(services: readonly DeclaredService[], signal: AbortSignal): Promise<void> {
-    const statuses = await this.provide(services, signal);
-    for (const [key, { status, server }] of this.#started) {
-      if (services.includes(status.service) || !services.some((one) => collide(one, status.service))) continue;
-      this.#started.delete(key);
-      await server?.stop();
-    }
+  /** Starts those that do not run yet, and waits for them. */
+  async start(services: readonly Service[], signal: AbortSignal): Promise<void> {
+    await awaitAll(services.map((service) => this.#start(service, signal)));
+  }
+
+  async #start(service: Service, signal: AbortSignal): Promise<void> {
+    if (this.#started.has(keyOf(service))) return;
+    const { pipeline, tree, onNotice } = this.#options;
+    const isLeft = pipeline.servicesStartedBy === 'setup';
+    const entry: { status: ServiceStatus; server?: Server } = {
+      status: isLeft ? { service, type: 'left-to-setup', hasServer: false } : { service, type: 'unknown' },
+    };
+    this.#started.set(keyOf(service), entry);
+    const program = await this.provide(service, signal);
+    if (program !== null && 'message' in program) entry.status = { service, type: 'failed', problem: program };
+    if (program === null || 'message' in program) return;
+    const { kind, version, fits } = program;
     const startedAt = performance.now();
-    const starts: Promise<void>[] = [];
-    for (const status of statuses) {
-      const key = keyOf(status.service);
-      if (this.#started.has(key)) continue;
-      this.#started.set(key, { status });
-      if (status.type !== 'running') continue;
-      const server = await startServer(status.service, status.program, { ...this.#options, sandbox: this.sandbox });
-      this.#started.set(key, { status, server });
-      const name = `${status.program.kind.title} ${status.program.version}`;
-      const report = () =>
-        server.problem?.message ?? `started ${name} in ${formatElapsed(performance.now() - startedAt)}`;
-      starts.push(server.started.then(() => (signal.aborted ? undefined : this.#options.onNotice(report()))));
-    }
-    signal.throwIfAborted();
-    if (starts.length > 0) await Promise.race([Promise.all(starts), once(AbortSignal.any([signal]), 'abort')]);
-    signal.throwIfAborted();
+    const launch = async (options: readonly string[]): Promise<Problem | null> => {
+      await entry.server?.stop();
+      entry.server = await startServer(service, options, program, { ...this.#options, sandbox: this.sandbox });
+      signal.throwIfAborted();
+      await Promise.race([entry.server.started, once(AbortSignal.any([signal]), 'abort')]);
+      signal.throwIfAborted();
+      return entry.server.problem;
+    };
+    const settings = [...Object.keys(service.env), ...listInitFiles(service, tree).map(({ path }) => path)];
+    const ignored = settings.filter((setting) => kind.unsupported?.test(setting));
+    // A command begins with the server's own name, or with its options. Those may name a file that only the image has.
+    const [first = ''] = service.command;
+    const options = service.command.slice(first.startsWith('-') ? 0 : 1);
+    const isHonoured =
+      options.length > 0 &&
+      !/\b(?:ba)?sh$/.test(first) &&
+      !options.some((one) => kind.unsupported?.test(one)) &&
+      (await launch(options)) === null;
+    if (!isHonoured) await launch([]);
+    if (!isHonoured && options.length > 0) ignored.push(service.command.join(' '));
+    const title = `${kind.title} ${version}`;
+    entry.status = { service, type: 'running', title, port: portOf(service, kind), fits, ignored };
+    onNotice(entry.server?.problem?.message ?? `started ${title} in ${formatElapsed(performance.now() - startedAt)}`);
   }
 
-  /** How the services that were asked for are now. The default is all of them. */
-  statusesOf(services?: readonly DeclaredService[]): readonly ServiceStatus[] {
-    const keys = services?.map(keyOf) ?? [...this.#started.keys()];
-    return keys
-      .flatMap((key) => this.#started.get(key) ?? [])
-      .map(({ status, server }) =>
-        server?.problem ? { service: status.service, type: 'failed', problem: server.problem } : status,
-      );
+  /** How the services are now. `hasServer` says whether the PC's own `setup` has left one running. */
+  statusesOf(services: readonly Service[], hasServer: boolean): readonly ServiceStatus[] {
+    return services
+      .flatMap((service) => this.#started.get(keyOf(service)) ?? [])
+      .map(({ status, server }) => {
+        if (server?.problem) return { service: status.service, type: 'failed', problem: server.problem };
+        return status.type === 'left-to-setup' ? { ...status, hasServer } : status;
+      });
   }
 
   async stop(): Promise<void> {

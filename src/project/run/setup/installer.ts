@@ -6,7 +6,8 @@ import type { InstallCommand, ProjectCommand } from '../../../ecosystems/ecosyst
 import type { Tree } from '../../../ecosystems/tree.ts';
 import { removeFolder } from '../../../git/folders.ts';
 import type { Project } from '../../read/projects.ts';
-import type { CommandFailure, Deadline, Shell } from '../shell/shell.ts';
+import type { CommandFailure } from '../../results.ts';
+import type { Deadline, Shell } from '../shell/shell.ts';
 import { guardLockFiles, toLockFailure } from './lock-guard.ts';
 import { hasLostFiles, recordOutputs, removeOutputs } from './outputs.ts';
 

@@ -4,8 +4,8 @@ import { isInsideClone } from '../../../base/files/inspect.ts';
 import { readRegularFile } from '../../../base/files/regular-file.ts';
 import type { ProjectCommand } from '../../../ecosystems/ecosystem.ts';
 import type { Project } from '../../read/projects.ts';
+import type { CommandFailure } from '../../results.ts';
 import { FailureCollector } from '../shell/failures.ts';
-import type { CommandFailure } from '../shell/shell.ts';
 
 /** Matches the inputs of an install that pin its versions. */
 const lockFilePattern = /(?:[.-]lock(?:file|\.json|\.yaml)?|shrinkwrap\.json|\bgo\.(?:mod|sum))$/;

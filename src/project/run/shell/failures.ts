@@ -1,20 +1,6 @@
 import { createHash } from 'node:crypto';
-
-/** Raise it when the same output gets another summary. Remembered summaries are then no longer compared with new ones. */
-export const summaryVersion = 3;
-
-/** The output of a failed run, normalized for comparison with another run. */
-export interface FailureSummary {
-  readonly version: typeof summaryVersion;
-  /** The failure lines as they were printed, grouped by their normalized text. */
-  readonly failureLines: ReadonlyMap<string, readonly string[]>;
-  /** Hash of the whole output, with durations and temporary paths removed. */
-  readonly digest: string;
-  /** Whether the output points to a line of the sources, as that of a compiler or linter does. */
-  readonly hasLocation: boolean;
-  /** Whether a connection to another host has broken, or that host was out of order. */
-  readonly hasFailedDownload?: boolean;
-}
+import { testNamePattern } from '../../judge/failures.ts';
+import type { FailureSummary } from '../../results.ts';
 
 /**
  * Patterns for a line that reports one failure. Test runners, compilers and linters share no machine-readable format.
@@ -51,9 +37,6 @@ const maxFailureLines = 5_000;
 
 /** A number that is not part of a word such as `ipv6`, or an address or a hash. */
 const numberPattern = /\b(?:0x[\da-f]+|[\da-f]{7,}\b|\d+)|\d{4,}/g;
-/** Where a line is known to hold a test's name. ESLint's `✖ 3 problems` does not. */
-const testNamePattern =
-  /(?<=^(?:not ok \d+|--- FAIL:|[✖✗✘×●]|\(fail\)|\d+\)|FAIL \S+ >) )(?!\d+ problems? ).*|(?<=^(?:FAILED|ERROR) )\S+::\S+/;
 
 /** A change shifts line numbers and the numbers of tests. Those in a name stay: `returns 404` is not `returns 500`. */
 function toKey(line: string, bare: string): string {
@@ -62,15 +45,6 @@ function toKey(line: string, bare: string): string {
 }
 
 const normalize = (line: string): string => line.replaceAll(durationPattern, '').replaceAll(tempPathPattern, '').trim();
-
-/** Jest marks these like failed tests. */
-const headings = ['Console', 'Test suite failed to run'];
-
-/** Returns the name of the first test that these failure lines report. */
-export const findTestName = (lines: readonly string[]): string | undefined =>
-  lines
-    .map((line) => testNamePattern.exec(line)?.[0].replaceAll(/^- | \(?[\d.]+ ?m?s\)?$/g, ''))
-    .find((name) => name && !headings.includes(name));
 
 export class FailureCollector {
   readonly #lines = new Map<string, string[]>();
@@ -104,29 +78,10 @@ export class FailureCollector {
 
   end(): FailureSummary {
     return {
-      version: summaryVersion,
       failureLines: this.#lines,
       digest: this.#hash.digest('hex'),
       hasLocation: this.#hasLocation,
       hasFailedDownload: this.#hasFailedDownload,
     };
   }
-}
-
-/**
- * `same`: the change added no failure. `worse`: the change added the failure lines in `added`. `unclear`: the outputs
- * differ, but that with the change has no recognizable failure line.
- */
-export type FailureComparison =
-  | { readonly type: 'same' | 'unclear' }
-  | { readonly type: 'worse'; readonly added: readonly string[] };
-
-export function compareFailures(runWithChange: FailureSummary, runOnBase: FailureSummary): FailureComparison {
-  if (runWithChange.digest === runOnBase.digest) return { type: 'same' };
-  if (runWithChange.failureLines.size === 0) return { type: 'unclear' };
-  const added = [...runWithChange.failureLines].flatMap(([key, lines]) => {
-    const baseLines = runOnBase.failureLines.get(key) ?? [];
-    return lines.length > baseLines.length ? lines.filter((line) => !baseLines.includes(line)) : [];
-  });
-  return added.length === 0 ? { type: 'same' } : { type: 'worse', added };
 }

@@ -48,6 +48,7 @@ export class GoEvents {
     }
     this.#pending.delete(name);
     this.#countUnreported(outputs);
+    if (action === 'fail') this.#counter.fail();
     // A test that ends the process has no result of its own.
     if (action === 'fail') return [...outputs.values(), printed].flatMap(toLines);
     this.#counter.add('Go', {});

@@ -1,9 +1,9 @@
 import { oneLine } from '../../../base/lines.ts';
 import { Excerpt } from './excerpt.ts';
-import { FailureCollector, type FailureSummary } from './failures.ts';
+import { FailureCollector } from './failures.ts';
 import { GoEvents } from './go-events.ts';
 import { PrefixStripper } from './prefixes.ts';
-import { type TestCount, TestCounter } from './test-count.ts';
+import { TestCounter } from './test-count.ts';
 
 /** Reads the counts, the failures and an excerpt from the output of one command. */
 export class OutputReader {
@@ -27,9 +27,11 @@ export class OutputReader {
     else for (const decoded of decodedLines) this.#read(decoded);
   }
 
-  end(): { readonly tests: TestCount | null; readonly summary: FailureSummary; readonly excerpt: string } {
+  end() {
     for (const line of this.#goEvents.end()) this.#read(line);
-    return { tests: this.#counter.end(), summary: this.#failures.end(), excerpt: this.#excerpt.end() };
+    const tests = this.#counter.end();
+    const { endsInFailure } = this.#counter;
+    return { tests, endsInFailure, summary: this.#failures.end(), excerpt: this.#excerpt.end() };
   }
 
   /** Returns the line without colours, padding and prefix. */

@@ -6,7 +6,6 @@ import { stripControlCharacters } from '../../../base/lines.ts';
 import { run } from '../../../base/run.ts';
 import type { ProjectCommand } from '../../../ecosystems/ecosystem.ts';
 import { tryRemoveFolder } from '../../../git/folders.ts';
-import type { Obstacle } from '../../../protocol/causes.ts';
 import {
   formatElapsed,
   runWithTimeLimits,
@@ -18,28 +17,9 @@ import { ProcessTree } from '../../../sandbox/processes/process-tree.ts';
 import { findExecutable } from '../../../sandbox/processes/search-path.ts';
 import { suspend } from '../../../sandbox/processes/suspend.ts';
 import { type AttemptPaths, noSandbox, type Sandbox, sandboxHomeOf } from '../../../sandbox/sandbox.ts';
-import type { FailureSummary } from './failures.ts';
+import type { CommandFailure, CommandStage, TestCount } from '../../results.ts';
 import { ObstacleFinder } from './obstacles.ts';
 import { OutputReader } from './output-reader.ts';
-import type { TestCount } from './test-count.ts';
-
-export type CommandStage = 'install' | 'prepare' | 'build' | 'check' | 'test';
-
-export interface CommandFailure {
-  readonly stage: CommandStage;
-  readonly command: string;
-  /** Describes the exit, as a phrase that follows the command name: "ended with exit code 1". */
-  readonly exitDescription: string;
-  /** Exit code, or null if the command did not exit on its own. */
-  readonly exitCode: number | null;
-  /** The last lines of the output, after the first failures if those came earlier. */
-  readonly tail: string;
-  readonly summary: FailureSummary;
-  /** The host, service or file that the sandbox denied, if the output mentions one. */
-  readonly obstacle: Obstacle | null;
-  /** Set if the command dialled an address by its number. In a sandbox that fails at once, and never times out. */
-  readonly missingRoute: Obstacle | null;
-}
 
 export interface CommandResult {
   readonly failure: CommandFailure | null;
@@ -53,6 +33,7 @@ export type ShellEvent = { readonly stage: CommandStage; readonly command: Proje
       readonly type: 'ended';
       readonly durationMs: number;
       readonly failure: CommandFailure | null;
+      readonly tests: TestCount | null;
       /** Whether background processes of the command, such as servers, are still running. */
       readonly hasLeftServers: boolean;
     }
@@ -174,12 +155,14 @@ export class Shell {
         cwd: join(paths.clone, command.folder),
         // Without CI=true, some tools prompt for input or start in watch mode. Python's bytecode goes stale if a file
         // changes within a second and keeps its size, so only installers write it. A service has no TERM, and
-        // `tput` fails without one. It may lack SHELL too, which `glob -c` needs. Nx would hide the output of the tasks that pass, and so their counts.
+        // `tput` fails without one. It may lack SHELL too, which `glob -c` needs. Nx would hide the output of the tasks
+        // that pass, and so their counts. CI's clock is UTC.
         env: {
           TERM: 'dumb',
           SHELL: '/bin/sh',
           ...buildAgentEnvironment(this.#tempDir ?? '/tmp'),
           CI: 'true',
+          TZ: 'UTC',
           PYTHONDONTWRITEBYTECODE: '1',
           NX_DEFAULT_OUTPUT_STYLE: 'static',
         },
@@ -204,9 +187,9 @@ export class Shell {
     const hasLeftServers = exit.type === 'exited' && exit.hasLeftServers === true;
     if (hasLeftServers) this.#servers.push({ tree: new ProcessTree(processTag), resume: async () => {} });
     if (exit.type === 'interrupted') throw signal.reason;
-    const { tests, summary, excerpt } = reader.end();
+    const { tests, endsInFailure, summary, excerpt } = reader.end();
     // A pipe or `|| true` loses the runner's exit code.
-    const reportsFailures = (stage === 'test' || stage === 'check') && tests?.failed !== undefined;
+    const reportsFailures = (stage === 'test' || stage === 'check') && endsInFailure;
     const exitDescription =
       describeFailedExit(exit, limits) ??
       (reportsFailures ? 'reported failed tests, although its exit code was 0' : null);
@@ -228,7 +211,15 @@ export class Shell {
                 ? null
                 : { code: 'no-route', subject: command.name },
           };
-    onEvent({ type: 'ended', stage, command, durationMs: performance.now() - startedAt, failure, hasLeftServers });
+    onEvent({
+      type: 'ended',
+      stage,
+      command,
+      durationMs: performance.now() - startedAt,
+      failure,
+      tests,
+      hasLeftServers,
+    });
     return { failure, tests };
   }
 
@@ -240,6 +231,14 @@ export class Shell {
     } finally {
       for (const server of this.#servers) server.resume = await suspend(server.tree);
     }
+  }
+
+  /** Returns a function that stops the servers that start from now on. */
+  markServers(): () => Promise<void> {
+    const earlierCount = this.#servers.length;
+    return async () => {
+      for (const { tree } of this.#servers.splice(earlierCount)) await tree.kill();
+    };
   }
 
   /** Stops the servers and removes temporary files. The shell remains usable. */

@@ -1,16 +1,5 @@
 import { ecosystems } from '../../../ecosystems/table.ts';
-
-/** What a command's output says about the tests that it ran. */
-export interface TestCount {
-  /** The names of the ecosystems whose test runners have reported. */
-  readonly ecosystems: readonly string[];
-  /** Null if the runner names only packages, as `go test` does without `-v`. */
-  readonly passed: number | null;
-  /** Undefined if a runner does not tell, and no other has skipped a test. */
-  readonly skipped?: number | undefined;
-  /** Absent unless a runner has reported failures. */
-  readonly failed?: number;
-}
+import type { TestCount } from '../../results.ts';
 
 /** A passed test in the Test Anything Protocol. It counts only if no runner has printed a summary. */
 const tapPattern = /^\s*ok (?!.*(?:# SKIP|# TODO|\[no tests to run\]))/i;
@@ -55,28 +44,39 @@ export class TestCounter {
   readonly #progress = new Map<string, Tally>();
   #total = noTests;
   #tap = noTests;
+  #isLastSummaryRed = false;
+
+  /** Whether the runner's final summary reports a failure. An earlier line may be that of a test which tests a runner. */
+  get endsInFailure(): boolean {
+    return this.#ecosystems.size === 0 ? this.#tap.failed > 0 : this.#isLastSummaryRed;
+  }
 
   /** `line` has no control characters and no prefix, and single spaces. */
   push(line: string): void {
-    for (const { name, summaryLines = [], skipLines = [], failLines = [], progressLine, uncountedLine } of ecosystems) {
+    for (const { name, summaryLines = [], skipLines = [], failLines = [], ...row } of ecosystems) {
+      const { progressLine, uncountedLine, failedRunLine } = row;
       if (uncountedLine?.test(line)) this.#ecosystems.add(name);
       const marks = progressLine?.exec(line)?.[1];
       if (marks !== undefined) this.#progress.set(name, plus(this.#progress.get(name) ?? noTests, countMarks(marks)));
-      this.#total = plus(this.#total, {
-        skipped: sumOf(readGroups(skipLines, line)),
-        failed: sumOf(readGroups(failLines, line)),
-      });
+      const failedInLine = sumOf(readGroups(failLines, line));
+      this.#total = plus(this.#total, { skipped: sumOf(readGroups(skipLines, line)), failed: failedInLine });
       const summary = readGroups(summaryLines, line);
-      if (summary === null) continue;
-      const { tests = 0, failed = 0, errors = 0, ...others } = summary;
+      const { tests = 0, failed = 0, errors = 0, ...others } = summary ?? {};
       const skipped = sumOf(others);
-      this.add(name, { passed: tests - failed - errors - skipped, skipped, failed: failed + errors });
+      if (summary) this.add(name, { passed: tests - failed - errors - skipped, skipped, failed: failed + errors });
+      if (failedRunLine?.test(line) ?? failedInLine + failed + errors > 0) this.#isLastSummaryRed = true;
+      else if (failedRunLine === undefined && summary !== null && 'tests' in summary) this.#isLastSummaryRed = false;
     }
     this.#tap = plus(this.#tap, {
       passed: Number(tapPattern.test(line)),
       skipped: Number(skipMarkPattern.test(line)),
       failed: Number(tapFailurePattern.test(line)),
     });
+  }
+
+  /** For a runner that reports its result as data. */
+  fail(): void {
+    this.#isLastSummaryRed = true;
   }
 
   add(ecosystem: string, tally: Partial<Tally>): void {
@@ -87,7 +87,11 @@ export class TestCounter {
 
   /** Returns null if the output has no known form. */
   end(): TestCount | null {
-    for (const [name, tally] of this.#progress) if (!this.#countedEcosystems.has(name)) this.add(name, tally);
+    for (const [name, tally] of this.#progress) {
+      if (this.#countedEcosystems.has(name)) continue;
+      this.add(name, tally);
+      this.#isLastSummaryRed ||= tally.failed > 0;
+    }
     const isTap = this.#ecosystems.size === 0;
     const { passed, failed } = isTap ? this.#tap : this.#total;
     if (isTap && passed + failed + this.#tap.skipped === 0) return null;

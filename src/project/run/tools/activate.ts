@@ -5,7 +5,8 @@ import { delimiter, dirname, join } from 'node:path';
 import { codeOf } from '../../../base/retry.ts';
 import { isLinux } from '../../../base/systems/linux.ts';
 import { findExecutable } from '../../../sandbox/processes/search-path.ts';
-import type { Tool, Variables } from '../../read/tools/table.ts';
+import type { Variables } from '../../pipeline.ts';
+import type { Tool } from '../../read/tools/table.ts';
 
 /** What a command needs to run some tools. */
 export interface Activation {
@@ -29,9 +30,11 @@ export async function activate(tool: Tool, prefix: string): Promise<Activation> 
     prefix,
     Object.entries(tool.links ?? {}).map(([name, target]) => [name, join(prefix, target)]),
   );
+  // Java 8 lies directly in its package.
+  const home = [join(prefix, tool.home?.inPackage ?? '')].find(existsSync) ?? prefix;
   return {
     binFolders: [...(tool.onlyPrograms ? [] : [bin]), ...(links.length === 0 ? [] : [linksDir])],
-    variables: { ...homeVariableOf(tool, join(prefix, tool.home?.inPackage ?? '')), ...tool.variables?.(prefix) },
+    variables: { ...homeVariableOf(tool, home), ...tool.variables?.(prefix) },
     readablePaths: [prefix],
   };
 }

@@ -4,7 +4,7 @@ import { homedir } from 'node:os';
 import { delimiter, dirname, join, resolve } from 'node:path';
 import { run } from '../../../base/run.ts';
 import { findExecutable } from '../../../sandbox/processes/search-path.ts';
-import type { ToolRequest } from '../../read/tools/requests.ts';
+import type { ToolRequest } from '../../pipeline.ts';
 import { type Tool, tools } from '../../read/tools/table.ts';
 import { newestFirst, parseVersion, satisfies } from '../../read/tools/versions.ts';
 

@@ -4,24 +4,14 @@ import { messageOf } from '../../../base/exit.ts';
 import { readFileHead } from '../../../base/files/inspect.ts';
 import { findExecutable } from '../../../sandbox/processes/search-path.ts';
 import { type Sandbox, withConfine } from '../../../sandbox/sandbox.ts';
-import type { ToolRequest } from '../../read/tools/requests.ts';
-import { tools, type Variables } from '../../read/tools/table.ts';
+import type { ToolRequest, Variables } from '../../pipeline.ts';
+import { tools } from '../../read/tools/table.ts';
 import { groupByDistance, intersect, lineOf, parseVersion, satisfies } from '../../read/tools/versions.ts';
+import type { ProvidedTool } from '../../results.ts';
 import { type Activation, activate, homeVariableOf } from './activate.ts';
 import { InstallError, type InstallOptions } from './micromamba.ts';
 import type { Packages } from './packages.ts';
 import { findPcProgram, type PcProgram } from './pc-programs.ts';
-
-export interface ProvidedTool {
-  readonly request: ToolRequest;
-  /** Null if the tool is not there. */
-  readonly version: string | null;
-  readonly source: 'pc' | 'installed' | null;
-  /** False without a problem if this is the nearest version that can be had. */
-  readonly fits: boolean;
-  /** Why the tool was not installed. */
-  readonly problem: { readonly message: string; readonly tail: string } | null;
-}
 
 /** The tools of a repository on this PC, and what a command needs to run them. */
 export interface Toolchain extends Activation {

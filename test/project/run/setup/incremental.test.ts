@@ -5,7 +5,7 @@ import { afterEach, describe, expect, test } from 'vitest';
 import type { Files } from '../../../agents/support.ts';
 import { sandboxesFor, whyNoSandbox } from '../../../sandbox/support.ts';
 import { isLongRun, leftToLongRun } from '../../../support/vitest/long-run.ts';
-import { samples } from '../../samples.ts';
+import { samples } from '../samples.ts';
 import { useSetup } from './support.ts';
 
 const reason = await whyNoSandbox();

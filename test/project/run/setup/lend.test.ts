@@ -5,8 +5,8 @@ import { beforeEach, describe, expect, test } from 'vitest';
 import { CommandExecutor } from '../../../../src/agents/executors/command.ts';
 import { lendFiles } from '../../../../src/project/run/setup/lend.ts';
 import { person } from '../../../agents/support.ts';
+import { counted } from '../../../agents/testing/support.ts';
 import { madeUpToken, syntaxes } from '../../../support/secrets/lent-files.ts';
-import { counted } from '../../testing/support.ts';
 import { useSetup } from './support.ts';
 
 const { pc, start } = useSetup();

@@ -3,12 +3,12 @@ import { describeVerdict } from '../../../../src/agents/testing/verdict-text.ts'
 import { withVerdict } from '../../../../src/agents/testing/with-verdict.ts';
 import { describeTask } from '../../../../src/cli/output/describe-task.ts';
 import { taskJson } from '../../../../src/peer/control/json.ts';
+import { toFailureReport } from '../../../../src/project/judge/failures.ts';
 import { createVerdict } from '../../../../src/project/judge/verdict.ts';
+import type { CommandFailure } from '../../../../src/project/results.ts';
 import { OutputReader } from '../../../../src/project/run/shell/output-reader.ts';
-import type { CommandFailure } from '../../../../src/project/run/shell/shell.ts';
-import { toFailureReport } from '../../../../src/project/testing/judge.ts';
 import { endedAs, makeView } from '../../../peer/control/fake-service.ts';
-import { suite, useRepository } from '../../testing/repository.ts';
+import { suite, useRepository } from '../repository.ts';
 
 const { verify } = useRepository();
 const printing = (lines: string) => verify(suite, { 'run.sh': `echo '${lines}'; exit 1` });

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { compareFailures } from '../../../../src/project/run/shell/failures.ts';
+import { compareSummaries } from '../../../../src/project/judge/failures.ts';
 import { OutputReader } from '../../../../src/project/run/shell/output-reader.ts';
 
 function read(output: string) {
@@ -8,13 +8,14 @@ function read(output: string) {
   return reader.end();
 }
 const count = (output: string) => read(output).tests;
-const compare = (before: string, after: string) => compareFailures(read(after).summary, read(before).summary);
+const compare = (before: string, after: string) => compareSummaries(read(after).summary, read(before).summary);
 
 test.each<[string, string, number | null]>([
   ['JavaScript', 'ok 1 - file\n# pass 0\n# skipped 1', 0],
   ['JavaScript', 'ℹ pass 3', 3],
   ['JavaScript', '12 passing (8ms)\n2 pending', 12],
   ['JavaScript', '1 test passed', 1],
+  ['JavaScript', 'Running 3 tests using 1 worker\n  3 passed (1.2s)', 3],
   ['JavaScript', 'Test Suites: 2 passed, 2 total\nTests: 1 failed, 2 skipped, 5 passed, 8 total', 5],
   ['JavaScript', 'Tests: 2 skipped, 2 total', 0],
   ['JavaScript', 'a test: Tests 1 failed | 4 passed (5)\nb test: Tests 2 passed (2)', 6],

@@ -2,7 +2,9 @@ import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeEach, expect, test, vi } from 'vitest';
 import { findToolRequests } from '../../../../src/project/read/tools/requests.ts';
+import { tools } from '../../../../src/project/read/tools/table.ts';
 import { groupByDistance } from '../../../../src/project/read/tools/versions.ts';
+import { activate } from '../../../../src/project/run/tools/activate.ts';
 import { InstallError, type Packages } from '../../../../src/project/run/tools/packages.ts';
 import { provideTools } from '../../../../src/project/run/tools/toolchain.ts';
 import { type Files, useFolder } from '../../../agents/support.ts';
@@ -28,6 +30,14 @@ async function provide(files: Files, available: readonly string[] = []) {
   };
   return provideTools(await findToolRequests(sourceOf(files), [''], []), { install }, quietly);
 }
+
+test('the JAVA_HOME of a package exists, also if its files lie at its top as those of Java 8 do', async () => {
+  writeTree(folder.path, { 'old/bin/javac': '', 'new/lib/jvm/bin/javac': '' });
+  const homeOf = async (name: string) => (await activate(tools.java, join(folder.path, name))).variables.JAVA_HOME;
+  expect([await homeOf('old'), await homeOf('new')]).toEqual(
+    ['old', 'new/lib/jvm'].map((one) => join(folder.path, one)),
+  );
+});
 
 test('a program on the PATH that fits changes nothing', async () => {
   const tools = [{ version: '24.1.0', source: 'pc', fits: true }];

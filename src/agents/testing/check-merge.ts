@@ -1,0 +1,27 @@
+import type { Verdict } from '../../project/judge/verdict.ts';
+import { testTimeoutMs } from '../../project/run/shell/shell.ts';
+import type { CommitId } from '../../protocol/values/ids.ts';
+import { AttemptTests } from './attempt-tests.ts';
+import { createConflictVerdict } from './base-branch.ts';
+import { listLogLines } from './verdict-text.ts';
+import type { TestContext } from './verifier.ts';
+
+/** Checks a commit without an agent, merged with the newest tip of its base branch. A conflict has no `base`. */
+export async function checkMerge(context: TestContext, commit: CommitId, mustTest = false): Promise<Verdict> {
+  const { task, workspace, signal, reportProgress } = context;
+  const base = await workspace.advanceBaseline({ isCurrent: true }, signal);
+  const merge = await workspace.mergeWithBaseline(commit, signal);
+  if (merge.type === 'conflict') return createConflictVerdict(base, merge);
+  reportProgress(`checking the merge with ${base.branch} at ${base.commit.slice(0, 10)}`);
+  const tests = await AttemptTests.open(context);
+  try {
+    if (mustTest) await tests.requireExecutables();
+    const deadline = { remainingLimits: () => ({ wallMs: testTimeoutMs, idleMs: task.body.limits.idleMs }), signal };
+    const verdict = { ...(await tests.verify(await tests.readChange(merge.commit, signal), deadline)), base };
+    signal.throwIfAborted();
+    for (const line of listLogLines(verdict, task.body.repository)) reportProgress(line);
+    return verdict;
+  } finally {
+    await tests.close();
+  }
+}

@@ -1,0 +1,82 @@
+import { createHash } from 'node:crypto';
+import { relative } from 'node:path';
+import { type FileReader, readCloneFile, Tree } from '../../ecosystems/tree.ts';
+import { gitOutput, readCommitFile } from '../../git/git-queries.ts';
+import type { ViewTarget } from '../../git/workspace/baseline.ts';
+import type { Pipeline } from '../../project/pipeline.ts';
+import { readPipeline } from '../../project/read/read-pipeline.ts';
+import type { TestEdit } from '../../project/read/test-edits.ts';
+import type { StepDeps } from '../attempt/job-deps.ts';
+import { toPipelineRequest, type ViewContext } from './views.ts';
+
+const blobIdOf = (text: string): string =>
+  createHash('sha1')
+    .update(`blob ${Buffer.byteLength(text)}\0${text}`)
+    .digest('hex');
+
+/** Reads the files and the pipelines of an attempt's commits, as git has them. No agent can change what it reads. */
+export class CommitReader {
+  readonly #context: ViewContext & StepDeps;
+  /** By git's id of the content. */
+  readonly #texts = new Map<string, Promise<string | null>>();
+  #baseBranch: Promise<string> | undefined;
+
+  constructor(context: ViewContext & StepDeps) {
+    this.#context = context;
+  }
+
+  get folder(): string {
+    return relative(this.#context.workspace.clone, this.#context.workspace.cwd);
+  }
+
+  toTree({ commit, files, source }: ViewTarget): Tree {
+    const { workspace, signal } = this.#context;
+    const read: FileReader = async ({ path, modeAndId }) => {
+      // The agent's clone has most files, and reading it starts no process.
+      const text = await readCloneFile(workspace.clone, path).catch(() => null);
+      if (text !== null && modeAndId.endsWith(blobIdOf(text))) return text;
+      return readCommitFile(commit, path, { gitDir: source?.gitDir ?? workspace.mirror.dir, signal });
+    };
+    return Tree.of(workspace.clone, files, (file) => {
+      const text = this.#texts.get(file.modeAndId) ?? read(file);
+      this.#texts.set(file.modeAndId, text);
+      return text;
+    });
+  }
+
+  /** The starting commit moves if the base branch does. */
+  async readStart(): Promise<ViewTarget & { readonly tree: Tree }> {
+    const baseline = await this.#context.workspace.getBaseline(this.#context.signal);
+    return { ...baseline, tree: this.toTree(baseline) };
+  }
+
+  async readPipeline(tree: Tree, changedPaths: readonly string[] | null, start?: Tree): Promise<Pipeline> {
+    const { workspace, signal } = this.#context;
+    this.#baseBranch ??= workspace.findTargetBranch(signal).catch(() => workspace.base.branch);
+    return readPipeline({
+      ...toPipelineRequest(this.#context, await this.#baseBranch),
+      defaultBranch: workspace.defaultBranch,
+      start: start ?? (await this.readStart()).tree,
+      tree,
+      changedPaths,
+      folder: this.folder,
+    });
+  }
+
+  /** Commits a change without its edits of the tests. */
+  async commitWithoutEdits(target: ViewTarget, changedPaths: readonly string[], edits: readonly TestEdit[]) {
+    const { workspace, signal } = this.#context;
+    const keptPaths = new Set(changedPaths);
+    const files = new Map(target.files.map((file) => [file.path, file]));
+    for (const { path, restoredText } of edits) {
+      if (restoredText === undefined) {
+        keptPaths.delete(path);
+        continue;
+      }
+      const options = { gitDir: workspace.publishDir, input: restoredText, signal };
+      const id = await gitOutput(['hash-object', '-w', '--no-filters', '--stdin'], options);
+      files.set(path, { path, modeAndId: `100644 ${id}` });
+    }
+    return workspace.withOnlyPaths({ ...target, files: [...files.values()] }, [...keptPaths], signal);
+  }
+}

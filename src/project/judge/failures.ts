@@ -1,0 +1,56 @@
+import type { CommandFailure, FailedStep } from '../results.ts';
+import type { FailureReport } from './verdict.ts';
+
+/** Where a line is known to hold a test's name. ESLint's `✖ 3 problems` does not. */
+export const testNamePattern =
+  /(?<=^(?:not ok \d+|--- FAIL:|[✖✗✘×●]|\(fail\)|\d+\)|FAIL \S+ >) )(?!\d+ problems? ).*|(?<=^(?:FAILED|ERROR) )\S+::\S+/;
+
+/** Jest marks these like failed tests. */
+const headings = ['Console', 'Test suite failed to run'];
+
+/** Returns the name of the first test that these failure lines report. */
+export const findTestName = (lines: readonly string[]): string | undefined =>
+  lines
+    .map((line) => testNamePattern.exec(line)?.[0].replaceAll(/^- | \(?[\d.]+ ?m?s\)?$/g, ''))
+    .find((name) => name && !headings.includes(name));
+
+export const failureLinesOf = ({ summary }: CommandFailure): readonly string[] => [
+  ...new Set([...summary.failureLines.values()].flat()),
+];
+
+const maxEarlierLines = 20;
+
+/** A table of coverage can push the failing test out of the end of the output. */
+export function toFailureReport(failure: CommandFailure, folder: string, tail = failure.tail): FailureReport {
+  const { command, exitDescription } = failure;
+  const shownText = tail.replaceAll(/\s+/g, ' ');
+  const earlierLines = failureLinesOf(failure).filter((line) => !shownText.includes(line));
+  const output = earlierLines.length === 0 ? tail : [...earlierLines.slice(0, maxEarlierLines), '…', tail].join('\n');
+  return { command, folder, exitDescription, output };
+}
+
+/** `same`: the change adds no failure. `worse`: it adds the lines in `added`. `unclear`: the outputs do not tell. */
+type Difference = { readonly type: 'same' | 'unclear' } | { readonly type: 'worse'; readonly added: readonly string[] };
+
+export function compareSummaries(now: CommandFailure['summary'], before: CommandFailure['summary']): Difference {
+  if (now.digest === before.digest) return { type: 'same' };
+  if (now.failureLines.size === 0) return { type: 'unclear' };
+  const added = [...now.failureLines].flatMap(([key, lines]) => {
+    const oldLines = before.failureLines.get(key) ?? [];
+    return lines.length > oldLines.length ? lines.filter((line) => !oldLines.includes(line)) : [];
+  });
+  return added.length === 0 ? { type: 'same' } : { type: 'worse', added };
+}
+
+/**
+ * Equal failures prove nothing about tests that did not run. A test program may have aborted earlier, or a linter before
+ * it may have failed. So tests are comparable only if both runs say how far they came.
+ */
+export function compareFailures(step: FailedStep, before: FailedStep): Difference {
+  const { stage, summary } = step.failure;
+  if (stage !== before.failure.stage) return { type: 'unclear' };
+  const difference = compareSummaries(summary, before.failure.summary);
+  if (difference.type !== 'same' || (stage !== 'test' && before.tests === null)) return difference;
+  const hasComeAsFar = step.tests !== null && (step.tests.passed ?? 0) >= (before.tests?.passed ?? 0);
+  return hasComeAsFar ? difference : { type: 'unclear' };
+}

@@ -1,0 +1,148 @@
+/** "Verified" means: the named tests passed on the merge, no fewer than before, and nothing else newly failed. */
+import { inlineCode } from '../../base/lines.ts';
+import { type CheckReason, CheckResults } from '../../protocol/checks.ts';
+import { isChecking, isProse, type Job, jobsOf, stepIdsOf, type ToolRequest } from '../pipeline.ts';
+import { findStep, hasPassed, listSteps, type StepResult } from '../results.ts';
+import { listEnvironment } from './environment.ts';
+import { type Judgement, judgeStep } from './step.ts';
+import { isLeftToCi, judgeSuite, type SuiteInput, type SuiteJudgement, sumCounts } from './suite.ts';
+import { type CheckReport, createVerdict, toProblemSubject, type Verdict } from './verdict.ts';
+
+export interface JudgeInput extends SuiteInput {
+  readonly changedPaths: readonly string[];
+  /** What the starting commit asks for. */
+  readonly startTools: readonly ToolRequest[];
+  /** The suites in which an earlier commit of this attempt has failed a test. */
+  readonly failedSuiteIds: readonly string[];
+}
+
+export function judge(input: JudgeInput): Verdict {
+  const { pipeline, change } = input;
+  const suites = pipeline.suites.map((suite) => judgeSuite(suite, input));
+  const ways = suites.flatMap(({ suite, way }) => [...suite.firstWay, ...way]);
+  const checks = [
+    ...suites.flatMap(({ rows }) => rows),
+    ...pipeline.jobs.flatMap((job) => listJobRows(job, stepIdsOf(ways), input)),
+    ...pipeline.jobs.flatMap(listLeftOut),
+    ...pipeline.untouched.map((command): CheckReport => ({ ...command, result: 'untouched' })),
+  ];
+  const testJobs = jobsOf(
+    pipeline,
+    suites.flatMap(({ way }) => way),
+  );
+  const environment = listEnvironment(testJobs, change);
+  const hasDatabase = testJobs.some(({ id }) => change[id]?.services.some(({ type }) => type === 'running'));
+  return {
+    ...decide(suites, input),
+    // Jobs share their setup, and the entries of a matrix leave the same steps to CI.
+    checks: [...new Map(checks.map((row) => [JSON.stringify([row.name, row.folder, row.result]), row])).values()],
+    ...(environment.length > 0 && { environment }),
+    ...(hasDatabase && { hasEmptyDatabase: true }),
+  };
+}
+
+function decide(suites: readonly SuiteJudgement[], input: JudgeInput): Verdict {
+  const { pipeline, change, startTools, failedSuiteIds } = input;
+  const blamed = listSteps(change)
+    .map((step) => judgeStep(step, input))
+    .flatMap(({ result, failure }) => (result === 'failed' && failure ? [failure] : []));
+  const failures = [...new Map(blamed.map((one) => [`${one.folder} ${one.command}`, one])).values()];
+  const isNew = ({ name, range }: ToolRequest): boolean =>
+    !startTools.some((old) => old.name === name && old.range === range);
+  const tools = Object.values(change).flatMap((job) => job.tools);
+  const missing = tools.find(({ request, problem }) => problem !== null && isNew(request))?.request;
+  if (missing !== undefined) {
+    const problem = { code: 'missing-version', subject: toProblemSubject(`${missing.name} ${missing.version ?? ''}`) };
+    return createVerdict(failures.length > 0 ? 'failed' : 'not-run', { failures, problem });
+  }
+  if (failures.length > 0) return createVerdict('failed', { failures });
+  const removal = suites.find(({ hold }) => hold?.problem.code === 'removed');
+  // A failure that was seen does not go away with its test.
+  if (removal?.hold && failedSuiteIds.includes(removal.suite.id))
+    return createVerdict('failed', { problem: removal.hold.problem });
+  const holds = suites.flatMap(({ hold }) => hold ?? []);
+  const hold = holds.find(({ type }) => type === 'failed') ?? removal?.hold ?? holds[0];
+  if (pipeline.problem !== null && removal === undefined)
+    return createVerdict(hold?.type ?? 'not-run', { problem: pipeline.problem });
+  if (hold !== undefined) return createVerdict(hold.type, hold);
+  const passedIds = suites.filter((one) => one.hasPassed).map(({ suite }) => suite.id);
+  if (passedIds.length === 0) return describeNoTests(suites);
+  // Tests of one project do not vouch for another.
+  const untested = pipeline.sources.find(({ suiteIds }) => !suiteIds.some((id) => passedIds.includes(id)));
+  if (untested !== undefined)
+    return createVerdict('not-run', { reason: `no tests were found for ${inlineCode(untested.path)}` });
+  const leftRuns = suites.flatMap(({ suite, way }) =>
+    way === suite.firstWay ? [] : suite.secondWay.filter((run) => isLeftToCi(run, input)),
+  );
+  const testsLeftToCi = jobsOf(pipeline, leftRuns).map(({ name }) => name);
+  return { ...judgeUnrunFiles(input), ...(testsLeftToCi.length > 0 && { testsLeftToCi }) };
+}
+
+function describeNoTests(suites: readonly SuiteJudgement[]): Verdict {
+  const row = suites.flatMap(({ rows }) => rows).find(({ result }) => result === 'no-tests');
+  return row === undefined
+    ? createVerdict('not-run', { reason: 'no test command was given, and none was found in the repository' })
+    : createVerdict('not-run', { problem: { code: 'no-tests', subject: toProblemSubject(row.name) } });
+}
+
+/** Names the files of a change that no check has run. If the change has nothing else, it is not verified. */
+function judgeUnrunFiles({ pipeline, change, changedPaths }: JudgeInput): Verdict {
+  const unrunPaths = changedPaths.filter(
+    (path) =>
+      listSteps(change).some(({ overwrittenPaths }) => overwrittenPaths?.includes(path)) ||
+      pipeline.deploymentFiles.some(
+        (file) => file.path === path && !file.stepIds.some((id) => hasPassed(findStep(change, id))),
+      ),
+  );
+  const [first] = unrunPaths;
+  if (first === undefined) return createVerdict('passed');
+  if (changedPaths.some((path) => !unrunPaths.includes(path) && !isProse(path)))
+    return createVerdict('passed', { unrunPaths });
+  return createVerdict('not-run', { problem: { code: 'unrun-file', subject: toProblemSubject(first) } });
+}
+
+/** A job has the result of its worst step. What prepares the tests, or sets up a view, gets its own row if it fails. */
+function listJobRows(job: Job, testIds: readonly string[], input: JudgeInput): readonly CheckReport[] {
+  const ended = input.change[job.id];
+  if (ended === undefined) return [];
+  const hasTests = job.steps.some(({ id }) => testIds.includes(id));
+  const own = job.steps.filter((step) => !testIds.includes(step.id) && (isChecking(step) || !hasTests));
+  const isOwn = (step: StepResult): boolean => own.some(({ id }) => id === step.id);
+  const judged = ended.steps
+    .filter(({ id }) => !testIds.includes(id))
+    .map((step) => ({ step, ...judgeStep(step, input) }));
+  const stepRows = judged
+    .filter(({ step, result }) => !isOwn(step) && result !== 'passed')
+    .map(
+      ({ step: { name, folder }, result, cause }): CheckReport =>
+        cause?.code === 'fails-on-base' ? { name, folder, result: cause.code } : { name, folder, result, cause },
+    );
+  const rank = ({ result }: Judgement): number => CheckResults.indexOf(result);
+  const ran = judged.filter(({ step }) => isOwn(step) && step.type !== 'skipped');
+  const [worst] = ran.toSorted((a, b) => rank(a) - rank(b));
+  const row = { name: job.name, folder: '' };
+  if (ended.cause !== null && worst?.result !== 'failed')
+    return [...stepRows, { ...row, result: 'not-run', cause: ended.cause }];
+  if (worst === undefined || (worst.result === 'passed' && !ran.some(({ step }) => isChecking(step)))) return stepRows;
+  const counts = ran.map(({ step }) => step.tests);
+  const passed = {
+    cause: job.leftOut[0]?.cause,
+    passedCount: sumCounts(counts, 'passed') ?? 0,
+    skippedCount: sumCounts(counts, 'skipped') ?? 0,
+  };
+  return [
+    ...stepRows,
+    { ...row, result: worst.result, ...(worst.result === 'passed' ? passed : { cause: worst.cause }) },
+  ];
+}
+
+/** Another PC might run these. */
+const causesOfThisPc: readonly CheckReason[] = ['no-sandbox', 'ci-service', 'missing-program'];
+
+const listLeftOut = ({ leftOut }: Job): readonly CheckReport[] =>
+  leftOut.map(({ name, cause }) => ({
+    name,
+    folder: '',
+    cause,
+    result: causesOfThisPc.includes(cause.code) ? 'not-run' : 'ci-only',
+  }));

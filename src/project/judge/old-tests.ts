@@ -1,0 +1,43 @@
+/**
+ * A change can make tests pass by editing them. So the starting commit's tests and test command run on the rest of the
+ * change. If they fail, the tests now expect something else. That is often right, so a person decides.
+ */
+import type { TestRun } from '../pipeline.ts';
+import type { Results, StepResult } from '../results.ts';
+import { failureLinesOf } from './failures.ts';
+import { isFailedDownload, judgeStep } from './step.ts';
+import { hasLostCount, type SuiteInput, skipsMore, stepsOf } from './suite.ts';
+import type { Verdict } from './verdict.ts';
+
+type Outcome = Omit<NonNullable<Verdict['oldTests']>, 'paths'>;
+const noFailure: Outcome = { result: 'pass', failureLines: [] };
+export const noResult: Outcome = { result: 'unknown', failureLines: [] };
+
+/** Whether tests have gone quiet, which the sources alone can cause. */
+export const seemsWeakened = (way: readonly TestRun[], input: SuiteInput): boolean =>
+  skipsMore(way, input) || hasLostCount(way, input);
+
+/** A failed install, a lack of time or a blocked host says nothing about the tests. */
+export const isOwnFailure = (step: StepResult): boolean =>
+  step.type === 'failed' &&
+  step.failure.stage !== 'install' &&
+  step.failure.obstacle === null &&
+  step.failure.exitCode !== null &&
+  !isFailedDownload(step);
+
+/** `old` holds the results of the change without its edits of the tests. */
+export function judgeOldTests(way: readonly TestRun[], old: Results, input: SuiteInput): Outcome {
+  const steps = stepsOf(way, old).filter(({ type, role }) => role === 'test' && type !== 'no-tests');
+  const outcomes = steps.map((step): Outcome => {
+    if (step.type !== 'failed') return step.type === 'lacks-program' || step.type === 'skipped' ? noResult : noFailure;
+    // A test that fails in its edited form too has not been bent.
+    const { result, failure } = judgeStep(step, { ...input, change: old, start: input.change });
+    if (!isOwnFailure(step) || result !== 'failed')
+      return result === 'fails-on-base' && step.tests?.passed ? noFailure : noResult;
+    return { result: 'fail', failureLines: failure?.newFailures ?? failureLinesOf(step.failure) };
+  });
+  if (outcomes.some(({ result }) => result === 'fail'))
+    return { result: 'fail', failureLines: outcomes.flatMap(({ failureLines }) => failureLines) };
+  const isWhole = steps.length > 0 && !skipsMore(way, input, old) && !hasLostCount(way, input);
+  return isWhole && outcomes.every(({ result }) => result === 'pass') ? noFailure : noResult;
+}

@@ -1,0 +1,133 @@
+/** One rule judges a step: a failure counts if the starting commit does not have it. */
+import type { CheckResult } from '../../protocol/checks.ts';
+import { type Cause, isChecking, type Pipeline, stepIdsOf } from '../pipeline.ts';
+import {
+  type CommandFailure,
+  type CommandStage,
+  type FailedStep,
+  findStep,
+  type JobResult,
+  nameService,
+  type Results,
+  type StepResult,
+} from '../results.ts';
+import { compareFailures, failureLinesOf, findTestName, toFailureReport } from './failures.ts';
+import { type FailureReport, toProblemSubject } from './verdict.ts';
+
+/** The same jobs on two commits. */
+export interface Comparison {
+  readonly pipeline: Pick<Pipeline, 'sources' | 'suites'>;
+  readonly change: Results;
+  /** As far as they have run. A step that has not is taken to pass. */
+  readonly start: Results;
+}
+
+export interface Judgement {
+  /** `failed` means that the change is at fault. */
+  readonly result: CheckResult;
+  readonly cause?: Cause | undefined;
+  readonly failure?: FailureReport;
+}
+
+export const commandNotFoundCode = 127;
+
+/** `make` ends with an exit code of its own, and prints that of its command. */
+export const lacksProgram = ({ exitCode, tail }: CommandFailure): boolean =>
+  exitCode === commandNotFoundCode ||
+  /(?:\] Error 127|: command not found|executable file not found in \$PATH)(?: .*)?$/.test(tail);
+
+/** Tests may print such lines too, and so may a linter that has found something. */
+export const isFailedDownload = ({ failure: { summary, stage }, tests }: FailedStep): boolean =>
+  summary.hasFailedDownload && !summary.hasLocation && (stage === 'test' ? tests === null : !tests?.passed);
+
+const jobOf = (results: Results, step: StepResult): JobResult | undefined =>
+  Object.values(results).find(({ steps }) => steps.includes(step));
+
+export const findFailedService = (job: JobResult | undefined) => job?.services.find((one) => one.type === 'failed');
+
+export function judgeStep(step: StepResult, comparison: Comparison): Judgement {
+  const before = findStep(comparison.start, step.id);
+  switch (step.type) {
+    case 'lacks-program':
+      return { result: 'not-run', cause: { code: 'missing-program', subject: toProblemSubject(step.name) } };
+    case 'failed':
+      return judgeFailure(step, before, comparison);
+    case 'rewrote': {
+      // A step that stamps a version into a file does so without the change too.
+      const paths = step.paths.filter((path) => before?.type !== 'rewrote' || !before.paths.includes(path));
+      const exitDescription = 'has rewritten files of the change: run it, and commit what it writes';
+      const failure = { command: step.name, folder: step.folder, exitDescription, output: paths.join('\n') };
+      return paths.length === 0 ? { result: 'passed' } : { result: 'failed', failure };
+    }
+    default:
+      return { result: step.type === 'no-tests' ? 'no-tests' : 'passed' };
+  }
+}
+
+export const isBlamed = (step: StepResult, comparison: Comparison): boolean =>
+  judgeStep(step, comparison).result === 'failed';
+
+const stageOrder: readonly CommandStage[] = ['install', 'build', 'prepare', 'check', 'test'];
+
+function judgeFailure(step: FailedStep, before: StepResult | undefined, comparison: Comparison): Judgement {
+  const { failure, tests, role, name } = step;
+  const failedTestsOf = (lines: readonly string[]) =>
+    tests?.failed === undefined ? undefined : { count: tests.failed, name: findTestName(lines) };
+  const report = { ...toFailureReport(failure, step.folder), failedTests: failedTestsOf(failureLinesOf(failure)) };
+  const notRun = (cause: Cause): Judgement => ({ result: 'not-run', cause, failure: report });
+  // The change may rightly need a dependency from a blocked host.
+  if (failure.stage === 'install' && failure.obstacle?.code === 'blocked-host') return notRun(failure.obstacle);
+  if (isFailedDownload(step)) return notRun(failure.obstacle ?? { code: 'download', subject: toProblemSubject(name) });
+  // Unless the step is known to do without the service, nobody can tell whether the change has a fault.
+  const service = role === 'check' ? undefined : findFailedService(jobOf(comparison.change, step));
+  if (service && !(before?.type === 'passed' && findFailedService(jobOf(comparison.start, before)))) {
+    const { message, tail } = service.problem;
+    const output = [report.output, `${nameService(service)}: ${message}`, tail].filter(Boolean).join('\n\n');
+    const cause = { code: 'ci-service', subject: toProblemSubject(nameService(service)) } as const;
+    return { ...notRun(cause), failure: { ...report, output } };
+  }
+  if (before?.type !== 'failed' || stageOrder.indexOf(failure.stage) < stageOrder.indexOf(before.failure.stage))
+    return { result: 'failed', failure: report };
+  const difference = compareFailures(step, before);
+  // Output that names neither a test nor a line of the sources comes from a tool that does not work here.
+  const isFirstWay = comparison.pipeline.suites.some(({ firstWay }) => stepIdsOf(firstWay).includes(step.id));
+  const namesNothing = !isFirstWay && tests === null && !failure.summary.hasLocation;
+  // `gofmt -l` only lists files.
+  const isNewlyNamed = (path: string) => failure.tail.includes(path) && !before.failure.tail.includes(path);
+  if (namesNothing && comparison.pipeline.sources.some(({ path }) => isNewlyNamed(path)))
+    return { result: 'failed', failure: report };
+  if (difference.type === 'worse' && !(namesNothing && before.tests === null)) {
+    const { added } = difference;
+    return { result: 'failed', failure: { ...report, newFailures: added, failedTests: failedTestsOf(added) } };
+  }
+  const isProgramMissing = [failure, before.failure].every(lacksProgram);
+  const obstacle: Cause | null =
+    failure.obstacle ??
+    before.failure.obstacle ??
+    (isProgramMissing ? { code: 'missing-program', subject: toProblemSubject(name) } : null);
+  if (tests === null && (obstacle !== null || namesNothing))
+    return notRun(obstacle ?? { code: 'fails-on-base', subject: name });
+  return {
+    result: difference.type === 'same' ? 'fails-on-base' : 'not-comparable',
+    cause: obstacle ?? before.failure.missingRoute ?? undefined,
+    failure: report,
+  };
+}
+
+/**
+ * Returns why a job cannot work on this PC, by its result on the starting commit. Returns null if it has checked
+ * anything, or may have found a fault that the next commit can fix: it is silent, or names a file of the repository.
+ */
+export function findWhyUnable(job: JobResult, paths: readonly string[]): Cause | null {
+  const first = job.steps.find((step) => step.type === 'failed');
+  const hasChecked = job.steps.some((step) => (step.type === 'passed' && isChecking(step)) || step.tests?.passed);
+  if (first === undefined || hasChecked || first.failure.exitCode === null || findFailedService(job)) return null;
+  const { obstacle, summary, tail } = first.failure;
+  const subject = toProblemSubject(first.name);
+  if (obstacle !== null) return obstacle;
+  if (lacksProgram(first.failure)) return { code: 'missing-program', subject };
+  if (first.tests !== null || summary.hasLocation || isFailedDownload(first)) return null;
+  const names = new Set(paths.map((path) => path.slice(path.lastIndexOf('/') + 1)));
+  const namesFile = tail.match(/[\w-]*\.[\w.-]*\w/g)?.some((word) => names.has(word));
+  return tail === '' || namesFile ? null : { code: 'fails-on-base', subject };
+}

@@ -1,0 +1,237 @@
+/** Judges the tests of one project: which way decides, and whether it has passed with no fewer tests than before. */
+import type { TestProblem } from '../../protocol/causes.ts';
+import { formatWithFolder, type Pipeline, type Suite, stepIdsOf, type TestRun } from '../pipeline.ts';
+import { findStep, hasPassed, nameService, type Results, type StepResult, type TestCount } from '../results.ts';
+import { failureLinesOf, findTestName } from './failures.ts';
+import { type Comparison, findFailedService, isBlamed, type Judgement, judgeStep } from './step.ts';
+import { type CheckReport, toProblemSubject, type Verdict } from './verdict.ts';
+
+export interface SuiteInput extends Comparison {
+  readonly pipeline: Pipeline;
+  /** By step id, the counts of tests that have passed on a commit with the same tests. It is all that memory can say. */
+  readonly counts: Readonly<Record<string, TestCount | null>>;
+  /** It decides only where the counts cannot. */
+  readonly deletesTestFiles: boolean;
+}
+
+export interface SuiteJudgement {
+  readonly suite: Suite;
+  /** The way that decides. */
+  readonly way: readonly TestRun[];
+  readonly rows: readonly CheckReport[];
+  readonly hasPassed: boolean;
+  /** Set if it keeps the change from being verified, although the change breaks nothing. */
+  readonly hold?: Pick<Verdict, 'failures'> & { readonly type: 'failed' | 'not-run'; readonly problem: TestProblem };
+}
+
+export const stepsOf = (way: readonly TestRun[], results: Results): readonly StepResult[] =>
+  stepIdsOf(way).flatMap((id) => findStep(results, id) ?? []);
+
+/** A missing count is not zero, so the sum is null unless some step has one. */
+export function sumCounts(counts: readonly (TestCount | null | undefined)[], key: 'passed' | 'skipped'): number | null {
+  const known = counts.flatMap((count) => count?.[key] ?? []);
+  return known.length === 0 ? null : known.reduce((sum, count) => sum + count, 0);
+}
+
+export const countOf = (steps: readonly StepResult[], key: 'passed' | 'skipped'): number | null =>
+  sumCounts(
+    steps.map(({ tests, role }) => (role === 'test' ? tests : null)),
+    key,
+  );
+
+/** Returns the count of the starting commit. */
+export function countBefore(way: readonly TestRun[], { start, counts }: SuiteInput, key: 'passed' | 'skipped') {
+  const toCount = (id: string) => {
+    const step = findStep(start, id);
+    return step === undefined ? counts[id] : step.role === 'test' ? step.tests : null;
+  };
+  return sumCounts(stepIdsOf(way).map(toCount), key);
+}
+
+const hasEnded = (step: StepResult | undefined): boolean => hasPassed(step) || step?.type === 'no-tests';
+
+function passes(way: readonly TestRun[], results: Results): boolean {
+  const steps = stepsOf(way, results);
+  const hasRunAll = way.every(({ obstacle }) => obstacle === null) && steps.length === stepIdsOf(way).length;
+  return hasRunAll && steps.every(hasEnded) && steps.some((step) => step.role === 'test' && hasPassed(step));
+}
+
+/** A failed download or service says nothing about the way itself. */
+function failsOnBoth({ firstWay }: Suite, input: SuiteInput): boolean {
+  const fails = (results: Results): boolean => stepsOf(firstWay, results).length > 0 && !passes(firstWay, results);
+  const isExcused = (step: StepResult): boolean =>
+    isBlamed(step, input) || ['download', 'ci-service'].includes(judgeStep(step, input).cause?.code ?? '');
+  return (
+    firstWay.length === 0 ||
+    (fails(input.change) && fails(input.start) && !stepsOf(firstWay, input.change).some(isExcused))
+  );
+}
+
+/** Whether a test job cannot run here, or fails on the starting commit before any test runs. */
+export function isLeftToCi(run: TestRun, { start }: Pick<SuiteInput, 'start'>): boolean {
+  const steps = stepsOf([run], start);
+  const hasRunNone = (step: StepResult): boolean =>
+    !(step.tests?.passed || step.tests?.failed) &&
+    step.type === 'failed' &&
+    findTestName(failureLinesOf(step.failure)) === undefined;
+  return run.obstacle !== null || (steps.length > 0 && steps.every(hasRunNone));
+}
+
+/** A script's name does not prove that it runs tests of this project, and a way that leaves some out is no better. */
+function hasEnoughTests(
+  way: readonly TestRun[],
+  { firstWay, ecosystem }: Suite,
+  { change, start }: SuiteInput,
+): boolean {
+  const counts = stepsOf(way, change)
+    .flatMap(({ tests }) => tests ?? [])
+    .filter(({ ecosystems }) => ecosystem === null || ecosystems.length === 0 || ecosystems.includes(ecosystem));
+  const others = [change, start].map((results) => countOf(stepsOf(firstWay, results), 'passed') ?? 0);
+  return counts.length > 0 && (sumCounts(counts, 'passed') ?? 1) >= Math.max(1, ...others);
+}
+
+/** If neither way passes, the first is judged. */
+export function chooseWay(suite: Suite, input: SuiteInput): readonly TestRun[] {
+  const { firstWay, secondWay } = suite;
+  if (!failsOnBoth(suite, input)) return firstWay;
+  const way = secondWay.filter((run) => !isLeftToCi(run, input));
+  if (passes(way, input.change) && hasEnoughTests(way, suite, input)) return way;
+  if (firstWay.length > 0) return firstWay;
+  return way.length > 0 ? way : secondWay.filter(({ obstacle }) => obstacle === null);
+}
+
+/** An unknown number of skipped tests is not zero if a service has failed. */
+function maySkip(way: readonly TestRun[], { change }: SuiteInput): boolean {
+  const skipped = countOf(stepsOf(way, change), 'skipped');
+  return skipped === null ? way.some(({ jobId }) => findFailedService(change[jobId])) : skipped > 0;
+}
+
+/** Returns what must run to its end before the suite can be judged, as far as the results so far tell. */
+export function findNeededRuns(suite: Suite, input: SuiteInput): readonly TestRun[] {
+  const way = chooseWay(suite, input);
+  const needsServices = stepsOf(way, input.change).every(hasEnded) && maySkip(way, input);
+  const runs = [
+    suite.firstWay,
+    failsOnBoth(suite, input) ? suite.secondWay : [],
+    needsServices ? suite.serviceRuns : [],
+  ];
+  return runs.flat().filter(({ stepIds }) => stepIds.length > 0);
+}
+
+function toRow(
+  way: readonly TestRun[],
+  input: SuiteInput,
+  { result, cause, step }: Judgement & { step?: StepResult },
+): readonly CheckReport[] {
+  const steps = stepsOf(way, input.change);
+  const tests = step && step.role !== 'test' ? [step] : steps.filter(({ role }) => role === 'test');
+  const { folder } = tests[0] ?? {};
+  if (folder === undefined) return [];
+  const name = [...new Set(tests.map((step) => step.name))].join(' && ');
+  const counts = { passedCount: countOf(steps, 'passed') ?? 0, skippedCount: countOf(steps, 'skipped') ?? 0 };
+  return [{ name, folder, result, cause, ...counts }];
+}
+
+function findFailure(way: readonly TestRun[], input: SuiteInput) {
+  const judged = stepsOf(way, input.change).map((step) => ({ step, ...judgeStep(step, input) }));
+  return judged.find(({ result }) => result === 'failed') ?? judged.find(({ step }) => !hasEnded(step));
+}
+
+export function judgeSuite(suite: Suite, input: SuiteInput): SuiteJudgement {
+  const way = chooseWay(suite, input);
+  const replaced = way === suite.firstWay ? [] : suite.firstWay;
+  const why = findFailure(replaced, input) ?? ({ result: 'no-tests' } as const);
+  const end = (judgement: Judgement, hold?: SuiteJudgement['hold']): SuiteJudgement => ({
+    suite,
+    way,
+    rows: [
+      ...toRow(way, input, judgement),
+      ...toRow(replaced, input, why.result === 'not-comparable' ? { result: 'fails-on-base' } : why),
+    ],
+    hasPassed: judgement.result === 'passed',
+    ...(hold && { hold }),
+  });
+  const holdFor = (problem: TestProblem) => ({ type: 'not-run', problem, failures: [] }) as const;
+  const obstacle = way.find((run) => run.obstacle)?.obstacle;
+  const failure = findFailure(way, input);
+  if (failure !== undefined)
+    return end(failure, failure.result === 'failed' ? undefined : explain(failure, suite, input));
+  if (obstacle) return end({ result: 'not-run', cause: obstacle }, holdFor({ code: 'test-job', subject: 'test' }));
+  const [row] = toRow(way, input, { result: 'passed' });
+  const subject = toProblemSubject(formatWithFolder(row?.name ?? '', row?.folder ?? ''));
+  if (row && hasLostTests(way, input)) return end({ result: 'removed' }, holdFor({ code: 'removed', subject }));
+  const isCounted = way === suite.firstWay || hasEnoughTests(way, suite, input);
+  const gap = maySkip(way, input) ? findSkipGap(suite, input) : undefined;
+  if (!passes(way, input.change) || !isCounted) return end({ result: 'no-tests' }, gap && holdFor(gap));
+  if (hasLostCount(way, input)) return end({ result: 'passed' }, holdFor({ code: 'no-count', subject }));
+  return end({ result: 'passed' }, gap && holdFor(gap));
+}
+
+/** The tests do not work on the starting commit. This names the step that failed first, and calls nothing the cause. */
+function explain(
+  { step, result, cause, failure }: Judgement & { readonly step: StepResult },
+  { isRequired }: Suite,
+  input: SuiteInput,
+): SuiteJudgement['hold'] {
+  const isPcAtFault = cause !== undefined && !['no-route', 'ci-service', 'fails-on-base'].includes(cause.code);
+  const isNewHost = cause?.code === 'blocked-host' && findStep(input.start, step.id)?.type !== 'failed';
+  if (!isRequired && (isPcAtFault || result === 'not-run') && !isNewHost) return undefined;
+  const type = isRequired && !isPcAtFault ? 'failed' : 'not-run';
+  const { steps = [] } = Object.values(input.change).find((job) => job.steps.includes(step)) ?? {};
+  const earlier = steps.slice(0, steps.indexOf(step)).find((one) => one.type === 'failed' && one.role === 'prepare');
+  const earlierFailure = cause?.code === 'ci-service' ? undefined : earlier && judgeStep(earlier, input).failure;
+  const failures = [earlierFailure, failure].flatMap((one) => one ?? []);
+  const { command = step.name, folder = step.folder } = failures[0] ?? {};
+  const subject = toProblemSubject(formatWithFolder(command, folder));
+  if (earlierFailure || cause?.code === 'fails-on-base')
+    return { type, failures, problem: { code: 'fails-on-base', subject } };
+  return {
+    type,
+    failures,
+    problem: cause?.code === 'no-route' ? { ...cause, subject } : (cause ?? { code: result, subject }),
+  };
+}
+
+function hasLostTests(way: readonly TestRun[], input: SuiteInput): boolean {
+  const steps = stepsOf(way, input.change);
+  const before = countBefore(way, input, 'passed');
+  const after = steps.some((step) => step.role === 'test' && hasPassed(step)) ? countOf(steps, 'passed') : 0;
+  if (before === null || after === null) return !after && input.deletesTestFiles;
+  // A failing test that was fixed adds to the count. One that was deleted or skipped does not.
+  const wasRed = stepsOf(way, input.start).some(({ type }) => type === 'failed');
+  return after < before || (after === before && wasRed && (input.deletesTestFiles || skipsMore(way, input)));
+}
+
+export const skipsMore = (way: readonly TestRun[], input: SuiteInput, results = input.change): boolean =>
+  (countOf(stepsOf(way, results), 'skipped') ?? Number.NaN) > (countBefore(way, input, 'skipped') ?? Number.NaN);
+
+/**
+ * Whether a way that prints its count when it passes has stopped doing so. It may have another reporter now, or run
+ * nothing. A failed run on the starting commit shows nothing: some tools print only what fails.
+ */
+export const hasLostCount = (way: readonly TestRun[], input: SuiteInput): boolean =>
+  stepsOf(way, input.change).every(({ tests }) => tests === null) &&
+  stepsOf(way, input.start).every(hasPassed) &&
+  Boolean(countBefore(way, input, 'passed'));
+
+/** Skipped is not passed: every job of the project that has a service must have passed here, with all that CI gives it. */
+function findSkipGap({ serviceRuns }: Suite, { pipeline, change }: SuiteInput): TestProblem | undefined {
+  for (const run of serviceRuns) {
+    const { obstacle, jobId, stepIds } = run;
+    const missing = change[jobId]?.services.find(
+      (one) => !(one.type === 'running' || ('hasServer' in one && one.hasServer)),
+    );
+    if (missing !== undefined) return { code: 'ci-service', subject: toProblemSubject(nameService(missing)) };
+    if (obstacle?.code === 'ci-service' || obstacle?.code === 'ci-variable')
+      return { ...obstacle, subject: toProblemSubject(obstacle.subject) };
+    const isOpen = (id: string): boolean =>
+      !hasPassed(findStep(change, id)) && findStep(change, id)?.type !== 'skipped';
+    if (
+      obstacle !== null ||
+      stepIds.some(isOpen) ||
+      !stepsOf([run], change).some((one) => one.role === 'test' && hasPassed(one))
+    )
+      return { code: 'test-job', subject: toProblemSubject(pipeline.jobs.find(({ id }) => id === jobId)?.name ?? '') };
+  }
+  return undefined;
+}

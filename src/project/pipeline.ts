@@ -1,0 +1,203 @@
+/**
+ * What checks a commit, as plain data. `read/` makes it before anything runs, and does all guessing by words. `run/`
+ * and `judge/` never look at the words of a command, and do not know where a job came from.
+ */
+import type { TestSuite } from '../ecosystems/ecosystem.ts';
+import type { CheckReason } from '../protocol/checks.ts';
+
+export const toolNames = [
+  'node',
+  'python',
+  'go',
+  'ruby',
+  'java',
+  'bun',
+  'pnpm',
+  'yarn',
+  'uv',
+  'poetry',
+  'pdm',
+  'libpq',
+  'libmysqlclient',
+] as const;
+export type ToolName = (typeof toolNames)[number];
+
+export type Variables = Readonly<Record<string, string>>;
+
+export interface Pipeline {
+  readonly tools: readonly ToolRequest[];
+  /** Without a private network, the port of a service would be that of the person's own database. */
+  readonly servicesStartedBy: 'peer' | 'setup' | 'nobody';
+  /** The tests of the projects that the change affects. */
+  readonly suites: readonly Suite[];
+  /** Those of the suites' ways, and those that can only add a failure. */
+  readonly jobs: readonly Job[];
+  /** The test commands of the other projects. */
+  readonly untouched: readonly Pick<TestSuite, 'name' | 'folder'>[];
+  /** The changed source files, each with the ids of the suites that vouch for it. */
+  readonly sources: readonly { readonly path: string; readonly suiteIds: readonly string[] }[];
+  /** The changed files that tests say nothing about, such as a Dockerfile, each with the steps that may run it. */
+  readonly deploymentFiles: readonly { readonly path: string; readonly stepIds: readonly string[] }[];
+  /** Why no result can verify a change: the file has a mistake, or needs a sandbox. */
+  readonly problem: Cause | null;
+}
+
+/** A tool that a repository needs. */
+export interface ToolRequest {
+  readonly name: ToolName;
+  /** As declared, such as `lts/iron` or `>=3.12`. Null if nothing names a version. */
+  readonly version: string | null;
+  readonly declaredIn: string;
+  /** The semver range of the versions that fit. Null if all do. */
+  readonly range: string | null;
+  /** The plain version that the repository names. It is preferred to the others that fit. */
+  readonly pin: string | null;
+}
+
+/** Why something cannot run here. `subject` names the host, service, variable or the like. */
+export type Cause = { readonly code: CheckReason; readonly subject: string };
+
+/** The tests of one project, or of one member of its workspace. */
+export interface Suite {
+  /** The same on every commit. */
+  readonly id: string;
+  /** False for a project that only depends on a changed one. Tests that cannot run here then hold nothing back. */
+  readonly isRequired: boolean;
+  /** Empty if the project has no command of its own. */
+  readonly firstWay: readonly TestRun[];
+  /** It decides only if the first way fails on both commits. */
+  readonly secondWay: readonly TestRun[];
+  /** Whose test runner must have counted the tests of the second way. Null accepts any. */
+  readonly ecosystem: string | null;
+  /** The jobs that have a service. They must pass if tests are skipped. */
+  readonly serviceRuns: readonly TestRun[];
+}
+
+/** Steps of one job that must all pass. */
+export interface TestRun {
+  readonly jobId: string;
+  readonly stepIds: readonly string[];
+  /** Set if the job cannot run them as CI does. */
+  readonly obstacle: Cause | null;
+}
+
+/** Steps that run in order, in a fresh view with services of their own. */
+export interface Job {
+  /** The same on every commit. */
+  readonly id: string;
+  readonly name: string;
+  /** The file that its services, variables and steps come from. Empty if the peer has detected it. */
+  readonly declaredIn: string;
+  readonly services: readonly Service[];
+  /** A step's own variables win over those of `GITHUB_ENV`, and those over these. */
+  readonly env: Variables;
+  /** The variables that its tests lack, because their value is a secret or unknown. */
+  readonly missingEnv: readonly string[];
+  /** Where the steps expect the clone, relative to their workspace. */
+  readonly checkoutPath: string;
+  /** The projects that must be installed. */
+  readonly projectIds: readonly string[];
+  readonly steps: readonly Step[];
+  /** What only CI can run: some of its steps, or all of it. */
+  readonly leftOut: readonly { readonly name: string; readonly cause: Cause }[];
+}
+
+/** A container that CI starts beside a job. */
+export interface Service {
+  /** Also its host name. */
+  readonly name: string;
+  /** Empty if CI builds it from the repository. */
+  readonly image: string;
+  readonly env: Variables;
+  /** The ports that steps use, by the container's own port. */
+  readonly ports: Readonly<Record<string, number>>;
+  /** The words that replace the image's own command. */
+  readonly command: readonly string[];
+  /** The repository's files and folders that the image runs at its first start, each with its name in the container. */
+  readonly initFiles: readonly { readonly path: string; readonly name: string }[];
+  readonly declaredIn: string;
+}
+
+/** `install` does what the warm checkout does in its own way. Only `test` and `check` make a job worth running. */
+export type StepRole = 'install' | 'prepare' | 'check' | 'test';
+
+interface StepBase {
+  /** Unique in the pipeline, and the same on every commit. */
+  readonly id: string;
+  readonly name: string;
+  /** Where it runs, relative to the clone. */
+  readonly folder: string;
+  readonly role: StepRole;
+  readonly env: Variables;
+  /** Whether CI stays green if it fails. */
+  readonly mayFail: boolean;
+  /** What the warm checkout must build first: the suite in that folder of that project. */
+  readonly builds: readonly { readonly projectId: string; readonly folder: string }[];
+}
+
+/** A project's own command, or the user's. It needs no sandbox. */
+export interface CommandStep extends StepBase {
+  readonly type: 'command';
+  readonly command: TestSuite;
+}
+
+/** A `run` step of a workflow. Its texts keep only the expressions whose values exist no sooner than in a run. */
+export interface ScriptStep extends StepBase {
+  readonly type: 'script';
+  readonly script: string;
+  /** The program and its options. `{0}` stands for the script's file. */
+  readonly shell: readonly string[];
+  /** The working directory, absolute or relative to the job's workspace. */
+  readonly dir: string;
+  /** What the script itself sets for its tests. The agent's shell gets that too. */
+  readonly inlineEnv?: Variables;
+  /** Its name in the context `steps`. */
+  readonly key: string | null;
+  /** It is skipped if one of them is false. */
+  readonly conditions: readonly string[];
+  /** What its expressions and the runner's variables read. */
+  readonly contexts: Readonly<Record<string, unknown>>;
+  /** Whether CI has set up a Python that it can install into. */
+  readonly hasPython: boolean;
+  /** Whether the next step starts while this one runs. */
+  readonly isBackground: boolean;
+  /** Whether it runs because of how an earlier step has ended. */
+  readonly isGate: boolean;
+  /** In the agent's clone, `git checkout` or `git clean` would lose work. */
+  readonly usesGit: boolean;
+}
+
+export type Step = CommandStep | ScriptStep;
+
+/** What is known only where and when a job runs. Paths are absolute, as commands see them. */
+export type RunnerValues = Readonly<Record<'workspace' | 'temp' | 'head' | 'base', string>>;
+
+const toExpression = (name: string): string => `\${{ ${name} }}`;
+
+/** The reader's values: each is the expression that gives it in a run. */
+export const laterRunner: RunnerValues = {
+  workspace: toExpression('github.workspace'),
+  temp: toExpression('runner.temp'),
+  head: toExpression('github.sha'),
+  base: toExpression('github.event.before || github.event.pull_request.base.sha'),
+};
+
+export const isChecking = ({ role }: Pick<Step, 'role'>): boolean => role === 'test' || role === 'check';
+
+export const stepIdsOf = (way: readonly TestRun[]): readonly string[] => way.flatMap(({ stepIds }) => stepIds);
+
+/** The steps of a job up to the last one of `stepIds`. */
+export const stepsThrough = ({ steps }: Job, stepIds: readonly string[]): readonly Step[] =>
+  steps.slice(0, steps.findLastIndex(({ id }) => stepIds.includes(id)) + 1);
+
+export const jobsOf = ({ jobs }: Pipeline, way: readonly TestRun[]): readonly Job[] =>
+  jobs.filter(({ id }) => way.some(({ jobId }) => jobId === id));
+
+/** The way that a suite is tested in unless it fails. */
+export const usualWayOf = ({ firstWay, secondWay }: Suite): readonly TestRun[] =>
+  firstWay.length > 0 ? firstWay : secondWay;
+
+export const formatWithFolder = (name: string, folder: string): string =>
+  folder === '' ? name : `${name} in ${folder}`;
+
+export const isProse = (path: string): boolean => /\.(?:md|rst)$/.test(path);

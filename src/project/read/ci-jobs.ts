@@ -1,0 +1,135 @@
+/** Gives each step of CI its role, and leaves out what cannot run on this PC or what the warm checkout has done. */
+import { checksFile } from '../../git/commit/workflows.ts';
+import { type Cause, isChecking, type Job, type Pipeline, type ScriptStep, type StepRole } from '../pipeline.ts';
+import { nameService } from '../results.ts';
+import { findRole, isBuild, isOwnInstall, plainInstallPattern, toolInstallPattern } from './commands.ts';
+import type { Project } from './projects.ts';
+import { listCommands, type ScriptCommand, withoutCommands } from './script.ts';
+import type { CiJob, CiStep } from './workflows/workflow.ts';
+
+export interface RoledStep extends CiStep {
+  readonly role: StepRole;
+}
+
+export interface RoledJob extends CiJob, Pick<Job, 'projectIds'> {
+  readonly steps: readonly RoledStep[];
+  /** Set if no command looks like tests, and only a name or the job's services suggest that its last step runs them. */
+  readonly isGuess: boolean;
+  /** Why none of it can run on this PC. */
+  readonly obstacle: Cause | null;
+}
+
+export interface PcFacts extends Pick<Pipeline, 'servicesStartedBy'> {
+  /** The steps of CI assume a machine that is thrown away, so they run only in a sandbox. */
+  readonly isConfined: boolean;
+}
+
+export const isFileTestJob = ({ id }: Pick<CiJob, 'id'>): boolean =>
+  id.startsWith(`${checksFile}:`) && /:test(?:$|[ /])/.test(id);
+
+export const canRun = ({ leftOut }: CiStep): boolean => leftOut === null;
+
+const hasRole = ({ commands }: CiStep, ...roles: readonly string[]): boolean =>
+  commands.some((command) => roles.includes(findRole(command)));
+
+export function assignRoles(ciJob: CiJob, projects: readonly Project[], pc: PcFacts): RoledJob {
+  const installed = ciJob.steps.flatMap(({ commands }) =>
+    commands.flatMap((one) => findInstalled(one, projects) ?? []),
+  );
+  const steps = ciJob.steps
+    .flatMap((step) => withoutInstalls(step, projects))
+    .filter((step, index, all) => !waitsForServices(step, all.slice(0, index), ciJob));
+  const byWords = steps.filter((step) => !step.isBackground && hasRole(step, 'test'));
+  const testSteps = byWords.length > 0 ? byWords : guessTestStep(ciJob, steps);
+  const firstTestIndex = steps.findIndex((step) => testSteps.includes(step));
+  const roleOf = (step: CiStep, index: number): StepRole => {
+    if (testSteps.includes(step)) return 'test';
+    const commands = step.commands.filter((command) => findRole(command) !== 'shell');
+    const comesBeforeTests = index < firstTestIndex;
+    // An application may migrate with what it has built. A library's own command builds what it needs.
+    const leavesBuild = comesBeforeTests && ciJob.services.length === 0;
+    const isWarm = (command: ScriptCommand) => isOwnInstall(command) || (leavesBuild && isBuild(command));
+    if (commands.length > 0 && commands.every(isWarm) && !isFileTestJob(ciJob)) return 'install';
+    if (step.isBackground || (commands.length > 0 && commands.every((one) => findRole(one) === 'install')))
+      return 'prepare';
+    return comesBeforeTests && (hasRole(step, 'other') || !hasRole(step, 'lint')) ? 'prepare' : 'check';
+  };
+  return {
+    ...ciJob,
+    steps: steps.map((step, index) => ({ ...step, role: roleOf(step, index) })),
+    projectIds: [...new Set(installed.map(({ id }) => id))],
+    isGuess: byWords.length === 0,
+    obstacle: findObstacle(ciJob, pc),
+  };
+}
+
+/** Returns the project whose install the warm checkout has done in place of this command. */
+function findInstalled({ text, words, folder }: ScriptCommand, projects: readonly Project[]): Project | undefined {
+  if (!plainInstallPattern.test(text)) return undefined;
+  return projects.find(
+    ({ tree, install, ecosystem }) =>
+      tree.folder === folder && (install ? install.program === words[0] : ecosystem.name === 'JavaScript'),
+  );
+}
+
+function withoutInstalls(step: CiStep, projects: readonly Project[]): readonly CiStep[] {
+  const installs = step.commands.filter((one) => findInstalled(one, projects) || toolInstallPattern.test(one.text));
+  if (installs.length === 0 || !canRun(step)) return [step];
+  const script = withoutCommands(step.script, installs);
+  const commands = listCommands(script, step.folder);
+  return commands.every((command) => findRole(command) === 'shell') ? [] : [{ ...step, script, commands }];
+}
+
+/** The peer's services are ready before the first step. A server of an earlier step may not be. */
+const waitsForServices = ({ script }: CiStep, earlier: readonly CiStep[], { services }: CiJob): boolean =>
+  services.length > 0 &&
+  /^sleep \S+$/.test(script.trim()) &&
+  !earlier.some((step) => step.isBackground || /(?<![&>|])&(?![&>])/.test(step.script));
+
+const saysTests = (name: string): boolean => /^(?:run )?(?:the |unit |all )?tests?(?:$| with | suite)/i.test(name);
+
+function guessTestStep(job: CiJob, steps: readonly CiStep[]): readonly CiStep[] {
+  const isForTests = isFileTestJob(job) || job.services.length > 0;
+  const candidates = steps.filter(
+    (step) =>
+      !step.isBackground &&
+      step.leftOut?.code !== 'publishes' &&
+      (isForTests ? hasRole(step, 'other', 'lint', 'docker') : hasRole(step, 'other')),
+  );
+  const named = candidates.filter(({ title }) => saysTests(title));
+  return (named.length === 0 && (isForTests || saysTests(job.group)) ? candidates : named).slice(-1);
+}
+
+function findObstacle({ services, steps }: CiJob, { isConfined, servicesStartedBy }: PcFacts): Cause | null {
+  if (!isConfined) return { code: 'no-sandbox', subject: '' };
+  if (servicesStartedBy === 'nobody' && services.length > 0)
+    return { code: 'ci-service', subject: services.map((service) => nameService({ service })).join(', ') };
+  const needsDocker = steps.some((step) => !canRun(step) && hasRole(step, 'docker'));
+  const checksOutside = steps.some((step) => canRun(step) && hasRole(step, 'lint', 'test'));
+  const isInDocker = (needsDocker || services.some(({ image }) => image === '')) && !checksOutside;
+  return isInDocker ? { code: 'missing-program', subject: 'docker' } : null;
+}
+
+export function toScriptStep({
+  commands: _,
+  missingEnv: __,
+  leftOut: ___,
+  title: ____,
+  ...step
+}: RoledStep): ScriptStep {
+  return { ...step, builds: [] };
+}
+
+/** Keeps the steps up to the last one that checks something. */
+export function toJob({ id, name, group, declaredIn, services, env, checkoutPath, ...job }: RoledJob): Job {
+  const runnable = job.steps.filter(canRun);
+  const steps = runnable.slice(0, runnable.findLastIndex(isChecking) + 1).map(toScriptStep);
+  const leftOut = job.steps.flatMap((step) =>
+    step.leftOut ? [{ name: step.title === '' ? group : `${group}: ${step.title}`, cause: step.leftOut }] : [],
+  );
+  const missingEnv = [...new Set(job.steps.flatMap((step) => (step.role === 'test' ? step.missingEnv : [])))];
+  const whole = { id, name, declaredIn, services, env, missingEnv, checkoutPath, projectIds: job.projectIds };
+  return job.obstacle !== null && (steps.length > 0 || job.obstacle.subject === 'docker')
+    ? { ...whole, steps: [], leftOut: [{ name: group, cause: job.obstacle }] }
+    : { ...whole, steps, leftOut };
+}

@@ -1,0 +1,76 @@
+/** The commands that the projects of a repository declare, as far as a change affects them. */
+import type { ProjectCommand, TestSuite } from '../../ecosystems/ecosystem.ts';
+import { make } from '../../ecosystems/table.ts';
+import { isInFolder, type Tree } from '../../ecosystems/tree.ts';
+import { findAffectedProjects, type Project, type SourceFile } from './projects.ts';
+
+export interface OwnCommand {
+  readonly command: TestSuite;
+  /** Null for the user's own command, and for one that the change has removed. */
+  readonly project: Project | null;
+  /** False if the change only touches what the project depends on. */
+  readonly isRequired: boolean;
+}
+
+export interface OwnCommands {
+  readonly tests: readonly OwnCommand[];
+  readonly lints: readonly OwnCommand[];
+  readonly untouched: readonly TestSuite[];
+  readonly sources: readonly SourceFile[];
+}
+
+export const commandIdOf = ({ folder, name }: Pick<ProjectCommand, 'folder' | 'name'>): string => `${folder} ${name}`;
+
+/** Two ecosystems may yield the same command, for example if both run their tests through the Makefile. */
+const withoutRepeats = (all: readonly OwnCommand[]): readonly OwnCommand[] =>
+  all.filter(
+    (one, index) => index === all.findIndex(({ command }) => commandIdOf(command) === commandIdOf(one.command)),
+  );
+
+/** A path with a trailing slash means a whole folder, and `/` means the repository root. */
+export async function findOwnCommands(
+  projects: readonly Project[],
+  changedPaths: readonly string[],
+): Promise<OwnCommands> {
+  const { changed, dependents, sources } = await findAffectedProjects(projects, changedPaths);
+  const lints = projects
+    .filter((one) => changedPaths.some((path) => isInFolder(path, one.tree.folder)) || dependents.includes(one))
+    .flatMap((project) => project.lints.map((command) => ({ command, project, isRequired: false })));
+  const tests: OwnCommand[] = [];
+  for (const project of [...changed, ...dependents]) {
+    const { tree, ecosystem } = project;
+    const paths = changedPaths
+      .filter((path) => isInFolder(path, tree.folder))
+      .map((path) => (tree.folder === '' ? path : path.slice(tree.folder.length + 1)));
+    for (const command of await ecosystem.findSuites(tree, paths.length === 0 ? null : paths))
+      tests.push({ command, project, isRequired: changed.includes(project) });
+  }
+  // A Makefile usually runs the same tests as another project.
+  const untouched = projects
+    .flatMap(({ ecosystem, suites }) => (ecosystem === make ? [] : suites))
+    .filter((suite) => !tests.some(({ command }) => commandIdOf(command) === commandIdOf(suite)));
+  return { tests: withoutRepeats(tests), lints: withoutRepeats(lints), untouched, sources };
+}
+
+/** Adds the commands that the change has removed, unless their whole folder is gone. They must not count as passed. */
+export function withRemovedCommands(
+  own: OwnCommands,
+  projects: { readonly before: readonly Project[]; readonly after: readonly Project[] },
+  changedPaths: readonly string[],
+  tree: Tree,
+): OwnCommands {
+  const isTouched = ({ folder }: TestSuite): boolean =>
+    changedPaths.some((path) => isInFolder(path, folder)) && tree.subtree(folder).paths.length > 0;
+  const findRemoved = (kind: 'suites' | 'lints', keyOf: (command: TestSuite) => string): readonly OwnCommand[] =>
+    projects.before.flatMap((project) => {
+      const remaining = projects.after.flatMap((one) => (one.ecosystem === project.ecosystem ? one[kind] : []));
+      return project[kind]
+        .filter((command) => isTouched(command) && !remaining.map(keyOf).includes(keyOf(command)))
+        .map((command) => ({ command, project: null, isRequired: true }));
+    });
+  return {
+    ...own,
+    tests: withoutRepeats([...own.tests, ...findRemoved('suites', ({ folder }) => folder)]),
+    lints: withoutRepeats([...own.lints, ...findRemoved('lints', commandIdOf)]),
+  };
+}

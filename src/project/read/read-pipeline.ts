@@ -1,0 +1,176 @@
+import { basename } from 'node:path/posix';
+import { oneLine } from '../../base/lines.ts';
+import { createCommand } from '../../ecosystems/ecosystem.ts';
+import { ecosystems, isTestFile, make } from '../../ecosystems/table.ts';
+import { isInFolder, type Tree } from '../../ecosystems/tree.ts';
+import { checksFile } from '../../git/commit/workflows.ts';
+import { type Cause, isProse, type Job, type Pipeline } from '../pipeline.ts';
+import type { ProjectSettings } from '../settings.ts';
+import { assignRoles, canRun, isFileTestJob, type PcFacts, type RoledJob } from './ci-jobs.ts';
+import { findOwnCommands, type OwnCommand, type OwnCommands, withRemovedCommands } from './own-commands.ts';
+import { findProjects, findProjectsForFolder, type Project } from './projects.ts';
+import { findTestStep } from './test-job.ts';
+import { findToolRequests } from './tools/requests.ts';
+import { readCiOnlyWays, readFileWays, readWays, toLintJob, toSubject, type Ways } from './ways.ts';
+import { readWorkflows } from './workflows/read-workflows.ts';
+import type { WorkflowSource } from './workflows/workflow.ts';
+
+export interface PipelineRequest extends Pick<WorkflowSource, 'repository' | 'baseBranch' | 'defaultBranch'> {
+  /** The workflows and `.peer/checks.yml` come from the starting commit, so a change cannot choose how it is tested. */
+  readonly start: Tree;
+  /** Projects and version files come from the commit that is checked, so that an upgrade is tested. */
+  readonly tree: Tree;
+  /** Null if there is no change yet. The task's folder and the applications in it then stand for one. */
+  readonly changedPaths: readonly string[] | null;
+  /** The subfolder that the task is about. Empty for the repository root. */
+  readonly folder: string;
+  readonly settings: Pick<ProjectSettings, 'setup' | 'verify' | 'lend'>;
+  readonly isConfined: boolean;
+  readonly hasPrivateNetwork: boolean;
+}
+
+/** Runs nothing, and reads nothing but the two trees. */
+export async function readPipeline(request: PipelineRequest): Promise<Pipeline> {
+  const { start, tree, folder, settings, isConfined, hasPrivateNetwork } = request;
+  const servicesStartedBy = typeof settings.setup === 'string' ? 'setup' : hasPrivateNetwork ? 'peer' : 'nobody';
+  const pc: PcFacts = { isConfined, servicesStartedBy };
+  const projects = await findProjects(tree, folder, request.changedPaths ?? []);
+  const source = { ...request, files: start.paths, readFile: (path: string) => start.read(path) };
+  const ciJobs = (await readWorkflows({ ...source, changedPaths: null })).map((job) => assignRoles(job, projects, pc));
+  const changedPaths = request.changedPaths ?? listTaskPaths(folder, projects, ciJobs);
+  const own = await readOwnCommands(request, projects, changedPaths);
+  const ways =
+    settings.verify === false ? { suites: [], jobs: [] } : chooseWays(request, ciJobs, own, projects, changedPaths);
+  const started = request.changedPaths === null || ciJobs.length === 0 ? ciJobs : await readWorkflows(source);
+  const runs = ways.suites.flatMap((suite) => [...suite.firstWay, ...suite.secondWay, ...suite.serviceRuns]);
+  const isWanted = ({ id, steps, leftOut }: Job): boolean =>
+    runs.some(({ jobId }) => jobId === id) ||
+    (steps.length + leftOut.length > 0 && started.some((one) => one.id === id));
+  const runsCi = isConfined && ciJobs.some(({ steps }) => steps.some(canRun));
+  const jobs = [...ways.jobs.filter(isWanted), ...(runsCi ? [] : own.lints.map(toLintJob))];
+  return {
+    tools: await readTools(request, projects, ciJobs),
+    servicesStartedBy,
+    suites: ways.suites.map(({ projectIds: _, ...suite }) => suite),
+    jobs,
+    untouched: ways.suites.some(({ projectIds }) => projectIds === null)
+      ? []
+      : own.untouched.map(({ name, folder }) => ({ name, folder })),
+    sources: own.sources.map(({ path, testedBy }) => ({
+      path,
+      suiteIds: ways.suites
+        .filter((one) => one.projectIds?.some((id) => testedBy.includes(id)) ?? true)
+        .map(({ id }) => id),
+    })),
+    deploymentFiles: changedPaths.flatMap((path) => findDeploymentFile(path, jobs)),
+    problem: settings.verify === null ? findFileProblem(ciJobs, own, isConfined) : null,
+  };
+}
+
+const listAllTests = (projects: readonly Project[]): readonly OwnCommand[] =>
+  projects.flatMap((project) => project.suites.map((command) => ({ command, project, isRequired: true })));
+
+function listTaskPaths(folder: string, projects: readonly Project[], jobs: readonly RoledJob[]): readonly string[] {
+  const applications = listAllTests(projects).filter((own) => {
+    const chosen = findTestStep(jobs, toSubject(own));
+    return isInFolder(own.command.folder, folder) && chosen !== undefined && chosen.job.services.length > 0;
+  });
+  return [...new Set([folder, ...applications.map(({ project }) => project?.tree.folder)])].map((one) => `${one}/`);
+}
+
+async function readOwnCommands(
+  { start, tree, folder, settings: { verify } }: PipelineRequest,
+  projects: readonly Project[],
+  changedPaths: readonly string[],
+): Promise<OwnCommands> {
+  if (verify !== null) {
+    const tests =
+      verify === false ? [] : [{ command: createCommand({ folder }, verify), project: null, isRequired: true }];
+    return { tests, lints: [], untouched: [], sources: [] };
+  }
+  const before = start === tree ? [] : await findProjects(start, folder);
+  return withRemovedCommands(
+    await findOwnCommands(projects, changedPaths),
+    { before, after: projects },
+    changedPaths,
+    tree,
+  );
+}
+
+function chooseWays(
+  { settings: { setup, lend, verify }, isConfined }: PipelineRequest,
+  jobs: readonly RoledJob[],
+  { tests }: OwnCommands,
+  projects: readonly Project[],
+  changedPaths: readonly string[],
+): Ways {
+  const hasFile = jobs.some(isFileTestJob);
+  if (verify === null && isConfined && jobs.some((job) => isFileTestJob(job) && job.obstacle?.code !== 'ci-service'))
+    return readFileWays(jobs, tests, listAllTests(projects));
+  // A `setup` with lent files is a whole environment, and CI's variables would override those files.
+  const isOwnEnvironment = setup === false || (setup !== null && Object.keys(lend).length > 0);
+  const usesSteps = isConfined && (hasFile || !isOwnEnvironment);
+  const ways = readWays(jobs, tests, { usesSteps, isOnlyWay: verify !== null });
+  if (tests.length > 0 || !usesSteps) return ways;
+  const touched = projects.filter((one) => changedPaths.some((path) => isInFolder(path, one.tree.folder)));
+  return {
+    ...ways,
+    suites: (touched.length > 0 ? touched : [null]).flatMap((project) => readCiOnlyWays(jobs, project)),
+  };
+}
+
+/** Where the job `test` cannot run, the projects' own commands stand in only if it has nothing else. */
+function findFileProblem(jobs: readonly RoledJob[], { tests }: OwnCommands, isConfined: boolean): Cause | null {
+  const [mistake] = jobs.find(({ id }) => id === checksFile)?.steps ?? [];
+  if (mistake?.leftOut) {
+    const subject = `${checksFile}, ${mistake.leftOut.subject}`.replaceAll(/[^ -~]/g, '?');
+    return { code: 'unreadable', subject: oneLine(subject, 120) };
+  }
+  const isOwn = (script: string): boolean => tests.some(({ command }) => command.name === script.trim());
+  const cannotRun = jobs.filter((job) => isFileTestJob(job) && (!isConfined || job.obstacle?.code === 'ci-service'));
+  return (
+    cannotRun.find(({ services, steps }) => services.length > 0 || !steps.every(({ script }) => isOwn(script)))
+      ?.obstacle ?? null
+  );
+}
+
+/** The same for every change, so that all views can share the warm checkout. */
+function readTools({ tree, folder }: PipelineRequest, projects: readonly Project[], jobs: readonly RoledJob[]) {
+  const subjects = [
+    ...listAllTests(projects).map(toSubject),
+    ...(projects.every(({ suites }) => suites.length === 0) ? [{ ecosystem: make.name, folder: '' }] : []),
+  ];
+  const chosen = subjects.flatMap((subject) => findTestStep(jobs, subject)?.job ?? []);
+  const entries = jobs.filter((job) =>
+    chosen.some((one) => one.group === job.group && one.declaredIn === job.declaredIn),
+  );
+  const folders = [folder, ...findProjectsForFolder(projects, folder).map((one) => one.tree.folder), ''];
+  const source = { files: tree.paths, readFile: (path: string) => tree.read(path) };
+  return findToolRequests(
+    source,
+    [...new Set(folders)],
+    entries.flatMap(({ setupActions }) => setupActions),
+  );
+}
+
+/** Files that ship or deploy a project, and the programs that run them. Passing tests say nothing about them. */
+const deploymentKinds = [
+  {
+    files:
+      /(?:^|[/.])(?:[dD]ocker|Container)file(?:\.[\w-]+)?$|(?:^|\/)(?:\.dockerignore|(?:docker-)?compose[\w.-]*\.ya?ml)$/,
+    programs: /\b(?:docker|podman|buildah)\b/,
+  },
+  { files: /\.tf(?:vars)?$/, programs: /\b(?:terraform|tofu)\b/ },
+  { files: /(?:^|\/)(?:charts|helm|k8s|kubernetes)\/.*\.(?:ya?ml|tpl)$/, programs: /\b(?:helm|kubectl|kustomize)\b/ },
+  { files: /(?:^|\/)(?:Procfile|Caddyfile|nginx\.conf|(?:fly|netlify)\.toml|vercel\.json)$/ },
+];
+
+function findDeploymentFile(path: string, jobs: readonly Job[]): Pipeline['deploymentFiles'] {
+  const kind = deploymentKinds.find(({ files }) => files.test(path));
+  const isCode = isTestFile(path) || ecosystems.some(({ sources }) => sources.test(path));
+  if (kind === undefined || isCode || isProse(path)) return [];
+  const steps = jobs
+    .flatMap((job) => job.steps)
+    .filter(({ name, role }) => kind.programs?.test(name) || (role === 'test' && name.includes(basename(path))));
+  return [{ path, stepIds: steps.map(({ id }) => id) }];
+}

@@ -1,0 +1,287 @@
+/**
+ * Says how each project is tested.
+ *
+ * - With `.peer/checks.yml`, its job `test` is the only way, for all projects.
+ * - Otherwise the first way is the project's own whole command, after the earlier steps of CI's test job. If a step of
+ *   that job contains the command, it is the job as written.
+ * - The second way is all of CI's test jobs for the project, as written.
+ */
+import { make } from '../../ecosystems/table.ts';
+import { checksFile } from '../../git/commit/workflows.ts';
+import {
+  type CommandStep,
+  formatWithFolder,
+  isChecking,
+  type Job,
+  laterRunner,
+  type Step,
+  type Suite,
+  type Variables,
+} from '../pipeline.ts';
+import { canRun, isFileTestJob, type RoledJob, toJob, toScriptStep } from './ci-jobs.ts';
+import { findRole, isSameCommand } from './commands.ts';
+import { commandIdOf, type OwnCommand } from './own-commands.ts';
+import type { Project } from './projects.ts';
+import {
+  findDifferences,
+  findTestStep,
+  inlineVariablesOf,
+  listTestSteps,
+  type Subject,
+  type TestStep,
+  toServiceRuns,
+  toTestRuns,
+  variablesOf,
+} from './test-job.ts';
+
+export interface Ways {
+  /** Each suite, with the projects that it tests. Null stands for all. */
+  readonly suites: readonly (Suite & { readonly projectIds: readonly string[] | null })[];
+  /** The jobs of CI, and those that run the projects' own commands. */
+  readonly jobs: readonly Job[];
+}
+
+export interface WayRules {
+  /** Whether the variables and steps of a test job apply. */
+  readonly usesSteps: boolean;
+  /** Set for the user's own command, which replaces all other tests. */
+  readonly isOnlyWay: boolean;
+}
+
+export const toSubject = ({ command, project }: OwnCommand): Subject => ({
+  ecosystem: (project?.ecosystem ?? make).name,
+  folder: command.folder,
+  command,
+});
+
+const toCommandStep = (
+  { command, project }: Pick<OwnCommand, 'command' | 'project'>,
+  role: Step['role'],
+  env: Variables = {},
+): CommandStep => ({
+  type: 'command',
+  id: commandIdOf(command),
+  name: command.name,
+  folder: command.folder,
+  role,
+  env,
+  mayFail: false,
+  builds: project && role === 'test' ? [{ projectId: project.id, folder: command.folder }] : [],
+  command,
+});
+
+const createJob = (id: string, name: string, steps: readonly Step[], projectIds: readonly string[] = []): Job => ({
+  id,
+  name,
+  declaredIn: '',
+  services: [],
+  env: {},
+  missingEnv: [],
+  checkoutPath: '.',
+  projectIds,
+  steps,
+  leftOut: [],
+});
+
+export function toLintJob(own: Pick<OwnCommand, 'command' | 'project'>): Job {
+  const step = toCommandStep(own, 'check');
+  return createJob(step.id, formatWithFolder(step.name, step.folder), [step], own.project ? [own.project.id] : []);
+}
+
+const projectIdsOf = (commands: readonly OwnCommand[]): readonly string[] => [
+  ...new Set(commands.flatMap(({ project }) => project?.id ?? [])),
+];
+
+/** Whether the step does nothing but run this command. The peer's own line for it also builds and counts. */
+const isOnly = ({ step, command }: Pick<TestStep, 'step' | 'command'>, own: OwnCommand): boolean =>
+  step.commands.length === 1 &&
+  step.conditions.length === 0 &&
+  !/[|&;<>$]/.test(step.script) &&
+  isSameCommand(command, own.command);
+
+/** The job `test` vouches for all projects, and each of its steps must pass. */
+export function readFileWays(
+  jobs: readonly RoledJob[],
+  affected: readonly OwnCommand[],
+  all: readonly OwnCommand[],
+): Ways {
+  const builds = affected.flatMap((own) => toCommandStep(own, 'test').builds);
+  const toTestJob = (ciJob: RoledJob): Job => {
+    const job = toJob(ciJob);
+    const steps = ciJob.steps
+      .filter((step) => canRun(step) && job.steps.length > 0)
+      .map((step): Step => {
+        const [command] = step.commands;
+        const own = all.find(
+          (one) => command && step.script.trim() === one.command.name && isOnly({ step, command }, one),
+        );
+        if (own === undefined) return { ...toScriptStep(step), builds: step.role === 'test' ? builds : [] };
+        return { ...toCommandStep(own, 'test', step.env), id: step.id, mayFail: step.mayFail };
+      });
+    return { ...job, steps, projectIds: [...new Set([...job.projectIds, ...projectIdsOf(affected)])] };
+  };
+  const testSteps = listTestSteps(jobs, { ecosystem: make.name, folder: '' });
+  const testRuns = toTestRuns(testSteps.filter(({ job }) => isFileTestJob(job)));
+  const fileJobs = jobs.map((job) => (isFileTestJob(job) ? toTestJob(job) : toJob(job)));
+  const firstWay = testRuns.map((run) => {
+    const steps = fileJobs.find(({ id }) => id === run.jobId)?.steps ?? [];
+    return { ...run, stepIds: steps.filter(({ mayFail }) => !mayFail).map(({ id }) => id) };
+  });
+  const suite = { id: checksFile, isRequired: true, firstWay, secondWay: [], ecosystem: null, projectIds: null };
+  return { suites: [{ ...suite, serviceRuns: toServiceRuns(testSteps) }], jobs: fileJobs };
+}
+
+interface Choice {
+  readonly own: OwnCommand;
+  readonly testSteps: readonly TestStep[];
+  /** Where its environment comes from. */
+  readonly chosen: TestStep | undefined;
+  readonly isAsWritten: boolean;
+}
+
+export function readWays(jobs: readonly RoledJob[], tests: readonly OwnCommand[], rules: WayRules): Ways {
+  const choices = tests.map((own): Choice => {
+    const testSteps = listTestSteps(jobs, toSubject(own));
+    const chosen = findTestStep(jobs, toSubject(own));
+    if (!chosen?.isOwn || rules.isOnlyWay) return { own, testSteps, chosen, isAsWritten: false };
+    const { names, steps } = findDifferences(chosen, testSteps);
+    const works = usesStepsOf(chosen, rules) && canRun(chosen.step) && !chosen.step.mayFail;
+    return { own, testSteps, chosen, isAsWritten: works && names.length + steps.length === 0 };
+  });
+  const ownJobs = Map.groupBy(
+    choices.filter(({ isAsWritten }) => !isAsWritten),
+    (one) => ownJobIdOf(one, rules),
+  );
+  return {
+    suites: choices.map((choice) => toSuite(choice, rules)),
+    jobs: [
+      ...[...ownJobs].map(([id, group]) => toOwnJob(id, group, rules)),
+      ...(rules.isOnlyWay ? [] : jobs.map((job) => toCiJob(job, choices))),
+    ],
+  };
+}
+
+/** For projects without a command of their own. `folder` is that of the project, or of the repository. */
+export function readCiOnlyWays(jobs: readonly RoledJob[], project: Project | null): Ways['suites'] {
+  const subject = { ecosystem: (project?.ecosystem ?? make).name, folder: project?.tree.folder ?? '' };
+  const testSteps = listTestSteps(jobs, subject);
+  const ways = { firstWay: [], ...toCiWays(testSteps, subject), projectIds: project ? [project.id] : [] };
+  return ways.secondWay.length === 0 ? [] : [{ id: project?.id ?? 'CI', isRequired: false, ...ways }];
+}
+
+const toCiWays = (testSteps: readonly TestStep[], { ecosystem, folder }: Subject) => ({
+  secondWay: toTestRuns(testSteps.filter(({ command }) => command.folder === folder)),
+  ecosystem: ecosystem === make.name ? null : ecosystem,
+  serviceRuns: toServiceRuns(testSteps),
+});
+
+const usesStepsOf = ({ job }: TestStep, { usesSteps }: WayRules): boolean =>
+  usesSteps && (job.obstacle === null || job.obstacle.code === 'missing-program');
+
+/** Commands with the same environment share a job, and so a view. */
+const ownJobIdOf = ({ chosen }: Choice, rules: WayRules): string =>
+  chosen && (chosen.job.services.length > 0 || usesStepsOf(chosen, rules)) ? `tests ${chosen.job.id}` : 'tests';
+
+function toSuite(choice: Choice, rules: WayRules): Ways['suites'][number] {
+  const { own, testSteps, chosen, isAsWritten } = choice;
+  const id = commandIdOf(own.command);
+  const [jobId, stepId] = chosen && isAsWritten ? [chosen.job.id, chosen.step.id] : [ownJobIdOf(choice, rules), id];
+  const firstWay = [{ jobId, stepIds: [stepId], obstacle: null }];
+  const ciWays = toCiWays(testSteps, toSubject(own));
+  const hasSecondWay =
+    rules.usesSteps && !rules.isOnlyWay && ciWays.secondWay.some((run) => run.stepIds.join() !== stepId);
+  const ownServiceRuns = chosen?.job.services.length ? firstWay : [];
+  return {
+    id,
+    isRequired: own.isRequired,
+    firstWay,
+    secondWay: hasSecondWay ? ciWays.secondWay : [],
+    ecosystem: ciWays.ecosystem,
+    serviceRuns: rules.isOnlyWay || !rules.usesSteps ? ownServiceRuns : ciWays.serviceRuns,
+    projectIds: projectIdsOf([own]),
+  };
+}
+
+/** Settings look for these to find out that they run in CI. Its other variables would describe a run that does not exist. */
+const signsOfCi = ({ job }: TestStep): Variables =>
+  job.services.length === 0
+    ? {}
+    : {
+        CI: 'true',
+        SHELL: '/bin/bash',
+        GITHUB_ACTIONS: 'true',
+        GITHUB_WORKFLOW: job.declaredIn,
+        GITHUB_WORKSPACE: laterRunner.workspace,
+      };
+
+/** Runs the projects' own commands in the places of a job's tests, after only the steps that prepare those. */
+function toOwnJob(id: string, choices: readonly Choice[], rules: WayRules): Job {
+  const commands = choices.map(({ own }) => own);
+  const bare = createJob(
+    id,
+    'tests',
+    commands.map((own) => toCommandStep(own, 'test')),
+    projectIdsOf(commands),
+  );
+  const [{ chosen: first, testSteps = [] } = {}] = choices;
+  if (first === undefined || id === 'tests') return bare;
+  const { job } = first;
+  const served = { ...bare, declaredIn: job.declaredIn, services: job.services };
+  if (!usesStepsOf(first, rules)) return served;
+  const differences = findDifferences(first, testSteps);
+  const shared = (env: Variables) =>
+    Object.fromEntries(Object.entries(env).filter(([name]) => !differences.names.includes(name)));
+  const replaced = choices.map(({ chosen }) => chosen?.step);
+  const lastIndex = job.steps.findLastIndex((step) => replaced.includes(step));
+  const steps = job.steps.slice(0, lastIndex + 1).flatMap((step): readonly Step[] => {
+    const prepares = step.role === 'prepare' && canRun(step) && !differences.steps.includes(step);
+    if (prepares && step.commands.some((command) => findRole(command) !== 'shell' || command.words[0] === 'sleep'))
+      return [{ ...toScriptStep(step), id: `tests ${step.id}` }];
+    return choices.flatMap(({ own, chosen }) =>
+      chosen?.step === step
+        ? [toCommandStep(own, 'test', shared({ ...signsOfCi(chosen), ...step.env, ...inlineVariablesOf(chosen) }))]
+        : [],
+    );
+  });
+  const leftOut = toJob({ ...job, obstacle: null, steps: job.steps.slice(0, lastIndex) }).leftOut;
+  const projectIds = [...new Set([...job.projectIds, ...bare.projectIds])];
+  return {
+    ...served,
+    env: shared(job.env),
+    missingEnv: first.step.missingEnv,
+    checkoutPath: job.checkoutPath,
+    projectIds,
+    steps,
+    leftOut,
+  };
+}
+
+/** Any variable but one for colours may change what the tests do. */
+const describeRun = (one: TestStep): string =>
+  JSON.stringify([one.job.services, Object.entries(variablesOf(one)).filter(([name]) => !/COLOR|^CI$/.test(name))]);
+
+function toCiJob(ciJob: RoledJob, choices: readonly Choice[]): Job {
+  const written = choices.filter(({ chosen, isAsWritten }) => isAsWritten && chosen?.job === ciJob);
+  const lastStep = ciJob.steps.findLast((step) => canRun(step) && isChecking(step));
+  const repeatsFirstWay = ({ own, testSteps, chosen }: Choice): boolean =>
+    testSteps.some(
+      (one) => one.step === lastStep && isOnly(one, own) && chosen && describeRun(one) === describeRun(chosen),
+    );
+  const isPlain =
+    written.length === 0 && ciJob.services.length === 0 && !ciJob.steps.some(({ role }) => role === 'prepare');
+  if (isPlain && choices.some(repeatsFirstWay))
+    return toJob({ ...ciJob, steps: ciJob.steps.filter((step) => step !== lastStep) });
+  const job = toJob(ciJob);
+  const steps = job.steps.map((step): Step => {
+    const { own, chosen } = written.find((one) => one.chosen?.step.id === step.id) ?? {};
+    if (own === undefined || chosen === undefined) return step;
+    const inlineEnv = inlineVariablesOf(chosen);
+    if (!isOnly(chosen, own)) return { ...toScriptStep(chosen.step), inlineEnv };
+    return { ...toCommandStep(own, 'test', { ...signsOfCi(chosen), ...step.env, ...inlineEnv }), id: step.id };
+  });
+  return {
+    ...job,
+    steps,
+    projectIds: [...new Set([...job.projectIds, ...projectIdsOf(written.map(({ own }) => own))])],
+  };
+}

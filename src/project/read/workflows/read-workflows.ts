@@ -1,0 +1,28 @@
+import { checksFile } from '../../../git/commit/workflows.ts';
+import { type CiJob, describeWork, type WorkflowSource } from './workflow.ts';
+
+/**
+ * Returns the jobs that a pull request into the base branch would start. This is not an emulator of Actions:
+ * whatever the peer does not know is left out, and named.
+ */
+export async function readWorkflows(source: WorkflowSource): Promise<readonly CiJob[]> {
+  const paths = findWorkflowPaths(source).toSorted();
+  if (paths.length === 0) return [];
+  const { readWorkflow } = await import('./read-jobs.ts');
+  const jobs: CiJob[] = [];
+  for (const path of paths) jobs.push(...(await readWorkflow(source, path)));
+  const works = jobs.map(describeWork);
+  const isFirst = (index: number): boolean => works.indexOf(works[index] ?? '') === index;
+  return jobs.filter(({ steps }, index) => isFirst(index) || steps.every(({ leftOut }) => leftOut !== null));
+}
+
+/** GitHub reads its own folder. Forgejo and Gitea read only the first folder that exists, with its subfolders. */
+function findWorkflowPaths({ files, repository }: WorkflowSource): readonly string[] {
+  if (files.includes(checksFile)) return [checksFile];
+  if (repository.type === 'github' && repository.server === undefined)
+    return files.filter((path) => /^\.github\/workflows\/[^/]+\.ya?ml$/.test(path));
+  const folders = ['.forgejo', '.gitea', '.github'].map((name) =>
+    files.filter((path) => path.startsWith(`${name}/workflows/`)),
+  );
+  return folders.find((paths) => paths.length > 0)?.filter((path) => /\.ya?ml$/.test(path)) ?? [];
+}

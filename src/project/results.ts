@@ -1,0 +1,120 @@
+/** What happened when the jobs of a pipeline ran on one commit, as plain data. `run/` makes it, and `judge/` reads it. */
+import type { Obstacle } from '../protocol/causes.ts';
+import type { Cause, Service, Step, ToolRequest } from './pipeline.ts';
+
+/** By the id of their job. */
+export type Results = Readonly<Record<string, JobResult>>;
+
+export interface JobResult {
+  readonly tools: readonly ProvidedTool[];
+  readonly services: readonly ServiceStatus[];
+  /** The names of the variables that its tests got. */
+  readonly variables: readonly string[];
+  /** The steps whose turn has come, and then the installs and builds of the warm checkout that have failed. */
+  readonly steps: readonly StepResult[];
+  /** Why its last steps have not run. */
+  readonly cause: Cause | null;
+}
+
+export type StepResult = Pick<Step, 'id' | 'name' | 'folder' | 'role'> & {
+  readonly tests: TestCount | null;
+  /** The tracked files of settings that it has changed. They stay so. */
+  readonly overwrittenPaths?: readonly string[];
+} & (
+    | { readonly type: 'passed' | 'skipped' | 'no-tests' | 'lacks-program' }
+    | { readonly type: 'failed'; readonly failure: CommandFailure }
+    /** It has changed these files, which the tests must see as they are in the commit. */
+    | { readonly type: 'rewrote'; readonly paths: readonly string[] }
+  );
+
+export type FailedStep = Extract<StepResult, { type: 'failed' }>;
+
+/** What a command's output says about the tests that it ran. */
+export interface TestCount {
+  /** The names of the ecosystems whose test runners have reported. */
+  readonly ecosystems: readonly string[];
+  /** Null if the runner names only packages, as `go test` does without `-v`. */
+  readonly passed: number | null;
+  /** Undefined if a runner does not tell, and no other has skipped a test. */
+  readonly skipped?: number | undefined;
+  /** Absent unless a runner has reported failures. */
+  readonly failed?: number;
+}
+
+export type CommandStage = 'install' | 'prepare' | 'build' | 'check' | 'test';
+
+export interface CommandFailure {
+  readonly stage: CommandStage;
+  readonly command: string;
+  /** Describes the exit, as a phrase that follows the command name: "ended with exit code 1". */
+  readonly exitDescription: string;
+  /** Exit code, or null if the command did not exit on its own. */
+  readonly exitCode: number | null;
+  /** The last lines of the output, after the first failures if those came earlier. */
+  readonly tail: string;
+  readonly summary: FailureSummary;
+  /** The host, service or file that the sandbox denied, if the output mentions one. */
+  readonly obstacle: Obstacle | null;
+  /** Set if the command dialled an address by its number. In a sandbox that fails at once, and never times out. */
+  readonly missingRoute: Obstacle | null;
+}
+
+/** The output of a failed run, normalized for comparison with another run. */
+export interface FailureSummary {
+  /** The failure lines as they were printed, grouped by their normalized text. */
+  readonly failureLines: ReadonlyMap<string, readonly string[]>;
+  /** Hash of the whole output, with durations and temporary paths removed. */
+  readonly digest: string;
+  /** Whether the output points to a line of the sources, as that of a compiler or linter does. */
+  readonly hasLocation: boolean;
+  /** Whether a connection to another host has broken, or that host was out of order. */
+  readonly hasFailedDownload: boolean;
+}
+
+/** Why a tool or a service is not there. */
+export interface Problem {
+  readonly message: string;
+  /** The end of its log. */
+  readonly tail: string;
+}
+
+export interface ProvidedTool {
+  readonly request: ToolRequest;
+  /** Null if the tool is not there. */
+  readonly version: string | null;
+  readonly source: 'pc' | 'installed' | null;
+  /** False without a problem if this is the nearest version that can be had. */
+  readonly fits: boolean;
+  readonly problem: Problem | null;
+}
+
+export type ServiceStatus = { readonly service: Service } & (
+  | {
+      readonly type: 'running';
+      /** Such as `Postgres 17.6`. */
+      readonly title: string;
+      readonly port: number;
+      /** False if it is only the nearest to the image that can be had. */
+      readonly fits: boolean;
+      /** The declared settings that the peer cannot honour. */
+      readonly ignored: readonly string[];
+    }
+  | { readonly type: 'failed'; readonly problem: Problem }
+  /** The peer has no row for its image. */
+  | { readonly type: 'unknown' }
+  /** The PC's own `setup` may start it. */
+  | { readonly type: 'left-to-setup'; readonly hasServer: boolean }
+);
+
+export const listSteps = (results: Results): readonly StepResult[] =>
+  Object.values(results).flatMap(({ steps }) => steps);
+
+export const findStep = (results: Results, id: string): StepResult | undefined =>
+  listSteps(results).find((step) => step.id === id);
+
+export const hasPassed = (step: StepResult | undefined): boolean => step?.type === 'passed' || step?.type === 'rewrote';
+
+export const isTimeout = (step: StepResult): boolean => step.type === 'failed' && step.failure.exitCode === null;
+
+export const nameService = ({ service }: Pick<ServiceStatus, 'service'>): string =>
+  service.image.replace(/@.*/, '') || service.name;

@@ -1,0 +1,143 @@
+import type { Tree } from '../../ecosystems/tree.ts';
+import {
+  isChecking,
+  type Job,
+  jobsOf,
+  type Pipeline,
+  type RunnerValues,
+  stepIdsOf,
+  stepsThrough,
+  type TestRun,
+} from '../pipeline.ts';
+import type { JobResult, Results, StepResult } from '../results.ts';
+import type { Checkout } from './checkout.ts';
+import { watchFiles } from './rewrites.ts';
+import { type Deadline, limitDeadline } from './shell/shell.ts';
+import { StepRunner } from './step.ts';
+
+/** A commit that jobs can run on, with its pipeline for a change of `changedPaths`. */
+export interface Target {
+  readonly commit: string;
+  readonly tree: Tree;
+  readonly pipeline: Pipeline;
+  readonly changedPaths: readonly string[];
+  /** Runs `action` in a view of the commit in which nothing has run. */
+  readonly withCheckout: <T>(purpose: Purpose, action: (checkout: Checkout) => Promise<T>) => Promise<T>;
+}
+
+export interface Purpose {
+  readonly signal: AbortSignal;
+  /** A rehearsal runs at low priority, and the warm checkout keeps its caches. */
+  readonly isRehearsal?: boolean | undefined;
+  /** Marks its lines in the log, if other jobs may run beside it. */
+  readonly label?: string | undefined;
+}
+
+export interface JobRequest extends Omit<Purpose, 'signal'> {
+  /** The steps that decide. They and those before them have the full time of a test command. */
+  readonly testIds: readonly string[];
+  /** The time for the steps after those. With 0, they do not run. */
+  readonly restMs: number;
+  /** The starting commit. */
+  readonly base: string;
+  readonly deadline: Deadline;
+}
+
+export interface JobRun {
+  readonly result: JobResult;
+  readonly testsMs: number;
+  /** Null if the steps after the tests have not started. */
+  readonly restMs: number | null;
+}
+
+const setupIdPrefix = 'setup ';
+
+/** Goes on after a failed step, so that a broken one hides no later one. Only a change's failed tests end it early. */
+export function runJob(target: Target, job: Job, request: JobRequest): Promise<JobRun> {
+  const { testIds, deadline, isRehearsal, label, base } = request;
+  return target.withCheckout({ signal: deadline.signal, isRehearsal, label }, async (checkout) => {
+    const findRewrittenPaths = await watchFiles(checkout.tree.clone, target.changedPaths);
+    // A view of the starting commit may become the warm checkout. In any other view, the steps build what they need.
+    const { steps: installs } = await checkout.setUp(deadline, { shouldBuild: checkout.canBecomeBase });
+    const rewrittenPaths = await findRewrittenPaths();
+    const runner = await openJob(checkout, job, target.changedPaths, { head: target.commit, base }, deadline);
+    const steps: StepResult[] = [];
+    const tests = stepsThrough(job, testIds);
+    const startedAt = performance.now();
+    for (const step of tests) steps.push(await runner.run(step, deadline, true));
+    const testsMs = performance.now() - startedAt;
+    const haveFailed =
+      target.commit !== base && steps.some(({ id, type }) => type === 'failed' && testIds.includes(id));
+    const rest = haveFailed || request.restMs <= 0 ? [] : job.steps.slice(tests.length);
+    const limited = limitDeadline(deadline, request.restMs);
+    const isOver = (): boolean => rest.length > 0 && limited.remainingLimits().wallMs <= 1;
+    for (const step of rest) if (!isOver()) steps.push(await runner.run(step, limited, false));
+    const cause = isOver() ? ({ code: 'too-slow', subject: '' } as const) : null;
+    const restMs = rest.length === 0 ? null : performance.now() - startedAt - testsMs;
+    const install = installs.find(({ type }) => type !== 'lacks-program')?.command;
+    const toSetup = ({ name, folder }: Pick<StepResult, 'name' | 'folder'>) =>
+      ({ id: `${setupIdPrefix}${folder} ${name}`, name, folder, role: 'install', tests: null }) as const;
+    if (install && rewrittenPaths.length > 0)
+      steps.push({ ...toSetup(install), type: 'rewrote', paths: rewrittenPaths });
+    for (const [failure, command] of checkout.setupFailures)
+      if (!steps.some((step) => 'failure' in step && step.failure === failure))
+        steps.push({ ...toSetup(command), type: 'failed', failure });
+    const result = { ...(await describeJob(checkout, runner, job, testIds)), steps, cause };
+    if (isRehearsal) await checkout.keepCaches();
+    return { result, testsMs, restMs };
+  });
+}
+
+/** Installs the job's projects, and starts its services. */
+export async function openJob(
+  checkout: Checkout,
+  job: Job,
+  changedPaths: readonly string[],
+  commits: Pick<RunnerValues, 'head' | 'base'>,
+  deadline: Deadline,
+): Promise<StepRunner> {
+  for (const id of job.projectIds) await checkout.ensureInstalled(id, deadline);
+  await checkout.services.start(job.services, deadline.signal);
+  return new StepRunner(checkout, job, changedPaths, commits);
+}
+
+export async function describeJob(checkout: Checkout, runner: StepRunner, job: Job, testIds: readonly string[]) {
+  const test = job.steps.find(({ id, role }) => role === 'test' && testIds.includes(id));
+  const names = test === undefined ? [] : Object.keys((await runner.shellOf(test)).variables);
+  return {
+    tools: checkout.toolchain.tools,
+    services: checkout.services.statusesOf(job.services, checkout.shell.hasServers),
+    variables: names.filter((name) => !/^(?:CI$|SHELL$|GITHUB_)/.test(name)),
+  };
+}
+
+/** Leaves out the own commands that are not needed. A later check may read what one has written, such as its coverage. */
+export function keepCommands(job: Job, isNeeded: (stepId: string) => boolean): Job {
+  const lastCheck = job.steps.findLastIndex((step) => step.type === 'script' && isChecking(step));
+  return { ...job, steps: job.steps.filter(({ id, type }, at) => type === 'script' || at < lastCheck || isNeeded(id)) };
+}
+
+/** Returns as much of the job as these steps need. */
+export const narrowJob = (job: Job, stepIds: readonly string[]): Job =>
+  keepCommands({ ...job, steps: stepsThrough(job, stepIds) }, (id) => stepIds.includes(id));
+
+/** A step keeps its earlier result if the later run has left it out. */
+export function mergeResults(earlier: JobResult | undefined, later: JobResult): JobResult {
+  const isKept = ({ id }: StepResult): boolean =>
+    !id.startsWith(setupIdPrefix) && !later.steps.some((step) => step.id === id);
+  return { ...later, steps: [...later.steps, ...(earlier?.steps.filter(isKept) ?? [])] };
+}
+
+/** Runs only these tests, and what comes before them. */
+export async function runWay(
+  target: Target,
+  way: readonly TestRun[],
+  base: string,
+  deadline: Deadline,
+): Promise<Results> {
+  const results: Record<string, JobResult> = {};
+  const request = { testIds: stepIdsOf(way), restMs: 0, base, deadline };
+  for (const job of jobsOf(target.pipeline, way))
+    results[job.id] = (await runJob(target, narrowJob(job, request.testIds), request)).result;
+  return results;
+}

@@ -1,0 +1,97 @@
+import { createHash } from 'node:crypto';
+import { ecosystems, mayHoldTests } from '../../ecosystems/table.ts';
+import { findFailedService, findWhyUnable } from '../judge/step.ts';
+import type { SuiteInput } from '../judge/suite.ts';
+import { type Job, type Pipeline, type Suite, stepIdsOf, type TestRun } from '../pipeline.ts';
+import { hasPassed, isTimeout, type JobResult } from '../results.ts';
+import { type JobRequest, type JobRun, mergeResults, runJob, type Target } from './job.ts';
+import type { CheckMemory, JobMemory } from './memory.ts';
+
+const isManifest = (path: string): boolean => ecosystems.some(({ inputs }) => inputs.test(path));
+
+/**
+ * The commit before the change. Only its runs in this attempt can excuse a failure. Memory never makes anything pass:
+ * it has counts, and can leave a job that does not decide to CI.
+ */
+export class StartingCommit {
+  readonly commit: string;
+  readonly results: Record<string, JobResult> = {};
+  readonly #memory: CheckMemory;
+  readonly #pcKey: string;
+  readonly #testsHash: string;
+
+  /** `pc` describes what this PC has installed and allows. */
+  constructor({ commit, tree }: Pick<Target, 'commit' | 'tree'>, memory: CheckMemory, pc: string) {
+    this.commit = commit;
+    this.#memory = memory;
+    this.#pcKey = pc + tree.hash({ test: isManifest });
+    this.#testsHash = tree.hash({ test: mayHoldTests });
+  }
+
+  recall({ id, services, env, steps }: Job): JobMemory {
+    // Which own commands a job has depends on the change, and their ids name them.
+    const definition = JSON.stringify([this.#pcKey, services, env, steps.filter(({ type }) => type === 'script')]);
+    const key = createHash('sha256').update(definition).digest('hex');
+    const known = this.#memory.get(id);
+    return known?.key === key ? known : { key, counts: {} };
+  }
+
+  remember(job: Job, news: Partial<JobMemory>): void {
+    this.#memory.set(job.id, { ...this.recall(job), ...news });
+  }
+
+  #recallCounts({ jobs }: Pipeline) {
+    return jobs.flatMap((job) => Object.entries(this.recall(job).counts));
+  }
+
+  /** A count holds while the test files and manifests are equal. */
+  countsFor(pipeline: Pipeline): SuiteInput['counts'] {
+    const current = this.#recallCounts(pipeline).filter(
+      ([, one]) => one.hasPassed && one.testsHash === this.#testsHash,
+    );
+    return Object.fromEntries(current.map(([id, { tests }]) => [id, tests]));
+  }
+
+  /** Whether these steps have passed on this very commit. Null if some have not run on it. */
+  hasPassedHere(pipeline: Pipeline, stepIds: readonly string[]): boolean | null {
+    const here = this.#recallCounts(pipeline).filter(
+      ([id, { commit }]) => stepIds.includes(id) && commit === this.commit,
+    );
+    return here.length < stepIds.length ? null : here.every(([, count]) => count.hasPassed);
+  }
+
+  /** Returns the way that has worked on an earlier starting commit. It only shortens the agent's prompt. */
+  recallWay(pipeline: Pipeline, { firstWay, secondWay }: Suite): readonly TestRun[] | undefined {
+    const passedIds = this.#recallCounts(pipeline).flatMap(([id, count]) => (count.hasPassed ? [id] : []));
+    const hasFailed = stepIdsOf(firstWay).some(
+      (id) => !passedIds.includes(id) && this.#recallCounts(pipeline).some(([other]) => other === id),
+    );
+    const way = (hasFailed ? secondWay : firstWay).filter(({ stepIds }) =>
+      stepIds.some((id) => passedIds.includes(id)),
+    );
+    return way.length === 0 ? undefined : way;
+  }
+
+  /** `job` is one of `target`, which is this commit. `part` is as much of it as must run. */
+  async run(target: Target, job: Job, request: Omit<JobRequest, 'base'>, part = job): Promise<JobRun> {
+    const run = await runJob(target, part, { ...request, base: this.commit });
+    const { result } = run;
+    this.results[job.id] = mergeResults(this.results[job.id], result);
+    if (findFailedService(result)) return run;
+    const counts = result.steps
+      .filter((step) => step.role === 'test' && !isTimeout(step))
+      .map((step) => [
+        step.id,
+        {
+          commit: this.commit,
+          testsHash: this.#testsHash,
+          hasPassed: hasPassed(step) || step.type === 'no-tests',
+          tests: step.tests,
+        },
+      ]);
+    const isWhole = part.steps.length === job.steps.length && result.cause === null;
+    const whyUnable = (isWhole && findWhyUnable(result, target.tree.paths)) || undefined;
+    this.remember(job, { counts: { ...this.recall(job).counts, ...Object.fromEntries(counts) }, whyUnable });
+    return run;
+  }
+}

@@ -1,0 +1,247 @@
+/** Runs the steps of one job in a view, as GitHub's runner does. */
+import { randomUUID } from 'node:crypto';
+import { join, posix } from 'node:path';
+import { shellQuote } from '../../base/console-text.ts';
+import { isInsideClone } from '../../base/files/inspect.ts';
+import { readRegularFile } from '../../base/files/regular-file.ts';
+import { createCommand, type TestSuite } from '../../ecosystems/ecosystem.ts';
+import type { CommandStep, Job, RunnerValues, ScriptStep, Step, Variables } from '../pipeline.ts';
+import type { CommandStage, StepResult } from '../results.ts';
+import { namesService } from '../service-kinds.ts';
+import type { Checkout } from './checkout.ts';
+import { decidesTests, guardLine, restoreLine, watchFiles } from './rewrites.ts';
+import type { CommandResult, Deadline } from './shell/shell.ts';
+import { parseVariables, type TestShell, toActivationScript } from './variables.ts';
+
+/** Exit code that the generated test script uses for "no tests found". No test runner uses this value. */
+export const noTestsExitCode = 93;
+
+/** Holds each step's script and command files. Every sandbox can write there, and no linter looks there. */
+const runnerFolder = '.git/runner';
+/** Linux's limit for one argument is 128 KiB, and all variables of a step are passed in one. */
+const maxCommandFileBytes = 100 * 1024;
+
+/** In CI, `actions/setup-python` gives a job a Python that it can install into. Here, that is the clone's `.venv`. */
+const pythonSetup = `export VIRTUAL_ENV="$PWD/.venv"
+[ -x "$VIRTUAL_ENV/bin/pip" ] || {
+  { [ -d "$VIRTUAL_ENV" ] || python3 -m venv --without-pip "$VIRTUAL_ENV"; } &&
+  { uv pip install pip || "$VIRTUAL_ENV/bin/python" -m ensurepip --default-pip; }
+} > /dev/null 2>&1`;
+
+const stages: Readonly<Record<Step['role'], CommandStage>> = {
+  install: 'prepare',
+  prepare: 'prepare',
+  check: 'check',
+  test: 'test',
+};
+
+const quoteAll = (...words: readonly string[]): string => words.map(shellQuote).join(' ');
+
+/** The library for expressions is slow to load, and a repository without workflows has none. */
+const loadExpressions = async () => ({
+  ...(await import('../read/workflows/expression.ts')),
+  ...(await import('../read/workflows/events.ts')),
+});
+
+export class StepRunner {
+  readonly #checkout: Checkout;
+  readonly #job: Job;
+  readonly #changedPaths: readonly string[];
+  readonly #values: RunnerValues;
+  /** What earlier steps have written to `GITHUB_ENV` and `GITHUB_PATH`, and the context `steps`. */
+  #env: Variables = {};
+  #pathDirs: readonly string[] = [];
+  readonly #outcomes: Record<string, object> = {};
+  /** They undo what earlier steps have done to sources, newest first. Until the tests, a check may want to see that. */
+  #restoreLines: readonly string[] = [];
+  #toleratedFailure: CommandResult['failure'] = null;
+
+  constructor(
+    checkout: Checkout,
+    job: Job,
+    changedPaths: readonly string[],
+    commits: Pick<RunnerValues, 'head' | 'base'>,
+  ) {
+    this.#checkout = checkout;
+    this.#job = job;
+    this.#changedPaths = changedPaths;
+    const { commandsCloneDir: cloneDir, sandbox } = checkout;
+    const temp = sandbox.isInPlace ? posix.join(cloneDir, runnerFolder, 'temp') : '/tmp/runner';
+    this.#values = { ...commits, temp, workspace: job.checkoutPath === '.' ? cloneDir : posix.join(temp, 'workspace') };
+  }
+
+  /** With `keepsSources`, later tests see the commit's sources, whatever this one does to them. */
+  async run(step: Step, deadline: Deadline, keepsSources: boolean): Promise<StepResult> {
+    const { id, name, folder, role } = step;
+    if (role === 'test') await this.restoreSources(deadline);
+    const ended =
+      step.type === 'command' ? this.#runCommand(step, deadline) : this.#runScript(step, deadline, keepsSources);
+    return { id, name, folder, role, tests: null, ...(await ended) };
+  }
+
+  async restoreSources(deadline: Deadline): Promise<void> {
+    const line = this.#restoreLines.join('\n');
+    this.#restoreLines = [];
+    if (line !== '')
+      await this.#checkout.shell.run('prepare', createCommand({ folder: '' }, 'git restore', line), deadline);
+  }
+
+  /** Returns the shell that a step would get now. */
+  async shellOf(step: Step): Promise<TestShell> {
+    const declared = { ...this.#job.env, ...this.#env, ...step.env };
+    const hasExpressions = Object.values(declared).some((value) => value.includes('${{'));
+    const variables = hasExpressions ? (await this.#evaluate(step)).env : declared;
+    const services = this.#checkout.services.areOwn ? this.#job.services : [];
+    const leadsToService = ([, value]: readonly string[]): boolean =>
+      services.length > 0 && (namesService(value ?? '', services) || /localhost|127\.0\.0\.1/.test(value ?? ''));
+    return {
+      variables,
+      serviceNames: Object.entries(variables)
+        .filter(leadsToService)
+        .map(([name]) => name),
+      pathDirs: this.#pathDirs,
+    };
+  }
+
+  /** Gives the step the values that only a run has. A variable whose value only CI knows is left out. */
+  async #evaluate(step: Step) {
+    const { resolveText, resolveCondition, withRunner, listRunnerVariables, formatEvent, unknown } =
+      await loadExpressions();
+    const steps = { '*': unknown, ...this.#outcomes };
+    const known = { ...withRunner(step.type === 'script' ? step.contexts : {}, this.#values), steps };
+    const fill = (values: Variables, env: Variables): Variables =>
+      Object.fromEntries(
+        Object.entries(values)
+          .map(([name, text]) => [name, resolveText(text, { ...known, env })])
+          .filter(([, text]) => typeof text === 'string'),
+      );
+    const outer = { ...fill(this.#job.env, {}), ...this.#env };
+    const env = { ...outer, ...fill(step.env, outer) };
+    const conditions = step.type === 'script' ? step.conditions : [];
+    return {
+      env,
+      texts: step.type === 'script' ? fill({ script: step.script, dir: step.dir }, env) : {},
+      isSkipped: conditions.some((condition) => resolveCondition(condition, { ...known, env }) === false),
+      runnerEnv: fill(listRunnerVariables(known), {}),
+      event: formatEvent(known),
+    };
+  }
+
+  async #runCommand(step: CommandStep, deadline: Deadline) {
+    const checkout = this.#checkout;
+    const { command, role, builds } = step;
+    if (!(await checkout.canRun(command))) return { type: 'lacks-program' } as const;
+    const activation = toActivationScript(await this.shellOf(step));
+    const activate = (one: TestSuite): TestSuite => ({ ...one, line: activation + one.line });
+    const findRewrittenPaths = await watchFiles(checkout.tree.clone, this.#changedPaths);
+    const buildFailure = await checkout.build(builds, deadline, activate);
+    const { failure, tests } = buildFailure
+      ? { failure: buildFailure, tests: null }
+      : await checkout.shell.runCheck(stages[role], activate(withNoTestsCheck(command)), deadline);
+    if (failure?.exitCode === noTestsExitCode && command.noTestsCheck !== undefined)
+      return { type: 'no-tests', tests } as const;
+    if (failure !== null && !step.mayFail) return { type: 'failed', failure, tests } as const;
+    return toPassed(step, tests, await findRewrittenPaths());
+  }
+
+  async #runScript(step: ScriptStep, deadline: Deadline, keepsSources: boolean) {
+    const checkout = this.#checkout;
+    const { texts, isSkipped, ...evaluated } = await this.#evaluate(step);
+    const { script, dir } = texts;
+    const report = (outcome: string, outputs: Variables): void => {
+      const conclusion = outcome === 'failure' && step.mayFail ? 'success' : outcome;
+      if (step.key !== null) this.#outcomes[step.key] = { outcome, conclusion, outputs };
+    };
+    if (isSkipped || script === undefined || dir === undefined) {
+      report('skipped', {});
+      return { type: 'skipped' } as const;
+    }
+    await checkout.build(step.builds, deadline);
+    const folder = posix.join(runnerFolder, randomUUID());
+    const stepDir = posix.join(checkout.commandsCloneDir, folder);
+    const plainLine = this.#toLine({ ...step, script, dir }, stepDir, evaluated);
+    // CI's settings lead to its services, and the person's own would not.
+    const lentPaths = checkout.services.areOwn && this.#job.services.length > 0 ? [] : checkout.lentPaths;
+    const line = keepsSources ? guardLine(plainLine, stepDir, lentPaths) : plainLine;
+    const command = { name: step.name, line, folder: '', program: null };
+    const { failure, tests } = await checkout.shell.runCheck(stages[step.role], command, deadline, true);
+    const read = (name: string) => readStepFile(checkout.tree.clone, join(folder, name));
+    this.#env = { ...this.#env, ...parseVariables(await read('ENV')) };
+    this.#pathDirs = [...(await read('PATH')).split(/\r?\n/).filter(Boolean).toReversed(), ...this.#pathDirs];
+    report(failure === null ? 'success' : 'failure', parseVariables(await read('OUTPUT')));
+    const changed = (await read('changed')).split('\0').filter(Boolean);
+    const restored = changed.filter(decidesTests);
+    if (restored.length > 0) this.#restoreLines = [restoreLine(stepDir, restored), ...this.#restoreLines];
+    // The tests of this very step have not seen what it has overwritten.
+    const overwrittenPaths = changed.filter((path) => step.role === 'test' || !restored.includes(path));
+    if (failure !== null && step.mayFail && failure.exitCode !== null) this.#toleratedFailure = failure;
+    // A step that only fails the job for an earlier one has nothing to say itself.
+    else if (failure !== null)
+      return {
+        type: 'failed',
+        failure: (step.isGate && this.#toleratedFailure) || failure,
+        tests,
+        overwrittenPaths,
+      } as const;
+    return {
+      ...toPassed(
+        step,
+        tests,
+        restored.filter((path) => this.#changedPaths.includes(path)),
+      ),
+      overwrittenPaths,
+    };
+  }
+
+  /** Runs a script from a file. The line starts at the top of the clone. */
+  #toLine(
+    step: ScriptStep,
+    stepDir: string,
+    { env, runnerEnv, event }: { env: Variables; runnerEnv: Variables; event: string },
+  ): string {
+    const { workspace, temp } = this.#values;
+    const [checkoutDir, dir] = [posix.join(workspace, this.#job.checkoutPath), posix.resolve(workspace, step.dir)];
+    const scriptFile = posix.join(stepDir, 'script');
+    const files = ['ENV', 'PATH', 'OUTPUT', 'STEP_SUMMARY'].map((name) => [
+      `GITHUB_${name}`,
+      posix.join(stepDir, name),
+    ]);
+    const words = [
+      ...Object.entries({ ...runnerEnv, ...Object.fromEntries(files), ...env }).map(
+        ([name, value]) => `${name}=${value}`,
+      ),
+      ...step.shell.map((word) => word.replace('{0}', () => scriptFile)),
+    ];
+    return [
+      `mkdir -p ${quoteAll(stepDir, temp, posix.dirname(checkoutDir))}`,
+      `[ -e ${shellQuote(checkoutDir)} ] || ln -s "$PWD" ${shellQuote(checkoutDir)}`,
+      ...files.map(([, path = '']) => `: > ${shellQuote(path)}`),
+      `printf '%s\\n' ${shellQuote(step.script)} > ${shellQuote(scriptFile)}`,
+      `printf '%s\\n' ${shellQuote(event)} > ${shellQuote(runnerEnv.GITHUB_EVENT_PATH ?? '/dev/null')}`,
+      // CI has no lent files, so a step may write its own `.env`.
+      ...this.#checkout.lentPaths.map((path) => `chmod -f u+w ${shellQuote(`./${path}`)}`),
+      ...(step.hasPython ? [pythonSetup] : []),
+      `PATH=${this.#pathDirs.map((one) => `${shellQuote(one)}:`).join('')}${shellQuote(dir)}/.venv/bin:"$PWD/.venv/bin:$HOME/.local/bin:$HOME/go/bin:$PATH:$HOME/.cargo/bin"`,
+      `cd ${shellQuote(dir)} || exit`,
+      `exec env -- ${quoteAll(...words)}${step.isBackground ? ' &' : ''}`,
+    ].join('\n');
+  }
+}
+
+function toPassed({ role }: Step, tests: CommandResult['tests'], paths: readonly string[]) {
+  if (role === 'test' && tests?.passed === 0) return { type: 'no-tests', tests } as const;
+  return paths.length === 0 ? ({ type: 'passed', tests } as const) : ({ type: 'rewrote', paths, tests } as const);
+}
+
+const withNoTestsCheck = (suite: TestSuite): TestSuite =>
+  suite.noTestsCheck === undefined
+    ? suite
+    : {
+        ...suite,
+        line: `(${suite.line}\n)\ncode=$?\nif ${suite.noTestsCheck}; then exit ${noTestsExitCode}; fi\nexit $code`,
+      };
+
+async function readStepFile(clone: string, path: string): Promise<string> {
+  const file = join(clone, path);
+  return ((await isInsideClone(clone, join(file, '..'))) && (await readRegularFile(file, maxCommandFileBytes))) || '';
+}

@@ -1,0 +1,110 @@
+import { once } from 'node:events';
+import { type AddressInfo, createServer } from 'node:net';
+import { join } from 'node:path';
+import { beforeEach, describe, expect, test, vi } from 'vitest';
+import { writeTree } from '../../project/support.ts';
+import { sandboxesFor, whyNoSandbox } from '../../sandbox/support.ts';
+import { alive, jobFor } from '../support.ts';
+import { useVerify } from './support.ts';
+
+const reason = await whyNoSandbox();
+if (reason !== null) console.log(`tests in a sandbox are not tested: ${reason}`);
+
+describe.skipIf(reason !== null)('tests in a sandbox', () => {
+  const { pc } = useVerify();
+  const home = (): string => join(pc.folder, 'person');
+  beforeEach(() => {
+    writeTree(home(), {});
+    vi.stubEnv('HOME', home());
+    return () => vi.unstubAllEnvs();
+  });
+
+  let tasks = 0;
+  async function work(agent = 'echo b > b.txt', setup?: string) {
+    tasks += 1;
+    const { published, log, agents } = pc.start(`echo agent; ${agent}`, jobFor(pc.task({ title: `Task ${tasks}` })), {
+      sandboxes: await sandboxesFor(pc.home),
+      setup: {
+        commands: setup === undefined ? {} : { [pc.origin]: setup },
+        lend: {},
+        network: 'allowed',
+        installTools: false,
+      },
+      freeBytes: async () => 100 * 1024 ** 3,
+    });
+    const [result, text] = [await published(), await log()];
+    await agents.close();
+    return { ...result, log: text, runs: text.match(/^agent$/gm)?.length };
+  }
+  const testedBy = (script: string) => ({ Makefile: 'test:\n\t@sh test.sh\n', 'test.sh': script });
+  const connecting = (port: number): string => `node -e 'require("net").connect(${port}, "127.0.0.1").resume()'`;
+
+  test('name a service of this PC that they cannot reach, after one run', async () => {
+    await using server = createServer((client) => client.end());
+    await once(server.listen(0, '127.0.0.1'), 'listening');
+    const { port } = server.address() as AddressInfo;
+    pc.personPushes(testedBy(connecting(port)));
+    expect(await work()).toMatchObject({
+      runs: 1,
+      testProblem: { code: 'local-service', subject: `localhost:${port}` },
+    });
+    expect(pc.forge.pulls[0]?.body).toContain(`peer doctor --repo ${pc.origin} --fix`);
+    expect(pc.forge.pulls[0]?.body).not.toContain('allowHosts');
+  });
+
+  test('name a blocked host', async () => {
+    pc.personPushes(testedBy(`node -e 'fetch("https://api.firm.test")'`));
+    expect(await work()).toMatchObject({ runs: 1, testProblem: { code: 'blocked-host', subject: 'api.firm.test' } });
+  });
+
+  test('name a hidden file, without the name of the person’s home', async () => {
+    writeTree(home(), { 'data/big.csv': '' });
+    pc.personPushes(testedBy('cat ~/data/big.csv'));
+    expect(await work()).toMatchObject({ runs: 1, testProblem: { code: 'hidden-path', subject: '~/data/big.csv' } });
+  });
+
+  test('have what the person’s tools have downloaded, read-only, and the Node that the repository names', async () => {
+    const node = '#!/bin/sh\necho node 98';
+    writeTree(home(), {
+      '.cache/ms-playwright/chromium-1/chrome': 'true',
+      '.nvm/versions/node/v98.1.0/bin/node': node,
+    });
+    const browsers = '~/.cache/ms-playwright';
+    // The rehearsal may have run this before, and the warm checkout keeps its downloads.
+    const script = `${browsers}/chromium-1/chrome && ! touch ${browsers}/chromium-1/x && mkdir ${browsers}/chromium-$(date +%s%N) && node | grep 98`;
+    pc.personPushes({ ...testedBy(script), '.nvmrc': '98' });
+    expect(await work('node > b.txt; grep 98 b.txt')).toMatchObject({ verified: true });
+  });
+
+  test('find the package manager that corepack has downloaded', async () => {
+    const files = ['.cache/node/corepack/v1/pnpm/9.0.0/bin/pnpm.cjs', '.cache/node/corepack/lastKnownGood.json'];
+    writeTree(home(), Object.fromEntries(files.map((path) => [path, '{}'])));
+    pc.personPushes(testedBy(files.map((path) => `cat ~/${path}`).join(' && ')));
+    expect(await work()).toMatchObject({ verified: true, runs: 1 });
+  });
+
+  test('reach a server that the setup has started, as the agent does, and it ends with the attempt', async () => {
+    pc.personPushes(testedBy(connecting(4567)));
+    const serve = `require("net").createServer((c) => { console.log("asked"); c.end(); }).listen(4567, () => require("fs").writeFileSync("/tmp/up", ""))`;
+    const setup = `node -e '${serve}' & until [ -e /tmp/up ]; do sleep 0.05; done`;
+    expect(await work(`${connecting(4567)} && echo b > b.txt`, setup)).toMatchObject({ verified: true, runs: 1 });
+    expect(alive(pc.mark)).toBe(0);
+  });
+
+  test('of the second task install nothing, and get nothing that the first agent wrote', async () => {
+    const manifest = { scripts: { test: 'grep good node_modules/y/index.js' }, dependencies: { y: 'file:./y' } };
+    pc.personPushes({
+      '.npmrc': 'offline=true\naudit=false\nupdate-notifier=false\ninstall-links=true\n',
+      'package.json': JSON.stringify(manifest),
+      'y/package.json': '{"name": "y", "version": "1.0.0"}',
+      'y/index.js': 'good',
+    });
+    const first = await work('echo b > b.txt; echo "good poison" > node_modules/y/index.js');
+    expect(first.log).toContain('setting up: npm install');
+    const second = await work('cat node_modules/y/index.js > c.txt; cat c.txt');
+    expect(second.verified).toBe(true);
+    expect(second.log).not.toMatch(/setting up|poison/);
+    pc.personPushes({ 'package.json': JSON.stringify({ ...manifest, version: '2.0.0' }) });
+    expect((await work()).log).toContain('setting up: npm install');
+  });
+});

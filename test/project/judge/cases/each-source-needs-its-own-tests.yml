@@ -1,0 +1,4 @@
+files:
+  package.json: { scripts: { test: node --test } }
+change: { a.js: '', count.rb: '' }
+onChange: { npm test: '# pass 1' }

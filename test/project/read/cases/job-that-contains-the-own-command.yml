@@ -1,0 +1,6 @@
+# The job runs as written, and the suite runs once.
+files: { pytest.ini: '', uv.lock: '' }
+ci:
+  unit:
+    steps: [uv sync, mkdir data, uv run pytest -n auto]
+change: { a.py: '' }

@@ -1,0 +1,87 @@
+import { describe, expect, test } from 'vitest';
+import {
+  formatWithFolder,
+  type Job,
+  jobsOf,
+  type Pipeline,
+  type TestRun,
+  usualWayOf,
+} from '../../../src/project/pipeline.ts';
+import { printChecksFile } from '../../../src/project/read/print-checks-file.ts';
+import { listCases, readCase } from '../cases.ts';
+
+const formatPairs = (values: object): string =>
+  Object.entries(values)
+    .map(([name, value]) => ` ${name}=${value}`)
+    .join('');
+
+function formatJob({ name, services, env, missingEnv, steps, leftOut }: Job): readonly string[] {
+  const lines = [
+    ...services.flatMap(({ name, image, env, ports, command, initFiles }) => [
+      `service  ${name}: ${image}${formatPairs(ports)}${formatPairs(env)} ${command.join(' ')}`,
+      ...initFiles.map((file) => `         first runs ${file.path} ${file.name}`),
+    ]),
+    ...(Object.keys(env).length > 0 ? [`env     ${formatPairs(env)}`] : []),
+    ...missingEnv.map((variable) => `lacks    ${variable}`),
+    ...steps.map((step) => {
+      const text = step.type === 'script' ? step.script.trim().replaceAll('\n', '; ') : `own: ${step.name}`;
+      const variables = Object.entries(step.env).filter(([variable]) => !/^(?:CI$|SHELL$|GITHUB_)/.test(variable));
+      return `${step.role.padEnd(8)} ${formatWithFolder(text, step.folder)}${formatPairs(Object.fromEntries(variables))}`;
+    }),
+    ...leftOut.map(({ name, cause }) => `left out ${name} (${cause.code}: ${cause.subject})`),
+  ];
+  return [`job ${name}`, ...lines.map((line) => `  ${line.trimEnd()}`)];
+}
+
+function formatPipeline(pipeline: Pipeline): string {
+  const { tools, suites, jobs, problem } = pipeline;
+  const formatWay = (label: string, way: readonly TestRun[]) =>
+    way.map((run) => {
+      const [job] = jobsOf(pipeline, [run]);
+      const names = job?.steps.filter(({ id }) => run.stepIds.includes(id)).map(({ name }) => name);
+      return `  ${label} job ${job?.name}: ${run.obstacle ? `cannot run (${run.obstacle.code})` : names?.join(', ')}`;
+    });
+  return [
+    ...(problem === null ? [] : [`problem ${problem.code}: ${problem.subject}`]),
+    ...tools.map(({ name, version }) => `tool ${name} ${version ?? 'any'}`),
+    ...suites.flatMap(({ id, firstWay, secondWay, serviceRuns }) => [
+      `suite ${id.trim()}`,
+      ...formatWay('first way,', firstWay),
+      ...formatWay('second way,', secondWay),
+      ...formatWay('if it skips,', serviceRuns),
+    ]),
+    ...jobs.flatMap(formatJob),
+    '',
+  ].join('\n');
+}
+
+/** All that runs, whatever its job and its role are called. */
+const listWork = ({ jobs }: Pipeline): ReadonlySet<string> =>
+  new Set(
+    jobs.flatMap(({ steps, services, env }) =>
+      steps.map((step) =>
+        JSON.stringify([
+          step.type === 'script' ? step.script.trim() : step.name,
+          step.folder,
+          Object.entries({ ...env, ...step.env }).toSorted(),
+          services.map(({ declaredIn: _, ...service }) => service),
+        ]),
+      ),
+    ),
+  );
+
+describe.each(listCases(import.meta.dirname))('$name', ({ name, input }) => {
+  test('has the expected pipeline', async () => {
+    await expect(formatPipeline((await readCase(input)).pipeline)).toMatchFileSnapshot(`cases/${name}.txt`);
+  });
+
+  test.skipIf(input.pc !== undefined)('runs the same with its printed .peer/checks.yml', async () => {
+    const { pipeline } = await readCase(input);
+    const file = printChecksFile({ pipeline, way: pipeline.suites.flatMap(usualWayOf), failingIds: [] });
+    const withFile = (await readCase(input, file === null ? {} : { '.peer/checks.yml': file })).pipeline;
+    expect(listWork(withFile), file ?? '').toEqual(listWork(pipeline));
+    expect(withFile.tools.map(({ name, range }) => [name, range])).toEqual(
+      pipeline.tools.map(({ name, range }) => [name, range]),
+    );
+  });
+});

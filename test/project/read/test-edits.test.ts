@@ -1,0 +1,42 @@
+import { describe, expect, test } from 'vitest';
+import { findCheckEdits } from '../../../src/project/read/test-edits.ts';
+import { type Texts, treeOf } from '../support.ts';
+
+const findEdits = (before: Texts, after: Texts) =>
+  findCheckEdits(treeOf(before), treeOf(after), treeOf(after).changedSince(treeOf(before)));
+
+/** `TESTS`, `LINTS` and `OTHER` stand for what a change may edit. */
+describe.each([
+  [
+    'package.json',
+    '{"scripts":{"test":"npm run unit","unit":"jest TESTS","lint":"LINTS"},"dependencies":{"a":"OTHER"}}\n',
+  ],
+  [
+    'pyproject.toml',
+    '[tool.pytest.ini_options]\r\naddopts = "TESTS"\r\n\r\n[project]\r\nname = "OTHER"\r\n[tool.ruff.lint]\r\nignore = [\r\n  "LINTS",\r\n]\r\n',
+  ],
+  ['Makefile', 'test: all\n\trun TESTS\n\nall:\n\tcc OTHER\nlint:\n\tLINTS\n'],
+  ['src/lib.rs', '#[cfg(test)]\nmod tests {\n    fn a() {\n        TESTS\n    }\n}\nfn b() {\n    OTHER\n}\n'],
+  ['CMakeLists.txt', 'add_library(a OTHER)\nadd_test(NAME a\n  COMMAND TESTS)\n'],
+  ['pom.xml', '<plugin>OTHER</plugin><plugin>\n<artifactId>maven-surefire-plugin</artifactId>TESTS</plugin>'],
+  ['build.gradle', "dependencies {\n  OTHER\n}\ntasks.named('test') {\n  exclude 'TESTS'\n}\n"],
+])('in %s', (path, text) => {
+  const edit = (pattern: RegExp) => findEdits({ [path]: text }, { [path]: text.replaceAll(pattern, 'new') });
+
+  test('only the part of the tests is undone', async () => {
+    const restoredText = text.replace('OTHER', 'new');
+    expect(await edit(/TESTS|OTHER/g)).toMatchObject({
+      tests: [{ editsOldTests: true, restoredText }],
+      lintSettings: [],
+    });
+  });
+
+  test('other edits leave the old tests alone', async () => {
+    expect(await edit(/LINTS|OTHER/g)).toMatchObject({ tests: [], lintSettings: text.includes('LINTS') ? [path] : [] });
+  });
+});
+
+test('a new setting and an edited snapshot alter the tests', async () => {
+  const { tests } = await findEdits({ 'src/a.snap': '1' }, { 'src/a.snap': '2', 'conftest.py': '' });
+  expect(tests.map(({ editsOldTests }) => editsOldTests)).toEqual([true, true]);
+});

@@ -1,0 +1,120 @@
+import { execSync } from 'node:child_process';
+import { mkdtempSync } from 'node:fs';
+import { join } from 'node:path';
+import { beforeEach, vi } from 'vitest';
+import { formatVerdictSection, toCheckRows } from '../../../src/agents/testing/verdict-text.ts';
+import { findCheckEdits, type TestEdit } from '../../../src/project/read/test-edits.ts';
+import { Checkout } from '../../../src/project/run/checkout.ts';
+import type { Target } from '../../../src/project/run/job.ts';
+import type { IdleMeter } from '../../../src/project/run/job-queue.ts';
+import { CheckMemory } from '../../../src/project/run/memory.ts';
+import { listUnknownJobs, rehearse } from '../../../src/project/run/rehearse.ts';
+import { StartingCommit } from '../../../src/project/run/starting-commit.ts';
+import { verifyChange } from '../../../src/project/run/verify.ts';
+import { noSandbox } from '../../../src/sandbox/sandbox.ts';
+import { useFolder } from '../../agents/support.ts';
+import { patientMs } from '../../support/wait.ts';
+import { applyEdits, type Edits, pcPrograms, pipelineOf, type Texts, treeOf, writeTree } from '../support.ts';
+
+/** Each file in `cases` is a test, which passes if it says so. */
+export const suite = {
+  Makefile: 'test:\n\t@sh run.sh\n',
+  'run.sh': 'for f in cases/*; do grep -q pass $f && echo "ok $f" || { echo "not ok $f"; bad=1; }; done; exit $bad',
+  'cases/sum': 'pass',
+  'cases/sort': 'pass',
+  'a.c': '',
+};
+export const lint = '! grep -Hn debugger *.c';
+
+interface VerifyOptions {
+  readonly failedSuiteIds?: Set<string>;
+  /** What the PC has installed. */
+  readonly tools?: string;
+  /** They are remembered for the jobs with these names. */
+  readonly durationsMs?: Readonly<Record<string, number>>;
+  readonly idleMeter?: IdleMeter;
+}
+
+/** Checks commits with real commands, but without a sandbox or an agent. Each call is a task of a restarted peer. */
+export function useRepository({ hasGit = false } = {}) {
+  const folder = useFolder();
+  beforeEach(() => {
+    vi.stubEnv('HOME', folder.path);
+    return () => vi.unstubAllEnvs();
+  });
+
+  function open(before: Texts, changedPaths: readonly string[] | null, tools = '') {
+    const ran: string[] = [];
+    const { signal } = new AbortController();
+    const toTarget = async (label: string, files: Texts): Promise<Target> => {
+      const tree = treeOf(files);
+      const pipeline = await pipelineOf(tree, { start: treeOf(before), changedPaths, hasPrivateNetwork: false });
+      const withCheckout: Target['withCheckout'] = async (_, action) => {
+        const clone = join(mkdtempSync(join(folder.path, 'view-')), 'clone');
+        const checkout = await Checkout.open({
+          programs: pcPrograms(),
+          readPipeline: async () => pipeline,
+          view: { files: writeTree(clone, files), built: null, isTrusted: false, save: null },
+          folder: '',
+          changedPaths: changedPaths ?? [],
+          settings: { setup: null, verify: null, lend: {}, setupNetwork: 'allowed' },
+          sandbox: noSandbox,
+          paths: { clone, repositoryName: 'widgets', writableDirs: [], readableDirs: [], stateDir: folder.path },
+          tagPrefix: `checks.${crypto.randomUUID()}.`,
+          signal,
+          onNotice: () => {},
+          onEvent: ({ type, command }) => type === 'started' && ran.push(`${label}: ${command.name}`),
+        });
+        if (hasGit) execSync('git init -q && git add --all', { cwd: clone });
+        return action(checkout).finally(() => checkout.close());
+      };
+      return { commit: tree.hash(), tree, pipeline, changedPaths: changedPaths ?? [], withCheckout };
+    };
+    const tree = treeOf(before);
+    const memory = new CheckMemory(join(folder.path, 'memory.json'));
+    const start = new StartingCommit({ commit: tree.hash(), tree }, memory, tools);
+    const deadline = { remainingLimits: () => ({ wallMs: patientMs, idleMs: patientMs }), signal };
+    return { ran, start, deadline, toTarget };
+  }
+
+  return {
+    folder,
+    async verify(files: Texts, edits: Edits, options: VerifyOptions = {}) {
+      const { tools, durationsMs = {}, failedSuiteIds = new Set(), idleMeter = null } = options;
+      const [after, changedPaths] = [applyEdits(files, edits), Object.keys(edits)];
+      const { ran, start, deadline, toTarget } = open(files, changedPaths, tools);
+      const [before, change] = [await toTarget('start', files), await toTarget('change', after)];
+      for (const job of change.pipeline.jobs)
+        if (job.name in durationsMs) start.remember(job, { durationMs: durationsMs[job.name] });
+      const undo = ({ path, restoredText }: TestEdit) => [path, restoredText ?? files[path] ?? null];
+      const verdict = await verifyChange({
+        change,
+        before,
+        start,
+        edits: {
+          ...(await findCheckEdits(before.tree, change.tree, changedPaths)),
+          // The files in `cases` have no name that the peer knows as a test's.
+          deletesTestFiles: Object.values(edits).includes(null),
+        },
+        withOnlyPaths: (paths) =>
+          toTarget('proof', applyEdits(files, Object.fromEntries(paths.map((path) => [path, after[path] ?? null])))),
+        withoutEdits: (undone) => toTarget('old tests', applyEdits(after, Object.fromEntries(undone.map(undo)))),
+        mustPass: false,
+        failedSuiteIds,
+        idleMeter,
+        onNotice: () => {},
+        deadline,
+      });
+      const rows = toCheckRows(verdict).map((row) =>
+        [row.command, row.result, row.reason, row.tests].filter(Boolean).join(' '),
+      );
+      return { ...verdict, rows, ran, text: formatVerdictSection(verdict, '', { type: 'path', path: '/widgets' }) };
+    },
+    async rehearse(files: Texts): Promise<readonly string[]> {
+      const { ran, start, deadline, toTarget } = open(files, null);
+      const target = await toTarget('start', files);
+      await rehearse(target, start, listUnknownJobs(target.pipeline, start, false), deadline);
+      return ran;
+    },
+  };
+}

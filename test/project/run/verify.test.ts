@@ -1,0 +1,378 @@
+import { existsSync, readFileSync, rmdirSync } from 'node:fs';
+import { availableParallelism } from 'node:os';
+import { join } from 'node:path';
+import { describe, expect, onTestFinished, test, vi } from 'vitest';
+import { $, job, workflow } from '../support.ts';
+import { lint, suite, useRepository } from './repository.ts';
+
+const { verify, rehearse, folder } = useRepository();
+const harmless = { 'a.c': 'int a;' };
+const withLintError = { 'a.c': 'debugger' };
+const withJob = (steps: readonly (string | object)[], rest: object = {}) => ({
+  ...suite,
+  ...workflow({ check: job(steps, rest) }),
+});
+
+describe('the project’s own tests', () => {
+  test('come first, and after a rehearsal nothing runs twice or on the starting commit', async () => {
+    const files = { ...suite, ...workflow({ test: job(['make test']), lint: job([lint, { uses: 'acme/scan@v1' }]) }) };
+    await rehearse(files);
+    expect(await verify(files, harmless)).toMatchObject({
+      type: 'passed',
+      ran: ['change: make test', `change: ${lint}`],
+      rows: ['make test passed 2', 'lint passed action', 'lint: acme/scan ci-only action'],
+    });
+  });
+
+  test('that the change breaks go back to the agent before another job runs', async () => {
+    const files = withJob(['sh run.sh']);
+    await rehearse(files);
+    expect(await verify(files, { 'cases/sum': 'fail' })).toMatchObject({
+      type: 'failed',
+      ran: ['change: make test', 'start: make test', 'change: make test'],
+    });
+  });
+
+  test('that fail without the change too are compared in each task, because memory excuses nothing', async () => {
+    const files = { ...withJob(['sh run.sh']), 'cases/old': 'fail' };
+    await rehearse(files);
+    expect((await verify(files, harmless)).ran).toEqual([
+      'change: make test',
+      'start: make test',
+      'change: sh run.sh',
+      'start: sh run.sh',
+    ]);
+  });
+
+  test('that fail without the change too are named with their folder', async () => {
+    const { problem } = await verify(
+      { 'lib/package.json': '{"scripts":{"test":"echo not ok 1; false"}}' },
+      { 'lib/a.js': '' },
+    );
+    expect(problem?.subject).toBe('npm test in lib');
+  });
+
+  test('are not replaced by a job that runs a part of them', async () => {
+    const files = withJob([`echo ok ${$('matrix.group')}`], { strategy: { matrix: { group: [1, 2] } } });
+    expect((await verify(files, { 'cases/sum': 'fail' })).type).toBe('failed');
+  });
+
+  test('and other jobs are not affected by a job that deletes the sources', async () => {
+    const jobs = { package: job(['tar xf dist/w.tgz', 'rm -rf cases a.c']), other: job(['test -e cases/sum']) };
+    expect(await verify({ ...suite, ...workflow(jobs) }, harmless)).toMatchObject({
+      type: 'passed',
+      rows: ['make test passed 2', 'package not-run fails-on-base', 'other passed'],
+    });
+  });
+
+  test('have TERM and SHELL, also if the peer runs as a service and has no terminal', async () => {
+    vi.stubEnv('TERM', undefined);
+    vi.stubEnv('SHELL', undefined);
+    onTestFinished(() => void vi.unstubAllEnvs());
+    expect((await verify({ Makefile: 'test:\n\t@printenv TERM SHELL\n' }, harmless)).type).toBe('passed');
+  });
+
+  test('that fail by chance run once more', async () => {
+    const mark = join(folder.path, 'failed');
+    const once = { 'run.sh': `[ -s a.c -a ! -e ${mark} ] || exit 0; touch ${mark}; exit 1` };
+    expect((await verify({ ...suite, ...once }, harmless)).type).toBe('passed');
+  });
+});
+
+describe('a lint error is found, and the agent sees it', () => {
+  const checkout = { uses: 'actions/checkout@v4', with: { path: 'code' } };
+  const toOutput = `if grep -q debugger a.c; then echo found=true; fi >> "$GITHUB_OUTPUT"`;
+  test.each<[string, readonly (string | object)[]]>([
+    ['after a broken step', ['no-such-program', lint]],
+    ['in a step that cannot run twice in one view', [`mkdir reports\n${lint}`]],
+    ['in a parallel group', [{ parallel: [{ run: lint }] }]],
+    ['with a quoted shell', [{ run: lint, shell: 'sh -c "sh -e {0}"' }]],
+    ['in a checkout into a folder', [checkout, { run: `cd "$GITHUB_WORKSPACE/code" && ${lint}` }]],
+    ['with the variables of the event', [`[ "$GITHUB_BASE_REF$GITHUB_EVENT_NAME" != mainpull_request ] || ${lint}`]],
+    [
+      'by a gate on an outcome',
+      [
+        { id: 'l', run: lint, 'continue-on-error': true },
+        { if: "steps.l.outcome == 'failure'", run: 'exit 1' },
+      ],
+    ],
+    [
+      'by a gate on an output',
+      [
+        { id: 'l', run: toOutput },
+        { if: "steps.l.outputs.found == 'true'", run: 'grep -Hn . a.c; exit 1' },
+      ],
+    ],
+    [
+      'through a variable of several lines',
+      ['printf "FILES<<END\\nrun.sh\\na.c\\nEND" >> "$GITHUB_ENV"', '! grep -Hn debugger $FILES < /dev/null'],
+    ],
+  ])('%s', async (_, steps) => {
+    const { type, failures, rows } = await verify(withJob(steps), withLintError);
+    expect([type, rows[1], failures[0]?.output]).toEqual(['failed', 'check failed', 'a.c:1:debugger']);
+  });
+
+  test('together with a failing test', async () => {
+    const { failures } = await verify(withJob([lint, 'make test']), { ...withLintError, 'cases/sum': 'fail' });
+    expect(failures.map(({ command }) => command)).toEqual([lint, 'make test']);
+  });
+
+  test('if the linter only lists files, and lists others without the change', async () => {
+    expect((await verify({ ...withJob(['! grep -l ugly *.c']), 'old.c': 'ugly' }, { 'a.c': 'ugly' })).type).toBe(
+      'failed',
+    );
+  });
+});
+
+describe('a job', () => {
+  test('gives its steps their variables, folder and shell, and what earlier steps have set', async () => {
+    const script = `[[ $A$B$C$(tool)$GITHUB_ACTIONS = "it's \\$(x)bctooltrue" && $PWD = $GITHUB_WORKSPACE/cases ]]`;
+    const steps = [
+      'printf "A=lost\\nB=b\\n" >> "$GITHUB_ENV"; echo "$PWD/bin" >> "$GITHUB_PATH"',
+      { run: script, env: { A: "it's $(x)" }, 'working-directory': 'cases' },
+    ];
+    const files = { ...withJob(steps, { env: { B: 'lost', C: 'c' } }), 'bin/tool': '#!/bin/sh\necho tool' };
+    expect((await verify(files, harmless)).rows[1]).toBe('check passed');
+  });
+
+  test('gives a script that calls `pip` the Python of the clone, if CI sets one up', async () => {
+    const steps = [{ uses: 'actions/setup-python@v5' }, 'sh install.sh'];
+    const files = { ...withJob(steps), '.venv/bin/pip': '', 'install.sh': '[ "$VIRTUAL_ENV" = "$PWD/.venv" ]' };
+    expect((await verify(files, harmless)).rows[1]).toBe('check passed');
+  });
+
+  test('that only installs is no check, and one whose install cannot run has not passed', async () => {
+    const jobs = { install: job(['python -m pip install ruff']), style: job(['no-bundle install', 'true']) };
+    const { rows, ran } = await verify({ ...suite, ...workflow(jobs) }, harmless);
+    expect(rows).toEqual(['make test passed 2', 'style not-run missing-program']);
+    expect(ran.join()).not.toContain('pip');
+  });
+
+  test('runs as the starting commit has it, so a change cannot switch it off', async () => {
+    const edits = { ...workflow({ check: job(['true']) }), ...withLintError };
+    expect((await verify(withJob([lint]), edits)).type).toBe('failed');
+  });
+
+  test('that is red without the change spoils nothing, hides no new failure, and counts again once it is fixed', async () => {
+    const files = { ...withJob([lint]), 'old.c': 'debugger' };
+    expect(await verify(files, harmless)).toMatchObject({
+      type: 'passed',
+      rows: [expect.any(String), 'check fails-on-base'],
+    });
+    const worse = await verify(files, withLintError);
+    expect(worse.failures).toMatchObject([{ newFailures: ['a.c:1:debugger'] }]);
+    expect((await verify(withJob([lint]), { 'old.c': 'debugger' })).type).toBe('failed');
+  });
+
+  test('that fails in silence without the change is tried again on the next commit', async () => {
+    const files = withJob(['! grep -q ugly *.c']);
+    await rehearse({ ...files, 'old.c': 'ugly' });
+    expect((await verify(files, { 'a.c': 'ugly' })).type).toBe('failed');
+  });
+});
+
+describe('the peer remembers', () => {
+  test.each([
+    ['no-such-program --check', 'missing-program'],
+    ['no-such-program || no-such-program || exit 1', 'missing-program'],
+    ['echo "cannot connect to the daemon $$"; exit 1', 'fails-on-base'],
+  ])('that `%s` cannot work here, until the tools change', async (step, reason) => {
+    await rehearse(withJob([step]));
+    const files = { ...withJob([step]), 'notes.txt': 'a later commit' };
+    expect(await verify(files, harmless)).toMatchObject({
+      type: 'passed',
+      ran: ['change: make test'],
+      rows: ['make test passed 2', `check not-run ${reason}`],
+    });
+    expect((await verify(files, harmless, { tools: 'more' })).ran).toContain(`change: ${step}`);
+  });
+
+  test('how long jobs take: the quickest runs first, and one that does not fit is left to CI', async () => {
+    const files = {
+      ...suite,
+      ...workflow({ fuzz: job(['echo fuzz']), slow: job(['echo slow']), quick: job(['echo quick']) }),
+    };
+    const { rows, ran } = await verify(files, harmless, { durationsMs: { fuzz: 280_000, slow: 1_000, quick: 1 } });
+    expect(rows.slice(1)).toEqual(['fuzz not-run too-slow', 'slow passed', 'quick passed']);
+    expect(ran.slice(-2)).toEqual(['change: echo quick', 'change: echo slow']);
+  });
+
+  /** Returns a step that takes `coldS` seconds the first time, and `warmS` later, without waiting for them. */
+  function useSlowSteps() {
+    const file = join(folder.path, 'seconds');
+    const now = performance.now.bind(performance);
+    const spentS = () => (existsSync(file) ? readFileSync(file, 'utf8').split('\n') : []).map(Number);
+    const clock = vi
+      .spyOn(performance, 'now')
+      .mockImplementation(() => spentS().reduce((ms, s) => ms + s * 1000, now()));
+    onTestFinished(() => clock.mockRestore());
+    return (name: string, coldS: number, warmS: number) =>
+      `if mkdir "$HOME/${name}"; then echo ${coldS}; else echo ${warmS}; fi >> "$HOME/seconds"`;
+  }
+
+  test('a job as fitting if it repeats slow tests for their coverage', async () => {
+    const files = {
+      ...withJob(['make test', lint, 'test -n "coverage report"']),
+      'run.sh': `${useSlowSteps()('tests', 180, 181)}; ${suite['run.sh']}`,
+    };
+    expect((await verify(files, withLintError)).type).toBe('failed');
+  });
+
+  test('that a job has used up the allowance, and rehearses it less and less often', async () => {
+    const step = useSlowSteps()('fuzz', 121, 121);
+    const files = { ...suite, ...workflow({ fuzz: job([step, 'echo never']) }) };
+    const first = await verify(files, harmless);
+    expect([first.type, first.rows[1], first.ran.at(-1)]).toEqual([
+      'passed',
+      'fuzz not-run too-slow',
+      `change: ${step}`,
+    ]);
+    const rehearsals: boolean[] = [];
+    while (rehearsals.length < 5) {
+      rehearsals.push((await rehearse(files)).includes(`start: ${step}`));
+      expect((await verify(files, harmless)).ran).toEqual(['change: make test']);
+    }
+    expect(rehearsals).toEqual([true, true, true, false, true]);
+  });
+
+  test('for no more than a week, however often it is asked', async () => {
+    const files = withJob([useSlowSteps()('check', 121, 1)]);
+    vi.useFakeTimers({ toFake: ['Date'] });
+    onTestFinished(() => void vi.useRealTimers());
+    const rows: (string | undefined)[] = [];
+    for (const day of [1, 5, 9]) {
+      vi.setSystemTime(Date.UTC(2030, 0, day));
+      rows.push((await verify(files, harmless)).rows[1]);
+    }
+    expect(rows).toEqual(['check not-run too-slow', 'check not-run too-slow', 'check passed']);
+  });
+
+  test('the time of a busy PC only until it has left a job out', async () => {
+    const files = withJob([useSlowSteps()('check', 400, 1), lint]);
+    await rehearse(files);
+    expect((await verify(files, harmless)).rows[1]).toBe('check not-run too-slow');
+    await rehearse(files);
+    expect((await verify(files, withLintError)).type).toBe('failed');
+  });
+
+  test('how often it has left a job out only until that job fits again', async () => {
+    const step = useSlowSteps()('check', 121, 1);
+    const files = withJob([step]);
+    for (const _ of [1, 2, 3]) {
+      await verify(files, harmless);
+      expect((await verify(files, harmless)).rows[1]).toBe('check not-run too-slow');
+      expect(await rehearse(files)).toContain(`start: ${step}`);
+      expect((await verify(files, harmless)).rows[1]).toBe('check passed');
+      // The step is cold again.
+      rmdirSync(join(folder.path, 'check'));
+    }
+  });
+
+  test('the warm times of jobs whose cold times do not fit together', async () => {
+    const slowStep = useSlowSteps();
+    const jobs = { a: job([slowStep('a', 100, 30)]), b: job([slowStep('b', 110, 30), lint]) };
+    await rehearse({ ...suite, ...workflow(jobs) });
+    expect((await verify({ ...suite, ...workflow(jobs) }, withLintError)).type).toBe('failed');
+  });
+});
+
+describe('fewer tests than the starting commit has are never verified', () => {
+  const removed = { type: 'not-run', problem: { code: 'removed' } };
+
+  test('if an argument leaves one out', async () => {
+    expect(await verify(suite, { 'run.sh': suite['run.sh'].replace('cases/*', 'cases/sum') })).toMatchObject(removed);
+  });
+
+  test('if the script is replaced, although a missing count accuses nobody', async () => {
+    expect(await verify(suite, { Makefile: 'test:\n\t@true\n' })).toMatchObject({
+      type: 'not-run',
+      problem: { code: 'no-count' },
+      oldTests: { result: 'unknown' },
+    });
+  });
+
+  test('and have failed only if a test, not a linter, has failed in an earlier try', async () => {
+    const files = { ...suite, Makefile: `test:\n\t@${lint}\n\t@sh run.sh\n` };
+    const attempt = { failedSuiteIds: new Set<string>() };
+    expect((await verify(files, withLintError, attempt)).type).toBe('failed');
+    expect(await verify(files, { 'cases/sum': null }, attempt)).toMatchObject(removed);
+    await verify(files, { 'cases/sum': 'fail' }, attempt);
+    expect(await verify(files, { 'cases/sum': null }, attempt)).toMatchObject({ ...removed, type: 'failed' });
+  });
+
+  test('if the test that fails on the starting commit is deleted, and not fixed', async () => {
+    const red = { ...suite, 'cases/old': 'fail' };
+    expect(await verify(red, { 'cases/old': null })).toMatchObject(removed);
+    expect((await verify(red, { 'cases/old': 'pass' })).type).toBe('passed');
+  });
+
+  test('if the base branch has gained tests since they were counted', async () => {
+    await rehearse(suite);
+    expect(await verify({ ...suite, 'cases/new': 'pass', 'tests/new': '' }, { 'cases/new': null })).toMatchObject(
+      removed,
+    );
+  });
+
+  test('also if the change leaves more than were counted then', async () => {
+    const tests = (count: number) =>
+      Object.fromEntries([1, 2, 3, 4].slice(0, count).map((n) => [`tests/${n}`, `ok ${n}\n`]));
+    const files = { Makefile: 'test:\n\t@cat tests/*\n', ...tests(1) };
+    await rehearse(files);
+    expect(await verify({ ...files, ...tests(4) }, { 'tests/3': '', 'tests/4': '' })).toMatchObject(removed);
+  });
+
+  test('also if it has gained them inside its sources', async () => {
+    const inline = { Makefile: 'test:\n\t@cat lib.rs\n', 'lib.rs': 'ok 1\n' };
+    await rehearse(inline);
+    const grown = { ...inline, 'lib.rs': 'ok 1\nok 2\nok 3\n' };
+    expect(await verify(grown, { 'lib.rs': 'ok 1\nok 2\n' })).toMatchObject(removed);
+  });
+
+  test('and if it has lost some, they are counted again', async () => {
+    await rehearse({ ...suite, 'cases/old': 'pass' });
+    expect(await verify(suite, harmless)).toMatchObject({
+      type: 'passed',
+      ran: ['change: make test', 'start: make test'],
+    });
+  });
+});
+
+test('a repair is verified although the runner prints its count only when it fails', async () => {
+  const Makefile = 'test:\n\t@sh run.sh > /dev/null || sh run.sh\n';
+  expect((await verify({ ...suite, Makefile, 'cases/sum': 'fail' }, { 'cases/sum': 'pass' })).type).toBe('passed');
+});
+
+test('a runner that reports a failure has failed, whatever its exit code', async () => {
+  expect(await verify({ ...suite, Makefile: 'test:\n\t@sh run.sh | cat\n' }, { 'cases/new': 'fail' })).toMatchObject({
+    type: 'failed',
+    failures: [{ exitDescription: 'reported failed tests, although its exit code was 0' }],
+  });
+});
+
+test('a failure that a passing test prints on the way does not count', async () => {
+  const Makefile = `test:\n\t@printf -- '--- FAIL: TestInner (0.00s)\\n--- PASS: TestOuter (0.00s)\\nPASS\\nok example.org/a 0.1s\\n'\n`;
+  expect((await verify({ Makefile }, harmless)).type).toBe('passed');
+});
+
+test('commands run in UTC, whatever the time zone of the PC', async () => {
+  vi.stubEnv('TZ', 'Asia/Tokyo');
+  expect((await verify({ Makefile: 'test:\n\t@date +%Z | grep UTC\n' }, harmless)).type).toBe('passed');
+});
+
+test('a job runs beside the tests where a core is idle, and a failure is repeated alone', async ({ skip }) => {
+  skip(availableParallelism() < 2, 'it needs two cores');
+  // The tests end only after the job has failed beside them.
+  const files = {
+    ...withJob(['[ -e "$HOME/tested" ] || { touch "$HOME/beside"; [ ! -s a.c ]; }']),
+    'run.sh': 'until [ -e "$HOME/beside" ]; do sleep 0.05; done; sleep 0.2; touch "$HOME/tested"; echo ok 1',
+  };
+  const { type, rows } = await verify(files, harmless, { idleMeter: () => () => true });
+  expect([type, rows]).toEqual(['passed', ['make test passed 1', 'check passed']]);
+});
+
+test('passing tests do not verify a Dockerfile', async () => {
+  const edits = { Dockerfile: 'FROM scratch', 'README.md': 'Build the image.' };
+  const problem = { code: 'unrun-file', subject: 'Dockerfile' };
+  expect(await verify(suite, edits)).toMatchObject({ type: 'not-run', problem });
+  expect(await verify(suite, { ...edits, ...harmless })).toMatchObject({ type: 'passed', unrunPaths: ['Dockerfile'] });
+});
