@@ -11,8 +11,16 @@ const hasTarget = (project: Tree, target: string): Promise<boolean> =>
 
 /** Returns `make test`, or the GNU-style `make check`, or null if neither target exists. */
 export async function findMakeTestCommand(project: Tree): Promise<ProjectCommand | null> {
-  if (await hasTarget(project, 'test')) return createCommand(project, 'make test');
-  return (await hasTarget(project, 'check')) ? createCommand(project, 'make check') : null;
+  const target = (await hasTarget(project, 'test')) ? 'test' : (await hasTarget(project, 'check')) ? 'check' : null;
+  if (target === null) return null;
+  // Beside a folder of its name, a target that is not phony is "up to date", and passes without running.
+  const isShadowed =
+    project.subtree(target).paths.length > 0 &&
+    !(await project.anyContentMatches(
+      makefileNames,
+      new RegExp(`^\\.PHONY\\b.*(?:\\s${target}(?:\\s|$)|[$\\\\])`, 'm'),
+    ));
+  return createCommand(project, `make ${target}`, `make ${isShadowed ? '-B ' : ''}${target}`);
 }
 
 export async function findMakeLints(project: Tree): Promise<readonly ProjectCommand[]> {

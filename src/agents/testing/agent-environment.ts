@@ -70,9 +70,12 @@ export class AgentEnvironment {
     const declared = jobsOf(pipeline, this.#way)
       .filter(({ declaredIn }) => declaredIn !== '')
       .slice(0, maxPreparedJobs);
-    this.jobs = declared.filter(({ services }, index) =>
-      declared.slice(0, index).every((earlier) => !earlier.services.some((a) => services.some((b) => collide(a, b)))),
-    );
+    const preparationOf = (job: Job): string =>
+      JSON.stringify([job.services, job.env, this.#preparingStepsOf(job).map(({ name, folder }) => [name, folder])]);
+    const excludes = (earlier: Job, job: Job): boolean =>
+      preparationOf(earlier) === preparationOf(job) ||
+      earlier.services.some((a) => job.services.some((b) => collide(a, b)));
+    this.jobs = declared.filter((job, index) => !declared.slice(0, index).some((earlier) => excludes(earlier, job)));
   }
 
   #stepsOf(way: readonly TestRun[]): readonly Step[] {

@@ -1,4 +1,5 @@
 /** Gives each step of CI its role, and leaves out what cannot run on this PC or what the warm checkout has done. */
+import { make } from '../../ecosystems/table.ts';
 import { checksFile } from '../../git/commit/workflows.ts';
 import { type Cause, isChecking, type Job, type Pipeline, type ScriptStep, type StepRole } from '../pipeline.ts';
 import { nameService } from '../results.ts';
@@ -38,6 +39,7 @@ export function assignRoles(ciJob: CiJob, projects: readonly Project[], pc: PcFa
   );
   const steps = ciJob.steps
     .flatMap((step) => withoutInstalls(step, projects))
+    .map((step) => withMakeLine(step, projects))
     .filter((step, index, all) => !waitsForServices(step, all.slice(0, index), ciJob));
   const byWords = steps.filter((step) => !step.isBackground && hasRole(step, 'test'));
   const testSteps = byWords.length > 0 ? byWords : guessTestStep(ciJob, steps);
@@ -78,6 +80,13 @@ function withoutInstalls(step: CiStep, projects: readonly Project[]): readonly C
   const script = withoutCommands(step.script, installs);
   const commands = listCommands(script, step.folder);
   return commands.every((command) => findRole(command) === 'shell') ? [] : [{ ...step, script, commands }];
+}
+
+/** The project's own line for a target of Make is sure to run it. */
+function withMakeLine(step: CiStep, projects: readonly Project[]): CiStep {
+  const suites = projects.flatMap(({ ecosystem, suites }) => (ecosystem === make ? suites : []));
+  const own = suites.find(({ name, folder }) => name === step.script.trim() && folder === step.folder);
+  return own === undefined ? step : { ...step, script: own.line };
 }
 
 /** The peer's services are ready before the first step. A server of an earlier step may not be. */

@@ -41,7 +41,7 @@ export type Role = 'shell' | 'docker' | 'install' | 'lint' | 'test' | 'other';
 
 /** Their arguments are names and texts, as in `createdb shop_test` and `cp .env.test .env`. */
 const utilityPattern =
-  /^(?:echo|printf|cat|cp|mv|ln|rm|mkdir|touch|chmod|sed|tar|unzip|test|\[|curl|wget|git|openssl|source|\.|psql|createdb|createuser|dropdb|pg_\w+|mysql\w*|mariadb|mongo\w*|redis-cli|sqlite3)$/;
+  /^(?:echo|printf|cat|cp|mv|ln|rm|find|mkdir|touch|chmod|sed|tar|unzip|test|\[|curl|wget|git|openssl|source|\.|psql|createdb|createuser|dropdb|pg_\w+|mysql\w*|mariadb|mongo\w*|redis-cli|sqlite3)$/;
 const testWordPattern =
   /^(?:py\.?test|jest|vitest|mocha|ava|tap|rspec|phpunit|pest|[tn]ox|ctest|unittest|gotestsum|nextest|coverage|coveralls|spec|--test)$|^(?!-)(?:.*[:_-])?(?:run)?tests?(?:[:_-].*|\.(?:sh|py|[cm]?js))?$/;
 const preparingWordPattern =

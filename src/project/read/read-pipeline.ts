@@ -6,7 +6,7 @@ import { isInFolder, type Tree } from '../../ecosystems/tree.ts';
 import { checksFile } from '../../git/commit/workflows.ts';
 import { type Cause, isProse, type Job, type Pipeline } from '../pipeline.ts';
 import type { ProjectSettings } from '../settings.ts';
-import { assignRoles, canRun, isFileTestJob, type PcFacts, type RoledJob } from './ci-jobs.ts';
+import { assignRoles, canRun, isFileTestJob, type PcFacts, type RoledJob, type RoledStep } from './ci-jobs.ts';
 import { findOwnCommands, type OwnCommand, type OwnCommands, withRemovedCommands } from './own-commands.ts';
 import { findProjects, findProjectsForFolder, type Project } from './projects.ts';
 import { findTestStep } from './test-job.ts';
@@ -126,12 +126,10 @@ function findFileProblem(jobs: readonly RoledJob[], { tests }: OwnCommands, isCo
     const subject = `${checksFile}, ${mistake.leftOut.subject}`.replaceAll(/[^ -~]/g, '?');
     return { code: 'unreadable', subject: oneLine(subject, 120) };
   }
-  const isOwn = (script: string): boolean => tests.some(({ command }) => command.name === script.trim());
+  const isOwn = ({ name, commands }: RoledStep): boolean =>
+    commands.length === 1 && tests.some(({ command }) => command.name === name);
   const cannotRun = jobs.filter((job) => isFileTestJob(job) && (!isConfined || job.obstacle?.code === 'ci-service'));
-  return (
-    cannotRun.find(({ services, steps }) => services.length > 0 || !steps.every(({ script }) => isOwn(script)))
-      ?.obstacle ?? null
-  );
+  return cannotRun.find(({ services, steps }) => services.length > 0 || !steps.every(isOwn))?.obstacle ?? null;
 }
 
 /** The same for every change, so that all views can share the warm checkout. */

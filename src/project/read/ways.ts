@@ -112,9 +112,7 @@ export function readFileWays(
       .filter((step) => canRun(step) && job.steps.length > 0)
       .map((step): Step => {
         const [command] = step.commands;
-        const own = all.find(
-          (one) => command && step.script.trim() === one.command.name && isOnly({ step, command }, one),
-        );
+        const own = all.find((one) => command && step.name === one.command.name && isOnly({ step, command }, one));
         if (own === undefined) return { ...toScriptStep(step), builds: step.role === 'test' ? builds : [] };
         return { ...toCommandStep(own, 'test', step.env), id: step.id, mayFail: step.mayFail };
       });

@@ -108,7 +108,12 @@ export function useRepository({ hasGit = false } = {}) {
       const rows = toCheckRows(verdict).map((row) =>
         [row.command, row.result, row.reason, row.tests].filter(Boolean).join(' '),
       );
-      return { ...verdict, rows, ran, text: formatVerdictSection(verdict, '', { type: 'path', path: '/widgets' }) };
+      return {
+        ...verdict,
+        rows,
+        ran,
+        text: formatVerdictSection(verdict, '', { type: 'git', url: 'https://forge.test/widgets' }),
+      };
     },
     async rehearse(files: Texts): Promise<readonly string[]> {
       const { ran, start, deadline, toTarget } = open(files, null);

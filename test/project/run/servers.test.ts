@@ -1,3 +1,4 @@
+import { writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
@@ -71,7 +72,7 @@ test.for<[image: string, port: number, service: object, query: string]>([
       ...workflow({ ci: job(['docker compose up -d', 'make test']) }),
       'compose.yml': JSON.stringify({ services: { db } }),
       'init/1.sql': `${'-- padding\n'.repeat(100_000)}create table seeded (id int);`,
-      'init/2.sql.gz': gzipSync('create table packed (n int);'),
+      'init/2.sql.gz': '',
       'init/3.js': '',
     };
     const paths = placesIn(folder.path);
@@ -79,6 +80,7 @@ test.for<[image: string, port: number, service: object, query: string]>([
     onTestFinished(() => sandbox.close());
     const options = { sandbox, paths, tagPrefix: `${crypto.randomUUID()}.` };
     const tree = Tree.of(paths.clone, writeTree(paths.clone, files));
+    writeFileSync(join(paths.clone, 'init/2.sql.gz'), gzipSync('create table packed (n int);'));
     const pipeline = await pipelineOf(tree);
     const declared = pipeline.jobs.flatMap((one) => one.services);
     const services = new Services({

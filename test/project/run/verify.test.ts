@@ -354,6 +354,10 @@ test('a failure that a passing test prints on the way does not count', async () 
   expect((await verify({ Makefile }, harmless)).type).toBe('passed');
 });
 
+test.each([{}, withJob(['make test'])])('`make test` runs although a folder has that name: %#', async (files) => {
+  expect((await verify({ ...suite, ...files, 'test/data': '' }, { 'cases/sum': 'fail' })).type).toBe('failed');
+});
+
 test('commands run in UTC, whatever the time zone of the PC', async () => {
   vi.stubEnv('TZ', 'Asia/Tokyo');
   expect((await verify({ Makefile: 'test:\n\t@date +%Z | grep UTC\n' }, harmless)).type).toBe('passed');
