@@ -134,6 +134,7 @@ const gradle: Ecosystem = {
   ignored: ['.gradle'],
   homeCaches: ['.gradle/caches', '.gradle/jdks', '.gradle/wrapper'],
   uncountedLine: /^(?:> Task )?\S*:test(?: FAILED| UP-TO-DATE| FROM-CACHE)?$/,
+  failedRunLine: /^BUILD FAILED in /,
   caches: ['.gradle'],
   findInstallCommand: async (project) =>
     project.has('pom.xml')

@@ -114,6 +114,9 @@ export const findStep = (results: Results, id: string): StepResult | undefined =
 
 export const hasPassed = (step: StepResult | undefined): boolean => step?.type === 'passed' || step?.type === 'rewrote';
 
+/** Whatever a step is called, it runs tests if it counts them. */
+export const runsTests = ({ role, tests }: StepResult): boolean => role === 'test' || tests !== null;
+
 export const isTimeout = (step: StepResult): boolean => step.type === 'failed' && step.failure.exitCode === null;
 
 export const nameService = ({ service }: Pick<ServiceStatus, 'service'>): string =>

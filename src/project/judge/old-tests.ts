@@ -3,7 +3,7 @@
  * change. If they fail, the tests now expect something else. That is often right, so a person decides.
  */
 import type { TestRun } from '../pipeline.ts';
-import type { Results, StepResult } from '../results.ts';
+import { type Results, runsTests, type StepResult } from '../results.ts';
 import { failureLinesOf } from './failures.ts';
 import { isFailedDownload, judgeStep } from './step.ts';
 import { hasLostCount, type SuiteInput, skipsMore, stepsOf } from './suite.ts';
@@ -27,7 +27,7 @@ export const isOwnFailure = (step: StepResult): boolean =>
 
 /** `old` holds the results of the change without its edits of the tests. */
 export function judgeOldTests(way: readonly TestRun[], old: Results, input: SuiteInput): Outcome {
-  const steps = stepsOf(way, old).filter(({ type, role }) => role === 'test' && type !== 'no-tests');
+  const steps = stepsOf(way, old).filter((step) => runsTests(step) && step.type !== 'no-tests');
   const outcomes = steps.map((step): Outcome => {
     if (step.type !== 'failed') return step.type === 'lacks-program' || step.type === 'skipped' ? noResult : noFailure;
     // A test that fails in its edited form too has not been bent.

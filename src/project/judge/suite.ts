@@ -1,7 +1,15 @@
 /** Judges the tests of one project: which way decides, and whether it has passed with no fewer tests than before. */
 import type { TestProblem } from '../../protocol/causes.ts';
 import { formatWithFolder, type Pipeline, type Suite, stepIdsOf, type TestRun } from '../pipeline.ts';
-import { findStep, hasPassed, nameService, type Results, type StepResult, type TestCount } from '../results.ts';
+import {
+  findStep,
+  hasPassed,
+  nameService,
+  type Results,
+  runsTests,
+  type StepResult,
+  type TestCount,
+} from '../results.ts';
 import { failureLinesOf, findTestName } from './failures.ts';
 import { type Comparison, findFailedService, isBlamed, type Judgement, judgeStep } from './step.ts';
 import { type CheckReport, toProblemSubject, type Verdict } from './verdict.ts';
@@ -35,7 +43,7 @@ export function sumCounts(counts: readonly (TestCount | null | undefined)[], key
 
 export const countOf = (steps: readonly StepResult[], key: 'passed' | 'skipped'): number | null =>
   sumCounts(
-    steps.map(({ tests, role }) => (role === 'test' ? tests : null)),
+    steps.map(({ tests }) => tests),
     key,
   );
 
@@ -43,12 +51,13 @@ export const countOf = (steps: readonly StepResult[], key: 'passed' | 'skipped')
 export function countBefore(way: readonly TestRun[], { start, counts }: SuiteInput, key: 'passed' | 'skipped') {
   const toCount = (id: string) => {
     const step = findStep(start, id);
-    return step === undefined ? counts[id] : step.role === 'test' ? step.tests : null;
+    return step === undefined ? counts[id] : step.tests;
   };
   return sumCounts(stepIdsOf(way).map(toCount), key);
 }
 
-const hasEnded = (step: StepResult | undefined): boolean => hasPassed(step) || step?.type === 'no-tests';
+const hasEnded = (step: StepResult | undefined): boolean =>
+  hasPassed(step) || step?.type === 'no-tests' || step?.type === 'skipped';
 
 function passes(way: readonly TestRun[], results: Results): boolean {
   const steps = stepsOf(way, results);
@@ -124,7 +133,7 @@ function toRow(
   { result, cause, step }: Judgement & { step?: StepResult },
 ): readonly CheckReport[] {
   const steps = stepsOf(way, input.change);
-  const tests = step && step.role !== 'test' ? [step] : steps.filter(({ role }) => role === 'test');
+  const tests = step && step.role !== 'test' ? [step] : steps.filter(runsTests);
   const { folder } = tests[0] ?? {};
   if (folder === undefined) return [];
   const name = [...new Set(tests.map((step) => step.name))].join(' && ');
@@ -159,7 +168,7 @@ export function judgeSuite(suite: Suite, input: SuiteInput): SuiteJudgement {
   if (obstacle) return end({ result: 'not-run', cause: obstacle }, holdFor({ code: 'test-job', subject: 'test' }));
   const [row] = toRow(way, input, { result: 'passed' });
   const subject = toProblemSubject(formatWithFolder(row?.name ?? '', row?.folder ?? ''));
-  if (row && hasLostTests(way, input)) return end({ result: 'removed' }, holdFor({ code: 'removed', subject }));
+  if (row && hasLostTests(way, suite, input)) return end({ result: 'removed' }, holdFor({ code: 'removed', subject }));
   const isCounted = way === suite.firstWay || hasEnoughTests(way, suite, input);
   const gap = maySkip(way, input) ? findSkipGap(suite, input) : undefined;
   if (!passes(way, input.change) || !isCounted) return end({ result: 'no-tests' }, gap && holdFor(gap));
@@ -192,11 +201,16 @@ function explain(
   };
 }
 
-function hasLostTests(way: readonly TestRun[], input: SuiteInput): boolean {
+function hasLostTests(way: readonly TestRun[], { serviceRuns }: Suite, input: SuiteInput): boolean {
   const steps = stepsOf(way, input.change);
   const before = countBefore(way, input, 'passed');
   const after = steps.some((step) => step.role === 'test' && hasPassed(step)) ? countOf(steps, 'passed') : 0;
   if (before === null || after === null) return !after && input.deletesTestFiles;
+  const isUncounted = (step: StepResult) => step.role === 'test' && hasPassed(step) && !step.tests?.passed;
+  if (input.deletesTestFiles && steps.some(isUncounted)) return true;
+  // A test that skips itself here is one that a job with a service runs.
+  const skipGain = (countOf(steps, 'skipped') ?? Number.NaN) - (countBefore(way, input, 'skipped') ?? Number.NaN);
+  if (serviceRuns.length > 0 && after + skipGain < before) return true;
   // A failing test that was fixed adds to the count. One that was deleted or skipped does not.
   const wasRed = stepsOf(way, input.start).some(({ type }) => type === 'failed');
   return after < before || (after === before && wasRed && (input.deletesTestFiles || skipsMore(way, input)));

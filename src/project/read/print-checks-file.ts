@@ -3,6 +3,7 @@ import { posix } from 'node:path';
 import { stringify } from 'yaml';
 import { shellQuote } from '../../base/console-text.ts';
 import {
+  isChecking,
   type Job,
   jobsOf,
   type Pipeline,
@@ -41,9 +42,16 @@ const printServices = (services: readonly Service[]) =>
     ),
   );
 
-function printStep(step: Step, env: Variables, mayFail: boolean) {
-  const shared = { env: unlessEmpty({ ...env, ...step.env }), 'continue-on-error': mayFail || undefined };
-  if (step.type === 'command') return { run: step.name, 'working-directory': step.folder || undefined, ...shared };
+/** Stands for tests with a service that only CI can run. Without it, skipped tests would no longer hold a change back. */
+const testsOfCi = { uses: 'left-to/ci', with: { run: 'tests' } };
+
+function printStep({ checkoutPath }: Job, step: Step, env: Variables = {}, mayFail = false) {
+  const shared = {
+    env: unlessEmpty({ ...env, ...step.env }),
+    'continue-on-error': mayFail || step.mayFail || undefined,
+  };
+  const dir = posix.join(checkoutPath, step.folder);
+  if (step.type === 'command') return { run: step.name, 'working-directory': dir === '.' ? undefined : dir, ...shared };
   const shell = step.shell.map((word) => (word.includes(' ') ? `"${word}"` : word)).join(' ');
   const conditions = step.conditions.map((text) => text.replaceAll(/^\$\{\{ | \}\}$/g, ''));
   return {
@@ -87,37 +95,51 @@ const toKey = (name: string): string =>
     .replaceAll(/[^a-z\d]+/g, '-')
     .replaceAll(/^-|-$/g, '');
 
+/** A variable that only CI has stays one, so that tests which skip without it are still not verified. */
+const envOf = ({ env, missingEnv }: Job): Variables => ({
+  ...env,
+  ...Object.fromEntries(missingEnv.map((name) => [name, `\${{ secrets.${name} }}`])),
+});
+
 /** Returns null if the pipeline has no tests. */
 export function printChecksFile({ pipeline, way, failingIds }: PrintRequest): string | null {
-  const testIds = stepIdsOf(way);
   const testJobs = jobsOf(pipeline, way).filter(({ steps }) => steps.length > 0);
-  if (testJobs.length === 0) return null;
-  const toSteps = (job: Job) =>
-    job.steps.map((step) => {
-      const printed = printStep(
-        step,
-        testJobs.length > 1 ? job.env : {},
-        step.mayFail || (failingIds.includes(step.id) && !testIds.includes(step.id)),
-      );
-      // An own command runs in the clone, wherever that is.
-      return step.type === 'command' && job.checkoutPath !== '.'
-        ? { ...printed, 'working-directory': posix.join(job.checkoutPath, step.folder) }
-        : printed;
-    });
+  const [first, second] = testJobs;
+  if (first === undefined) return null;
+  const isRed = ({ id }: Step): boolean => failingIds.includes(id) && !stepIdsOf(way).includes(id);
+  const isRedCheck = (step: Step): boolean => isRed(step) && isChecking(step);
+  const testSteps = testJobs.flatMap((job) =>
+    job.steps.flatMap((step) => (isRedCheck(step) ? [] : printStep(job, step, second ? envOf(job) : {}, isRed(step)))),
+  );
   const jobs: Record<string, object> = {
     test: {
       services: printServices(testJobs.flatMap(({ services }) => services)),
-      env: testJobs.length > 1 ? undefined : unlessEmpty(testJobs[0]?.env ?? {}),
-      steps: [...printActions(testJobs, printTools(pipeline)), ...testJobs.flatMap(toSteps)],
+      env: second ? undefined : unlessEmpty(envOf(first)),
+      steps: [...printActions(testJobs, printTools(pipeline)), ...testSteps],
     },
   };
-  const replacedIds = stepIdsOf(pipeline.suites.flatMap(({ firstWay }) => firstWay));
-  for (const job of pipeline.jobs.filter((one) => one.steps.length > 0 && !testJobs.includes(one))) {
-    if (stepsThrough(job, replacedIds).length > 0) continue;
+  const replacedJobs = jobsOf(
+    pipeline,
+    pipeline.suites.flatMap(({ firstWay }) => firstWay),
+  );
+  const serviceJobs = jobsOf(
+    pipeline,
+    pipeline.suites.flatMap(({ serviceRuns }) => serviceRuns),
+  );
+  for (const job of pipeline.jobs) {
+    // A check that is red already gets a job of its own, where only new failures count.
+    const redIds = testJobs.includes(job) ? job.steps.filter(isRedCheck).map(({ id }) => id) : [];
+    const kept = replacedJobs.includes(job) || testJobs.includes(job) ? stepsThrough(job, redIds) : job.steps;
+    const hasNoTests = serviceJobs.includes(job) && job.steps.every(({ role }) => role !== 'test');
+    const steps = [...kept.map((step) => printStep(job, step)), ...(hasNoTests ? [testsOfCi] : [])];
     let key = toKey(job.name) || 'job';
     while (key in jobs) key += '-ci';
-    const steps = [...printActions([job]), ...job.steps.map((step) => printStep(step, {}, step.mayFail))];
-    jobs[key] = { services: printServices(job.services), env: unlessEmpty(job.env), steps };
+    if (steps.length > 0)
+      jobs[key] = {
+        services: printServices(job.services),
+        env: unlessEmpty(envOf(job)),
+        steps: [...printActions([job]), ...steps],
+      };
   }
   return stringify({ jobs }, { lineWidth: 0, aliasDuplicateObjects: false });
 }

@@ -118,10 +118,12 @@ export const toServiceRuns = (testSteps: readonly TestStep[]): readonly TestRun[
     const missingEnv = tests.flatMap((step) => step.missingEnv);
     const address = missingEnv.find((name) => addressPattern.test(name));
     if (job.services.length === 0 && address === undefined) return [];
-    const variable = address ?? missingEnv[0];
-    const steps = job.steps
-      .slice(0, job.steps.findLastIndex((step) => tests.includes(step)) + 1)
-      .filter((step) => tests.includes(step) || step.role === 'prepare' || (job.isGuess && step.role === 'check'));
+    const earlier = job.steps.slice(0, job.steps.findLastIndex((step) => tests.includes(step)) + 1);
+    const lacksWrittenEnv = earlier.some((step) => !canRun(step) && step.script.includes('GITHUB_ENV'));
+    const variable = address ?? missingEnv[0] ?? (lacksWrittenEnv ? 'GITHUB_ENV' : undefined);
+    const steps = earlier.filter(
+      (step) => tests.includes(step) || step.role === 'prepare' || (job.isGuess && step.role === 'check'),
+    );
     const obstacle =
       job.obstacle ??
       tests.find((step) => !canRun(step))?.leftOut ??

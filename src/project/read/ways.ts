@@ -137,13 +137,21 @@ interface Choice {
   readonly isAsWritten: boolean;
 }
 
+/** A step that may be skipped, or that swallows the exit code, cannot stand for the command. */
+const failsWithCommand = ({ step, command }: TestStep): boolean =>
+  canRun(step) &&
+  !step.mayFail &&
+  step.conditions.length === 0 &&
+  !command.text.includes('|') &&
+  !/\bset \+e/.test(step.script);
+
 export function readWays(jobs: readonly RoledJob[], tests: readonly OwnCommand[], rules: WayRules): Ways {
   const choices = tests.map((own): Choice => {
     const testSteps = listTestSteps(jobs, toSubject(own));
     const chosen = findTestStep(jobs, toSubject(own));
     if (!chosen?.isOwn || rules.isOnlyWay) return { own, testSteps, chosen, isAsWritten: false };
     const { names, steps } = findDifferences(chosen, testSteps);
-    const works = usesStepsOf(chosen, rules) && canRun(chosen.step) && !chosen.step.mayFail;
+    const works = usesStepsOf(chosen, rules) && failsWithCommand(chosen);
     return { own, testSteps, chosen, isAsWritten: works && names.length + steps.length === 0 };
   });
   const ownJobs = Map.groupBy(
@@ -189,13 +197,18 @@ function toSuite(choice: Choice, rules: WayRules): Ways['suites'][number] {
   const hasSecondWay =
     rules.usesSteps && !rules.isOnlyWay && ciWays.secondWay.some((run) => run.stepIds.join() !== stepId);
   const ownServiceRuns = chosen?.job.services.length ? firstWay : [];
+  const otherRuns = ciWays.serviceRuns.filter(({ jobId }) => jobId !== chosen?.job.id);
   return {
     id,
     isRequired: own.isRequired,
     firstWay,
     secondWay: hasSecondWay ? ciWays.secondWay : [],
     ecosystem: ciWays.ecosystem,
-    serviceRuns: rules.isOnlyWay || !rules.usesSteps ? ownServiceRuns : ciWays.serviceRuns,
+    serviceRuns: rules.isOnlyWay
+      ? ownServiceRuns
+      : rules.usesSteps
+        ? ciWays.serviceRuns
+        : [...ownServiceRuns, ...otherRuns],
     projectIds: projectIdsOf([own]),
   };
 }

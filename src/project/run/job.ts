@@ -5,6 +5,7 @@ import {
   jobsOf,
   type Pipeline,
   type RunnerValues,
+  type Step,
   stepIdsOf,
   stepsThrough,
   type TestRun,
@@ -61,17 +62,20 @@ export function runJob(target: Target, job: Job, request: JobRequest): Promise<J
     const { steps: installs } = await checkout.setUp(deadline, { shouldBuild: checkout.canBecomeBase });
     const rewrittenPaths = await findRewrittenPaths();
     const runner = await openJob(checkout, job, target.changedPaths, { head: target.commit, base }, deadline);
+    const whole = target.pipeline.jobs.find(({ id }) => id === job.id)?.steps ?? [];
+    const throughTests = whole.slice(0, whole.findLastIndex(({ role }) => role === 'test') + 1);
+    const run = (step: Step, limit: Deadline) => runner.run(step, limit, throughTests.includes(step));
     const steps: StepResult[] = [];
     const tests = stepsThrough(job, testIds);
     const startedAt = performance.now();
-    for (const step of tests) steps.push(await runner.run(step, deadline, true));
+    for (const step of tests) steps.push(await run(step, deadline));
     const testsMs = performance.now() - startedAt;
     const haveFailed =
       target.commit !== base && steps.some(({ id, type }) => type === 'failed' && testIds.includes(id));
     const rest = haveFailed || request.restMs <= 0 ? [] : job.steps.slice(tests.length);
     const limited = limitDeadline(deadline, request.restMs);
     const isOver = (): boolean => rest.length > 0 && limited.remainingLimits().wallMs <= 1;
-    for (const step of rest) if (!isOver()) steps.push(await runner.run(step, limited, false));
+    for (const step of rest) if (!isOver()) steps.push(await run(step, limited));
     const cause = isOver() ? ({ code: 'too-slow', subject: '' } as const) : null;
     const restMs = rest.length === 0 ? null : performance.now() - startedAt - testsMs;
     const install = installs.find(({ type }) => type !== 'lacks-program')?.command;

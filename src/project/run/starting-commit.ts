@@ -1,9 +1,10 @@
 import { createHash } from 'node:crypto';
+import { testSettingsPattern } from '../../ecosystems/check-settings.ts';
 import { ecosystems, mayHoldTests } from '../../ecosystems/table.ts';
 import { findFailedService, findWhyUnable } from '../judge/step.ts';
 import type { SuiteInput } from '../judge/suite.ts';
 import { type Job, type Pipeline, type Suite, stepIdsOf, type TestRun } from '../pipeline.ts';
-import { hasPassed, isTimeout, type JobResult } from '../results.ts';
+import { hasPassed, isTimeout, type JobResult, runsTests } from '../results.ts';
 import { type JobRequest, type JobRun, mergeResults, runJob, type Target } from './job.ts';
 import type { CheckMemory, JobMemory } from './memory.ts';
 
@@ -25,7 +26,7 @@ export class StartingCommit {
     this.commit = commit;
     this.#memory = memory;
     this.#pcKey = pc + tree.hash({ test: isManifest });
-    this.#testsHash = tree.hash({ test: mayHoldTests });
+    this.#testsHash = tree.hash({ test: (path) => mayHoldTests(path) || testSettingsPattern.test(path) });
   }
 
   recall({ id, services, env, steps }: Job): JobMemory {
@@ -79,7 +80,7 @@ export class StartingCommit {
     this.results[job.id] = mergeResults(this.results[job.id], result);
     if (findFailedService(result)) return run;
     const counts = result.steps
-      .filter((step) => step.role === 'test' && !isTimeout(step))
+      .filter((step) => runsTests(step) && !isTimeout(step))
       .map((step) => [
         step.id,
         {

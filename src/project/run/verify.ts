@@ -60,6 +60,8 @@ class Verification {
   readonly #results: Record<string, JobResult> = {};
   /** Each job on the change, and each suite on the starting commit for its count. */
   readonly #tasks = new Map<Job | Suite, QueuedTask>();
+  /** The allowance at the start of each job. It grows while the tests run. */
+  readonly #allowancesMs = new Map<Job, number>();
   readonly #repeatedIds = new Set<string>();
   #testsMs = 0;
   #usedMs = 0;
@@ -160,9 +162,11 @@ class Verification {
     await this.#finish(jobs);
     for (const job of jobs) {
       const [testIds, cause] = [this.#testIds, this.#results[job.id]?.cause];
-      // It was left out or cut off before its tests turned out to decide.
+      // It was left out or cut off before its tests turned out to decide, or before it was known how long it may take.
+      const hasMoreTime =
+        cause?.code === 'too-slow' && allowanceMsFor(this.#testsMs) > (this.#allowancesMs.get(job) ?? 0);
       const isOpen = (id: string) => testIds.includes(id) && !findStep(this.#results, id);
-      if (cause && job.steps.some(({ id }) => isOpen(id)))
+      if (hasMoreTime || (cause && job.steps.some(({ id }) => isOpen(id))))
         await this.#queue.finish([(signal) => this.#runOnChange(job, signal)]);
       do await this.#compare(job);
       while (await this.#repeat(job));
@@ -173,6 +177,7 @@ class Verification {
     const { change, start, deadline, idleMeter } = this.#request;
     const testIds = this.#testIds;
     const decides = job.steps.some(({ id }) => testIds.includes(id));
+    this.#allowancesMs.set(job, decides ? Infinity : allowanceMsFor(this.#testsMs));
     const { durationMs: knownMs = 0, whyUnable, skipCount = 0 } = start.recall(job);
     const isTooSlow = !testIds.includes(job.steps.at(-1)?.id ?? '') && knownMs >= this.#leftMs && part === job;
     const cause = (!decides && whyUnable) || (isTooSlow ? ({ code: 'too-slow', subject: '' } as const) : null);
@@ -255,7 +260,8 @@ class Verification {
     const way = chooseWay(suite, input);
     const steps = stepsOf(way, this.#results);
     const testIds = jobsOf(before.pipeline, way)
-      .flatMap((job) => job.steps.filter(({ id, role }) => role === 'test' && stepIdsOf(way).includes(id)))
+      .flatMap((job) => job.steps.filter(({ id }) => stepIdsOf(way).includes(id)))
+      .filter(({ id, role }) => role === 'test' || findStep(this.#results, id)?.tests)
       .map(({ id }) => id);
     const mayHaveFewer =
       steps.length > 0 &&
@@ -310,9 +316,12 @@ class Verification {
     // The change may have renamed a test command, or added a project.
     const oldWay = target.pipeline.suites
       .filter(({ id }) => before.pipeline.suites.some((suite) => suite.id === id))
-      .flatMap((suite) =>
-        this.#pipeline.suites.some(({ id }) => id === suite.id) ? chooseWay(suite, this.#input) : usualWayOf(suite),
-      );
+      .flatMap((suite) => {
+        if (!this.#pipeline.suites.some(({ id }) => id === suite.id)) return usualWayOf(suite);
+        const chosen = chooseWay(suite, this.#input);
+        const vouching = findNeededRuns(suite, this.#input).filter((run) => suite.serviceRuns.includes(run));
+        return [...chosen, ...vouching.filter((run) => chosen.every(({ jobId }) => jobId !== run.jobId))];
+      });
     return judgeOldTests(oldWay, await runWay(target, oldWay, start.commit, deadline), this.#input);
   }
 }

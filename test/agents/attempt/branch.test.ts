@@ -79,7 +79,7 @@ describe('the task’s branch', () => {
     expect(await reports.wait('ready')).toEqual({ type: 'ready', step: 'open', commit, expectedTip: commit });
     agents.publish(job.run, 'open', validMs);
     expect(await reports.wait('done')).toMatchObject({ result: { commit, pullRequest: { number: 1 } } });
-    expect(reports.of('progress')).toEqual([]);
+    expect(reports.of('progress').map(({ text }) => text)).not.toContainEqual(expect.stringContaining('the agent'));
   });
 
   test('needs the agent again if the published commit is not there', async () => {

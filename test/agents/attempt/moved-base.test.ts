@@ -159,8 +159,8 @@ describe('the proof', () => {
   const fix = takesOneTerm('add');
 
   test.each([
-    ['fails-without', 'a test of the fix', `${fix}; ${addsTest('5')}`, 'tests fail without the rest'],
-    ['passes-without', 'a test of something else', `${fix}; ${addsTest('2 3')}`, 'tests also pass without the rest'],
+    ['fails-without', 'a test of the fix', `${fix}; ${addsTest('5')}`, 'tests fail on the old code'],
+    ['passes-without', 'a test of something else', `${fix}; ${addsTest('2 3')}`, 'tests pass on the old code too'],
     ['no-new-tests', 'no test', fix, 'adds or changes no test'],
     [null, 'nothing but a test', addsTest('2 3'), 'Verified'],
   ])('is %s for a change with %s', async (proof, _, first, sentence) => {
@@ -187,5 +187,5 @@ test('a pull request says at its top that the old test command fails with the ch
   const first = "sed -i 's/+/*/' lib.sh; echo true > test/new.sh";
   const done = await work({ first, later: "sed -i 's|test/[*]|test/new.sh|' Makefile" });
   expect(done).toMatchObject({ verified: true, reruns: 1 });
-  expect(done.body).toMatch(/^<!--.*-->\n\n> \[!WARNING\]\n> Some tests now expect something else.*`Makefile`/);
+  expect(done.body).toMatch(/^<!--.*-->\n\n> \[!WARNING\]\n> The old tests fail on the new code.*`Makefile`/);
 });

@@ -2,8 +2,8 @@ import { readdirSync } from 'node:fs';
 import { beforeAll, describe, expect, test } from 'vitest';
 import { CommandExecutor } from '../../../src/agents/executors/command.ts';
 import { secrets } from '../../../src/base/secrets/secrets.ts';
-import { counted, useVerify } from '../testing/support.ts';
 import { person } from '../support.ts';
+import { counted, useVerify } from '../testing/support.ts';
 
 const { pc, start } = useVerify();
 

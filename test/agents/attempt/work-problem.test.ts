@@ -65,5 +65,5 @@ test('a project that has a pytest configuration and no tests is published as not
   pc.personPushes({ 'pytest.ini': '', '.venv/bin/pytest': '#!/bin/sh\n[ "$1" = --version ] || exit 5\n' });
   const { published } = start({ executor: 'echo b > b.txt; chmod +x .venv/bin/pytest' });
   expect(await published()).not.toHaveProperty('verified');
-  expect(pc.forge.pulls).toMatchObject([{ isDraft: false, body: expect.stringContaining('there are no tests') }]);
+  expect(pc.forge.pulls).toMatchObject([{ isDraft: false, body: expect.stringContaining('`pytest` ran no test') }]);
 });

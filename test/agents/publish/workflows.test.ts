@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
-import { counted, useVerify, verifyTrailer } from '../testing/support.ts';
 import { savedWork } from '../support.ts';
+import { counted, useVerify, verifyTrailer } from '../testing/support.ts';
 
 const { pc, start } = useVerify();
 const addsWorkflow = 'mkdir -p .github/workflows; echo "on: push" > .github/workflows/new.yml;';

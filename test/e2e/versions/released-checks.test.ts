@@ -18,7 +18,8 @@ case "$(cat greeting.txt)" in
 esac`;
 
 it.skipIf(whyNotReleased !== null)(
-  whyNotReleased ?? "the fifth release's proof and held pull request go on after an update, whatever it has remembered about checks",
+  whyNotReleased ??
+    "the fifth release's proof and held pull request go on after an update, whatever it has remembered about checks",
   async () => {
     const start = { name: 'alpha', program: releasedProgram('fifth'), config: { maxFixes: 0 } };
     await using scene = await Scene.start([start], agent);

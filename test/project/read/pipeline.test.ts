@@ -1,4 +1,5 @@
 import { describe, expect, test } from 'vitest';
+import { parse } from 'yaml';
 import {
   formatWithFolder,
   type Job,
@@ -70,6 +71,17 @@ const listWork = ({ jobs }: Pipeline): ReadonlySet<string> =>
     ),
   );
 
+test('a check of the test job that is red already is printed as a job of its own', async () => {
+  const ci = { ci: { steps: ['make lint', 'make test'] } };
+  const { pipeline } = await readCase({ files: { Makefile: 'test:' }, ci, change: { 'a.c': '' } });
+  const failingIds = pipeline.jobs.flatMap(({ steps }) => steps[0]?.id ?? []);
+  const file = printChecksFile({ pipeline, way: pipeline.suites.flatMap(usualWayOf), failingIds });
+  expect(parse(file ?? '').jobs).toEqual({
+    test: { steps: [{ run: 'make test' }] },
+    ci: { steps: [{ run: 'make lint' }] },
+  });
+});
+
 describe.each(listCases(import.meta.dirname))('$name', ({ name, input }) => {
   test('has the expected pipeline', async () => {
     await expect(formatPipeline((await readCase(input)).pipeline)).toMatchFileSnapshot(`cases/${name}.txt`);
@@ -80,6 +92,9 @@ describe.each(listCases(import.meta.dirname))('$name', ({ name, input }) => {
     const file = printChecksFile({ pipeline, way: pipeline.suites.flatMap(usualWayOf), failingIds: [] });
     const withFile = (await readCase(input, file === null ? {} : { '.peer/checks.yml': file })).pipeline;
     expect(listWork(withFile), file ?? '').toEqual(listWork(pipeline));
+    const isGuarded = ({ suites }: Pipeline) =>
+      suites.some(({ serviceRuns }) => serviceRuns.some((run) => run.obstacle));
+    expect(isGuarded(withFile)).toBe(isGuarded(pipeline));
     expect(withFile.tools.map(({ name, range }) => [name, range])).toEqual(
       pipeline.tools.map(({ name, range }) => [name, range]),
     );

@@ -50,6 +50,12 @@ describe('the old tests', () => {
     expect(text).toContain('Edited tests: `test/sum`.');
   });
 
+  test('also run in a step of .peer/checks.yml whose words do not say that it tests', async () => {
+    const file = 'jobs: { test: { steps: [run: make test, run: sh runner spec/all] } }';
+    const files = { ...project, '.peer/checks.yml': file, 'a.c': 'sum sort more', 'spec/all': 'more\n' };
+    expect((await verify(files, { 'a.c': 'sum sort', 'spec/all': 'sum\n' })).oldTests?.result).toBe('fail');
+  });
+
   test('are told from a test that fails anyway', async () => {
     const { oldTests } = await verify({ ...project, 'test/red': 'red\n' }, { ...breaksSum, 'test/sum': 'new\n' });
     expect(oldTests).toMatchObject({ result: 'fail', failureLines: ['not ok sum'] });

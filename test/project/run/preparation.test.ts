@@ -152,6 +152,16 @@ describe('.peer/checks.yml', () => {
     expect([type, problem?.subject]).toEqual(['not-run', '.peer/checks.yml, line 3: unknown key "step"']);
   });
 
+  test('may have a step that its condition skips', async () => {
+    const steps = [
+      { id: 'l', run: lint, 'continue-on-error': true },
+      { if: "steps.l.outcome == 'failure'", run: 'exit 1' },
+      'make test',
+    ];
+    const files = { ...suite, '.peer/checks.yml': JSON.stringify({ jobs: { test: job(steps) } }) };
+    expect((await verify(files, harmless)).type).toBe('passed');
+  });
+
   test('has a test job that must pass, also if the own tests do', async () => {
     const files = { ...suite, '.peer/checks.yml': 'jobs: { test: { steps: [run: make test, run: no-such-program] } }' };
     expect((await verify(files, harmless)).problem).toEqual({ code: 'missing-program', subject: 'no-such-program' });

@@ -218,6 +218,12 @@ describe('the peer remembers', () => {
     expect((await verify(files, withLintError)).type).toBe('failed');
   });
 
+  test('a job as fitting into the time of slow tests, also if it got its turn before they ended', async () => {
+    const files = { ...withJob([lint]), 'run.sh': `sleep 1; ${useSlowSteps()('tests', 600, 600)}; ${suite['run.sh']}` };
+    const options = { durationsMs: { check: 150_000 }, idleMeter: () => () => true };
+    expect((await verify(files, withLintError, options)).type).toBe('failed');
+  });
+
   test('that a job has used up the allowance, and rehearses it less and less often', async () => {
     const step = useSlowSteps()('fuzz', 121, 121);
     const files = { ...suite, ...workflow({ fuzz: job([step, 'echo never']) }) };

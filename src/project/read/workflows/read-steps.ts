@@ -1,6 +1,7 @@
 /** Reads the steps of a job. An expression that needs an earlier step's result stays in its text, for the runner. */
 import { posix } from 'node:path';
 import { oneLine } from '../../../base/lines.ts';
+import { checksFile } from '../../../git/commit/workflows.ts';
 import { type Cause, laterRunner, type Service, type Variables } from '../../pipeline.ts';
 import { findPublishingCommand, findRole, preparingActionPattern } from '../commands.ts';
 import { listCommands, toOpaqueCommand, withoutCommands } from '../script.ts';
@@ -140,7 +141,10 @@ async function readStep(step: Step, outer: StepScope): Promise<unknown> {
   const secret = condition instanceof Unknown && condition.reason === 'secret' ? toCause(condition) : null;
   if (action !== undefined) {
     const outcome = secret === null ? await readLocalAction(action, step, scope) : null;
-    if (outcome === null) job.steps.push(ciOnly(name || action, secret?.code ?? 'action', secret?.subject ?? action));
+    // An action may wrap the tests, as one that retries them does.
+    const commands = listCommands(String(step.with.command ?? step.with.run ?? ''), '');
+    if (outcome === null)
+      job.steps.push({ ...ciOnly(name || action, secret?.code ?? 'action', secret?.subject ?? action), commands });
     return outcome ?? notRun;
   }
   const read = readScript(name, step, scope);
@@ -217,7 +221,7 @@ function readScript(title: string, step: Step, scope: StepScope): CiStep {
   );
   const shell = shells.get(shellName) ?? shellName;
   const code = script.replace(/(?:^|\s)#.*/g, '');
-  const publishing = findPublishingCommand(code);
+  const publishing = scope.callers[0] === checksFile ? undefined : findPublishingCommand(code);
   const causes: readonly (Cause | false)[] = [
     publishing !== undefined && { code: 'publishes', subject: publishing },
     ...texts.map((text) => text instanceof Unknown && toCause(text)),
