@@ -13,6 +13,7 @@ import { hasLabel, serverHashOf, type Watch, watchKeyOf } from '../../protocol/w
 import { BlockedIssues, isMeshPullFor } from '../blocked/blocked-issues.ts';
 import { ExpiredPulls } from '../follow-up/expired-pulls.ts';
 import { Follower } from '../follow-up/follower.ts';
+import { answerMergeCommands } from '../follow-up/merge-command.ts';
 import { PullCommands } from '../follow-up/pull-commands.ts';
 import type { FollowedRepository } from '../follow-up/pull-mesh.ts';
 import { createRequestRules } from '../follow-up/request-rules.ts';
@@ -22,7 +23,6 @@ import { Feed } from './feed.ts';
 import { type EventContext, handleEvents } from './handle-events.ts';
 import { TriggerHistory } from './history.ts';
 import { followRequests } from './later-words.ts';
-import { answerMergeCommands } from './merge-command.ts';
 import type { WatcherMesh } from './mesh.ts';
 import { findLabelling, relevantSince, type TriggerEvent, toTrigger } from './triggers.ts';
 

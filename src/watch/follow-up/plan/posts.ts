@@ -47,9 +47,11 @@ export function hasDeletedRequest(task: FollowUpTask, { posts }: OpenPull): bool
   );
 }
 
-/** Whether the task was cancelled, and a request in it is gone or has changed. */
+/** Whether a follow-up was cancelled, and a request in it is gone or has changed. */
 export const wasWithdrawn = (task: FollowUpTask, snapshot: PullSnapshot): boolean =>
-  task.cancelledAt !== null && (hasDeletedRequest(task, snapshot.pull) || hasEditedRequest(task, snapshot));
+  task.cancelledAt !== null &&
+  parsePullKey(task.key) !== null &&
+  (hasDeletedRequest(task, snapshot.pull) || hasEditedRequest(task, snapshot));
 
 /** Returns the plain comments that answer an agent's question: each is the first by a person whose request it was about. */
 export const listAnswers = ({ posts }: OpenPull, tasks: readonly FollowUpTask[]): readonly Post[] =>

@@ -1,9 +1,9 @@
 import type { IssueEvent } from '../../forge/tracker.ts';
-import type { TrackedPull } from '../follow-up/pull-mesh.ts';
-import { findRefusalReason } from './authorization.ts';
-import type { EventContext } from './handle-events.ts';
-import { isMergeCommand } from './peer-command.ts';
-import { relevantSince, type TriggerEvent } from './triggers.ts';
+import { findRefusalReason } from '../intake/authorization.ts';
+import type { EventContext } from '../intake/handle-events.ts';
+import { isMergeCommand } from '../intake/peer-command.ts';
+import { relevantSince, type TriggerEvent } from '../intake/triggers.ts';
+import type { TrackedPull } from './pull-mesh.ts';
 
 /**
  * Shows that a `/peer merge` was heard, or says why it has no effect in that place. The follower of a pull request
