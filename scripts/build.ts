@@ -2,6 +2,7 @@
 import { chmodSync, cpSync, writeFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { rolldown } from 'rolldown';
+import { withPlainBuiltins } from './build/builtins.ts';
 import { licensesOf } from './build/licenses.ts';
 
 const root = fileURLToPath(new URL('..', import.meta.url));
@@ -22,13 +23,34 @@ const bundle = await rolldown({
   // The `// src/…` comments above each part show where a line of a stack trace comes from.
   experimental: { attachDebugInfo: 'simple' },
 });
-const { output } = await bundle.write({ dir: `${root}dist`, cleanDir: true, comments: { jsdoc: false } });
+/**
+ * Each of these becomes one file with all that it imports, unless an earlier one has that. Node takes longer to find and
+ * link a small file than to read it, and `peer submit` would load 130.
+ */
+const groups = {
+  start: /src\/(?:cli\/main|daemon\/updater\/launch)\.ts$/,
+  commands: /src\/cli\/(?:commands\/|completion\/(?:command|print-completions)\.ts$)/,
+  api: /src\/peer\/control\/routes\.ts$/,
+  submit: /src\/cli\/submit\.ts$/,
+};
+const codeSplitting = {
+  groups: Object.entries(groups).map(([name, test], index, all) => ({ name, test, priority: all.length - index })),
+};
+const { output } = await bundle.write({
+  dir: `${root}dist`,
+  cleanDir: true,
+  comments: { jsdoc: false },
+  codeSplitting,
+});
 await bundle.close();
 
 // V8 keeps the text of a program in memory. With a single character beyond Latin-1, each one takes two bytes.
 for (const file of output) {
   if (file.type !== 'chunk') continue;
-  const escaped = file.code.replace(/[^\0-\x7f]/g, (unit) => `\\u${unit.charCodeAt(0).toString(16).padStart(4, '0')}`);
+  const escaped = withPlainBuiltins(file.code).replace(
+    /[^\0-\x7f]/g,
+    (unit) => `\\u${unit.charCodeAt(0).toString(16).padStart(4, '0')}`,
+  );
   if (escaped !== file.code) writeFileSync(`${root}dist/${file.fileName}`, escaped);
 }
 
