@@ -1,6 +1,5 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { closeSync, openSync } from 'node:fs';
-import type { Readable } from 'node:stream';
 
 export interface RunOptions {
   readonly cwd?: string | undefined;
@@ -55,7 +54,7 @@ export async function run(file: string, args: readonly string[], options: RunOpt
     const child = spawn(file, args, { cwd, env, detached: true, stdio: [...stdio] });
     // Ignore write errors: the process may exit before it has read all input.
     child.stdin?.on('error', () => {}).end(input);
-    return await waitForExit(child, options);
+    return await waitForExit(toProcess(child), options);
   } catch (error) {
     // The signal was already aborted, or `spawn` threw, for example because the arguments are too long.
     return spawnFailure(error as NodeJS.ErrnoException);
@@ -64,15 +63,40 @@ export async function run(file: string, args: readonly string[], options: RunOpt
   }
 }
 
-async function waitForExit(
-  child: ChildProcess,
+/** How a program has ended, or the error that kept it from starting. */
+export type Exit = { readonly exitCode: number | null; readonly killedBy: string | null } | NodeJS.ErrnoException;
+
+type OnBytes = (bytes: Buffer) => void;
+
+/** A program that has started, in a process group of its own. */
+export interface Process {
+  /** The leader of that group. */
+  readonly pid: number | undefined;
+  readonly onKill?: () => void;
+  /** Passes on the output, and resolves after its end. */
+  read(onStdout: OnBytes, onStderr: OnBytes): Promise<Exit>;
+}
+
+const toProcess = (child: ChildProcess): Process => ({
+  pid: child.pid,
+  read: (onStdout, onStderr) =>
+    new Promise((resolve) => {
+      child.stdout?.on('data', onStdout);
+      child.stderr?.on('data', onStderr);
+      child.once('error', resolve).once('close', (exitCode, killedBy) => resolve({ exitCode, killedBy }));
+    }),
+});
+
+export async function waitForExit(
+  { pid, onKill, read }: Process,
   { onOutput, signal, timeoutMs = defaultCommandTimeoutMs }: RunOptions,
 ): Promise<RunResult> {
   let killTimer: NodeJS.Timeout | undefined;
   // Send SIGTERM first, so that git can remove its lock files.
   const terminate = (): void => {
-    killGroup(child.pid, 'SIGTERM');
-    killTimer ??= setTimeout(() => killGroup(child.pid, 'SIGKILL'), killGraceMs);
+    onKill?.();
+    killGroup(pid, 'SIGTERM');
+    killTimer ??= setTimeout(() => killGroup(pid, 'SIGKILL'), killGraceMs);
   };
   let timedOut = false;
   const timeoutTimer = setTimeout(() => {
@@ -80,23 +104,18 @@ async function waitForExit(
     terminate();
   }, timeoutMs);
   signal?.addEventListener('abort', terminate, { once: true });
-  if (onOutput !== undefined) child.stdout?.on('data', onOutput);
-  const stdout = collectOutput(onOutput ? null : child.stdout, terminate);
-  const stderr = collectOutput(child.stderr, terminate);
-  const { promise, resolve } = Promise.withResolvers<RunResult>();
-  child.once('error', (error) => resolve(spawnFailure(error)));
-  child.once('close', (exitCode, killedBy) => {
-    const isOutputComplete = stdout.isComplete() && stderr.isComplete();
-    const exitDescription = exitCode === null ? `ended by ${killedBy}` : `exit code ${exitCode}`;
-    const reason = isOutputComplete ? exitDescription : 'it printed more than 100 MiB';
-    const output = { stdout: stdout.text(), stderr: stderr.text() };
-    resolve({ failed: exitCode !== 0 || !isOutputComplete, exitCode, timedOut, errno: null, reason, ...output });
-  });
-  return promise.finally(() => {
-    clearTimeout(timeoutTimer);
-    clearTimeout(killTimer);
-    signal?.removeEventListener('abort', terminate);
-  });
+  const [stdout, stderr] = [collectOutput(terminate), collectOutput(terminate)];
+  const exit = await read(onOutput ?? stdout.add, stderr.add);
+  clearTimeout(timeoutTimer);
+  clearTimeout(killTimer);
+  signal?.removeEventListener('abort', terminate);
+  if (exit instanceof Error) return spawnFailure(exit);
+  const { exitCode, killedBy } = exit;
+  const isOutputComplete = stdout.isComplete() && stderr.isComplete();
+  const exitDescription = exitCode === null ? `ended by ${killedBy}` : `exit code ${exitCode}`;
+  const reason = isOutputComplete ? exitDescription : 'it printed more than 100 MiB';
+  const output = { stdout: stdout.text(), stderr: stderr.text() };
+  return { failed: exitCode !== 0 || !isOutputComplete, exitCode, timedOut, errno: null, reason, ...output };
 }
 
 const spawnFailure = ({ code, message }: NodeJS.ErrnoException): RunResult => ({
@@ -109,15 +128,15 @@ const spawnFailure = ({ code, message }: NodeJS.ErrnoException): RunResult => ({
   stderr: '',
 });
 
-function collectOutput(stream: Readable | null, onOverflow: () => void) {
+function collectOutput(onOverflow: () => void) {
   const chunks: Buffer[] = [];
   let bytes = 0;
-  stream?.on('data', (chunk: Buffer) => {
-    bytes += chunk.length;
-    if (bytes <= maxOutputBytes) chunks.push(chunk);
-    else onOverflow();
-  });
   return {
+    add: (chunk: Buffer): void => {
+      bytes += chunk.length;
+      if (bytes <= maxOutputBytes) chunks.push(chunk);
+      else onOverflow();
+    },
     isComplete: () => bytes <= maxOutputBytes,
     text: () =>
       Buffer.concat(chunks)

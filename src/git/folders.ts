@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import { mkdir, rename, rm } from 'node:fs/promises';
 import { join } from 'node:path';
-import { run } from '../base/run.ts';
+import { launch } from '../base/launcher.ts';
 import { spawnJob } from '../base/supervisor.ts';
 import { sandboxHomeOf } from '../sandbox/sandbox.ts';
 
@@ -62,7 +62,7 @@ export async function makeReadableForGit(
     '-o',
     ...removeSpecialFiles,
   ];
-  await run('find', args, { timeoutMs: scanTimeoutMs });
+  await launch('find', args, { timeoutMs: scanTimeoutMs });
 }
 
 /**
@@ -73,13 +73,13 @@ export async function removeBlockingFifos(folders: readonly string[], skippedNam
   const names = ['.gitignore', '.gitattributes', 'HEAD'].flatMap((name) => ['-o', '-name', name]).slice(1);
   // `-delete` would turn `-prune` off.
   const removeFifos = ['-type', 'p', '(', ...names, ')', '-exec', 'rm', '-f', '{}', '+'];
-  await run('find', [...folders, ...pruneArgs(skippedNames), ...removeFifos], { timeoutMs: scanTimeoutMs });
+  await launch('find', [...folders, ...pruneArgs(skippedNames), ...removeFifos], { timeoutMs: scanTimeoutMs });
 }
 
 /** Returns the total disk usage of the paths, in bytes. */
 export async function sizeOnDisk(paths: readonly string[]): Promise<number> {
   if (paths.length === 0) return 0;
-  const { stdout } = await run('du', ['-sk', '--', ...paths], { timeoutMs: scanTimeoutMs });
+  const { stdout } = await launch('du', ['-sk', '--', ...paths], { timeoutMs: scanTimeoutMs });
   return stdout.split('\n').reduce((sum, line) => sum + 1024 * (Number.parseInt(line, 10) || 0), 0);
 }
 
@@ -121,7 +121,7 @@ export async function moveToTrash(path: string, trashDir: string): Promise<() =>
   }
   // Use a single shell script, so that the deletion finishes even if the peer exits first.
   const script = 'rm -rf -- "$1" || { chmod -R u+rwX "$1"; rm -rf -- "$1"; }';
-  return () => run('nice', ['sh', '-c', script, 'sh', trashedPath], { timeoutMs: noTimeoutMs });
+  return () => launch('nice', ['sh', '-c', script, 'sh', trashedPath], { timeoutMs: noTimeoutMs });
 }
 
 /**
@@ -135,7 +135,7 @@ export async function findFoldersWithForeignFiles(folder: string): Promise<reado
   const uid = process.getuid?.() ?? 0;
   // Root may remove everything.
   if (uid === 0) return [];
-  const { stdout } = await run('find', [folder, '!', '-uid', String(uid), '-prune', '-print'], {
+  const { stdout } = await launch('find', [folder, '!', '-uid', String(uid), '-prune', '-print'], {
     timeoutMs: scanTimeoutMs,
   });
   const names = stdout.split('\n').map((path) => path.slice(folder.length + 1).split('/', 1)[0] ?? '');

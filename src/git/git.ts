@@ -1,6 +1,7 @@
 import { stat } from 'node:fs/promises';
 import { isAbsolute } from 'node:path';
 import { CodedError } from '../base/exit.ts';
+import { launch } from '../base/launcher.ts';
 import { run } from '../base/run.ts';
 import { ProcessTagVariable } from '../sandbox/processes/processes.ts';
 import {
@@ -88,7 +89,7 @@ let versionCheck: Promise<string | null> | null = null;
 
 /** Returns the installed git version if it is too old, otherwise null. */
 async function findUnsupportedVersion(): Promise<string | null> {
-  const { stdout } = await run('git', ['--version'], { timeoutMs: defaultTimeoutMs });
+  const { stdout } = await launch('git', ['--version'], { timeoutMs: defaultTimeoutMs });
   const [version, major, minor] = /(\d+)\.(\d+)(?:\.\d+)*/.exec(stdout) ?? [];
   const isOld =
     Number(major) < minGitVersion[0] || (Number(major) === minGitVersion[0] && Number(minor) < minGitVersion[1]);
@@ -121,7 +122,7 @@ export async function git(args: readonly string[], options: GitOptions = {}): Pr
   const trace = options.remote === undefined ? null : openTrace();
   try {
     const env = { ...buildEnv(options), ...trace?.variables };
-    const result = await run('git', await addSafeDirectoryWrapper(args, options), {
+    const result = await launch('git', await addSafeDirectoryWrapper(args, options), {
       cwd,
       env,
       input,

@@ -2,6 +2,7 @@ import { createHash } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { mkdir, readdir, rename, rm, stat, utimes } from 'node:fs/promises';
 import { isAbsolute, join } from 'node:path';
+import { readFileOrEmpty } from '../base/files/inspect.ts';
 import { type CommitId, commitIdSchema } from '../protocol/values/ids.ts';
 import {
   type FreeSpaceReader,
@@ -389,7 +390,11 @@ async function listBranches(dir: string): Promise<ReadonlyMap<string, CommitId>>
 }
 
 /** Returns the branch's tip at the last fetch, or null if the branch was missing. */
-export function readBranchTip({ dir: gitDir }: MirrorHandle, branch: string, signal: AbortSignal) {
+export async function readBranchTip({ dir: gitDir }: MirrorHandle, branch: string, signal: AbortSignal) {
+  // Until git packs the refs, each is a file with the id. A task asks three times.
+  const loose = commitIdSchema.safeParse(readFileOrEmpty(join(gitDir, 'refs', 'heads', branch)).trim()).data;
+  if (loose !== undefined && !branch.includes('..')) return loose;
+  if (!['packed-refs', 'reftable'].some((name) => existsSync(join(gitDir, name)))) return null;
   // `for-each-ref` would match prefixes, so `release` would also find `release/1`.
   return resolveCommit(`refs/heads/${branch}`, { gitDir, signal });
 }

@@ -142,15 +142,7 @@ export class Bubblewrap implements Sandbox {
       ...command,
       visiblePaths: mountSources(mounts),
       file: nsenter,
-      args: [
-        ...gateway.namespace.nsenterArgs,
-        bwrapPath,
-        ...bwrapArgs,
-        '--',
-        ...shellLauncher,
-        command.file,
-        ...command.args,
-      ],
+      args: [...gateway.nsenterArgs, bwrapPath, ...bwrapArgs, '--', ...shellLauncher, command.file, ...command.args],
       env: {
         HOME: userHome,
         ...setup.variables,
@@ -329,6 +321,6 @@ export async function probeBubblewrap({
     '--version',
   ];
   const { failed, stderr } = await run(nsenter, [...namespace.nsenterArgs, ...command]);
-  await namespace.close();
+  namespace.release();
   return failed ? stderr : null;
 }

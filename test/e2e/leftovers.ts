@@ -5,11 +5,19 @@ import type { Mesh } from '../support/mesh.ts';
 import { readProc } from '../support/system/own-processes.ts';
 import { waitFor } from '../support/wait.ts';
 
-/** Processes that know the mesh's folder, except its peers. Linux only. */
+/** It waits a moment for its peer's next command, and ends with that peer. */
+const isHelper = (pid: number): boolean => /\/(?:supervisor|binder)\.js\0$/.test(readProc(pid, 'cmdline'));
+
+const isBelow = (pid: number, peers: Mesh['peers']): boolean => {
+  const ppid = parseStat(readProc(pid, 'stat'))?.ppid ?? 0;
+  return ppid > 1 && (peers.some((peer) => peer.pid === ppid) || isBelow(ppid, peers));
+};
+
+/** Processes that know the mesh's folder, except its peers and their helpers. Linux only. */
 const strayProcesses = ({ folder, peers, processes }: Mesh): readonly string[] =>
   processes
     .living()
-    .filter((pid) => !peers.some((peer) => peer.pid === pid))
+    .filter((pid) => !peers.some((peer) => peer.pid === pid) && !(isHelper(pid) && isBelow(pid, peers)))
     .filter((pid) => readProc(pid, 'cmdline').includes(folder) || readProc(pid, 'environ').includes(folder))
     .map((pid) => `${pid}: ${readProc(pid, 'cmdline').replaceAll('\0', ' ')}`);
 

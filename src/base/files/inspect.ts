@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto';
-import { createReadStream, readFileSync, statSync } from 'node:fs';
+import { createReadStream, type Dirent, existsSync, readdirSync, readFileSync, realpathSync, statSync } from 'node:fs';
 import { lstat, realpath, stat, statfs } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { text } from 'node:stream/consumers';
@@ -20,6 +20,24 @@ export function isFolder(path: string): boolean {
 /** Returns the first 1,000 bytes, such as the `#!` line of a script. Empty if the file cannot be read. */
 export const readFileHead = (path: string): Promise<string> =>
   text(createReadStream(path, { end: 999 })).catch(() => '');
+
+/** Returns null if the path leads nowhere. */
+export function realpathOrNull(path: string): string | null {
+  try {
+    return existsSync(path) ? realpathSync.native(path) : null;
+  } catch {
+    return null;
+  }
+}
+
+/** Empty if the folder cannot be read. */
+export function listEntries(folder: string): readonly Dirent[] {
+  try {
+    return existsSync(folder) ? readdirSync(folder, { withFileTypes: true }) : [];
+  } catch {
+    return [];
+  }
+}
 
 export function readFileOrEmpty(path: string): string {
   try {

@@ -151,19 +151,25 @@ const createNetwork = (
     log: ({ event, ...fields }) => log(event === 'multicast-failed' ? 'warn' : 'debug', event, fields),
   });
 
+/** Each try starts three programs. It may work later, for example after a login. */
+const keepAwakeRetryMs = 5 * 60_000;
+
 /** Prevents system sleep while any attempt runs on this PC. */
 function keepAwakeForWork(service: Pick<PeerService, 'subscribe'>, log: Log): void {
   const runningAttempts = new Set<string>();
   let releaseWakeLock: (() => void) | null = null;
+  let failedAtMs = -Infinity;
+  const onUnsupported = (): void => {
+    failedAtMs = performance.now();
+    log('debug', 'keep-awake', { reason: 'nothing here can keep this PC awake' });
+  };
   service.subscribe((event) => {
     if (event.type !== 'attempt-started' && event.type !== 'attempt-ended') return;
     const attempt = `${event.task} ${event.attempt}`;
     if (event.type === 'attempt-started') runningAttempts.add(attempt);
     else runningAttempts.delete(attempt);
     if (runningAttempts.size > 0) {
-      releaseWakeLock ??= keepAwake(() =>
-        log('debug', 'keep-awake', { reason: 'nothing here can keep this PC awake' }),
-      );
+      if (performance.now() - failedAtMs > keepAwakeRetryMs) releaseWakeLock ??= keepAwake(onUnsupported);
     } else {
       releaseWakeLock?.();
       releaseWakeLock = null;

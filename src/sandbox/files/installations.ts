@@ -1,6 +1,6 @@
-import { existsSync } from 'node:fs';
-import { glob, readdir } from 'node:fs/promises';
+import { existsSync, globSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
+import { listEntries } from '../../base/files/inspect.ts';
 import { isWithin, tryRealpath } from './visible-files.ts';
 
 // Every glob here names what a tool needs. A missing one breaks that tool, and never shows a private file.
@@ -65,9 +65,12 @@ const downloadGlobs = [
 ];
 
 async function findAll(folder: string, globs: readonly string[]): Promise<readonly string[]> {
-  const paths: string[] = [];
-  for await (const path of glob(globs, { cwd: folder })) paths.push(join(folder, path));
-  return paths.filter((path) => existsSync(path));
+  // Most of them start with a folder that is not there, and to compile a glob costs more than to look.
+  const names = listEntries(folder).map(({ name }) => name);
+  const mayMatch = (glob: string): boolean => glob.startsWith('{,') || names.some((name) => glob.includes(name));
+  const likely = globs.filter((glob) => /^[^/]*\*/.test(glob) || mayMatch(glob));
+  const paths = likely.length === 0 ? [] : globSync(likely, { cwd: folder });
+  return paths.map((path) => join(folder, path)).filter((path) => existsSync(path));
 }
 
 export const findManagedTools = (home: string) => findAll(home, managedGlobs);
@@ -75,16 +78,15 @@ export const findDownloads = (home: string) => findAll(home, downloadGlobs);
 
 /** Searches two levels, and the `envs` of each version. This runs for every command, and a glob takes ten times as long. */
 export async function findSettingsFiles(folder: string): Promise<readonly string[]> {
-  const versions = await listSubfolders([folder]);
-  const deeper = await listSubfolders(versions.flatMap((version) => [version, join(version, 'envs')]));
-  const candidates = [folder, ...versions, ...deeper].flatMap((one) => settingsFiles.map((name) => join(one, name)));
+  const versions = listSubfolders([folder]);
+  const deeper = listSubfolders(versions.flatMap((version) => [version, join(version, 'envs')]));
+  const candidates = [folder, ...versions, ...deeper].flatMap((one) => settingsFiles.map((name) => `${one}/${name}`));
   return candidates.filter((path) => existsSync(path));
 }
 
 /** Includes links, which may lead to a folder. */
-async function listSubfolders(folders: readonly string[]): Promise<readonly string[]> {
-  const entries = await Promise.all(folders.map((folder) => readdir(folder, { withFileTypes: true }).catch(() => [])));
-  const subfolders = entries.flat().filter((entry) => !entry.isFile() && !entry.name.startsWith('.'));
+function listSubfolders(folders: readonly string[]): readonly string[] {
+  const subfolders = folders.flatMap(listEntries).filter((entry) => !entry.isFile() && !entry.name.startsWith('.'));
   return subfolders.map(({ parentPath, name }) => join(parentPath, name));
 }
 

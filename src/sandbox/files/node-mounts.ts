@@ -4,6 +4,8 @@ import { findNodeExecutable } from '../../base/node-executable.ts';
 import { isSystemPath } from './system-files.ts';
 import { bindMounts, type Mount } from './visible-files.ts';
 
+let loadedLibraries: readonly string[] | undefined;
+
 /**
  * Returns mounts for the Node executable that runs this peer and for its non-system libraries, at their real paths.
  * Node from conda or Homebrew ships its own libraries and finds them relative to itself.
@@ -17,9 +19,11 @@ export async function nodeMounts(libraries: readonly string[] = listLoadedLibrar
 
 /** Lists this process's shared libraries. The paths come from the dynamic linker and may contain `..`. */
 function listLoadedLibraries(): readonly string[] {
+  if (loadedLibraries !== undefined) return loadedLibraries;
   // Without `excludeNetwork`, `getReport` does a reverse DNS lookup for every open connection. Node's type declarations
   // lack this option.
   Object.assign(process.report, { excludeNetwork: true });
   const { sharedObjects } = process.report.getReport() as { readonly sharedObjects: readonly string[] };
+  loadedLibraries = sharedObjects;
   return sharedObjects;
 }

@@ -1,6 +1,6 @@
-import { mkdir, writeFile } from 'node:fs/promises';
+import { mkdirSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { run } from '../../base/run.ts';
+import { launch } from '../../base/launcher.ts';
 import type { RegistrySettings } from './registry-settings.ts';
 
 /**
@@ -18,8 +18,8 @@ export async function populateHome(sandboxHome: string, userHome: string, regist
     '.gitconfig': await buildGitConfig(),
   };
   for (const [path, text] of Object.entries(files)) {
-    await mkdir(dirname(join(sandboxHome, path)), { recursive: true, mode: 0o700 });
-    await writeFile(join(sandboxHome, path), text);
+    mkdirSync(dirname(join(sandboxHome, path)), { recursive: true, mode: 0o700 });
+    writeFileSync(join(sandboxHome, path), text);
   }
 }
 
@@ -28,7 +28,11 @@ export async function populateHome(sandboxHome: string, userHome: string, regist
  */
 async function buildGitConfig(): Promise<string> {
   const keyPattern = '^(user\\.(name|email)|init\\.defaultbranch)$';
-  const { stdout } = await run('git', ['config', '--global', '--includes', '--get-regexp', keyPattern], { cwd: '/' });
+  const { PATH, HOME, XDG_CONFIG_HOME, GIT_CONFIG_GLOBAL } = process.env;
+  const { stdout } = await launch('git', ['config', '--global', '--includes', '--get-regexp', keyPattern], {
+    cwd: '/',
+    env: { PATH, HOME, XDG_CONFIG_HOME, GIT_CONFIG_GLOBAL },
+  });
   return [...stdout.matchAll(/^(\w+)\.(\w+) (.*)$/gm)]
     .map(([, section, name, value]) => `[${section}]\n\t${name} = ${JSON.stringify(value)}\n`)
     .join('');

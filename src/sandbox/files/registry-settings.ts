@@ -1,3 +1,4 @@
+import { existsSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { delimiter, join, relative, resolve } from 'node:path';
 import { parse as parseToml, stringify as tomlText } from 'smol-toml';
@@ -168,7 +169,8 @@ export async function readRegistrySettings(home: string, env: Environment): Prom
   const files: Record<string, string> = {};
   for (const [path, filter] of Object.entries(filtersByConfigPath)) {
     for (const location of new Set(locationsOf(path, home, env))) {
-      // Skip a missing or malformed file. The package manager would reject a malformed file outside the sandbox too.
+      if (!existsSync(location)) continue;
+      // Skip a malformed file. The package manager would reject a malformed file outside the sandbox too.
       const text = await readFile(location, 'utf8')
         .then((content) => redactTokens(filter(content, netrcHosts)))
         .catch(() => null);

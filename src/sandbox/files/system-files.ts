@@ -1,7 +1,7 @@
-import { existsSync } from 'node:fs';
-import { lstat, readlink, realpath } from 'node:fs/promises';
+import { existsSync, lstatSync, readlinkSync, realpathSync } from 'node:fs';
+import { lstat } from 'node:fs/promises';
 import { isAbsolute } from 'node:path';
-import { run } from '../../base/run.ts';
+import { launch } from '../../base/launcher.ts';
 import { SandboxError } from '../sandbox.ts';
 import type { Mount } from './visible-files.ts';
 
@@ -37,13 +37,12 @@ export const isSystemPath = (path: string): boolean =>
  * Returns the system mounts of a sandbox: world-readable executables and config files, and private temporary folders.
  */
 export async function systemMounts(): Promise<readonly Mount[]> {
-  const [mountsPerFolder, ...maskingMounts] = await Promise.all([
-    Promise.all([...systemFolders, certificatesDir, configDir].map(mountsForSystemFolder)),
+  const maskingMounts = await Promise.all([
     mountsMaskingNonPublicFiles([configDir]),
     mountsMaskingNonPublicFiles(localInstallFolders, localInstallScanDepth),
   ]);
   return [
-    ...mountsPerFolder.flat(),
+    ...[...systemFolders, certificatesDir, configDir].flatMap(mountsForSystemFolder),
     ...maskingMounts.flat(),
     { type: 'proc', path: '/proc' },
     { type: 'dev', path: '/dev' },
@@ -51,13 +50,13 @@ export async function systemMounts(): Promise<readonly Mount[]> {
   ];
 }
 
-async function mountsForSystemFolder(path: string): Promise<readonly Mount[]> {
-  const stats = await lstat(path).catch(() => null);
-  if (stats === null) return [];
+function mountsForSystemFolder(path: string): readonly Mount[] {
+  const stats = lstatSync(path, { throwIfNoEntry: false });
+  if (stats === undefined) return [];
   // On most systems, /bin is a symlink to usr/bin.
-  const target = stats.isSymbolicLink() ? await readlink(path) : null;
+  const target = stats.isSymbolicLink() ? readlinkSync(path) : null;
   if (target !== null && !isAbsolute(target)) return [{ type: 'link', path, target }];
-  return [{ type: 'read-only', path, source: await realpath(path) }];
+  return [{ type: 'read-only', path, source: realpathSync.native(path) }];
 }
 
 /**
@@ -81,7 +80,7 @@ export async function mountsMaskingNonPublicFiles(
   if (existingFolders.length === 0) return [];
   // `-H` follows symlinks in the arguments: /opt may be a symlink to another disk.
   const args = ['-H', ...existingFolders, '-mindepth', '1', '-maxdepth', `${maxDepth}`, ...nonPublicFindExpression];
-  const { exitCode, errno, stdout, reason } = await run('find', args);
+  const { exitCode, errno, stdout, reason } = await launch('find', args);
   // Tolerate exit code 1 with output, which means that a file vanished during the scan. Exit code 1 without output may
   // mean that `find` does not support one of the options.
   if (exitCode !== 0 && (exitCode !== 1 || stdout === '')) {

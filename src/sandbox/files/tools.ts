@@ -1,7 +1,6 @@
-import type { Dirent } from 'node:fs';
 import { readdir, realpath } from 'node:fs/promises';
 import { delimiter, dirname, isAbsolute, join, relative } from 'node:path';
-import { isFile } from '../../base/files/inspect.ts';
+import { isFile, listEntries, realpathOrNull } from '../../base/files/inspect.ts';
 import type { Environment } from '../../base/process-context.ts';
 import { run } from '../../base/run.ts';
 import { createWindowsPathPredicate } from '../../base/systems/wsl.ts';
@@ -102,7 +101,7 @@ class ToolFiles {
     await this.addInstallation(folder);
     const isWhole = this.#isWhole(folder);
     this.#roots.add(folder);
-    for (const entry of await readdir(folder, { withFileTypes: true }).catch((): Dirent[] => [])) {
+    for (const entry of listEntries(folder)) {
       const path = join(folder, entry.name);
       if (entry.isSymbolicLink()) await this.#addLinkTarget(await tryRealpath(path));
       else if (!isWhole && (entry.name.startsWith('.') || !(await isExecutable(path)))) this.#hiddenPaths.add(path);
@@ -174,5 +173,5 @@ export async function findCommandLinePaths(commandLine: string, home: string): P
  * Resolves symlinks in an absolute path. Leaves a relative path unchanged, since it is relative to the agent's folder.
  */
 async function resolveFolder(folder: string): Promise<string | null> {
-  return isAbsolute(folder) ? realpath(folder).catch(() => null) : folder || null;
+  return isAbsolute(folder) ? realpathOrNull(folder) : folder || null;
 }

@@ -1,5 +1,6 @@
 import { readdir, readlink, realpath } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
+import { realpathOrNull } from '../../base/files/inspect.ts';
 import { SandboxError } from '../sandbox.ts';
 
 export type Mount =
@@ -75,7 +76,7 @@ export const mountSources = (mounts: readonly Mount[]): readonly string[] =>
 
 export const isWithin = (path: string, folder: string): boolean => path === folder || path.startsWith(`${folder}/`);
 
-export const tryRealpath = (path: string): Promise<string> => realpath(path).catch(() => path);
+export const tryRealpath = async (path: string): Promise<string> => realpathOrNull(path) ?? path;
 const pathAliases = async (path: string): Promise<readonly string[]> => [...new Set([await tryRealpath(path), path])];
 
 /**
@@ -124,9 +125,11 @@ function toBubblewrapArgs(mount: Mount): readonly string[] {
  * @throws SandboxError if the path does not exist.
  */
 export async function bindMounts(type: 'read-only' | 'writable', path: string): Promise<readonly Mount[]> {
-  const source = await realpath(path).catch((error: Error) => {
-    throw new SandboxError(`the sandbox needs ${path}, which cannot be read: ${error.message}`);
-  });
+  const source =
+    realpathOrNull(path) ??
+    (await realpath(path).catch((error: Error) => {
+      throw new SandboxError(`the sandbox needs ${path}, which cannot be read: ${error.message}`);
+    }));
   const realMount = { type, path: source, source };
   return path === source ? [realMount] : [realMount, { type, path, source, isLinked: true }];
 }

@@ -2,14 +2,7 @@ import type { ChildProcess } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';
 import type { ProcessTree } from '../processes/process-tree.ts';
 import { sendSignal } from '../processes/processes.ts';
-import {
-  findViolation,
-  hardThreadLimit,
-  isCausingShortage,
-  isLowOnMemory,
-  limitNewThreads,
-  type ProcessLimits,
-} from './limits.ts';
+import { findViolation, isCausingShortage, isLowOnMemory, type ProcessLimits } from './limits.ts';
 import { type OomCounters, type ProcessUsage, readProcessUsage, readSystemMemory } from './usage.ts';
 
 /** How often to check the PC's memory. A process can allocate several GiB per second. */
@@ -26,6 +19,8 @@ export class LimitMonitor {
   readonly #limits: ProcessLimits;
   readonly #killAll: () => void;
   readonly #readOomCounters: () => OomCounters;
+  readonly #log: (line: string) => void;
+  readonly #timer: NodeJS.Timeout;
   #oomCounters: OomCounters;
   #usages: readonly ProcessUsage[] = [];
   /** The process that was last sent SIGKILL. Nothing else is killed until it has exited and freed its memory. */
@@ -36,21 +31,31 @@ export class LimitMonitor {
    */
   #wasHostOutOfMemory = false;
 
-  constructor(tree: ProcessTree, limits: ProcessLimits, killAll: () => void, readOomCounters: () => OomCounters) {
+  constructor(
+    tree: ProcessTree,
+    limits: ProcessLimits,
+    killAll: () => void,
+    readOomCounters: () => OomCounters,
+    log: (line: string) => void = console.error,
+  ) {
+    this.#log = log;
     this.#tree = tree;
     this.#limits = limits;
     this.#killAll = killAll;
     this.#readOomCounters = readOomCounters;
     this.#oomCounters = readOomCounters();
-    setInterval(() => {
+    this.#timer = setInterval(() => {
       const memory = readSystemMemory();
       if (memory !== null && isLowOnMemory(memory)) this.enforceLimits();
     }, memoryCheckIntervalMs);
   }
 
-  /** Starts the command with a process limit and an OOM score, which its child processes inherit. */
+  close(): void {
+    clearInterval(this.#timer);
+  }
+
+  /** Starts the command with an OOM score, which its child processes inherit. */
   launch(start: () => ChildProcess): ChildProcess {
-    limitNewThreads(hardThreadLimit(this.#limits));
     const previousScore = setOomScore(agentOomScore);
     try {
       return start();
@@ -67,7 +72,7 @@ export class LimitMonitor {
     if (this.#killedPid !== null && pids.includes(this.#killedPid)) return;
     const violation = findViolation(this.#usages, readSystemMemory(), this.#limits);
     if (violation === null) return;
-    console.error(`[mesh] ${violation.explanation}`);
+    this.#log(`[mesh] ${violation.explanation}`);
     this.#wasHostOutOfMemory = false;
     this.#killedPid = violation.pid;
     if (violation.pid !== null) return sendSignal(violation.pid, 'SIGKILL');
@@ -93,7 +98,7 @@ export class LimitMonitor {
     this.#wasHostOutOfMemory = counters.limitHitCount === this.#oomCounters.limitHitCount;
     this.#oomCounters = counters;
     const reason = this.#wasHostOutOfMemory ? 'this PC was out of memory' : 'a memory limit was reached';
-    console.error(`[mesh] ${reason}, and the system has ended a program`);
+    this.#log(`[mesh] ${reason}, and the system has ended a program`);
   }
 }
 

@@ -1,5 +1,6 @@
 import { randomBytes } from 'node:crypto';
 import { isIP, type Server, type Socket } from 'node:net';
+import { SandboxError } from '../sandbox.ts';
 import { type AllowList, defaultPorts, isLoopback, type NetworkTarget } from './allow-list.ts';
 import { DeniedError, type Dial, formatTarget, type Lookup } from './dial.ts';
 import { NetworkNamespace } from './namespace.ts';
@@ -49,6 +50,8 @@ export class Gateway {
   #proxyPort: Promise<number> | null = null;
   /** False if some allowed host is reachable only through the explicit HTTP proxy. */
   #isTransparent = true;
+  /** The namespace may belong to another sandbox by then. */
+  #isClosed = false;
 
   private constructor(namespace: NetworkNamespace, options: GatewayOptions) {
     this.namespace = namespace;
@@ -82,11 +85,23 @@ export class Gateway {
     return `http://${credentials}@127.0.0.1:${await this.#serveProxy()}`;
   }
 
+  /** @throws SandboxError after `close`. */
+  get nsenterArgs(): readonly string[] {
+    this.#assertOpen();
+    return this.namespace.nsenterArgs;
+  }
+
+  #assertOpen(): void {
+    if (this.#isClosed) throw new SandboxError("the sandbox's network has ended");
+  }
+
   async close(): Promise<void> {
-    await this.namespace.close();
+    if (this.#isClosed) return;
+    this.#isClosed = true;
     await Promise.allSettled([...this.#listeners.values(), this.#proxyPort]);
     for (const close of this.#closeCallbacks.splice(0)) close();
     for (const socket of this.#connections) socket.destroy();
+    this.namespace.release();
   }
 
   async #serveDns(): Promise<void> {
@@ -125,6 +140,7 @@ export class Gateway {
   }
 
   #ensureListener(address: string, target: NetworkTarget): Promise<boolean> {
+    if (this.#isClosed) return Promise.resolve(false);
     const key = `${address} ${target.port}`;
     const listener = this.#listeners.get(key) ?? this.#listen(address, target);
     this.#listeners.set(key, listener);
@@ -153,6 +169,7 @@ export class Gateway {
   }
 
   #serveProxy(): Promise<number> {
+    this.#assertOpen();
     this.#proxyPort ??= this.namespace.listen('127.0.0.1', 0).then((server) => {
       const proxy = new ForwardProxy({
         selectDialer: (authorization) =>

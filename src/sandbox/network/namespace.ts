@@ -1,11 +1,14 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { Socket as UdpSocket } from 'node:dgram';
+import { readdirSync, readlinkSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
-import { Server } from 'node:net';
+import { Server, type Socket } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { fileURLToPath } from 'node:url';
 import { findNodeExecutable } from '../../base/node-executable.ts';
+import { type Spare, Spares } from '../../base/spares.ts';
 import { resolveInstalledFile } from '../processes/install-snapshot.ts';
+import { readOrNull } from '../processes/processes.ts';
 import { SandboxError } from '../sandbox.ts';
 import type { BinderMessage, BindRequest } from './binder.ts';
 
@@ -22,26 +25,56 @@ const namespaceFlags = [
   ...['--cap-drop', 'ALL', '--cap-add', 'CAP_NET_BIND_SERVICE', '--cap-add', 'CAP_NET_ADMIN'],
 ];
 
+/** Each check of a task has a sandbox of its own, and starting Node for each would cost more than a small check. */
+const spares = new Spares<NetworkNamespace>(2);
+
+/**
+ * Whether the binder's namespace has no other process, and no socket, not even one that is closing. A command cannot
+ * change anything else in it. Nor can it hide: the first process of its sandbox lasts as long as any other.
+ */
+function isEmpty(binderPid: number): boolean {
+  const namespaceOf = (pid: number | string): string | null => {
+    try {
+      return readlinkSync(`/proc/${pid}/ns/net`);
+    } catch {
+      // It has ended, or is another user's.
+      return null;
+    }
+  };
+  // Without IPv6, the second table is missing.
+  const [ipv4, ipv6] = ['sockstat', 'sockstat6'].map((table) => readOrNull(`/proc/${binderPid}/net/${table}`));
+  const hasSockets = ipv4 === null || /\b(?:inuse|tw) [1-9]/.test(`${ipv4} ${ipv6}`);
+  const namespace = namespaceOf(binderPid);
+  const isInside = (pid: string): boolean =>
+    /^\d+$/.test(pid) && Number(pid) !== binderPid && namespaceOf(pid) === namespace;
+  return namespace !== null && !hasSockets && !readdirSync('/proc').some(isInside);
+}
+
 /**
  * A network namespace with only a loopback interface, shared by all commands of an attempt. A helper process, the
  * binder, opens listening sockets in the namespace and passes them to the peer.
  */
-export class NetworkNamespace {
+export class NetworkNamespace implements Spare {
   readonly #binder: ChildProcess;
   readonly #pid: number;
+  readonly #bubblewrapPath: string;
+  #hasAddedAddress = false;
   /** Serializes requests, because the binder handles one at a time. */
   #queue: Promise<unknown> = Promise.resolve();
 
-  private constructor(binder: ChildProcess, pid: number) {
+  private constructor(binder: ChildProcess, pid: number, bubblewrapPath: string) {
+    this.#bubblewrapPath = bubblewrapPath;
     this.#binder = binder;
     this.#pid = pid;
   }
 
   /**
-   * Creates the namespace and starts its binder.
+   * Returns a namespace that is empty again, or creates one and starts its binder.
    * @throws SandboxError with bubblewrap's stderr if the binder does not start.
    */
   static async open(bubblewrapPath: string): Promise<NetworkNamespace> {
+    const spare = spares.take(bubblewrapPath);
+    if (spare !== undefined) return spare;
     const binder = spawn(
       bubblewrapPath,
       [...namespaceFlags, '--', findNodeExecutable(), resolveInstalledFile(binderPath)],
@@ -57,7 +90,7 @@ export class NetworkNamespace {
       binder.once('message', (message: BinderMessage) => resolve(message));
       binder.on('error', () => resolve(null)).once('exit', () => resolve(null));
     });
-    if (firstMessage?.type === 'ready') return new NetworkNamespace(binder, firstMessage.pid);
+    if (firstMessage?.type === 'ready') return new NetworkNamespace(binder, firstMessage.pid, bubblewrapPath);
     throw new SandboxError((await stderr).trim() || `${bubblewrapPath} does not start`);
   }
 
@@ -91,11 +124,23 @@ export class NetworkNamespace {
   }
 
   async addAddress(address: string): Promise<void> {
+    this.#hasAddedAddress = true;
     await this.#request({ type: 'address', address, port: 0 });
   }
 
-  async close(): Promise<void> {
-    await this.#queue;
+  /** Call this after closing its sockets. Another sandbox may get it, but only if nothing of this one is left in it. */
+  release(): void {
+    if (this.isOpen && !this.#hasAddedAddress && isEmpty(this.#pid)) spares.put(this, this.#bubblewrapPath);
+    else this.end();
+  }
+
+  setIdle(isIdle: boolean): void {
+    const binder = this.#binder;
+    for (const handle of [binder, binder.channel, binder.stderr as Socket | null])
+      isIdle ? handle?.unref() : handle?.ref();
+  }
+
+  end(): void {
     if (this.#binder.connected) this.#binder.disconnect();
   }
 

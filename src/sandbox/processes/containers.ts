@@ -30,8 +30,27 @@ const resourceCommands = [
   { list: ['volume', 'ls'], remove: ['volume', 'rm'] },
 ] as const;
 
+/** The projects of the attempts in which a command could reach a container engine. */
+const usedProjects = new Set<string>();
+
+/** Call this for each command. A sandbox has no engine, unless the user has shared its socket or its address. */
+export function noteEngineAccess({
+  processTag,
+  env,
+  visiblePaths,
+}: {
+  readonly processTag: string;
+  readonly env: Readonly<Record<string, string>>;
+  readonly visiblePaths?: readonly string[];
+}): void {
+  const isShared = (path: string): boolean => /docker|podman|^(?:\/var)?\/run\b|\.sock$/.test(path);
+  if ((visiblePaths?.some(isShared) ?? true) || 'DOCKER_HOST' in env || 'CONTAINER_HOST' in env)
+    usedProjects.add(composeProjectName(processTag));
+}
+
 /** Removes the containers, networks and volumes of a Compose project. Returns how many there were. */
 export async function removeComposeProject(project: string): Promise<number> {
+  if (!usedProjects.delete(project)) return 0;
   const removedCounts = await Promise.all(containerClis.map((cli) => removeResources(cli, project)));
   return removedCounts.reduce((sum, count) => sum + count, 0);
 }

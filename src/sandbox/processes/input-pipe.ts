@@ -1,7 +1,7 @@
 import { constants, openSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { Socket } from 'node:net';
-import { run } from '../../base/run.ts';
+import { launch } from '../../base/launcher.ts';
 
 /** A named pipe that serves as the stdin of a supervised command, so that the peer can write to it while it runs. */
 export interface InputPipe {
@@ -17,7 +17,7 @@ export interface InputPipe {
 
 export async function openInputPipe(path: string): Promise<InputPipe> {
   await rm(path, { force: true });
-  const { failed, stderr, reason } = await run('mkfifo', ['-m', '600', path]);
+  const { failed, stderr, reason } = await launch('mkfifo', ['-m', '600', path]);
   if (failed) throw new Error(`no pipe for the agent's input: ${stderr || reason}`);
   // Open read-write: a write-only open would not succeed until the command opens the pipe for reading.
   const pipe = new Socket({ fd: openSync(path, constants.O_RDWR | constants.O_NONBLOCK), readable: false });

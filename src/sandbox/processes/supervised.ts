@@ -3,17 +3,18 @@ import { closeSync, constants, existsSync, openSync } from 'node:fs';
 import { mkdir, mkdtemp, rm } from 'node:fs/promises';
 import { Socket } from 'node:net';
 import { tmpdir } from 'node:os';
-import { basename, isAbsolute, join } from 'node:path';
+import { basename, isAbsolute, join, resolve as resolvePath } from 'node:path';
 import { setImmediate as nextRead, setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
+import { launch } from '../../base/launcher.ts';
 import { LineSplitter } from '../../base/lines.ts';
 import { findNodeExecutable } from '../../base/node-executable.ts';
-import { run } from '../../base/run.ts';
 import { secrets } from '../../base/secrets/secrets.ts';
+import { type Spare, Spares } from '../../base/spares.ts';
 import { HostFaultError } from '../host-fault-error.ts';
 import type { ProcessLimits } from '../limits/limits.ts';
 import { prepareSystemdScope } from '../limits/scope.ts';
-import { ComposeProjectVariable, composeProjectName } from './containers.ts';
+import { ComposeProjectVariable, composeProjectName, noteEngineAccess } from './containers.ts';
 import type { CommandExit } from './exit.ts';
 import { resolveInstalledFile } from './install-snapshot.ts';
 import { ProcessTree } from './process-tree.ts';
@@ -75,39 +76,88 @@ export function setPipesFolder(folder: string): void {
   pipesFolder = folder;
 }
 
-/** The command will inherit the supervisor's stdout and stderr. */
-async function startSupervisor() {
-  const execPath = findNodeExecutable();
-  assertExecutableExists('Node', execPath);
-  const parentDir = pipesFolder ?? tmpdir();
-  await mkdir(parentDir, { recursive: true, mode: 0o700 });
-  const folder = await mkdtemp(join(parentDir, 'output-'));
-  try {
-    const stdoutPath = join(folder, 'stdout');
-    const stderrPath = join(folder, 'stderr');
-    await makePipes(stdoutPath, stderrPath);
-    const [stdout, stdoutWriteFd] = openPipe(stdoutPath);
-    const [stderr, stderrWriteFd] = openPipe(stderrPath);
+/** A supervisor's limit of processes includes those that the user had when it started, so it must not get old. */
+const maxSupervisorAgeMs = 60_000;
+
+/** Starting Node for each command would cost more than a small command itself. */
+const spareSupervisors = new Spares<Supervisor>(2);
+
+/** The peer's side of a supervisor process. */
+class Supervisor implements Spare {
+  readonly #process: ChildProcess;
+  readonly #startedAt = performance.now();
+  /** Resolves with a reason once the process has exited or failed to start, and its last message has arrived. */
+  readonly #exitReason: Promise<string>;
+
+  constructor() {
     const supervisor = fork(resolveInstalledFile(supervisorPath), [], {
-      stdio: ['ignore', stdoutWriteFd, stderrWriteFd, 'ipc'],
+      stdio: ['ignore', 'ignore', 'ignore', 'ipc'],
       // Pass an empty environment: any process that the agent starts can read its supervisor's environment.
       env: {},
-      execPath,
+      cwd: '/',
+      execPath: findNodeExecutable(),
       execArgv: [],
       // Ctrl-C in the peer's terminal must reach only the peer.
       detached: true,
     });
-    // Subscribe now, because the supervisor may exit before this function returns.
-    const exitReason = awaitSupervisorExit(supervisor);
-    for (const fd of [stdoutWriteFd, stderrWriteFd]) closeSync(fd);
-    return { supervisor, exitReason, stdout, stderr };
-  } finally {
-    await rm(folder, { recursive: true, force: true });
+    this.#process = supervisor;
+    this.#exitReason = new Promise((resolve) => {
+      supervisor.on('error', ({ message }) => resolve(message));
+      // The exit event may precede the last messages. All messages have arrived once the IPC channel is closed.
+      const disconnected = new Promise<void>((resolve) => supervisor.once('disconnect', resolve));
+      supervisor.once('exit', (code, signal) => {
+        resolve(disconnected.then(() => `its supervisor ended (${signal ?? `exit code ${code}`})`));
+      });
+    });
+  }
+
+  get isOpen(): boolean {
+    return this.#process.connected && performance.now() - this.#startedAt < maxSupervisorAgeMs;
+  }
+
+  setIdle(isIdle: boolean): void {
+    for (const handle of [this.#process, this.#process.channel]) isIdle ? handle?.unref() : handle?.ref();
+  }
+
+  end(): void {
+    if (this.#process.connected) this.#process.disconnect();
+  }
+
+  /** Runs a command. Calls `onFree` if this supervisor can run another one afterwards. */
+  run(request: Extract<SupervisorRequest, { type: 'start' }>, onFree: () => void) {
+    const { promise: outcome, resolve } = Promise.withResolvers<CommandExit>();
+    let exit: CommandExit | null = null;
+    let isOver = false;
+    const onMessage = (message: SupervisorMessage): void => {
+      if (message.type !== 'empty') {
+        exit = message;
+        if (message.type === 'exited' && message.hasLeftServers) resolve(message);
+        return;
+      }
+      isOver = true;
+      this.#process.off('message', onMessage);
+      resolve(exit ?? { type: 'not-started', reason: 'it cannot be killed' });
+      if (message.isReusable && this.isOpen) onFree();
+      else this.end();
+    };
+    this.#process.on('message', onMessage);
+    const afterDeath = this.#exitReason.then(async (reason): Promise<CommandExit> => {
+      // The supervisor was killed before it could clean up, so kill the remaining processes here.
+      if (!isOver) await new ProcessTree(request.mark).kill();
+      return exit ?? { type: 'not-started', reason };
+    });
+    this.#send(request);
+    return { outcome: Promise.race([outcome, afterDeath]), kill: () => isOver || this.#send({ type: 'kill' }) };
+  }
+
+  #send(message: SupervisorRequest): void {
+    // The callback swallows the error if the supervisor has just exited; the exit handler deals with that.
+    if (this.#process.connected) this.#process.send(message, () => {});
   }
 }
 
 /**
- * Starts a command under its own supervisor. `onLine` receives each output line with known secrets redacted.
+ * Starts a command under a supervisor. `onLine` receives each output line with known secrets redacted.
  * @throws HostFaultError if the executable or Node is missing.
  */
 export async function supervise(
@@ -116,32 +166,44 @@ export async function supervise(
 ): Promise<SupervisedProcess> {
   const { limits = null } = command;
   assertExecutableExists(basename(command.file), command.file);
+  assertExecutableExists('Node', findNodeExecutable());
+  noteEngineAccess(command);
   const scope = limits && (await prepareSystemdScope(limits, command.env));
-  const { supervisor, exitReason, stdout, stderr } = await startSupervisor();
+  const pipes = await makePipes();
+  const [stdout, stdoutWriteFd] = openPipe(join(pipes, 'stdout'));
+  const [stderr, stderrWriteFd] = openPipe(join(pipes, 'stderr'));
   const drainFunctions = [
     readLines(stdout, (line) => onLine(line, 'stdout')),
     readLines(stderr, (line) => onLine(line, 'stderr')),
   ];
-  const outcome = awaitOutcome(supervisor, exitReason, command.processTag);
-  send(supervisor, {
-    type: 'start',
-    line: [...(scope?.commandPrefix ?? []), command.file, ...command.args],
-    env: { [ComposeProjectVariable]: composeProjectName(command.processTag), ...command.env, ...scope?.env },
-    cwd: command.cwd,
-    mark: command.processTag,
-    stdin: command.stdin,
-    limits,
-    slice: scope?.slice ?? null,
-    mayLeaveServers: command.mayLeaveServers === true,
-  });
+  const key = JSON.stringify(limits);
+  const supervisor = spareSupervisors.take(key) ?? new Supervisor();
+  const { outcome, kill } = supervisor.run(
+    {
+      type: 'start',
+      line: [...(scope?.commandPrefix ?? []), command.file, ...command.args],
+      env: { [ComposeProjectVariable]: composeProjectName(command.processTag), ...command.env, ...scope?.env },
+      cwd: resolvePath(command.cwd),
+      mark: command.processTag,
+      stdin: resolvePath(command.stdin),
+      pipes,
+      limits,
+      slice: scope?.slice ?? null,
+      mayLeaveServers: command.mayLeaveServers === true,
+    },
+    () => spareSupervisors.put(supervisor, key),
+  );
   const done = outcome.then(async (exit) => {
+    // Without these, the pipes would have ended before the supervisor opened them.
+    for (const fd of [stdoutWriteFd, stderrWriteFd]) closeSync(fd);
+    if (exit.type === 'not-started') await rm(pipes, { recursive: true, force: true });
     await Promise.all(drainFunctions.map((drain) => drain(exit.type === 'exited' && exit.hasLeftServers === true)));
     return exit;
   });
   return {
     done,
     kill: async () => {
-      send(supervisor, { type: 'kill' });
+      kill();
       await done;
     },
   };
@@ -157,52 +219,23 @@ export function assertExecutableExists(name: string, file: string): void {
   throw new HostFaultError({ code: 'no-executor', fixes: [fix] }, `${name} is gone from this PC: ${fix}`);
 }
 
-function awaitOutcome(supervisor: ChildProcess, exitReason: Promise<string>, processTag: string): Promise<CommandExit> {
-  let exit: CommandExit | null = null;
-  let isTreeEmpty = false;
-  const { promise: exitLeavingServersRunning, resolve } = Promise.withResolvers<CommandExit>();
-  supervisor.on('message', (message: SupervisorMessage) => {
-    if (message.type === 'empty') isTreeEmpty = true;
-    else exit = message;
-    if (message.type === 'exited' && message.hasLeftServers) resolve(message);
-  });
-  const exitAfterCleanup = exitReason.then(async (reason): Promise<CommandExit> => {
-    // The supervisor was killed before it could clean up, so kill the remaining processes here.
-    if (!isTreeEmpty) await new ProcessTree(processTag).kill();
-    return exit ?? { type: 'not-started', reason };
-  });
-  return Promise.race([exitLeavingServersRunning, exitAfterCleanup]);
-}
-
-/** Resolves with a reason once the supervisor has exited or failed to start, and its last message has arrived. */
-function awaitSupervisorExit(supervisor: ChildProcess): Promise<string> {
-  return new Promise((resolve) => {
-    supervisor.once('error', ({ message }) => resolve(message));
-    // The exit event may precede the last messages. All messages have arrived once the IPC channel is closed.
-    const disconnected = new Promise<void>((resolve) => supervisor.once('disconnect', resolve));
-    supervisor.once('exit', (code, signal) => {
-      resolve(disconnected.then(() => `its supervisor ended (${signal ?? `exit code ${code}`})`));
-    });
-  });
-}
-
-function send(supervisor: ChildProcess, message: SupervisorRequest): void {
-  // The callback swallows the error if the supervisor has just exited; the exit handler deals with that.
-  if (supervisor.connected) supervisor.send(message, () => {});
-}
-
 const drainTimeoutMs = 500;
 
 /**
- * Creates named pipes for a command's output. Node's own child streams are sockets, on which a shell's `> /dev/stderr`
+ * Creates a folder with named pipes for a command's output. Node's own child streams are sockets, on which a shell's `> /dev/stderr`
  * fails.
  */
-async function makePipes(...paths: readonly string[]): Promise<void> {
-  const { failed, stderr, reason } = await run('mkfifo', ['-m', '600', ...paths]);
-  if (failed) throw new Error(`no pipes for the agent's output: ${stderr || reason}`);
+async function makePipes(): Promise<string> {
+  const parentDir = pipesFolder ?? tmpdir();
+  await mkdir(parentDir, { recursive: true, mode: 0o700 });
+  const folder = resolvePath(await mkdtemp(join(parentDir, 'output-')));
+  const { failed, stderr, reason } = await launch('mkfifo', ['-m', '600', 'stdout', 'stderr'], { cwd: folder });
+  if (!failed) return folder;
+  await rm(folder, { recursive: true, force: true });
+  throw new Error(`no pipes for the agent's output: ${stderr || reason}`);
 }
 
-/** Returns the read end and the write descriptor. The write end is in blocking mode, because the agent inherits it. */
+/** Returns the read end and a write descriptor. */
 function openPipe(path: string): readonly [Socket, number] {
   const reader = new Socket({ fd: openSync(path, constants.O_RDONLY | constants.O_NONBLOCK), writable: false });
   reader.on('error', () => {});

@@ -1,12 +1,14 @@
 /**
- * This file is the supervisor, a small process that runs one command for the peer and enforces its resource limits.
+ * This file is the supervisor, a small process that runs one command at a time for the peer, and enforces its limits.
  * The supervisor kills the command's process tree when the main process exits, when the peer asks, or when the peer
- * dies. The command shares the supervisor's stdout and stderr. To start fast, this file imports no third-party modules.
+ * dies. To start fast, this file imports no third-party modules.
  */
 import { type ChildProcess, spawn } from 'node:child_process';
-import { closeSync, constants, fstatSync, openSync } from 'node:fs';
+import { closeSync, constants, fstatSync, openSync, rmSync, writeSync } from 'node:fs';
+import { join } from 'node:path';
+import type { Writable } from 'node:stream';
 import { LimitMonitor } from '../limits/limit-monitor.ts';
-import type { ProcessLimits } from '../limits/limits.ts';
+import { hardThreadLimit, limitNewThreads, type ProcessLimits } from '../limits/limits.ts';
 import { parseCgroup, readOomCounters } from '../limits/usage.ts';
 import type { CommandExit } from './exit.ts';
 import { ProcessTree } from './process-tree.ts';
@@ -23,6 +25,8 @@ export type SupervisorRequest =
       readonly mark: string;
       /** Path of the file or named pipe to use as stdin. */
       readonly stdin: string;
+      /** A folder with the named pipes `stdout` and `stderr`. The supervisor removes it. */
+      readonly pipes: string;
       readonly limits: ProcessLimits | null;
       /** The cgroup in which systemd enforces the agents' limits, or null without systemd. */
       readonly slice: string | null;
@@ -31,133 +35,156 @@ export type SupervisorRequest =
     }
   | { readonly type: 'kill' };
 
+type StartRequest = Extract<SupervisorRequest, { type: 'start' }>;
+
 export type SupervisorMessage =
   | CommandExit
-  /** The last message: the process tree is empty, except for processes that cannot be killed. */
-  | { readonly type: 'empty' };
+  /** A command's last message: the process tree is empty, except for processes that cannot be killed. */
+  | { readonly type: 'empty'; readonly isReusable: boolean };
 
 /** How often to scan for new processes, so that they are already tracked if they become orphans. */
 const scanIntervalMs = 1_000;
 
-let tree: ProcessTree | null = null;
-/**
- * Resolves once the command's exit has been reported to the peer. Shutdown waits for this, because the process tree can
- * be empty before the exit event fires.
- */
-let exitReported: Promise<void> = Promise.resolve();
-let isShuttingDown = false;
+/** The exit code of a shell or sandbox whose child got SIGKILL. */
+const killedExitCode = 137;
 
-function start(message: Extract<SupervisorRequest, { type: 'start' }>): void {
-  const { cwd, env, mark: processTag, stdin, limits } = message;
-  const [file = '', ...args] = message.line;
-  const processTree = new ProcessTree(processTag);
-  tree = processTree;
-  // Without systemd, use the supervisor's own cgroup, which may be a container with a memory limit.
-  const cgroup = message.slice ?? parseCgroup(readOrNull('/proc/self/cgroup') ?? '');
-  const monitor = limits && new LimitMonitor(processTree, limits, beginShutdown, () => readOomCounters(cgroup));
-  const startedAt = performance.now();
-  const inputFd = openInput(stdin);
-  const isNamedPipe = fstatSync(inputFd).isFIFO();
-  const launch = (): ChildProcess =>
-    spawn(file, args, {
-      cwd,
-      env: { ...env, [ProcessTagVariable]: processTag },
-      stdio: [isNamedPipe ? 'pipe' : inputFd, 'inherit', 'inherit'],
-      // Starts a new session, so that signals to the command's process group do not reach the supervisor.
-      detached: true,
+/** One command, from its start until none of its processes is left. */
+class Run {
+  readonly #tree: ProcessTree;
+  readonly #monitor: LimitMonitor | null;
+  readonly #stderrFd: number;
+  readonly #timers: NodeJS.Timeout[] = [];
+  readonly #relay: ChildProcess | null;
+  /**
+   * Resolves once the command's exit has been reported to the peer. The end waits for this, because the process tree can
+   * be empty before the exit event fires.
+   */
+  readonly #exitReported: Promise<void>;
+  #isEnding = false;
+
+  constructor(request: StartRequest) {
+    const { cwd, env, mark: processTag, limits } = request;
+    const [file = '', ...args] = request.line;
+    const tree = new ProcessTree(processTag);
+    this.#tree = tree;
+    const inputFd = openPipe(request.stdin, constants.O_RDONLY);
+    const stdoutFd = openPipe(join(request.pipes, 'stdout'), constants.O_WRONLY);
+    this.#stderrFd = openPipe(join(request.pipes, 'stderr'), constants.O_WRONLY);
+    rmSync(request.pipes, { recursive: true, force: true });
+    // Without systemd, use the supervisor's own cgroup, which may be a container with a memory limit.
+    const cgroup = request.slice ?? parseCgroup(readOrNull('/proc/self/cgroup') ?? '');
+    const monitor = limits && new LimitMonitor(tree, limits, this.end, () => readOomCounters(cgroup), this.#log);
+    this.#monitor = monitor;
+    const startedAt = performance.now();
+    const isNamedPipe = fstatSync(inputFd).isFIFO();
+    const launch = (): ChildProcess =>
+      spawn(file, args, {
+        cwd,
+        env: { ...env, [ProcessTagVariable]: processTag },
+        stdio: [isNamedPipe ? 'pipe' : inputFd, stdoutFd, this.#stderrFd],
+        // Starts a new session, so that signals to the command's process group do not reach the supervisor.
+        detached: true,
+      });
+    const child = monitor === null ? launch() : monitor.launch(launch);
+    const stdin = child.pid === undefined ? null : child.stdin;
+    this.#relay = stdin && relayStdin(inputFd, stdin, env.PATH).once('error', this.end);
+    for (const fd of [inputFd, stdoutFd]) closeSync(fd);
+    this.#timers.push(setInterval(() => (monitor === null ? tree.scan() : monitor.enforceLimits()), scanIntervalMs));
+    this.#exitReported = this.#reportExit(child, startedAt, () => request.mayLeaveServers && tree.scan().length > 0);
+  }
+
+  /** Kills all processes of the command, and then tells the peer. */
+  readonly end = (): void => {
+    if (!this.#isEnding) this.#cleanUp().catch(() => process.exit(1));
+  };
+
+  async #cleanUp(): Promise<void> {
+    this.#isEnding = true;
+    const survivors = await this.#tree.kill();
+    if (survivors.length === 0) await this.#exitReported;
+    else this.#log(`[mesh] these processes cannot be killed, and stay on this PC: ${survivors.join(', ')}`);
+    for (const timer of this.#timers) clearInterval(timer);
+    this.#monitor?.close();
+    this.#relay?.kill('SIGKILL');
+    closeSync(this.#stderrFd);
+    current = null;
+    isLastRun ||= survivors.length > 0;
+    sendToPeer({ type: 'empty', isReusable: !isLastRun }, () => isLastRun && process.exit(0));
+  }
+
+  readonly #log = (line: string): void => {
+    try {
+      writeSync(this.#stderrFd, `${line}\n`);
+    } catch {
+      // The peer has ended.
+    }
+  };
+
+  #reportExit(child: ChildProcess, startedAt: number, hasServersToKeep: () => boolean): Promise<void> {
+    const { promise, resolve } = Promise.withResolvers<void>();
+    child.once('error', (error) => {
+      sendToPeer({ type: 'not-started', reason: error.message });
+      resolve();
+      this.end();
     });
-  const child = monitor === null ? launch() : monitor.launch(launch);
-  if (isNamedPipe && child.pid !== undefined) relayStdin(inputFd, child, env.PATH);
-  closeSync(inputFd);
-  setInterval(() => (monitor === null ? processTree.scan() : monitor.enforceLimits()), scanIntervalMs);
-  exitReported = reportExit(child, startedAt, monitor, () => message.mayLeaveServers && processTree.scan().length > 0);
+    child.once('exit', (code, signal) => {
+      // A process that could not be killed has ended after all.
+      if (current !== this) return;
+      const isKilled = signal === 'SIGKILL' || code === killedExitCode;
+      // Always call `checkForHostOomKill`, because it also logs OOM kills of the command's other processes.
+      const isCasualty = this.#monitor?.checkForHostOomKill() === true && isKilled && !this.#isEnding;
+      const exit = { type: 'exited', code, signal, ranMs: performance.now() - startedAt, isCasualty } as const;
+      const keepsServers = code === 0 && !this.#isEnding && hasServersToKeep();
+      sendToPeer(keepsServers ? { ...exit, hasLeftServers: true } : exit);
+      resolve();
+      if (keepsServers) this.#timers.push(setInterval(() => hasServersToKeep() || this.end(), scanIntervalMs));
+      else this.end();
+    });
+    return promise;
+  }
 }
 
-/**
- * Opens the command's stdin for reading. Opens it read-write first: a read-only open of a named pipe would block
- * forever if the peer had died before opening its end.
- */
-function openInput(path: string): number {
+/** Opens it read-write first: with one mode alone, a named pipe would block for ever if the peer had died. */
+function openPipe(path: string, mode: number): number {
   const readWriteFd = openSync(path, constants.O_RDWR);
-  const inputFd = openSync(path, constants.O_RDONLY);
+  const fd = openSync(path, mode);
   closeSync(readWriteFd);
-  return inputFd;
+  return fd;
 }
 
 /**
  * Relays a named pipe to the child's stdin through `cat`. On macOS, kqueue never reports EOF on a named pipe, so only a
  * blocking `read` detects it. A blocking `read` in a thread would keep this process from exiting.
  */
-function relayStdin(inputFd: number, { stdin }: ChildProcess, searchPath = ''): void {
-  if (!stdin) return;
+function relayStdin(inputFd: number, stdin: Writable, searchPath = ''): ChildProcess {
   const env = { PATH: `/usr/bin:/bin:${searchPath}` };
   const cat = spawn('cat', [], { cwd: '/', env, stdio: [inputFd, stdin, 'ignore'] });
-  cat.once('error', beginShutdown);
-  process.once('exit', () => cat.kill('SIGKILL'));
   stdin.destroy();
+  return cat;
 }
 
-function reportExit(
-  child: ChildProcess,
-  startedAt: number,
-  monitor: LimitMonitor | null,
-  hasServersToKeep: () => boolean,
-): Promise<void> {
-  const { promise, resolve } = Promise.withResolvers<void>();
-  child.once('error', (error) => {
-    sendToPeer({ type: 'not-started', reason: error.message });
-    resolve();
-    beginShutdown();
-  });
-  child.once('exit', (code, signal) => {
-    const isKilled = signal === 'SIGKILL' || code === killedExitCode;
-    // Always call `checkForHostOomKill`, because it also logs OOM kills of the command's other processes.
-    const wasOomKilled = monitor?.checkForHostOomKill() === true && isKilled && !isShuttingDown;
-    const exit = {
-      type: 'exited',
-      code,
-      signal,
-      ranMs: performance.now() - startedAt,
-      isCasualty: wasOomKilled,
-    } as const;
-    const keepsServers = code === 0 && !isShuttingDown && hasServersToKeep();
-    sendToPeer(keepsServers ? { ...exit, hasLeftServers: true } : exit);
-    resolve();
-    if (keepsServers) setInterval(() => hasServersToKeep() || beginShutdown(), scanIntervalMs);
-    else beginShutdown();
-  });
-  return promise;
+function sendToPeer(message: SupervisorMessage, onSent: () => void = () => {}): void {
+  if (process.connected) process.send?.(message, onSent);
+  else onSent();
 }
 
-/** The exit code of a shell or sandbox whose child got SIGKILL. */
-const killedExitCode = 137;
+let current: Run | null = null;
+let isLastRun = false;
+let hasLimit = false;
 
-function beginShutdown(): void {
-  shutDown().catch(() => process.exit(1));
+function start(request: StartRequest): void {
+  // The limit is inherited, and can never rise again. So all commands of one supervisor have the same limits.
+  if (request.limits !== null && !hasLimit) limitNewThreads(hardThreadLimit(request.limits));
+  hasLimit = true;
+  current = new Run(request);
 }
 
-async function shutDown(): Promise<void> {
-  if (isShuttingDown) return;
-  isShuttingDown = true;
-  const survivors = (await tree?.kill()) ?? [];
-  if (survivors.length === 0) await exitReported;
-  else console.error(`[mesh] these processes cannot be killed, and stay on this PC: ${survivors.join(', ')}`);
-  if (process.connected) process.send?.({ type: 'empty' } satisfies SupervisorMessage, () => process.exit(0));
-  else process.exit(0);
+function shutDown(): void {
+  isLastRun = true;
+  if (current === null) process.exit(0);
+  current.end();
 }
 
-function sendToPeer(message: SupervisorMessage): void {
-  // Skip the message if the peer is gone.
-  if (process.connected) process.send?.(message, () => {});
-}
-
-process.on('message', (message: SupervisorRequest) => {
-  switch (message.type) {
-    case 'start':
-      return start(message);
-    case 'kill':
-      return beginShutdown();
-  }
-});
-process.once('disconnect', beginShutdown);
-for (const signal of ['SIGTERM', 'SIGINT', 'SIGHUP'] as const) process.on(signal, beginShutdown);
+process.on('message', (request: SupervisorRequest) => (request.type === 'start' ? start(request) : current?.end()));
+process.once('disconnect', shutDown);
+for (const signal of ['SIGTERM', 'SIGINT', 'SIGHUP'] as const) process.on(signal, shutDown);

@@ -3,6 +3,7 @@ import { randomUUID } from 'node:crypto';
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest';
 import {
   composeProjectName,
+  noteEngineAccess,
   removeComposeProject,
   removeComposeProjects,
 } from '../../../src/sandbox/processes/containers.ts';
@@ -25,6 +26,7 @@ const labelled = (project: string): readonly string[] => ['--label', `com.docker
 
 /** What Compose creates: a container that has not started, its network and its volume. */
 function composeUp(project: string): void {
+  noteEngineAccess({ processTag: `${home}.${project.split('-').at(-1)}.run`, env: {} });
   call('network', 'create', ...labelled(project), `${project}_default`);
   call('volume', 'create', ...labelled(project), `${project}_data`);
   const mounts = ['--network', `${project}_default`, '--volume', `${project}_data:/data`];

@@ -1,15 +1,14 @@
 import { type ChildProcess, execFileSync, spawn } from 'node:child_process';
-import { pbkdf2, randomUUID } from 'node:crypto';
+import { randomUUID } from 'node:crypto';
 import { once } from 'node:events';
-import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setImmediate as turn } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
+import { isAlive } from '../../../src/base/process-context.ts';
 import type { CommandExit } from '../../../src/sandbox/processes/exit.ts';
 import { ProcessTree } from '../../../src/sandbox/processes/process-tree.ts';
-import { listProcesses } from '../../../src/sandbox/processes/processes.ts';
 import { type SupervisedProcess, supervise } from '../../../src/sandbox/processes/supervised.ts';
 import { alive, useFolder } from '../../agents/support.ts';
 import { waitFor } from '../../support/wait.ts';
@@ -88,18 +87,29 @@ describe('a command', () => {
     expect(lines.at(-1)).toBe('stdout: 200000');
   });
 
-  test('ends also if its supervisor was killed while the peer was too busy to notice', async () => {
-    const folders = (): number => readdirSync(tmpdir()).filter((name) => name.startsWith('output-')).length;
-    const before = folders();
-    const running = run('true');
-    while (folders() === before) await turn();
-    // Files are only removed once this is done.
-    for (let thread = 0; thread < 4; thread += 1) pbkdf2('a', 'b', 300_000, 64, 'sha512', () => {});
-    process.kill(await waitFor('a supervisor', () => supervisorsOf(process.pid)[0]), 'SIGKILL');
-    expect(await (await running).done).toMatchObject({
-      type: 'not-started',
-      reason: expect.stringContaining('SIGKILL'),
-    });
+  test('shares its supervisor with the one before it, but nothing else', async () => {
+    await (await supervise({ ...command('echo $PPID $TOKEN'), env: { TOKEN: 'first' } }, (line) => lines.push(line)))
+      .done;
+    await (await run('echo $PPID $TOKEN')).done;
+    const [pid] = lines[0]?.split(' ') ?? [];
+    expect(lines).toEqual([`${pid} first`, `stdout: ${pid}`]);
+  });
+
+  test('is not ended by a late kill of the one before it', async () => {
+    const first = await run('true');
+    await first.done;
+    const next = await run('sleep 0.2');
+    await first.kill();
+    expect(await next.done).toMatchObject({ type: 'exited', code: 0 });
+  });
+
+  test('gets a new supervisor if the one that waited was killed', async () => {
+    await (await run('echo $PPID')).done;
+    const pid = Number(lines[0]?.split(' ')[1]);
+    process.kill(pid, 'SIGKILL');
+    await waitFor('the peer has noticed', () => !isAlive(pid));
+    await turn();
+    expect(await (await run('true')).done).toMatchObject({ type: 'exited', code: 0 });
   });
 
   test('starts also after the system has removed the folder for temporary files', async () => {
@@ -215,13 +225,6 @@ describe('after kill -9 of the peer', () => {
     await waitFor('the supervisor to end', () => isGone(Number(supervisor)));
   });
 });
-
-/** The supervisors that this process has started. */
-const supervisorsOf = (pid: number): readonly number[] =>
-  listProcesses('none').flatMap((one) => {
-    const line = one.ppid === pid ? readFileSync(`/proc/${one.pid}/cmdline`, 'utf8') : '';
-    return line.includes('supervisor') ? [one.pid] : [];
-  });
 
 function isGone(pid: number): boolean {
   try {
