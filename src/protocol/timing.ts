@@ -76,7 +76,7 @@ export interface Timing {
   readonly savedWorkRetentionMs: number;
   /**
    * A neighbour counts as absent after it has sent nothing for this long, even if its connection is open. A running peer
-   * sends a keep-alive every 2 s.
+   * sends a keep-alive every 3 s.
    */
   readonly silenceTimeoutMs: number;
   /** How long a lost peer is still shown to the user. */

@@ -21,7 +21,7 @@ const topicScoreParams = createTopicScoreParams({
   meshFailurePenaltyWeight: 0,
   invalidMessageDeliveriesWeight: -1,
   // After a flood of invalid messages, the neighbour's score recovers in about 30 s.
-  invalidMessageDeliveriesDecay: 0.9,
+  invalidMessageDeliveriesDecay: 0.6,
 });
 
 /**
@@ -34,6 +34,8 @@ export const createScoreParams = (
   topics: readonly string[],
 ): GossipsubOpts['scoreParams'] => ({
   topics: Object.fromEntries(topics.map((topic) => [topic, topicScoreParams])),
+  // The default would wake an idle peer every second.
+  decayInterval: 5_000,
   appSpecificScore: (peer) => (mayGossip(peer as PeerId) ? 0 : rateLimitedScore),
   // Disable the penalty for shared IP addresses. With it, 12 or more peers behind one address would get no messages.
   IPColocationFactorWeight: 0,

@@ -54,8 +54,8 @@ export class LanConnector {
   }
 
   /**
-   * Checks for network interface changes, and diagnoses discovered peers that still have not connected. Call about once
-   * per second.
+   * Checks for network interface changes, and diagnoses discovered peers that still have not connected. Call every few
+   * seconds.
    */
   tick(interfaces: NetworkInterfaces): void {
     this.discovery.updateInterfaces(interfaces);

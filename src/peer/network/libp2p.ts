@@ -72,6 +72,8 @@ export interface Libp2pNetworkOptions {
 }
 
 const tickIntervalMs = 1_000;
+/** Listing the network interfaces is costly. While no message waits for a link, a new address need not be seen at once. */
+const idleTicksPerAddressCheck = 5;
 
 /** Creates the production network: TCP, a pre-shared mesh key, Noise, yamux, gossipsub and mDNS. */
 export const createLibp2pNetwork = (options: Libp2pNetworkOptions): Network => new Libp2pNetwork(options);
@@ -91,6 +93,7 @@ class Libp2pNetwork implements Network {
   private runningState: RunningState | null = null;
   private readonly pendingJoinAddresses = new Set<string>();
   private admission = admitAll;
+  private ticksUntilAddressCheck = 0;
 
   constructor(options: Libp2pNetworkOptions) {
     this.options = options;
@@ -195,6 +198,7 @@ class Libp2pNetwork implements Network {
   }
 
   send(to: PeerId, frame: Uint8Array): void {
+    this.ticksUntilAddressCheck = 0;
     if (frame.length > Limits.frame) this.log({ event: 'message-too-large', to, sizeBytes: frame.length });
     else this.neighbours.get(to)?.send(frame);
   }
@@ -398,15 +402,10 @@ class Libp2pNetwork implements Network {
   private tick(): void {
     if (this.runningState === null) return;
     const { lanConnector, neighbourDeps } = this.runningState;
-    const interfaces = networkInterfaces();
-    lanConnector?.tick(interfaces);
-    const addresses = interfaceAddresses(interfaces);
-    this.dialer.redialIfAddressesChanged(addresses);
-    const hasLostConnections = this.localEndpoints.hasLostConnections(addresses);
+    this.ticksUntilAddressCheck -= 1;
+    if (this.ticksUntilAddressCheck <= 0 || this.countLinkedNeighbours() === 0) this.checkAddresses(lanConnector);
     for (const [peer, neighbour] of this.neighbours) {
       neighbour.checkSilence();
-      if (hasLostConnections)
-        this.onAddressLost(peer, (connection) => this.localEndpoints.isLost(connection, addresses));
       // Delete a disconnected neighbour that has no known address. This peer cannot dial it, so the neighbour must
       // reconnect.
       const isUnreachable = this.dialer.addresses(peer).length === 0;
@@ -415,6 +414,17 @@ class Libp2pNetwork implements Network {
         this.dialer.remove(peer);
       }
     }
+  }
+
+  private checkAddresses(lanConnector: LanConnector | null): void {
+    this.ticksUntilAddressCheck = idleTicksPerAddressCheck;
+    const interfaces = networkInterfaces();
+    lanConnector?.tick(interfaces);
+    const addresses = interfaceAddresses(interfaces);
+    this.dialer.redialIfAddressesChanged(addresses);
+    if (!this.localEndpoints.hasLostConnections(addresses)) return;
+    for (const peer of this.neighbours.keys())
+      this.onAddressLost(peer, (connection) => this.localEndpoints.isLost(connection, addresses));
   }
 }
 

@@ -15,7 +15,8 @@ import { Link, type LinkEndReason } from './link.ts';
 const openFallbackMs = 500;
 const minRetryMs = 100;
 const maxRetryMs = 5_000;
-const keepAliveMs = 2_000;
+/** Makes every third check send a keep-alive, well before the neighbour would probe. */
+const keepAliveMs = 2_500;
 /**
  * A neighbour is probed after this many checks without received data. Checks are about a second apart. Counting checks
  * instead of time avoids blaming the neighbour when this PC was too busy to read.
