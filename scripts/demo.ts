@@ -1,6 +1,6 @@
 /**
  * Shows the main use on this machine: five peers in five processes, a fake GitHub over real HTTP with a real git
- * server, three issues, and one worker that is killed while it works. Everything is in one temporary folder and ends
+ * server, three issues, a fourth in parts, and workers that are killed. Everything is in one temporary folder and ends
  * with the script, or with Ctrl-C. `--keep` leaves the peers running until then. `--json` prints only one line of JSON;
  * with `--keep`, the commands to look around with follow on stderr.
  */
@@ -8,6 +8,7 @@ import type { TaskJson } from '../test/support/mesh.ts';
 import { demoFlags } from './demo/flags.ts';
 import { type DemoMesh, openDemoMesh } from './demo/mesh.ts';
 import { keepText, nextText } from './demo/next.ts';
+import { solveInParts } from './demo/parts.ts';
 import { type SampleIssue, sampleIssues } from './demo/sample.ts';
 import { signalled } from './demo/signalled.ts';
 import { nameOf, solve } from './demo/solve.ts';
@@ -38,6 +39,9 @@ async function show(demo: DemoMesh): Promise<void> {
     finished.push({ issue, task: await solve(demo, issue, isLast, say) });
   }
 
+  await mesh.makeWhole();
+  const parts = await solveInParts(demo, say);
+
   say('\n── Pull requests ──');
   const pulls = github.pulls();
   for (const pull of pulls) say(`#${pull.number} ${pull.title}  (${pull.head} → ${pull.base})`);
@@ -46,30 +50,36 @@ async function show(demo: DemoMesh): Promise<void> {
   );
   const wrong = Object.entries(perIssue).filter(([, count]) => count !== 1);
   if (wrong.length > 0) throw new Error(`expected one pull request per issue, found ${JSON.stringify(perIssue)}`);
-  say(`\nDone in ${((performance.now() - begun) / 1_000).toFixed(1)} s: one pull request for each issue.`);
-  if (isJson) console.log(JSON.stringify(summary(demo, finished, perIssue)));
+  say(
+    `\nDone in ${((performance.now() - begun) / 1_000).toFixed(1)} s: one pull request for each issue and each part.`,
+  );
+  if (isJson) console.log(JSON.stringify(summary(demo, finished, perIssue, parts)));
   // Also starts the killed peer again.
   if (flags.keep) await mesh.makeWhole();
 }
+
+const taskSummary = (mesh: DemoMesh['mesh'], task: TaskJson) => ({
+  id: task.id,
+  key: task.key,
+  worker: nameOf(mesh, task.worker),
+  attempts: task.attempt,
+  pullRequest: task.result?.pullRequest?.url ?? null,
+});
 
 const summary = (
   { mesh }: DemoMesh,
   finished: readonly Finished[],
   pullRequestsPerIssue: Readonly<Record<string, number>>,
+  parts: readonly TaskJson[],
 ) => ({
   peers: mesh.peers.length,
-  tasks: finished.map(({ task }) => ({
-    id: task.id,
-    key: task.key,
-    worker: nameOf(mesh, task.worker),
-    attempts: task.attempt,
-    pullRequest: task.result?.pullRequest?.url ?? null,
-  })),
+  tasks: finished.map(({ task }) => taskSummary(mesh, task)),
   pullRequestsPerIssue,
+  parts: parts.map((task) => taskSummary(mesh, task)),
 });
 
 async function main(): Promise<void> {
-  say('Five peers, no server, three issues of a sample repository.');
+  say('Five peers, no server, four issues of a sample repository.');
   say('GitHub is a fake on this machine, and the agent is a script that follows the issues, not a model.');
   const interrupted = signalled();
   await using demo = await openDemoMesh(900);

@@ -1,11 +1,27 @@
 /**
  * The demo's agent: a script, not a model. The last sentence of each sample issue says what to replace. The agent does
- * that, slowly enough to watch. It writes any other prompt into a file.
+ * that, slowly enough to watch. It has a plan in parts for one issue, and writes any other prompt into a file.
  */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { setTimeout as delay } from 'node:timers/promises';
 
 const stepMs = Number(process.argv[2] ?? 400);
+
+const featurePlan = `## Part 1: Compute the shipping
+Specialty: backend
+
+Create src/shipping.js with \`export const shipping = (price) => (price < 50 ? 5 : 0);\`.
+
+## Part 2: Explain it on a page
+Specialty: frontend
+
+Create web/shipping.html with \`<p>Orders of 50 € or more ship for free.</p>\`.
+
+## Part 3: Test the limit
+Specialty: testing
+After: 1
+
+Create test/shipping.test.js with \`import assert from 'node:assert'; import { shipping } from '../src/shipping.js'; assert(!shipping(50));\`.`;
 
 async function replace(file: string, before: string, after: string): Promise<void> {
   console.log(`reading ${file}`);
@@ -35,7 +51,20 @@ async function write(prompt: string): Promise<void> {
   writeFileSync('prompt.md', `${prompt}\n`);
 }
 
-const { prompt } = JSON.parse(readFileSync(process.env.PEER_TASK_FILE ?? '', 'utf8')) as { readonly prompt: string };
-const [, file, before, after] = /In (\S+), replace `([^`]+)` with `([^`]+)`/.exec(prompt) ?? [];
-if (file === undefined || before === undefined || after === undefined) await write(prompt);
-else await replace(file, before, after);
+async function create(file: string, text: string): Promise<void> {
+  console.log(`writing ${file}`);
+  await delay(3 * stepMs);
+  writeFileSync(file, `${text}\n`);
+  console.log(`done: ${file}`);
+}
+
+const task: { readonly prompt: string; readonly afterParts?: boolean } = JSON.parse(
+  readFileSync(process.env.PEER_TASK_FILE ?? '', 'utf8'),
+);
+const [, file, before, after] = /In (\S+), replace `([^`]+)` with `([^`]+)`/.exec(task.prompt) ?? [];
+const [, newFile, text] = /^Create (\S+) with `([^`]+)`/.exec(task.prompt) ?? [];
+if (task.afterParts) console.log('NOTHING TO DO: The rule, the page and the test are there.');
+else if (newFile !== undefined && text !== undefined) await create(newFile, text);
+else if (task.prompt.includes('three pull requests, please')) console.log(`PLAN:\n${featurePlan}`);
+else if (file !== undefined && before !== undefined && after !== undefined) await replace(file, before, after);
+else await write(task.prompt);

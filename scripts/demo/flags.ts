@@ -2,7 +2,7 @@ import { parseArgs } from 'node:util';
 
 export const helpText = `Usage: npm run demo -- [options]
 
-Five peers solve three issues on this machine, with a fake GitHub and a scripted agent.
+Five peers solve four issues on this machine, with a fake GitHub and a scripted agent.
 
 Options:
   --keep      leave the peers running until Ctrl-C, and print the commands to look around with

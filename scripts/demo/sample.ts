@@ -96,3 +96,9 @@ In src/price.js, replace \`price + (price\` with \`price - (price\`.`,
     labels: ['backend'],
   },
 ];
+
+/** The scripted agent knows it by its last words, and answers with a plan in parts. */
+export const featureIssue = {
+  title: 'Ship orders of 50 € for free',
+  body: 'This needs the rule, a page and tests: three pull requests, please.',
+};

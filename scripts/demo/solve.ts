@@ -40,10 +40,10 @@ function showBids(say: Say, mesh: Mesh, task: TaskJson): void {
   say(`  ${nameOf(mesh, task.worker)} works on it`);
 }
 
-async function kill(say: Say, mesh: Mesh, submitter: PeerProcess, task: TaskJson): Promise<void> {
+export async function kill(say: Say, mesh: Mesh, submitter: PeerProcess, task: TaskJson): Promise<void> {
   const worker = mesh.peer(task.worker ?? '');
   await waitFor('its agent to start', async () =>
-    /changing|reading/.test((await submitter.cli(['logs', task.id])).stdout),
+    /changing|reading|writing/.test((await submitter.cli(['logs', task.id])).stdout),
   );
   say(`  kill -9 ${worker.name} (process ${worker.pid}) in the middle of its work`);
   await worker.end('SIGKILL');

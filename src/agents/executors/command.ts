@@ -185,6 +185,8 @@ export const buildTaskFile = ({
   prompt: task.body.prompt,
   answers: task.body.answers ?? [],
   source: task.body.source,
+  part: task.body.part ?? null,
+  afterParts: task.body.afterParts ?? false,
   repository: task.body.repository,
   base: task.body.base,
   path: task.body.path,
