@@ -12,6 +12,7 @@ import { commandTimes, installedSize } from './bench/commands.ts';
 import { commentToAgent } from './bench/comment.ts';
 import { baseline, type Figure, failover, idleTraffic, latencies, throughput } from './bench/figures.ts';
 import { peersIdle, screenIdle } from './bench/idle.ts';
+import { partsAtOnce } from './bench/parts.ts';
 import { measureQueue, whyNotMeasured } from './bench/queues/measure.ts';
 import { realTask } from './bench/real-task.ts';
 import { connectTime, startTime } from './bench/start.ts';
@@ -47,6 +48,7 @@ const parts: readonly (readonly [string, () => Promise<readonly Figure[]>])[] = 
   ['a tested task', () => testedTasks(quick ? 2 : 5, quick ? 0.1 : 1, values.project)],
   ['an application', () => applicationTasks(quick ? 2 : 5)],
   ['a comment on Gitea', () => commentToAgent(quick ? 3 : 10)],
+  ['an issue in parts, on Gitea', () => partsAtOnce(quick ? 20 : 60)],
   ...queues.map((name) => [`the same tasks given to ${name}`, () => measured(name)] as const),
   ['a worker killed', () => failover('SIGKILL', quick ? 2 : 30)],
   ['one of two killed', () => failover('SIGKILL', quick ? 1 : 5, 2)],
