@@ -87,7 +87,7 @@ export function PartList({ parent, nameOf, openId }: PartListProps) {
         <span>
           {number}. <Line text={title} /> {issue !== null && <span class="quiet">#{issue}</span>}
         </span>
-        <span class={`clipped ${tone}`}>
+        <span class={`state ${tone}`}>
           <Line text={[text, work?.costUsd && formatUsd(work.costUsd)].filter(Boolean).join(' · ')} />
         </span>
       </>

@@ -22,6 +22,7 @@ test.each([
   ['says', 'Error: Authentication failed (HTTP 401).\n\nCheck your key.', limit('no-executor')],
   ['says', 'Something broke.', { type: 'failed', reason: 'the agent used no tool; it said: Something broke.' }],
   ['says', 'QUESTION: Which one?', { type: 'finished' }],
+  ['says', 'PLAN: Two parts.', { type: 'finished', summary: 'PLAN: Two parts.' }],
   ['worksAndSays', 'Half is done.Error: 429 Too Many Requests', limit('usage-limit')],
   ['worksAndSays', 'QUESTION: Which one?\n\nAPI Error: the request is odd', { type: 'failed' }],
   ['worksAndSays', 'It now throws a TypeError: for a 429 too.', { type: 'finished' }],

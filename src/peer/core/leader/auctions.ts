@@ -62,7 +62,9 @@ export class Auctions {
       case 'stall': {
         if (endLapsedAttempt !== null) return this.#tenure.write(endLapsedAttempt, step);
         const declineGroups = this.#groupDeclines(answers);
-        announcer.recordEvent('stalled', '', step, { declined: declineGroups });
+        // Every PC declines an order: it waits for the poller.
+        if (this.#tenure.seat.task.body.order === undefined)
+          announcer.recordEvent('stalled', '', step, { declined: declineGroups });
         return this.#tenure.releaseStalled(declineGroups, step);
       }
       case 'choose':
