@@ -124,7 +124,8 @@ export async function handleEvents(events: readonly IssueEvent[], context: Event
   // which overrides all earlier triggers.
   if (!allChecked) return false;
   const unambiguousTriggers = authorizedTriggers.filter(({ isVague }) => !isVague);
-  for (const trigger of unambiguousTriggers) context.history.add(trigger);
+  // A plain answer ends no stop: a PC that starts later could not tell that it was one.
+  for (const trigger of unambiguousTriggers) if (!trigger.isPlainAnswer) context.history.add(trigger);
   const allApplied = await tryEach(latestPerIssue(unambiguousTriggers), (trigger) =>
     applyTrigger(context, withEarlierTexts(trigger, unambiguousTriggers, context.listRounds(trigger.issue))),
   );

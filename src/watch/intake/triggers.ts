@@ -16,6 +16,8 @@ export interface TriggerEvent extends PeerCommand {
   readonly comment: number | null;
   /** The full comment body. Empty if the event is not a comment. */
   readonly text: string;
+  /** Set for a comment without `/peer` that answers a question. */
+  readonly isPlainAnswer?: true;
   /** Set if the label is one such as `peer:plan`. */
   readonly isPlanLabel?: true;
   /** Set for a start so old that the mesh may have forgotten its task. It counts as handled. */
@@ -94,7 +96,7 @@ export function toAnswer(
     (other.issue === issue && other.type === 'stop' && hasEndedBefore(other.at, round) && other.at <= at);
   if (commands.some(isOverridden) || parseMessage(text).text === '') return null;
   const command = { type: 'start', isBareCommand: false, isVague: false, specialties: [] } as const;
-  return { ...command, event: 'comment', issue, by, at, comment, text };
+  return { ...command, event: 'comment', issue, by, at, comment, text, isPlainAnswer: true };
 }
 
 /** Finds the last event of an issue, however old, that put on one of the watch's labels which is still there. */
