@@ -13,7 +13,7 @@ import type { ForgeServer } from '../../../src/forge/server.ts';
 import { WorkspaceError } from '../../../src/git/errors.ts';
 import type { AgentReport, Job } from '../../../src/protocol/agent.ts';
 import { planQuestion } from '../../../src/protocol/plan.ts';
-import { existingBranchOf, isPlanning } from '../../../src/protocol/record.ts';
+import { existingBranchOf, isPlanning, type Task } from '../../../src/protocol/record.ts';
 import { isRecheck, recheckedHeadOf } from '../../../src/protocol/values/task-key.ts';
 import type { Random } from '../../sim/random.ts';
 import { type MemoryForge, repository } from './forge.ts';
@@ -25,6 +25,8 @@ export interface AgentWorld {
   /** The words of all requests that an agent has read, such as `wish7`. */
   readonly heard: Set<string>;
   readonly tell: (line: string) => void;
+  /** Returns the plan with parts that the task's agent proposes, if any. */
+  readonly propose: (task: Task) => string | null;
 }
 
 export const wishesIn = (text: string): readonly string[] => text.match(/wish\d+/g) ?? [];
@@ -115,11 +117,12 @@ export class Attempt {
     if (fate === 'crashes' || fate === 'quits') return failedResult(`the agent ${fate}`, null, fate === 'quits');
     // Each text is new, so that a text which appears twice is the mesh's doing.
     const words = `Thought ${forge.nextId()}.`;
-    if (isPlanning(task.body))
-      return { ...failedResult('it has a plan', null, true), question: planQuestion, plan: words };
+    const plan = this.#world.propose(task) ?? (isPlanning(task.body) ? words : null);
+    if (plan !== null) return { ...failedResult('it has a plan', null, true), question: planQuestion, plan };
     if (fate === 'asks') return { ...failedResult('it asks', null, true), question: `${words} Which one?` };
-    if (fate === 'declines') {
-      const summary = random.chance(0.5) ? `NOTHING TO DO: ${words}` : words;
+    const isComplete = task.body.afterParts && target === null && random.chance(0.6);
+    if (fate === 'declines' || isComplete) {
+      const summary = isComplete || random.chance(0.5) ? `NOTHING TO DO: ${words}` : words;
       const outcome = await publisher.endWithoutChanges(summary, (start ?? forge.main).id);
       return withSummary({ ...outcome, costUsd: null } as AttemptResult, summary);
     }

@@ -3,7 +3,7 @@ import { ForgeError } from '../../../src/forge/errors.ts';
 import type { Pull, PullCheck, PullFingerprint, Reviews } from '../../../src/forge/reviews.ts';
 import type { ForgeRepository, ForgeServer } from '../../../src/forge/server.ts';
 import type { Comment, Issue, Tracker } from '../../../src/forge/tracker.ts';
-import { anna, historyOf, type MemoryForge, meshAccount, repository, type StoredPull } from './forge.ts';
+import { anna, historyOf, type MemoryForge, mallory, meshAccount, repository, type StoredPull } from './forge.ts';
 
 /** Carries one request to the forge, and its answer back. */
 export type Wire = <T>(request: () => Promise<T>) => Promise<T>;
@@ -101,10 +101,23 @@ const hostOf = (forge: MemoryForge, seen: Seen): CodeHost => ({
 
 function trackerOf(forge: MemoryForge): Omit<Tracker, 'react'> {
   const toIssue = (number: number): Issue => {
-    const { state, isLabelled, label } = found(forge.issues.get(number));
-    const texts = { title: `Task ${number}`, body: 'Please do it.', url: `${page}/issues/${number}` };
+    const { state, isLabelled, label, author = anna, ...stored } = found(forge.issues.get(number));
+    const texts = {
+      title: stored.title ?? `Task ${number}`,
+      body: stored.body ?? 'Please do it.',
+      url: `${page}/issues/${number}`,
+    };
     const [labels, commentCount] = [isLabelled ? [label] : [], forge.commentsOn(number).length];
-    return { ...texts, repository, number, state, author: anna.login, labels, commentCount, isPull: false };
+    return {
+      ...texts,
+      repository,
+      number,
+      state,
+      author: forge.shown(author)?.login ?? null,
+      labels,
+      commentCount,
+      isPull: false,
+    };
   };
   const toClosing = ({ number, branch }: StoredPull) => ({ repository, number, branch });
   const show = (comment: Comment): Comment => ({ ...comment, by: forge.shown(comment.by) });
@@ -123,7 +136,7 @@ function trackerOf(forge: MemoryForge): Omit<Tracker, 'react'> {
         .sort((a, b) => a.editedAt - b.editedAt)
         .map(show),
     listEditorsSince: async () => [],
-    hasWriteAccess: async () => true,
+    hasWriteAccess: async (login) => login !== mallory.login,
     listBlockers: async () => [],
     listClosingPulls: async (number) =>
       forge
@@ -148,9 +161,20 @@ function trackerOf(forge: MemoryForge): Omit<Tracker, 'react'> {
       forge.comments.delete(found(forge.comments.get(id)).id);
       forge.noteWrite(`deletes ${id}`);
     },
-    listIssuesSince: unused,
-    createIssue: unused,
-    closeIssue: unused,
+    listIssuesSince: async () => [...forge.issues.keys()].map(toIssue),
+    createIssue: async (title, body) => {
+      await forge.beforeOpenedByMesh();
+      const number = forge.openIssue(meshAccount, title, body);
+      forge.noteWrite(`opens the issue #${number}: ${title}`);
+      return toIssue(number);
+    },
+    closeIssue: async (number) => {
+      const issue = found(forge.issues.get(number));
+      if (issue.state === 'closed') return;
+      forge.noteWrite(`closes #${number}`);
+      forge.onClosedByMesh(number);
+      forge.closeIssue(Object.assign(issue, { isClosedByMesh: true }), null);
+    },
     findAccount: unused,
     createLabel: unused,
     addLabels: unused,

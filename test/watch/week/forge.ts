@@ -8,6 +8,8 @@ import type { Random } from '../../sim/random.ts';
 export const repository = { owner: 'acme', name: 'widgets' } as const;
 export const anna: Account = { login: 'anna', id: 1, isBot: false };
 export const meshAccount: Account = { login: 'mesh', id: 2, isBot: false };
+/** She may not write. */
+export const mallory: Account = { login: 'mallory', id: 3, isBot: false };
 
 export interface Commit {
   readonly id: CommitId;
@@ -40,6 +42,11 @@ export interface StoredIssue {
   isLabelled: boolean;
   readonly label: string;
   closer: StoredPull | null;
+  isClosedByMesh?: boolean;
+  /** Absent for Anna's issues. */
+  readonly author?: Account;
+  readonly title?: string;
+  readonly body?: string;
 }
 
 type MutablePullFields = 'title' | 'body' | 'state' | 'endedAt' | 'mergedBy' | 'isDraft' | 'autoMergeBy';
@@ -90,6 +97,8 @@ export class MemoryForge {
   findObjection: (pull: StoredPull) => string | null = () => null;
   /** Says what is missing for a yes that stands, and for green checks. */
   findHold: (pull: StoredPull) => string | null = () => null;
+  onClosedByMesh: (issue: number) => unknown = () => {};
+  beforeOpenedByMesh: () => Promise<void> = async () => {};
   /** What the rules of main demand. The check `test` is required unless that is nothing. */
   readonly demand: RuleState['demand'];
   /** Whether the mesh uses Anna's token. She cannot approve its pull requests then. */
@@ -140,6 +149,21 @@ export class MemoryForge {
     const [id, at] = [this.nextId(), this.now()];
     this.comments.set(id, { id, issue, by, body, at, editedAt: at, ...(this.pulls.has(issue) && { isPull: true }) });
     return id;
+  }
+
+  openIssue(author: Account, title: string, body: string): number {
+    const number = this.nextNumber();
+    this.issues.set(number, {
+      number,
+      author,
+      title,
+      body,
+      state: 'open',
+      isLabelled: false,
+      label: 'peer',
+      closer: null,
+    });
+    return number;
   }
 
   setLabel(issue: StoredIssue, isLabelled: boolean): void {

@@ -3,6 +3,7 @@ import type { Command, Effect, Input, PeerEvent, Reply } from '../../../src/peer
 import { emptyStoredState } from '../../../src/peer/core/step/stored.ts';
 import type { View } from '../../../src/peer/core/view.ts';
 import { readClocks } from '../../../src/peer/driver.ts';
+import type { Message } from '../../../src/protocol/messages.ts';
 import { defaultTiming } from '../../../src/protocol/timing.ts';
 import type { CommandId, HostId, RunId } from '../../../src/protocol/values/ids.ts';
 import { alpha } from '../../peer/control/fake-service.ts';
@@ -77,10 +78,21 @@ export class Mesh {
     this.#inputs.length = 0;
   }
 
+  /** The driver opens a task's signed record before the core sees it. */
+  #receive(message: Message): object {
+    if (message.type !== 'task') return message;
+    return {
+      type: 'task',
+      task: this.view()
+        .tasks()
+        .find(({ task }) => task.signed === message.record)?.task,
+    };
+  }
+
   #perform(effect: Effect): void {
     switch (effect.type) {
       case 'send':
-        return this.#put({ type: 'message', from: alpha, message: effect.message } as Input);
+        return this.#put({ type: 'message', from: alpha, message: this.#receive(effect.message) } as Input);
       case 'set-timer': {
         const afterMs = effect.timer.type === 'tick' ? 120_000 : Math.ceil(effect.afterMs);
         return void setTimeout(() => this.#put({ type: 'timer', timer: effect.timer }), afterMs);

@@ -10,11 +10,13 @@ import { isRequested, type Work } from '../../../src/view/work.ts';
 import { wishesIn } from './agents.ts';
 import type { Consent } from './consent.ts';
 import { ciOf, historyOf, type MemoryForge, meshAccount, type StoredPull } from './forge.ts';
+import type { Plans } from './parts/plans.ts';
 import type { Person } from './person.ts';
 
 export interface QuietWeek {
   readonly forge: MemoryForge;
   readonly person: Person;
+  readonly plans: Plans;
   readonly consent: Consent;
   readonly idleRechecks: readonly string[];
   readonly heard: ReadonlySet<string>;
@@ -202,5 +204,8 @@ const rules = [
   noRecheckIsIdle,
 ];
 
+/** The rules for parts come last: see `parts/plans.ts`. */
 export const findViolations = (week: QuietWeek): readonly string[] =>
-  rules.flatMap((rule, index) => rule(week).flatMap((text) => (text === false ? [] : `rule ${index + 1}: ${text}`)));
+  [...rules.map((rule) => rule(week)), ...week.plans.findViolations(week.tasks)].flatMap((texts, index) =>
+    texts.flatMap((text) => (text === false ? [] : `rule ${index + 1}: ${text}`)),
+  );

@@ -11,6 +11,8 @@ import { ForgeError } from '../../../src/forge/errors.ts';
 import { tasksJson } from '../../../src/peer/control/json.ts';
 import type { PeerEvent } from '../../../src/peer/core/step/io.ts';
 import type { PeerService } from '../../../src/peer/service.ts';
+import { mayHaveParts } from '../../../src/protocol/parts/orders.ts';
+import type { Task } from '../../../src/protocol/record.ts';
 import { isTerminal } from '../../../src/protocol/state.ts';
 import { type Watch, watchKeyOf } from '../../../src/protocol/watch.ts';
 import { piecesOfWork } from '../../../src/view/work.ts';
@@ -22,6 +24,8 @@ import { Consent } from './consent.ts';
 import { MemoryForge, repository } from './forge.ts';
 import { maxDelayMs, openMemoryForge, type Wire } from './forge-client.ts';
 import { Mesh } from './mesh.ts';
+import { Planner } from './parts/planner.ts';
+import { Plans } from './parts/plans.ts';
 import { Person } from './person.ts';
 import { Rechecks } from './rechecks.ts';
 import { findViolations } from './rules.ts';
@@ -42,11 +46,14 @@ export interface Outcome {
   readonly story: readonly string[];
 }
 
+/** In a week with `parts`, agents propose them, and pollers are killed or doubled more often. */
+type Kind = 'plain' | 'parts';
+
 /** Lives through one week, and checks the rules once it is quiet. The same seed gives the same week. */
-export async function simulateWeek(seed: number): Promise<Outcome> {
+export async function simulateWeek(seed: number, kind: Kind = 'plain'): Promise<Outcome> {
   vi.useFakeTimers({ now: monday, toFake: ['setTimeout', 'clearTimeout', 'Date', 'performance'] });
   try {
-    return await new Week(seed).run();
+    return await new Week(seed, kind).run();
   } finally {
     vi.useRealTimers();
   }
@@ -61,6 +68,8 @@ class Week {
   readonly #notices: Notice[] = [];
   readonly #forge: MemoryForge;
   readonly #mesh: Mesh;
+  readonly #plans: Plans;
+  readonly #hasParts: boolean;
   readonly #watch: Watch;
   readonly #pcs = new Map<string, Pc>();
   #poller: string | null = null;
@@ -68,14 +77,29 @@ class Week {
   #formerPoller: string | null = null;
   #hasFaults = true;
 
-  constructor(seed: number) {
+  constructor(seed: number, kind: Kind) {
+    this.#hasParts = kind === 'parts';
     const root = new Random(seed);
     this.#random = root.fork('week');
     this.#network = root.fork('network');
     this.#forge = new MemoryForge(root.fork('forge'), this.#tell);
     const server = openMemoryForge(this.#forge, this.#wire);
-    const world = { forge: this.#forge, server, random: root.fork('agents'), heard: this.#heard, tell: this.#tell };
+    this.#plans = new Plans(this.#forge, root.fork('plans'));
+    const propose = ({ body }: Task): string | null =>
+      this.#hasParts && body.source.type === 'issue' && mayHaveParts(body, [{ watch: this.#watch }])
+        ? this.#plans.make(body.source.number)
+        : null;
+    const world = {
+      forge: this.#forge,
+      server,
+      propose,
+      random: root.fork('agents'),
+      heard: this.#heard,
+      tell: this.#tell,
+    };
     this.#mesh = new Mesh(world, this.#onBug);
+    if (this.#hasParts) this.#plans.observe(this.#mesh);
+    this.#forge.beforeOpenedByMesh = () => this.#mayRace();
     const settings = {
       label: 'peer',
       bots: [],
@@ -109,8 +133,14 @@ class Week {
     this.#forge.findHold = (pull) => consent.findHold(pull);
     const rechecks = new Rechecks(this.#forge, person, consent, this.#mesh);
     await this.#handPollingTo('alpha');
-    for (let deedsLeft = this.#random.whole(6, 16); deedsLeft > 0; deedsLeft -= 1) {
-      void person.act().catch(this.#onBug);
+    const surroundings = { forge: this.#forge, plans: this.#plans, person, consent, tell: this.#tell };
+    const planner = new Planner({
+      ...surroundings,
+      service: this.#serviceOf('page'),
+      random: this.#random.fork('parts'),
+    });
+    for (let deedsLeft = this.#random.whole(6, 16) * (this.#hasParts ? 2 : 1); deedsLeft > 0; deedsLeft -= 1) {
+      void (this.#hasParts ? planner : person).act().catch(this.#onBug);
       await this.#pass(this.#random.magnitude(2_000, 6 * minuteMs));
       await this.#disturb();
     }
@@ -119,6 +149,7 @@ class Week {
     this.#forge.isCalm = true;
     await this.#handPollingTo(this.#poller ?? 'alpha');
     await this.#settle();
+    for (let turn = 0; this.#hasParts && turn < 40 && planner.finishUp(); turn += 1) await this.#settle();
     if (this.#random.chance(0.5)) {
       if (this.#forge.main.isBroken) this.#forge.moveMain({ isBroken: false });
       person.approveAll();
@@ -136,7 +167,10 @@ class Week {
     const tasks = this.#mesh.view().tasks();
     const week = { forge: this.#forge, person, heard: this.#heard, tasks, rows, notices: this.#notices, lateWrites };
     return {
-      violations: [...this.#bugs, ...findViolations({ ...week, consent, idleRechecks: rechecks.idle })],
+      violations: [
+        ...this.#bugs,
+        ...findViolations({ ...week, consent, plans: this.#plans, idleRechecks: rechecks.idle }),
+      ],
       story: this.#story.map(formatLine),
     };
   }
@@ -147,7 +181,7 @@ class Week {
 
   async #disturb(): Promise<void> {
     const isOff = this.#poller === null;
-    const event = this.#random.weighted({ nothing: 12, night: 8, move: isOff ? 12 : 2, crash: 2 });
+    const event = this.#random.weighted({ nothing: 12, night: 8, move: isOff ? 12 : this.#hasParts ? 6 : 2, crash: 2 });
     if (event === 'move') {
       if (this.#random.chance(0.5)) this.#keepPollingForAMoment();
       await this.#handPollingTo(this.#random.pick(['alpha', 'beta']));
@@ -162,6 +196,26 @@ class Week {
       const wakeAt = Date.now() + this.#random.whole(1, 60) * hourMs;
       if (wakeAt < monday + 7 * 24 * hourMs) vi.setSystemTime(wakeAt);
     }
+  }
+
+  /** The PC starts again, and two poll for a moment. */
+  #killAndReplace(name: string): void {
+    this.#tell(`${name} is killed`);
+    this.#pcs.get(name)?.kill();
+    const replace = async (): Promise<void> => {
+      await this.#handPollingTo('beta');
+      this.#keepPollingForAMoment();
+      await this.#handPollingTo('alpha');
+    };
+    setTimeout(() => replace().catch(this.#onBug), 1_000);
+  }
+
+  /** While the request for a part's issue is on its way, another PC begins to poll, and opens the same one. */
+  async #mayRace(): Promise<void> {
+    if (!this.#hasFaults || this.#formerPoller !== null || !this.#network.chance(0.15)) return;
+    this.#keepPollingForAMoment();
+    await this.#handPollingTo(this.#poller === 'alpha' ? 'beta' : 'alpha');
+    await sleep(maxDelayMs);
   }
 
   #keepPollingForAMoment(): void {
@@ -213,7 +267,16 @@ class Week {
       const answer = isAlive ? await action() : undefined;
       return isAlive ? (answer as T) : new Promise(() => {});
     };
-    const server = openMemoryForge(this.#forge, (request) => whileAlive(() => this.#wire(request)));
+    const mayDieAfterWrite: Wire = async (request) => {
+      const writeCount = this.#forge.writes.length;
+      const answer = await request();
+      if (this.#hasParts && this.#hasFaults && this.#forge.writes.length > writeCount && this.#network.chance(0.04))
+        this.#killAndReplace(name);
+      return answer;
+    };
+    const server = openMemoryForge(this.#forge, (request) =>
+      whileAlive(() => this.#wire(() => mayDieAfterWrite(request))),
+    );
     const context = { env: envOf(server) } as ProcessContext;
     const listeners = new Set<(event: PeerEvent) => void>();
     const service: PeerService = {
