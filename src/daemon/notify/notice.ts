@@ -72,7 +72,8 @@ export function newsOf(work: Work): News | null {
       const part = findEndedPart(work);
       if (part === undefined) return null;
       const topic = `${work.id} part ${part.number} ${part.work?.origin.id ?? ''}`;
-      const detail = `part ${part.number} has ended without a merge; ${steeringHint(work)}`;
+      const task = part.work === null ? '' : ` (task ${part.work.current.id.slice(0, 8)})`;
+      const detail = `part ${part.number}${task} has ended without a merge; ${steeringHint(work)}`;
       return { step: current, topic, detail, event: 'failed', title: 'A part needs you', mayPass: true };
     }
     case 'retry':

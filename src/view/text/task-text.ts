@@ -246,7 +246,9 @@ export const wasRefusedBeforeStart = ({ outcome, costUsd, checkpoints }: Attempt
  * Returns the task's history for display. Omits leader changes. An attempt that ended with a question is shown as
  * "asked", not as failed.
  */
-export function displayHistory({ history, attempts, question, answered }: TaskJson): TaskJson['history'] {
+export function displayHistory({ history, attempts, question, answered, order }: TaskJson): TaskJson['history'] {
+  // The poller ends an order by cancelling it, but the work goes on.
+  if (order !== undefined) return [];
   const finalQuestion = question ?? answered ?? null;
   const lastAttempt = attempts.at(-1)?.number;
   return history
