@@ -6,7 +6,7 @@ import { sampleIssues } from './sample.ts';
 export const nextText = `
 What next?
   npm run demo -- --keep   the same, and then you can look around in the mesh
-  README.md                "Try it": a real agent on an issue of yours`;
+  README.md                "Install": a real agent on an issue of yours`;
 
 /** The commands to look around with, ready to be copied. */
 export function keepText(demo: DemoMesh): string {
