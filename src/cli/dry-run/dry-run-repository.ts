@@ -1,4 +1,4 @@
-import { mkdir } from 'node:fs/promises';
+import { mkdir, rmdir } from 'node:fs/promises';
 import { openPackages, projectSettingsFor } from '../../agents/testing/project-settings.ts';
 import { sanitizeLine } from '../../base/console-text.ts';
 import { usageError } from '../../base/exit.ts';
@@ -104,6 +104,7 @@ export async function dryRunRepository(context: Context, repo: string, flags: St
   } finally {
     process.off('SIGINT', onSignal).off('SIGTERM', onSignal);
     if (sandboxes.isInPlace) await removeVisibleFolderIfEmpty(scratchFolder);
+    await rmdir(ownScratch).catch(() => {});
   }
 }
 

@@ -42,6 +42,7 @@ export interface JobRequest extends Omit<Purpose, 'signal'> {
   /** The starting commit. */
   readonly base: string;
   readonly deadline: Deadline;
+  readonly onSetUp?: () => void;
 }
 
 export interface JobRun {
@@ -61,6 +62,7 @@ export function runJob(target: Target, job: Job, request: JobRequest): Promise<J
     // A view of the starting commit may become the warm checkout. In any other view, the steps build what they need.
     const { steps: installs } = await checkout.setUp(deadline, { shouldBuild: checkout.canBecomeBase });
     const rewrittenPaths = await findRewrittenPaths();
+    request.onSetUp?.();
     const runner = await openJob(checkout, job, target.changedPaths, { head: target.commit, base }, deadline);
     const whole = target.pipeline.jobs.find(({ id }) => id === job.id)?.steps ?? [];
     const throughTests = whole.slice(0, whole.findLastIndex(({ role }) => role === 'test') + 1);

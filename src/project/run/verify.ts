@@ -63,13 +63,17 @@ class Verification {
   /** The allowance at the start of each job. It grows while the tests run. */
   readonly #allowancesMs = new Map<Job, number>();
   readonly #repeatedIds = new Set<string>();
+  #isSetUp = false;
   #testsMs = 0;
   #usedMs = 0;
 
   constructor(request: VerifyRequest) {
     this.#request = request;
     this.#pipeline = request.change.pipeline;
-    this.#queue = new JobQueue(request.deadline.signal, request.idleMeter);
+    const { deadline, idleMeter } = request;
+    // An install leaves cores idle too. The other jobs get its result if they wait.
+    const afterSetup = (isIdle: () => boolean) => () => isIdle() && this.#isSetUp;
+    this.#queue = new JobQueue(deadline.signal, idleMeter && (() => afterSetup(idleMeter())));
   }
 
   async run(): Promise<Verdict> {
@@ -194,7 +198,10 @@ class Verification {
     const limitMs = isTooSlow ? 0 : part === job ? this.#leftMs : allowanceMsFor(this.#testsMs);
     const label = idleMeter === null || decides ? undefined : job.name;
     const request = { testIds, restMs: limitMs, base: start.commit, deadline: { ...deadline, signal }, label };
-    const { result, testsMs, restMs } = await runJob(change, part, request);
+    const onSetUp = (): void => {
+      this.#isSetUp = true;
+    };
+    const { result, testsMs, restMs } = await runJob(change, part, { ...request, onSetUp });
     // A job that takes many times as long as usual hangs, and the change may be the reason.
     const hangs = result.steps.some(isTimeout) && knownMs > 0 && 12 * knownMs < (restMs ?? 0);
     const steps = result.steps.filter(
@@ -283,7 +290,7 @@ class Verification {
       testIds: ids,
       restMs: 0,
       deadline: { ...deadline, signal },
-      label: idleMeter ? 'count' : undefined,
+      label: idleMeter ? 'without the change' : undefined,
     };
     for (const job of jobsOf(before.pipeline, way)) await start.run(before, job, request, narrowJob(job, ids));
   }

@@ -23,7 +23,7 @@ describe('the project’s own tests', () => {
       [expect.stringMatching(/make test passed 2$/)],
       2,
     ]);
-    expect(verdict.text).toMatch(/^Environment: with the job's `A`, `B`, .*; after `echo B=b/m);
+    expect(verdict.text).toMatch(/^Environment: with the job's `A`, `B`; after `echo B=b/m);
   });
 
   test('reach a server of a background step, and steps can read the event', async () => {

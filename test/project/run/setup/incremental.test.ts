@@ -85,7 +85,7 @@ describe('a later task compiles only what has changed', () => {
   });
 
   test("with TypeScript's build info, and without a sandbox", async () => {
-    has('tsc', `exec '${join(import.meta.dirname, '../../../node_modules/.bin/tsc')}' --listEmittedFiles`);
+    has('tsc', `exec '${join(import.meta.dirname, '../../../../node_modules/.bin/tsc')}' --listEmittedFiles`);
     const sourceOf = (unit: string) => `src/${unit}.ts`;
     const files = {
       ...inEachUnit((unit) => ({ [sourceOf(unit)]: 'export const n = 1;\n' })),

@@ -42,7 +42,7 @@ export function useSetup() {
     await attempt.agents.close();
     const { task } = attempt.job;
     const files = pc.filesOf(task);
-    const said = (word: string) => log.match(new RegExp(`(?<=^${word} ).*`, 'gm')) ?? [];
+    const said = (word: string) => log.match(new RegExp(`(?<=^(?:\\[[\\w ]+] )?${word} ).*`, 'gm')) ?? [];
     const read = (path: string) => pc.fileOf(task, path);
     return { verified, log, said, read, seen: files.includes('seen.txt') ? read('seen.txt') : null, files };
   }
