@@ -7,7 +7,7 @@ import { type Notice, NoticeEvents } from '../../src/daemon/notify/notice.ts';
 import { readyJson } from '../../src/daemon/startup/ready.ts';
 import { toEventJson } from '../../src/peer/control/events.ts';
 import type { PeerEvent } from '../../src/peer/core/step/io.ts';
-import { originGenerationOf } from '../../src/protocol/generation.ts';
+import { originGenerationOf } from '../../src/protocol/coordination/generation.ts';
 import { wallMs } from '../../src/protocol/values/ids.ts';
 import { buildAgentEnvironment } from '../../src/sandbox/processes/environment.ts';
 import { alpha, beta, FakeService, makeView } from '../../test/peer/control/fake-service.ts';

@@ -7,7 +7,7 @@ import {
   isSameVersion,
   type Owner,
   ownerOf,
-} from '../protocol/ballot.ts';
+} from '../protocol/coordination/ballot.ts';
 import type { AcceptedValue, MessageOf } from '../protocol/messages.ts';
 import { type MonoMs, monoMs } from '../protocol/values/ids.ts';
 

@@ -1,5 +1,5 @@
-import type { Bid, BidAnswer, Decline, ScoreParts } from '../protocol/bids.ts';
 import type { Cause, DeclineGroup } from '../protocol/causes.ts';
+import type { Bid, BidAnswer, Decline, ScoreParts } from '../protocol/coordination/bids.ts';
 import { compareStrings, type PeerId } from '../protocol/values/ids.ts';
 import { Limits } from '../protocol/values/limits.ts';
 import { rankByHash } from './electorate.ts';

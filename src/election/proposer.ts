@@ -6,7 +6,7 @@ import {
   isSameVersion,
   type Owner,
   type Version,
-} from '../protocol/ballot.ts';
+} from '../protocol/coordination/ballot.ts';
 import type { AcceptedValue, Message, MessageOf } from '../protocol/messages.ts';
 import type { TaskState } from '../protocol/state.ts';
 import {

@@ -1,8 +1,8 @@
 import { z } from 'zod';
 import { PublishSteps } from './agent.ts';
-import { ballotSchema, ownerSchema, versionSchema } from './ballot.ts';
-import { bidAnswerSchema } from './bids.ts';
 import { checkpointSchema } from './checkpoint.ts';
+import { ballotSchema, ownerSchema, versionSchema } from './coordination/ballot.ts';
+import { bidAnswerSchema } from './coordination/bids.ts';
 import { advertSchema } from './mesh/hello.ts';
 import { meshKeySchema, namedPeerSchema, signedMemberSchema } from './mesh/member.ts';
 import { draftSchema, signedRecordSchema } from './record.ts';

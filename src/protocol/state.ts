@@ -2,7 +2,7 @@ import { z } from 'zod';
 import { causeSchema, testProblemSchema } from './causes.ts';
 import { type Checkpoint, checkpointSchema } from './checkpoint.ts';
 import { baseDigits, maxCommandLength, maxPackedChecks, maxTestNameLength } from './checks.ts';
-import { type Generation, generationSchema } from './generation.ts';
+import { type Generation, generationSchema } from './coordination/generation.ts';
 import type { TaskBody } from './record.ts';
 import { type AttemptDetails, attemptDetailsShape, pickAttemptDetails } from './values/attempt-details.ts';
 import { extensible } from './values/bounds.ts';

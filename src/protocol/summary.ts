@@ -1,8 +1,8 @@
 import { z } from 'zod';
-import { compareVersions, describeVersion, type Version, versionSchema } from './ballot.ts';
-import { bidAnswerSchema } from './bids.ts';
 import { declineGroupsSchema } from './causes.ts';
-import { compareGenerations, type Generation, originGenerationId } from './generation.ts';
+import { compareVersions, describeVersion, type Version, versionSchema } from './coordination/ballot.ts';
+import { bidAnswerSchema } from './coordination/bids.ts';
+import { compareGenerations, type Generation, originGenerationId } from './coordination/generation.ts';
 import { isTerminal, type TaskState, taskStateSchema } from './state.ts';
 import { attemptDetailsShape } from './values/attempt-details.ts';
 import { extensible } from './values/bounds.ts';

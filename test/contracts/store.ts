@@ -2,7 +2,7 @@ import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import type { DurableRecord, StoredState } from '../../src/peer/core/step/stored.ts';
 import { taskRecordKey } from '../../src/peer/store/format.ts';
 import type { Store } from '../../src/peer/store/store.ts';
-import { originGenerationId } from '../../src/protocol/generation.ts';
+import { originGenerationId } from '../../src/protocol/coordination/generation.ts';
 import { initialState } from '../../src/protocol/state.ts';
 import type { GenerationId } from '../../src/protocol/values/ids.ts';
 import {

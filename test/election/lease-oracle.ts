@@ -1,5 +1,5 @@
 import type { CommittedWrite } from '../../src/election/proposer.ts';
-import { compareVersions, describeVersion, type Version } from '../../src/protocol/ballot.ts';
+import { compareVersions, describeVersion, type Version } from '../../src/protocol/coordination/ballot.ts';
 import type { AcceptedValue } from '../../src/protocol/messages.ts';
 import type { TaskState } from '../../src/protocol/state.ts';
 import type { PeerId } from '../../src/protocol/values/ids.ts';

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { initialAcceptorState, onAccept, onPrepare, onRelease, restartAcceptor } from '../../src/election/acceptor.ts';
 import { Proposer } from '../../src/election/proposer.ts';
-import type { Ballot, Version } from '../../src/protocol/ballot.ts';
+import type { Ballot, Version } from '../../src/protocol/coordination/ballot.ts';
 import type { AcceptedValue, MessageOf } from '../../src/protocol/messages.ts';
 import { initialState, type TaskState } from '../../src/protocol/state.ts';
 import { defaultTiming } from '../../src/protocol/timing.ts';

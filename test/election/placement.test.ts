@@ -11,8 +11,14 @@ import {
   ScoreWeights,
   scoreOf,
 } from '../../src/election/placement.ts';
-import { type Bid, type BidAnswer, bidAnswerSchema, type Decline, type ScoreParts } from '../../src/protocol/bids.ts';
 import { declineGroupsSchema } from '../../src/protocol/causes.ts';
+import {
+  type Bid,
+  type BidAnswer,
+  bidAnswerSchema,
+  type Decline,
+  type ScoreParts,
+} from '../../src/protocol/coordination/bids.ts';
 import { type PeerId, wallMs } from '../../src/protocol/values/ids.ts';
 import { Limits } from '../../src/protocol/values/limits.ts';
 import { ada, bob, cyd, dan, fivePeers } from './peers.ts';

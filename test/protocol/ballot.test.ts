@@ -11,7 +11,7 @@ import {
   isSameVersion,
   ownerOf,
   type Version,
-} from '../../src/protocol/ballot.ts';
+} from '../../src/protocol/coordination/ballot.ts';
 import type { PeerId } from '../../src/protocol/values/ids.ts';
 
 const ballotOf = (number: number, name = 'Ada', incarnation = 1): Ballot => ({

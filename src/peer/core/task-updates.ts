@@ -1,4 +1,4 @@
-import { isSameVersion } from '../../protocol/ballot.ts';
+import { isSameVersion } from '../../protocol/coordination/ballot.ts';
 import type { MessageOf } from '../../protocol/messages.ts';
 import { findPlan, planLengthOf } from '../../protocol/plan.ts';
 import type { Task } from '../../protocol/record.ts';

@@ -1,6 +1,6 @@
 import { majorityOf } from '../../election/majority.ts';
 import type { RetentionStatus } from '../../protocol/agent.ts';
-import { generationOf } from '../../protocol/generation.ts';
+import { generationOf } from '../../protocol/coordination/generation.ts';
 import { handoverOf } from '../../protocol/record.ts';
 import { isTerminal } from '../../protocol/state.ts';
 import type { Tombstone } from '../../protocol/tombstone.ts';

@@ -1,6 +1,6 @@
 import { z } from 'zod';
-import { ballotSchema, versionSchema } from '../../protocol/ballot.ts';
-import { originGenerationId } from '../../protocol/generation.ts';
+import { ballotSchema, versionSchema } from '../../protocol/coordination/ballot.ts';
+import { originGenerationId } from '../../protocol/coordination/generation.ts';
 import { unavailableSchema } from '../../protocol/mesh/hello.ts';
 import { signedRecordSchema } from '../../protocol/record.ts';
 import { resolutionSchema } from '../../protocol/resolution.ts';

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { needsReconfiguration, nextElectorate } from '../../../src/election/electorate.ts';
 import { Proposer } from '../../../src/election/proposer.ts';
-import type { Generation } from '../../../src/protocol/generation.ts';
+import type { Generation } from '../../../src/protocol/coordination/generation.ts';
 import { initialState, seal } from '../../../src/protocol/state.ts';
 import type { GenerationId, PeerId } from '../../../src/protocol/values/ids.ts';
 import {

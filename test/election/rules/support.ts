@@ -1,6 +1,6 @@
 import { type AcceptorState, initialAcceptorState } from '../../../src/election/acceptor.ts';
-import type { Ballot, Owner, Version } from '../../../src/protocol/ballot.ts';
-import { originGenerationId } from '../../../src/protocol/generation.ts';
+import type { Ballot, Owner, Version } from '../../../src/protocol/coordination/ballot.ts';
+import { originGenerationId } from '../../../src/protocol/coordination/generation.ts';
 import type { MessageOf } from '../../../src/protocol/messages.ts';
 import { assign, initialState, type TaskState } from '../../../src/protocol/state.ts';
 import { type MonoMs, monoMs, type Now, type PeerId, type TaskId, wallMs } from '../../../src/protocol/values/ids.ts';

@@ -15,7 +15,7 @@ import type { View } from '../../../src/peer/core/view.ts';
 import type { Problem } from '../../../src/peer/problems.ts';
 import type { LogRequest, PeerService } from '../../../src/peer/service.ts';
 import type { LogChunk, RetentionStatus } from '../../../src/protocol/agent.ts';
-import { originGenerationOf } from '../../../src/protocol/generation.ts';
+import { originGenerationOf } from '../../../src/protocol/coordination/generation.ts';
 import { type Draft, signTask } from '../../../src/protocol/record.ts';
 import { assign, endAttempt, initialState, type Outcome, type TaskState } from '../../../src/protocol/state.ts';
 import type { Tombstone } from '../../../src/protocol/tombstone.ts';

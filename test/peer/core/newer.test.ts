@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { originGenerationId } from '../../../src/protocol/generation.ts';
+import { originGenerationId } from '../../../src/protocol/coordination/generation.ts';
 import { initialState, type Phase } from '../../../src/protocol/state.ts';
 import type { TaskId, TaskKey } from '../../../src/protocol/values/ids.ts';
 import type { Outgoing } from '../../sim/observers/records.ts';

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { originGenerationId } from '../../../src/protocol/generation.ts';
+import { originGenerationId } from '../../../src/protocol/coordination/generation.ts';
 import { enterGeneration, initialState } from '../../../src/protocol/state.ts';
 import type { GenerationId, TaskId } from '../../../src/protocol/values/ids.ts';
 import type { Outgoing } from '../../sim/observers/records.ts';

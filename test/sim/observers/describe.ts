@@ -1,5 +1,5 @@
-import { type Ballot, describeVersion, type Version } from '../../../src/protocol/ballot.ts';
-import { originGenerationId } from '../../../src/protocol/generation.ts';
+import { type Ballot, describeVersion, type Version } from '../../../src/protocol/coordination/ballot.ts';
+import { originGenerationId } from '../../../src/protocol/coordination/generation.ts';
 import type { Gossip, Message } from '../../../src/protocol/messages.ts';
 import type { Phase, TaskState } from '../../../src/protocol/state.ts';
 import { type GenerationId, shortPeerId, shortTaskId } from '../../../src/protocol/values/ids.ts';

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import type { Generation } from '../../../src/protocol/generation.ts';
+import type { Generation } from '../../../src/protocol/coordination/generation.ts';
 import { signTask } from '../../../src/protocol/record.ts';
 import { type GenerationId, runIdOf, wallMs } from '../../../src/protocol/values/ids.ts';
 import { draftOf } from '../pc/script.ts';

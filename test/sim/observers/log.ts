@@ -1,5 +1,5 @@
-import { describeVersion } from '../../../src/protocol/ballot.ts';
-import type { Generation } from '../../../src/protocol/generation.ts';
+import { describeVersion } from '../../../src/protocol/coordination/ballot.ts';
+import type { Generation } from '../../../src/protocol/coordination/generation.ts';
 import type { TaskState } from '../../../src/protocol/state.ts';
 import { type TaskId, taskOfRun } from '../../../src/protocol/values/ids.ts';
 import { placeOf } from '../oracles/oracle.ts';

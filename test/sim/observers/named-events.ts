@@ -1,4 +1,4 @@
-import type { Generation } from '../../../src/protocol/generation.ts';
+import type { Generation } from '../../../src/protocol/coordination/generation.ts';
 import { type TaskId, taskOfRun } from '../../../src/protocol/values/ids.ts';
 import type { GrowingRegisters } from '../oracles/election/registers.ts';
 import { type NamedEvent, NamedEvents } from '../result.ts';

@@ -1,8 +1,8 @@
 import type { Command, PeerEvent, Reply, WatchView } from '../../../src/peer/core/step/io.ts';
 import type { StoredRegister } from '../../../src/peer/core/step/stored.ts';
 import type { AgentReport, Job, PublishStep, StopReason } from '../../../src/protocol/agent.ts';
-import type { Version } from '../../../src/protocol/ballot.ts';
 import type { Cause } from '../../../src/protocol/causes.ts';
+import type { Version } from '../../../src/protocol/coordination/ballot.ts';
 import type { Task } from '../../../src/protocol/record.ts';
 import type { TaskState } from '../../../src/protocol/state.ts';
 import type { Tombstone } from '../../../src/protocol/tombstone.ts';

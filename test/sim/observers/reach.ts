@@ -1,5 +1,5 @@
 import { majorityOf } from '../../../src/election/majority.ts';
-import { type Generation, originGenerationOf } from '../../../src/protocol/generation.ts';
+import { type Generation, originGenerationOf } from '../../../src/protocol/coordination/generation.ts';
 import type { PeerId, TaskId } from '../../../src/protocol/values/ids.ts';
 import type { IdOf } from '../oracles/oracle.ts';
 import type { Observation, Observer } from './observation.ts';

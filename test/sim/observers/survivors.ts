@@ -1,5 +1,9 @@
 import { majorityOf } from '../../../src/election/majority.ts';
-import { compareGenerations, type Generation, originGenerationOf } from '../../../src/protocol/generation.ts';
+import {
+  compareGenerations,
+  type Generation,
+  originGenerationOf,
+} from '../../../src/protocol/coordination/generation.ts';
 import type { PeerId, TaskId } from '../../../src/protocol/values/ids.ts';
 import type { Random } from '../random.ts';
 import { peerIdOf } from '../world.ts';

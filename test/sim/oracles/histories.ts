@@ -1,7 +1,7 @@
 import type { StoredRegister } from '../../../src/peer/core/step/stored.ts';
-import type { Ballot, Version } from '../../../src/protocol/ballot.ts';
 import type { Checkpoint } from '../../../src/protocol/checkpoint.ts';
-import type { Generation } from '../../../src/protocol/generation.ts';
+import type { Ballot, Version } from '../../../src/protocol/coordination/ballot.ts';
+import type { Generation } from '../../../src/protocol/coordination/generation.ts';
 import { signTask, type Task } from '../../../src/protocol/record.ts';
 import { assign, endAttempt, initialState, type TaskState } from '../../../src/protocol/state.ts';
 import {

@@ -1,4 +1,4 @@
-import { originGenerationId } from '../../../src/protocol/generation.ts';
+import { originGenerationId } from '../../../src/protocol/coordination/generation.ts';
 import { formatRepository, resultBranchOf, type Task } from '../../../src/protocol/record.ts';
 import type { GenerationId, PeerId, TaskId } from '../../../src/protocol/values/ids.ts';
 import type { Observation, Observer } from '../observers/observation.ts';

@@ -6,7 +6,7 @@ import type {
   StoredState,
   StoredTaskState,
 } from '../../../src/peer/core/step/stored.ts';
-import { originGenerationId } from '../../../src/protocol/generation.ts';
+import { originGenerationId } from '../../../src/protocol/coordination/generation.ts';
 import type { SignedRecord } from '../../../src/protocol/record.ts';
 import type { Tombstone } from '../../../src/protocol/tombstone.ts';
 import { compareStrings, type GenerationId, type PeerId, type TaskId } from '../../../src/protocol/values/ids.ts';

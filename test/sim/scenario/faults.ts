@@ -1,4 +1,4 @@
-import { compareBallots } from '../../../src/protocol/ballot.ts';
+import { compareBallots } from '../../../src/protocol/coordination/ballot.ts';
 import type { Cut } from '../network/network.ts';
 import type { Observation, ObservationOf, Observer } from '../observers/observation.ts';
 import type { Random } from '../random.ts';

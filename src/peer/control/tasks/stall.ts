@@ -1,6 +1,6 @@
 import { computeBid, decline, groupDeclines } from '../../../election/placement.ts';
-import type { Decline } from '../../../protocol/bids.ts';
 import type { Cause } from '../../../protocol/causes.ts';
+import type { Decline } from '../../../protocol/coordination/bids.ts';
 import type { Advert } from '../../../protocol/mesh/hello.ts';
 import type { Repository } from '../../../protocol/record.ts';
 import type { PeerView, Stall, TaskView } from '../../core/step/io.ts';

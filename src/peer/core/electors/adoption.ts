@@ -1,7 +1,7 @@
 import { chooseElectorate } from '../../../election/electorate.ts';
 import { majorityOf } from '../../../election/majority.ts';
-import { compareNullableVersions } from '../../../protocol/ballot.ts';
-import { compareGenerations, generationOf } from '../../../protocol/generation.ts';
+import { compareNullableVersions } from '../../../protocol/coordination/ballot.ts';
+import { compareGenerations, generationOf } from '../../../protocol/coordination/generation.ts';
 import type { MessageOf } from '../../../protocol/messages.ts';
 import type { Task } from '../../../protocol/record.ts';
 import { enterGeneration, isTerminal, stripNoteText } from '../../../protocol/state.ts';

@@ -1,6 +1,6 @@
 import { electorateSize, needsReconfiguration, nextElectorate } from '../../../election/electorate.ts';
 import { majorityOf } from '../../../election/majority.ts';
-import type { Generation } from '../../../protocol/generation.ts';
+import type { Generation } from '../../../protocol/coordination/generation.ts';
 import type { Task } from '../../../protocol/record.ts';
 import type { Timing } from '../../../protocol/timing.ts';
 import type { GenerationId, MonoMs, PeerId, TaskId } from '../../../protocol/values/ids.ts';

@@ -1,4 +1,4 @@
-import type { Generation } from '../../../protocol/generation.ts';
+import type { Generation } from '../../../protocol/coordination/generation.ts';
 import type { MessageOf } from '../../../protocol/messages.ts';
 import { enterGeneration, isInUnknownPhase, isTerminal, ProgressRank } from '../../../protocol/state.ts';
 import { hasHadLeader } from '../../../protocol/summary.ts';

@@ -1,4 +1,4 @@
-import type { Generation } from '../../../protocol/generation.ts';
+import type { Generation } from '../../../protocol/coordination/generation.ts';
 import type { MessageOf } from '../../../protocol/messages.ts';
 import type { Task } from '../../../protocol/record.ts';
 import { isTerminal, type TaskState } from '../../../protocol/state.ts';

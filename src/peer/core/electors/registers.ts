@@ -6,8 +6,13 @@ import {
   onRelease,
   restartAcceptor,
 } from '../../../election/acceptor.ts';
-import { type Ballot, compareVersions, type Version } from '../../../protocol/ballot.ts';
-import { compareGenerations, type Generation, generationOf, originGenerationId } from '../../../protocol/generation.ts';
+import { type Ballot, compareVersions, type Version } from '../../../protocol/coordination/ballot.ts';
+import {
+  compareGenerations,
+  type Generation,
+  generationOf,
+  originGenerationId,
+} from '../../../protocol/coordination/generation.ts';
 import type { MessageOf } from '../../../protocol/messages.ts';
 import type { Task } from '../../../protocol/record.ts';
 import { initialState, type TaskState } from '../../../protocol/state.ts';

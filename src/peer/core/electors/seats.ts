@@ -1,5 +1,5 @@
 import { liveLease } from '../../../election/acceptor.ts';
-import type { BidAnswer } from '../../../protocol/bids.ts';
+import type { BidAnswer } from '../../../protocol/coordination/bids.ts';
 import type { MessageOf } from '../../../protocol/messages.ts';
 import type { Task } from '../../../protocol/record.ts';
 import { type AttemptRecord, activePhase, isInUnknownPhase, isTerminal } from '../../../protocol/state.ts';

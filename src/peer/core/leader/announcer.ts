@@ -1,5 +1,5 @@
 import type { CommittedWrite } from '../../../election/proposer.ts';
-import { generationOf } from '../../../protocol/generation.ts';
+import { generationOf } from '../../../protocol/coordination/generation.ts';
 import type { Task } from '../../../protocol/record.ts';
 import { isTerminal } from '../../../protocol/state.ts';
 import type { Progress, RankedAnswer, Summary, TaskHistoryEvent } from '../../../protocol/summary.ts';

@@ -1,5 +1,5 @@
 import { rankBids } from '../../../election/placement.ts';
-import type { BidAnswer } from '../../../protocol/bids.ts';
+import type { BidAnswer } from '../../../protocol/coordination/bids.ts';
 import type { RankedAnswer } from '../../../protocol/summary.ts';
 import type { Timing } from '../../../protocol/timing.ts';
 import type { MonoMs, PeerId } from '../../../protocol/values/ids.ts';

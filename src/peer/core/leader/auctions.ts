@@ -1,6 +1,6 @@
 import { groupDeclines } from '../../../election/placement.ts';
-import type { BidAnswer } from '../../../protocol/bids.ts';
 import type { DeclineGroup } from '../../../protocol/causes.ts';
+import type { BidAnswer } from '../../../protocol/coordination/bids.ts';
 import { type AttemptRecord, assign, type TaskState } from '../../../protocol/state.ts';
 import type { PeerId } from '../../../protocol/values/ids.ts';
 import { Limits } from '../../../protocol/values/limits.ts';

@@ -1,5 +1,5 @@
 import { type FirstValueFactory, Proposer, type ProposerEvent } from '../../../election/proposer.ts';
-import { type Ballot, isSameBallot } from '../../../protocol/ballot.ts';
+import { type Ballot, isSameBallot } from '../../../protocol/coordination/ballot.ts';
 import type { MessageOf } from '../../../protocol/messages.ts';
 import { enterGeneration, type TaskState } from '../../../protocol/state.ts';
 import type { MonoMs, Now, PeerId, TaskId } from '../../../protocol/values/ids.ts';

@@ -1,5 +1,5 @@
 import type { Proposer } from '../../../election/proposer.ts';
-import { type Ballot, compareNullableVersions, type Version } from '../../../protocol/ballot.ts';
+import { type Ballot, compareNullableVersions, type Version } from '../../../protocol/coordination/ballot.ts';
 import type { MessageOf } from '../../../protocol/messages.ts';
 import {
   type ActivePhase,

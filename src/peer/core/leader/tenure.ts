@@ -1,7 +1,7 @@
 import type { Proposer } from '../../../election/proposer.ts';
-import type { Ballot } from '../../../protocol/ballot.ts';
 import type { DeclineGroup } from '../../../protocol/causes.ts';
-import { type Generation, generationOf } from '../../../protocol/generation.ts';
+import type { Ballot } from '../../../protocol/coordination/ballot.ts';
+import { type Generation, generationOf } from '../../../protocol/coordination/generation.ts';
 import { type ActivePhase, activePhase, seal, stripNoteText, type TaskState } from '../../../protocol/state.ts';
 import type { Summary } from '../../../protocol/summary.ts';
 import type { PeerId, TaskId } from '../../../protocol/values/ids.ts';

@@ -1,7 +1,7 @@
 import type { AgentReport, Job, PublishStep, RepositoryFitness, StopReason } from '../../../protocol/agent.ts';
-import type { Ballot } from '../../../protocol/ballot.ts';
 import type { Cause, DeclineGroup } from '../../../protocol/causes.ts';
-import type { Generation } from '../../../protocol/generation.ts';
+import type { Ballot } from '../../../protocol/coordination/ballot.ts';
+import type { Generation } from '../../../protocol/coordination/generation.ts';
 import type { Advert, DaySpend, Hello } from '../../../protocol/mesh/hello.ts';
 import type { MemberListEntry, MeshKey, SignedMember, Voucher } from '../../../protocol/mesh/member.ts';
 import type { Gossip, Message, MessageOf, SubmitReply } from '../../../protocol/messages.ts';

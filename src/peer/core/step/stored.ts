@@ -1,5 +1,5 @@
-import type { Ballot, Version } from '../../../protocol/ballot.ts';
 import type { Cause } from '../../../protocol/causes.ts';
+import type { Ballot, Version } from '../../../protocol/coordination/ballot.ts';
 import type { DaySpend } from '../../../protocol/mesh/hello.ts';
 import type { SignedRecord } from '../../../protocol/record.ts';
 import type { Resolution } from '../../../protocol/resolution.ts';

@@ -1,5 +1,5 @@
-import type { Version } from '../../../protocol/ballot.ts';
-import { generationOf } from '../../../protocol/generation.ts';
+import type { Version } from '../../../protocol/coordination/ballot.ts';
+import { generationOf } from '../../../protocol/coordination/generation.ts';
 import { isPlanPart } from '../../../protocol/plan.ts';
 import { handoverOf, type Task } from '../../../protocol/record.ts';
 import type { Resolution } from '../../../protocol/resolution.ts';

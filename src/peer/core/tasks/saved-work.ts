@@ -1,5 +1,5 @@
 import type { SavedWork, UnsavedWork } from '../../../protocol/checkpoint.ts';
-import { generationOf } from '../../../protocol/generation.ts';
+import { generationOf } from '../../../protocol/coordination/generation.ts';
 import { handoverOf } from '../../../protocol/record.ts';
 import { isTerminal, type TaskState } from '../../../protocol/state.ts';
 import type { Timing } from '../../../protocol/timing.ts';

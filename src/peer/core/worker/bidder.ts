@@ -1,8 +1,8 @@
 import { majorityOf } from '../../../election/majority.ts';
 import { computeBid, decline } from '../../../election/placement.ts';
 import type { AgentReport } from '../../../protocol/agent.ts';
-import type { BidAnswer, Decline } from '../../../protocol/bids.ts';
 import { type Cause, maxSuggestedFixes } from '../../../protocol/causes.ts';
+import type { BidAnswer, Decline } from '../../../protocol/coordination/bids.ts';
 import type { Advert } from '../../../protocol/mesh/hello.ts';
 import { formatRepository, isSupportedDraft, type Repository, type Task } from '../../../protocol/record.ts';
 import { activePhase, isTerminal, type TaskState } from '../../../protocol/state.ts';

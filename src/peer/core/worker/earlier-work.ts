@@ -1,5 +1,5 @@
 import { decline } from '../../../election/placement.ts';
-import type { BidAnswer } from '../../../protocol/bids.ts';
+import type { BidAnswer } from '../../../protocol/coordination/bids.ts';
 import { handoverOf, type TaskBody } from '../../../protocol/record.ts';
 import type { CoreConfig } from '../step/io.ts';
 

@@ -1,4 +1,4 @@
-import { originGenerationOf } from '../../../../src/protocol/generation.ts';
+import { originGenerationOf } from '../../../../src/protocol/coordination/generation.ts';
 import { defaultTiming } from '../../../../src/protocol/timing.ts';
 import type { PeerId, TaskId } from '../../../../src/protocol/values/ids.ts';
 import type { Observation, ObservationOf, Observer } from '../../observers/observation.ts';

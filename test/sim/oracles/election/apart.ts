@@ -1,4 +1,8 @@
-import { compareGenerations, type Generation, originGenerationOf } from '../../../../src/protocol/generation.ts';
+import {
+  compareGenerations,
+  type Generation,
+  originGenerationOf,
+} from '../../../../src/protocol/coordination/generation.ts';
 import type { TaskId } from '../../../../src/protocol/values/ids.ts';
 import type { Observation, Observer } from '../../observers/observation.ts';
 import type { Electorates, IdOf, Report } from '../oracle.ts';

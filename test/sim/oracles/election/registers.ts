@@ -1,7 +1,7 @@
 import { majorityOf } from '../../../../src/election/majority.ts';
-import { compareVersions, describeVersion, type Version } from '../../../../src/protocol/ballot.ts';
 import { isNewerCheckpoint } from '../../../../src/protocol/checkpoint.ts';
-import { originGenerationId } from '../../../../src/protocol/generation.ts';
+import { compareVersions, describeVersion, type Version } from '../../../../src/protocol/coordination/ballot.ts';
+import { originGenerationId } from '../../../../src/protocol/coordination/generation.ts';
 import type { AcceptedValue } from '../../../../src/protocol/messages.ts';
 import { isTerminal, type TaskState } from '../../../../src/protocol/state.ts';
 import type { GenerationId, TaskId } from '../../../../src/protocol/values/ids.ts';

@@ -1,4 +1,4 @@
-import { describeVersion } from '../../../../src/protocol/ballot.ts';
+import { describeVersion } from '../../../../src/protocol/coordination/ballot.ts';
 import { initialState, type TaskState } from '../../../../src/protocol/state.ts';
 import type { TaskId } from '../../../../src/protocol/values/ids.ts';
 import type { Observation, ObservationOf, Observer } from '../../observers/observation.ts';

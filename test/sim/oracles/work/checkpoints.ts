@@ -1,7 +1,7 @@
 import { majorityOf } from '../../../../src/election/majority.ts';
 import type { SavedWork } from '../../../../src/protocol/checkpoint.ts';
 import { isNewerCheckpoint } from '../../../../src/protocol/checkpoint.ts';
-import { generationOf } from '../../../../src/protocol/generation.ts';
+import { generationOf } from '../../../../src/protocol/coordination/generation.ts';
 import type { Task } from '../../../../src/protocol/record.ts';
 import { AttemptLimits, type AttemptRecord } from '../../../../src/protocol/state.ts';
 import type { BlobId, PeerId, TaskId } from '../../../../src/protocol/values/ids.ts';

@@ -1,5 +1,5 @@
 import type { SavedWork } from '../../../../src/protocol/checkpoint.ts';
-import { generationOf } from '../../../../src/protocol/generation.ts';
+import { generationOf } from '../../../../src/protocol/coordination/generation.ts';
 import type { Task } from '../../../../src/protocol/record.ts';
 import { type TaskState, terminalPhaseOf } from '../../../../src/protocol/state.ts';
 import { defaultTiming } from '../../../../src/protocol/timing.ts';

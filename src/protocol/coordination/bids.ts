@@ -1,8 +1,8 @@
 import { z } from 'zod';
-import { causeSchema } from './causes.ts';
-import { extensible } from './values/bounds.ts';
-import { wallMsSchema } from './values/ids.ts';
-import { openUnion } from './values/newer.ts';
+import { causeSchema } from '../causes.ts';
+import { extensible } from '../values/bounds.ts';
+import { wallMsSchema } from '../values/ids.ts';
+import { openUnion } from '../values/newer.ts';
 
 /** A peer's refusal to bid for a task. `why` is the cause, and `until` is when that cause expires, if known. */
 export const declineSchema = extensible({

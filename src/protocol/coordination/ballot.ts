@@ -1,5 +1,5 @@
 import { z } from 'zod';
-import { compareStrings, type PeerId, peerIdSchema } from './values/ids.ts';
+import { compareStrings, type PeerId, peerIdSchema } from '../values/ids.ts';
 
 /**
  * The owner of a ballot or lease: one process lifetime of a peer. `incarnation` is persisted and increases with every

@@ -1,6 +1,6 @@
 import { z } from 'zod';
-import { compareStrings, type GenerationId, generationIdSchema, type PeerId, peerIdSchema } from './values/ids.ts';
-import { Limits } from './values/limits.ts';
+import { compareStrings, type GenerationId, generationIdSchema, type PeerId, peerIdSchema } from '../values/ids.ts';
+import { Limits } from '../values/limits.ts';
 
 /**
  * A generation is one set of electors: the peers that replicate a task's state and elect its leader. A task starts in
