@@ -134,6 +134,7 @@ export class WatchedIssues implements WatcherMesh {
           ...(endedAt === null && { startedAt: taskView?.state.attempts.at(-1)?.startedAt }),
           ...(readUntil !== undefined && { readUntil, answers: texts }),
           ...(hadNothingToDo && { hadNothingToDo }),
+          ...(end?.name === 'cancelled' && !isDuplicate(end) && !taskView?.task.body.order && { wasCancelled: true }),
           ...(taskView?.state.notes && {
             notedCommentIds: noteCommentIds(taskView.state),
             notes: commentNotesOf(taskView.state),

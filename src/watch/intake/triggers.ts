@@ -138,6 +138,8 @@ export interface IssueRound {
   readonly isBlocked?: boolean;
   /** True if the task only presents a plan. */
   readonly isPlanning?: boolean;
+  /** True if it was cancelled, other than as a duplicate. */
+  readonly wasCancelled?: boolean;
   /** True if its agent found nothing to do. */
   readonly hadNothingToDo?: boolean;
   /** True if the task ended with a question to the user. */
@@ -193,7 +195,7 @@ export const isInstructionDuringWork = (trigger: TriggerEvent, rounds: readonly 
 /** Whether the last round has ended without the comment, and without a pull request on which it could follow. */
 export function wasMissed(trigger: TriggerEvent, rounds: readonly IssueRound[]): boolean {
   const last = rounds.toSorted((a, b) => a.requestedAt - b.requestedAt).at(-1);
-  if (last?.pull !== null || !(last.needsPerson || last.hadNothingToDo)) return false;
+  if (last?.pull !== null || !(last.needsPerson || last.hadNothingToDo || last.wasCancelled)) return false;
   return !last.notedCommentIds?.includes(trigger.comment ?? 0) && isInstructionDuringWork(trigger, [last]);
 }
 

@@ -200,6 +200,15 @@ describe('on an issue,', () => {
     expect(mesh.retries()).toEqual([]);
   });
 
+  test('a request that comes just before its task is cancelled is told so', async () => {
+    await using mesh = await start();
+    await mesh.say('anna', '/peer keep 50 sums');
+    await mesh.clock.pass(1_000);
+    await mesh.service.sendCommand({ type: 'cancel', task: openTask(mesh).task.id, reason: 'an earlier stop' });
+    await mesh.poll();
+    expect(mesh.github.comments(7).map(({ body }) => body)).toContainEqual(expect.stringContaining('write it again'));
+  });
+
   test('a deleted request is withdrawn', async () => {
     await using mesh = await start('/peer delete old sums');
     mesh.github.removeComment(mesh.id);

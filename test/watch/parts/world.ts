@@ -129,6 +129,8 @@ export class PartsWorld implements AsyncDisposable {
         .view()
         .tasks()
         .map(({ state }) => state.phase.name)}`;
+    // A task from the page needs real time to find its leader.
+    await this.#settle();
     for (let before: string | null = null; before !== phases(); ) {
       before = phases();
       this.pass();
