@@ -90,4 +90,22 @@ describe.skipIf(whyNotReleased !== null)(whyNotReleased ?? 'parts beside the rel
       expect(worked).toHaveLength(how === 'whole' ? 2 : 4);
     },
   );
+
+  it('if the old PC polls, a /peer on the parent does not build the plan a second time', async ({ skip }) => {
+    skip(!isLongRun, leftToLongRun);
+    await using scene = await start();
+    const { github } = scene;
+    const updated = await withPlan(scene, 'old');
+    const until = <T>(what: string, find: () => T | undefined | false) => waitFor(what, find, () => listTasks(updated));
+    await updated.json(['answer', '7', '--approve']);
+    const first = await until('the first pull request', () => github.pulls()[0]);
+    // Only the plan before it now tells the old PC that this is no ordinary issue.
+    github.label(7, 'peer:plan', 'acme', 'unlabeled');
+    github.comment(7, 'acme', '/peer');
+    await until('the answer', () => github.comments(7).some(({ body }) => body.includes('goes on with the parts')));
+    github.mergePull(first.number);
+    github.mergePull((await until('the second pull request', () => github.pulls()[1])).number);
+    await until('the issue is closed', () => github.issues().find(({ number }) => number === 7)?.state === 'closed');
+    expect(github.pulls().map(({ head }) => head)).toEqual(['peer/issue-9', 'peer/issue-10']);
+  });
 });
