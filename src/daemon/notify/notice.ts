@@ -118,8 +118,8 @@ export function newsOf(work: Work): News | null {
 
 /** A notification is sent once, so it leaves out the waits that end by themselves. */
 function readinessOf(work: Work): string {
-  // A person's push does not end a hold. The recheck does, and then says so.
-  if (work.head?.verdict === 'unchecked' && wasLastVerdictBad(work.steps)) return 'waits for its checks';
+  // Only checks that pass end a hold, and they then say so.
+  if (work.head?.verdict !== 'passed' && wasLastVerdictBad(work.steps)) return 'waits for its checks';
   const wait = findMergeWait(work);
   const needsPerson = wait === 'stopped' || wait === 'changes' || wait === 'expectations';
   return needsPerson ? `waits for you: ${mergeWaitLabel(wait).toLowerCase()}` : 'is ready';

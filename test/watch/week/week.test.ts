@@ -30,6 +30,7 @@ test.each([
   [1571, 'an agent answers a review of such a draft'],
   [1780, 'work is ready, fails a recheck, and is ready again'],
   [60, 'a plain answer comes while the work is stopped'],
+  [1394, 'a repair that proves nothing leaves the draft'],
   [4342, 'a stop follows a request that no agent has read'],
 ])('week %i, in which %s, breaks no rule', async (seed) => {
   expect((await simulateWeek(seed)).violations).toEqual([]);
