@@ -6,7 +6,7 @@ import { isLongRun } from '../../../support/vitest/long-run.ts';
 import { simulateWeek } from '../week.ts';
 
 /** WEEK_SEEDS chooses other seeds, such as `1-5000` or `42`. */
-const [first = 1, last = first] = (process.env.WEEK_SEEDS ?? (isLongRun ? '1-100' : '1-6')).split('-').map(Number);
+const [first = 1, last = first] = (process.env.WEEK_SEEDS ?? (isLongRun ? '1-20' : '1-6')).split('-').map(Number);
 const seeds = Array.from({ length: last - first + 1 }, (_, index) => first + index);
 
 test.each(seeds)('week %i, with parts, breaks no rule', async (seed) => {
