@@ -21,7 +21,7 @@ it('documents every environment variable that the code reads', () => {
   ];
   const known = [...ofTheSystem, ...Object.keys(environmentVariables).flatMap((names) => names.split(', '))];
   // There, `env` is that of a repository's service, and not the peer's.
-  const exclude = ['src/project/service-kinds.ts'];
+  const exclude = ['src/project/service-kinds.ts', 'src/project/run/services/server.ts'];
   const read = globSync('src/**/*.ts', { cwd: root, exclude }).flatMap((path) =>
     [...readFileSync(`${root}${path}`, 'utf8').matchAll(/\benv\.([A-Z][A-Z0-9_]+)/g)].map(([, name = '']) => name),
   );
