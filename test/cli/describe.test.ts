@@ -272,7 +272,8 @@ it('a pull request that no PC has seen for a while is not said to wait for a rev
     const facts = { repository: 'acme/widgets' as WatchKey, number: 4, state: 'open', isStopped: false } as const;
     const pull = seenAt === null ? null : ({ ...facts, checks: 'passed', review: null, at: wallMs(seenAt) } as const);
     const state = { ...endedAs({ type: 'done', result }), endedAt: wallMs(endedAt) };
-    return describeGroups([taskJson(makeView('Fix it', { state, pull }))], nameOf, now, null);
+    const task = taskJson(makeView('Fix it', { state, pull }, {}, endedAt));
+    return describeGroups([{ ...task, attempts: [] }], nameOf, now, null);
   };
   const unknown = `PR #4 · state not known since ${formatLocalTime(longAgo)}`;
   expect(shown(longAgo, null)).toContain(unknown);
