@@ -2,6 +2,7 @@ import { mkdirSync, readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import { shop, whyNoPostgres } from '../agents/testing/shop.ts';
+import { job, workflow } from '../project/support.ts';
 import { whyNoSandbox } from '../sandbox/support.ts';
 import { makeBareRepository } from '../support/git/repository.ts';
 import { World } from './world.ts';
@@ -91,6 +92,16 @@ it.skipIf(whyNoPostgres !== null)(
     expect(stderr).toContain('  no such type');
   },
 );
+
+it.skipIf((await whyNoSandbox()) !== null)('advises no host if an earlier step has failed', async () => {
+  const files = {
+    Makefile: `test:\n\t@node -e 'fetch("https://smtp.firm.test")'\n`,
+    ...workflow({ ci: job(['migrate up', 'make test']) }),
+  };
+  const { stdout } = await rehearse(repositoryWith(files));
+  expect(stdout).toMatch(/^BAD +first fault +`migrate up`/m);
+  expect(stdout).not.toContain('"allowHosts"');
+});
 
 it('starts no task for --fix if the tests work, and needs a repository for it', async () => {
   const { code, stdout } = await rehearse(repositoryWith({ Makefile: 'test:\n\t@echo ok 1\n' }), '--fix');

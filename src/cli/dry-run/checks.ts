@@ -78,7 +78,9 @@ export function summarizeDryRun(
       .filter(({ result }) => result === 'ci-only' || result === 'not-run')
       .map((check) => warn('check', `${formatWithFolder(check.name, check.folder)}: ${describeResult(check)}`)),
   ];
-  const causes = [verdict?.problem, ...(verdict?.checks ?? []).map(({ cause }) => cause)];
+  // What the sandbox denies after another step has failed first is only a fact beside that.
+  const hasEarlierFault = verdict?.problem?.code === 'fails-on-base';
+  const causes = hasEarlierFault ? [] : [verdict?.problem, ...(verdict?.checks ?? []).map(({ cause }) => cause)];
   const settings = [...new Set(causes.flatMap((cause) => (cause && suggestedSettingFor(cause)) ?? []))];
   if (settings.length === 0 && hasSetupFailed)
     settings.push(`"setup": { ${JSON.stringify(repository)}: "YOUR COMMAND" }`);

@@ -15,6 +15,7 @@ import {
   type Variables,
 } from '../pipeline.ts';
 import { tools } from './tools/table.ts';
+import { signsOfCi } from './ways.ts';
 
 export interface PrintRequest {
   readonly pipeline: Pipeline;
@@ -45,12 +46,14 @@ const printServices = (services: readonly Service[]) =>
 /** Stands for tests with a service that only CI can run. Without it, skipped tests would no longer hold a change back. */
 const testsOfCi = { uses: 'left-to/ci', with: { run: 'tests' } };
 
-function printStep({ checkoutPath }: Job, step: Step, env: Variables = {}, mayFail = false) {
+function printStep(job: Job, step: Step, env: Variables = {}, mayFail = false) {
+  const signs = signsOfCi(job);
+  const own = Object.fromEntries(Object.entries(step.env).filter(([name, value]) => signs[name] !== value));
   const shared = {
-    env: unlessEmpty({ ...env, ...step.env }),
+    env: unlessEmpty({ ...env, ...own }),
     'continue-on-error': mayFail || step.mayFail || undefined,
   };
-  const dir = posix.join(checkoutPath, step.folder);
+  const dir = posix.join(job.checkoutPath, step.folder);
   if (step.type === 'command') return { run: step.name, 'working-directory': dir === '.' ? undefined : dir, ...shared };
   const shell = step.shell.map((word) => (word.includes(' ') ? `"${word}"` : word)).join(' ');
   const conditions = step.conditions.map((text) => text.replaceAll(/^\$\{\{ | \}\}$/g, ''));

@@ -114,7 +114,11 @@ export function readFileWays(
         const [command] = step.commands;
         const own = all.find((one) => command && step.name === one.command.name && isOnly({ step, command }, one));
         if (own === undefined) return { ...toScriptStep(step), builds: step.role === 'test' ? builds : [] };
-        return { ...toCommandStep(own, 'test', step.env), id: step.id, mayFail: step.mayFail };
+        return {
+          ...toCommandStep(own, 'test', { ...signsOfCi(job), ...step.env }),
+          id: step.id,
+          mayFail: step.mayFail,
+        };
       });
     return { ...job, steps, projectIds: [...new Set([...job.projectIds, ...projectIdsOf(affected)])] };
   };
@@ -214,7 +218,7 @@ function toSuite(choice: Choice, rules: WayRules): Ways['suites'][number] {
 }
 
 /** Settings look for these to find out that they run in CI. Its other variables would describe a run that does not exist. */
-const signsOfCi = ({ job }: TestStep): Variables =>
+export const signsOfCi = (job: Pick<Job, 'services' | 'declaredIn'>): Variables =>
   job.services.length === 0
     ? {}
     : {
@@ -250,7 +254,7 @@ function toOwnJob(id: string, choices: readonly Choice[], rules: WayRules): Job 
       return [{ ...toScriptStep(step), id: `tests ${step.id}` }];
     return choices.flatMap(({ own, chosen }) =>
       chosen?.step === step
-        ? [toCommandStep(own, 'test', shared({ ...signsOfCi(chosen), ...step.env, ...inlineVariablesOf(chosen) }))]
+        ? [toCommandStep(own, 'test', shared({ ...signsOfCi(chosen.job), ...step.env, ...inlineVariablesOf(chosen) }))]
         : [],
     );
   });
@@ -288,7 +292,7 @@ function toCiJob(ciJob: RoledJob, choices: readonly Choice[]): Job {
     if (own === undefined || chosen === undefined) return step;
     const inlineEnv = inlineVariablesOf(chosen);
     if (!isOnly(chosen, own)) return { ...toScriptStep(chosen.step), inlineEnv };
-    return { ...toCommandStep(own, 'test', { ...signsOfCi(chosen), ...step.env, ...inlineEnv }), id: step.id };
+    return { ...toCommandStep(own, 'test', { ...signsOfCi(chosen.job), ...step.env, ...inlineEnv }), id: step.id };
   });
   return {
     ...job,

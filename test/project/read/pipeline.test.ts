@@ -64,7 +64,7 @@ const listWork = ({ jobs }: Pipeline): ReadonlySet<string> =>
         JSON.stringify([
           step.type === 'script' ? step.script.trim() : step.name,
           step.folder,
-          Object.entries({ ...env, ...step.env }).toSorted(),
+          Object.entries({ ...env, ...step.env, GITHUB_WORKFLOW: '' }).toSorted(),
           services.map(({ declaredIn: _, ...service }) => service),
         ]),
       ),
@@ -91,6 +91,7 @@ describe.each(listCases(import.meta.dirname))('$name', ({ name, input }) => {
     const { pipeline } = await readCase(input);
     const file = printChecksFile({ pipeline, way: pipeline.suites.flatMap(usualWayOf), failingIds: [] });
     const withFile = (await readCase(input, file === null ? {} : { '.peer/checks.yml': file })).pipeline;
+    expect(file ?? '').not.toContain('GITHUB_ACTIONS');
     expect(listWork(withFile), file ?? '').toEqual(listWork(pipeline));
     const isGuarded = ({ suites }: Pipeline) =>
       suites.some(({ serviceRuns }) => serviceRuns.some((run) => run.obstacle));
