@@ -88,10 +88,14 @@ function findPrunedUntil(view: LedgerView, nowMs: number): number {
 const fastBrotliOptions = { params: { [constants.BROTLI_PARAM_QUALITY]: 5 } };
 
 /**
- * Returns the ledger as brotli-compressed JSON in base64. Rounds costs to a tenth of a cent, which compresses better.
+ * Returns the ledger as brotli-compressed JSON in base64. Rounds the costs of days whose tasks are pruned to a tenth of a
+ * cent, which compresses better.
  */
 function serializeLedger(ledger: Ledger): string {
-  const rows = ledger.rows.map((row) => ({ ...row, costUsd: row.costUsd && Math.round(row.costUsd * 1_000) / 1_000 }));
+  const firstExactDay = dayText(ledger.seenAt - defaultTiming.endedTaskRetentionMs);
+  const rows = ledger.rows.map((row) =>
+    row.day >= firstExactDay ? row : { ...row, costUsd: row.costUsd && Math.round(row.costUsd * 1_000) / 1_000 },
+  );
   return brotliCompressSync(JSON.stringify({ ...ledger, rows }), fastBrotliOptions).toString('base64');
 }
 

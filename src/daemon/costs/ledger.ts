@@ -122,6 +122,15 @@ function importLedger({ rows, seenAt, gaps }: Ledger, tasks: readonly TaskJson[]
   const [storedByDay, knownByDay] = [Map.groupBy(rows, ({ day }) => day), Map.groupBy(knownRows, ({ day }) => day)];
   const centsOf = (dayRows: readonly CostRow[] = []): number =>
     100 * dayRows.reduce((sum, { costUsd }) => sum + (costUsd ?? 0), 0);
-  const corrected = [...knownByDay].filter(([day, known]) => centsOf(known) >= centsOf(storedByDay.get(day)) + 1);
+  // The stored costs are rounded, so a day whose tasks are all still here takes theirs.
+  const keysOf = (dayRows: readonly CostRow[] = []): string =>
+    dayRows
+      .map(({ repository, peer, agent, runs }) => JSON.stringify([repository, peer, agent, runs]))
+      .sort()
+      .join();
+  const corrected = [...knownByDay].filter(([day, known]) => {
+    const stored = storedByDay.get(day);
+    return keysOf(known) === keysOf(stored) || centsOf(known) >= centsOf(stored) + 1;
+  });
   return { ...ledger, rows: [...new Map([...storedByDay, ...corrected]).values()].flat() };
 }
