@@ -10,6 +10,7 @@ import { parseMessage } from './peer-command.ts';
 import {
   clarify,
   findPullFor,
+  hasEndedBefore,
   hasInstructions,
   type IssueRound,
   isInstructionDuringWork,
@@ -153,13 +154,13 @@ export async function handleEvents(events: readonly IssueEvent[], context: Event
 }
 
 /**
- * Whether a request came after the end of its pull request, and a later answer on the page or in a terminal continued
- * that pull request before the mesh knew of the end. That round makes the request look handled, but never gets it.
+ * Whether a request came after the end of its pull request, while or before a round continued that pull request. Such a
+ * round makes the request look handled, but is cancelled as soon as the mesh knows of the end.
  */
 async function isStranded(context: EventContext, trigger: TriggerEvent): Promise<boolean> {
   const rounds = context.listRounds(trigger.issue);
   const pull = hasInstructions(trigger, trigger.text) ? findPullFor(trigger, rounds) : null;
-  if (pull === null || !rounds.some((round) => round.pull === pull && round.requestedAt > trigger.at)) return false;
+  if (pull === null || !rounds.some((round) => round.pull === pull && !hasEndedBefore(trigger.at, round))) return false;
   return !(await context.wasOpen(pull, trigger.at));
 }
 

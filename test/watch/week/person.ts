@@ -140,8 +140,11 @@ export class Person {
   #toggleLabel(issue: StoredIssue): void {
     const { number, isLabelled, label } = issue;
     this.#tell(`${isLabelled ? 'removes' : 'adds'} the label ${label} on #${number}`);
-    if (isLabelled) this.#callOff(number);
-    else {
+    // Once the plan has become a pull request, removing its label only tidies up.
+    const hasPull = this.#forge.openPulls().some((pull) => pull.issue === number);
+    const isTidying = label === 'peer:plan' && hasPull && this.repeats.get(number) === 0;
+    if (isLabelled && !isTidying) this.#callOff(number);
+    if (!isLabelled) {
       this.#stopped.delete(number);
       this.askedAt.set(number, Date.now());
       this.repeats.set(number, (this.repeats.get(number) ?? -1) + 1);

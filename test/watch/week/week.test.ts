@@ -32,6 +32,8 @@ test.each([
   [60, 'a plain answer comes while the work is stopped'],
   [1394, 'a repair that proves nothing leaves the draft'],
   [4342, 'a stop follows a request that no agent has read'],
+  [821, 'the label of an approved plan is removed'],
+  [1907, 'a request reaches a task whose pull request was deleted'],
 ])('week %i, in which %s, breaks no rule', async (seed) => {
   expect((await simulateWeek(seed)).violations).toEqual([]);
 });
