@@ -3,11 +3,7 @@ import { join } from 'node:path';
 import { awaitAll } from '../../base/await-all.ts';
 import type { Forge } from '../../forge/forge.ts';
 import { toAgentMessageOrThrow } from '../../forge/git/refusal.ts';
-import { initPublishRepository } from '../../git/commit/import.ts';
-import type { SnapshotCommit } from '../../git/commit/snapshot.ts';
-import { describeWorkProblem } from '../../git/commit/work-problem.ts';
 import type { Workspace } from '../../git/workspace/workspace.ts';
-import { createVerdict, toVerifiedFlag } from '../../project/judge/verdict.ts';
 import { retryCold } from '../../project/run/checkout.ts';
 import { Programs } from '../../project/run/programs.ts';
 import {
@@ -17,7 +13,6 @@ import {
   type PublishStep,
   type StopReason,
 } from '../../protocol/agent.ts';
-import type { Checkpoint } from '../../protocol/checkpoint.ts';
 import { planQuestion } from '../../protocol/plan.ts';
 import { eventIdOf, existingBranchOf, isPlanning } from '../../protocol/record.ts';
 import { Limits } from '../../protocol/values/limits.ts';
@@ -33,10 +28,8 @@ import {
   refusedResult,
   stoppedResult,
   toForgeCause,
-  withSummary,
 } from '../attempt-result.ts';
 import { Checkpointer } from '../checkpoint/checkpointer.ts';
-import { readOutput } from '../description/output.ts';
 import { markIfSessionIsMissing, wasConversationLost } from '../executors/cli/session-files.ts';
 import { attachmentsFolderName, type Executor } from '../executors/executor.ts';
 import { toShownMessage } from '../prompt/last-message.ts';
@@ -44,19 +37,17 @@ import { ExistingBranchPublisher } from '../publish/existing-branch.ts';
 import { Grants } from '../publish/grants.ts';
 import { NewBranchPublisher } from '../publish/new-branch.ts';
 import { preflight } from '../publish/preflight.ts';
-import { type FinishedWork, publishWork } from '../publish/publish-work.ts';
-import type { PublishedWork, Publisher, PublisherDeps, PublishOutcome } from '../publish/publisher.ts';
+import type { PublishedWork, Publisher, PublisherDeps } from '../publish/publisher.ts';
 import { runRecheck } from '../recheck/recheck.ts';
 import { chooseSpecialist } from '../specialists/catalogue.ts';
 import { hasFailedBefore } from '../specialists/model.ts';
 import type { Specialist } from '../specialists/specialist.ts';
 import { AttemptTests } from '../testing/attempt-tests.ts';
-import { checkMerge } from '../testing/check-merge.ts';
-import { loadVerdict, saveVerdict } from '../testing/saved-verdict.ts';
+import { saveVerdict } from '../testing/saved-verdict.ts';
 import { createBasePolicy, type ViewContext } from '../testing/views.ts';
-import { withVerdict } from '../testing/with-verdict.ts';
 import { budgetExhaustedReason } from './agent-runs.ts';
 import { downloadAttachments } from './attachments.ts';
+import { Delivery } from './delivery.ts';
 import type { AttemptResources, JobDeps } from './job-deps.ts';
 import { Notes } from './notes.ts';
 import { type OpenedWorkspace, openWorkspace } from './open-workspace.ts';
@@ -191,13 +182,14 @@ export class JobRun {
     this.#workspace = workspace;
     let result: AttemptResult | null = null;
     const session = { sessionDir: workspace.sessionDir, task: this.#job.task };
+    const delivery = this.#createDelivery(workspace, resources);
     try {
       const pushed = earlierPush ?? publishedWork;
-      if (pushed !== null) result = await this.#adoptCommit(workspace, pushed, resources);
+      if (pushed !== null) result = await delivery.adoptCommit(pushed);
       else if (resumedCheckpoint?.finished && !hasUnacknowledgedNotes(this.#job))
-        result = await this.#publishSavedWork(workspace, resumedCheckpoint, resources).catch((error: unknown) =>
-          this.#runAgent(workspace, resources, [toAgentMessageOrThrow(error)]),
-        );
+        result = await delivery
+          .publishSavedWork(resumedCheckpoint)
+          .catch((error: unknown) => this.#runAgent(workspace, resources, [toAgentMessageOrThrow(error)]));
       else result = await this.#runAgent(workspace, resources);
       if (await wasConversationLost(session)) this.#reporter.usage.reportDetails({ lostSession: true });
       return result;
@@ -279,7 +271,8 @@ export class JobRun {
       );
     if (this.#needsCheckpoint(outcome, publisher) && !workLoop.hasFilledDisk) await checkpointer.save();
     this.#signal.throwIfAborted();
-    if (outcome.type === 'unchanged') return this.#endWithoutChanges(outcome.summary, workspace, publisher);
+    const delivery = this.#createDelivery(workspace, resources);
+    if (outcome.type === 'unchanged') return delivery.endWithoutChanges(outcome.summary);
     if (
       outcome.type === 'failed' &&
       outcome.hasIgnoredFixRequests !== true &&
@@ -288,19 +281,14 @@ export class JobRun {
       return { ...failedResult(outcome.reason, this.#costUsd), diedAtOnce: true };
     }
     if (outcome.type !== 'finished') return toUnfinishedResult(outcome, this.#costUsd);
-    const commit = await this.#addResultTrailers(workspace, outcome);
+    const commit = await delivery.addResultTrailers(outcome);
     await saveVerdict({ ...this.#viewContext, workspace }, commit, outcome.verdict);
     const [fetchResult] = await awaitAll([
       workLoop.earlyFetch ?? workspace.refreshMirror(this.#signal),
       checkpointer.save(commit, true),
     ]);
     this.#isFinishedWorkSaved = checkpointer.hasFinalCheckpoint;
-    return this.#publish(workspace, resources, {
-      ...outcome,
-      commit,
-      fetchResult,
-      review: workLoop.review,
-    });
+    return delivery.publish({ ...outcome, commit, fetchResult, review: workLoop.review });
   }
 
   /** Installs the clone's dependencies, and gathers everything that the agent needs. */
@@ -396,75 +384,12 @@ export class JobRun {
     });
   }
 
-  /**
-   * Recreates the commit with trailers for the test and review results. The new commit goes into a fresh git directory,
-   * because the tests and the reviewer had write access to the old directory.
-   */
-  async #addResultTrailers(
-    workspace: Workspace,
-    work: Pick<FinishedWork, 'commit' | 'verdict'>,
-  ): Promise<SnapshotCommit> {
-    if (work.verdict.checks.length === 0 && workspace.reviewTrailer === null) return work.commit;
-    return workspace.recreateCommit(work.commit, toVerifiedFlag(work.verdict), this.#signal);
-  }
-
-  /**
-   * Publishes work that an earlier attempt finished. The commit is recreated with the current attempt's number, because
-   * that number is the fencing token for the push (see I3 in docs/protocol.md).
-   */
-  async #publishSavedWork(
-    workspace: Workspace,
-    { attempt }: Checkpoint,
-    resources: AttemptResources,
-  ): Promise<AttemptResult> {
-    this.#reporter.reportProgress(`publishing what attempt ${attempt} has finished`);
-    const snapshot = await workspace.takeSnapshot(this.#signal);
-    if (snapshot.type === 'unchanged') return this.#endWithoutChanges(null, workspace, resources.publisher);
-    if (snapshot.type === 'complaint') return failedResult(describeWorkProblem(snapshot.complaint), this.#costUsd);
-    const fetchResult = await workspace.refreshMirror(this.#signal);
-    const context = { ...this.#viewContext, workspace, sandbox: resources.sandbox };
-    const verdict =
-      (await loadVerdict(context, snapshot.commit)) ??
-      (await checkMerge(
-        context,
-        (await workspace.removeWorkflowChanges(snapshot.commit, this.#signal)).commit ?? snapshot.commit,
-      ));
-    const commit = await this.#addResultTrailers(workspace, { commit: snapshot.commit, verdict });
-    return this.#publish(workspace, resources, {
-      commit,
-      fetchResult,
-      summary: null,
-      verdict,
-      review: workspace.reviewTrailer,
-    });
-  }
-
-  async #adoptCommit(workspace: Workspace, work: PublishedWork, { publisher, sandbox }: AttemptResources) {
-    const { commit, checks } = work;
-    const context = { ...this.#viewContext, workspace, sandbox };
-    await initPublishRepository({ base: commit, mirrorDir: workspace.mirror.dir, publishDir: workspace.publishDir });
-    const verdict =
-      checks === null
-        ? createVerdict('not-run')
-        : ((await loadVerdict(context, commit)) ?? (await checkMerge(context, commit)));
-    return withVerdict(this.#withCost(await publisher.adoptCommit(work, verdict)), verdict);
-  }
-
-  async #publish(workspace: Workspace, resources: AttemptResources, work: FinishedWork): Promise<AttemptResult> {
-    const deps = { ...resources, task: this.#job.task, workspace, signal: this.#signal };
-    const outcome = this.#withCost(await publishWork({ ...deps, reportProgress: this.#reporter.reportProgress }, work));
-    // The branch may have got another commit, such as that of a duplicate task. Without a base, it gets a recheck.
-    const { base: _, ...withoutBase } = work.verdict;
-    const isAsChecked = outcome.type === 'done' && outcome.result.commit === work.commit;
-    const result = withVerdict(outcome, isAsChecked ? work.verdict : withoutBase);
-    if (result.type !== 'done' || result.result.pullRequest !== null) return withSummary(result, work.summary);
-    // No pull request shows the agent's description, so the summary does.
-    const { title, body } = await readOutput(workspace.outputDir);
-    return withSummary(result, [title && `# ${title}`, body, work.summary].filter(Boolean).join('\n\n') || null);
-  }
-
-  async #endWithoutChanges(summary: string | null, { base }: Workspace, publisher: Publisher): Promise<AttemptResult> {
-    return this.#withCost(withSummary(await publisher.endWithoutChanges(summary, base.commit), summary));
+  #createDelivery(workspace: Workspace, resources: AttemptResources): Delivery {
+    return new Delivery(
+      { ...this.#viewContext, workspace, sandbox: resources.sandbox },
+      resources,
+      () => this.#costUsd,
+    );
   }
 
   #createPublisher(forge: Forge): Publisher {
@@ -484,10 +409,6 @@ export class JobRun {
     };
     const existingBranch = existingBranchOf(this.#job.task.body);
     return existingBranch === null ? new NewBranchPublisher(deps) : new ExistingBranchPublisher(deps, existingBranch);
-  }
-
-  #withCost(outcome: PublishOutcome): AttemptResult {
-    return outcome.type === 'done' || outcome.type === 'failed' ? { ...outcome, costUsd: this.#costUsd } : outcome;
   }
 
   #withUnsavedWorkFolder(result: AttemptResult): AttemptResult {
