@@ -20,6 +20,7 @@ export const measureIdleCores: IdleMeter = () => {
 
 /** Runs the tasks that somebody waits for one after the other, and any task beside them where a core is idle. */
 export class JobQueue {
+  hasOverlapped = false;
   readonly #signal: AbortSignal;
   readonly #meter: IdleMeter | null;
   readonly #maxRunning: number;
@@ -66,6 +67,7 @@ export class JobQueue {
     const [task, ...others] = this.#waiting;
     if (task === undefined) return;
     this.#waiting = others;
+    this.hasOverlapped ||= this.#running.size > 0;
     const controller = new AbortController();
     const done = task(AbortSignal.any([this.#signal, controller.signal]))
       .then(

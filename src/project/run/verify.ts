@@ -248,7 +248,10 @@ class Verification {
     const { steps = [] } = this.#results[job.id] ?? {};
     const blamed = steps.filter((step) => isBlamed(step, input));
     if (blamed.length > 0) start.remember(job, { whyUnable: undefined });
-    const ids = blamed
+    // Tests that compete for the cores can fail on both commits.
+    const crowdedIds = this.#queue.hasOverlapped ? this.#testIds : [];
+    const ids = steps
+      .filter((step) => blamed.includes(step) || (crowdedIds.includes(step.id) && step.tests?.failed))
       .filter((step) => step.type === 'failed' && step.failure.stage !== 'install' && !isTimeout(step))
       .map(({ id }) => id);
     if (ids.every((id) => this.#repeatedIds.has(id))) return false;

@@ -1,4 +1,4 @@
-import { existsSync, readFileSync, rmdirSync } from 'node:fs';
+import { existsSync, readFileSync, rmdirSync, writeFileSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
@@ -218,9 +218,15 @@ describe('the peer remembers', () => {
     expect((await verify(files, withLintError)).type).toBe('failed');
   });
 
-  test('a job as fitting into the time of slow tests, also if it got its turn before they ended', async () => {
-    const files = { ...withJob([lint]), 'run.sh': `sleep 1; ${useSlowSteps()('tests', 600, 600)}; ${suite['run.sh']}` };
-    const options = { durationsMs: { check: 150_000 }, idleMeter: () => () => true };
+  test('a job as fitting into the time of slow tests, also if it got its turn before they ended', async ({ skip }) => {
+    skip(availableParallelism() < 2, 'it needs two cores');
+    const wait = 'touch "$HOME/testing"; until [ -e "$HOME/turn" ]; do sleep 0.05; done';
+    const files = { ...withJob([lint]), 'run.sh': `${wait}; ${useSlowSteps()('tests', 600, 600)}; ${suite['run.sh']}` };
+    const isIdle = (): boolean => {
+      if (existsSync(join(folder.path, 'testing'))) writeFileSync(join(folder.path, 'turn'), '');
+      return existsSync(join(folder.path, 'turn'));
+    };
+    const options = { durationsMs: { check: 150_000 }, idleMeter: () => isIdle };
     expect((await verify(files, withLintError, options)).type).toBe('failed');
   });
 
@@ -374,10 +380,19 @@ test('a job runs beside the tests where a core is idle, and a failure is repeate
   // The tests end only after the job has failed beside them.
   const files = {
     ...withJob(['[ -e "$HOME/tested" ] || { touch "$HOME/beside"; [ ! -s a.c ]; }']),
-    'run.sh': 'until [ -e "$HOME/beside" ]; do sleep 0.05; done; sleep 0.2; touch "$HOME/tested"; echo ok 1',
+    'run.sh': 'until [ -e "$HOME/beside" ]; do sleep 0.05; done; touch "$HOME/tested"; echo ok 1',
   };
   const { type, rows } = await verify(files, harmless, { idleMeter: () => () => true });
   expect([type, rows]).toEqual(['passed', ['make test passed 1', 'check passed']]);
+});
+
+test('tests that fail on both commits only while they run side by side are repeated alone', async ({ skip }) => {
+  skip(availableParallelism() < 2, 'it needs two cores');
+  // The first two runs wait for each other, and fail. A server that sheds load behaves so.
+  const hasMet = '[ "$(wc -l < "$HOME/runs")" -ge 2 ]';
+  const meet = `echo >> "$HOME/runs"; [ "$(wc -l < "$HOME/runs")" -gt 2 ] || { until ${hasMet}; do sleep 0.05; done; false; }`;
+  const files = { ...suite, 'run.sh': `if ${meet}; then echo ok 1; else echo not ok 1; exit 1; fi` };
+  expect((await verify(files, harmless, { idleMeter: () => () => true })).type).toBe('passed');
 });
 
 test('passing tests do not verify a Dockerfile', async () => {
