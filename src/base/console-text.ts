@@ -18,6 +18,9 @@ export const sanitizeName = (name: string): string => clip(sanitizeLine(name), 4
 
 export const shellQuote = (text: string): string => `'${text.replaceAll("'", `'\\''`)}'`;
 
+/** For commands that people read. */
+export const quoteIfNeeded = (text: string): string => (/^[\w./:,@%+-]+$/.test(text) ? text : shellQuote(text));
+
 /** Formats a count with its noun: `1 task`, `2 tasks`. */
 export const pluralize = (count: number, singular: string, plural = `${singular}s`): string =>
   `${count} ${count === 1 ? singular : plural}`;

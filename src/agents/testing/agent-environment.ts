@@ -2,7 +2,7 @@
 import { watch } from 'node:fs';
 import { unlink } from 'node:fs/promises';
 import { join, relative } from 'node:path';
-import { shellQuote } from '../../base/console-text.ts';
+import { quoteIfNeeded } from '../../base/console-text.ts';
 import { exists } from '../../base/files/inspect.ts';
 import { clip, inlineCode } from '../../base/lines.ts';
 import { spawnJob } from '../../base/supervisor.ts';
@@ -37,7 +37,6 @@ const maxPromptLines = 15;
 const maxPreparedJobs = 4;
 const stopFileName = 'stop-servers';
 
-const quotePath = (path: string): string => (/^[\w./-]+$/.test(path) ? path : shellQuote(path));
 const linesOf = (text: string | null): readonly string[] =>
   (text ?? '').split(/\r?\n/).filter((line) => /\w/.test(line));
 
@@ -195,7 +194,7 @@ export class AgentEnvironment {
       if (name === stopFileName)
         spawnJob('stopping servers', () => stopServers().then(() => unlink(file).catch(() => {})));
     }).on('error', () => {});
-    const stop = `touch ${quotePath(file)}; while [ -e ${quotePath(file)} ]; do sleep 0.1; done`;
+    const stop = `touch ${quoteIfNeeded(file)}; while [ -e ${quoteIfNeeded(file)} ]; do sleep 0.1; done`;
     return ` They have started a server, which keeps the old code. To restart it after a change, run \`${stop}\`, and repeat them.`;
   }
 
@@ -238,9 +237,9 @@ export class AgentEnvironment {
         ([name, value]) => variables[name] !== value && !value.includes('${{'),
       );
       const first = [
-        ...(this.#shellFile === null ? [] : [`. ${quotePath(this.#shellFile)}`]),
-        ...exports.map(([name, value]) => `export ${name}=${quotePath(value)}`),
-        ...(path === '' ? [] : [`cd ${quotePath(path)}`]),
+        ...(this.#shellFile === null ? [] : [`. ${quoteIfNeeded(this.#shellFile)}`]),
+        ...exports.map(([name, value]) => `export ${name}=${quoteIfNeeded(value)}`),
+        ...(path === '' ? [] : [`cd ${quoteIfNeeded(path)}`]),
       ];
       if (first.length === 0) return line;
       return line.includes('\n') ? [...first, line].join('\n') : `(${[...first, line].join(' && ')})`;

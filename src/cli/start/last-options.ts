@@ -1,5 +1,5 @@
 import { Command } from 'commander';
-import { shellQuote } from '../../base/console-text.ts';
+import { quoteIfNeeded } from '../../base/console-text.ts';
 import { parseJson } from '../../base/parse-json.ts';
 import type { StartFlags } from '../../daemon/startup/start-options.ts';
 import type { Config } from '../../peer/home/config.ts';
@@ -61,8 +61,6 @@ export async function mergeWithSavedOptions(
     },
   };
 }
-
-const quoteIfNeeded = (value: string): string => (/^[\w./:,@%+-]+$/.test(value) ? value : shellQuote(value));
 
 /**
  * Reads the previous start's options. Skips options that this version rejects, since another version may have saved

@@ -1,3 +1,4 @@
+import { quoteIfNeeded } from '../../base/console-text.ts';
 import { inlineCode } from '../../base/lines.ts';
 import type { TestProblem } from '../../protocol/causes.ts';
 
@@ -6,7 +7,7 @@ export const hasWayOut = ({ code }: TestProblem): boolean =>
   !['removed', 'no-count', 'unrun-file', 'download', 'unreadable', 'missing-version'].includes(code);
 
 export const wayOutText = (repository: string): string =>
-  `run ${toInlineCode(`peer doctor --repo ${repository} --fix`)}`;
+  `run ${toInlineCode(`peer doctor --repo ${quoteIfNeeded(repository)} --fix`)}`;
 
 /**
  * Describes why the tests could not pass, as a sentence fragment. `problem.subject` may come from an
