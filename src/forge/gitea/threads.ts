@@ -16,6 +16,8 @@ const reviewSchema = z.object({
   body: z.string(),
   state: z.string(),
   dismissed: z.boolean(),
+  /** Whether a push has altered the changes since. */
+  stale: z.boolean(),
   comments_count: z.int(),
   commit_id: z.string(),
   submitted_at: timeSchema,
@@ -76,9 +78,12 @@ export class Threads {
 
   async list(reviews?: readonly z.infer<typeof reviewSchema>[]): Promise<readonly Thread[]> {
     const comments: GiteaLineComment[] = [];
-    for (const { id, state, comments_count } of reviews ?? (await this.#fetchReviews()))
-      if (state in verdicts && comments_count > 0)
-        comments.push(...(await this.#api.get(listOf(lineCommentSchema), `${this.#path}/${id}/comments`)));
+    for (const { id, state, stale, comments_count } of reviews ?? (await this.#fetchReviews())) {
+      if (!(state in verdicts) || comments_count === 0) continue;
+      // A push that changes a comment's line also sets `updated_at`, which then says nothing about an edit.
+      for (const comment of await this.#api.get(listOf(lineCommentSchema), `${this.#path}/${id}/comments`))
+        comments.push(stale ? { ...comment, updated_at: comment.created_at } : comment);
+    }
     const threads: [GiteaLineComment, ...GiteaLineComment[]][] = [];
     for (const comment of comments.sort((a, b) => a.id - b.id)) {
       const thread = threads.findLast(([first]) => placeOf(first) === placeOf(comment));

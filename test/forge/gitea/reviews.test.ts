@@ -97,6 +97,19 @@ describe.skipIf(lacksGitea)(onGitea('pull requests on Gitea'), () => {
     ]);
   });
 
+  test('a push that changes a line is no edit of its comment', async () => {
+    const { repository, number, reviews } = await start();
+    await repository.review(number, onLine('Shout'));
+    const [{ at } = expect.unreachable()] = await reviews.listLineComments(number);
+    await waitFor('the next second', () => Date.now() > at + 1_000);
+    await repository.commit('topic', 'greeting.txt', 'HELLO\n');
+    const isOutdated = async (): Promise<boolean> =>
+      (await repository.lineComments(number)).some((comment) => comment.updated_at !== comment.created_at) &&
+      (await repository.isReviewStale(number));
+    await waitFor('Gitea has marked the comment as outdated', isOutdated);
+    expect(await reviews.listLineComments(number)).toMatchObject([{ editedAt: at }]);
+  });
+
   test('a new request on the line of a resolved thread is open', async () => {
     const { repository, number, reviews } = await start();
     await repository.review(number, onLine('Shout'));

@@ -9,6 +9,8 @@ import type { GiteaUser } from './user.ts';
 export interface GiteaComment {
   readonly id: number;
   readonly body: string;
+  readonly created_at: string;
+  readonly updated_at: string;
   readonly user: { readonly login: string };
 }
 
@@ -209,6 +211,12 @@ export class GiteaRepository {
 
   async review(pull: number, review: Review, by = this.#gitea.bob): Promise<void> {
     await by.post(`${this.path}/pulls/${pull}/reviews`, review);
+  }
+
+  /** Whether the changes differ from those that the first review has seen. */
+  async isReviewStale(pull: number): Promise<boolean> {
+    const [first] = await this.#gitea.ann.get<readonly { stale: boolean }[]>(`${this.path}/pulls/${pull}/reviews`);
+    return first?.stale === true;
   }
 
   /** The line comments of all reviews, oldest first. */
