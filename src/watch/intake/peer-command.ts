@@ -60,7 +60,9 @@ export const isMergeCommand = (comment: string): boolean =>
 export function isOnlyCommand(comment: string): boolean {
   if (comment.trim().includes('\n')) return false;
   const command = parsePeerCommand(comment, () => false);
-  return isMergeCommand(comment) || command?.type === 'stop' || command?.isBareCommand || isApprovalLine(comment);
+  // A vague stop stops nothing, so it must count as words.
+  const isBare = command?.type === 'stop' ? !command.isVague : command?.isBareCommand;
+  return isMergeCommand(comment) || isBare || isApprovalLine(comment);
 }
 
 export const hasPeerCommand = (comment: string): boolean => parsePeerCommand(comment, () => false)?.isVague === false;

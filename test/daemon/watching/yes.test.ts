@@ -91,6 +91,25 @@ describe('`/peer merge`', () => {
     expect(mesh.notices()).toEqual([expect.stringContaining('waits for you: the work was stopped')]);
   });
 
+  test('is held by a stop in backticks, which is no command', async () => {
+    await using mesh = await onFreePlan();
+    await mesh.say('/peer merge');
+    await mesh.say('`/peer stop`');
+    expect(await mesh.settle()).toBe('consent');
+  });
+
+  test('stays stopped if the repository is watched anew', async () => {
+    await using mesh = await onFreePlan();
+    await mesh.say('/peer merge');
+    await mesh.say('/peer stop');
+    await mesh.clock.pass(5_000);
+    // The poller has not read the stop, and now never will.
+    Object.assign(mesh.service.watched[0]?.watch ?? {}, { since: mesh.clock.now() });
+    expect(await mesh.settle()).toBe('stopped');
+    await mesh.say('/peer');
+    expect(await mesh.settle()).toBe('merged');
+  });
+
   test('does not pass the rules of the branch with an owner’s token', async () => {
     const rules = [{ type: 'pull_request', parameters: { ...noReviewRules, required_approving_review_count: 1 } }];
     await using mesh = await startWithPull({ requiredChecks: [], rules }, false);
@@ -306,7 +325,10 @@ describe('a check that is not required', () => {
     mesh.github.plan('checks/list-for-ref', { type: 'answer', status: 403 });
     mesh.github.discussion().check(mesh.head(), [{ name: 'codecov', log: null, conclusion: 'failure' }]);
     await mesh.say('/peer merge');
-    expect(await mesh.settle()).toBe('ci');
+    expect([await mesh.settle(), mesh.notices()]).toEqual(['ci', []]);
+    mesh.github.plan('checks/list-for-ref', { type: 'answer', status: 403 });
+    await mesh.clock.pass(3_600_000);
+    expect([await mesh.settle(), mesh.notices()]).toEqual(['ci', [expect.stringContaining('cannot see')]]);
   });
 
   test('of the previous head counts as running, is named after an hour, and is then passed over', async () => {

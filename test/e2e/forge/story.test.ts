@@ -122,9 +122,9 @@ it('a blocked issue becomes a merged pull request, and its agent hears the corre
 
   const [pull] = github.pulls();
   const number = pull?.number ?? 0;
-  expect((await tasks()).map(({ state, attempt }) => [state, attempt])).toEqual([
-    ['done', 1],
-    ['done', 1],
+  expect((await tasks()).map(({ state, attempt, reason }) => [state, attempt, reason])).toEqual([
+    ['done', 1, null],
+    ['done', 1, null],
   ]);
   expect(scene.filesAt('main')).toEqual(['greeting.txt', 'prompt-1.txt', 'prompt-2.txt', 'prompt-3.txt', 'seen.gif']);
   expect(scene.fileAt('main', 'seen.gif')).toBe(screenshot);

@@ -19,6 +19,9 @@ const isUnfinished = ({ state }: PullCheck): boolean => state === 'running' || s
 export const findCheckWait = (input: PlanInput): CheckWait | PullQuery | null =>
   findRedWait(input) ?? planPushesQuery(input) ?? findUnfinishedWait(input);
 
+export const isHeadSilent = (input: PlanInput): boolean =>
+  input.now - (listHeads(input).at(-1)?.at ?? input.now) >= silenceMs;
+
 function findRedWait(input: PlanInput): CheckWait | PullQuery | null {
   const red = input.pull.checks.filter(isRed);
   const query = red.length === 0 ? null : queryIfStale(input, 'baseChecks', input.pull.base, 0);

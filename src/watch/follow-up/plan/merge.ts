@@ -9,10 +9,11 @@ import type { MergeWait } from '../../../protocol/merging.ts';
 import { isRecheck } from '../../../protocol/values/task-key.ts';
 import { isEnded } from '../../../view/text/task-text.ts';
 import { hasRunChecks } from '../../../view/work.ts';
-import { type CheckWait, findCheckWait } from './check-wait.ts';
+import { type CheckWait, findCheckWait, isHeadSilent } from './check-wait.ts';
 import { type Consent, findHoldLabel, judgeConsent, listDecisions, type Yes } from './consent.ts';
 import { findWaitingRequest } from './context.ts';
 import { describeMergeBlockers, findMergeBlockers, isHeadNew } from './merge-blockers.ts';
+import { endsWithStop } from './posts.ts';
 import { canRecheck, endOf, findOpenRecheck, isOutrun, isVerdictCurrent } from './recheck.ts';
 import { formatCodeSpans, type PlanInput, type PullQuery, queryIfStale } from './state.ts';
 import { isHeld } from './verdict.ts';
@@ -55,7 +56,7 @@ export function decideMerge(input: PlanInput): MergeDecision {
 /** Returns what holds the merge, whenever the yes came. */
 function findObjection(input: PlanInput): MergeWait | null {
   const { pull, work, tasks, baseTip } = input;
-  if (input.isStopped) return 'stopped';
+  if (input.isStopped || endsWithStop(input)) return 'stopped';
   if (tasks.some(({ hasEnded }) => !hasEnded) || (work !== null && !isEnded(work.current))) return 'step';
   if (findWaitingRequest(input) !== null) return 'request';
   if (pull.isDraft) return 'draft';
@@ -116,6 +117,8 @@ function findForgeWait(input: PlanInput): MergeDecision | null {
   if (checkWait?.type === 'silent')
     return { type: 'ci', checkWait, needs: `a result from ${checkWait.names.join(', ')}` };
   if (checkWait !== null) return { type: 'ci', checkWait };
+  if (rules.wait === 'ci' && isHeadSilent(input))
+    return { type: 'ci', needs: 'a result from a check that the mesh cannot see or skip' };
   if (rules.wait !== null) return { type: rules.wait };
   // A forge may accept an update, and then leave the head as it is.
   if ((pendingUpdateAgeMs(input) ?? 0) >= forgePatienceMs)

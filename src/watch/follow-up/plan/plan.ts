@@ -246,6 +246,6 @@ function canStepChangeUndetected(input: PlanInput, { type, consent, checkWait }:
     (checkWait?.type === 'red' && yesOf(consent)?.type !== 'opening') ||
     (checkWait?.type === 'silent' ? !checkWait.isNamed : checkWait?.type === 'running') ||
     ((consent?.type === 'given' || input.autoMerge !== 'off') &&
-      (type === 'rules' || type === 'refused' || (type === 'ci' && isHeadNew(input))))
+      (type === 'rules' || type === 'refused' || (type === 'ci' && (isHeadNew(input) || checkWait === undefined))))
   );
 }
