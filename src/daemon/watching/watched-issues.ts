@@ -328,7 +328,7 @@ export class WatchedIssues implements WatcherMesh {
       const round = this.rounds(body.key).find((candidate) => candidate.task === task.id);
       const issue =
         body.source.type === 'issue' && round !== undefined
-          ? { number: body.source.number, askedAt: round.requestedAt }
+          ? { number: body.source.number, askedAt: round.requestedAt, ...(body.part && { parent: body.part.parent }) }
           : null;
       pulls.set(number, {
         number,

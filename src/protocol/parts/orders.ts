@@ -8,6 +8,7 @@
 import { planQuestion } from '../plan.ts';
 import { buildsOnEarlierWork, type Draft, withPlan } from '../record.ts';
 import type { TaskState } from '../state.ts';
+import { Limits } from '../values/limits.ts';
 import { type Watch, watchKeyOf } from '../watch.ts';
 import { parseParts } from './sections.ts';
 
@@ -35,21 +36,26 @@ export function mayHaveParts(draft: Draft, watches: WatchList): boolean {
 export const makesParts = (draft: Draft, plan: string | null, watches: WatchList): boolean =>
   plan !== null && mayHaveParts(draft, watches) && parseParts(plan).parts.length > 0;
 
-/** `draft` is that of the plan, or of an earlier order. */
+/** `draft` is that of the plan, or of an earlier order. An approval keeps what people have told the planning agents. */
 export function toOrder(draft: Draft, order: Order, plan: string, words = plainApproval): Draft {
+  const earlier =
+    order === 'approve' ? (draft.answers ?? []).map(({ question, answer }) => ({ question, answer })) : [];
   return {
     ...draft,
     order,
     source: withPlan(draft.source, 'wanted'),
     requires: { specialties: ['issue-mesh-parts'], explicit: true, reason: 'the poller makes issues of its parts' },
-    answers: [{ question: planQuestion, answer: words, plan }],
+    answers: [...earlier, { question: planQuestion, answer: words, plan }].slice(-Limits.questionsPerTask),
   };
 }
 
 /** Returns what a task orders. Null for other tasks, and for an approval that was withdrawn before it was recorded. */
-export function orderOf({ order, answers }: Draft, { phase }: TaskState) {
-  const { plan, answer } = answers?.at(-1) ?? {};
+export function orderOf({ order, answers = [] }: Draft, { phase }: TaskState) {
+  const { plan } = answers.at(-1) ?? {};
   if (order === undefined || plan === undefined) return null;
   if (phase.name === 'cancelled' && phase.reason !== recordedReason && order === 'approve') return null;
-  return { order, plan, words: answer === plainApproval ? '' : (answer ?? '') };
+  const said = answers.flatMap(({ question, answer }) =>
+    question === '' || question === planQuestion ? (answer === plainApproval ? [] : answer) : `${question}\n${answer}`,
+  );
+  return { order, plan, words: said.join('\n\n') };
 }

@@ -155,7 +155,7 @@ export class Follower {
       ownState: ({ head, baseTip }) => [
         tasks.map(({ key, hasEnded, commit }) => `${key} ${hasEnded} ${commit}`).sort(),
         [isStopped(issue), lastResumedAt(issue.number), this.#deps.lastAskedAt?.(issue.number) ?? tracked.askedAt],
-        [tracked.number, issue.number].map((number) => this.#deps.lastHeardAt?.(number)),
+        [tracked.number, issue.number, issue.parent ?? 0].map((number) => this.#deps.lastHeardAt?.(number)),
         this.#autoMergeOf(tracked, repository),
         recheckStateOf(mesh.findWork(repository, tracked.number, head), baseTip),
         this.#wakeUpStateOf(tracked, state),

@@ -1,3 +1,4 @@
+import { nullIfNotFound } from '../../forge/errors.ts';
 import type { RepositoryName } from '../../forge/names.ts';
 import {
   type FailureDetails,
@@ -25,7 +26,7 @@ export interface PullFeedback extends Omit<Review, 'verdict'> {
   readonly editedAt?: WallMs;
 }
 
-/** Something that a person or another program has written, on the pull request or on its issue. */
+/** Something that a person or another program has written, on the pull request, its issue or that issue's parent. */
 export interface Post extends Pick<LineComment, 'id' | 'by' | 'body' | 'at' | 'editedAt'> {
   readonly place: 'conversation' | 'issue' | 'review' | 'line';
   /** Set for a line comment. */
@@ -82,6 +83,7 @@ export async function readOpenPull(
   const { number, fork } = pull;
   const allReviews = await reviews.listReviews(number);
   const issueComments = issue === null ? [] : await tracker.listComments(issue.number);
+  const parentComments = (issue?.parent && (await nullIfNotFound(tracker.listComments(issue.parent)))) || [];
   const conversation = await tracker.listComments(number);
   const requests = [...issueComments, ...conversation]
     .filter(isWorkRequest)
@@ -99,7 +101,7 @@ export async function readOpenPull(
     );
   const lineComments = await reviews.listLineComments(number);
   const posts: Post[] = [
-    ...issueComments.map((one) => ({ ...one, by: loginOf(one.by), place: 'issue' as const })),
+    ...[...parentComments, ...issueComments].map((one) => ({ ...one, by: loginOf(one.by), place: 'issue' as const })),
     ...conversation.map((one) => ({ ...one, by: loginOf(one.by), place: 'conversation' as const })),
     ...allReviews.map((one) => ({ ...one, editedAt: one.at, place: 'review' as const })),
     ...lineComments.map((one) => ({ ...one, place: 'line' as const })),

@@ -46,6 +46,7 @@ export class PullCommands {
           history.add({ ...trigger, issue: issueNumberOf(trigger.issue) });
         },
         stoppedSince: (pull, until) => history.stoppedSince(issueNumberOf(pull), until),
+        isParentStopped: (pull, at) => history.isParentStopped(issueNumberOf(pull), at),
       },
       // Pretend that the pull request has one finished task, so that every command is accepted regardless of earlier
       // commands.

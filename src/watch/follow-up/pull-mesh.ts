@@ -14,7 +14,7 @@ export interface TrackedPull {
   /** The task that opened the pull request. Null if someone else opened it. */
   readonly task: TaskId | null;
   /** The issue that the pull request addresses. `askedAt` is when a user requested the task for that issue. */
-  readonly issue: { readonly number: number; readonly askedAt: WallMs } | null;
+  readonly issue: { readonly number: number; readonly askedAt: WallMs; readonly parent?: number } | null;
   /** The ids of the comments that the agent already received while it worked on the issue. */
   readonly acknowledgedCommentIds?: readonly number[];
   /** For an adopted pull request: when a user last asked the mesh to follow it. */

@@ -28,7 +28,7 @@ import { formatMissed, formatPullHint, formatRefusal, formatUnactionableReply } 
 /** The dependencies of `handleEvents` for one watched repository. The async methods throw ForgeError. */
 export interface EventContext {
   readonly watch: Watch;
-  readonly history: Pick<TriggerHistory, 'add' | 'stoppedSince'>;
+  readonly history: Pick<TriggerHistory, 'add' | 'stoppedSince' | 'isParentStopped'>;
   now(): WallMs;
   isSpecialty(name: string): boolean;
   /** Returns all tasks of the issue. Each task is one round of work. */
@@ -214,6 +214,8 @@ async function startOrStop(context: EventContext, trigger: TriggerEvent): Promis
   const { event, issue, at } = trigger;
   const isResume = context.history.stoppedSince(issue, at) !== null;
   const pull = event === 'comment' || isResume ? findPullFor(trigger, context.listRounds(issue)) : null;
+  if (pull !== null && context.history.isParentStopped(issue, at))
+    return 'its parent issue is stopped: comment `/peer` there';
   // The work goes on in the open pull request, whose follower reads the comment from the issue.
   if (pull !== null && (await context.wasOpen(pull, at))) {
     if (!context.isFollowed(pull)) return `#${pull} is open, but too old to be followed: ask for changes there`;

@@ -4,6 +4,10 @@ import type { TriggerEvent } from './triggers.ts';
 
 type PastTrigger = Pick<TriggerEvent, 'type' | 'at'>;
 
+/** A part is stopped by its own issue or by its parent. Each of the two ends only its own stop. */
+type Origin = 'own' | 'parent';
+const origins: readonly Origin[] = ['own', 'parent'];
+
 const maxIssues = 5_000;
 
 /**
@@ -11,31 +15,50 @@ const maxIssues = 5_000;
  * the forge keeps the events, and a PC refetches them when it starts polling.
  */
 export class TriggerHistory {
-  /** Keyed by issue number, oldest first. */
-  readonly #triggersByIssue = new Map<number, readonly PastTrigger[]>();
+  /** Keyed by issue number and origin, oldest first. */
+  readonly #triggers = new Map<string, readonly PastTrigger[]>();
 
   /** Records a trigger. Idempotent. */
-  add({ issue, type, at }: Pick<TriggerEvent, 'issue' | 'type' | 'at'>): void {
-    const triggers = this.#triggersByIssue.get(issue) ?? [];
+  add({ issue, type, at }: Pick<TriggerEvent, 'issue' | 'type' | 'at'>, origin: Origin = 'own'): void {
+    const triggers = this.#list(issue, origin);
     if (triggers.some((trigger) => trigger.at === at && trigger.type === type)) return;
     const sorted = [...triggers, { type, at }].sort((a, b) => a.at - b.at);
-    setBounded(this.#triggersByIssue, issue, sorted, maxIssues);
+    setBounded(this.#triggers, `${issue} ${origin}`, sorted, maxIssues);
   }
 
   /** Returns the time of the last trigger before `before` if that trigger was a stop, otherwise null. */
   stoppedSince(issue: number, before = Number.POSITIVE_INFINITY): WallMs | null {
-    const latest = this.#triggersByIssue.get(issue)?.findLast(({ at }) => at < before);
-    return latest?.type === 'stop' ? latest.at : null;
+    return this.#findLatest(issue, (triggers) => findStop(triggers, before));
+  }
+
+  /** Whether the issue's parent was stopped before `at`, and still is. */
+  isParentStopped(issue: number, at: WallMs): boolean {
+    return (findStop(this.#list(issue, 'parent'), Number.POSITIVE_INFINITY)?.at ?? at) < at;
   }
 
   /** Returns the time of the issue's last start trigger. */
   startedAt(issue: number): WallMs | null {
-    return this.#triggersByIssue.get(issue)?.findLast(({ type }) => type === 'start')?.at ?? null;
+    return this.#findLatest(issue, (triggers) => triggers.findLast(({ type }) => type === 'start'));
   }
 
   /** Returns the time at which a user last resumed the issue's work after a stop. */
   resumedAt(issue: number): WallMs | null {
-    const triggers = this.#triggersByIssue.get(issue) ?? [];
-    return triggers.findLast(({ type }, index) => type === 'start' && triggers[index - 1]?.type === 'stop')?.at ?? null;
+    return this.#findLatest(issue, (triggers) =>
+      triggers.findLast(({ type }, index) => type === 'start' && triggers[index - 1]?.type === 'stop'),
+    );
   }
+
+  #list(issue: number, origin: Origin): readonly PastTrigger[] {
+    return this.#triggers.get(`${issue} ${origin}`) ?? [];
+  }
+
+  #findLatest(issue: number, find: (triggers: readonly PastTrigger[]) => PastTrigger | undefined): WallMs | null {
+    const times = origins.flatMap((origin) => find(this.#list(issue, origin))?.at ?? []);
+    return times.sort((a, b) => a - b).at(-1) ?? null;
+  }
+}
+
+function findStop(triggers: readonly PastTrigger[], before: number): PastTrigger | undefined {
+  const latest = triggers.findLast(({ at }) => at < before);
+  return latest?.type === 'stop' ? latest : undefined;
 }

@@ -105,6 +105,8 @@ export const isOver = (state: PartState | undefined): boolean => state === 'done
 const knownOf = ({ record }: Family, { number }: Part): Progress['parts'][number] =>
   record.progress.parts[number - 1] ?? {};
 
+const wasCancelledByParent = (work: readonly Work[]): boolean => work.at(-1)?.current.reason === parentStoppedReason;
+
 function stateOf(family: Family, part: PartFacts): PartState {
   const { issue, work, pull } = part;
   const known = knownOf(family, part);
@@ -116,10 +118,9 @@ function stateOf(family: Family, part: PartFacts): PartState {
   const goesOn = (piece: Work): boolean =>
     piece.waitsFor !== null && (piece.pull?.number !== pull?.number || (pull?.state ?? 'open') === 'open');
   if (pull?.state === 'open' || work.some(goesOn)) return 'started';
-  const last = work.at(-1);
   // Its tasks are pruned, or have not reached this PC yet.
-  if (last === undefined && known.isStarted) return pull === null ? 'started' : 'ended';
-  const isDue = last === undefined || last.current.reason === parentStoppedReason;
+  if (work.length === 0 && known.isStarted && !known.isPaused) return pull === null ? 'started' : 'ended';
+  const isDue = work.length === 0 || wasCancelledByParent(work);
   return isDue && !part.isStopped ? 'waiting' : 'ended';
 }
 
@@ -192,7 +193,7 @@ function progressOf(family: Family, phase: Phase): Progress {
     return {
       ...known,
       ...(issue !== null && { issue: issue.number }),
-      ...(work.length > 0 && { isStarted: true as const }),
+      ...(work.length > 0 && { isStarted: true as const, isPaused: wasCancelledByParent(work) || undefined }),
       ...(pull !== null && !known.isDone && { pull: pull.number }),
       ...(pull?.state === 'merged' && { isDone: true as const }),
       ...(costUsd > (known.costUsd ?? 0) && { costUsd }),

@@ -1,5 +1,6 @@
 import { isTransient } from '../../base/retry.ts';
 import { ForgeError, nullIfNotFound } from '../../forge/errors.ts';
+import { slugOf } from '../../forge/names.ts';
 import type { ForgeRepository } from '../../forge/server.ts';
 import { isMeshComment, partsMarkerPrefix } from '../../forge/text/marker.ts';
 import type { Comment, IssueEvent } from '../../forge/tracker.ts';
@@ -107,7 +108,7 @@ export class Families {
   eventContextFor(context: EventContext): EventContext {
     return {
       ...context,
-      history: { add: () => {}, stoppedSince: () => null },
+      history: { add: () => {}, stoppedSince: () => null, isParentStopped: () => false },
       // With one finished task, every command is accepted. The record knows which are new.
       listRounds: (issue) => [{ requestedAt: wallMs(0), endedAt: wallMs(0), pull: issue }],
       forgottenUntil: () => 0,
@@ -128,7 +129,7 @@ export class Families {
     const { issue } = trigger;
     const tracked = this.#findTracked(issue) ?? (trigger.event === 'comment' ? await this.#lookUp(issue) : undefined);
     const family = tracked && (await this.#read(tracked));
-    if (!family?.parent) return null;
+    if (!family?.parent) return this.#refuseForeignRecord(issue);
     if (this.steers(trigger)) return this.#steer(trigger).then(() => 'steered');
     const decision = decideParts(family);
     const part = family.parts.find((one) => one.issue?.number === issue) ?? null;
@@ -141,6 +142,17 @@ export class Families {
         return { refused: `this part waits for ${formatPartNames(blockers)}. Its agent will read the comments here` };
     }
     return (await prepareTask(this.#deps, family, decision, found, part)).task;
+  }
+
+  /** A PC that logs in as a GitHub App writes the record as a bot. An agent on the whole issue would do the parts again. */
+  async #refuseForeignRecord(issue: number): Promise<{ refused: string } | null> {
+    const { forge, mesh } = this.#deps;
+    if (!mesh.parts.listParents(forge.name).includes(issue)) return null;
+    const comments = (await nullIfNotFound(forge.tracker.listComments(issue))) ?? [];
+    const login = comments.findLast((comment) => comment.by?.isBot && parseRecord(comment) !== null)?.by?.login;
+    if (login === undefined || (await this.#deps.isTrusted(login))) return null;
+    const fix = `\`peer watch --repo ${slugOf(forge.name)} --allow-bot ${login.replace('[bot]', '')}\``;
+    return { refused: `${login} has recorded its parts. If that is the mesh's own app, run ${fix}` };
   }
 
   /** Writes the open orders into the records. Call it after the events, because a stop withdraws an approval. */
@@ -207,13 +219,14 @@ export class Families {
     return this.#findTracked(number);
   }
 
-  /** The followers of the parts' pull requests learn of the parent's stops as if they were the parts' own. */
+  /** The followers of the parts' pull requests learn of the parent's stops from the history. */
   async #read({ keeper }: Tracked): Promise<ReadFamily | null> {
     const family = await keeper.read();
     const commands = family?.entries.filter(({ type }) => type !== 'ask') ?? [];
     const switches = commands.filter(({ type }, index) => type === 'stop' || commands[index - 1]?.type === 'stop');
     for (const issue of family?.parts.flatMap((part) => part.issue?.number ?? []) ?? [])
-      for (const { type, at } of switches) this.#history.add({ issue, at, type: type === 'stop' ? 'stop' : 'start' });
+      for (const { type, at } of switches)
+        this.#history.add({ issue, at, type: type === 'stop' ? 'stop' : 'start' }, 'parent');
     return family;
   }
 

@@ -21,6 +21,8 @@ const progressSchema = z.object({
     z.object({
       issue: numberSchema.optional(),
       isStarted: z.literal(true).optional(),
+      /** Set while the parent's stop has cancelled its task. */
+      isPaused: z.literal(true).optional(),
       pull: numberSchema.optional(),
       isDone: z.literal(true).optional(),
       costUsd: z.number().optional(),

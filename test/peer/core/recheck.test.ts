@@ -51,3 +51,18 @@ it('the only recheck of a pull request is pruned before older work too', () => {
   world.runFor(90_000);
   expect(tasks.map((task) => world.task('alpha', task) !== null)).toEqual([true, true, false]);
 });
+
+it('the approval of parts is not pruned while its issue is open', () => {
+  const world = new World([{ name: 'alpha', endedKept: 1 }], { agent: quickAgent });
+  world.runFor(100);
+  const repository = { type: 'github', owner: 'acme', name: 'widgets' } as const;
+  const source = { type: 'issue', number: 1, url: 'u', author: 'anna' } as const;
+  const requires = { specialties: ['nobody'], explicit: true, reason: '' };
+  const draft = { order: 'approve', repository, source: { ...source, labels: [] }, requires } satisfies Partial<Draft>;
+  const order = submitted(world, world.submit('alpha', draft));
+  world.command('alpha', { type: 'cancel', task: order, reason: 'recorded' });
+  world.runFor(1_000);
+  for (const _ of [1, 2]) finish(world, {});
+  world.runFor(90_000);
+  expect(world.task('alpha', order)).not.toBeNull();
+});

@@ -278,3 +278,24 @@ test('a family at rest costs no request', async () => {
   await world.poll();
   expect(world.github.requests.slice(before).map(({ operation }) => operation)).not.toContain('issues/list-for-repo');
 });
+
+test('what was said before the approval reaches the parts', async () => {
+  await using world = await PartsWorld.start();
+  await world.propose();
+  await onPage(world, { answer: 'Leave out the export.' });
+  await world.poll();
+  await world.presents();
+  await world.say(1, '/peer approve');
+  expect(world.jobOf(2).task.body.prompt).toContain('Leave out the export.');
+});
+
+test('a record of a bot that this PC does not trust starts no agent on the whole issue', async () => {
+  await using world = await PartsWorld.start();
+  await world.approve();
+  const record = world.github.comments(1).find(({ body }) => body.includes('What was approved'));
+  world.github.removeComment(record?.id ?? 0);
+  world.github.comment(1, 'mesh-app[bot]', record?.body ?? '');
+  world.restartPoller();
+  await world.say(1, '/peer use cents');
+  expect([world.working, world.said(1).at(-1)]).toEqual([[2, 3], expect.stringContaining('--allow-bot mesh-app')]);
+});

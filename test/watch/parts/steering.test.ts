@@ -173,3 +173,50 @@ test('the parts stand below their parent, and one notification comes at the end'
   expect(statusOf(world)).toMatch(/^Merged 1\n {2}#1 Make a report {2}3 of 3 parts merged\n/);
   expect(newsTitles(world)).toEqual(['All parts are done']);
 });
+
+test("a part's own stop and its parent's stop end separately", async () => {
+  await using world = await PartsWorld.start();
+  await world.approve();
+  const pulls = [await world.publishes(2), await world.publishes(3)];
+  const stops = () => pulls.map((pull) => world.pieces.find((work) => work.pull?.number === pull)?.pull?.stopped);
+  await world.say(2, '/peer stop');
+  await world.say(1, '/peer stop');
+  await world.say(3, '/peer');
+  expect([stops(), world.said(3).at(-1)]).toEqual([[true, true], expect.stringContaining('parent issue is stopped')]);
+  await world.say(1, '/peer');
+  expect(stops()).toEqual([true, undefined]);
+});
+
+test('what a writer says on the parent after a yes holds the merge of a part', async () => {
+  await using world = await PartsWorld.start({}, { requiredChecks: [] });
+  await world.approve();
+  const pull = await world.publishes(2);
+  world.github.comment(pull, 'anna', '/peer merge');
+  world.pass();
+  await world.say(1, 'Wait, do not merge anything yet.');
+  await world.poll();
+  expect(world.said(pull).at(-1)).toContain('after what anna has written');
+  await world.say(pull, '/peer merge');
+  expect(world.pieces.find((work) => work.pull?.number === pull)?.pull?.merge).toBe('recheck');
+});
+
+test('a part that was stopped starts again, also after its task is pruned', async () => {
+  await using world = await PartsWorld.start();
+  await world.approve();
+  await world.say(1, '/peer stop');
+  await world.startMesh();
+  await world.say(1, '/peer');
+  expect(world.working).toEqual([2, 3]);
+});
+
+test('words for an approval that was withdrawn are refused', async () => {
+  await using world = await PartsWorld.start();
+  await world.propose();
+  await retryTask(world.service, viewOf(world), { approve: true, allowWorkflows: false });
+  world.pass();
+  await world.say(1, '/peer stop');
+  const { reply } = await retryTask(world.service, viewOf(world), { answer: 'Use cents.', allowWorkflows: false });
+  expect(reply).toEqual({ type: 'refused', reason: expect.stringContaining('approval was withdrawn') });
+  await world.say(1, '/peer use cents');
+  expect(world.working).toEqual([1]);
+});

@@ -16,10 +16,12 @@ const isRepair = ({ trailers }: Commit): boolean => /:(checks|conflict):/.test(t
 export class Consent {
   readonly #forge: MemoryForge;
   readonly #watch: Watch;
+  readonly #parentOf: (issue: number) => number | undefined;
   /** The head at each yes, by the id of its post. */
   readonly #heads = new Map<number, Commit>();
 
-  constructor(forge: MemoryForge, watch: Watch) {
+  constructor(forge: MemoryForge, watch: Watch, parentOf: (issue: number) => number | undefined) {
+    this.#parentOf = parentOf;
     this.#forge = forge;
     this.#watch = watch;
   }
@@ -67,7 +69,9 @@ export class Consent {
   }
 
   #listWordTimes({ number, issue, reviews, lineComments }: StoredPull): readonly number[] {
-    const comments = [number, issue].flatMap((place) => this.#forge.commentsOn(place)).filter(({ by }) => by === anna);
+    const comments = [number, issue, this.#parentOf(issue) ?? 0]
+      .flatMap((place) => this.#forge.commentsOn(place))
+      .filter(({ by }) => by === anna);
     const ownLines = lineComments.filter(({ body }) => !body.includes('<!--'));
     return [
       ...[...comments, ...ownLines].filter(isWords).map(({ editedAt }) => editedAt),

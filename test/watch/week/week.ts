@@ -127,7 +127,7 @@ class Week {
   async run(): Promise<Outcome> {
     using _ = useMemoryForIo(this.#forge);
     const stopListening = onFailure(({ error }) => this.#onBug(error));
-    const consent = new Consent(this.#forge, this.#watch);
+    const consent = new Consent(this.#forge, this.#watch, (issue) => this.#plans.partOf(issue)?.plan.parent);
     const person = new Person(this.#forge, consent, this.#serviceOf('page'), this.#random.fork('Anna'), this.#tell);
     this.#forge.findObjection = (pull) => person.findObjection(pull, this.#heard);
     this.#forge.findHold = (pull) => consent.findHold(pull);

@@ -1,6 +1,6 @@
 import { randomBytes, randomUUID } from 'node:crypto';
 import type { z } from 'zod';
-import { makesParts } from '../../../protocol/parts/orders.ts';
+import { makesParts, orderOf } from '../../../protocol/parts/orders.ts';
 import { findPlan, findSummary, isApproval, planLengthOf } from '../../../protocol/plan.ts';
 import { type ContinuedBranch, type Draft, draftOf, handoverOf, withEarlierWork } from '../../../protocol/record.ts';
 import { isTerminal } from '../../../protocol/state.ts';
@@ -38,13 +38,16 @@ export async function retryTask(service: PeerService, named: TaskView, request: 
   const found = followOrder(service.view(), named);
   const { answer, words, allowWorkflows, model, budgetUsd, timeoutMs } = request;
   const approve = request.approve || (isApproval(answer ?? '') && planLengthOf(found.state) !== null);
+  const text = words ?? answer;
+  const { task: target, state: targetState } = approve ? named : found;
+  if (text !== undefined && target.body.order !== undefined && orderOf(target.body, targetState) === null)
+    return { reply: { type: 'refused', reason: withdrawnReason } };
   // An approval is for the plan that the user has read, not for a newer one.
   if (approve) {
     const inParts = makesParts(named.task.body, findPlan(named), service.view().watches());
     const approval = { ...request, approve, ...(inParts && { inParts }) };
     return { reply: await service.sendCommand({ type: 'retry', task: named.task.id, ...approval }) };
   }
-  const text = words ?? answer;
   const orderReply = await sendOrder(service, found, 'resume', text);
   if (orderReply !== null) return { reply: orderReply };
   const lineage = findLineage(service.view(), found);
@@ -84,6 +87,7 @@ export async function retryTask(service: PeerService, named: TaskView, request: 
 const hasUnmergedWorkOfPerson = ({ tasks, openBranch }: Lineage): boolean =>
   openBranch !== null && (openBranch.adopted === true || tasks.some(({ task }) => handoverOf(task.body) !== null));
 
+const withdrawnReason = 'its approval was withdrawn: comment `/peer` and your words on the issue, to get a new plan';
 const noBranchReason = 'its work was merged or closed, or its branch is in a fork: submit a new task';
 
 async function continueBranch(

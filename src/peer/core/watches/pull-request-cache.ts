@@ -53,10 +53,11 @@ export class PullRequestCache {
     return this.#byId.get(pullIdForTask(entry) ?? '') ?? null;
   }
 
-  /** Whether the task has a pull request that may still get reviews. */
+  /** Whether the task has a pull request that may still get reviews, or is an order about parts that go on. */
   isUnderReview(entry: CatalogueEntry, now: Now): boolean {
     const id = pullIdForTask(entry);
-    if (id === null || now.wallMs >= workExpiryOf(entry, this.#timing)) return false;
+    const isOrder = entry.task.body.order !== undefined;
+    if (id === null || (!isOrder && now.wallMs >= workExpiryOf(entry, this.#timing))) return false;
     return (this.#byId.get(id)?.state ?? 'open') === 'open';
   }
 }
