@@ -43,7 +43,7 @@ AGENT        COST   RUNS
 claude-code  $5.00  4
 codex        -      2
 
-2 runs have no price: a plan, a model of your own, or a program that does not tell what it costs`);
+2 runs have no price: a subscription, a model of your own, or a program that does not tell what it costs`);
 });
 
 it('runs without a price have no known cost', () => {

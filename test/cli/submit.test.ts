@@ -150,6 +150,8 @@ it('an issue needs a repository on the GitHub server in use, which the error nam
   expect(world.stderr).toEqual([
     'peer: issue 7 needs a repository on https://git.company.test, and https://github.com/acme/widgets is not there: give --repo OWNER/NAME, or --prompt instead of the issue',
   ]);
+  expect(await submit('7 --repo https://gitea.test/acme/widgets', { GITHUB_SERVER_URL: 'https://github.com' })).toBe(2);
+  expect(world.stderr.at(-1)).toContain('set GITEA_SERVER_URL');
 });
 
 it.each(['t', ''])('an issue that others block is submitted with a note, also without a login (%j)', async (token) => {

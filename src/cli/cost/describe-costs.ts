@@ -49,7 +49,7 @@ const unknownAgentFootnote = `${unknownAgentLabel}: runs that go on, were cancel
 const costCells = ({ costUsd, runs }: CostRow): readonly string[] => [costText(costUsd), `${runs}`];
 
 const unpricedRunsFootnote = (runs: number): string =>
-  `${pluralize(runs, 'run has', 'runs have')} no price: a plan, a model of your own, or a program that does not tell what it costs`;
+  `${pluralize(runs, 'run has', 'runs have')} no price: a subscription, a model of your own, or a program that does not tell what it costs`;
 
 /** Draws a bar for each day or month. If no run has a price, the bars show the number of runs. */
 function formatChart(rows: readonly CostRow[], from: string, to: string, columns: number | null): string {

@@ -116,11 +116,12 @@ export async function createIssueRequest(
     'not-a-repository': noCloneText,
     'no-origin': noCloneText,
   });
+  const giteaHint = serverUrl === 'https://github.com' ? '. For a Gitea, set GITEA_SERVER_URL and GITEA_TOKEN' : '';
   if (repository.type !== 'github')
     throw new RepositoryError(
       'not-an-issue',
       (formatOption) =>
-        `${problemText}, and ${formatRepository(repository)} is not there: give ${formatOption('repo')} OWNER/NAME, or ${formatOption('prompt')} instead of the issue`,
+        `${problemText}, and ${formatRepository(repository)} is not there: give ${formatOption('repo')} OWNER/NAME, or ${formatOption('prompt')} instead of the issue${giteaHint}`,
     );
   if (issueRepository !== null && !isSameRepository(issueRepository, repository)) {
     const mismatch = `the issue is in ${slugOf(issueRepository)}`;

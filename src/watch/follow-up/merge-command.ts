@@ -34,7 +34,10 @@ export async function answerMergeCommands(
 }
 
 function findObstacle({ issue, isPull }: IssueEvent, pulls: readonly TrackedPull[]): string | null {
-  if (!isPull) return '**issue-mesh** has merged nothing. Write `/peer merge` on the pull request itself.';
+  if (!isPull) {
+    const own = pulls.findLast((pull) => pull.issue?.number === issue);
+    return `**issue-mesh** has merged nothing. Write \`/peer merge\` on the pull request itself${own ? `: #${own.number}` : '.'}`;
+  }
   const pull = pulls.find(({ number }) => number === issue);
   if (pull === undefined)
     return '**issue-mesh** merges only its own pull requests, in their first two weeks. Merge this one yourself.';

@@ -56,6 +56,10 @@ export function parsePeerCommand(comment: string, isSpecialty: (name: string) =>
 export const isMergeCommand = (comment: string): boolean =>
   /^(?:\s*\n)? {0,3}\/peer:?[^\S\n]+merge[.!]?\s*$/i.test(stripInvisible(comment));
 
+/** Whether a comment was meant as a yes, whatever else it says. */
+export const hasMergeLine = (comment: string): boolean =>
+  comment.split('\n').some((line) => isMergeCommand(line.replace(/,? please\b/i, '')));
+
 /** Whether the comment is only a command, and says nothing else. */
 export function isOnlyCommand(comment: string): boolean {
   if (comment.trim().includes('\n')) return false;

@@ -55,6 +55,20 @@ describe('`/peer merge`', () => {
     expect(mesh.notices()).toEqual([expect.stringContaining('ignores a `/peer merge` that was edited')]);
   });
 
+  test.each(['Looks fine.\r\n/peer merge', '/peer merge, please'])(
+    'is no yes in %j, and the mesh says so',
+    async (body) => {
+      await using mesh = await onFreePlan();
+      await mesh.say(body);
+      await mesh.settle();
+      mesh.endStep();
+      expect(await mesh.settle()).toBe('person');
+      expect(mesh.notices()).toEqual([
+        expect.stringContaining('comes with other words. To merge this, write it alone'),
+      ]);
+    },
+  );
+
   test('is no yes if an older version has given it to an agent', async () => {
     await using mesh = await onFreePlan();
     const id = await mesh.say('/peer x');

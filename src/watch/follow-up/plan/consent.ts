@@ -4,7 +4,7 @@ import type { WallMs } from '../../../protocol/values/ids.ts';
 import { isRecheck, parsePullKey } from '../../../protocol/values/task-key.ts';
 import type { TaskJson } from '../../../view/task-json.ts';
 import { hasRunChecks, isRequested } from '../../../view/work.ts';
-import { isMergeCommand } from '../../intake/peer-command.ts';
+import { hasMergeLine, isMergeCommand } from '../../intake/peer-command.ts';
 import { isComment, type Post } from '../open-pull.ts';
 import { listExhaustedThreads, listOpenRequests } from '../pull-to-task.ts';
 import { buildFollowUpContext, withoutHandledComments } from './context.ts';
@@ -36,11 +36,12 @@ export const listDecisions = ({ pull, writers }: PlanInput, verdict: Review['ver
   pull.decisions.filter((review) => review.verdict === verdict && writers.has(review.by));
 
 export const listMergeCommands = ({ pull, writers, mayMerge }: PlanInput): readonly Post[] =>
-  pull.posts.filter(({ by, body, place }) => mayMerge && place !== 'issue' && writers.has(by) && isMergeCommand(body));
+  pull.posts.filter(({ by, body, place }) => mayMerge && place !== 'issue' && writers.has(by) && hasMergeLine(body));
 
 /** Says why a `/peer merge` is no yes. An older version took it for a request, and gave it to an agent. */
-export function findFlaw({ tasks, trackedPull }: PlanInput, { id, place, at, editedAt }: Post): string | null {
+export function findFlaw({ tasks, trackedPull }: PlanInput, { id, place, body, at, editedAt }: Post): string | null {
   if (place !== 'conversation') return 'is part of a review';
+  if (!isMergeCommand(body)) return 'comes with other words';
   if (editedAt !== at) return 'was edited';
   const wasReceived = trackedPull.acknowledgedCommentIds?.includes(id) || tasks.some((task) => hasReceived(task, id));
   return wasReceived ? 'went to an agent' : null;

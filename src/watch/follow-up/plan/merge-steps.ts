@@ -35,7 +35,7 @@ export function planWaitComment(input: PlanInput, decision: MergeDecision, isAtR
     !(yes?.type === 'approval' && yes.id === command.id) &&
     findFlaw(input, command);
   if (flaw) {
-    const text = `**issue-mesh** ignores a \`/peer merge\` that ${flaw}. To merge this, write it as a new comment.`;
+    const text = `**issue-mesh** ignores a \`/peer merge\` that ${flaw}. To merge this, write it alone, as a new comment.`;
     const action = commentOnce(input, `no yes ${command.id}`, text);
     if (action !== null) return action;
   }

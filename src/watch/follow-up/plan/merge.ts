@@ -102,7 +102,11 @@ function findPersonWait(input: PlanInput, rules: RuleState | null): MergeDecisio
   if (findOpenRecheck(work) !== undefined) return { type: 'recheck' };
   const orMerge = mayMerge ? ', or a `/peer merge`' : '';
   if (pull.isBehind) return { type: 'update', needs: `an update from its base branch${orMerge}` };
-  if (!isVerdictCurrent(work, baseTip)) return { type: 'recheck', needs: `a recheck with \`/peer retry\`${orMerge}` };
+  if (!isVerdictCurrent(work, baseTip))
+    return {
+      type: 'recheck',
+      needs: mayMerge ? 'a `/peer merge`, which checks it again first' : 'a recheck with `/peer retry`',
+    };
   if (pull.isMergeable === null) return { type: 'forge' };
   return mayMerge ? { type: 'person' } : { type: 'person', needs: 'a merge by hand' };
 }
