@@ -31,7 +31,7 @@ export async function preparePromptContext(deps: PromptDeps): Promise<PromptCont
     screenshotCommand: await findScreenshotCommand(sandbox),
     merge: await workspace.describeMerge(signal),
     mayHaveParts: deps.mayHaveParts,
-    checkCommands: tests.commandLines,
+    checkCommands: deps.job.task.body.writesChecks ? [] : tests.commandLines,
     hints: [...workspace.agentHints, ...tests.setupNotes, ...preflight.promptNotes, ...forgeRejections],
   };
 }

@@ -162,13 +162,15 @@ export class AgentEnvironment {
       : '';
     const list = (steps: readonly Step[]): string =>
       this.#toLines(steps)
-        .map((one) => inlineCode(one, 1_500))
+        .map((one) => `\`${one.replaceAll('\n', '\n  ')}\``)
         .join(', then ');
     const preparing = list(this.jobs.flatMap((job) => this.#preparingStepsOf(job)));
-    const spare = list(this.#stepsOf(this.#spareWay));
+    // The task that writes the checks file is judged by that file alone.
+    const isJudged = !this.#context.task.body.writesChecks;
+    const spare = isJudged && list(this.#stepsOf(this.#spareWay));
     const testJobs = jobsOf(pipeline, this.#way);
     const others = pipeline.jobs.filter(
-      (job) => job.declaredIn !== '' && job.steps.length > 0 && !testJobs.includes(job),
+      (job) => isJudged && job.declaredIn !== '' && job.steps.length > 0 && !testJobs.includes(job),
     );
     const names = others
       .slice(0, maxPromptLines)

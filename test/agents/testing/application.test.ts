@@ -50,6 +50,13 @@ describe.skipIf(whyNoPostgres !== null)(whyNoPostgres ?? 'an application', () =>
     expect(seen).toMatch(/^\[\] \/code\/\w+\/\.venv\/bin:.*\nok dummy$/);
   });
 
+  test('has a step of several lines in its prompt as it is written', async () => {
+    const script = 'touch `echo a`\ntouch b';
+    pc.personPushes({ ...suite, ...workflow({ test: job([script, 'make test']) }) });
+    const { seen } = await work('grep -A1 "These steps" /tmp/prompt');
+    expect(seen).toMatch(/touch `echo a`\n +touch b`/);
+  });
+
   test('whose server does not start names it with its log, and does not blame the agent', async () => {
     const bin = join(pc.folder, 'bin');
     writeTree(bin, {
@@ -122,13 +129,18 @@ describe.skipIf(whyNoPostgres !== null)(whyNoPostgres ?? 'an application', () =>
   test('gets a .peer/checks.yml only from the task for it, which tries the file and hands back its faults', async () => {
     const { '.github/workflows/ci.yml': checks = '', ...files }: Record<string, string> = shop();
     pc.personPushes({ ...files, 'right.yml': checks });
-    const agent = `mkdir -p .peer; if grep -q 'line 1'; then cp right.yml .peer/checks.yml; else echo 'job:' > .peer/checks.yml; fi`;
+    // Its prompt must not demand the checks that the file replaces.
+    const agent = `p=$(cat); case $p in *'must pass when'*) exit 1;; esac; mkdir -p .peer; if echo "$p" | grep -q 'line 1'; then cp right.yml .peer/checks.yml; else echo 'job:' > .peer/checks.yml; fi`;
     const options = { sandboxes: await sandboxesFor(pc.home) };
     const fixing = pc.start(agent, jobFor(pc.task({ writesChecks: true })), options);
     expect(await fixing.published()).toMatchObject({ verified: true, testCounts: [2] });
     expect(pc.fileOf(fixing.job.task, '.peer/checks.yml')).toBe(checks);
     await fixing.agents.close();
-    const other = pc.start(`${agent}; echo b > b.txt`, jobFor(pc.task({ title: 'Other' })), options);
+    const other = pc.start(
+      'mkdir .peer; cp right.yml .peer/checks.yml; echo b > b.txt',
+      jobFor(pc.task({ title: 'Other' })),
+      options,
+    );
     await other.published();
     expect(pc.filesOf(other.job.task)).not.toContain('.peer/checks.yml');
   });
