@@ -1,4 +1,5 @@
 import { afterAll, beforeAll, expect, it } from 'vitest';
+import { rankByHash } from '../../../src/election/electorate.ts';
 import { waitFor } from '../../support/wait.ts';
 import { heldIn, letGo, untilLetGo } from '../held-agents.ts';
 import { Scene, slug } from '../support.ts';
@@ -60,9 +61,18 @@ it('a blocked issue becomes a merged pull request, and its agent hears the corre
 
   const watched = await scene.peer('alpha').cli(['watch', '--repo', slug, '--auto-merge']);
   expect(watched, watched.stderr).toMatchObject({ code: 0 });
-  const poller = async () => (await scene.status('alpha')).watches[0]?.poller?.name;
-  // The PC that polls also gets the webhooks: two PCs that look at the same moment could both begin the work.
-  const tell = async (payload: object) => webhooks.send(await waitFor('a PC polls', poller), payload);
+  // Two PCs that look at the same moment could both begin the work. So the story waits until the PC that ranks first
+  // has taken over the polling, and only that one gets the webhooks.
+  const statuses = () => Promise.all(mesh.peers.map((peer) => peer.status()));
+  const [first] = rankByHash(
+    (await statuses()).map(({ peer }) => peer),
+    slug,
+  );
+  const poller = await waitFor('all PCs know who polls', async () => {
+    const pollers = (await statuses()).map(({ watches }) => watches[0]?.poller);
+    return pollers.every((one) => one?.peer === first) ? pollers[0]?.name : undefined;
+  });
+  const tell = (payload: object) => webhooks.send(poller, payload);
 
   github.label(issue, 'peer', 'acme');
   await tell(labeled(issue, 'acme', clock()));
@@ -116,13 +126,15 @@ it('a blocked issue becomes a merged pull request, and its agent hears the corre
   expect(github.pulls()).toMatchObject([{ head: branch, state: 'merged', commit }]);
   await tell(examples['pull_request closed']);
   await waitFor('every PC knows that it is merged', async () => {
-    const all = await Promise.all(mesh.peers.map((peer) => peer.status()));
+    const all = await statuses();
     return all.every((status) => status.tasks.some(({ result }) => result?.pullRequest?.state === 'merged'));
   });
 
   const [pull] = github.pulls();
   const number = pull?.number ?? 0;
-  expect((await tasks()).map(({ state, attempt, reason }) => [state, attempt, reason])).toEqual([
+  expect(
+    (await tasks()).map(({ state, attempt, reason, key }) => [state, attempt, reason && `${key}: ${reason}`]),
+  ).toEqual([
     ['done', 1, null],
     ['done', 1, null],
   ]);
