@@ -99,7 +99,13 @@ export class WatchedIssues implements WatcherMesh {
   /** Returns the rounds of a task key. Each round is one task. */
   rounds(key: TaskKey): readonly (IssueRound & { readonly task: TaskId })[] {
     const view = this.#lookup();
-    const rounds = view.rounds(key);
+    // Two pollers may start the same round. The one that has lost must not count as the issue's last.
+    const rounds = view
+      .rounds(key)
+      .filter(
+        ({ round, end }, _, all) =>
+          !isDuplicate(end) || all.every((other) => other.round !== round || isDuplicate(other.end)),
+      );
     /** What the previous round had, unless it has published. A retry continues with that prompt. */
     let inherited: { prompt: string | undefined; readUntil: WallMs; answers: readonly string[] } | null = null;
     return rounds

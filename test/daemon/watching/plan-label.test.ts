@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { planQuestion } from '../../../src/protocol/plan.ts';
 import { withPlan } from '../../../src/protocol/record.ts';
-import { assign, endAttempt, initialState } from '../../../src/protocol/state.ts';
+import { assign, cancel, endAttempt, initialState } from '../../../src/protocol/state.ts';
 import { alpha, makeView } from '../../peer/control/fake-service.ts';
 import { watchedMesh } from './polling-pc.ts';
 
@@ -89,4 +89,17 @@ test('the plan label never starts work without a plan, even if it is gone when t
   });
   await mesh.poll();
   expect(mesh.submitted()).toMatchObject([{ plan: 'wanted' }]);
+});
+
+test('a plan can be approved after two PCs have started it', async () => {
+  await using mesh = await labelled(['peer:plan']);
+  const { github, service, clock } = mesh;
+  await mesh.presentPlan();
+  const { id, body } = service.tasks()[0]?.task ?? expect.unreachable();
+  const state = cancel(initialState, 'duplicate', id, body.createdAt);
+  service.change(makeView('Fix it', { state }, body, body.createdAt + 1));
+  await clock.pass(1_000);
+  github.comment(7, 'anna', '/peer approve');
+  await mesh.poll();
+  expect(service.commands).toContainEqual(expect.objectContaining({ type: 'retry', task: id, approve: true }));
 });
