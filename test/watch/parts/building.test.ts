@@ -150,9 +150,8 @@ test('after weeks of silence, /peer on a parent without a label goes on with its
   await world.say(1, '/peer');
   expect(world.started.filter((issue) => issue === 1)).toEqual([1]);
   expect(world.list).toContain('builds this issue in parts');
-  await world.say(2, '/peer');
   expect(world.jobOf(2).task.body).toMatchObject({ round: 1, part: { parent: 1, number: 1 } });
-  expect(world.working).toEqual([2]);
+  expect(world.working).toEqual([2, 3]);
 });
 
 test('markers count only from a writer, and a twin is closed before it starts', async () => {
