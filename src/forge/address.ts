@@ -7,6 +7,10 @@ import type { ForgeAddress } from './server.ts';
 /** Says which forge this PC uses. Unlike `open.ts`, this module is quick to load. */
 export const forgeAddress = (env: Environment): ForgeAddress => giteaAddress(env) ?? gitHubAddress(env);
 
+/** For a repository that is not on this PC's forge. Empty if the user has chosen that forge. */
+export const formatOtherForgeHint = (env: Environment): string =>
+  forgeAddress(env).url === 'https://github.com' ? '. For a Gitea, set GITEA_SERVER_URL and GITEA_TOKEN' : '';
+
 /** Names this PC's forge in a draft that names none. */
 export function withServer<T extends Pick<Draft, 'repository'>>(draft: T, env: Environment): T {
   const { id: server } = forgeAddress(env);

@@ -12,7 +12,7 @@ import { clip } from '../../base/lines.ts';
 import type { OptionText } from '../../base/option-text.ts';
 import type { ProcessContext } from '../../base/process-context.ts';
 import { parseReference } from '../../base/user-input/reference.ts';
-import { forgeAddress, withServer } from '../../forge/address.ts';
+import { forgeAddress, formatOtherForgeHint, withServer } from '../../forge/address.ts';
 import { isSameRepository, slugOf } from '../../forge/names.ts';
 import { stripInvisible } from '../../forge/text/invisible.ts';
 import { ControlError } from '../../peer/control/errors.ts';
@@ -116,12 +116,11 @@ export async function createIssueRequest(
     'not-a-repository': noCloneText,
     'no-origin': noCloneText,
   });
-  const giteaHint = serverUrl === 'https://github.com' ? '. For a Gitea, set GITEA_SERVER_URL and GITEA_TOKEN' : '';
   if (repository.type !== 'github')
     throw new RepositoryError(
       'not-an-issue',
       (formatOption) =>
-        `${problemText}, and ${formatRepository(repository)} is not there: give ${formatOption('repo')} OWNER/NAME, or ${formatOption('prompt')} instead of the issue${giteaHint}`,
+        `${problemText}, and ${formatRepository(repository)} is not there: give ${formatOption('repo')} OWNER/NAME, or ${formatOption('prompt')} instead of the issue${formatOtherForgeHint(context.env)}`,
     );
   if (issueRepository !== null && !isSameRepository(issueRepository, repository)) {
     const mismatch = `the issue is in ${slugOf(issueRepository)}`;
