@@ -31,7 +31,7 @@ export async function drawPullRequest(opened: DisposeStack): Promise<void> {
   await page.addStyleTag({ content: ':root { --fonts-override: Inter, sans-serif }' });
   const description = page.locator('.timeline-item.comment').first();
   const text = await description.innerText();
-  if (!/Verified.*Postgres/s.test(text)) throw new Error(`the change was not verified with Postgres:\n${text}`);
+  if (!/Verified.*empty database/s.test(text)) throw new Error(`the change was not verified with Postgres:\n${text}`);
   await description.getByAltText('The shop').evaluate((image) => image.decode());
 
   const top = await page.locator('.issue-title-header').boundingBox();
