@@ -166,11 +166,11 @@ export class AgentEnvironment {
         .join(', then ');
     const preparing = list(this.jobs.flatMap((job) => this.#preparingStepsOf(job)));
     // The task that writes the checks file is judged by that file alone.
-    const isJudged = !this.#context.task.body.writesChecks;
-    const spare = isJudged && list(this.#stepsOf(this.#spareWay));
+    const keepsChecks = !this.#context.task.body.writesChecks;
+    const spare = keepsChecks && list(this.#stepsOf(this.#spareWay));
     const testJobs = jobsOf(pipeline, this.#way);
     const others = pipeline.jobs.filter(
-      (job) => isJudged && job.declaredIn !== '' && job.steps.length > 0 && !testJobs.includes(job),
+      (job) => keepsChecks && job.declaredIn !== '' && job.steps.length > 0 && !testJobs.includes(job),
     );
     const names = others
       .slice(0, maxPromptLines)
