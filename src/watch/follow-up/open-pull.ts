@@ -29,6 +29,8 @@ export interface PullFeedback extends Omit<Review, 'verdict'> {
 /** Something that a person or another program has written, on the pull request, its issue or that issue's parent. */
 export interface Post extends Pick<LineComment, 'id' | 'by' | 'body' | 'at' | 'editedAt'> {
   readonly place: 'conversation' | 'issue' | 'review' | 'line';
+  /** Set for a top-level comment: the issue or pull request that it stands on. */
+  readonly issue?: number;
   /** Set for a line comment. */
   readonly thread?: number;
 }

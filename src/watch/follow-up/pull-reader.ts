@@ -11,7 +11,7 @@ import type { Comment } from '../../forge/tracker.ts';
 import type { CommitId, WallMs } from '../../protocol/values/ids.ts';
 import { isRecheck, parsePullKey } from '../../protocol/values/task-key.ts';
 import type { Work } from '../../view/work.ts';
-import { type OpenPull, readChecks, readOpenPull } from './open-pull.ts';
+import { isComment, type OpenPull, readChecks, readOpenPull } from './open-pull.ts';
 import { listAnswers } from './plan/posts.ts';
 import { endOf, isVerdictCurrent } from './plan/recheck.ts';
 import type { PullQuery, PullQueryResults, PullSnapshot } from './plan/state.ts';
@@ -25,7 +25,7 @@ export interface ReaderDeps {
   /** Whether a top-level comment on the pull request, or on its issue, asks for a change to it. */
   readonly isWorkRequest: (comment: Comment, pull: number) => boolean;
   /**
-   * Applies the command in a review comment, such as `/peer stop`, to `issue` if the author is authorized. Returns true
+   * Applies the command in a comment, such as `/peer stop`, to `issue` if the author is authorized. Returns true
    * if the comment is only a command, with no work for an agent. A `/peer` reply returns false, because it asks the
    * agent to address the thread.
    */
@@ -82,7 +82,7 @@ export class PullReader {
       (one) => isWorkRequest(one, read.number),
       tracked.issue,
     );
-    const said = await this.#applyAndStripCommands(withCommands, stopResumeIssueOf(tracked).number);
+    const said = await this.#applyAndStripCommands(withCommands, tracked);
     const work = mesh.findWork(forge.name, read.number, read.head);
     const answers = listAnswers(said, tasks).map(({ id, by, body, at, editedAt }) => ({
       id,
@@ -174,7 +174,11 @@ export class PullReader {
     return tip;
   }
 
-  async #applyAndStripCommands(pull: OpenPull, issue: number): Promise<OpenPull> {
+  async #applyAndStripCommands(pull: OpenPull, tracked: TrackedPull): Promise<OpenPull> {
+    const { number: issue, parent } = stopResumeIssueOf(tracked);
+    // The feed of comments starts with the watch, but an earlier stop still holds. A parent's stops are in its record.
+    for (const post of pull.posts)
+      if (isComment(post) && post.issue !== parent) await this.#deps.handleCommand(issue, post, false);
     const commands = new Set<unknown>();
     for (const comment of [...pull.comments, ...pull.reviews]) {
       const isReply = 'thread' in comment && comment.thread !== comment.id;

@@ -1,6 +1,5 @@
 import type { RepositoryName } from '../../forge/names.ts';
 import { isByMesh } from '../../forge/text/replies.ts';
-import type { WallMs } from '../../protocol/values/ids.ts';
 import { issueKey } from '../../protocol/values/task-key.ts';
 import type { TriggerHistory } from '../intake/history.ts';
 import type { WatcherMesh } from '../intake/mesh.ts';
@@ -9,12 +8,12 @@ import { findPullFor, hasInstructions } from '../intake/triggers.ts';
 import type { Writers } from '../writers.ts';
 import type { ReaderDeps } from './pull-reader.ts';
 
-/** Decides which comments on a pull request ask for work. A watch passes `recent`, to record stops and starts. */
+/** Decides which comments on a pull request ask for work. A watch passes its `history`, to record stops and starts. */
 export function createRequestRules(
   repository: RepositoryName,
   mesh: Pick<WatcherMesh, 'isSpecialty' | 'rounds'>,
   writers: Writers,
-  recent?: { readonly history: TriggerHistory; readonly since: () => WallMs },
+  history?: TriggerHistory,
 ): Pick<ReaderDeps, 'canRequestWork' | 'isWorkRequest' | 'handleCommand'> {
   const canRequestWork = async (login: string): Promise<boolean> => !login.endsWith('[bot]') && writers.has(login);
   const parseUnambiguousCommand = (body: string): PeerCommand | null => {
@@ -32,8 +31,7 @@ export function createRequestRules(
     handleCommand: async (issue, { by, body, at }, isReply) => {
       const command = parseUnambiguousCommand(body);
       if (command === null) return isMergeCommand(body);
-      if (recent !== undefined && at >= recent.since() && (await canRequestWork(by)))
-        recent.history.add({ issue, type: command.type, at });
+      if (history !== undefined && (await canRequestWork(by))) history.add({ issue, type: command.type, at });
       return command.type === 'stop' || (!isReply && !hasInstructions(command, body));
     },
   };

@@ -81,10 +81,7 @@ export class RepositoryWatcher {
       forge,
       mesh,
       now,
-      ...createRequestRules(watch, mesh, this.#writers, {
-        history: this.#history,
-        since: () => relevantSince(this.watch, now()),
-      }),
+      ...createRequestRules(watch, mesh, this.#writers, this.#history),
       listAdoptedPulls: () => this.#pullCommands.listAdoptedPulls(),
       lastResumedAt: (issue) => this.#history.resumedAt(issue),
       lastAskedAt: (issue) => this.#history.startedAt(issue),

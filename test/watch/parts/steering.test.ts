@@ -187,6 +187,23 @@ test("a part's own stop and its parent's stop end separately", async () => {
   expect(stops()).toEqual([true, undefined]);
 });
 
+test.each(['issue', 'pull request'])(
+  "a stop on a part's %s outlasts a new watch and its parent's resume",
+  async (place) => {
+    await using world = await PartsWorld.start();
+    await world.approve();
+    const pull = await world.publishes(2);
+    await world.say(place === 'issue' ? 2 : pull, '/peer stop');
+    world.watchAnew();
+    await world.say(1, '/peer stop');
+    await world.say(1, '/peer');
+    const isStopped = () => world.pieces.find((work) => work.pull?.number === pull)?.pull?.stopped;
+    expect(isStopped()).toBe(true);
+    await world.say(pull, '/peer');
+    expect(isStopped()).toBeUndefined();
+  },
+);
+
 test('what a writer says on the parent after a yes holds the merge of a part', async () => {
   await using world = await PartsWorld.start({}, { requiredChecks: [] });
   await world.approve();

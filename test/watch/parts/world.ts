@@ -57,7 +57,7 @@ export class PartsWorld implements AsyncDisposable {
   readonly #onGrant = new Map<RunId, () => void>();
   readonly #world = new World();
   readonly #setup: Setup;
-  readonly #watch: Watch;
+  #watch: Watch;
   readonly #mesh = new LocalMesh(undefined, {
     start: (job, report) => {
       this.jobs.push(job);
@@ -98,6 +98,13 @@ export class PartsWorld implements AsyncDisposable {
     if (this.service) await this.#mesh.stop(this);
     this.service = (await this.#mesh.start({ ...(await this.#mesh.pc('laptop')), capacity: 8 })).service;
     await this.service.sendCommand({ type: 'watch', watch: this.#watch });
+    this.restartPoller();
+  }
+
+  /** The poller does not read what has happened so far. */
+  watchAnew(): void {
+    this.pass();
+    this.#watch = { ...this.#watch, since: wallMs(Date.now()) };
     this.restartPoller();
   }
 

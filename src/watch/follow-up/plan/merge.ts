@@ -13,7 +13,6 @@ import { type CheckWait, findCheckWait, isHeadSilent } from './check-wait.ts';
 import { type Consent, findHoldLabel, judgeConsent, listDecisions, type Yes } from './consent.ts';
 import { findWaitingRequest } from './context.ts';
 import { describeMergeBlockers, findMergeBlockers, isHeadNew } from './merge-blockers.ts';
-import { endsWithStop } from './posts.ts';
 import { canRecheck, endOf, findOpenRecheck, isOutrun, isVerdictCurrent } from './recheck.ts';
 import { formatCodeSpans, type PlanInput, type PullQuery, queryIfStale } from './state.ts';
 import { isHeld } from './verdict.ts';
@@ -56,7 +55,7 @@ export function decideMerge(input: PlanInput): MergeDecision {
 /** Returns what holds the merge, whenever the yes came. */
 function findObjection(input: PlanInput): MergeWait | null {
   const { pull, work, tasks, baseTip } = input;
-  if (input.isStopped || endsWithStop(input)) return 'stopped';
+  if (input.isStopped) return 'stopped';
   if (tasks.some(({ hasEnded }) => !hasEnded) || (work !== null && !isEnded(work.current))) return 'step';
   if (findWaitingRequest(input) !== null) return 'request';
   if (pull.isDraft) return 'draft';

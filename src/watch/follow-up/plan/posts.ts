@@ -1,6 +1,6 @@
 /** An agent hears what writers have said, as it stands now. These functions compare that with what tasks have got. */
 import { isRecheck, parsePullKey } from '../../../protocol/values/task-key.ts';
-import { hasPeerCommand, isOnlyCommand, parsePeerCommand, toNoteText } from '../../intake/peer-command.ts';
+import { hasPeerCommand, isOnlyCommand, toNoteText } from '../../intake/peer-command.ts';
 import { isComment, type OpenPull, type Post } from '../open-pull.ts';
 import type { FollowUpTask } from '../pull-mesh.ts';
 import type { PullSnapshot } from './state.ts';
@@ -8,14 +8,6 @@ import type { PullSnapshot } from './state.ts';
 /** Lists what people with write access have said, beyond bare commands. */
 export const listWords = ({ pull, writers }: PullSnapshot): readonly Post[] =>
   pull.posts.filter(({ by, body }) => writers.has(by) && body.trim() !== '' && !isOnlyCommand(body));
-
-/** Whether the last command is a stop. The poller's history lacks one that is older than the watch. */
-export function endsWithStop({ pull, writers, askedAt, trackedPull }: PullSnapshot): boolean {
-  const commandOf = ({ body }: Post) => parsePeerCommand(body, () => false);
-  const last = pull.posts.findLast((post) => writers.has(post.by) && commandOf(post)?.isVague === false);
-  const startedAt = Math.max(askedAt ?? 0, trackedPull.issue?.askedAt ?? 0);
-  return last !== undefined && commandOf(last)?.type === 'stop' && last.at > startedAt;
-}
 
 /** Lists the words that ask for no work, and that no agent has finished a step with. */
 export function listRemarks(snapshot: PullSnapshot): readonly Post[] {
