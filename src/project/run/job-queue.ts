@@ -40,6 +40,10 @@ export class JobQueue {
     this.#waiting = [...this.#waiting, ...tasks];
   }
 
+  isRunning(task: QueuedTask): boolean {
+    return this.#running.has(task);
+  }
+
   /** Moves the tasks to the front, and resolves when they have ended. */
   async finish(tasks: readonly QueuedTask[]): Promise<void> {
     const isOpen = (task: QueuedTask): boolean => !this.#running.has(task) && !this.#ended.has(task);

@@ -23,7 +23,7 @@ import {
   usualWayOf,
 } from '../pipeline.ts';
 import { listEditedPaths, type TestEdit } from '../read/test-edits.ts';
-import { findStep, isTimeout, type JobResult, listSteps, type StepResult } from '../results.ts';
+import { findStep, isTimeout, type JobResult, type StepResult } from '../results.ts';
 import { keepCommands, mergeResults, narrowJob, runJob, runWay, type Target } from './job.ts';
 import { type IdleMeter, JobQueue, type QueuedTask } from './job-queue.ts';
 import { findProof, type ProofRequest } from './proof.ts';
@@ -135,7 +135,7 @@ class Verification {
     for (let open = listOpen(); open.length > 0; open = listOpen()) {
       await this.#settle(open);
       for (const job of open) decided.add(job);
-      if (this.#breaksTests) return this.#forgetOthers(decided);
+      if (this.#breaksTests(open)) return this.#forgetOthers(decided);
     }
     await this.#finish(suites);
     // A count that was taken early does not know how many tests the change has, nor which way decides.
@@ -147,12 +147,12 @@ class Verification {
     return this.#queue.finish(keys.flatMap((key) => this.#tasks.get(key) ?? []));
   }
 
-  /** Every job would fail in the same way if the install does. */
-  get #breaksTests(): boolean {
+  /** Only settled jobs can tell. Every job would fail in the same way if the install does. */
+  #breaksTests(settled: readonly Job[]): boolean {
     const [input, testIds] = [this.#input, this.#testIds];
     const decides = (step: StepResult) =>
       testIds.includes(step.id) || (step.type === 'failed' && step.failure.stage === 'install');
-    return listSteps(this.#results).some((step) => decides(step) && isBlamed(step, input));
+    return settled.some(({ id }) => this.#results[id]?.steps.some((step) => decides(step) && isBlamed(step, input)));
   }
 
   /** Nobody has compared the results of the jobs that ran beside the tests. */
@@ -227,9 +227,9 @@ class Verification {
       mustPass && step.role === 'test'
         ? step.type === 'failed' && (step.failure.obstacle !== null || step.failure.exitCode === commandNotFoundCode)
         : step.type !== 'passed' && step.type !== 'skipped';
-    const unknownIds = (this.#results[id]?.steps ?? [])
-      .filter((step) => mayFailBefore(step) && !findStep(start.results, step.id))
-      .map((step) => step.id);
+    const failedIds = (this.#results[id]?.steps ?? []).filter(mayFailBefore).map((step) => step.id);
+    if (failedIds.length > 0) await this.#finishRunningCounts(id);
+    const unknownIds = failedIds.filter((stepId) => !findStep(start.results, stepId));
     // Setups that work have no result.
     const isKnown = id in start.results && !job?.steps.some((step) => unknownIds.includes(step.id));
     if (job === undefined || unknownIds.length === 0 || isKnown) return;
@@ -239,6 +239,13 @@ class Verification {
       await start.run(before, job, { ...request, deadline: { ...deadline, signal } }, narrowJob(job, unknownIds));
     };
     await this.#queue.finish([run]);
+  }
+
+  /** A count runs the job on the starting commit too, so a comparison can use its results. */
+  #finishRunningCounts(jobId: string): Promise<void> {
+    const suites = this.#pipeline.suites.filter((suite) => usualWayOf(suite).some((run) => run.jobId === jobId));
+    const counts = suites.flatMap((suite) => this.#tasks.get(suite) ?? []);
+    return this.#queue.finish(counts.filter((count) => this.#queue.isRunning(count)));
   }
 
   /** Returns false if there is nothing to repeat. A failed install or a lack of time would only come back. */

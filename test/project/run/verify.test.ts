@@ -395,6 +395,26 @@ test('tests that fail on both commits only while they run side by side are repea
   expect((await verify(files, harmless, { idleMeter: () => () => true })).type).toBe('passed');
 });
 
+test('a count that runs beside failing tests also serves to compare them', async ({ skip }) => {
+  skip(availableParallelism() < 2, 'it needs two cores');
+  // The count starts before the change's tests fail, and ends after them.
+  const waitFor = (name: string) => `until [ -e "$HOME/${name}" ]; do sleep 0.05; done`;
+  const onChange = `${waitFor('counting')}; touch "$HOME/failed"; echo not ok 1; exit 1`;
+  const onStart = `touch "$HOME/counting"; ${waitFor('failed')}; sleep 0.5; echo ok 1`;
+  const files = { ...suite, 'run.sh': `if [ -s a.c ]; then ${onChange}; else ${onStart}; fi` };
+  const { type, ran } = await verify(files, harmless, { idleMeter: () => () => true });
+  expect([type, ran.toSorted()]).toEqual(['failed', ['change: make test', 'change: make test', 'start: make test']]);
+});
+
+test('a second way that has failed beside the first is still compared, and blames the change', async ({ skip }) => {
+  skip(availableParallelism() < 2, 'it needs two cores');
+  const first = 'until [ -e ~/beside ]; do sleep 0.05; done; sleep 0.5; echo not ok 1; exit 1';
+  const Makefile = `test:\n\t@${first}\ntest-unit:\n\t@touch ~/beside; sh run.sh\n`;
+  const files = { ...withJob(['make test-unit']), Makefile };
+  const verdict = await verify(files, { 'cases/sum': 'fail' }, { idleMeter: () => () => true });
+  expect(verdict).toMatchObject({ type: 'failed', problem: null, failures: [{ command: 'make test-unit' }] });
+});
+
 test('passing tests do not verify a Dockerfile', async () => {
   const edits = { Dockerfile: 'FROM scratch', 'README.md': 'Build the image.' };
   const problem = { code: 'unrun-file', subject: 'Dockerfile' };

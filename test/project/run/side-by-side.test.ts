@@ -1,0 +1,58 @@
+import { availableParallelism } from 'node:os';
+import fc from 'fast-check';
+import { expect, test } from 'vitest';
+import { job, workflow } from '../support.ts';
+import { useRepository } from './repository.ts';
+
+const { verify } = useRepository();
+
+const testEndings = {
+  passes: 'echo ok 1; echo ok 2',
+  'passes fewer': 'echo ok 1',
+  fails: 'echo ok 1; echo not ok 2; exit 1',
+  'fails more': 'echo not ok 1; echo not ok 2; exit 1',
+  crashes: 'echo no database; exit 1',
+};
+const lintEndings = { passes: 'true', fails: 'echo a.c:1: error: old; exit 1' };
+
+/** A script that ends in one way on the change, and in another on the starting commit. */
+const scriptOf = (endings: Readonly<Record<string, string>>) => {
+  const ending = fc.constantFrom(...Object.values(endings));
+  const pair = fc.oneof(
+    fc.tuple(ending, ending),
+    ending.map((one) => [one, one]),
+  );
+  // The pause only lets other jobs overtake this one. The right verdict is the same in any order.
+  return fc
+    .tuple(pair, fc.constantFrom(0, 0.5))
+    .map(([[change, start], seconds]) => `sleep ${seconds}; if [ -s a.c ]; then ${change}; else ${start}; fi`);
+};
+
+const scripts = fc.record({
+  test: scriptOf(testEndings),
+  'test-unit': scriptOf(testEndings),
+  'test-all': scriptOf(testEndings),
+  lint: scriptOf(lintEndings),
+});
+
+test('idle cores never change a verdict', async ({ skip }) => {
+  skip(availableParallelism() < 2, 'it needs two cores');
+  const property = fc.asyncProperty(scripts, async (byTarget) => {
+    const files = {
+      'a.c': '',
+      Makefile: Object.entries(byTarget)
+        .map(([target, script]) => `${target}:\n\t@${script}\n`)
+        .join(''),
+      ...workflow({ unit: job(['make test-unit']), all: job(['make test-all']), lint: job(['make lint']) }),
+    };
+    const verifyWith = async (isIdle: boolean) => {
+      // Other tools give each verdict an empty memory.
+      const options = { idleMeter: () => () => isIdle, tools: crypto.randomUUID() };
+      const { type, problem, failures, rows } = await verify(files, { 'a.c': 'int a;' }, options);
+      return { type, problem, failed: failures.map(({ command }) => command), rows };
+    };
+    const [beside, alone] = await Promise.all([verifyWith(true), verifyWith(false)]);
+    expect(beside).toEqual(alone);
+  });
+  await fc.assert(property, { numRuns: 10, endOnFailure: true });
+});
