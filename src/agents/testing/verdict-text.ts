@@ -128,7 +128,7 @@ export function formatVerdictSection(verdict: Verdict, commit: string, repositor
   const reason = type === 'passed' ? '' : unverifiedReasonOf(verdict);
   if (reason === null) return null;
   const rows = toCheckRows(verdict);
-  const commits = base && rows.length > 0 && `${commit.slice(0, 10)}, merged with ${describeBase(base)}`;
+  const commits = base && rows.length > 0 && `${commit.slice(0, 10)} together with ${describeBase(base)}`;
   const unverified = isChangeAtFault(verdict) ? `**Not ready: ${reason}.**` : `Not verified: ${reason}.`;
   const heading =
     type === 'passed'

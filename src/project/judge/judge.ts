@@ -123,7 +123,10 @@ function listJobRows(job: Job, testIds: readonly string[], input: JudgeInput): r
   const row = { name: job.name, folder: '' };
   if (ended.cause !== null && worst?.result !== 'failed')
     return [...stepRows, { ...row, result: 'not-run', cause: ended.cause }];
-  if (worst === undefined || (worst.result === 'passed' && !ran.some(({ step }) => isChecking(step)))) return stepRows;
+  // A job whose tests fail has not passed, whatever its other steps do.
+  const haveTestsFailed = ended.steps.some(({ id, type }) => type === 'failed' && testIds.includes(id));
+  const mayPass = !haveTestsFailed && ran.some(({ step }) => isChecking(step));
+  if (worst === undefined || (worst.result === 'passed' && !mayPass)) return stepRows;
   const counts = ran.map(({ step }) => step.tests);
   const passed = {
     cause: job.leftOut[0]?.cause,

@@ -145,7 +145,7 @@ describe('if the base branch moves while the agent works', () => {
     expect((await all).map(({ verified }) => verified)).toEqual(attempts.map(() => true));
     expect(pc.forge.pulls).toHaveLength(10);
     for (const { branch, body } of pc.forge.pulls) {
-      const [, named = ''] = /merged with `main` at (\w+)/.exec(body) ?? [];
+      const [, named = ''] = /together with `main` at (\w+)/.exec(body) ?? [];
       const checkout = join(pc.folder, 'checkout');
       person(checkout, 'fetch', '--quiet', 'origin', branch);
       person(checkout, 'checkout', '--quiet', '--detach', named);

@@ -57,7 +57,7 @@ describe('work whose tests keep failing', () => {
       person(pc.origin, 'rev-parse', '--short=10', name),
     );
     expect(pc.forge.pulls[0]?.body).toContain(
-      `ended with exit code 7.** Checked: ${head}, merged with \`main\` at ${base}.`,
+      `ended with exit code 7.** Checked: ${head} together with \`main\` at ${base}.`,
     );
     expect(pc.forge.pulls[0]?.body).toContain('<details><summary>Output</summary>\n\n```text\none is @wrong\n```');
     expect(pc.onBranch(job.task, 'show', '--format=', '--name-only').trim()).toBe('b.txt');
