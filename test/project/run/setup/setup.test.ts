@@ -1,3 +1,4 @@
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { secrets } from '../../../../src/base/secrets/secrets.ts';
@@ -16,13 +17,16 @@ const locked = { 'package.json': manifest, 'package-lock.json': '{}\n', '.gitign
 describe('the setup', () => {
   test('runs before the agent, which is told, and the log says how long it took', async () => {
     pc.personPushes(locked);
-    has('npm', 'echo "npm $*"; mkdir node_modules');
-    const { published, log, reports } = start({ executor: 'cat >&2; ls > b.txt; ls -d node_modules >> b.txt' });
-    await published();
-    const said = await log();
+    // A later line replaces a progress report that is still throttled, so the install waits until its own is out.
+    const seen = join(pc.folder, 'seen');
+    has('npm', `until [ -e '${seen}' ]; do sleep 0.02; done; echo "npm $*"; mkdir node_modules`);
+    const attempt = start({ executor: 'cat >&2; ls > b.txt; ls -d node_modules >> b.txt' });
+    await attempt.said('setting up: npm ci');
+    writeFileSync(seen, '');
+    await attempt.published();
+    const said = await attempt.log();
     expect(said).toMatch(/setting up: npm ci\nnpm ci\n.*set up in [\d.]+ s: npm ci\n.*the agent has started/);
     expect(said).toContain('- `npm ci` has already run here.');
-    expect(reports.of('progress').map(({ text }) => text)).toContain('setting up: npm ci');
     expect(pc.fileOf(pc.task(), 'b.txt')).toContain('node_modules');
   });
 
