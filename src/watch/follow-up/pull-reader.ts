@@ -11,6 +11,7 @@ import type { Comment } from '../../forge/tracker.ts';
 import type { CommitId, WallMs } from '../../protocol/values/ids.ts';
 import { isRecheck, parsePullKey } from '../../protocol/values/task-key.ts';
 import type { Work } from '../../view/work.ts';
+import type { Origin } from '../intake/history.ts';
 import { isComment, type OpenPull, readChecks, readOpenPull } from './open-pull.ts';
 import { listAnswers } from './plan/posts.ts';
 import { endOf, isVerdictCurrent } from './plan/recheck.ts';
@@ -33,6 +34,7 @@ export interface ReaderDeps {
     issue: number,
     comment: Pick<LineComment, 'by' | 'body' | 'at'>,
     isReply: boolean,
+    origin?: Origin,
   ) => Promise<boolean>;
 }
 
@@ -175,10 +177,10 @@ export class PullReader {
   }
 
   async #applyAndStripCommands(pull: OpenPull, tracked: TrackedPull): Promise<OpenPull> {
-    const { number: issue, parent } = stopResumeIssueOf(tracked);
-    // The feed of comments starts with the watch, but an earlier stop still holds. A parent's stops are in its record.
-    for (const post of pull.posts)
-      if (isComment(post) && post.issue !== parent) await this.#deps.handleCommand(issue, post, false);
+    const { number: issue, parent, askedAt } = stopResumeIssueOf(tracked);
+    // The feed of comments starts with the watch, but an earlier stop still holds.
+    for (const post of pull.posts.filter((one) => isComment(one) && one.at > askedAt))
+      await this.#deps.handleCommand(issue, post, false, post.issue === parent ? 'parent' : 'own');
     const commands = new Set<unknown>();
     for (const comment of [...pull.comments, ...pull.reviews]) {
       const isReply = 'thread' in comment && comment.thread !== comment.id;

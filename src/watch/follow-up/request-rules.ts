@@ -28,10 +28,10 @@ export function createRequestRules(
       if (command === null || !hasInstructions(command, body)) return false;
       return issue === pull || findPullFor({ at, text: body }, mesh.rounds(issueKey(repository, issue))) === pull;
     },
-    handleCommand: async (issue, { by, body, at }, isReply) => {
+    handleCommand: async (issue, { by, body, at }, isReply, origin) => {
       const command = parseUnambiguousCommand(body);
       if (command === null) return isMergeCommand(body);
-      if (history !== undefined && (await canRequestWork(by))) history.add({ issue, type: command.type, at });
+      if (history !== undefined && (await canRequestWork(by))) history.add({ issue, type: command.type, at }, origin);
       return command.type === 'stop' || (!isReply && !hasInstructions(command, body));
     },
   };

@@ -5,7 +5,7 @@ import type { TriggerEvent } from './triggers.ts';
 type PastTrigger = Pick<TriggerEvent, 'type' | 'at'>;
 
 /** A part is stopped by its own issue or by its parent. Each of the two ends only its own stop. */
-type Origin = 'own' | 'parent';
+export type Origin = 'own' | 'parent';
 const origins: readonly Origin[] = ['own', 'parent'];
 
 const maxIssues = 5_000;
@@ -22,6 +22,8 @@ export class TriggerHistory {
   add({ issue, type, at }: Pick<TriggerEvent, 'issue' | 'type' | 'at'>, origin: Origin = 'own'): void {
     const triggers = this.#list(issue, origin);
     if (triggers.some((trigger) => trigger.at === at && trigger.type === type)) return;
+    // A request on the parent asks a part for nothing, unless it ends a stop.
+    if (origin === 'parent' && type === 'start' && findStop(triggers, at + 1) === undefined) return;
     const sorted = [...triggers, { type, at }].sort((a, b) => a.at - b.at);
     setBounded(this.#triggers, `${issue} ${origin}`, sorted, maxIssues);
   }

@@ -223,9 +223,8 @@ export class Families {
   async #read({ keeper }: Tracked): Promise<ReadFamily | null> {
     const family = await keeper.read();
     const commands = family?.entries.filter(({ type }) => type !== 'ask') ?? [];
-    const switches = commands.filter(({ type }, index) => type === 'stop' || commands[index - 1]?.type === 'stop');
     for (const issue of family?.parts.flatMap((part) => part.issue?.number ?? []) ?? [])
-      for (const { type, at } of switches)
+      for (const { type, at } of commands)
         this.#history.add({ issue, at, type: type === 'stop' ? 'stop' : 'start' }, 'parent');
     return family;
   }

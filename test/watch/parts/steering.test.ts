@@ -204,6 +204,21 @@ test.each(['issue', 'pull request'])(
   },
 );
 
+test('a stop on the parent that no poller has read holds the merge of a part', async () => {
+  await using world = await PartsWorld.start({}, { requiredChecks: [] });
+  await world.approve();
+  const pull = await world.publishes(2);
+  world.github.comment(pull, 'anna', '/peer merge');
+  world.pass();
+  world.github.comment(1, 'anna', '/peer stop');
+  world.watchAnew();
+  await world.poll();
+  const wait = () => world.pieces.find((work) => work.pull?.number === pull)?.pull?.merge;
+  expect(wait()).toBe('stopped');
+  await world.say(1, '/peer');
+  expect(wait()).toBe('recheck');
+});
+
 test('what a writer says on the parent after a yes holds the merge of a part', async () => {
   await using world = await PartsWorld.start({}, { requiredChecks: [] });
   await world.approve();
