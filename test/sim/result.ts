@@ -15,6 +15,7 @@ export const OtherVersions = [
   'fourth-release',
   'fifth-release',
   'sixth-release',
+  'seventh-release',
   'later',
 ] as const;
 export type OtherVersion = (typeof OtherVersions)[number];

@@ -4,7 +4,7 @@ import { rankByHash } from '../../../src/election/electorate.ts';
 import type { PeerId } from '../../../src/protocol/values/ids.ts';
 import { watchKeyOf } from '../../../src/protocol/watch.ts';
 import type { PeerProcess } from '../../support/mesh.ts';
-import { latestRelease, releasedProgram, whyNotReleased } from '../../support/programs/other-programs.ts';
+import { releasedProgram, whyNotReleased } from '../../support/programs/other-programs.ts';
 import { isLongRun, leftToLongRun } from '../../support/vitest/long-run.ts';
 import { waitFor } from '../../support/wait.ts';
 import { Scene, slug } from '../support.ts';
@@ -47,7 +47,8 @@ async function withPlan(scene: Scene, poller: 'old' | 'new') {
 
 describe.skipIf(whyNotReleased !== null)(whyNotReleased ?? 'parts beside the released program', () => {
   const start = (): Promise<Scene> => {
-    const program = releasedProgram(latestRelease);
+    // The last release that does not know parts.
+    const program = releasedProgram('sixth');
     return Scene.start(
       ['alpha', 'beta'].map((name) => ({ name, program })),
       agent,

@@ -50,6 +50,7 @@ export const releaseOf = {
   'fourth-release': 'fourth',
   'fifth-release': 'fifth',
   'sixth-release': 'sixth',
+  'seventh-release': 'seventh',
 } as const;
 
 const loaded = new Map<OtherVersion, Program>();
@@ -72,6 +73,7 @@ const lacking: Readonly<Record<Release, readonly string[]>> = {
   fourth: [],
   fifth: [],
   sixth: [],
+  seventh: [],
 };
 
 async function released(release: Release): Promise<Program> {

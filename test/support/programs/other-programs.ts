@@ -16,6 +16,7 @@ const commits = {
   fourth: '479453b2d3bb7c146cdd6a9f0e2b8c6cada691dc',
   fifth: '192c3951dc84737ae504f6f1201073388b4c02c3',
   sixth: '2f178904401ca6cc07254e4606cdf718854d4824',
+  seventh: '0a5c521f72a230fdad4d481b373779b2066d7111',
 } as const;
 export type Release = keyof typeof commits;
 export const releases = Object.keys(commits) as readonly Release[];
