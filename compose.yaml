@@ -1,4 +1,4 @@
-# Five peers on one machine. docs/containers.md says how to start and use them.
+# Five peers on one machine. docs/guides/containers.md says how to start and use them.
 
 x-peer: &peer
   build:
@@ -10,7 +10,7 @@ x-peer: &peer
   # The mesh key, GITHUB_TOKEN, and what else a peer reads from its environment.
   env_file: .env
   environment:
-    PEER_MESH_KEY: ${PEER_MESH_KEY:?is missing in .env, see docs/containers.md}
+    PEER_MESH_KEY: ${PEER_MESH_KEY:?is missing in .env, see docs/guides/containers.md}
   # Agents run in a sandbox, which needs system calls that containers may not use by default. In return, nothing in the
   # container can become root.
   security_opt: [seccomp=unconfined, apparmor=unconfined, systempaths=unconfined, no-new-privileges]

@@ -6,9 +6,9 @@ import { configurationPage } from './docs/configuration.ts';
 import { howToGoOn, record } from './surface/record.ts';
 import { surface } from './surface/surface.ts';
 
-writeFileSync(new URL('../docs/commands.md', import.meta.url), await commandsPage());
-writeFileSync(new URL('../docs/configuration.md', import.meta.url), configurationPage());
-const apiPage = new URL('../docs/api.md', import.meta.url);
+writeFileSync(new URL('../docs/reference/commands.md', import.meta.url), await commandsPage());
+writeFileSync(new URL('../docs/reference/configuration.md', import.meta.url), configurationPage());
+const apiPage = new URL('../docs/reference/api.md', import.meta.url);
 writeFileSync(apiPage, withRequestTable(readFileSync(apiPage, 'utf8')));
 
 const broken = record(await surface());

@@ -1,8 +1,9 @@
 /**
  * Draws the pictures of README.md. The demo's mesh gives two: another PC continues the work of a killed one
- * (`docs/demo.svg`), and `peer status` as a live screen (`docs/screen.svg`). `docs/pull-request.png` needs Gitea,
- * Chromium, Postgres, bubblewrap and pngquant. It uses the font Inter if that is installed.
- * `npm run pictures` takes about three minutes. `docs/page.png` is one of the screenshots of `test/e2e/status/page.test.ts`.
+ * (`docs/images/demo.svg`), and `peer status` as a live screen (`docs/images/screen.svg`).
+ * `docs/images/pull-request.png` needs Gitea, Chromium, Postgres, bubblewrap and pngquant. It uses the font Inter if
+ * that is installed. `npm run pictures` takes about three minutes. `docs/images/page.png` is one of the screenshots of
+ * `test/e2e/status/page.test.ts`.
  */
 import { writeFileSync } from 'node:fs';
 import headless from '@xterm/headless';
@@ -28,7 +29,8 @@ const [discount, , cents, tax, ...others] = sampleIssues as readonly [
   SampleIssue,
 ];
 
-const save = (name: string, svg: string): void => writeFileSync(new URL(`../docs/${name}`, import.meta.url), svg);
+const save = (name: string, svg: string): void =>
+  writeFileSync(new URL(`../docs/images/${name}`, import.meta.url), svg);
 
 /** What the demo prints about an issue whose worker is killed. */
 async function drawDemo(demo: DemoMesh): Promise<void> {

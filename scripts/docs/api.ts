@@ -9,7 +9,7 @@ const callers: Readonly<Record<Access, string>> = {
 
 const head = '| request | what it does | needs at least |\n| --- | --- | --- |\n';
 
-/** Returns docs/api.md with its table of requests written anew from the routes. */
+/** Returns docs/reference/api.md with its table of requests written anew from the routes. */
 export function withRequestTable(page: string): string {
   const rows = httpRoutes.map(
     ({ method, path, summary, access = 'token' }) => `| \`${method} ${path}\` | ${summary} | ${callers[access]} |\n`,

@@ -2,7 +2,7 @@ import type { Command } from 'commander';
 import { aliases } from '../../src/cli/main.ts';
 import { wholeProgram } from './help.ts';
 
-/** docs/commands.md: an index, and then the help of every command as a terminal shows it. */
+/** docs/reference/commands.md: an index, and then the help of every command as a terminal shows it. */
 export async function commandsPage(): Promise<string> {
   const program = await wholeProgram();
   const groups = Map.groupBy(program.commands, (command) => command.helpGroup());

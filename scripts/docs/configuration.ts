@@ -8,31 +8,31 @@ export const environmentVariables: Readonly<Record<string, string>> = {
   PEER_HOME: 'The state folder. Default: `~/.issue-mesh`.',
   PEER_MESH_KEY: 'The mesh key, 64 hex digits, instead of the one in the state folder.',
   PEER_API_TOKEN: 'The token of the [HTTP API](api.md), 16 characters or more, instead of the one in the state folder.',
-  'GITHUB_TOKEN, GH_TOKEN': 'The [login for GitHub](github.md#logins). Default: the login of `gh`.',
+  'GITHUB_TOKEN, GH_TOKEN': 'The [login for GitHub](../guides/github.md#logins). Default: the login of `gh`.',
   'GITHUB_APP_ID, GITHUB_APP_PRIVATE_KEY_FILE':
-    'A [GitHub App](github.md#as-a-github-app) to log in as, instead of a token.',
-  GITHUB_WEBHOOK_SECRET: 'The secret of [webhooks](github.md#webhooks).',
+    'A [GitHub App](../guides/github.md#as-a-github-app) to log in as, instead of a token.',
+  GITHUB_WEBHOOK_SECRET: 'The secret of [webhooks](../guides/github.md#webhooks).',
   GITHUB_SERVER_URL: 'The web address of your GitHub Enterprise. Default: `https://github.com`.',
   GITHUB_API_URL: 'Its API, if that is elsewhere than usual.',
-  'GITEA_SERVER_URL, GITEA_TOKEN': 'Your [Gitea or Forgejo](gitea.md), instead of GitHub.',
+  'GITEA_SERVER_URL, GITEA_TOKEN': 'Your [Gitea or Forgejo](../guides/gitea.md), instead of GitHub.',
   GIT_SSH_COMMAND: 'The command that git runs for ssh. Other settings for servers come from your git configuration.',
   ANTHROPIC_API_KEY: 'For the agents `anthropic` and `claude-code`.',
   ANTHROPIC_BASE_URL: 'Another server that speaks the Messages API. Default: `https://api.anthropic.com`.',
-  ANTHROPIC_MODEL: 'The [model of that server](local-models.md), if it is not Claude.',
+  ANTHROPIC_MODEL: 'The [model of that server](../guides/local-models.md), if it is not Claude.',
   ANTHROPIC_AUTH_TOKEN: 'For `claude-code`: the token of a gateway.',
   CLAUDE_CODE_OAUTH_TOKEN: 'The token of a Claude plan, from `claude setup-token`.',
   CLAUDE_CODE_MAX_CONTEXT_TOKENS:
-    'How much a [model of your own](local-models.md#the-model) can read, for `claude-code`.',
+    'How much a [model of your own](../guides/local-models.md#the-model) can read, for `claude-code`.',
   'CLAUDE_CODE_PATH, CODEX_PATH': 'The `claude` or `codex` program, if it is not on the `PATH`.',
   'CLAUDE_CONFIG_DIR, CODEX_HOME': 'Where they keep your login. Default: `~/.claude` and `~/.codex`.',
-  'CODEX_API_KEY, OPENAI_API_KEY': 'An OpenAI key for [Codex](agents.md#codex).',
+  'CODEX_API_KEY, OPENAI_API_KEY': 'An OpenAI key for [Codex](../guides/agents.md#codex).',
   OPENAI_BASE_URL:
     'Another server that speaks the Responses API, for these two keys. Default: `https://api.openai.com/v1`.',
   LOG_LEVEL: 'How much the peer logs: `debug`, `info`, `warn`, `error` or `silent`. Default: `info`.',
   'HTTPS_PROXY, HTTP_PROXY, NO_PROXY': 'The proxy for internet access. Agents use it too.',
   'NODE_EXTRA_CA_CERTS, SSL_CERT_FILE': 'Certificates of your company. Agents get these and similar variables too.',
   'VIRTUAL_ENV, CONDA_PREFIX':
-    'The Python environment that you started the peer in. The [setup](testing.md) then leaves out `pip install`.',
+    'The Python environment that you started the peer in. The [setup](test-results.md) then leaves out `pip install`.',
   'NPM_CONFIG_USERCONFIG, PIP_EXTRA_INDEX_URL, NETRC':
     'Your [private registries](sandbox.md#private-registries). Similar variables apply too.',
   'CONDARC, MAMBARC': 'The settings file of the micromamba that installs [tools](tools.md).',
@@ -64,12 +64,12 @@ const stateFolder: Readonly<Record<Exclude<keyof Home, 'folder'>, string>> = {
   costs: 'What agents have cost, for a year.',
   store:
     "The peer's votes and tasks. `store.writes` shows whether it is complete. `store.damaged-*` is one that could not be read.",
-  clones: 'Where your own clones are, so that commits get [your identity](handover.md#the-author) there.',
+  clones: 'Where your own clones are, so that commits get [your identity](../guides/handover.md#the-author) there.',
   mirrors: 'Copies of repositories. They may be deleted while no peer runs.',
   downloads:
-    'The [warm checkout](warm-checkout.md#the-next-task-is-warm) of each repository, and its working copies. It may be deleted.',
+    'The [warm checkout](setup.md#the-next-task-is-warm) of each repository, and its working copies. It may be deleted.',
   checks:
-    'What the peer has [learned](testing.md#what-the-peer-remembers) about the checks of each repository. It may be deleted.',
+    'What the peer has [learned](test-results.md#what-the-peer-remembers) about the checks of each repository. It may be deleted.',
   workspaces: 'Clones of agents. `kept-*` folders hold unpublished work.',
   agentLogs: 'What agents printed, for 30 days and at most 1 GiB.',
   service: 'What `peer service install` made: the start script, and `environment` with the keys of the peer.',
@@ -82,7 +82,7 @@ const stateFolder: Readonly<Record<Exclude<keyof Home, 'folder'>, string>> = {
   scratch: internal,
 };
 
-/** docs/configuration.md, generated from the settings and the tables above. */
+/** docs/reference/configuration.md, generated from the settings and the tables above. */
 export function configurationPage(): string {
   return `<!-- Written by \`npm run docs\` from the code. Do not edit. -->
 # Configuration
@@ -134,7 +134,7 @@ ${table(
 
 ${table(['', 'holds'], stateRows())}
 
-Before you restore this folder from a backup or delete its store, read [A PC has trouble](troubleshooting.md#a-pc-has-trouble).
+Before you restore this folder from a backup or delete its store, read [A PC has trouble](../guides/troubleshooting.md#a-pc-has-trouble).
 `;
 }
 

@@ -39,5 +39,5 @@ export async function drawPullRequest(opened: DisposeStack): Promise<void> {
   if (top === null || bottom === null) throw new Error('the page has no pull request');
   const clip = { x: 0, y: top.y - margin, width, height: bottom.y + bottom.height - top.y + margin };
   const small = execFileSync('pngquant', ['--nofs', '--speed=1', '-'], { input: await page.screenshot({ clip }) });
-  writeFileSync(new URL('../../docs/pull-request.png', import.meta.url), small);
+  writeFileSync(new URL('../../docs/images/pull-request.png', import.meta.url), small);
 }

@@ -15,7 +15,7 @@ import { type MonoMs, monoMs } from '../protocol/values/ids.ts';
  * An elector's Paxos acceptor state for one task. `promised` and `accepted` are persisted before any reply is sent.
  * `lease` is only in memory and uses this peer's monotonic clock.
  *
- * Labels such as A4 name rules in docs/protocol.md.
+ * Labels such as A4 name rules in docs/internals/protocol.md.
  */
 export interface AcceptorState {
   readonly promised: Ballot | null;

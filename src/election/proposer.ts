@@ -22,7 +22,7 @@ import { majorityOf } from './majority.ts';
 
 /**
  * The expiry of a lease. The lease also ends early if the wall clock has moved by a full lease length since
- * `sentAtWallMs`, for example while the PC was asleep (rule P4 in docs/protocol.md).
+ * `sentAtWallMs`, for example while the PC was asleep (rule P4 in docs/internals/protocol.md).
  */
 interface Deadline {
   readonly expiresAtMonoMs: MonoMs;
@@ -73,7 +73,7 @@ export type ProposerEvent =
   | { readonly type: 'committed'; readonly committed: CommittedWrite; readonly isNewLeader: boolean }
   /**
    * A majority has acknowledged the seal: the final write, which closes the register and names the next generation
-   * (rule M2 in docs/protocol.md). The proposer is idle again.
+   * (rule M2 in docs/internals/protocol.md). The proposer is idle again.
    */
   | { readonly type: 'sealed'; readonly value: TaskState }
   /** The ballot lost to a competing ballot or lease. The proposer is idle again. */

@@ -38,8 +38,9 @@ const maxImageBytes = 5 * 1024 ** 2;
 const imageSignatures = { png: /^\x89PNG/, jpeg: /^\xFF\xD8\xFF/, gif: /^GIF8/, webp: /^RIFF.{4}WEBP/s };
 
 /**
- * Publishes to a repository on any forge. A task must have at most one pull request (see I3 in docs/protocol.md). A
- * forge rejects a duplicate only while the first is open, so this class also searches merged and closed pull requests.
+ * Publishes to a repository on any forge. A task must have at most one pull request (see I3 in
+ * docs/internals/protocol.md). A forge rejects a duplicate only while the first is open, so this class also searches
+ * merged and closed pull requests.
  */
 export class PullRequestForge implements Forge {
   readonly opensPullRequests = true;
@@ -234,7 +235,7 @@ export class PullRequestForge implements Forge {
     // Prevent an unhandled rejection. The caller that awaits `current` reports the error.
     current.catch(() => {});
     const [monoMs, wallMs] = [performance.now(), Date.now()];
-    // The monotonic clock stops while the PC is suspended (see P4 in docs/protocol.md).
+    // The monotonic clock stops while the PC is suspended (see P4 in docs/internals/protocol.md).
     return { current, ageMs: () => Math.max(performance.now() - monoMs, Math.abs(Date.now() - wallMs)) };
   }
 

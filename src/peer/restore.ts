@@ -15,8 +15,8 @@ export interface RestoredState {
 /**
  * Opens the store and loads its contents.
  *
- * A peer that has lost a stored vote could vote twice, which breaks rules A1, A2 and A4 of docs/protocol.md. The
- * `keepOrDeleteIdentity` callback receives the data loss, if any, and returns whether the peer keeps its identity.
+ * A peer that has lost a stored vote could vote twice, which breaks rules A1, A2 and A4 of docs/internals/protocol.md.
+ * The `keepOrDeleteIdentity` callback receives the data loss, if any, and returns whether the peer keeps its identity.
  *
  * The callback must delete the old identity before it returns false, because this function then repairs the store.
  * Otherwise, a crash after the repair would leave the old identity with a store that no longer shows the loss.

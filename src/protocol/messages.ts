@@ -30,7 +30,9 @@ const acknowledgedNoteKeys = noteKeysSchema.readonly().optional();
 const messageVariant = <Type extends string, Shape extends z.ZodRawShape>(type: Type, shape: Shape) =>
   z.object({ type: z.literal(type), ...shape });
 
-/** The task state that an elector last accepted, as reported in a Paxos promise (rule P2 in docs/protocol.md). */
+/**
+ * The task state that an elector last accepted, as reported in a Paxos promise (rule P2 in docs/internals/protocol.md).
+ */
 const acceptedValueSchema = z.object({ version: versionSchema, valueVersion: versionSchema, value: taskStateSchema });
 export type AcceptedValue = z.infer<typeof acceptedValueSchema>;
 
@@ -94,8 +96,8 @@ export const messageSchema = z.discriminatedUnion('type', [
     lease: ownerSchema.nullable(),
   }),
   /**
-   * Rejects a `prepare` (rule A1 in docs/protocol.md). `holder`, if set, owns an unexpired lease. `promised`, if set,
-   * is a higher ballot that the elector has already promised.
+   * Rejects a `prepare` (rule A1 in docs/internals/protocol.md). `holder`, if set, owns an unexpired lease. `promised`,
+   * if set, is a higher ballot that the elector has already promised.
    */
   messageVariant('prepare-reject', {
     task,
@@ -132,12 +134,12 @@ export const messageSchema = z.discriminatedUnion('type', [
 
   /**
    * An elector requests the initial state of a generation (a new set of electors). The elector does not vote in that
-   * generation until it has stored the state (rule M3 in docs/protocol.md).
+   * generation until it has stored the state (rule M3 in docs/internals/protocol.md).
    */
   messageVariant('need-install', { task, generation }),
   /**
    * Gives an elector of a new generation its initial task state. Sent only after a majority of the old electors has
-   * committed the move (rule M2 in docs/protocol.md).
+   * committed the move (rule M2 in docs/internals/protocol.md).
    */
   messageVariant('install', { task, state: taskStateSchema }),
   messageVariant('installed', { task, generation }),

@@ -209,7 +209,9 @@ export interface ExistingBranch extends Pick<ContinuedBranch, 'branch' | 'pull'>
   readonly followUp: Extract<TaskSource, { type: 'pull' }> | null;
 }
 
-/** Decides where a task's work goes (B4 in docs/handover.md). Returns null for new work, which gets a new branch. */
+/**
+ * Decides where a task's work goes (B4 in docs/guides/handover.md). Returns null for new work, which gets a new branch.
+ */
 export function existingBranchOf({ source }: { readonly source: TaskSource }): ExistingBranch | null {
   if (source.type === 'pull') {
     const { branch, number, url, adopted = false, why } = source;

@@ -216,7 +216,7 @@ export const taskStateSchema = extensible({
   generation: generationSchema.nullable().default(null),
   /**
    * The generation that the task has moved to. Setting this field "seals" the state: the old electors accept no further
-   * changes (rules M1 to M3 in docs/protocol.md).
+   * changes (rules M1 to M3 in docs/internals/protocol.md).
    */
   moved: generationSchema.nullable().default(null),
 });
@@ -464,7 +464,7 @@ export function seal(state: TaskState, next: Generation): TaskState {
 
 /**
  * Returns the initial state for the generation `next`: everything that the previous generation committed (rule M3 in
- * docs/protocol.md).
+ * docs/internals/protocol.md).
  */
 export const enterGeneration = (state: TaskState, next: Generation): TaskState => ({
   ...state,

@@ -4,7 +4,7 @@
 export interface Timing {
   /**
    * How long a leader considers its lease valid, counted from just before it sent the request. See P1 and P5 in
-   * docs/protocol.md. Tests call this duration D_P.
+   * docs/internals/protocol.md. Tests call this duration D_P.
    */
   readonly leaseMs: number;
   /**

@@ -96,7 +96,7 @@ const pullJsonSchema = z.object({
   head: commitIdSchema.exactOptional(),
   /** The first digits of the base branch's tip. A verdict with another `base` is old. */
   base: z.string().exactOptional(),
-  /** What the merge waits for. docs/api.md lists the values. */
+  /** What the merge waits for. docs/reference/api.md lists the values. */
   merge: z.enum(MergeWaits).exactOptional(),
   /** Set if a person has asked for a change, and no task works on it yet. */
   requestWaiting: z.literal(true).exactOptional(),
@@ -207,7 +207,9 @@ export const taskJsonSchema = z.object({
        * `subject` names the command, host, path, version, service or variable concerned.
        */
       testProblem: z.object({ code: z.string(), subject: z.string() }).exactOptional(),
-      /** The checks, those that did not pass first. docs/testing.md lists the results and the reasons. */
+      /**
+       * The checks, those that did not pass first. docs/reference/test-results.md lists the results and the reasons.
+       */
       checks: z
         .array(
           z.object({

@@ -271,7 +271,7 @@ describe('help', () => {
     using world = new World();
     await world.run(['--help']);
     const [, inHelp = ''] = world.stdout.join('\n').split('Exit codes:');
-    const [, inDocument = ''] = readFileSync('docs/configuration.md', 'utf8').split('## Exit codes');
+    const [, inDocument = ''] = readFileSync('docs/reference/configuration.md', 'utf8').split('## Exit codes');
     for (const code of Object.values(ExitCodes)) {
       expect(inHelp).toMatch(new RegExp(`\\b${code} \\w`));
       expect(inDocument).toContain(`\n| ${code} | `);

@@ -103,8 +103,8 @@ describe('the image', () => {
   });
 });
 
-it('docs/containers.md names services and commands that exist', async () => {
-  const commands = [...read('docs/containers.md').matchAll(/^docker compose exec (\S+) peer (\S+)(.*)$/gm)];
+it('docs/guides/containers.md names services and commands that exist', async () => {
+  const commands = [...read('docs/guides/containers.md').matchAll(/^docker compose exec (\S+) peer (\S+)(.*)$/gm)];
   expect(commands.length).toBeGreaterThan(0);
   for (const [, service = '', name = '', rest = ''] of commands) {
     expect(Object.keys(compose.services)).toContain(service);

@@ -82,12 +82,12 @@ const areLinked = async (count: number): Promise<StatusJson | false> => {
 
 const withAttempt = (task: TaskJson): TaskJson | null => (task.attempts.length > 0 ? task : null);
 
-/** Submits an issue from the host, with the commands that docs/containers.md shows. Returns the task's id. */
+/** Submits an issue from the host, with the commands that docs/guides/containers.md shows. Returns the task's id. */
 async function submitOverHttp(issue: number): Promise<string> {
   // Its container may be the one that was ended last.
   const isUp = async () => (await fetch('http://localhost:8001/health').catch(() => null))?.ok;
   await waitFor('the HTTP API answers', isUp);
-  const blocks = blocksOf(readFileSync(join(root, 'docs', 'containers.md'), 'utf8'));
+  const blocks = blocksOf(readFileSync(join(root, 'docs', 'guides', 'containers.md'), 'utf8'));
   const commands = blocks.find(({ text }) => text.includes('/api/tasks'))?.text ?? '';
   const { stdout } = await run('sh', ['-euc', commands.replace('"issue": 7', `"issue": ${issue}`)], { cwd: folder });
   return (JSON.parse(stdout) as { readonly task: string }).task;

@@ -5,12 +5,12 @@ import { configurationPage, environmentVariables } from '../../scripts/docs/conf
 import { configSchema } from '../../src/peer/home/config.ts';
 import { blocksOf, documents, root } from './markdown.ts';
 
-it('docs/configuration.md is up to date: `npm run docs` writes it', () => {
-  expect(readFileSync(`${root}docs/configuration.md`, 'utf8')).toBe(configurationPage());
+it('docs/reference/configuration.md is up to date: `npm run docs` writes it', () => {
+  expect(readFileSync(`${root}docs/reference/configuration.md`, 'utf8')).toBe(configurationPage());
 });
 
-it('docs/api.md has the current requests: `npm run docs` writes them', () => {
-  const page = readFileSync(`${root}docs/api.md`, 'utf8');
+it('docs/reference/api.md has the current requests: `npm run docs` writes them', () => {
+  const page = readFileSync(`${root}docs/reference/api.md`, 'utf8');
   expect(page).toBe(withRequestTable(page));
 });
 

@@ -43,8 +43,8 @@ it('the manual names every command', async () => {
   expect([...(await flagsOfCommands()).keys()].filter((name) => !named.has(name))).toEqual([]);
 });
 
-it('docs/commands.md is up to date: `npm run docs` writes it', async () => {
-  expect(readFileSync(`${root}docs/commands.md`, 'utf8')).toBe(await commandsPage());
+it('docs/reference/commands.md is up to date: `npm run docs` writes it', async () => {
+  expect(readFileSync(`${root}docs/reference/commands.md`, 'utf8')).toBe(await commandsPage());
 });
 
 it('the reference has every command, with its examples', async () => {
@@ -56,7 +56,7 @@ it('the reference has every command, with its examples', async () => {
 it('every npm script in a document exists', () => {
   const { scripts } = JSON.parse(readFileSync(`${root}package.json`, 'utf8')) as { scripts: Record<string, string> };
   // That page shows the scripts of the reader's application.
-  const ofThisProject = mentions.filter(({ path }) => path !== 'docs/applications.md');
+  const ofThisProject = mentions.filter(({ path }) => path !== 'docs/reference/checks-file.md');
   const wrong = ofThisProject.flatMap(({ path, words }) => {
     const name = words[0] === 'npm' && words[1] === 'run' ? words[2] : undefined;
     return name === undefined || name in scripts ? [] : [`${path}: npm run ${name}`];

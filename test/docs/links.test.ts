@@ -2,7 +2,7 @@ import { existsSync, globSync, readFileSync } from 'node:fs';
 import { posix } from 'node:path';
 import { expect, it } from 'vitest';
 import { mutants } from '../../scripts/simulate/mutants/catalogue.ts';
-import { documents, proseOf, root } from './markdown.ts';
+import { type Document, documents, proseOf, root } from './markdown.ts';
 
 const all = documents();
 const textOf = (path: string): string => readFileSync(`${root}${path}`, 'utf8');
@@ -18,17 +18,40 @@ const anchorsIn = (text: string): readonly string[] => [
   ...[...text.matchAll(/<a id="([^"]+)">/g)].map(([, id = '']) => id),
 ];
 
+/** Whether a path from the repository's root exists, and has the heading if the target ends in `#anchor`. */
+function exists(target: string): boolean {
+  const [path = '', anchor] = target.split('#');
+  return existsSync(`${root}${path}`) && (anchor === undefined || anchorsIn(textOf(path)).includes(anchor));
+}
+
+/** The targets of a document's links and images within the repository, as paths from its root. */
+const linksOf = ({ path, text }: Document): readonly string[] =>
+  [...proseOf(text).matchAll(/(?:\]\(|src=")(?!https?:|mailto:)([^)"\s]+)/g)].map(([, target = '']) =>
+    target.startsWith('#') ? `${path}${target}` : posix.join(posix.dirname(path), target),
+  );
+
 it('every link within the repository leads somewhere', () => {
-  const broken = all.flatMap(({ path, text }) =>
-    [...proseOf(text).matchAll(/\]\((?!https?:|mailto:)([^)\s]+)\)/g)].flatMap(([, target = '']) => {
-      const [file = '', anchor] = target.split('#');
-      const full = file === '' ? path : posix.join(posix.dirname(path), file);
-      const isThere =
-        existsSync(`${root}${full}`) && (anchor === undefined || anchorsIn(textOf(full)).includes(anchor));
-      return isThere ? [] : [`${path}: ${target}`];
-    }),
+  const broken = all.flatMap((document) =>
+    linksOf(document).flatMap((target) => (exists(target) ? [] : [`${document.path}: ${target}`])),
   );
   expect(broken).toEqual([]);
+});
+
+it('every page of the manual that a message or a comment refers to exists, with its heading', () => {
+  const files = globSync(['src/**/*.{ts,md,html}', 'scripts/**/*.{ts,sh}', 'compose.yaml', 'Dockerfile'], {
+    cwd: root,
+  });
+  const references = files.flatMap((path) =>
+    [...textOf(path).matchAll(/(?<![\w/])docs\/[\w/-]+\.md(?:#[\w-]+)?/g)].map(([target]) => ({ path, target })),
+  );
+  expect(references.filter(({ target }) => !exists(target))).toEqual([]);
+  expect(references.some(({ target }) => target.includes('#'))).toBe(true);
+});
+
+it('the index lists every page of the manual', () => {
+  const listed = linksOf({ path: 'docs/README.md', text: textOf('docs/README.md') });
+  const pages = all.map(({ path }) => path).filter((path) => /^docs\/.+\//.test(path));
+  expect(pages.filter((path) => !listed.includes(path))).toEqual([]);
 });
 
 it('every file and folder that a document names exists', () => {
@@ -40,18 +63,18 @@ it('every file and folder that a document names exists', () => {
   expect(missing).toEqual([]);
 });
 
-it('docs/protocol.md names every mutant', () => {
-  const text = textOf('docs/protocol.md');
+it('docs/internals/protocol.md names every mutant', () => {
+  const text = textOf('docs/internals/protocol.md');
   expect(mutants.map(({ id }) => id).filter((id) => !text.includes(`\`${id}\``))).toEqual([]);
 });
 
-it('docs/decisions.md says why each library is there', () => {
+it('docs/internals/decisions.md says why each library is there', () => {
   const imported = globSync('src/**/*.ts', { cwd: root }).flatMap((path) =>
     [...textOf(path).matchAll(/^(?:import|export|\}) .*?from '((?:@[\w.-]+\/)?[\w-][\w.-]*)/gm)].map(
       ([, name = '']) => name,
     ),
   );
-  const text = textOf('docs/decisions.md');
+  const text = textOf('docs/internals/decisions.md');
   const libraries = [...new Set(imported)].filter((name) => name !== 'node');
   expect(libraries.filter((name) => !text.includes(`\`${name}\``))).toEqual([]);
   expect(libraries.length).toBeGreaterThan(20);

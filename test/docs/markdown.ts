@@ -4,7 +4,7 @@ import { fileURLToPath } from 'node:url';
 export const root = fileURLToPath(new URL('../..', import.meta.url));
 
 export interface Document {
-  /** From the repository's root: `docs/agents.md`. */
+  /** From the repository's root: `docs/guides/agents.md`. */
   readonly path: string;
   readonly text: string;
 }

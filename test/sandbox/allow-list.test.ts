@@ -47,7 +47,7 @@ describe('an allow-list', () => {
     ]);
   });
 
-  it('has each registry that docs/sandbox.md names', () => {
+  it('has each registry that docs/reference/sandbox.md names', () => {
     const names = 'nodejs npmjs yarnpkg pypi crates golang rubygems maven gradle nuget packagist hex'.split(' ');
     expect(names.filter((name) => !defaultRegistryHosts.some((host) => host.includes(`${name}.`)))).toEqual([]);
   });

@@ -95,7 +95,7 @@ it('the scripted agent of the demo writes a prompt that it does not understand i
 });
 
 it('the picture of the demo does not mention who leads a task, which concerns nobody', () => {
-  const picture = readFileSync(new URL('../../docs/demo.svg', import.meta.url), 'utf8');
+  const picture = readFileSync(new URL('../../docs/images/demo.svg', import.meta.url), 'utf8');
   expect(picture).toContain(' works on it');
   expect(picture).not.toMatch(/leader|elect/);
 });

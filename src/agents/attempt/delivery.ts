@@ -37,7 +37,7 @@ export class Delivery {
 
   /**
    * Publishes work that an earlier attempt finished. The commit is recreated with the current attempt's number, because
-   * that number is the fencing token for the push (see I3 in docs/protocol.md).
+   * that number is the fencing token for the push (see I3 in docs/internals/protocol.md).
    */
   async publishSavedWork({ attempt }: Checkpoint): Promise<AttemptResult> {
     const { workspace, signal, reportProgress } = this.#context;

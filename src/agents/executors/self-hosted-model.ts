@@ -69,7 +69,10 @@ export async function checkServerReachable(selfHosted: SelfHostedModel | null): 
   return { type: 'quota', until: null, why: { code: 'no-executor', fixes: [fix.slice(0, 200)] } };
 }
 
-/** The context window to assume if the server reports none. It is the minimum that docs/local-models.md recommends. */
+/**
+ * The context window to assume if the server reports none. It is the minimum that docs/guides/local-models.md
+ * recommends.
+ */
 const defaultContextTokens = 64_000;
 const modelsSchema = z.object({ data: z.tuple([z.object({ meta: z.object({ n_ctx: z.int().positive() }) })]) });
 

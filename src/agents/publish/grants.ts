@@ -15,7 +15,7 @@ const readClocks = (): ClockReadings => ({ monoMs: performance.now(), wallMs: Da
 /**
  * Passes a grant from the leader to the job that is waiting for it. A grant that nobody waits for is dropped. A grant's
  * age is measured on the wall clock as well as the monotonic clock, which stops while the PC is suspended (rule P4 in
- * docs/protocol.md).
+ * docs/internals/protocol.md).
  */
 export class Grants {
   readonly #readClocks: () => ClockReadings;

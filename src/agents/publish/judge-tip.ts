@@ -22,8 +22,8 @@ export type TipVerdict =
 
 /**
  * Decides whether to push to a branch, given its last commit. A push may replace only the commits of an earlier attempt
- * at the same task (invariant I3 in docs/protocol.md). A commit of the same or a later attempt is accepted as the
- * result. Any other commit means that the branch is taken.
+ * at the same task (invariant I3 in docs/internals/protocol.md). A commit of the same or a later attempt is accepted as
+ * the result. Any other commit means that the branch is taken.
  */
 export function judgeTip(
   tip: Pick<BranchTip, 'commit' | 'task' | 'attempt' | 'event' | 'meshAncestor'> | null,

@@ -72,7 +72,7 @@ export class NewBranchPublisher implements Publisher {
     for (const branch of this.#candidateBranches) {
       const tip = branches.has(branch) ? await readLocalTip(dir, `refs/heads/${branch}`) : null;
       const verdict = this.#judge(tip, null, branch);
-      // The agent that made the commit may have missed some of the notes (I17 in docs/protocol.md).
+      // The agent that made the commit may have missed some of the notes (I17 in docs/internals/protocol.md).
       if (verdict.type !== 'taken')
         return tip?.task === task.id && notes.length === 0 ? { branch, commit: tip.commit, checks: tip } : null;
       reason = verdict.reason;

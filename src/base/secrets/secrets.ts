@@ -52,7 +52,7 @@ export class Secrets {
     return this.#entries.size === 0;
   }
 
-  /** Registers the environment variables that count as secrets by the rule in docs/sandbox.md. */
+  /** Registers the environment variables that count as secrets by the rule in docs/reference/sandbox.md. */
   registerVariables(env: Environment): void {
     for (const [name, value = ''] of Object.entries(env))
       for (const secret of secretsInVariable(name, value)) this.#add(name, secret, () => encodingsOf(secret));

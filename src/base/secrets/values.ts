@@ -30,7 +30,7 @@ export const isOrdinaryText = (text: string): boolean =>
 
 /**
  * Returns the secrets in an environment variable's value: usually the whole value, or nothing for variables such as
- * `CI` and `PORT`. See docs/sandbox.md for the rule.
+ * `CI` and `PORT`. See docs/reference/sandbox.md for the rule.
  */
 export function secretsInVariable(name: string, value: string): readonly string[] {
   // `docker run --env-file` keeps the quotes around a value.

@@ -47,10 +47,10 @@ export async function isBehindWslNat(env: Environment): Promise<boolean> {
 }
 
 export const wslNatWarning =
-  "WSL's NAT keeps other PCs from reaching a peer inside it: set networkingMode=mirrored in .wslconfig, or forward TCP 4001 in Windows and use `peer join --address WINDOWS-ADDRESS`, or let a PC without WSL invite; see docs/systems.md";
+  "WSL's NAT keeps other PCs from reaching a peer inside it: set networkingMode=mirrored in .wslconfig, or forward TCP 4001 in Windows and use `peer join --address WINDOWS-ADDRESS`, or let a PC without WSL invite; see docs/guides/macos-and-windows.md#wsl-2";
 
 export const wslShutdownWarning =
-  'WSL stops soon after its last terminal closes, and the peer with it: set instanceIdleTimeout=-1 under [general] in .wslconfig, and open WSL once after each start of Windows; see docs/systems.md';
+  'WSL stops soon after its last terminal closes, and the peer with it: set instanceIdleTimeout=-1 under [general] in .wslconfig, and open WSL once after each start of Windows; see docs/guides/macos-and-windows.md#wsl-2';
 
 /**
  * The command that opens a URL in the Windows browser. Unlike `cmd.exe /c start`, it does not interpret special

@@ -114,7 +114,7 @@ const basePushArgs = [
 
 /**
  * Pushes with `--force-with-lease`, so the server itself rejects the push if the branch is not at the expected commit
- * (see I3 in docs/protocol.md).
+ * (see I3 in docs/internals/protocol.md).
  * @throws GitError `rejected` if the server rejects the push for another reason, which is in the message.
  */
 export async function pushBranch(

@@ -78,7 +78,7 @@ export class Core {
     return this.#machines.members.statusOf(peer);
   }
 
-  /** Whether this peer leads the task. At most one peer returns true at any time (I1 in docs/protocol.md). */
+  /** Whether this peer leads the task. At most one peer returns true at any time (I1 in docs/internals/protocol.md). */
   isLeaderOf(task: TaskId, now: Now): boolean {
     return this.#machines.leaders.isLeaderOf(task, now);
   }

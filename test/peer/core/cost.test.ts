@@ -5,7 +5,7 @@ import { five, submitted, untilPhase } from './support.ts';
 
 /**
  * What people's PCs pay, counted in virtual time among five connected peers. If a change needs more than the limit here,
- * find out whether somebody needs it: `docs/decisions.md` says where it goes.
+ * find out whether somebody needs it: `docs/internals/decisions.md` says where it goes.
  */
 interface Cost {
   /** What leaves one peer for another in the same moment shares a frame. */

@@ -121,7 +121,7 @@ export class Gitea implements AsyncDisposable {
     return this.logIn(username);
   }
 
-  /** Makes a new token. Its default scopes are those that docs/gitea.md asks for. */
+  /** Makes a new token. Its default scopes are those that docs/guides/gitea.md asks for. */
   async logIn(login: string, scopes = ['write:repository', 'write:issue', 'read:user']): Promise<GiteaUser> {
     const response = await fetch(`${this.url}/api/v1/users/${login}/tokens`, {
       method: 'POST',

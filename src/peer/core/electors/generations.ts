@@ -91,7 +91,7 @@ export class Generations {
 
   /**
    * Creates this peer's missing register if an announced generation names this peer as an elector. This is safe because
-   * a generation is announced only after its seal is committed (M2 in docs/protocol.md).
+   * a generation is announced only after its seal is committed (M2 in docs/internals/protocol.md).
    *
    * Normally an `install` message creates the register. That message never comes if the peer that moved the task is
    * gone and the previous electors follow another fork.

@@ -42,7 +42,7 @@ export class Moves {
 
   /**
    * Starts the move. A majority of the old electors must have committed `initialState` as their final value (M2 in
-   * docs/protocol.md). Only a forced move, such as an adoption, is exempt.
+   * docs/internals/protocol.md). Only a forced move, such as an adoption, is exempt.
    */
   begin(task: Task, generation: Generation, initialState: TaskState, reason: string, step: Step): void {
     const move: Move = { task, generation, initialState, unconfirmedElectors: new Set(generation.electorate) };

@@ -27,7 +27,10 @@ import type { Catalogue } from '../tasks/catalogue.ts';
 export interface Register {
   readonly task: TaskId;
   readonly generation: Generation;
-  /** The state that the register started with (M3 in docs/protocol.md). The first generation uses `initialState`. */
+  /**
+   * The state that the register started with (M3 in docs/internals/protocol.md). The first generation uses
+   * `initialState`.
+   */
   readonly initial: TaskState;
   /** This elector's Paxos state: its promise, its accepted value and the lease that it granted. */
   acceptor: AcceptorState;
@@ -41,7 +44,7 @@ export interface RegisterValue {
 
 /**
  * This peer's registers, by task and generation: the acceptor side of the election (rules A1 to A4 in
- * docs/protocol.md).
+ * docs/internals/protocol.md).
  *
  * A5: Only a generation's electors may use its register, each with its own ballots. Any other `prepare`, `accept` or
  * `release` is ignored. An `install` may come from any peer, because a user can adopt a task on any peer.

@@ -29,7 +29,7 @@ export type WorkerToLeaderMessage = MessageOf<'heartbeat' | 'publish-request' | 
 /**
  * Manages the tasks that this peer leads or campaigns for. Requests the lease when it is this elector's turn, and
  * renews it. Forwards messages to the task's `Leadership` only while the lease is held (P4). Labels such as P4 name
- * rules in docs/protocol.md.
+ * rules in docs/internals/protocol.md.
  */
 export class Leaders {
   readonly #deps: ElectorDeps;

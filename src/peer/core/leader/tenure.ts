@@ -116,8 +116,8 @@ export class Tenure {
 
   /**
    * Writes the seal: the register's final value, which names the next electors. This peer stops leading before it sends
-   * the seal, so that the task never has two leaders (rule M1 in docs/protocol.md). `Leaders` installs the next
-   * electors once the seal is committed.
+   * the seal, so that the task never has two leaders (rule M1 in docs/internals/protocol.md). `Leaders` installs the
+   * next electors once the seal is committed.
    */
   seal(nextGeneration: Generation, step: Step): void {
     const supportsNotes = this.deps.membership.allSupportNotes(nextGeneration.electorate);

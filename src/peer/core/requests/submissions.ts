@@ -78,7 +78,8 @@ const maxPreflightPeers = 8;
 
 /**
  * Submits tasks: finds peers that can be electors, signs the task record, and replicates the record to the electors. A
- * submission is acknowledged only after a majority of the electors has stored it (I4 and I8 in docs/protocol.md).
+ * submission is acknowledged only after a majority of the electors has stored it (I4 and I8 in
+ * docs/internals/protocol.md).
  */
 export class Submissions {
   readonly #config: CoreConfig;

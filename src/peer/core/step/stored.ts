@@ -11,7 +11,7 @@ import type { WatchEntry, WatchKey } from '../../../protocol/watch.ts';
 
 /**
  * An elector's durable voting state for one generation (set of electors) of a task. Rules A1, A2, A4 and M3 of
- * docs/protocol.md need this state after a restart.
+ * docs/internals/protocol.md need this state after a restart.
  */
 export interface StoredRegister {
   /**

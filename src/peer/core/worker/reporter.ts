@@ -138,7 +138,7 @@ export class Reporter {
 
 /**
  * Returns the elapsed time by whichever clock advanced more. The monotonic clock alone is not enough, because it stops
- * while the machine sleeps (rule P4 in docs/protocol.md).
+ * while the machine sleeps (rule P4 in docs/internals/protocol.md).
  */
 const elapsedMs = (from: Now, to: Now): number => Math.max(to.monoMs - from.monoMs, Math.abs(to.wallMs - from.wallMs));
 

@@ -17,7 +17,7 @@ export interface Setting {
   /** Says what happens without the setting, if no value can say it. */
   readonly ifUnset?: string;
   readonly flag?: Flag;
-  /** Markdown, for docs/configuration.md. */
+  /** Markdown, for docs/reference/configuration.md. */
   readonly description: string;
 }
 
@@ -32,7 +32,10 @@ const noNotifyFlag: Flag = {
 };
 const lowerCaseWords = { asText: 'words', normalizeItem: (text: string) => text.toLowerCase() } as const;
 
-/** The settings of config.json. Its schema, its error messages, the flags and docs/configuration.md come from here. */
+/**
+ * The settings of config.json. Its schema, its error messages, the flags and docs/reference/configuration.md come from
+ * here.
+ */
 export const settings = {
   name: {
     type: t.displayName,
@@ -64,7 +67,7 @@ export const settings = {
     type: t.oneOf(Executors),
     default: 'auto',
     flag: executorFlag,
-    description: 'Which [agent](agents.md) runs the tasks.',
+    description: 'Which [agent](../guides/agents.md) runs the tasks.',
   },
   executors: {
     type: t.list(t.oneOf(NamedExecutors), 'a list such as ["claude-code", "anthropic"]', {
@@ -73,7 +76,7 @@ export const settings = {
       ...lowerCaseWords,
     }),
     flag: executorFlag,
-    description: '[Several agents](money.md#go-on-with-another-agent), instead of `executor`.',
+    description: '[Several agents](../guides/costs.md#go-on-with-another-agent), instead of `executor`.',
   },
   command: {
     type: t.text('a command line', 10_000),
@@ -86,7 +89,7 @@ export const settings = {
   model: {
     type: t.model,
     ifUnset: 'that of the specialist, or of the agent',
-    description: '[The model](agents.md#the-model) of agents on this PC, for tasks that name none.',
+    description: '[The model](../guides/agents.md#the-model) of agents on this PC, for tasks that name none.',
   },
   personal: {
     type: t.list(
@@ -98,12 +101,12 @@ export const settings = {
       { max: 100 },
     ),
     ifUnset: 'nothing',
-    description: 'What agents on this PC get of [your own set-up](agents.md#your-own-set-up).',
+    description: 'What agents on this PC get of [your own set-up](../guides/agents.md#your-own-set-up).',
   },
   planReservePercent: {
     type: { schema: (z) => z.number().min(0).max(99), expected: 'a number from 0 to 99, such as 20' },
     default: 0,
-    description: '[How much of your plan](money.md#keep-some-of-your-plan) is kept for you.',
+    description: '[How much of your plan](../guides/costs.md#keep-some-of-your-plan) is kept for you.',
   },
   dailyBudgetUsd: {
     type: t.usd,
@@ -119,7 +122,7 @@ export const settings = {
   modelPrices: {
     type: t.modelPrices,
     ifUnset: 'the published price, or a guess',
-    description: '[US dollars per million tokens](money.md#models-without-a-known-price), for each model.',
+    description: '[US dollars per million tokens](../guides/costs.md#models-without-a-known-price), for each model.',
   },
   checkpointEvery: {
     type: t.duration,
@@ -130,7 +133,7 @@ export const settings = {
   verify: {
     type: t.perRepository(t.commandOrNone, '"make check"'),
     ifUnset: "the repository's checks",
-    description: 'The command that [checks a result](warm-checkout.md#your-own-commands-and-files). `false` runs none.',
+    description: 'The command that [checks a result](setup.md#your-own-commands-and-files). `false` runs none.',
   },
   setup: {
     type: t.perRepository(t.commandOrNone, '"npm ci"'),
@@ -159,7 +162,7 @@ export const settings = {
   signOff: {
     type: t.perRepository(t.boolean, 'true'),
     ifUnset: 'no',
-    description: 'Whether commits that this PC publishes are [signed off](github.md#sign-offs) in your name.',
+    description: 'Whether commits that this PC publishes are [signed off](../guides/github.md#sign-offs) in your name.',
   },
   labels: {
     type: t.list(t.text('a label', Limits.label), 'a list of labels such as ["peer"]', {
@@ -173,7 +176,7 @@ export const settings = {
   review: {
     type: t.oneOf(NamedExecutors),
     ifUnset: 'none',
-    description: 'Which agent [reviews each change](agents.md#a-second-look) before it is published.',
+    description: 'Which agent [reviews each change](../guides/agents.md#a-second-look) before it is published.',
   },
   maxFixes: {
     type: t.wholeNumber(10),
@@ -239,7 +242,7 @@ export const settings = {
     type: t.boolean,
     default: true,
     description:
-      'Whether [`peer update --all`](updating.md#all-pcs-at-once) on another PC may change the program here.',
+      'Whether [`peer update --all`](../guides/updating.md#all-pcs-at-once) on another PC may change the program here.',
   },
   keepAwake: {
     type: t.boolean,
@@ -251,7 +254,7 @@ export const settings = {
     type: t.commandOrUrl,
     ifUnset: 'none',
     flag: noNotifyFlag,
-    description: 'Where to send [notifications](service.md#notifications) about all tasks.',
+    description: 'Where to send [notifications](../guides/service.md#notifications) about all tasks.',
   },
   desktopNotifications: {
     type: t.boolean,
@@ -274,7 +277,7 @@ export const settings = {
     type: t.httpAddress(8081),
     ifUnset: 'off',
     flag: { usage: '--webhook <address>', help: "listen for GitHub's webhooks there, at /webhook/github" },
-    description: "Where to listen for [GitHub's webhooks](github.md#webhooks).",
+    description: "Where to listen for [GitHub's webhooks](../guides/github.md#webhooks).",
   },
 } as const satisfies Record<string, Setting>;
 

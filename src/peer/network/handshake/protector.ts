@@ -34,7 +34,7 @@ export type JoinHandler = (
  *
  * The listening side accepts several keys. It selects the key that decrypts the first bytes to a known preamble.
  *
- * `docs/decisions.md` explains why this is not `@libp2p/pnet`.
+ * `docs/internals/decisions.md` explains why this is not `@libp2p/pnet`.
  */
 export const createMeshKeyProtector = (keyring: Keyring, handleJoin?: JoinHandler): ConnectionProtector => ({
   async protect(connection, options) {
