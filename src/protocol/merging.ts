@@ -31,7 +31,7 @@ export type HoldCause = 'change' | 'base' | 'removed';
 interface Findings {
   readonly verified?: boolean | null;
   readonly testProblem?: { readonly code: string } | null;
-  readonly checks?: readonly { readonly result: string }[];
+  readonly checks?: readonly { readonly result: string; readonly reason?: string | null }[];
 }
 
 export function findHoldCause({ verified, testProblem, checks = [] }: Findings): HoldCause | null {
@@ -39,3 +39,18 @@ export function findHoldCause({ verified, testProblem, checks = [] }: Findings):
   if (testProblem?.code === 'removed' || checks.some(({ result }) => result === 'removed')) return 'removed';
   return verified === false ? 'base' : null;
 }
+
+/** Whether the check that the problem is about has this result. A problem such as `blocked-host` is that check's reason. */
+const hasProblemWith = ({ testProblem, checks = [] }: Findings, result: string): boolean =>
+  testProblem != null &&
+  (testProblem.code === result || checks.some((check) => check.result === result && check.reason === testProblem.code));
+
+/** Whether the tests have run, and fail both with and without the change. */
+export const hasOldFailures = (findings: Findings): boolean =>
+  hasProblemWith(findings, 'fails-on-base') || hasProblemWith(findings, 'not-comparable');
+
+/** Whether the tests fail, and the base commit is known to have each failure of each check too. */
+export const addsNoFailure = (findings: Findings): boolean =>
+  findHoldCause(findings) === 'base' &&
+  hasProblemWith(findings, 'fails-on-base') &&
+  !findings.checks?.some(({ result }) => result === 'failed' || result === 'not-comparable');

@@ -160,6 +160,8 @@ export const taskJsonSchema = z.object({
   issueUrl: z.string().nullable(),
   /** The branch that the task adds to, and the number of its pull request. Absent if the task makes a new branch. */
   continues: z.object({ branch: z.string(), pullRequest: z.int().nullable() }).exactOptional(),
+  /** Set if the task was submitted with `--verify`. */
+  hasVerifyCommand: z.literal(true).exactOptional(),
   requires: z.array(z.string()),
   /** Why the task needs these specialties. */
   requiresReason: z.string(),

@@ -74,6 +74,7 @@ export function taskJson(
     repository: formatRepository(body.repository),
     issueUrl: body.source.type === 'prompt' ? null : body.source.url,
     ...(existing && { continues: { branch: existing.branch, pullRequest: existing.pull?.number ?? null } }),
+    ...(body.verify !== null && { hasVerifyCommand: true }),
     requires: body.requires.specialties,
     requiresReason: body.requires.reason,
     requiresExplicit: body.requires.explicit,

@@ -50,18 +50,19 @@ function decide(suites: readonly SuiteJudgement[], input: JudgeInput): Verdict {
   const isNew = ({ name, range }: ToolRequest): boolean =>
     !startTools.some((old) => old.name === name && old.range === range);
   const tools = Object.values(change).flatMap((job) => job.tools);
+  const holds = suites.flatMap(({ hold }) => hold ?? []);
+  const failedHold = holds.find(({ type }) => type === 'failed');
   const missing = tools.find(({ request, problem }) => problem !== null && isNew(request))?.request;
   if (missing !== undefined) {
     const problem = { code: 'missing-version', subject: toProblemSubject(`${missing.name} ${missing.version ?? ''}`) };
-    return createVerdict(failures.length > 0 ? 'failed' : 'not-run', { failures, problem });
+    return createVerdict(failures.length > 0 || failedHold ? 'failed' : 'not-run', { failures, problem });
   }
   if (failures.length > 0) return createVerdict('failed', { failures });
   const removal = suites.find(({ hold }) => hold?.problem.code === 'removed');
   // A failure that was seen does not go away with its test.
   if (removal?.hold && failedSuiteIds.includes(removal.suite.id))
     return createVerdict('failed', { problem: removal.hold.problem });
-  const holds = suites.flatMap(({ hold }) => hold ?? []);
-  const hold = holds.find(({ type }) => type === 'failed') ?? removal?.hold ?? holds[0];
+  const hold = failedHold ?? removal?.hold ?? holds[0];
   if (pipeline.problem !== null && removal === undefined)
     return createVerdict(hold?.type ?? 'not-run', { problem: pipeline.problem });
   if (hold !== undefined) return createVerdict(hold.type, hold);

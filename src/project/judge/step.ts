@@ -105,7 +105,9 @@ function judgeFailure(step: FailedStep, before: StepResult | undefined, comparis
     failure.obstacle ??
     before.failure.obstacle ??
     (isProgramMissing ? { code: 'missing-program', subject: toProblemSubject(name) } : null);
-  if (tests === null && (obstacle !== null || namesNothing))
+  // A test command without a count may have run its tests all the same, and one of them may need the blocked host.
+  const mayHaveRunTests = tests !== null || (isFirstWay && failure.stage === 'test' && !isProgramMissing);
+  if (!mayHaveRunTests && (obstacle !== null || namesNothing))
     return notRun(obstacle ?? { code: 'fails-on-base', subject: name });
   return {
     result: difference.type === 'same' ? 'fails-on-base' : 'not-comparable',

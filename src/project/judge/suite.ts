@@ -185,7 +185,8 @@ function explain(
   const isPcAtFault = cause !== undefined && !['no-route', 'ci-service', 'fails-on-base'].includes(cause.code);
   const isNewHost = cause?.code === 'blocked-host' && findStep(input.start, step.id)?.type !== 'failed';
   if (!isRequired && (isPcAtFault || result === 'not-run') && !isNewHost) return undefined;
-  const type = isRequired && !isPcAtFault ? 'failed' : 'not-run';
+  const haveTestsFailed = result !== 'not-run' && step.tests !== null;
+  const type = isRequired && (haveTestsFailed || !isPcAtFault) ? 'failed' : 'not-run';
   const { steps = [] } = Object.values(input.change).find((job) => job.steps.includes(step)) ?? {};
   const earlier = steps.slice(0, steps.indexOf(step)).find((one) => one.type === 'failed' && one.role === 'prepare');
   const earlierFailure = cause?.code === 'ci-service' ? undefined : earlier && judgeStep(earlier, input).failure;

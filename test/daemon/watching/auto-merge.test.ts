@@ -196,7 +196,7 @@ describe('a draft for a red base', () => {
   test('ends when CI passes, but is not merged', async () => {
     await using mesh = await drafted();
     mesh.passCi();
-    expect([await mesh.settle(), mesh.pull().draft]).toEqual(['fix', false]);
+    expect([await mesh.settle(), mesh.pull().draft]).toEqual(['consent', false]);
   });
 
   test('that a person has ended comes back only for a new reason', async () => {

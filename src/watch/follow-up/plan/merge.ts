@@ -5,14 +5,15 @@
  */
 import type { RuleState } from '../../../forge/reviews.ts';
 import { needsApproval } from '../../../protocol/checks.ts';
-import type { MergeWait } from '../../../protocol/merging.ts';
+import { hasOldFailures, type MergeWait } from '../../../protocol/merging.ts';
 import { isRecheck } from '../../../protocol/values/task-key.ts';
 import { isEnded } from '../../../view/text/task-text.ts';
 import { hasRunChecks } from '../../../view/work.ts';
 import { type CheckWait, findCheckWait, isHeadSilent } from './check-wait.ts';
-import { type Consent, findHoldLabel, judgeConsent, listDecisions, type Yes } from './consent.ts';
+import { type Consent, findHoldLabel, findMergeComment, judgeConsent, listDecisions, type Yes } from './consent.ts';
 import { findWaitingRequest } from './context.ts';
 import { describeMergeBlockers, findMergeBlockers, isHeadNew } from './merge-blockers.ts';
+import { areOldFailuresAccepted, mayAcceptOldFailures } from './old-failures.ts';
 import { canRecheck, endOf, findOpenRecheck, isOutrun, isVerdictCurrent } from './recheck.ts';
 import { formatCodeSpans, type PlanInput, type PullQuery, queryIfStale } from './state.ts';
 import { isHeld } from './verdict.ts';
@@ -39,6 +40,9 @@ const ask = (query: PullQuery): MergeDecision => ({ type: 'forge', query });
 /** This function is pure. */
 export function decideMerge(input: PlanInput): MergeDecision {
   const objection = findObjection(input);
+  // A `/peer merge` that came too early leaves the draft as it is. Its author needs to hear why.
+  if (objection === 'draft' && mayAcceptOldFailures(input) && findMergeComment(input))
+    return findOldFailuresWait(input) ?? { type: objection };
   if (objection !== null) return { type: objection };
   const rules = input.autoMerge === 'off' ? null : readRules(input);
   if (rules !== null && 'type' in rules) return ask(rules);
@@ -46,6 +50,7 @@ export function decideMerge(input: PlanInput): MergeDecision {
   if (consent.type === 'ask') return ask(consent);
   const decision =
     findConsentWait(input, consent) ??
+    findOldFailuresWait(input) ??
     findQueueWait(input, consent) ??
     (findMergeBlockers(input).length > 0 ? ({ type: 'rules', needs: describeMergeBlockers(input) } as const) : null) ??
     (consent.type === 'given' ? (findForgeWait(input) ?? findOwnWait(input)) : findPersonWait(input, rules));
@@ -60,7 +65,7 @@ function findObjection(input: PlanInput): MergeWait | null {
   if (findWaitingRequest(input) !== null) return 'request';
   if (pull.isDraft) return 'draft';
   if (pull.isMergeable === false) return 'conflict';
-  if (isVerdictCurrent(work, baseTip) && isHeld(input)) return 'fix';
+  if (isVerdictCurrent(work, baseTip) && isHeld(input) && !mayAcceptOldFailures(input)) return 'fix';
   return listDecisions(input, 'changes-requested').length > 0 ? 'changes' : null;
 }
 
@@ -70,6 +75,18 @@ function findConsentWait(input: PlanInput, consent: Consent): MergeDecision | nu
   if (label !== undefined) return { type: 'consent', needs: `the label ${formatCodeSpans([label])} to be removed` };
   if (consent.type === 'unknown') return { type: 'forge' };
   return areOldTestsApproved(input, consent) ? null : { type: 'expectations' };
+}
+
+/** If the base branch has moved since the result, the recheck comes first: the tests may pass by now. */
+function findOldFailuresWait(input: PlanInput): MergeDecision | null {
+  const { work, baseTip, mayMerge } = input;
+  if (!isVerdictCurrent(work, baseTip) || !hasOldFailures(work?.head?.checkedBy?.result ?? {})) return null;
+  const isAccepted = areOldFailuresAccepted(input);
+  if (typeof isAccepted !== 'boolean') return ask(isAccepted);
+  const action = mayMerge ? 'a new `/peer merge`' : 'a merge by hand';
+  return isAccepted
+    ? null
+    : { type: 'consent', needs: `${action}, because tests fail both with and without this change` };
 }
 
 /** A yes approves only those changes to old tests that were pushed before it. */

@@ -1,5 +1,6 @@
 /** A verdict belongs to two commits: the head, and the tip of the base branch. A recheck renews it if somebody waits. */
 import { baseDigits } from '../../../protocol/checks.ts';
+import { addsNoFailure } from '../../../protocol/merging.ts';
 import {
   addTimestampToKey,
   isRecheck,
@@ -69,7 +70,7 @@ export function isOutrun({ work, now }: PlanInput): boolean {
     isRecheck(step) &&
     step.priority === 'high' &&
     hasRunChecks(step) &&
-    !holdCauseOf(step) &&
+    (!holdCauseOf(step) || addsNoFailure(step.result ?? {})) &&
     now - endOf(step) < recentMs;
   return lastTwo.every(wasInVain) && new Set(lastTwo.map(({ result }) => result?.base)).size === 2;
 }

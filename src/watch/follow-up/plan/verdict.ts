@@ -6,11 +6,12 @@ import { isEnded } from '../../../view/text/task-text.ts';
 import { hasRunChecks, holdCauseOf } from '../../../view/work.ts';
 import { describeHead } from '../../report/head-text.ts';
 import { findMissingChecks } from './merge-blockers.ts';
+import { areOldFailuresAccepted, mayAcceptOldFailures } from './old-failures.ts';
 import { isRecheckBlind } from './recheck.ts';
-import { formatCodeSpans, type PlanInput, type PullAction, unlessPerformed } from './state.ts';
+import { formatCodeSpans, type PlanInput, type PullAction, type PullQuery, unlessPerformed } from './state.ts';
 
 /** Returns the next correction of what a person's push, a crash or an older PC has left behind. */
-export const planVerdict = (input: PlanInput): PullAction | null =>
+export const planVerdict = (input: PlanInput): PullAction | PullQuery | null =>
   planHold(input) ?? planDescription(input) ?? planReady(input);
 
 /** Each commit is held once, so a person can overrule the mesh. */
@@ -61,7 +62,7 @@ function planDescription(input: PlanInput): PullAction | null {
 }
 
 /** `markReady` leaves a draft that a person has made. */
-function planReady(input: PlanInput): PullAction | null {
+function planReady(input: PlanInput): PullAction | PullQuery | null {
   const { pull, work, holds, tasks, trackedPull } = input;
   const checkedBy = work?.head?.checkedBy;
   if (!pull.isDraft || trackedPull.task === null || !checkedBy || tasks.some(({ hasEnded }) => !hasEnded)) return null;
@@ -73,7 +74,11 @@ function planReady(input: PlanInput): PullAction | null {
     pull.checks.length > 0 &&
     pull.checks.every(({ state }) => state === 'passed') &&
     findMissingChecks(pull.checks, input).length === 0;
-  if (!isCleared && !(holdCauseOf(checkedBy) === 'base' && hasCiPassed)) return null;
+  const isReady =
+    isCleared ||
+    (holdCauseOf(checkedBy) === 'base' && hasCiPassed) ||
+    (!input.isStopped && mayAcceptOldFailures(input) && areOldFailuresAccepted(input));
+  if (isReady !== true) return isReady || null;
   return unlessPerformed(input, { type: 'ready', id: `ready ${checkedBy.id} ${holds.draftedAt}` });
 }
 

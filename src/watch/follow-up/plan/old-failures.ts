@@ -1,0 +1,31 @@
+/**
+ * Many suites have a few tests that fail on every commit, for example because they need the internet. Such a pull request
+ * is merged only after a `/peer merge` that was written after the result. An approval or `--auto-merge` is not enough.
+ */
+import { addsNoFailure, hasOldFailures } from '../../../protocol/merging.ts';
+import { hasRunChecks } from '../../../view/work.ts';
+import { judgeConsent } from './consent.ts';
+import { endOf } from './recheck.ts';
+import type { PlanInput, PullQuery } from './state.ts';
+
+/** Whether `/peer merge` can accept the head's failing tests. A command given with `--verify` must always pass. */
+export const mayAcceptOldFailures = ({ work, mayMerge }: PlanInput): boolean =>
+  mayMerge &&
+  addsNoFailure(work?.head?.checkedBy?.result ?? {}) &&
+  !work?.steps.some(({ hasVerifyCommand }) => hasVerifyCommand);
+
+/** Returns when the pull request first reported the failing tests, after its last verified result. */
+function findReportTime({ work }: PlanInput): number {
+  const steps = work?.steps.filter(hasRunChecks) ?? [];
+  const first = steps
+    .slice(steps.findLastIndex(({ result }) => result?.verified) + 1)
+    .find(({ result }) => hasOldFailures(result ?? {}));
+  // The first result is in the description from the start, a moment before its task ends.
+  return first === work?.origin ? 0 : endOf(first);
+}
+
+/** Whether a `/peer merge` is in force that was written after the failing tests were reported. */
+export function areOldFailuresAccepted(input: PlanInput): boolean | PullQuery {
+  const consent = judgeConsent(input, null);
+  return consent.type === 'ask' ? consent : consent.type === 'given' && consent.yes.at >= findReportTime(input);
+}

@@ -1,0 +1,99 @@
+import { describe, expect, test } from 'vitest';
+import { type CheckReason, type CheckResult, packCheck } from '../../../src/protocol/checks.ts';
+import type { TaskResult } from '../../../src/protocol/state.ts';
+import { branch, startWithPull } from './open-pull.ts';
+
+const failing = (result: CheckResult, reason?: CheckReason): Partial<TaskResult> => ({
+  verified: false,
+  testProblem: { code: reason ?? result, subject: 'npm test' },
+  checks: [packCheck('npm test', result, reason)],
+});
+
+type Mesh = Awaited<ReturnType<typeof startWithPull>>;
+
+/** A follow-up has pushed a commit with this result. The branch requires no checks. */
+async function startWithResult(result: Partial<TaskResult>): Promise<Mesh> {
+  const mesh = await startWithPull({ isOnFreePlan: true, requiredChecks: [], mayBypass: false }, false);
+  await mesh.say('/peer use cents');
+  await mesh.settle();
+  mesh.push(branch);
+  mesh.endStep(result);
+  expect(await mesh.settle()).toBe('draft');
+  return mesh;
+}
+
+describe('with tests that fail on the base branch too, `/peer merge`', () => {
+  test.each([undefined, 'blocked-host'] as const)('ends the draft and merges (cause: %s)', async (reason) => {
+    await using mesh = await startWithResult(failing('fails-on-base', reason));
+    await mesh.say('/peer merge');
+    expect(await mesh.settle()).toBe('merged');
+  });
+
+  test.each([
+    ['adds no failure', failing('fails-on-base'), 'merged'],
+    ['cannot compare the failures', failing('not-comparable'), 'fix'],
+    ['finds a new failure', { verified: false }, 'step'],
+  ])('waits for a recheck, which %s', async (_, result, wait) => {
+    await using mesh = await startWithResult(failing('fails-on-base'));
+    mesh.push('main');
+    await mesh.say('/peer merge');
+    expect(await mesh.settle()).toBe('recheck');
+    await mesh.clock.pass(5_000);
+    mesh.endStep(result);
+    expect(await mesh.settle()).toBe(wait);
+  });
+
+  test.each([undefined, 'blocked-host'] as const)('needs comparable failures (cause: %s)', async (reason) => {
+    await using mesh = await startWithResult(failing('not-comparable', reason));
+    await mesh.say('/peer merge');
+    expect(await mesh.settle()).toBe('draft');
+  });
+
+  test('does not apply to a task with `--verify`', async () => {
+    await using mesh = await startWithResult(failing('fails-on-base'));
+    const first = mesh.service.tasks()[0] ?? expect.unreachable();
+    mesh.service.change({ ...first, task: { ...first.task, body: { ...first.task.body, verify: 'npm test' } } });
+    await mesh.say('/peer merge');
+    expect(await mesh.settle()).toBe('draft');
+  });
+
+  test('leaves a draft that a person has made', async () => {
+    await using mesh = await startWithResult(failing('fails-on-base'));
+    await mesh.clock.pass(1_000);
+    mesh.github.change('convert_to_draft', mesh.number, 'anna');
+    await mesh.say('/peer merge');
+    expect(await mesh.settle()).toBe('draft');
+  });
+
+  test('must come after the result, and the mesh says so', async () => {
+    await using mesh = await startWithPull({ isOnFreePlan: true, requiredChecks: [], mayBypass: false }, false);
+    mesh.push('main');
+    await mesh.say('/peer merge');
+    await mesh.settle();
+    await mesh.clock.pass(5_000);
+    mesh.endStep(failing('fails-on-base'));
+    expect(await mesh.settle()).toBe('consent');
+    expect(mesh.notices()).toEqual([expect.stringContaining('a new `/peer merge`, because tests fail both with')]);
+    await mesh.say('/peer merge');
+    expect(await mesh.settle()).toBe('merged');
+  });
+});
+
+test.each([
+  ['counted', failing('fails-on-base', 'blocked-host')],
+  ['reported by an older PC', { ...failing('fails-on-base', 'blocked-host'), verified: null }],
+  ['not counted', { ...failing('not-comparable', 'blocked-host'), verified: null }],
+])('`--auto-merge` and an approval do not merge tests that fail at a blocked host, %s', async (_, result) => {
+  await using mesh = await startWithPull();
+  await mesh.say('/peer use cents');
+  await mesh.settle();
+  mesh.push(branch);
+  mesh.endStep(result);
+  await mesh.settle();
+  await mesh.clock.pass(1_000);
+  mesh.passCi();
+  mesh.approve();
+  expect(await mesh.settle()).toBe('consent');
+  await mesh.say('/peer merge');
+  expect(await mesh.settle()).toBe('merged');
+});
