@@ -1,13 +1,13 @@
 import { type Access, httpRoutes } from '../../src/peer/control/routes.ts';
 
 const callers: Readonly<Record<Access, string>> = {
-  public: 'nothing',
-  read: 'a sign-in',
-  write: 'a sign-in that acts',
-  token: 'the token',
+  public: 'None',
+  read: 'Read-only sign-in',
+  write: 'Sign-in with write access',
+  token: 'Token',
 };
 
-const head = '| request | what it does | needs at least |\n| --- | --- | --- |\n';
+const head = '| Request | Description | Minimum access |\n| --- | --- | --- |\n';
 
 /** Returns docs/reference/api.md with its table of requests written anew from the routes. */
 export function withRequestTable(page: string): string {

@@ -10,7 +10,8 @@ export async function commandsPage(): Promise<string> {
   return `<!-- Written by \`npm run docs\` from the code. Do not edit. -->
 # Commands
 
-This is what \`peer COMMAND --help\` prints. [Configuration](configuration.md) has the settings and variables.
+This page lists every command and option, as \`peer COMMAND --help\` prints them. For settings and environment variables,
+see [Configuration](configuration.md).
 
 ${index.join('\n')}
 

@@ -6,74 +6,84 @@ import { flagNameOf, settingRows } from '../../src/peer/home/settings/table.ts';
 /** Every variable that the peer or a command reads, except those of the shell (`PATH`, `HOME`). */
 export const environmentVariables: Readonly<Record<string, string>> = {
   PEER_HOME: 'The state folder. Default: `~/.issue-mesh`.',
-  PEER_MESH_KEY: 'The mesh key, 64 hex digits, instead of the one in the state folder.',
-  PEER_API_TOKEN: 'The token of the [HTTP API](api.md), 16 characters or more, instead of the one in the state folder.',
-  'GITHUB_TOKEN, GH_TOKEN': 'The [login for GitHub](../guides/github.md#logins). Default: the login of `gh`.',
+  PEER_MESH_KEY: 'The key of the mesh, as 64 hex digits. Overrides the key in the state folder.',
+  PEER_API_TOKEN:
+    'The token for the [HTTP API](api.md), with at least 16 characters. Overrides the token in the state folder.',
+  'GITHUB_TOKEN, GH_TOKEN':
+    'Your [GitHub token](../guides/github.md#create-a-token). Default: the credentials from `gh auth login`.',
   'GITHUB_APP_ID, GITHUB_APP_PRIVATE_KEY_FILE':
-    'A [GitHub App](../guides/github.md#as-a-github-app) to log in as, instead of a token.',
-  GITHUB_WEBHOOK_SECRET: 'The secret of [webhooks](../guides/github.md#webhooks).',
-  GITHUB_SERVER_URL: 'The web address of your GitHub Enterprise. Default: `https://github.com`.',
-  GITHUB_API_URL: 'Its API, if that is elsewhere than usual.',
-  'GITEA_SERVER_URL, GITEA_TOKEN': 'Your [Gitea or Forgejo](../guides/gitea.md), instead of GitHub.',
-  GIT_SSH_COMMAND: 'The command that git runs for ssh. Other settings for servers come from your git configuration.',
-  ANTHROPIC_API_KEY: 'For the agents `anthropic` and `claude-code`.',
-  ANTHROPIC_BASE_URL: 'Another server that speaks the Messages API. Default: `https://api.anthropic.com`.',
-  ANTHROPIC_MODEL: 'The [model of that server](../guides/local-models.md), if it is not Claude.',
-  ANTHROPIC_AUTH_TOKEN: 'For `claude-code`: the token of a gateway.',
-  CLAUDE_CODE_OAUTH_TOKEN: 'The token of a Claude plan, from `claude setup-token`.',
+    'The ID and the key file of a [GitHub App](../guides/github.md#use-a-github-app), used instead of a token.',
+  GITHUB_WEBHOOK_SECRET: 'The secret for [webhooks](../guides/github.md#react-faster-with-webhooks).',
+  GITHUB_SERVER_URL: 'The URL of your GitHub Enterprise server. Default: `https://github.com`.',
+  GITHUB_API_URL: 'The URL of the GitHub Enterprise API, if the API is not at its usual URL.',
+  'GITEA_SERVER_URL, GITEA_TOKEN':
+    'The URL and the token of your [Gitea or Forgejo](../guides/gitea.md) server, used instead of GitHub.',
+  GIT_SSH_COMMAND: 'The command that git uses for SSH. Other connection settings come from your git configuration.',
+  ANTHROPIC_API_KEY: 'The API key for the agents `anthropic` and `claude-code`.',
+  ANTHROPIC_BASE_URL:
+    'The URL of a gateway or a local server that provides the Messages API. Default: `https://api.anthropic.com`.',
+  ANTHROPIC_MODEL: 'The name of a [local model](../guides/local-models.md) to use instead of Claude.',
+  ANTHROPIC_AUTH_TOKEN: 'The token that `claude-code` sends to a gateway.',
+  CLAUDE_CODE_OAUTH_TOKEN: 'The token of a Claude subscription, from `claude setup-token`.',
   CLAUDE_CODE_MAX_CONTEXT_TOKENS:
-    'How much a [model of your own](../guides/local-models.md#the-model) can read, for `claude-code`.',
-  'CLAUDE_CODE_PATH, CODEX_PATH': 'The `claude` or `codex` program, if it is not on the `PATH`.',
-  'CLAUDE_CONFIG_DIR, CODEX_HOME': 'Where they keep your login. Default: `~/.claude` and `~/.codex`.',
-  'CODEX_API_KEY, OPENAI_API_KEY': 'An OpenAI key for [Codex](../guides/agents.md#codex).',
+    'The context window of a [local model](../guides/local-models.md#model-requirements), for `claude-code`.',
+  'CLAUDE_CODE_PATH, CODEX_PATH': 'The path of the `claude` or `codex` program, if it is not on the `PATH`.',
+  'CLAUDE_CONFIG_DIR, CODEX_HOME':
+    'The folders in which Claude Code and Codex keep your credentials. Default: `~/.claude` and `~/.codex`.',
+  'CODEX_API_KEY, OPENAI_API_KEY':
+    'An OpenAI key for [Codex](../guides/agents.md#use-a-chatgpt-subscription-or-an-openai-key).',
   OPENAI_BASE_URL:
-    'Another server that speaks the Responses API, for these two keys. Default: `https://api.openai.com/v1`.',
+    'The URL of a server that provides the Responses API, for use with an OpenAI key. Default: `https://api.openai.com/v1`.',
   LOG_LEVEL: 'How much the peer logs: `debug`, `info`, `warn`, `error` or `silent`. Default: `info`.',
   'HTTPS_PROXY, HTTP_PROXY, NO_PROXY': 'The proxy for internet access. Agents use it too.',
-  'NODE_EXTRA_CA_CERTS, SSL_CERT_FILE': 'Certificates of your company. Agents get these and similar variables too.',
+  'NODE_EXTRA_CA_CERTS, SSL_CERT_FILE':
+    'The CA certificates of your company. Agents get these and similar variables too.',
   'VIRTUAL_ENV, CONDA_PREFIX':
-    'The Python environment that you started the peer in. The [setup](test-results.md) then leaves out `pip install`.',
+    'The Python environment that you started the peer in. The [setup](setup.md) then skips `pip install`.',
   'NPM_CONFIG_USERCONFIG, PIP_EXTRA_INDEX_URL, NETRC':
-    'Your [private registries](sandbox.md#private-registries). Similar variables apply too.',
-  'CONDARC, MAMBARC': 'The settings file of the micromamba that installs [tools](tools.md).',
-  PEER_WATCHDOG: 'Only for the peer itself. Do not set it.',
-  NO_COLOR: 'Set it to anything to switch colors off.',
+    'Settings for your [private registries](sandbox.md#private-registries). The peer also reads similar variables.',
+  'CONDARC, MAMBARC': 'The settings file that micromamba uses when it installs [tools](tools.md).',
+  PEER_WATCHDOG: 'Used internally by the peer. Do not set it.',
+  NO_COLOR: 'Any value turns colored output off.',
 };
 
 const exitCodes: Readonly<Record<keyof typeof ExitCodes, string>> = {
-  done: 'Done. With `--follow`, also if a check fails and the result is a draft: `--json` then says `"verified": false`.',
+  done: 'Success. With `--follow`, this includes a draft pull request whose checks fail. In that case, `--json` prints `"verified": false`.',
   failed:
-    'The work failed or waits for your answer, or the command could not do what you asked. If a submission or a cancel is pending, the peer keeps trying.',
-  usage: 'Wrong usage or configuration. Nothing was changed.',
+    'The task failed or is waiting for your answer, or the command could not do what you asked. If a submission or a cancellation is pending, the peer keeps trying.',
+  usage: 'Invalid arguments or configuration. Nothing was changed.',
   cancelled: 'The task that you followed was cancelled.',
   noPeer: 'No peer is running on this PC, or none was found.',
   interrupted: 'You pressed Ctrl-C while following a task. The task continues.',
 };
 
-const internal = 'What the peer notes for itself.';
+const internal = 'Internal data of the peer.';
 
 const stateFolder: Readonly<Record<Exclude<keyof Home, 'folder'>, string>> = {
   identity: 'The private key of this peer. Never use it on two PCs.',
-  mesh: 'The name, the key and the members of the mesh. Keep it as secret as a password. `mesh-*.json` is the same for another `PEER_MESH_KEY`.',
-  name: 'The last `--name` given to this PC. A name in `config.json` wins over it.',
+  mesh: 'The name, the key and the members of the mesh. Keep it as secret as a password. `mesh-*.json` holds the same data for a different `PEER_MESH_KEY`.',
+  name: 'The last `--name` given to this PC. A name in `config.json` overrides it.',
   config: 'Your settings.',
-  lastOptions: 'The options of the last `peer start`, for the next one. `config.json` wins over them.',
+  lastOptions: 'The options of the last `peer start`, which the next start reuses. `config.json` overrides them.',
   log: 'The log of a peer that was started with `--background`.',
-  apiToken: 'The token of the [HTTP API](api.md#the-token). Delete it to get a new one.',
-  signInSalt: 'Changes with `peer status --sign-out`. If you delete it, the first sign-ins work again.',
-  costs: 'What agents have cost, for a year.',
+  apiToken: 'The token for the [HTTP API](api.md#authentication). Delete it to get a new one.',
+  signInSalt:
+    'A value that `peer status --sign-out` changes. If you delete this file, sign-ins from before the first sign-out become valid again.',
+  costs: 'The costs of the last year.',
   store:
-    "The peer's votes and tasks. `store.writes` shows whether it is complete. `store.damaged-*` is one that could not be read.",
-  clones: 'Where your own clones are, so that commits get [your identity](../guides/handover.md#the-author) there.',
-  mirrors: 'Copies of repositories. They may be deleted while no peer runs.',
+    "The peer's votes and tasks. `store.writes` shows whether the store is complete. `store.damaged-*` is a store that could not be read.",
+  clones:
+    'The paths of your own clones, from which the peer reads the [commit author](../guides/commits.md#who-is-the-commit-author).',
+  mirrors: 'Cached copies of repositories. You can delete them while no peer is running.',
   downloads:
-    'The [warm checkout](setup.md#the-next-task-is-warm) of each repository, and its working copies. It may be deleted.',
+    'The [warm checkout](setup.md#the-warm-checkout) of each repository, and its working copies. You can delete this folder.',
   checks:
-    'What the peer has [learned](test-results.md#what-the-peer-remembers) about the checks of each repository. It may be deleted.',
-  workspaces: 'Clones of agents. `kept-*` folders hold unpublished work.',
-  agentLogs: 'What agents printed, for 30 days and at most 1 GiB.',
-  service: 'What `peer service install` made: the start script, and `environment` with the keys of the peer.',
-  programs: 'The versions that `peer update` has added, and which one runs.',
+    '[Cached information](test-results.md#cached-information-about-checks) about the checks of each repository. You can delete this folder.',
+  workspaces: 'The clones in which agents work. `kept-*` folders hold unpublished work.',
+  agentLogs: 'The output of agents from the last 30 days, up to 1 GiB.',
+  service:
+    'The files from `peer service install`: the start script, and `environment`, which contains your tokens and keys.',
+  programs: 'The versions that `peer update` has installed, and a record of which version is active.',
   pauseMarker: internal,
   sandboxMarker: internal,
   sentNotifications: internal,
@@ -87,11 +97,12 @@ export function configurationPage(): string {
   return `<!-- Written by \`npm run docs\` from the code. Do not edit. -->
 # Configuration
 
-A flag wins over \`config.json\`, and \`config.json\` wins over the default.
+This page lists all settings, environment variables and exit codes. A command-line flag overrides \`config.json\`, and
+\`config.json\` overrides the default.
 
 ## \`config.json\`
 
-Your defaults for \`peer start\`, in the state folder. All settings are optional:
+Each PC has its own settings, in \`~/.issue-mesh/config.json\`. All settings are optional. For example:
 
 \`\`\`sh
 mkdir -p ~/.issue-mesh
@@ -106,35 +117,36 @@ END
 peer doctor
 \`\`\`
 
-Comments and a comma after the last item are allowed. \`peer doctor\` checks the file, and names the line of a mistake. A
-running peer reads it at its next start. In place of \`owner/name\`, a repository can be a URL or a path.
+The file may contain comments and trailing commas. \`peer doctor\` checks the file, and reports the line of any error. After
+you edit the file, run \`peer restart\` to apply the changes. To refer to a repository, use \`owner/name\`, a URL or a path.
 
-${table(['setting and flag', 'takes', 'meaning'], settingRows.map(describeSetting))}
+${table(['Setting and flag', 'Value', 'Meaning'], settingRows.map(describeSetting))}
 
 ## Environment variables
 
-Set them where you run \`peer start\`. The other commands ask the running peer. The value of a token or key may also be the
-absolute path of a file that contains it, such as \`/run/secrets/token\`.
+Set these variables in the terminal where you run \`peer start\`. Other commands use the values of the running peer. Instead
+of a token or a key, you can give the absolute path of a file that contains it, such as \`/run/secrets/token\`.
 
 ${table(
-  ['variable', 'meaning'],
+  ['Variable', 'Meaning'],
   Object.entries(environmentVariables).map(([names, text]) => [names.split(', ').map(code).join(', '), text]),
 )}
 
 ## Exit codes
 
 ${table(
-  ['code', 'meaning'],
+  ['Code', 'Meaning'],
   Object.entries(exitCodes).map(([name, text]) => [String(ExitCodes[name as keyof typeof ExitCodes]), text]),
 )}
 
 ## The state folder
 
-\`~/.issue-mesh\`, or what \`PEER_HOME\` names.
+The peer keeps all its data in \`~/.issue-mesh\`. To use a different folder, set \`PEER_HOME\`.
 
-${table(['', 'holds'], stateRows())}
+${table(['File or folder', 'Content'], stateRows())}
 
-Before you restore this folder from a backup or delete its store, read [A PC has trouble](../guides/troubleshooting.md#a-pc-has-trouble).
+Before you restore this folder from a backup or delete its store, read
+[Troubleshooting](../guides/troubleshooting.md#the-peer-crashes-or-its-disk-has-a-problem).
 `;
 }
 

@@ -210,7 +210,8 @@ export interface ExistingBranch extends Pick<ContinuedBranch, 'branch' | 'pull'>
 }
 
 /**
- * Decides where a task's work goes (B4 in docs/guides/handover.md). Returns null for new work, which gets a new branch.
+ * Decides where a task's work goes (B4 in docs/reference/publishing.md). Returns null for new work, which gets a new
+ * branch.
  */
 export function existingBranchOf({ source }: { readonly source: TaskSource }): ExistingBranch | null {
   if (source.type === 'pull') {

@@ -11,7 +11,7 @@ export const readKernelSetting: ReadSetting = async (name) => {
 
 /** Advice for the user. This fix and the sysctl fix below both persist across reboots. */
 const appArmorFix =
-  'give bubblewrap alone a profile in /etc/apparmor.d, as docs/reference/sandbox.md#if-it-does-not-start shows';
+  'give bubblewrap alone a profile in /etc/apparmor.d, as docs/guides/troubleshooting.md#the-sandbox-does-not-start shows';
 const formatSysctlFix = (assignment: string): string =>
   `\`echo ${assignment} | sudo tee -a /etc/sysctl.d/60-userns.conf && sudo sysctl --system\``;
 

@@ -55,8 +55,8 @@ it('the reference has every command, with its examples', async () => {
 
 it('every npm script in a document exists', () => {
   const { scripts } = JSON.parse(readFileSync(`${root}package.json`, 'utf8')) as { scripts: Record<string, string> };
-  // That page shows the scripts of the reader's application.
-  const ofThisProject = mentions.filter(({ path }) => path !== 'docs/reference/checks-file.md');
+  // These pages show the scripts of the reader's application.
+  const ofThisProject = mentions.filter(({ path }) => !/\/(?:checks-file|pull-requests)\.md$/.test(path));
   const wrong = ofThisProject.flatMap(({ path, words }) => {
     const name = words[0] === 'npm' && words[1] === 'run' ? words[2] : undefined;
     return name === undefined || name in scripts ? [] : [`${path}: npm run ${name}`];

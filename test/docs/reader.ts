@@ -1,4 +1,4 @@
-import { spawn } from 'node:child_process';
+import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:net';
@@ -14,6 +14,7 @@ import { makeBareRepository } from '../support/git/repository.ts';
 import { freePort } from '../support/network/free-port.ts';
 import { waitFor } from '../support/wait.ts';
 import { root } from './markdown.ts';
+import { agent, files } from './widgets.ts';
 
 /** A command line of `peer`, from wherever the shell has it. */
 interface CommandCall {
@@ -32,9 +33,8 @@ interface RunningPeer {
   readonly address: string;
 }
 
-const files = { 'greeting.txt': 'helo\n', 'README.md': '# Widgets\n', Makefile: 'test:\n\tgrep . greeting.txt\n' };
 const issues = [
-  { number: 7, title: 'Fix the greeting', body: 'It says "helo".', labels: ['backend'] },
+  { number: 7, title: 'Fix the greeting', body: 'It says "Helo".', labels: ['backend'] },
   { number: 8, title: 'Greet in German too', body: 'Add "hallo".', labels: [] },
 ];
 const token = 'a-token';
@@ -45,7 +45,7 @@ const httpAddress = '127.0.0.1:8080';
 
 /**
  * Somebody who follows a document, command by command: on PCs of their own with empty homes, with a checkout of this
- * repository and a fake GitHub that has acme/widgets.
+ * repository, a fake GitHub that has acme/widgets, and a clone of that at `~/widgets`.
  *
  * A shell runs the commands as they are written. `peer` is a small program there that has this process do the work: the
  * real one takes a second to start. `peer start` is the real one; it goes on in the background, as in another terminal.
@@ -122,6 +122,9 @@ export class Reader implements AsyncDisposable {
     mkdirSync(checkout, { recursive: true });
     for (const name of ['package.json', 'scripts', 'node_modules']) symlinkSync(join(root, name), join(checkout, name));
     const { apiUrl, serverUrl } = this.#github;
+    const git = (...args: string[]) => execFileSync('git', args, { cwd: home, env: cleanEnv({ HOME: home }) });
+    git('clone', '--quiet', join(this.#folder, 'widgets.git'), 'widgets');
+    git('-C', 'widgets', 'remote', 'set-url', 'origin', `${serverUrl}/acme/widgets.git`);
     const settings = [
       ...[`GITHUB_TOKEN=${token}`, `GITHUB_API_URL=${apiUrl}`, `GITHUB_SERVER_URL=${serverUrl}`],
       // Nobody is there: no document may spend money, whatever this machine is logged in to.
@@ -134,7 +137,9 @@ export class Reader implements AsyncDisposable {
   async #peer({ args, cwd, env: given }: CommandCall): Promise<Answer> {
     const { HOME: home = '', GITHUB_TOKEN: login } = given;
     const env = { PEER_HOME: join(home, '.issue-mesh'), ...given, GITHUB_TOKEN: login === 'ghp_…' ? token : login };
-    const meant = args.map((arg) => this.#meant(arg, basename(home)));
+    // A scripted agent stands in for the one that the reader has installed.
+    const needsAgent = ['run', 'start'].includes(args[0] ?? '') && !args.includes('--command');
+    const meant = [...args.map((arg) => this.#meant(arg, basename(home))), ...(needsAgent ? ['--command', agent] : [])];
     if (args[0] === 'start' && !args.includes('--help')) return this.#start(meant, env, basename(home));
     const said: { stream: 'stdout' | 'stderr'; text: string }[] = [];
     const out = (text: string): void => void said.push({ stream: 'stdout', text });
@@ -187,7 +192,8 @@ export class Reader implements AsyncDisposable {
       ...(args.includes('--listen') ? [] : ['--listen', '/ip4/127.0.0.1/tcp/0']),
       ...(args.includes('--peer') ? [] : this.#others(pc).flatMap((address) => ['--peer', address])),
     ];
-    const run = new CliRun([...args, ...flags], env);
+    // A detached peer could outlive the test.
+    const run = new CliRun([...args.filter((arg) => arg !== '--background'), ...flags], env);
     const isReady = () => (run.isOver ? '' : /^ready: .*, on \S+:(\d+)$/m.exec(run.stderr)?.[1]);
     const port = await waitFor('the peer to be ready', isReady, () => run.stderr);
     if (!run.isOver) this.#peers.set(pc, { run, address: `127.0.0.1:${port}` });

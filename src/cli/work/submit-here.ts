@@ -132,7 +132,7 @@ function describeCopies(holders: readonly string[], { type }: Repository): strin
 
 /**
  * Builds the draft. Work that came from a task keeps that task's key, so its issue and its ids still lead to it (B5 in
- * docs/guides/handover.md). `again` is then implied.
+ * docs/reference/publishing.md). `again` is then implied.
  */
 async function draftHandover(
   { request, earlierTask, continues, target, isDefaultTarget }: HandoverPlan,

@@ -55,13 +55,13 @@ export const settings = {
       help: 'what this PC is best at, such as backend,testing',
       parse: parseSpecialties,
     },
-    description: 'What this PC is best at.',
+    description: 'The [kinds of work](../guides/specialists.md) that this PC should preferably get.',
   },
   capacity: {
     type: t.wholeNumber(1_000),
     default: 1,
     flag: { usage: '--capacity <n>', help: 'how many tasks to run at the same time' },
-    description: 'How many tasks run at the same time. 0 takes no work.',
+    description: 'How many tasks this PC runs at the same time. With 0, the PC takes no work.',
   },
   executor: {
     type: t.oneOf(Executors),
@@ -76,7 +76,8 @@ export const settings = {
       ...lowerCaseWords,
     }),
     flag: executorFlag,
-    description: '[Several agents](../guides/costs.md#go-on-with-another-agent), instead of `executor`.',
+    description:
+      'A main agent and its [fallbacks](../guides/costs.md#fall-back-to-another-agent). Replaces `executor`.',
   },
   command: {
     type: t.text('a command line', 10_000),
@@ -89,7 +90,7 @@ export const settings = {
   model: {
     type: t.model,
     ifUnset: 'that of the specialist, or of the agent',
-    description: '[The model](../guides/agents.md#the-model) of agents on this PC, for tasks that name none.',
+    description: 'The default [model](../guides/agents.md#choose-the-model) for agents on this PC.',
   },
   personal: {
     type: t.list(
@@ -101,28 +102,31 @@ export const settings = {
       { max: 100 },
     ),
     ifUnset: 'nothing',
-    description: 'What agents on this PC get of [your own set-up](../guides/agents.md#your-own-set-up).',
+    description:
+      'Which of your [personal instructions, skills and MCP servers](../guides/agents.md#use-your-own-instructions-skills-and-mcp-servers) agents get.',
   },
   planReservePercent: {
     type: { schema: (z) => z.number().min(0).max(99), expected: 'a number from 0 to 99, such as 20' },
     default: 0,
-    description: '[How much of your plan](../guides/costs.md#keep-some-of-your-plan) is kept for you.',
+    description:
+      'The percentage of your subscription that is [reserved for you](../guides/costs.md#reserve-part-of-your-subscription).',
   },
   dailyBudgetUsd: {
     type: t.usd,
     ifUnset: 'no limit',
     flag: { usage: '--daily-budget-usd <amount>', help: 'what agents may cost on this PC per UTC day' },
-    description: 'What agents may cost on this PC in a day (UTC).',
+    description: 'The most that agents on this PC can cost in one day (UTC).',
   },
   meshDailyBudgetUsd: {
     type: t.usd,
     ifUnset: 'no limit',
-    description: 'The same for all PCs together; a soft limit.',
+    description: 'The daily budget of all PCs together. Running attempts can exceed this budget.',
   },
   modelPrices: {
     type: t.modelPrices,
     ifUnset: 'the published price, or a guess',
-    description: '[US dollars per million tokens](../guides/costs.md#models-without-a-known-price), for each model.',
+    description:
+      'The [price of each model](../guides/costs.md#set-the-price-of-a-model), in US dollars per million tokens.',
   },
   checkpointEvery: {
     type: t.duration,
@@ -133,17 +137,18 @@ export const settings = {
   verify: {
     type: t.perRepository(t.commandOrNone, '"make check"'),
     ifUnset: "the repository's checks",
-    description: 'The command that [checks a result](setup.md#your-own-commands-and-files). `false` runs none.',
+    description:
+      'The [test command](../guides/tests.md#set-the-test-command) for each repository. `false` runs no tests.',
   },
   setup: {
     type: t.perRepository(t.commandOrNone, '"npm ci"'),
     ifUnset: 'the detected install and build',
-    description: 'The command that prepares a clone for its agent. `false` runs none.',
+    description: 'The [install command](setup.md#settings) for each repository. `false` installs nothing.',
   },
   setupNetwork: {
     type: t.oneOf(['public', 'allowed']),
     default: 'public',
-    description: 'Which hosts [the setup of the default branch](sandbox.md#the-setup-of-the-default-branch) may reach.',
+    description: 'Which hosts [the setup of the default branch](sandbox.md#network-access-during-the-setup) may reach.',
   },
   installTools: {
     type: t.boolean,
@@ -152,7 +157,8 @@ export const settings = {
   },
   lend: {
     type: t.perRepository(t.lentFiles, '{".env": "~/code/name/.env"}'),
-    description: 'Files of this PC that agents may read but never publish, by their path in the clone.',
+    description:
+      '[Files from this PC](setup.md#settings), such as `.env`, that are copied into the clone but never published.',
   },
   allowWorkflows: {
     type: t.perRepository(t.boolean, 'true'),
@@ -162,7 +168,8 @@ export const settings = {
   signOff: {
     type: t.perRepository(t.boolean, 'true'),
     ifUnset: 'no',
-    description: 'Whether commits that this PC publishes are [signed off](../guides/github.md#sign-offs) in your name.',
+    description:
+      'Whether commits that this PC publishes are [signed off](../guides/commits.md#sign-offs-dco) in your name.',
   },
   labels: {
     type: t.list(t.text('a label', Limits.label), 'a list of labels such as ["peer"]', {
@@ -176,12 +183,13 @@ export const settings = {
   review: {
     type: t.oneOf(NamedExecutors),
     ifUnset: 'none',
-    description: 'Which agent [reviews each change](../guides/agents.md#a-second-look) before it is published.',
+    description:
+      'Which agent [reviews each change](../guides/agents.md#have-a-second-agent-review-each-change) before it is published.',
   },
   maxFixes: {
     type: t.wholeNumber(10),
     default: 2,
-    description: 'How often an attempt tells its agent to fix its work.',
+    description: 'How many chances an agent gets to fix failing checks in each attempt.',
   },
   sandbox: {
     type: t.oneOf(SandboxModes),
@@ -203,7 +211,7 @@ export const settings = {
   },
   agentLimits: {
     type: t.agentLimits,
-    description: '[How much of this PC](sandbox.md#how-much-of-the-pc) each task may use.',
+    description: 'The [memory, process and disk limits](sandbox.md#memory-process-and-disk-limits) for each task.',
   },
   passEnv: {
     type: t.list(
@@ -230,7 +238,7 @@ export const settings = {
       help: 'a peer that mDNS does not find, such as 192.168.1.10:4001; may be repeated',
       parse: parseWordList,
     },
-    description: 'Peers that mDNS does not find.',
+    description: 'The addresses of peers that are not discovered automatically.',
   },
   mdns: {
     type: t.boolean,
@@ -242,7 +250,7 @@ export const settings = {
     type: t.boolean,
     default: true,
     description:
-      'Whether [`peer update --all`](../guides/updating.md#all-pcs-at-once) on another PC may change the program here.',
+      'Whether [`peer update --all`](../guides/updating.md#update-all-pcs-at-once) on another PC may change the program here.',
   },
   keepAwake: {
     type: t.boolean,
@@ -254,7 +262,7 @@ export const settings = {
     type: t.commandOrUrl,
     ifUnset: 'none',
     flag: noNotifyFlag,
-    description: 'Where to send [notifications](../guides/service.md#notifications) about all tasks.',
+    description: 'Where to send [notifications](../guides/monitoring.md#get-notifications) about all tasks.',
   },
   desktopNotifications: {
     type: t.boolean,
@@ -271,13 +279,14 @@ export const settings = {
   pageUrl: {
     type: t.httpsOrigin,
     ifUnset: 'none',
-    description: 'The address of a TLS proxy on this PC that leads to [the page](api.md#a-page-for-your-phone).',
+    description:
+      'The URL of a TLS proxy on this PC that forwards to the [web page](api.md#signing-in-to-the-web-page).',
   },
   webhook: {
     type: t.httpAddress(8081),
     ifUnset: 'off',
     flag: { usage: '--webhook <address>', help: "listen for GitHub's webhooks there, at /webhook/github" },
-    description: "Where to listen for [GitHub's webhooks](../guides/github.md#webhooks).",
+    description: "Where to listen for [GitHub's webhooks](../guides/github.md#react-faster-with-webhooks).",
   },
 } as const satisfies Record<string, Setting>;
 

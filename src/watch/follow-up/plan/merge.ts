@@ -1,7 +1,7 @@
 /**
  * The mesh merges when somebody has said yes, nobody has spoken since, and nothing is red or running. It leaves no
  * standing order on the forge. `decideMerge` says at each poll whether to merge now, and the follower asks it once more
- * right before it does. docs/guides/merging.md explains the conditions.
+ * right before it does. docs/reference/merge-rules.md explains the conditions.
  */
 import type { RuleState } from '../../../forge/reviews.ts';
 import { needsApproval } from '../../../protocol/checks.ts';
