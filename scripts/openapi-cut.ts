@@ -15,6 +15,7 @@ const operations = new Set([
     'repos/get',
     'repos/get-content',
     'repos/list-commits',
+    'repos/compare-commits',
     'repos/list-activities',
     'repos/list-pull-requests-associated-with-commit',
     'repos/get-collaborator-permission-level',

@@ -57,6 +57,9 @@ export interface CodeHost {
   findMissingPublishPermission?(): Promise<string | null>;
   /** If the forge follows the rename of a branch, the result has the new name. */
   findBranch(name: string): Promise<{ readonly name: string; readonly commit: CommitId } | null>;
+  /** Returns the newest commit that `commit` shares with the branch `base`. Null if there is none, or if either is gone. */
+  findMergeBase(base: string, commit: CommitId): Promise<CommitId | null>;
+  deleteBranch(name: string): Promise<void>;
   /** `link` is a symlink or a submodule. A null `branch` means the default branch. */
   findEntryType(path: string, branch: string | null): Promise<'folder' | 'file' | 'link' | null>;
   /** Lists a folder's files. A missing folder has none. */

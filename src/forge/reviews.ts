@@ -55,6 +55,8 @@ export interface LineComment {
   readonly id: number;
   /** The id of the thread's first comment, which may be this comment. */
   readonly thread: number;
+  /** The id of the review that the comment was submitted with. */
+  readonly reviewId?: number | undefined;
   readonly by: string;
   readonly body: string;
   readonly at: WallMs;
@@ -87,12 +89,45 @@ export interface PullCheck {
   readonly pendingSince?: WallMs;
   /** When the check last started or reported. Absent if it has not started. */
   readonly heardAt?: WallMs;
+  /** The check counts as `passed`, but did not run. */
+  readonly isSkipped?: true;
+  /** The check is `stopped` because it was cancelled. */
+  readonly isCancelled?: true;
+  /** Set for a job or a run of a workflow, on a forge that lists its unfinished runs as checks. */
+  readonly workflowId?: number;
+  /** Set for a workflow run that waits for a person's `approval`, or that could not start its jobs (`startup`). */
+  readonly obstacle?: 'approval' | 'startup';
 }
 
 /** Gitea names a job after its event too, which on the base branch is another one: `CI / test (push)`. */
 export function isSameCheck(a: PullCheck, b: PullCheck): boolean {
   const [first, second] = [a, b].map(({ name }) => name.replace(/ \((?:push|pull_request)\)$/, ''));
   return first === second;
+}
+
+/**
+ * Drops each cancelled check whose twin on the same commit has a result or is still running: the twin decides. A
+ * workflow that runs for both `push` and `pull_request` often cancels one of its two runs.
+ */
+export function withoutCancelledTwins(checks: readonly PullCheck[]): readonly PullCheck[] {
+  const isReplacedBy = (cancelled: PullCheck, other: PullCheck): boolean => {
+    if (other.workflowId !== cancelled.workflowId) return false;
+    // The twin of a job may not exist yet while its workflow runs.
+    if (other.state === 'running') return other.workflowId !== undefined || isSameCheck(cancelled, other);
+    return (
+      ['passed', 'failed'].includes(other.state) &&
+      !other.isSkipped &&
+      (isSameCheck(cancelled, other) || isMatrixOf(cancelled, other))
+    );
+  };
+  return checks.filter((check) => !check.isCancelled || !checks.some((other) => isReplacedBy(check, other)));
+}
+
+/** A matrix job that never started has its unexpanded name: `test` or `test (${{ matrix.node }})` for `test (20)`. */
+function isMatrixOf(matrix: PullCheck, job: PullCheck): boolean {
+  const [prefix = '', expression] = matrix.name.split('${{');
+  const start = expression === undefined ? `${prefix} (` : prefix;
+  return matrix.workflowId !== undefined && start !== '' && job.name.startsWith(start);
 }
 
 export interface FailureDetails {
@@ -169,7 +204,10 @@ export interface Reviews {
   /** Oldest first. */
   listLineComments(pull: number): Promise<readonly LineComment[]>;
   fetchThreadStatus(pull: number): Promise<ThreadStatus>;
-  /** Lists the latest run of each check. `isComplete` is false if this login may not read some kinds of checks. */
+  /**
+   * Lists the latest run of each check, and each workflow run whose state its jobs do not show. `isComplete` is false if
+   * this login may not read some kinds of checks.
+   */
   listChecks(commit: CommitId): Promise<{ readonly checks: readonly PullCheck[]; readonly isComplete: boolean }>;
   fetchFailureDetails(check: PullCheck): Promise<FailureDetails>;
   fetchMergeRules(base: string): Promise<MergeRules>;

@@ -10,6 +10,10 @@ import { listOf, timeSchema } from './schemas.ts';
 /** A job is pending while it runs, and while it waits for a runner. After this time, it probably waits. */
 const longJobMs = 3_600_000;
 
+/** Nothing else tells a cancelled job from a failed one. Gitea does not translate these descriptions. */
+const cancelledText = 'Has been cancelled';
+const skippedText = 'Has been skipped';
+
 const statusSchema = z.object({
   context: z.string(),
   status: z.string(),
@@ -41,6 +45,9 @@ export async function listChecks(api: GiteaApi, path: string, commit: CommitId):
       jobId: null,
       annotatedRunId: null,
       ...(state === 'running' && { pendingSince }),
+      // Older servers report a skipped job as a success.
+      ...(state === 'passed' && (status.status === 'skipped' || outputText === skippedText) && { isSkipped: true }),
+      ...(state === 'stopped' && outputText === cancelledText && { isCancelled: true }),
     };
   });
 }
@@ -50,8 +57,7 @@ function stateOf({ status, description }: z.infer<typeof statusSchema>): PullChe
   // Forgejo does not merge on a warning, and no log says what to fix.
   if (status === 'warning') return 'stopped';
   if (status !== 'failure' && status !== 'error') return 'passed';
-  // Nothing else tells a cancelled job from a failed one. Gitea does not translate this text.
-  return description === 'Has been cancelled' ? 'stopped' : 'failed';
+  return description === cancelledText ? 'stopped' : 'failed';
 }
 
 /** A status names only the page of its job. Gitea does not say which step has failed. */

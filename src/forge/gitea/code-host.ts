@@ -1,4 +1,5 @@
 import { z } from 'zod';
+import { type CommitId, commitIdSchema } from '../../protocol/values/ids.ts';
 import { setBounded } from '../../protocol/values/set-bounded.ts';
 import type { CodeHost, PermissionReport, Picture, RepositoryInfo } from '../code-host.ts';
 import { nullIfFailed, nullIfNotFound, nullOn } from '../errors.ts';
@@ -23,6 +24,10 @@ const infoSchema = repositorySchema.extend({
 const contentSchema = z.union([z.array(z.unknown()), z.object({ type: z.string() })]);
 
 const commitsSchema = listOf(z.object({ sha: z.string() }));
+
+const comparisonSchema = z.object({
+  commits: listOf(z.object({ sha: commitIdSchema, parents: listOf(z.object({ sha: commitIdSchema })) })),
+});
 
 const attachmentSchema = z.object({ browser_download_url: z.url() });
 
@@ -88,6 +93,26 @@ export class GiteaCodeHost implements CodeHost {
   async findBranch(name: string) {
     const branch = await nullIfNotFound(this.#api.get(branchSchema, `${this.#path}/branches/${encodePath(name)}`));
     return branch && { name: branch.name, commit: branch.commit.id };
+  }
+
+  /** Gitea lists only the commits that the base lacks. The merge base is where their first-parent chain last met it. */
+  async findMergeBase(base: string, commit: CommitId): Promise<CommitId | null> {
+    const path = `${this.#path}/compare/${encodePath(base)}...${commit}`;
+    const comparison = await nullIfNotFound(
+      this.#api.get(comparisonSchema, path, { files: 'false', verification: 'false' }),
+    );
+    if (comparison === null) return null;
+    const parentsByCommit = new Map(comparison.commits.map(({ sha, parents }) => [sha, parents.map((one) => one.sha)]));
+    let current: CommitId | undefined = commit;
+    while (current !== undefined && parentsByCommit.has(current)) {
+      const parents: readonly CommitId[] = parentsByCommit.get(current) ?? [];
+      current = parents.findLast((parent) => !parentsByCommit.has(parent)) ?? parents[0];
+    }
+    return current ?? null;
+  }
+
+  async deleteBranch(name: string): Promise<void> {
+    await this.#api.write('DELETE', `${this.#path}/branches/${encodePath(name)}`);
   }
 
   async findEntryType(path: string, branch: string | null): Promise<'folder' | 'file' | 'link' | null> {

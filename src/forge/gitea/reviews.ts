@@ -12,6 +12,7 @@ import {
   type Reviews,
   type RuleState,
   type ThreadStatus,
+  withoutCancelledTwins,
 } from '../reviews.ts';
 import { loginOf } from '../tracker.ts';
 import { encodePath, type GiteaApi } from './api.ts';
@@ -199,7 +200,10 @@ export class GiteaReviews implements Reviews {
     const demand = approvals > 0 ? 'review' : patterns.length > 0 ? 'checks' : 'nothing';
     if (approvals > 0 && countApprovals(await this.listReviews(number)) < approvals) return { demand, wait: 'review' };
     const checks = patterns.length === 0 ? [] : (await this.listChecks(head.sha as CommitId)).checks;
-    return { demand, wait: patterns.every((pattern) => havePassed(pattern, checks)) ? null : 'ci' };
+    return {
+      demand,
+      wait: patterns.every((pattern) => havePassed(pattern, withoutCancelledTwins(checks))) ? null : 'ci',
+    };
   }
 
   async merge(number: number, head: CommitId): Promise<boolean> {

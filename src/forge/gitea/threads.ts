@@ -62,17 +62,29 @@ export class Threads {
 
   async listReviews(): Promise<readonly Review[]> {
     return (await this.#fetchReviews()).flatMap((review) => {
-      const { id, user: by, body, state, dismissed, submitted_at, html_url, commit_id: commit } = review;
+      const { user: by, body, state, dismissed, submitted_at, commit_id: commit } = review;
       const verdict = verdicts[state];
       if (verdict === undefined) return [];
-      // A review also has an id among the comments. Its own id may be that of a comment, and an agent replies by id.
-      const commentId = Number(/#issuecomment-(\d+)$/.exec(html_url)?.[1] ?? id);
-      return { id: commentId, by, body, at: submitted_at, verdict: dismissed ? 'dismissed' : verdict, commit };
+      return {
+        id: commentIdOf(review),
+        by,
+        body,
+        at: submitted_at,
+        verdict: dismissed ? 'dismissed' : verdict,
+        commit,
+      };
     });
   }
 
   async listLineComments(): Promise<readonly LineComment[]> {
-    const comments = (await this.list()).flatMap((thread) => thread.map((one) => toLineComment(one, thread[0].id)));
+    const reviews = await this.#fetchReviews();
+    const reviewIds = new Map(reviews.map((review) => [review.id, commentIdOf(review)]));
+    const comments = (await this.list(reviews)).flatMap((thread) =>
+      thread.map((one) => ({
+        ...toLineComment(one, thread[0].id),
+        reviewId: reviewIds.get(one.pull_request_review_id),
+      })),
+    );
     return comments.sort((a, b) => a.id - b.id);
   }
 
@@ -116,6 +128,10 @@ export class Threads {
     return this.#api.list(listOf(reviewSchema), this.#path);
   }
 }
+
+/** A review also has an id among the comments. Its own id may be that of a comment, and an agent replies by id. */
+const commentIdOf = ({ id, html_url }: z.infer<typeof reviewSchema>): number =>
+  Number(/#issuecomment-(\d+)$/.exec(html_url)?.[1] ?? id);
 
 const placeOf = ({ path, position, original_position }: GiteaLineComment): string =>
   `${position} ${original_position} ${path}`;

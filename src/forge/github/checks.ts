@@ -1,6 +1,6 @@
 import { z } from 'zod';
 import { stripControlCharacters } from '../../base/lines.ts';
-import { nullIfInaccessible, nullOn } from '../errors.ts';
+import { nullIfInaccessible, nullIfNotFound, nullOn } from '../errors.ts';
 import type { FailureDetails, PullCheck } from '../reviews.ts';
 import { visibleText } from '../text/issue-text.ts';
 import { extractStepLog } from '../text/step-log.ts';
@@ -11,8 +11,10 @@ import {
   checkRunSchema,
   jobSchema,
   statusSchema,
+  type WorkflowRun,
   workflowRunSchema,
 } from './schemas.ts';
+import { keepNewestRuns, toRunCheck } from './workflow-runs.ts';
 
 /** How long to wait before retrying a request that GitHub denied. The user may grant the permission in the meantime. */
 const forbiddenRetryMs = 3_600_000;
@@ -35,11 +37,14 @@ function stateOfCheckRun({ status, conclusion }: CheckRun): PullCheck['state'] {
 
 const actionsAppSlug = 'github-actions';
 
-const fromCheckRun = (run: CheckRun): PullCheck => ({
+const fromCheckRun = (run: CheckRun, workflowId?: number): PullCheck => ({
   name: run.name,
   url: run.html_url ?? null,
   state: stateOfCheckRun(run),
   ...(run.started_at !== null && { heardAt: run.started_at }),
+  ...(run.conclusion === 'skipped' && { isSkipped: true }),
+  ...(run.conclusion === 'cancelled' && { isCancelled: true }),
+  ...(workflowId !== undefined && { workflowId }),
   jobId: (run.app?.slug ?? actionsAppSlug) === actionsAppSlug ? run.id : null,
   annotatedRunId: run.output?.annotations_count ? run.id : null,
   outputText: [run.output?.title, run.output?.summary, run.output?.text]
@@ -61,7 +66,30 @@ const fromStatus = (status: z.infer<typeof statusSchema>): PullCheck => ({
   outputText: status.description,
 });
 
-type Endpoint = 'runs' | 'jobs' | 'statuses';
+const suiteOf = ({ check_suite }: CheckRun): number | undefined => check_suite?.id;
+
+/** Of checks with one name and app, keeps those of the suite that started last. One that has not started is the last. */
+function keepLatestSuites(runs: readonly CheckRun[]): readonly CheckRun[] {
+  const startOf = ({ started_at }: CheckRun): number => started_at ?? Number.MAX_SAFE_INTEGER;
+  return [...Map.groupBy(runs, ({ name, app }) => `${app?.slug} ${name}`).values()].flatMap((group) => {
+    const latest = group.reduce((a, b) => (startOf(b) > startOf(a) ? b : a));
+    return group.filter((run) => suiteOf(run) === suiteOf(latest));
+  });
+}
+
+/** Each workflow run has a check suite of its own, which holds its jobs. */
+function toChecks(checkRuns: readonly CheckRun[], workflowRuns: readonly WorkflowRun[]): readonly PullCheck[] {
+  const belongsTo = (job: CheckRun, { check_suite_id: id }: WorkflowRun): boolean =>
+    id !== undefined && suiteOf(job) === id;
+  const ofWorkflows = keepNewestRuns(workflowRuns).flatMap((run, _, newestRuns) => {
+    const jobs = checkRuns.filter((job) => belongsTo(job, run)).map((job) => fromCheckRun(job, run.workflow_id));
+    return jobs.concat(toRunCheck(run, jobs, newestRuns) ?? []);
+  });
+  const others = checkRuns.filter((job) => !workflowRuns.some((run) => belongsTo(job, run)));
+  return [...ofWorkflows, ...keepLatestSuites(others).map((run) => fromCheckRun(run))];
+}
+
+type Endpoint = 'check-runs' | 'actions' | 'statuses';
 
 /** Reads a commit's checks and the reasons for their failures. */
 export class Checks {
@@ -73,16 +101,18 @@ export class Checks {
     this.#client = client;
   }
 
-  /** Lists check runs and statuses. Falls back to GitHub Actions jobs if the token may not read check runs. */
+  /** Lists check runs, workflow runs and statuses. Falls back to Actions jobs if the token may not read check runs. */
   async list(ref: string): Promise<{ readonly checks: readonly PullCheck[]; readonly isComplete: boolean }> {
-    const runs = await this.#ifAllowed('runs', () =>
+    // Read the workflow runs first: a run that has finished by then has all its jobs in the next answer.
+    const workflowRuns = (await this.#ifAllowed('actions', () => this.#listWorkflowRuns(ref))) ?? [];
+    const runs = await this.#ifAllowed('check-runs', () =>
       this.#client.list(checkRunSchema, `/commits/${ref}/check-runs`, {}, { key: 'check_runs' }),
     );
-    const runsOrJobs = runs ?? (await this.#ifAllowed('jobs', () => this.#listJobs(ref))) ?? [];
+    const runsOrJobs = runs ?? (await this.#ifAllowed('actions', () => this.#listJobs(workflowRuns))) ?? [];
     const statuses = await this.#ifAllowed('statuses', () =>
       this.#client.list(statusSchema.transform(fromStatus), `/commits/${ref}/status`, {}, { key: 'statuses' }),
     );
-    const checks = [...(await this.#keepLatest(ref, runsOrJobs)).map(fromCheckRun), ...(statuses ?? [])];
+    const checks = [...toChecks(runsOrJobs, workflowRuns), ...(statuses ?? [])];
     return { checks, isComplete: runs !== null && statuses !== null };
   }
 
@@ -112,32 +142,19 @@ export class Checks {
     return response;
   }
 
+  /** An Enterprise Server without Actions answers 404. */
   #listWorkflowRuns(ref: string) {
-    return this.#client.list(workflowRunSchema, '/actions/runs', { head_sha: ref }, { key: 'workflow_runs' });
+    return nullIfNotFound(
+      this.#client.list(workflowRunSchema, '/actions/runs', { head_sha: ref }, { key: 'workflow_runs' }),
+    );
   }
 
-  async #listJobs(ref: string): Promise<readonly CheckRun[]> {
-    const jobsOfRuns = (await this.#listWorkflowRuns(ref)).map(async ({ id, check_suite_id: suiteId }) => {
+  async #listJobs(workflowRuns: readonly WorkflowRun[]): Promise<readonly CheckRun[]> {
+    const jobsOfRuns = keepNewestRuns(workflowRuns).map(async ({ id, check_suite_id: suiteId }) => {
       const jobs = await this.#client.list(checkRunSchema, `/actions/runs/${id}/jobs`, {}, { key: 'jobs' });
       return jobs.map((job) => ({ ...job, check_suite: { id: suiteId } }));
     });
     return (await Promise.all(jobsOfRuns)).flat();
-  }
-
-  /** Keeps only the checks of each workflow's latest run, as GitHub's website does. The API lists those of all runs. */
-  async #keepLatest(ref: string, runs: readonly CheckRun[]): Promise<readonly CheckRun[]> {
-    const nameOf = ({ name, app }: CheckRun): string => `${app?.slug} ${name}`;
-    const suiteOf = ({ check_suite }: CheckRun): number | undefined => check_suite?.id;
-    if ([...Map.groupBy(runs, nameOf).values()].every((group) => new Set(group.map(suiteOf)).size === 1)) return runs;
-    const workflowRuns = await this.#ifAllowed('jobs', () => this.#listWorkflowRuns(ref));
-    const workflows = new Map(workflowRuns?.map((run) => [run.check_suite_id, `${run.workflow_id} ${run.event}`]));
-    const groups = Map.groupBy(runs, (run) => `${workflows.get(suiteOf(run))} ${nameOf(run)}`);
-    // A run that has not started yet counts as the latest.
-    const startOf = ({ started_at }: CheckRun): number => started_at ?? Number.MAX_SAFE_INTEGER;
-    return [...groups.values()].flatMap((group) => {
-      const latest = group.reduce((a, b) => (startOf(b) > startOf(a) ? b : a));
-      return group.filter((run) => suiteOf(run) === suiteOf(latest));
-    });
   }
 
   async #findJob(id: number | null): Promise<z.infer<typeof jobSchema> | null> {

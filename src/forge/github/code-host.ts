@@ -8,7 +8,7 @@ import type { RepositoryClient } from './client.ts';
 import { checkPermissions, findMissingPublishPermission, gitAuthorization } from './permissions.ts';
 import { templatesQuery } from './queries.ts';
 import { fetchCommitRules, findAlternativeBranch } from './rulesets.ts';
-import { branchSchema, repositorySchema } from './schemas.ts';
+import { branchSchema, mergeBaseSchema, repositorySchema } from './schemas.ts';
 
 /** GitHub returns an array for a folder, and an object for a file, symlink or submodule. */
 const entryTypeSchema = z.union([
@@ -31,6 +31,11 @@ export function createCodeHost(client: RepositoryClient): CodeHost {
     async findBranch(branch) {
       const found = await nullIfNotFound(client.get(branchSchema, `/branches/${encodeURIComponent(branch)}`));
       return found && { name: found.name, commit: found.commit.sha };
+    },
+    findMergeBase: (base, commit) =>
+      nullIfNotFound(client.get(mergeBaseSchema, `/compare/${encodeURIComponent(base)}...${commit}`, { per_page: 1 })),
+    async deleteBranch(branch) {
+      await client.write('DELETE', `/git/refs/${encodeURIComponent(`heads/${branch}`)}`);
     },
     findEntryType: (path, ref) =>
       nullIfNotFound(client.get(entryTypeSchema, `/contents/${encodeURIComponent(path)}`, ref === null ? {} : { ref })),

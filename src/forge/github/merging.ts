@@ -1,6 +1,6 @@
 import type { CommitId } from '../../protocol/values/ids.ts';
 import { ForgeError, nullIfInaccessible } from '../errors.ts';
-import { countApprovals, type QueueState, type Reviews, type RuleState } from '../reviews.ts';
+import { countApprovals, type QueueState, type Reviews, type RuleState, withoutCancelledTwins } from '../reviews.ts';
 import { loginOf } from '../tracker.ts';
 import type { Checks } from './checks.ts';
 import type { RepositoryClient } from './client.ts';
@@ -23,7 +23,7 @@ export async function fetchRuleState(client: RepositoryClient, checks: Checks, n
   const demand = needsReview ? 'review' : requiredChecks.size > 0 ? 'checks' : 'nothing';
   if (lacksApprovals || (reviewDecision ?? 'APPROVED') !== 'APPROVED') return { demand, wait: 'review' };
   const { checks: runs, isComplete } = await checks.list(head.sha);
-  const runsByName = Map.groupBy(runs, ({ name }) => name);
+  const runsByName = Map.groupBy(withoutCancelledTwins(runs), ({ name }) => name);
   const hasPassed = (name: string) => runsByName.get(name)?.every(({ state }) => state === 'passed') ?? !isComplete;
   // `UNSTABLE` says that a check is red or running, also one that this token may not read.
   const hidesCheck = !isComplete && mergeStateStatus === 'UNSTABLE' && runs.every(({ state }) => state === 'passed');

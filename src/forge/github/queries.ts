@@ -267,6 +267,18 @@ export const linearHistoryQuery = {
   isPartial: true,
 };
 
+/** The method that this account has last used in the repository, or else the repository's default. */
+export const usualMergeMethodQuery = {
+  text: `query UsualMergeMethod($owner: String!, $name: String!) {
+    repository(owner: $owner, name: $name) { viewerDefaultMergeMethod }
+  }`,
+  schema: z
+    .object({ repository: z.object({ viewerDefaultMergeMethod: z.string().toLowerCase() }) })
+    .transform(({ repository }) => repository.viewerDefaultMergeMethod),
+  problem: 'GitHub does not say which merge method this account uses',
+  fix: 'let the token read the repository',
+};
+
 export const enqueueMutation = {
   text: `mutation Enqueue($id: ID!, $head: GitObjectID!) {
     enqueuePullRequest(input: { pullRequestId: $id, expectedHeadOid: $head }) { clientMutationId }

@@ -4,7 +4,7 @@ import { slugOf } from '../names.ts';
 import { type CommitRules, patternSchema, type RulePattern, satisfiesPattern } from '../patterns.ts';
 import type { MergeRules } from '../reviews.ts';
 import { pageSize, type RepositoryClient } from './client.ts';
-import { linearHistoryQuery } from './queries.ts';
+import { linearHistoryQuery, usualMergeMethodQuery } from './queries.ts';
 import { type BranchRule, branchSchema, repositorySchema, ruleSchema } from './schemas.ts';
 
 /**
@@ -63,8 +63,8 @@ async function requiresLinearHistory(
 }
 
 /**
- * Returns the first allowed method, in the order in which GitHub offers them. An owner's merge commit would pass a rule
- * that forbids it, so in doubt it comes last.
+ * Returns the account's usual method if it is allowed, or else the first allowed one in the order in which GitHub offers
+ * them. An owner's merge commit would pass a rule that forbids it, so in doubt it comes last.
  */
 export async function chooseMergeMethod(client: RepositoryClient, pull: number, branch: string): Promise<string> {
   const isLinear = await requiresLinearHistory(client, pull, branch);
@@ -81,7 +81,9 @@ export async function chooseMergeMethod(client: RepositoryClient, pull: number, 
   };
   const isAllowed = ([method, isEnabled]: [string, boolean]): boolean =>
     isEnabled && pullRules.every((rule) => rule.allowed_merge_methods?.includes(method) !== false);
-  const [method] = Object.entries(isEnabledByMethod).find(isAllowed) ?? [];
+  const allowed = Object.entries(isEnabledByMethod).filter(isAllowed);
+  const usual = allowed.length > 1 ? await nullIfInaccessible(client.query(usualMergeMethodQuery)) : null;
+  const [method] = allowed.find(([name]) => name === usual) ?? allowed[0] ?? [];
   if (method !== undefined || !isLinear) return method ?? 'merge';
   const problem = `${branch} requires a linear history, and the repository allows only merge commits`;
   throw new ForgeError('invalid', problem, 'allow squash merging in its settings', null);

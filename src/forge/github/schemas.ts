@@ -248,11 +248,18 @@ function describePosition({
 }
 
 export const lineCommentSchema = commentFields
-  .extend({ ...positionSchema.shape, in_reply_to_id: z.int().optional(), path: z.string(), diff_hunk: z.string() })
+  .extend({
+    ...positionSchema.shape,
+    pull_request_review_id: z.int().nullish(),
+    in_reply_to_id: z.int().optional(),
+    path: z.string(),
+    diff_hunk: z.string(),
+  })
   .transform(
     ({ id, in_reply_to_id: thread = id, user, body, created_at: at, path, ...comment }): LineComment => ({
       id,
       thread,
+      reviewId: comment.pull_request_review_id ?? undefined,
       by: loginOf(user),
       body,
       at,
@@ -284,7 +291,18 @@ export const workflowRunSchema = z.object({
   workflow_id: z.int(),
   event: z.string(),
   check_suite_id: z.int().optional(),
+  name: bodySchema,
+  path: bodySchema,
+  html_url: z.string(),
+  status: bodySchema,
+  conclusion: bodySchema,
+  updated_at: timeSchema,
 });
+export type WorkflowRun = z.infer<typeof workflowRunSchema>;
+
+export const mergeBaseSchema = z
+  .object({ merge_base_commit: z.object({ sha: commitIdSchema }) })
+  .transform(({ merge_base_commit: commit }) => commit.sha);
 
 export const jobSchema = z.object({
   run_id: z.int().optional(),

@@ -22,6 +22,9 @@ export const holdMarkerPrefix = `${markerPrefix} hold `;
 /** Begins the last line of the comment that names the checks which have been silent for long. */
 export const silenceMarkerPrefix = `${markerPrefix} silence `;
 
+/** The same for checks that have not appeared. Older versions would take `silence` to cover running checks too. */
+export const missingChecksMarkerPrefix = `${markerPrefix} missing-checks `;
+
 /** Begins the last line of the comment that says that the mesh no longer follows a pull request. */
 export const unfollowedMarkerPrefix = `${markerPrefix} unfollowed `;
 

@@ -9,6 +9,7 @@ import { parseAnsweredRequest } from '../../forge/text/replies.ts';
 import { baseDigits } from '../../protocol/checks.ts';
 import { type WallMs, wallMs } from '../../protocol/values/ids.ts';
 import { isRecheck, pullKeyPrefix } from '../../protocol/values/task-key.ts';
+import { deleteMergedBranch } from './merged-branch.ts';
 import type { OpenPull } from './open-pull.ts';
 import { findWaitingRequest } from './plan/context.ts';
 import { describeDroppedRequests } from './plan/dropped-requests.ts';
@@ -65,6 +66,8 @@ interface FollowState {
   /** Each base branch merges one pull request at a time. */
   hasTurn: boolean;
   inLineAt?: number;
+  /** The head that the mesh has merged, or has added to the merge queue. */
+  mergedHead?: string;
 }
 
 /** Follows the open pull requests of one repository: reacts to reviews, failed checks and conflicts. */
@@ -188,6 +191,8 @@ export class Follower {
         // The merge may have taken the commit of a task that has yet to reply.
         if (work?.steps.some((step) => step.state === 'publishing')) return false;
         await nullIfRefused(this.#reportDroppedRequests(tracked, read, mesh.listFollowUps(prefix)));
+        if (end === 'merged' && state.mergedHead === read.head)
+          await nullIfRefused(deleteMergedBranch(this.#deps.forge, read));
         return true;
       },
       onError: (error) => {
@@ -354,7 +359,7 @@ export class Follower {
     const read = await forge.reviews.fetchPull(number);
     if (read.state !== 'open') return;
     const snapshot = await this.#readSnapshot(tracked, read, tasks, undefined, repository);
-    const { rules, baseChecks, ...queryResults } = state.cache.queryResults;
+    const { rules, baseChecks, earlierFailures, ...queryResults } = state.cache.queryResults;
     state.cache = recordPoll({ ...state.cache, queryResults }, snapshot.pull, now());
     const decide = (changes: Partial<PullSnapshot> = {}) =>
       decideMerge({ ...snapshot, ...changes, cache: state.cache, now: now() });
@@ -365,7 +370,8 @@ export class Follower {
     const baseTip = (await forge.host.findBranch(read.base))?.commit ?? null;
     const { head } = snapshot.pull;
     if (decide({ work: mesh.findWork(repository, number, head), baseTip }).type !== 'merge') return;
-    if (!(await forge.reviews.merge(number, head))) state.cache = recordRefusal(state.cache, head, null, now());
+    if (await forge.reviews.merge(number, head)) state.mergedHead = head;
+    else state.cache = recordRefusal(state.cache, head, null, now());
   }
 }
 

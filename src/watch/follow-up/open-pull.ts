@@ -8,6 +8,7 @@ import {
   type PullCheck,
   type Review,
   type Reviews,
+  withoutCancelledTwins,
 } from '../../forge/reviews.ts';
 import type { ForgeRepository } from '../../forge/server.ts';
 import { isByMesh, isMeshPullComment, parseAnsweredThread } from '../../forge/text/replies.ts';
@@ -27,7 +28,7 @@ export interface PullFeedback extends Omit<Review, 'verdict'> {
 }
 
 /** Something that a person or another program has written, on the pull request, its issue or that issue's parent. */
-export interface Post extends Pick<LineComment, 'id' | 'by' | 'body' | 'at' | 'editedAt'> {
+export interface Post extends Pick<LineComment, 'id' | 'by' | 'body' | 'at' | 'editedAt' | 'reviewId'> {
   readonly place: 'conversation' | 'issue' | 'review' | 'line';
   /** Set for a top-level comment: the issue or pull request that it stands on. */
   readonly issue?: number;
@@ -138,7 +139,7 @@ export async function readChecks(reviews: Reviews, commit: CommitId, now: WallMs
     if (state === 'failed' && /\bDCO\b|\bsign(?:ed)?[ -]?off\b/i.test(name)) return 'stopped';
     return state === 'running' && now - pendingSince >= pendingTimeoutMs ? 'waiting' : state;
   };
-  return { checks: checks.map((check) => ({ ...check, state: stateOf(check) })), isComplete };
+  return { checks: withoutCancelledTwins(checks).map((check) => ({ ...check, state: stateOf(check) })), isComplete };
 }
 
 export function findPushObstacle({ number, fork }: Pull): string | null {

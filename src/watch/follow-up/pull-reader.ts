@@ -4,9 +4,9 @@ import type { MeshComments } from '../../forge/comments.ts';
 import { nullIfInaccessible, nullIfRefused } from '../../forge/errors.ts';
 import { findHolds } from '../../forge/hold.ts';
 import { PullRequestForge } from '../../forge/pull-request-forge.ts';
-import type { LineComment, MergeRules, Pull } from '../../forge/reviews.ts';
+import { isSameCheck, type LineComment, type MergeRules, type Pull, type PullCheck } from '../../forge/reviews.ts';
 import type { ForgeRepository } from '../../forge/server.ts';
-import { eventMarkerPrefix, silenceMarkerPrefix } from '../../forge/text/marker.ts';
+import { eventMarkerPrefix, missingChecksMarkerPrefix, silenceMarkerPrefix } from '../../forge/text/marker.ts';
 import type { Comment } from '../../forge/tracker.ts';
 import type { CommitId, WallMs } from '../../protocol/values/ids.ts';
 import { isRecheck, parsePullKey } from '../../protocol/values/task-key.ts';
@@ -108,7 +108,7 @@ export class PullReader {
       queueState: (await forge.reviews.mergeQueue?.fetchState(pull.number)) ?? { type: 'none' },
       baseTip,
       holds: await findHolds(this.#comments, pull.conversation),
-      silenceNotices: await this.#comments.filter(pull.conversation, silenceMarkerPrefix),
+      silenceNotices: await this.#listSilenceNotices(pull),
       lastReply: (await this.#comments.filter(pull.conversation, eventMarkerPrefix)).at(-1)?.body,
       mergeRules: await this.#mergeRulesOf(pull.base),
     };
@@ -120,8 +120,6 @@ export class PullReader {
   ): Promise<PullQueryResults[keyof PullQueryResults]> {
     const { reviews } = this.#deps.forge;
     const { number, base } = pull;
-    const checksOf = async (commit?: CommitId | null) =>
-      commit ? (await readChecks(reviews, commit, this.#deps.now())).checks : [];
     switch (topic) {
       case 'rules':
         return (await nullIfInaccessible(reviews.fetchRuleState(number))) ?? { demand: 'review', wait: 'rules' };
@@ -130,11 +128,15 @@ export class PullReader {
       case 'conversations':
         return nullIfInaccessible(reviews.fetchThreadStatus(number));
       case 'baseChecks':
-        return checksOf(await this.#tipOf(base));
+        return this.#checksOf(await this.#tipOf(base));
+      case 'mergeBaseChecks':
+        return this.#mergeBaseChecksOf(base, pull.head);
+      case 'earlierFailures':
+        return this.#listOwnFailures(base, commits);
       case 'earlierChecks':
         for (const commit of commits) {
           // A force push may have removed the commit.
-          const found = await nullIfRefused(checksOf(commit));
+          const found = await nullIfRefused(this.#checksOf(commit));
           if (found?.length) return found;
         }
         return [];
@@ -146,9 +148,37 @@ export class PullReader {
         return Promise.all(checks.map(async (check) => ({ ...check, ...(await reviews.fetchFailureDetails(check)) })));
       case 'removal': {
         const removal = await reviews.mergeQueue?.findRemoval(number);
-        return removal ? { ...removal, checks: await checksOf(removal.testedCommit) } : null;
+        return removal ? { ...removal, checks: await this.#checksOf(removal.testedCommit) } : null;
       }
     }
+  }
+
+  async #checksOf(commit: CommitId | null): Promise<readonly PullCheck[]> {
+    return commit === null ? [] : (await readChecks(this.#deps.forge.reviews, commit, this.#deps.now())).checks;
+  }
+
+  async #mergeBaseChecksOf(base: string, commit: CommitId): Promise<readonly PullCheck[]> {
+    return this.#checksOf(await nullIfRefused(this.#deps.forge.host.findMergeBase(base, commit)));
+  }
+
+  async #listOwnFailures(base: string, commits: readonly CommitId[]): Promise<readonly PullCheck[]> {
+    const isFailed = ({ state }: PullCheck): boolean => state === 'failed';
+    const own: PullCheck[] = [];
+    for (const commit of commits) {
+      // A force push may have removed the commit.
+      const failed = (await nullIfRefused(this.#checksOf(commit)))?.filter(isFailed) ?? [];
+      const inherited = failed.length === 0 ? [] : (await this.#mergeBaseChecksOf(base, commit)).filter(isFailed);
+      own.push(...failed.filter((check) => !inherited.some((one) => isSameCheck(one, check))));
+    }
+    return own;
+  }
+
+  async #listSilenceNotices({ conversation }: OpenPull): Promise<PullSnapshot['silenceNotices']> {
+    const aboutRunning = await this.#comments.filter(conversation, silenceMarkerPrefix);
+    const aboutMissing = await this.#comments.filter(conversation, missingChecksMarkerPrefix);
+    return [...aboutRunning, ...aboutMissing.map((one) => ({ ...one, isOnlyMissing: true as const }))].sort(
+      (a, b) => a.id - b.id,
+    );
   }
 
   /** A pull request follows its branch with a delay. Until then, its head and its conflicts are those of an old commit. */

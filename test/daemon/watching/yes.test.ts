@@ -345,7 +345,7 @@ describe('a check that is not required', () => {
     expect([await mesh.settle(), mesh.notices()]).toEqual(['ci', [expect.stringContaining('cannot see')]]);
   });
 
-  test('of the previous head counts as running, is named after an hour, and is then passed over', async () => {
+  test('of the previous head counts as running, is named after five minutes, and is then passed over', async () => {
     await using mesh = await onFreePlan();
     report(mesh, job('lint', 'success'));
     mesh.push(branch);
@@ -354,9 +354,9 @@ describe('a check that is not required', () => {
     mesh.endStep();
     await mesh.say('/peer merge');
     expect([await mesh.settle(), mesh.notices()]).toEqual(['ci', []]);
-    await mesh.clock.pass(3_600_000);
+    await mesh.clock.pass(300_000);
     expect([await mesh.settle(), mesh.waitsFor()]).toEqual(['ci', 'a result from lint']);
-    expect(mesh.notices()).toEqual([expect.stringMatching(/an hour for a result from `lint`.*comment `\/peer merge`/)]);
+    expect(mesh.notices()).toEqual([expect.stringMatching(/`lint` ran on an earlier commit.*comment `\/peer merge`/)]);
     await mesh.say('/peer merge');
     expect(await mesh.settle()).toBe('merged');
   });

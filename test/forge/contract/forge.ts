@@ -296,6 +296,18 @@ function reviewsContract(start: () => Promise<ForgeWorld>): void {
     expect(details).toMatchObject([{ log: null, annotations: [] }]);
   });
 
+  test('the merge base stays when the base branch moves, and the branch can be deleted', async () => {
+    await using world = await start();
+    const { host } = world.forge;
+    const forkPoint = (await host.findBranch('main'))?.commit;
+    const head = await world.commit('peer/topic');
+    await world.commit('main');
+    expect(await host.findMergeBase('main', head)).toBe(forkPoint);
+    expect(await host.findMergeBase('gone', head)).toBeNull();
+    await host.deleteBranch('peer/topic');
+    expect(await host.findBranch('peer/topic')).toBeNull();
+  });
+
   test('a hold turns auto-merge off and makes a draft, which the mesh can end', async () => {
     await using world = await start();
     const { reviews, tracker, head, number } = await openPull(world);

@@ -1,6 +1,7 @@
 import { describe, expect, test, vi } from 'vitest';
 import { messageOf } from '../../../src/base/exit.ts';
 import { PullRequestForge } from '../../../src/forge/pull-request-forge.ts';
+import { withoutCancelledTwins } from '../../../src/forge/reviews.ts';
 import type { CommitId } from '../../../src/protocol/values/ids.ts';
 import { git } from '../../support/git/repository.ts';
 import { GiteaRepository, workflow } from '../../support/gitea/repository.ts';
@@ -251,6 +252,35 @@ describe.skipIf(lacksGitea)(onGitea('pull requests on Gitea'), () => {
     const { repository, head, reviews } = await start();
     await repository.setStatus(head, 'lint', 'warning');
     expect((await reviews.listChecks(head)).checks).toMatchObject([{ name: 'lint', state: 'stopped' }]);
+  });
+
+  test('a skipped job is marked, and a cancelled job gives way to its twin', async () => {
+    const { repository, head, reviews } = await start();
+    await repository.setStatus(head, 'CI / test (push)', 'failure', { description: 'Has been cancelled' });
+    await repository.setStatus(head, 'CI / test (pull_request)', 'success');
+    await repository.setStatus(head, 'CI / e2e (push)', 'skipped');
+    await repository.setStatus(head, 'CI / e2e (pull_request)', 'failure', { description: 'Has been cancelled' });
+    const checks = withoutCancelledTwins((await reviews.listChecks(head)).checks);
+    expect(checks.toSorted((a, b) => a.name.localeCompare(b.name))).toMatchObject([
+      { name: 'CI / e2e (pull_request)', state: 'stopped' },
+      { name: 'CI / e2e (push)', state: 'passed', isSkipped: true },
+      { name: 'CI / test (pull_request)', state: 'passed' },
+    ]);
+  });
+
+  test('each commit of an updated branch has its own merge base', async () => {
+    const { repository, head, number, reviews, untilMergeable } = await start();
+    const { host } = clientOf(gitea, repository);
+    const forkPoint = (await host.findBranch('main'))?.commit;
+    const merged = await repository.commit('main', 'a.md', 'a\n');
+    await untilMergeable();
+    await reviews.updateBranch(number, head);
+    const later = (await repository.commit('topic', 'b.md', 'b\n')) as CommitId;
+    await repository.commit('main', 'c.md', 'c\n');
+    expect([await host.findMergeBase('main', head), await host.findMergeBase('main', later)]).toEqual([
+      forkPoint,
+      merged,
+    ]);
   });
 
   test('a file has changed when its pull request was merged, also if a later commit ends that', async () => {

@@ -17,14 +17,15 @@ test.each([
   ['startup_failure', 'stopped'],
 ])('a check that ended as %s has %s', async (conclusion, state) => {
   const run = { id: 1, name: 'ci', status: 'completed', conclusion };
-  const answer = { total_count: 1, check_runs: [run], statuses: [] };
+  const answer = { total_count: 1, check_runs: [run], workflow_runs: [], statuses: [] };
   const client = checksOf(async () => Response.json(answer));
   expect((await client.list('main')).checks).toMatchObject([{ name: 'ci', state }]);
 });
 
 test('checks count as readable again once the login has got the permission', async () => {
   let nowMs = 0;
-  const fetch = async () => Response.json({ check_runs: [], statuses: [] }, { status: nowMs === 0 ? 403 : 200 });
+  const fetch = async () =>
+    Response.json({ check_runs: [], workflow_runs: [], statuses: [] }, { status: nowMs === 0 ? 403 : 200 });
   const client = checksOf(fetch, () => nowMs);
   expect((await client.list('main')).isComplete).toBe(false);
   nowMs = 3_600_000;

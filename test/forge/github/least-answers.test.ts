@@ -107,6 +107,8 @@ const check = { name: 'ci', state: 'failed', url: null, jobId: 1, annotatedRunId
 const argumentsOf: Readonly<Record<string, readonly unknown[]>> = {
   fetchInfo: [],
   findBranch: ['main'],
+  findMergeBase: ['main', commit],
+  deleteBranch: ['topic'],
   findEntryType: ['docs', null],
   listFolder: ['docs', 'main'],
   fetchCommitRules: ['topic', 'main'],

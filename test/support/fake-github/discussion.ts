@@ -46,6 +46,8 @@ export interface LineCommentState {
   readonly editedAt?: string;
   /** The thread's first comment. Null for that comment itself. */
   readonly replyTo: number | null;
+  /** The review that it was submitted with. */
+  readonly review?: number;
   /** What it is about, in GitHub's words. Default: line 1. */
   readonly place?: {
     readonly line?: number;
@@ -70,7 +72,7 @@ export interface CheckState {
   readonly id: number;
   readonly name: string;
   /** Null while it runs. */
-  readonly conclusion: 'success' | 'failure' | null;
+  readonly conclusion: 'success' | 'failure' | 'skipped' | 'cancelled' | null;
   /** Default: as the conclusion says. */
   readonly status?: 'waiting';
   /** Null: the job never started. */
@@ -86,6 +88,20 @@ export interface CheckState {
   /** Default: 2, because the mesh lets GitHub repeat a failed job before an agent works on it. */
   readonly attempt?: number;
   /** When it started. */
+  readonly at: string;
+}
+
+/** A run of a workflow. It exists before its jobs do, and may end without any. */
+export interface WorkflowRunState {
+  /** Its jobs name it in `run`. A higher id is newer. */
+  readonly id: number;
+  /** Default: 1, with the name `CI`. */
+  readonly workflow?: number;
+  readonly name?: string;
+  /** Default: `pull_request`. */
+  readonly event?: 'push' | 'pull_request';
+  readonly status: 'queued' | 'in_progress' | 'waiting' | 'completed';
+  readonly conclusion?: 'success' | 'failure' | 'cancelled' | 'action_required' | 'startup_failure';
   readonly at: string;
 }
 
@@ -109,6 +125,7 @@ export class Discussion {
   readonly checks = new Map<string, readonly CheckState[]>();
   /** By commit. */
   readonly statuses = new Map<string, readonly StatusState[]>();
+  readonly #runs = new Map<string, ReadonlyMap<number, WorkflowRunState>>();
   readonly #now: () => string;
   readonly #onChecks: () => void;
   #lastId = 500_000;
@@ -125,8 +142,28 @@ export class Discussion {
     return state;
   }
 
-  review(review: New<ReviewState>): void {
-    this.reviews.push({ at: this.#now(), ...review, id: this.#nextId() });
+  /** Returns its id. */
+  review(review: New<ReviewState>): number {
+    const id = this.#nextId();
+    this.reviews.push({ at: this.#now(), ...review, id });
+    return id;
+  }
+
+  /** Adds a workflow run to a commit, or changes the one with that id. */
+  workflowRun(commit: string, run: Omit<WorkflowRunState, 'at'>): void {
+    this.#runs.set(commit, new Map(this.#runs.get(commit)).set(run.id, { ...run, at: this.#now() }));
+  }
+
+  /** Newest first. A job whose run the test has not described gets a run that ends with its jobs. */
+  workflowRunsOf(commit: string): readonly WorkflowRunState[] {
+    const jobs = (this.checks.get(commit) ?? []).filter(({ log }) => log !== null);
+    const implied = [...Map.groupBy(jobs, ({ run = 1 }) => run)].map(([id, ofRun]): [number, WorkflowRunState] => {
+      const [conclusions, at] = [ofRun.map(({ conclusion }) => conclusion), ofRun[0]?.at ?? ''];
+      if (conclusions.includes(null)) return [id, { id, at, status: 'in_progress' }];
+      const conclusion = (['failure', 'cancelled'] as const).find((one) => conclusions.includes(one)) ?? 'success';
+      return [id, { id, at, status: 'completed', conclusion }];
+    });
+    return [...new Map([...implied, ...(this.#runs.get(commit) ?? [])]).values()].sort((a, b) => b.id - a.id);
   }
 
   /** Replaces the checks of a commit. */
@@ -142,7 +179,7 @@ export class Discussion {
   hasPassed(commit: string, name: string): boolean {
     const last = this.checks.get(commit)?.findLast((check) => check.name === name);
     const status = this.statuses.get(commit)?.findLast(({ context }) => context === name);
-    return (last?.conclusion ?? status?.state) === 'success';
+    return ['success', 'skipped'].includes(last?.conclusion ?? status?.state ?? '');
   }
 
   status(commit: string, status: Omit<StatusState, 'at'>): void {

@@ -80,6 +80,8 @@ export interface FakeRepository {
   readonly lacksRules?: boolean;
   /** Whether the older protection of branches forbids merge commits. An administrator may make them all the same. */
   readonly requiresLinearHistory?: boolean;
+  /** How the token's account has last merged. */
+  readonly usualMergeMethod?: 'MERGE' | 'SQUASH' | 'REBASE';
   /** Who must approve every change, such as `acme/web` or `anna`. */
   readonly codeOwners?: readonly string[];
   /** Labels that exist in the repository although no issue has them. */

@@ -48,6 +48,7 @@ export async function answerGraphql(
         repository && {
           nameWithOwner: repository.slug,
           issue: ({ number }: { readonly number: number }) => issueIn(repository, number),
+          viewerDefaultMergeMethod: repository.usualMergeMethod,
           pullRequestTemplates: () => templatesFor(repository, all),
           pullRequest: ({ number }: { readonly number: number }) => pullIn(repository, number, token),
         }

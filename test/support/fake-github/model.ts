@@ -121,6 +121,7 @@ export class RepositoryState {
   readonly lacksRules: boolean;
   readonly requiresLinearHistory: boolean;
   readonly isStrict: boolean;
+  readonly usualMergeMethod: string;
   readonly hasMergeQueue: boolean;
   readonly protectedChecks: readonly string[];
   readonly requiredChecks: readonly string[] | null;
@@ -150,6 +151,7 @@ export class RepositoryState {
     this.lacksRules = given.lacksRules ?? given.isOnFreePlan === true;
     this.requiresLinearHistory = given.requiresLinearHistory === true;
     this.hasMergeQueue = given.hasMergeQueue === true;
+    this.usualMergeMethod = given.usualMergeMethod ?? 'MERGE';
     this.isStrict = given.isStrict === true;
     this.pictures = { ...given.pictures };
     this.files = given.files ?? {};

@@ -68,6 +68,12 @@ export const operations: Readonly<Record<string, Operation>> = {
     const log = git(repository.gitDir, 'rev-list', query.sha ?? repository.defaultBranch, '--', query.path ?? '.');
     return page(call, log.split('\n').filter(Boolean), (sha) => shapes.pullCommit(repository, sha));
   },
+  'repos/compare-commits': ({ repository, params, shapes }) => {
+    const { base = '', head = '' } = params;
+    if (repository.branch(base) === null || !hasCommit(repository, head)) return notFound;
+    const sha = git(repository.gitDir, 'merge-base', `refs/heads/${base}`, head);
+    return ok(fill(shapes.description, 'commit-comparison', { merge_base_commit: { sha } }));
+  },
   'repos/list-pull-requests-associated-with-commit': (call) => {
     const { repository, params, shapes } = call;
     const pulls = repository.pulls.filter(({ commit, baseCommit }) =>

@@ -76,10 +76,19 @@ export const reviewing: Readonly<Record<string, Operation>> = {
   },
   'actions/list-workflow-runs-for-repo': (call) => {
     const { repository, query, shapes } = call;
-    const checks = repository.discussion.checks.get(query.head_sha ?? '') ?? [];
-    const runs = [...new Set(checks.filter(({ log }) => log !== null).map(({ run = 1 }) => run))];
-    return countedPage(call, 'workflow_runs', runs, (id) =>
-      fill(shapes.description, 'workflow-run', { id, check_suite_id: id, workflow_id: 1, event: 'pull_request' }),
+    const runs = repository.discussion.workflowRunsOf(query.head_sha ?? '');
+    return countedPage(call, 'workflow_runs', runs, ({ id, workflow = 1, at, ...run }) =>
+      fill(shapes.description, 'workflow-run', {
+        name: 'CI',
+        event: 'pull_request',
+        conclusion: null,
+        ...run,
+        id,
+        check_suite_id: id,
+        workflow_id: workflow,
+        html_url: `https://github.test/${repository.slug}/actions/runs/${id}`,
+        updated_at: at,
+      }),
     );
   },
   'actions/re-run-workflow-failed-jobs': ({ repository, params }) =>
@@ -116,7 +125,7 @@ const runFields = (
   head_sha: sha,
   conclusion,
   status: status ?? (conclusion === null ? 'in_progress' : 'completed'),
-  check_suite: { id: run ?? 1 },
+  check_suite: { id: log === null ? 0 : (run ?? 1) },
   app: { slug: log === null ? 'codecov' : 'github-actions' },
   started_at: at,
   output: {
@@ -163,6 +172,7 @@ const commentJson = ({ shapes, url }: RepositoryCall, comment: LineCommentState)
     id: comment.id,
     body: comment.body,
     path: comment.path,
+    pull_request_review_id: comment.review ?? null,
     diff_hunk: '@@ -1 +1 @@\n+text',
     user: accountOf(comment.author),
     created_at: comment.at,

@@ -60,7 +60,9 @@ export class Consent {
     if (labels.length > 0) return `it has the label ${labels}`;
     if (head.ci !== 'passed') return `its check test is ${head.ci}`;
     const comments = this.#forge.commentsOn(number);
-    const notice = comments.find(({ by, body }) => by === meshAccount && body.includes('has waited an hour'));
+    const notice = comments.find(
+      ({ by, body }) => by === meshAccount && /has waited an hour|has not started/.test(body),
+    );
     const isPassedOver = comments.some(({ id, body }) => body === '/peer merge' && id > (notice?.id ?? Infinity));
     const previous = this.#forge.commits.get(pull.pushes.at(-2)?.commit ?? head.id);
     const wasSeen = (previous?.lint?.heardAt ?? Infinity) < (pull.pushes.at(-1)?.at ?? 0);

@@ -90,6 +90,12 @@ const hostOf = (forge: MemoryForge, seen: Seen): CodeHost => ({
     seen.tip = { id: forge.main.id, at: performance.now() };
     return { name, commit: forge.main.id };
   },
+  // CI never fails on main, so any of its commits will do.
+  findMergeBase: async () => forge.main.id,
+  deleteBranch: async (name) => {
+    forge.branches.delete(name);
+    forge.noteWrite(`deletes the branch ${name}`);
+  },
   checkPermissions: unused,
   findEntryType: unused,
   listFolder: unused,

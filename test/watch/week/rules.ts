@@ -179,7 +179,8 @@ const aYesEndsInAMergeOrAdvice: Rule = ({ forge, consent, rows }) =>
     const row = rows.find((one) => one.pull?.number === pull.number)?.pull;
     if (yes === undefined || !row) return [];
     const isAdvice = ({ id, by, body }: Comment): boolean =>
-      by === meshAccount && ((id > yes.id && body.includes('has not merged')) || body.includes('has waited an hour'));
+      by === meshAccount &&
+      ((id > yes.id && body.includes('has not merged')) || /has waited an hour|has not started/.test(body));
     return [
       !mergeWaitText(row)?.startsWith('waits for you') && `#${pull.number} has a yes, and ${mergeWaitText(row)}`,
       yes.isComment &&

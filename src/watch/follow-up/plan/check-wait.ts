@@ -1,63 +1,157 @@
-/** Is anything red or running? Every check on the head counts, required or not. */
+/** Decides whether a failing, unfinished or missing check blocks the merge. Every check counts, required or not. */
 import { isSameCheck, type PullCheck } from '../../../forge/reviews.ts';
 import { findMergeComment } from './consent.ts';
 import { findHeadAt, listHeads, planPushesQuery } from './heads.ts';
 import { type PlanInput, type PullQuery, queryIfStale } from './state.ts';
 
 export type CheckWait =
-  | { readonly type: 'red' | 'running' }
-  /** `isNamed`: a comment of the mesh has named them all. */
-  | { readonly type: 'silent'; readonly names: readonly string[]; readonly isNamed: boolean };
+  /** `causes`: the checks that need an explanation, because the pull request's page does not show why they block. */
+  | { readonly type: 'red' | 'running'; readonly causes: readonly BlockingCheck[] }
+  /** The checks are overdue. `isOnlyMissing`: none has started. `isNamed`: a comment of the mesh has listed them all. */
+  | {
+      readonly type: 'silent';
+      readonly names: readonly string[];
+      readonly isOnlyMissing: boolean;
+      readonly isNamed: boolean;
+    };
 
-const silenceMs = 3_600_000;
+export interface BlockingCheck extends Pick<PullCheck, 'name' | 'url'> {
+  /** `not-excused`: the check fails on the tip of the base branch too, but the change may still be at fault. */
+  readonly cause: NonNullable<PullCheck['obstacle']> | 'not-excused';
+}
+
+/** How long after a push an expected check may take to appear. */
+export const missingCheckTimeoutMs = 5 * 60_000;
+const runningCheckTimeoutMs = 3_600_000;
 /** A head may have been replaced before any check saw it. */
 const maxEarlierHeads = 3;
+/** A check on an earlier head may still be running, or may be run again. */
+const earlierFailuresTtlMs = 5 * 60_000;
 
 const isRed = ({ state }: PullCheck): boolean => state === 'failed' || state === 'stopped';
 const isUnfinished = ({ state }: PullCheck): boolean => state === 'running' || state === 'waiting';
 
 export const findCheckWait = (input: PlanInput): CheckWait | PullQuery | null =>
-  findRedWait(input) ?? planPushesQuery(input) ?? findUnfinishedWait(input);
+  planPushesQuery(input) ?? findRedWait(input) ?? findUnfinishedWait(input);
 
-export const isHeadSilent = (input: PlanInput): boolean =>
-  input.now - (listHeads(input).at(-1)?.at ?? input.now) >= silenceMs;
+const pushTimeOf = (input: PlanInput): number => listHeads(input).at(-1)?.at ?? input.now;
 
+export const isHeadSilent = (input: PlanInput): boolean => input.now - pushTimeOf(input) >= runningCheckTimeoutMs;
+
+const listObstacles = (checks: readonly PullCheck[]): readonly BlockingCheck[] =>
+  checks.flatMap(({ name, url, obstacle }) => (obstacle === undefined ? [] : { name, url, cause: obstacle }));
+
+const planBaseQuery = (input: PlanInput) => queryIfStale(input, 'baseChecks', input.pull.base, 0);
+const planMergeBaseQuery = (input: PlanInput) => queryIfStale(input, 'mergeBaseChecks', input.pull.head, 0);
+
+/**
+ * A failing check is excused only if the change is not at fault: the check fails on both the tip of the base branch and
+ * the merge base, and no earlier head failed it while its own merge base did not. Without the last condition, updating
+ * the branch from a base that has since started to fail would excuse the pull request's own failure.
+ */
 function findRedWait(input: PlanInput): CheckWait | PullQuery | null {
   const red = input.pull.checks.filter(isRed);
-  const query = red.length === 0 ? null : queryIfStale(input, 'baseChecks', input.pull.base, 0);
+  if (red.length === 0) return null;
+  const { baseChecks, mergeBaseChecks, earlierFailures } = input.cache.queryResults;
+  const isIn = (results: typeof baseChecks, check: PullCheck, ...states: readonly PullCheck['state'][]): boolean =>
+    results?.value.some((one) => isSameCheck(one, check) && states.includes(one.state)) === true;
+  const failsOnTip = (check: PullCheck): boolean =>
+    check.obstacle !== 'approval' && isIn(baseChecks, check, check.state);
+  const commits = listHeads(input)
+    .slice(0, -1)
+    .map(({ commit }) => commit);
+  const query =
+    planBaseQuery(input) ??
+    (red.some(failsOnTip)
+      ? (planMergeBaseQuery(input) ??
+        queryIfStale(input, 'earlierFailures', commits.join(), earlierFailuresTtlMs, { commits }))
+      : null);
   if (query !== null) return query;
-  const onBase = (check: PullCheck) =>
-    input.cache.queryResults.baseChecks?.value.filter((one) => isSameCheck(one, check));
-  const own = red.filter((check) => !onBase(check)?.some(({ state }) => state === check.state));
+  const isExcused = (check: PullCheck): boolean =>
+    failsOnTip(check) && isIn(mergeBaseChecks, check, check.state) && !isIn(earlierFailures, check, 'failed');
+  const own = red.filter((check) => !isExcused(check));
   if (own.length === 0) return null;
-  return { type: own.every((check) => onBase(check)?.some(({ state }) => state === 'running')) ? 'running' : 'red' };
+  const mayBeExcusedSoon = (check: PullCheck): boolean =>
+    check.obstacle === undefined && isIn(baseChecks, check, 'running');
+  if (own.every(mayBeExcusedSoon)) return { type: 'running', causes: [] };
+  const notExcused = own.filter((check) => check.obstacle === undefined && failsOnTip(check));
+  return {
+    type: 'red',
+    causes: [
+      ...listObstacles(own),
+      ...notExcused.map(({ name, url }) => ({ name, url, cause: 'not-excused' as const })),
+    ],
+  };
+}
+
+/** Returns when the mesh wrote the last of these notices that a `/peer merge` has answered, or 0. */
+function overrideTimeOf(input: PlanInput, notices: PlanInput['silenceNotices']): number {
+  const yesId = findMergeComment(input)?.id ?? 0;
+  return notices.findLast(({ id }) => id < yesId)?.at ?? 0;
 }
 
 function findUnfinishedWait(input: PlanInput): CheckWait | PullQuery | null {
-  const { pull, mergeRules, silenceNotices, cache, now } = input;
-  const yesId = findMergeComment(input)?.id ?? 0;
-  const passedOverAt = silenceNotices.findLast(({ id }) => id < yesId)?.at ?? 0;
+  const { pull, mergeRules, silenceNotices, now } = input;
+  const missing = listMissingChecks(input);
+  if ('type' in missing) return missing;
+  const pushedAt = pushTimeOf(input);
+  // A notice about missing checks does not let a person override a check that is running.
+  const runningNotices = silenceNotices.filter(({ isOnlyMissing }) => !isOnlyMissing);
+  const overriddenAt = overrideTimeOf(input, runningNotices);
+  const running = pull.checks
+    .filter(isUnfinished)
+    .filter(({ name, heardAt = pushedAt }) => heardAt >= overriddenAt || mergeRules.requiredChecks.has(name));
+  const namesOf = (checks: readonly PullCheck[]) => [...new Set(checks.map(({ name }) => name))];
+  const lastHeardAt = Math.max(...running.map(({ heardAt = pushedAt }) => heardAt));
+  if (running.length > 0 && now - lastHeardAt >= runningCheckTimeoutMs) {
+    const isNamed = runningNotices.some(({ at }) => at > lastHeardAt);
+    return { type: 'silent', names: namesOf([...running, ...missing]), isOnlyMissing: false, isNamed };
+  }
+  const isPushNew = now - pushedAt < missingCheckTimeoutMs;
+  if (missing.length > 0 && !isPushNew) {
+    const isNamed = silenceNotices.some(({ at }) => at > pushedAt);
+    return { type: 'silent', names: namesOf(missing), isOnlyMissing: true, isNamed };
+  }
+  if (running.length + missing.length > 0) return { type: 'running', causes: listObstacles(running) };
+  return isPushNew ? findBaseCheckWait(input) : null;
+}
+
+/**
+ * A skipped check is not expected again: a skipped matrix job is named `test`, and `test (20)` once it runs. Nor is a
+ * job expected whose workflow has a run on the head, because that run counts as running until all its jobs are done.
+ */
+const isExpected = ({ isSkipped, workflowId }: PullCheck, { pull }: PlanInput): boolean =>
+  !isSkipped && (workflowId === undefined || !pull.checks.some((check) => check.workflowId === workflowId));
+
+/** Lists the checks of the previous head that have not appeared on this one, unless a person has overridden them. */
+function listMissingChecks(input: PlanInput): readonly PullCheck[] | PullQuery {
   const heads = listHeads(input);
-  // The checks that a person has passed over are not expected again.
-  const firstIndex = passedOverAt && heads.findLastIndex(({ commit }) => commit === findHeadAt(input, passedOverAt));
+  const overriddenAt = overrideTimeOf(input, input.silenceNotices);
+  const firstIndex = overriddenAt && heads.findLastIndex(({ commit }) => commit === findHeadAt(input, overriddenAt));
   const commits = heads
     .slice(Math.max(firstIndex, 0), -1)
     .map(({ commit }) => commit)
     .slice(-maxEarlierHeads)
     .reverse();
-  const query =
-    commits.length === 0 ? null : queryIfStale(input, 'earlierChecks', commits.join(), Infinity, { commits });
+  if (commits.length === 0) return [];
+  const isMissing = (earlier: PullCheck): boolean =>
+    isExpected(earlier, input) && !input.pull.checks.some(({ name }) => name === earlier.name);
+  return (
+    queryIfStale(input, 'earlierChecks', commits.join(), Infinity, { commits }) ??
+    (input.cache.queryResults.earlierChecks?.value ?? []).filter(isMissing)
+  );
+}
+
+/** CI may not have noticed a new head yet. The checks of the base branch show whether there is any CI to wait for. */
+function findBaseCheckWait(input: PlanInput): CheckWait | PullQuery | null {
+  const { baseChecks, mergeBaseChecks } = input.cache.queryResults;
+  // The tip itself may be too new to have checks.
+  const isTipUnchecked = baseChecks?.value.length === 0;
+  const query = planBaseQuery(input) ?? (isTipUnchecked ? planMergeBaseQuery(input) : null);
   if (query !== null) return query;
-  const earlier = commits.length === 0 ? [] : (cache.queryResults.earlierChecks?.value ?? []);
-  const missing = earlier.filter(({ name }) => !pull.checks.some((check) => check.name === name));
-  const pushedAt = heads.at(-1)?.at ?? now;
-  const awaited = [
-    ...pull.checks.filter(isUnfinished).map(({ name, heardAt = pushedAt }) => ({ name, heardAt })),
-    ...missing.map(({ name }) => ({ name, heardAt: pushedAt })),
-  ].filter(({ name, heardAt }) => heardAt >= passedOverAt || mergeRules.requiredChecks.has(name));
-  if (awaited.length === 0) return null;
-  const lastHeardAt = Math.max(...awaited.map(({ heardAt }) => heardAt));
-  if (now - lastHeardAt < silenceMs) return { type: 'running' };
-  const isNamed = silenceNotices.some(({ at }) => at > lastHeardAt);
-  return { type: 'silent', names: [...new Set(awaited.map(({ name }) => name))], isNamed };
+  const isAwaited = (expected: PullCheck): boolean =>
+    isExpected(expected, input) && !input.pull.checks.some((check) => isSameCheck(check, expected));
+  return (isTipUnchecked ? mergeBaseChecks : baseChecks)?.value.some(isAwaited)
+    ? { type: 'running', causes: [] }
+    : null;
 }

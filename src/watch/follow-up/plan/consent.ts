@@ -77,8 +77,12 @@ function judgeYes(input: PlanInput, yes: Yes): Consent | PullQuery {
   return mayStand ? { type: 'unknown' } : { type: 'ended', yes, since: `the commit ${input.pull.head.slice(0, 7)}` };
 }
 
+/** GitHub dates some line comments up to 3 s after the review that they belong to. A later time is an edit. */
+const reviewCommentLagMs = 10_000;
+
 /** Times have whole seconds. In doubt, the words are later. */
 function isAfter(post: Post, yes: Yes): boolean {
+  if (yes.type === 'approval' && post.reviewId === yes.id) return post.editedAt > yes.at + reviewCommentLagMs;
   if (post.editedAt !== yes.at) return post.editedAt > yes.at;
   if (yes.type === 'approval') return isComment(post) || post.by !== yes.by;
   return !isComment(post) || post.editedAt !== post.at || post.id > yes.id;

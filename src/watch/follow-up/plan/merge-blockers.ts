@@ -1,6 +1,7 @@
 import { clip, truncateUtf8 } from '../../../base/lines.ts';
 import type { PullCheck } from '../../../forge/reviews.ts';
 import { sanitizeSummary } from '../../../forge/text/summary.ts';
+import { missingCheckTimeoutMs } from './check-wait.ts';
 import { formatCodeSpans, type PlanInput, type PullQuery, queryIfStale } from './state.ts';
 
 /** A merge requirement that only a user can satisfy. */
@@ -11,8 +12,8 @@ interface MergeBlocker {
   readonly commentText: string | null;
 }
 
-/** A required check that has not reported within this time is assumed never to report. */
-const checkReportTimeoutMs = 10 * 60_000;
+/** For this long after a push, the pull request is read at every poll, because more checks may appear. */
+const newHeadMs = 10 * 60_000;
 /**
  * Poll intervals for review threads. The `open` interval applies while an open thread blocks the merge, and the `none`
  * interval while no thread does. The forge sends no event when a thread is resolved, and each query counts against the
@@ -58,9 +59,10 @@ export function findMergeBlockers(input: PlanInput): readonly MergeBlocker[] {
   const openCount = countBlockingThreads(input);
   const threadCountText = openCount === 1 ? 'a conversation' : `${openCount} conversations`;
   const waitingChecks = pull.checks.filter(
-    (check) => mergeRules.requiredChecks.has(check.name) && needsUserAction(check),
+    (check) => mergeRules.requiredChecks.has(check.name) && check.obstacle === undefined && needsUserAction(check),
   );
-  const mayStillReport = isHeadNew(input) || pull.checks.some(({ state }) => state === 'running');
+  const mayStillReport =
+    headAgeMs(input) < missingCheckTimeoutMs || pull.checks.some(({ state }) => state === 'running');
   const missingChecks = mayStillReport || !pull.areChecksComplete ? [] : findMissingChecks(pull.checks, input);
   return [
     ...waitingChecks.map((check) => ({ waitsFor: check.name, commentText: waitingCheckText(check) })),
@@ -83,9 +85,10 @@ export const describeMergeBlockers = (input: PlanInput): string =>
     .map(({ waitsFor }) => waitsFor)
     .join(', ');
 
+const headAgeMs = ({ cache, now }: PlanInput): number => now - (cache.head?.since ?? now);
+
 /** Whether the head commit is so new that more checks may still appear. */
-export const isHeadNew = ({ cache, now }: PlanInput): boolean =>
-  now - (cache.head?.since ?? now) < checkReportTimeoutMs;
+export const isHeadNew = (input: PlanInput): boolean => headAgeMs(input) < newHeadMs;
 
 /**
  * Returns the required checks that have not reported, for example because their workflow's path filter skips the

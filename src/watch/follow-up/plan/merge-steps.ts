@@ -4,6 +4,7 @@ import { onceMarker } from '../../../forge/text/marker.ts';
 import { sanitizeSummary } from '../../../forge/text/summary.ts';
 import type { MergeWait } from '../../../protocol/merging.ts';
 import { describeMergeWait } from '../../../view/text/merge-text.ts';
+import type { BlockingCheck, CheckWait } from './check-wait.ts';
 import { findFlaw, findMergeComment, listMergeCommands } from './consent.ts';
 import { type MergeDecision, pendingUpdateAgeMs, yesOf } from './merge.ts';
 import { commentOnce, formatCodeSpans, type PlanInput, type PullAction, unlessPerformed } from './state.ts';
@@ -40,7 +41,9 @@ export function planWaitComment(input: PlanInput, decision: MergeDecision, isAtR
     if (action !== null) return action;
   }
   if (yes === undefined || type === 'merge') return null;
-  if (checkWait?.type === 'silent') return checkWait.isNamed ? null : planSilenceComment(input, checkWait.names);
+  if (checkWait?.type === 'silent') return checkWait.isNamed ? null : planSilenceComment(input, checkWait);
+  const [blocking] = checkWait?.causes ?? [];
+  if (blocking !== undefined) return planCheckComment(input, yes.id, blocking);
   const { actor, text } = describeMergeWait(type, needs, checkWait?.type === 'red');
   const isDue = (yes.type === 'comment' || hiddenWaits.includes(type)) && (isAtRest || !repairableWaits.includes(type));
   // The forge may refuse once because the base branch has just moved.
@@ -57,12 +60,34 @@ export function planWaitComment(input: PlanInput, decision: MergeDecision, isAtR
   );
 }
 
-function planSilenceComment(input: PlanInput, names: readonly string[]): PullAction | null {
+function planSilenceComment(
+  input: PlanInput,
+  { names, isOnlyMissing }: Extract<CheckWait, { type: 'silent' }>,
+): PullAction | null {
+  const list = formatCodeSpans(names.slice(0, 20));
+  const [it, has] = names.length === 1 ? ['this check', 'has'] : ['these checks', 'have'];
+  const problem = isOnlyMissing
+    ? `has not merged this pull request. ${list} ran on an earlier commit, but ${has} not started on the latest commit after 5 minutes.`
+    : `has waited an hour for a result from ${list}.`;
   const advice = names.some((name) => input.mergeRules.requiredChecks.has(name))
-    ? 'The base branch requires that, so find out why there is none.'
-    : 'To merge without it, comment `/peer merge`.';
-  const text = `**issue-mesh** has waited an hour for a result from ${formatCodeSpans(names.slice(0, 20))}. ${advice}`;
-  return commentOnce(input, `silence ${input.pull.head} ${input.silenceNotices.length}`, text);
+    ? 'The base branch requires that result, so check why CI has not reported it.'
+    : `To merge without ${it}, comment \`/peer merge\`.`;
+  const id = `${isOnlyMissing ? 'missing-checks' : 'silence'} ${input.pull.head} ${input.silenceNotices.length}`;
+  return commentOnce(input, id, `**issue-mesh** ${problem} ${advice}`);
+}
+
+function planCheckComment(input: PlanInput, yesId: number, { name, url, cause }: BlockingCheck): PullAction | null {
+  const { head, base } = input.pull;
+  const [check, branch] = [formatCodeSpans([name]), formatCodeSpans([base])];
+  const page = URL.parse(url ?? '')?.href;
+  const run = page === undefined ? 'the run' : `[the run](<${page}>)`;
+  const explanations = {
+    approval: `The workflow ${check} is waiting for approval. Approve ${run}, and the mesh merges once the workflow has passed.`,
+    startup: `The workflow ${check} failed without a failing job, which usually means that its file has an error. Open ${run} to see the error, then fix the workflow or run it again.`,
+    'not-excused': `${check} also fails on ${branch}, but it did not fail on the commit that this pull request started from, so the change may be at fault. Fix the check and run it again, or merge the pull request yourself.`,
+  };
+  const text = `**issue-mesh** has not merged this pull request. ${explanations[cause]}`;
+  return commentOnce(input, `not merged ${yesId} ${cause} ${head}`, text);
 }
 
 const takeBackCauses: Readonly<Partial<Record<MergeDecision['type'], string>>> = {

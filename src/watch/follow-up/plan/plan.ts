@@ -14,6 +14,7 @@ import {
   maxRepliesPerThread,
   toPullSource,
 } from '../pull-to-task.ts';
+import { isHeadSilent } from './check-wait.ts';
 import { planAfterQueueRemoval, triageFailedChecks } from './checks.ts';
 import { buildFollowUpContext, findWaitingRequest, isHeadTrusted, withoutHandledComments } from './context.ts';
 import { decideMerge, isInLine, type MergeDecision, yesOf } from './merge.ts';
@@ -243,8 +244,8 @@ function canStepChangeUndetected(input: PlanInput, { type, consent, checkWait }:
     input.tasks.some(({ hasEnded }) => !hasEnded) ||
     type === 'forge' ||
     // A fingerprint shows only the worst result of all checks, and none of those on the base branch.
-    (checkWait?.type === 'red' && yesOf(consent)?.type !== 'opening') ||
-    (checkWait?.type === 'silent' ? !checkWait.isNamed : checkWait?.type === 'running') ||
+    (checkWait?.type === 'red' && (yesOf(consent)?.type !== 'opening' || checkWait.causes.length > 0)) ||
+    (checkWait?.type === 'silent' ? !checkWait.isNamed || !isHeadSilent(input) : checkWait?.type === 'running') ||
     ((consent?.type === 'given' || input.autoMerge !== 'off') &&
       (type === 'rules' || type === 'refused' || (type === 'ci' && (isHeadNew(input) || checkWait === undefined))))
   );

@@ -31,8 +31,8 @@ export interface PullSnapshot {
   /** Null if the base branch is gone. */
   readonly baseTip: CommitId | null;
   readonly holds: PastHolds;
-  /** The mesh's comments that have named silent checks, oldest first. */
-  readonly silenceNotices: readonly Pick<Comment, 'id' | 'at'>[];
+  /** The mesh's comments that have listed overdue checks, oldest first. */
+  readonly silenceNotices: readonly (Pick<Comment, 'id' | 'at'> & { readonly isOnlyMissing?: true })[];
   /** The text of an agent's last reply in the conversation. */
   readonly lastReply?: string | undefined;
   readonly mergeRules: MergeRules;
@@ -68,7 +68,12 @@ export interface PullQueryResults {
   readonly conversations: ThreadStatus | null;
   /** The last removal from the merge queue, with the checks of the commit that the queue tested. */
   readonly removal: (QueueRemoval & { readonly checks: readonly PullCheck[] }) | null;
+  /** The checks on the tip of the base branch. */
   readonly baseChecks: readonly PullCheck[];
+  /** The checks on the merge base of the head and the base branch. */
+  readonly mergeBaseChecks: readonly PullCheck[];
+  /** The checks that have failed on one of `PullQuery.commits`, but not on that commit's merge base. */
+  readonly earlierFailures: readonly PullCheck[];
   /** The checks of the first of `PullQuery.commits` that has any. */
   readonly earlierChecks: readonly PullCheck[];
   readonly pushes: readonly Push[] | null;
