@@ -41,7 +41,7 @@ const slow = [
   'test/agents/executors/{acp,*/executor}.test.ts',
   'test/agents/executors/anthropic/{history,contract}.test.ts',
   'test/daemon/watching/{auto-merge,ci-before-merge,hearing,old-failures,quota,watch,yes}.test.ts',
-  'test/watch/{week/*,week/parts/*,intake/watcher,schedule/seeded}.test.ts',
+  'test/watch/{week/*,week/*/*,intake/watcher,schedule/seeded}.test.ts',
   'test/sandbox/{bubblewrap,home,network,planted}.test.ts',
   'test/peer/{hostile-member,core/growth,network/processes}.test.ts',
   'test/scripts/{demo,simulate/live,simulate/mutants}.test.ts',

@@ -1,3 +1,4 @@
+import { hash } from 'node:crypto';
 import { Notes } from '../../../src/agents/attempt/notes.ts';
 import { type AttemptResult, failedResult, withSummary } from '../../../src/agents/attempt-result.ts';
 import { formatTaskText } from '../../../src/agents/prompt/prompt.ts';
@@ -18,10 +19,15 @@ import { isRecheck, recheckedHeadOf } from '../../../src/protocol/values/task-ke
 import type { Random } from '../../sim/random.ts';
 import { type MemoryForge, repository } from './forge.ts';
 
+const fateWeights = { passed: 10, failed: 4, 'not-run': 1, crashes: 2, quits: 2, asks: 1, declines: 1 };
+export type Fate = keyof typeof fateWeights;
+
 export interface AgentWorld {
   readonly forge: MemoryForge;
   readonly server: ForgeServer;
   readonly random: Random;
+  /** How the next agents end. Dice decide once the list is empty. */
+  readonly fates: Fate[];
   /** The words of all requests that an agent has read, such as `wish7`. */
   readonly heard: Set<string>;
   readonly tell: (line: string) => void;
@@ -30,6 +36,9 @@ export interface AgentWorld {
 }
 
 export const wishesIn = (text: string): readonly string[] => text.match(/wish\d+/g) ?? [];
+
+/** Such as `#1 round 2`. Unlike the id of a task, it does not depend on the time or the text. */
+export const nameOf = ({ body }: Task): string => `${body.key.replace(/^.*widgets/, '')} round ${body.round}`;
 
 export const sleep = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms));
 
@@ -40,11 +49,16 @@ export class Attempt {
   readonly #abort = new AbortController();
   readonly #job: Job;
   readonly #world: AgentWorld;
+  /** Identifies the attempt in every run of the same seed. */
+  readonly #name: string;
+  readonly #random: Random;
   readonly #report: (report: AgentReport) => void;
 
   constructor(job: Job, world: AgentWorld, report: (report: AgentReport) => void) {
     this.#job = job;
     this.#world = world;
+    this.#name = `${nameOf(job.task)} attempt ${job.attempt}`;
+    this.#random = world.random.fork(this.#name);
     this.#report = report;
     this.notes = new Notes(job.task, job.notes ?? [], (keys) => report({ type: 'heard', keys }));
   }
@@ -77,7 +91,7 @@ export class Attempt {
   }
 
   async #recheck(): Promise<AttemptResult> {
-    const { forge, random } = this.#world;
+    const [{ forge }, random] = [this.#world, this.#random];
     const { task } = this.#job;
     const [head, tip] = [forge.branches.get(existingBranchOf(task.body)?.branch ?? ''), forge.main];
     await sleep(random.whole(2_000, 60_000));
@@ -88,7 +102,7 @@ export class Attempt {
   }
 
   async #work(): Promise<AttemptResult> {
-    const { forge, random } = this.#world;
+    const [{ forge }, random] = [this.#world, this.#random];
     const { task, attempt } = this.#job;
     const target = existingBranchOf(task.body);
     const event = `${task.body.key}/${task.body.round}`;
@@ -113,10 +127,10 @@ export class Attempt {
     // What people say from now on comes too late for this agent.
     await sleep(random.whole(0, 20_000));
     this.#abort.signal.throwIfAborted();
-    const fate = random.weighted({ passed: 10, failed: 4, 'not-run': 1, crashes: 2, quits: 2, asks: 1, declines: 1 });
+    const fate = this.#world.fates.shift() ?? random.weighted(fateWeights);
     if (fate === 'crashes' || fate === 'quits') return failedResult(`the agent ${fate}`, null, fate === 'quits');
     // Each text is new, so that a text which appears twice is the mesh's doing.
-    const words = `Thought ${forge.nextId()}.`;
+    const words = `Thought ${hash('sha1', this.#name).slice(0, 6)}.`;
     const plan = this.#world.propose(task) ?? (isPlanning(task.body) ? words : null);
     if (plan !== null) return { ...failedResult('it has a plan', null, true), question: planQuestion, plan };
     if (fate === 'asks') return { ...failedResult('it asks', null, true), question: `${words} Which one?` };

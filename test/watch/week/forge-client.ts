@@ -2,11 +2,9 @@ import type { CodeHost } from '../../../src/forge/code-host.ts';
 import { ForgeError } from '../../../src/forge/errors.ts';
 import type { Pull, PullCheck, PullFingerprint, Reviews } from '../../../src/forge/reviews.ts';
 import type { ForgeRepository, ForgeServer } from '../../../src/forge/server.ts';
-import type { Comment, Issue, Tracker } from '../../../src/forge/tracker.ts';
-import { anna, historyOf, type MemoryForge, mallory, meshAccount, repository, type StoredPull } from './forge.ts';
-
-/** Carries one request to the forge, and its answer back. */
-export type Wire = <T>(request: () => Promise<T>) => Promise<T>;
+import type { Comment, Issue, IssueEvent, Tracker } from '../../../src/forge/tracker.ts';
+import { anna, bert, historyOf, type MemoryForge, meshAccount, repository, type StoredPull } from './forge.ts';
+import { maxDelayMs, type Wire } from './network.ts';
 
 /** What was true when this PC last looked. It cannot know what happens while its request to merge is on the way. */
 interface Seen {
@@ -15,9 +13,6 @@ interface Seen {
   readonly holds: Map<number, string | null>;
   readonly ruleWaits: Map<number, string | null>;
 }
-
-/** The longest delay of one request. */
-export const maxDelayMs = 8_000;
 
 const url = 'https://github.com';
 const page = `${url}/${repository.owner}/${repository.name}`;
@@ -35,7 +30,7 @@ const unused = (): never => {
 export function openMemoryForge(forge: MemoryForge, wire: Wire): ForgeServer {
   const overWire = <Api extends object>(api: Api): Api =>
     Object.fromEntries(
-      Object.entries(api).map(([name, method]) => [name, (...args: unknown[]) => wire(() => method(...args))]),
+      Object.entries(api).map(([name, method]) => [name, (...args: unknown[]) => wire(name, () => method(...args))]),
     ) as Api;
   const seen: Seen = { tip: null, objections: new Map(), holds: new Map(), ruleWaits: new Map() };
   const server: ForgeServer = {
@@ -60,8 +55,10 @@ export function openMemoryForge(forge: MemoryForge, wire: Wire): ForgeServer {
       react: async (issue, comment, reaction) => {
         const line = `reacts to ${comment ?? `#${issue}`} with ${reaction}`;
         if (!forge.reactions.has(line)) forge.noteWrite(line);
+        if (!forge.reactions.has(line) && reaction === 'confused')
+          forge.decide('refusal', issue, `${comment ?? 'label'}`);
         forge.reactions.add(line);
-        await wire(async () => {});
+        await wire('react', async () => {});
       },
     },
     reviews: overWire(reviewsOf(forge, seen)),
@@ -107,34 +104,32 @@ const hostOf = (forge: MemoryForge, seen: Seen): CodeHost => ({
 
 function trackerOf(forge: MemoryForge): Omit<Tracker, 'react'> {
   const toIssue = (number: number): Issue => {
-    const { state, isLabelled, label, author = anna, ...stored } = found(forge.issues.get(number));
-    const texts = {
-      title: stored.title ?? `Task ${number}`,
-      body: stored.body ?? 'Please do it.',
-      url: `${page}/issues/${number}`,
-    };
-    const [labels, commentCount] = [isLabelled ? [label] : [], forge.commentsOn(number).length];
+    const pull = forge.pulls.get(requirePlace(number));
+    const { state, labels, author, title, body } = found(pull ?? forge.issues.get(number));
     return {
-      ...texts,
       repository,
       number,
-      state,
-      author: forge.shown(author)?.login ?? null,
+      title,
+      body,
+      url: `${page}/${pull ? 'pull' : 'issues'}/${number}`,
+      state: state === 'open' ? state : 'closed',
+      author: forge.shown(author ?? meshAccount)?.login ?? null,
       labels,
-      commentCount,
-      isPull: false,
+      commentCount: forge.commentsOn(number).length,
+      isPull: pull !== undefined,
     };
   };
   const toClosing = ({ number, branch }: StoredPull) => ({ repository, number, branch });
-  const show = (comment: Comment): Comment => ({ ...comment, by: forge.shown(comment.by) });
+  const show = <Item extends Comment | IssueEvent>(item: Item): Item => ({ ...item, by: forge.shown(item.by) });
   const requirePlace = (number: number): number =>
     forge.pulls.get(number)?.isDeleted ? found<number>(undefined) : number;
   return {
     fetchIssue: async (number) => toIssue(number),
     listLabelledIssues: async (label) =>
       [...forge.issues.keys()].map(toIssue).filter(({ state, labels }) => state === 'open' && labels.includes(label)),
-    listEvents: async (number) => forge.events.filter(({ issue }) => issue === number),
-    listEventsSince: async (since) => forge.events.filter(({ at }) => at >= since),
+    listEvents: async (number) => forge.events.filter(({ issue }) => issue === requirePlace(number)).map(show),
+    listEventsSince: async (since) =>
+      forge.events.filter(({ at, issue }) => at >= since && !forge.pulls.get(issue)?.isDeleted).map(show),
     listComments: async (number) => forge.commentsOn(requirePlace(number)).map(show),
     listCommentsSince: async (since) =>
       [...forge.comments.values()]
@@ -142,12 +137,12 @@ function trackerOf(forge: MemoryForge): Omit<Tracker, 'react'> {
         .sort((a, b) => a.editedAt - b.editedAt)
         .map(show),
     listEditorsSince: async () => [],
-    hasWriteAccess: async (login) => login !== mallory.login,
-    listBlockers: async () => [],
+    hasWriteAccess: async (login) => [anna, bert, meshAccount].some((account) => account.login === login),
+    listBlockers: async (number) => forge.issues.get(number)?.blockedBy.map(toIssue) ?? [],
     listClosingPulls: async (number) =>
       forge
         .openPulls()
-        .filter(({ issue }) => issue === number)
+        .filter(({ closes }) => closes === number)
         .map(toClosing),
     findCloser: async (number) => {
       const { closer } = found(forge.issues.get(number));
@@ -156,15 +151,17 @@ function trackerOf(forge: MemoryForge): Omit<Tracker, 'react'> {
     postComment: async (issue, body) => {
       const id = forge.comment(requirePlace(issue), meshAccount, body);
       forge.noteWrite(`posts ${id} on #${issue}: ${body}`);
+      const [, answered] = /answer to (\d+) -->/.exec(body) ?? [];
+      if (answered !== undefined) forge.decide('reply', issue, answered);
       return id;
     },
     editComment: async (id, body) => {
       const comment = found(forge.comments.get(id));
-      forge.comments.set(id, { ...comment, body, editedAt: forge.now() });
+      forge.editComment(comment, meshAccount, body);
       forge.noteWrite(`edits ${id} on #${comment.issue}: ${body}`);
     },
     deleteComment: async (id) => {
-      forge.comments.delete(found(forge.comments.get(id)).id);
+      forge.deleteComment(found(forge.comments.get(id)), meshAccount);
       forge.noteWrite(`deletes ${id}`);
     },
     listIssuesSince: async () => [...forge.issues.keys()].map(toIssue),
@@ -179,7 +176,7 @@ function trackerOf(forge: MemoryForge): Omit<Tracker, 'react'> {
       if (issue.state === 'closed') return;
       forge.noteWrite(`closes #${number}`);
       forge.onClosedByMesh(number);
-      forge.closeIssue(Object.assign(issue, { isClosedByMesh: true }), null);
+      forge.closeIssue(issue, meshAccount);
     },
     findAccount: unused,
     createLabel: unused,
@@ -197,7 +194,7 @@ function reviewsOf(forge: MemoryForge, seen: Seen): Reviews {
   const toPull = (pull: StoredPull): Pull => ({
     ...pull,
     url: `${page}/pull/${pull.number}`,
-    author: forge.meshLogin,
+    author: pull.author?.login ?? forge.meshLogin,
     head: (pull.lagging ?? pull).head.id,
     base: 'main',
     fork: null,
@@ -262,29 +259,7 @@ function reviewsOf(forge: MemoryForge, seen: Seen): Reviews {
       const head = forge.branches.get(branch);
       if (head === undefined || forge.openPulls().some((pull) => pull.branch === branch))
         throw new ForgeError('invalid', 'the branch is gone, or has a pull request', 'look there', 422);
-      const pull: StoredPull = {
-        number: forge.nextNumber(),
-        issue: Number(/^Closes #(\d+)/.exec(body)?.[1]),
-        branch,
-        title,
-        body,
-        isDraft,
-        head,
-        state: 'open',
-        openedAt: forge.now(),
-        endedAt: null,
-        mergedBy: null,
-        autoMergeBy: null,
-        hasConflict: false,
-        isDeleted: false,
-        draftedAt: null,
-        reviews: [],
-        lineComments: [],
-        pushes: [{ commit: head.id, at: forge.now() }],
-        labels: [],
-        lagging: null,
-      };
-      forge.pulls.set(pull.number, pull);
+      const pull = forge.openPull({ branch, title, body, isDraft }, head, null);
       forge.noteWrite(`opens ${isDraft ? 'the draft ' : ''}#${pull.number} from ${branch}: ${body}`);
       return toPull(pull);
     },
@@ -320,6 +295,7 @@ function reviewsOf(forge: MemoryForge, seen: Seen): Reviews {
       const hold = seen.holds.get(number) && forge.findHold(pull);
       if (hold) forge.hastyMerges.push(`#${number} was merged, although ${hold}`);
       forge.noteWrite(`merges #${number} at ${head.slice(0, 7)}`);
+      forge.decide('merge', number, head.slice(0, 7));
       forge.end(pull, meshAccount);
       return true;
     },

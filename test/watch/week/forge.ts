@@ -1,15 +1,22 @@
-import type { LineComment, Pull, PullCheck, Push, Review, RuleState } from '../../../src/forge/reviews.ts';
-import type { Account, Comment, IssueEvent } from '../../../src/forge/tracker.ts';
+import { hash } from 'node:crypto';
+import type { LineComment, NewPull, Pull, PullCheck, Push, Review, RuleState } from '../../../src/forge/reviews.ts';
+import { type Account, type Comment, type IssueEvent, toCommentEvent } from '../../../src/forge/tracker.ts';
 import { createVerdict, type Verdict } from '../../../src/project/judge/verdict.ts';
 import { type CommitId, type TaskId, type WallMs, wallMs } from '../../../src/protocol/values/ids.ts';
 import type { Head } from '../../../src/view/work.ts';
 import type { Random } from '../../sim/random.ts';
+import type { Decide } from './decisions.ts';
+import type { Settings } from './settings.ts';
 
 export const repository = { owner: 'acme', name: 'widgets' } as const;
 export const anna: Account = { login: 'anna', id: 1, isBot: false };
 export const meshAccount: Account = { login: 'mesh', id: 2, isBot: false };
 /** She may not write. */
 export const mallory: Account = { login: 'mallory', id: 3, isBot: false };
+/** He may write, and only opens pull requests. */
+export const bert: Account = { login: 'bert', id: 4, isBot: false };
+/** The watch does not allow this bot to give commands. */
+export const updater: Account = { login: 'renovate[bot]', id: 5, isBot: true };
 
 export interface Commit {
   readonly id: CommitId;
@@ -39,20 +46,28 @@ export interface Tip {
 export interface StoredIssue {
   readonly number: number;
   state: 'open' | 'closed';
-  isLabelled: boolean;
-  readonly label: string;
+  labels: readonly string[];
   closer: StoredPull | null;
-  isClosedByMesh?: boolean;
-  /** Absent for Anna's issues. */
-  readonly author?: Account;
-  readonly title?: string;
-  readonly body?: string;
+  readonly blockedBy: number[];
+  readonly author: Account;
+  readonly title: string;
+  readonly body: string;
+  readonly openedAt: WallMs;
 }
+
+/** What the forge's lists of events and comments do not show. */
+export type Change = Pick<Comment, 'issue' | 'by' | 'at'> &
+  ({ readonly type: 'reopened' } | { readonly type: 'edited' | 'deleted'; readonly before: Comment });
 
 type MutablePullFields = 'title' | 'body' | 'state' | 'endedAt' | 'mergedBy' | 'isDraft' | 'autoMergeBy';
 export type StoredPull = { -readonly [Field in MutablePullFields]: Pull[Field] } & {
   readonly number: number;
+  /** Null if the mesh has opened it. */
+  readonly author: Account | null;
+  /** The issue whose timeline it shares. For somebody else's pull request, that is its own number. */
   readonly issue: number;
+  /** The issue that its merge closes, or NaN. */
+  readonly closes: number;
   readonly branch: string;
   readonly openedAt: WallMs;
   readonly reviews: Review[];
@@ -75,13 +90,20 @@ export const historyOf = (commit: Commit | null): readonly Commit[] =>
 export const ciOf = ({ ci, lint }: Commit): PullCheck['state'] =>
   [ci, lint?.state].includes('failed') ? 'failed' : (lint?.state ?? ci);
 
-/** One repository in memory, with its CI and the rules of main. `forge-client.ts` is its API. */
+const commitIdOf = (name: string): CommitId => hash('sha1', name) as CommitId;
+
+/**
+ * One repository in memory, with its CI and the rules of main. `forge-client.ts` is its API. Each commit has a random
+ * stream of its own, so its fate does not depend on what else has happened.
+ */
 export class MemoryForge {
   readonly issues = new Map<number, StoredIssue>();
   readonly pulls = new Map<number, StoredPull>();
   readonly branches = new Map<string, Commit>();
   readonly commits = new Map<CommitId, Commit>();
+  /** Label changes, also on pull requests, and the closings of issues. Oldest first. */
   readonly events: IssueEvent[] = [];
+  readonly changes: Change[] = [];
   readonly comments = new Map<number, Comment>();
   readonly reactions = new Set<string>();
   /** Every write of the mesh, in words. */
@@ -99,24 +121,31 @@ export class MemoryForge {
   findHold: (pull: StoredPull) => string | null = () => null;
   onClosedByMesh: (issue: number) => unknown = () => {};
   beforeOpenedByMesh: () => Promise<void> = async () => {};
-  /** What the rules of main demand. The check `test` is required unless that is nothing. */
+  /** They hear what people, bots and CI do. The event is null for a review, a push or the end of a pull request. */
+  readonly activityListeners: ((event: IssueEvent | null) => void)[] = [];
   readonly demand: RuleState['demand'];
-  /** Whether the mesh uses Anna's token. She cannot approve its pull requests then. */
   readonly isTokenShared: boolean;
   readonly hasLint: boolean;
+  readonly skewMs: number;
+  readonly decide: Decide;
   /** From then on, every check reports. */
   isCalm = false;
   readonly #random: Random;
   readonly #tell: (line: string) => void;
   #lastId = 100;
+  #backdatedMs = 0;
 
-  constructor(random: Random, tell: (line: string) => void) {
+  constructor(settings: Settings, random: Random, tell: (line: string) => void, decide: Decide) {
     this.#random = random;
     this.#tell = tell;
-    this.isTokenShared = random.chance(0.3);
-    this.demand = random.weighted({ review: this.isTokenShared ? 0 : 6, checks: 2, nothing: 2 });
-    this.hasLint = random.chance(0.5);
+    this.decide = decide;
+    this.isTokenShared = settings.isTokenShared;
+    this.demand = settings.demand;
+    this.hasLint = settings.hasLint;
+    this.skewMs = settings.skewMs;
   }
+
+  streamOf = (name: string): Random => this.#random.fork(name);
 
   /** The account that the API shows. */
   shown = (account: Account | null): Account | null => (account === meshAccount && this.isTokenShared ? anna : account);
@@ -125,8 +154,27 @@ export class MemoryForge {
     return (this.isTokenShared ? anna : meshAccount).login;
   }
 
+  /** The time by the forge's clock. */
+  exactNow = (): number => Date.now() + this.skewMs - this.#backdatedMs;
+
   /** A forge tells the time in whole seconds. */
-  now = (): WallMs => wallMs(Date.now() - (Date.now() % 1_000));
+  now = (): WallMs => wallMs(this.exactNow() - (this.exactNow() % 1_000));
+
+  /** What the action does has happened this long ago. */
+  backdate(agoMs: number, action: () => void): void {
+    this.#backdatedMs = agoMs;
+    action();
+    this.#backdatedMs = 0;
+  }
+
+  /** Call it before a person acts. The ids of her posts then do not depend on how many the mesh has written. */
+  skipIds(): void {
+    this.#lastId += 1_000 - (this.#lastId % 1_000);
+  }
+
+  get lastId(): number {
+    return this.#lastId;
+  }
 
   nextId(): number {
     this.#lastId += 1;
@@ -137,8 +185,25 @@ export class MemoryForge {
 
   openPulls = (): StoredPull[] => [...this.pulls.values()].filter(({ state }) => state === 'open');
 
+  openIssues = (): StoredIssue[] => [...this.issues.values()].filter(({ state }) => state === 'open');
+
+  hasLabel = (number: number, label: string): boolean => this.#placeOf(number).labels.includes(label);
+
+  /** Returns the issue for one of the mesh's pull requests, and any other number as it is. */
+  timelineOf = (number: number): number => this.pulls.get(number)?.issue ?? number;
+
+  #placeOf(number: number): StoredIssue | StoredPull {
+    const place = this.issues.get(number) ?? this.pulls.get(number);
+    if (place === undefined) throw new Error(`there is no #${number}`);
+    return place;
+  }
+
   commentsOn = (issue: number): Comment[] =>
     [...this.comments.values()].filter((one) => one.issue === issue).sort((a, b) => a.id - b.id);
+
+  noteActivity(event: IssueEvent | null): void {
+    for (const listener of this.activityListeners) listener(event);
+  }
 
   noteWrite(line: string): void {
     this.writes.push(line);
@@ -147,44 +212,100 @@ export class MemoryForge {
 
   comment(issue: number, by: Account, body: string): number {
     const [id, at] = [this.nextId(), this.now()];
-    this.comments.set(id, { id, issue, by, body, at, editedAt: at, ...(this.pulls.has(issue) && { isPull: true }) });
+    const comment = { id, issue, by, body, at, editedAt: at, ...(this.pulls.has(issue) && { isPull: true as const }) };
+    this.comments.set(id, comment);
+    if (by !== meshAccount) this.noteActivity(toCommentEvent(comment, null));
     return id;
   }
 
-  openIssue(author: Account, title: string, body: string): number {
+  editComment(before: Comment, by: Account, body: string): void {
+    const comment = { ...before, body, editedAt: this.now() };
+    this.comments.set(before.id, comment);
+    this.changes.push({ type: 'edited', issue: before.issue, by, at: this.now(), before });
+    if (by !== meshAccount) this.noteActivity(toCommentEvent(comment, before.body));
+  }
+
+  deleteComment(before: Comment, by: Account): void {
+    this.comments.delete(before.id);
+    this.changes.push({ type: 'deleted', issue: before.issue, by, at: this.now(), before });
+  }
+
+  openIssue(author: Account, title?: string, body = 'Please do it.'): number {
     const number = this.nextNumber();
-    this.issues.set(number, {
-      number,
-      author,
-      title,
-      body,
-      state: 'open',
-      isLabelled: false,
-      label: 'peer',
-      closer: null,
-    });
+    const texts = { title: title ?? `Task ${number}`, body };
+    const fresh = { state: 'open', labels: [], closer: null, openedAt: this.now() } as const;
+    this.issues.set(number, { number, author, ...texts, ...fresh, blockedBy: [] });
     return number;
   }
 
-  setLabel(issue: StoredIssue, isLabelled: boolean): void {
-    issue.isLabelled = isLabelled;
-    this.events.push({ ...this.#event(issue), type: isLabelled ? 'labeled' : 'unlabeled', label: issue.label });
+  openPull({ branch, title, body, isDraft }: Omit<NewPull, 'base'>, head: Commit, author: Account | null): StoredPull {
+    const [number, closes] = [this.nextNumber(), Number(/^Closes #(\d+)/.exec(body)?.[1])];
+    const pull: StoredPull = {
+      number,
+      author,
+      issue: author === null ? closes : number,
+      closes,
+      branch,
+      title,
+      body,
+      isDraft,
+      head,
+      state: 'open',
+      openedAt: this.now(),
+      endedAt: null,
+      mergedBy: null,
+      autoMergeBy: null,
+      hasConflict: false,
+      isDeleted: false,
+      draftedAt: null,
+      reviews: [],
+      lineComments: [],
+      pushes: [{ commit: head.id, at: this.now() }],
+      labels: [],
+      lagging: null,
+    };
+    this.pulls.set(number, pull);
+    return pull;
   }
 
-  closeIssue(issue: StoredIssue, closer: StoredPull | null): void {
+  setLabel(number: number, label: string, isOn: boolean, by: Account): void {
+    const place = this.#placeOf(number);
+    place.labels = [...place.labels.filter((other) => other !== label), ...(isOn ? [label] : [])];
+    this.#record({ ...this.#activity(number, by), type: isOn ? 'labeled' : 'unlabeled', label });
+  }
+
+  closeIssue(issue: StoredIssue, by: Account, closer: StoredPull | null = null): void {
     if (issue.state === 'closed') return;
     Object.assign(issue, { state: 'closed', closer });
-    this.events.push({ ...this.#event(issue), type: 'closed' });
+    this.#record({ ...this.#activity(issue.number, by), type: 'closed' });
   }
 
-  #event({ number }: StoredIssue) {
-    return { id: `${this.nextId()}`, issue: number, by: anna, at: this.now() };
+  reopenIssue(issue: StoredIssue, by: Account): void {
+    if (issue.state === 'open') return;
+    issue.state = 'open';
+    this.changes.push({ type: 'reopened', issue: issue.number, by, at: this.now() });
+  }
+
+  #activity(issue: number, by: Account) {
+    return {
+      id: `${this.nextId()}`,
+      issue,
+      by,
+      at: this.now(),
+      ...(this.pulls.has(issue) && { isPull: true as const }),
+    };
+  }
+
+  #record(event: IssueEvent): void {
+    this.events.push(event);
+    if (event.by !== meshAccount) this.noteActivity(event);
   }
 
   /** Creates a commit that is on no branch yet. */
   commit(parent: Commit | null, quality: Commit['quality'], trailers: Commit['trailers'] = null): Commit {
-    const id = `${this.nextId()}`.padEnd(40, 'c') as CommitId;
-    const [calls, renames] = [this.#random.chance(0.6) ? this.main.version : null, this.#random.chance(0.5)];
+    const id = commitIdOf(trailers === null ? `${this.nextId()}` : `${trailers.event} ${trailers.attempt}`);
+    const random = this.streamOf(`commit ${id}`);
+    const [calls, renames] = [random.chance(0.6) ? this.main.version : null, random.chance(0.5)];
     const commit: Commit = {
       id,
       parent,
@@ -202,40 +323,45 @@ export class MemoryForge {
 
   /** CI does not always agree with the mesh's checks. A push ends a conflict more often than not. */
   push(branch: string, commit: Commit): void {
+    const streamOf = (name: string): Random => this.streamOf(`${name} ${commit.id}`);
     this.branches.set(branch, commit);
     for (const pull of this.openPulls().filter((one) => one.branch === branch)) {
-      if (this.#random.chance(0.2)) this.#lag(pull);
+      const lag = streamOf('lag');
+      if (lag.chance(0.2)) this.#lag(pull, lag.whole(1_000, 60_000));
       pull.head = commit;
       pull.pushes.push({ commit: commit.id, at: this.now() });
-      pull.hasConflict &&= this.#random.chance(0.2);
+      pull.hasConflict &&= streamOf('conflict').chance(0.2);
+      this.noteActivity(null);
     }
+    const [ci, lint] = [streamOf('ci'), streamOf('lint')];
     setTimeout(
       () => {
-        commit.ci = this.#random.chance(0.75) ? 'passed' : 'failed';
+        commit.ci = ci.chance(0.75) ? 'passed' : 'failed';
         this.#tell(`CI has ${commit.ci} on ${commit.id.slice(0, 7)}`);
+        this.noteActivity(null);
       },
-      this.#random.whole(1_000, 90_000),
+      ci.whole(1_000, 90_000),
     );
-    if (this.hasLint) setTimeout(() => this.#runLint(commit), this.#random.whole(0, 120_000));
+    if (this.hasLint) setTimeout(() => this.#runLint(commit, lint), lint.whole(0, 120_000));
   }
 
-  #lag(pull: StoredPull): void {
+  #lag(pull: StoredPull, forMs: number): void {
     pull.lagging ??= { head: pull.head, hasConflict: pull.hasConflict };
-    setTimeout(() => Object.assign(pull, { lagging: null }), this.#random.whole(1_000, 60_000));
+    setTimeout(() => Object.assign(pull, { lagging: null }), forMs);
   }
 
-  #runLint(commit: Commit): void {
+  #runLint(commit: Commit, random: Random): void {
     const report = (state: PullCheck['state']): void => {
       commit.lint = { state, heardAt: this.now() };
       this.#tell(`lint on ${commit.id.slice(0, 7)}: ${state}`);
     };
     report('running');
-    const end = this.#random.weighted({ passed: 8, failed: 1, silent: this.isCalm ? 0 : 1 });
-    if (end !== 'silent') setTimeout(() => report(end), this.#random.whole(1_000, 60_000));
+    const end = random.weighted({ passed: 8, failed: 1, silent: this.isCalm ? 0 : 1 });
+    if (end !== 'silent') setTimeout(() => report(end), random.whole(1_000, 60_000));
   }
 
   moveMain(changes: Partial<Tip>): void {
-    this.main = { ...this.main, ...changes, id: `${this.nextId()}`.padEnd(40, 'a') as CommitId };
+    this.main = { ...this.main, ...changes, id: commitIdOf(this.main.id) };
     this.#tell(`main is at ${this.main.id.slice(0, 7)}${this.main.isBroken ? ', and broken' : ''}`);
   }
 
@@ -269,11 +395,13 @@ export class MemoryForge {
   end(pull: StoredPull, mergedBy: Account | null): void {
     pull.state = mergedBy === null ? 'closed' : 'merged';
     Object.assign(pull, { endedAt: this.now(), mergedBy: mergedBy?.login ?? null });
-    const issue = this.issues.get(pull.issue);
-    if (mergedBy === null || issue === undefined) return;
+    if (mergedBy !== meshAccount) this.noteActivity(null);
+    if (mergedBy === null) return;
     this.moveMain({ version: this.main.version + Number(pull.head.renames) });
-    this.closeIssue(issue, pull);
-    for (const other of this.openPulls().filter(() => this.#random.chance(0.3))) {
+    const issue = this.issues.get(pull.closes);
+    if (issue !== undefined) this.closeIssue(issue, mergedBy, pull);
+    const conflicts = ({ number }: StoredPull): boolean => this.streamOf(`merge ${pull.number} ${number}`).chance(0.3);
+    for (const other of this.openPulls().filter(conflicts)) {
       other.hasConflict = true;
       this.#tell(`#${other.number} has a conflict`);
     }

@@ -1,12 +1,13 @@
 import { Core } from '../../../src/peer/core/core.ts';
-import type { Command, Effect, Input, PeerEvent, Reply } from '../../../src/peer/core/step/io.ts';
+import type { Command, Effect, Input, PeerEvent, Reply, TaskView } from '../../../src/peer/core/step/io.ts';
 import { emptyStoredState } from '../../../src/peer/core/step/stored.ts';
 import type { View } from '../../../src/peer/core/view.ts';
 import { readClocks } from '../../../src/peer/driver.ts';
 import type { Message } from '../../../src/protocol/messages.ts';
 import { defaultTiming } from '../../../src/protocol/timing.ts';
-import type { CommandId, HostId, RunId } from '../../../src/protocol/values/ids.ts';
+import type { CommandId, HostId, RunId, TaskId } from '../../../src/protocol/values/ids.ts';
 import { alpha } from '../../peer/control/fake-service.ts';
+import type { Random } from '../../sim/random.ts';
 import { type AgentWorld, Attempt } from './agents.ts';
 
 const dayMs = 24 * 3_600_000;
@@ -23,8 +24,19 @@ const timing = {
   advertIntervalMs: dayMs,
 };
 
+/** What the core draws at one time does not depend on how often it has drawn before. */
+function restartedEachInstant(random: Random): () => number {
+  let [atMs, stream] = [-1, random];
+  return () => {
+    if (atMs !== performance.now()) [atMs, stream] = [performance.now(), random.fork(`${performance.now()}`)];
+    return stream.next();
+  };
+}
+
 /** The tasks of the mesh, in the real core of one peer. `test/sim` shows that several peers agree on them. */
 export class Mesh {
+  /** The last state of every task, also of the pruned ones. */
+  readonly archive = new Map<TaskId, TaskView>();
   readonly #world: AgentWorld;
   readonly #core: Core;
   readonly #inputs: Input[] = [];
@@ -33,7 +45,7 @@ export class Mesh {
   readonly #listeners = new Set<(event: PeerEvent) => void>();
   readonly #onBug: (error: unknown) => void;
 
-  constructor(world: AgentWorld, onBug: (error: unknown) => void) {
+  constructor(world: AgentWorld, random: Random, endedKept: number | null, onBug: (error: unknown) => void) {
     this.#world = world;
     this.#onBug = onBug;
     const config = {
@@ -50,10 +62,15 @@ export class Mesh {
       timing,
       addresses: () => [],
       sign: () => new Uint8Array(64),
-      random: world.random.fork('core').next,
+      random: restartedEachInstant(random),
+      ...(endedKept !== null && { endedKept }),
       fitness: () => ({ noAccess: null, warm: false }),
     } as const;
     this.#core = new Core(config, emptyStoredState(), [], readClocks());
+    this.subscribe((event) => {
+      const view = event.type === 'task' ? this.view().task(event.task) : null;
+      if (view !== null) this.archive.set(view.task.id, view);
+    });
     for (const effect of this.#core.start(readClocks())) this.#perform(effect);
   }
 

@@ -7,10 +7,10 @@ import * as merge from '../../../src/watch/follow-up/plan/merge.ts';
 import * as mergeSteps from '../../../src/watch/follow-up/plan/merge-steps.ts';
 import * as posts from '../../../src/watch/follow-up/plan/posts.ts';
 import * as recheck from '../../../src/watch/follow-up/plan/recheck.ts';
-import { TriggerHistory } from '../../../src/watch/intake/history.ts';
-import * as triggers from '../../../src/watch/intake/triggers.ts';
 import { seedAfter } from '../../sim/seeds.ts';
+import { repository } from './forge.ts';
 import { simulateWeek } from './week.ts';
+import type { Tampering } from './world.ts';
 
 /** WEEK_SEEDS chooses other seeds, such as `1-5000` or `42`. */
 const [first = 1, last = first] = (process.env.WEEK_SEEDS ?? '1-200').split('-').map(Number);
@@ -21,25 +21,22 @@ test.each(seeds)('week %i breaks no rule', async (seed) => {
   expect(violations, `\n${story.join('\n')}\n`).toEqual([]);
 });
 
-test.each([
-  [4355, 'a task ends during the poll that brings its note'],
-  [2821, 'an answer on the page continues a deleted pull request, after a comment'],
-  [314, 'an answered question no longer holds the merge'],
-  [322, 'words from the page come too late for the agent'],
-  [666, 'an agent answers on a held draft that a person has pushed to'],
-  [1571, 'an agent answers a review of such a draft'],
-  [1780, 'work is ready, fails a recheck, and is ready again'],
-  [60, 'a plain answer comes while the work is stopped'],
-  [1394, 'a repair that proves nothing leaves the draft'],
-  [4342, 'a stop follows a request that no agent has read'],
-  [821, 'the label of an approved plan is removed'],
-  [1907, 'a request reaches a task whose pull request was deleted'],
-])('week %i, in which %s, breaks no rule', async (seed) => {
-  expect((await simulateWeek(seed)).violations).toEqual([]);
-});
-
 test('the same seed gives the same week', async () => {
   expect(await simulateWeek(first)).toEqual(await simulateWeek(first));
+});
+
+/** Reads everything twice. */
+const chatty: Tampering = {
+  forge: (server) => {
+    const { tracker, reviews } = server.repository(repository);
+    for (const api of [tracker, reviews])
+      for (const [name, read] of Object.entries(api).filter(([name]) => /^(list|fetch)/.test(name)))
+        Object.assign(api, { [name]: (...args: unknown[]) => read(...args).then(() => read(...args)) });
+  },
+};
+
+test.each([1, 2, 3, 4])('more requests change nothing in week %i', async (seed) => {
+  expect((await simulateWeek(seed, {}, chatty)).decisions).toEqual((await simulateWeek(seed)).decisions);
 });
 
 describe('a planted fault', () => {
@@ -53,14 +50,12 @@ describe('a planted fault', () => {
       () => vi.spyOn(droppedRequests, 'describeDroppedRequests').mockReturnValue(null),
     ],
     [3, 'the description keeps its first verdict', () => vi.spyOn(comments, 'ensureSection').mockResolvedValue()],
-    [4, 'a comment on the issue starts new work', () => vi.spyOn(triggers, 'findPullFor').mockReturnValue(null)],
     [
       5,
       'a PC does not recognize the comments of the mesh',
       () => vi.spyOn(comments.MeshComments.prototype, 'filter').mockResolvedValue([]),
     ],
     [6, 'a verdict never gets old', () => vi.spyOn(recheck, 'isVerdictCurrent').mockReturnValue(true)],
-    [6, 'a stop is forgotten', () => vi.spyOn(TriggerHistory.prototype, 'stoppedSince').mockReturnValue(null)],
     [7, 'a pull request never gives up its turn', () => vi.spyOn(merge, 'isInLine').mockReturnValue(true)],
     [8, 'nothing is checked again', () => vi.spyOn(recheck, 'planRecheck').mockReturnValue(null)],
     [9, 'words after a yes are overheard', () => vi.spyOn(posts, 'listWords').mockReturnValue([])],

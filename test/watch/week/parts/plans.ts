@@ -63,10 +63,11 @@ export class Plans {
 
   /** Makes up a plan of two to four parts, some of which wait for others. */
   make(parent: number): string {
-    const id = this.#forge.nextId();
-    const parts = Array.from({ length: this.#random.whole(2, 4) }, (_, index) => ({
+    const id = `${parent}.${this.#plans.filter((plan) => plan.parent === parent).length + 1}`;
+    const random = this.#random.fork(id);
+    const parts = Array.from({ length: random.whole(2, 4) }, (_, index) => ({
       title: `Step ${index + 1} of plan ${id}`,
-      after: Array.from({ length: index }, (_unused, other) => other + 1).filter(() => this.#random.chance(0.4)),
+      after: Array.from({ length: index }, (_unused, other) => other + 1).filter(() => random.chance(0.4)),
     }));
     const sections = parts.map(
       ({ title, after }, index) => `## Part ${index + 1}: ${title}\nAfter: ${after}\n\nDo it.`,

@@ -10,7 +10,7 @@ const [first = 1, last = first] = (process.env.WEEK_SEEDS ?? (isLongRun ? '1-20'
 const seeds = Array.from({ length: last - first + 1 }, (_, index) => first + index);
 
 test.each(seeds)('week %i, with parts, breaks no rule', async (seed) => {
-  const { violations, story } = await simulateWeek(seed, 'parts');
+  const { violations, story } = await simulateWeek(seed, { hasParts: true });
   expect(violations, `\n${story.join('\n')}\n`).toEqual([]);
 });
 
@@ -69,7 +69,8 @@ describe('a planted fault', () => {
   ])('breaks %s: %s', async (violation, _fault, plant) => {
     plant();
     const find = async (seed: number): Promise<string> =>
-      (await simulateWeek(seed, 'parts')).violations.find((text) => violation.test(text)) ?? find(seedAfter(seed));
+      (await simulateWeek(seed, { hasParts: true })).violations.find((text) => violation.test(text)) ??
+      find(seedAfter(seed));
     expect(await find(1)).toMatch(violation);
   });
 });

@@ -1,31 +1,40 @@
 /** The rules. Each compares what the mesh says with what has happened on the forge, and returns its violations. */
-import { formatTaskText } from '../../../src/agents/prompt/prompt.ts';
-import type { Notice } from '../../../src/daemon/notify/notice.ts';
-import type { Comment } from '../../../src/forge/tracker.ts';
-import type { TaskView } from '../../../src/peer/core/step/io.ts';
-import { notesWithText } from '../../../src/protocol/state.ts';
-import { parseIssueKey } from '../../../src/protocol/values/task-key.ts';
-import { mergeWaitText } from '../../../src/view/text/merge-text.ts';
-import { isRequested, type Work } from '../../../src/view/work.ts';
-import { wishesIn } from './agents.ts';
-import type { Consent } from './consent.ts';
-import { ciOf, historyOf, type MemoryForge, meshAccount, type StoredPull } from './forge.ts';
-import type { Plans } from './parts/plans.ts';
-import type { Person } from './person.ts';
+import { formatTaskText } from '../../../../src/agents/prompt/prompt.ts';
+import type { Notice } from '../../../../src/daemon/notify/notice.ts';
+import type { Comment } from '../../../../src/forge/tracker.ts';
+import type { TaskView } from '../../../../src/peer/core/step/io.ts';
+import { notesWithText } from '../../../../src/protocol/state.ts';
+import { parseIssueKey } from '../../../../src/protocol/values/task-key.ts';
+import { mergeWaitText } from '../../../../src/view/text/merge-text.ts';
+import { isRequested, type Work } from '../../../../src/view/work.ts';
+import { wishesIn } from '../agents.ts';
+import type { Decision } from '../decisions.ts';
+import { ciOf, historyOf, type MemoryForge, meshAccount, type StoredPull } from '../forge.ts';
+import type { Plans } from '../parts/plans.ts';
+import type { Consent } from '../people/consent.ts';
+import type { Person } from '../people/person.ts';
+import type { Starts } from './starts.ts';
 
 export interface QuietWeek {
   readonly forge: MemoryForge;
   readonly person: Person;
   readonly plans: Plans;
   readonly consent: Consent;
+  readonly starts: Starts;
+  readonly ignoredCommands: readonly string[];
   readonly idleRechecks: readonly string[];
   readonly heard: ReadonlySet<string>;
+  /** Also the pruned ones. */
   readonly tasks: readonly TaskView[];
+  /** The issues and pull requests that have pruned tasks. */
+  readonly prunedNumbers: ReadonlySet<number>;
   /** The rows of `peer status` and of the page. */
   readonly rows: readonly Work[];
   readonly notices: readonly Notice[];
   /** What the mesh wrote in further polls, by the same PC and by one that had just started. */
   readonly lateWrites: readonly string[];
+  /** What the PC that had just started has decided, and the rows after that. */
+  readonly restart: { readonly decisions: readonly Decision[]; readonly rows: readonly Work[] };
 }
 
 type Rule = (week: QuietWeek) => readonly (string | false)[];
@@ -35,6 +44,8 @@ const saidOn = (forge: MemoryForge, place: number): readonly string[] =>
 
 const pullsOf = (forge: MemoryForge, issue: number): readonly StoredPull[] =>
   [...forge.pulls.values()].filter((pull) => pull.issue === issue);
+
+const isOwn = ({ author }: StoredPull): boolean => author === null;
 
 const rowsOf = (rows: readonly Work[], issue: number): readonly Work[] =>
   rows.filter(({ origin }) => parseIssueKey(origin.key)?.number === issue);
@@ -70,14 +81,15 @@ const headlines = {
   unchecked: /^Not checked by the mesh/m,
 };
 
-const allAgreeWithTheHead: Rule = ({ forge, rows }) =>
-  [...forge.pulls.values()].flatMap((pull) => {
+const allAgreeWithTheHead: Rule = ({ forge, rows, prunedNumbers }) =>
+  [...forge.pulls.values()].filter(isOwn).flatMap((pull) => {
     const { number, issue, state, head, body } = pull;
     const row = rows.find((one) => one.pull?.number === number);
     const isLatest = row !== undefined && row === rowsOf(rows, issue).at(-1);
     const progress = isLatest ? (saidOn(forge, issue).find((text) => text.includes(':progress -->')) ?? '') : null;
     const wrong = (what: string): string =>
       `${what} is wrong about #${number} (${state}, ${head.verdict}, CI ${ciOf(head)})`;
+    if (state !== 'open' && [number, issue].some((one) => prunedNumbers.has(one))) return [];
     if (state !== 'open')
       return [
         // New work on the issue takes over the row of a closed pull request.
@@ -142,12 +154,15 @@ const onlyCheckedAndWantedWorkIsMerged: Rule = ({ forge }) => forge.badMerges;
 
 /** The open pull requests that would pass on main as it is now, and that nobody has stopped. */
 const listSoundPulls = ({ forge, rows }: QuietWeek) =>
-  forge.openPulls().flatMap((pull) => {
-    const row = rows.find((one) => one.pull?.number === pull.number);
-    return row && !row.pull?.stopped && !pull.hasConflict && forge.judge(pull.head).type === 'passed'
-      ? { pull, row }
-      : [];
-  });
+  forge
+    .openPulls()
+    .filter(isOwn)
+    .flatMap((pull) => {
+      const row = rows.find((one) => one.pull?.number === pull.number);
+      return row && !row.pull?.stopped && !pull.hasConflict && forge.judge(pull.head).type === 'passed'
+        ? { pull, row }
+        : [];
+    });
 
 const allThatMayBeMergedIs: Rule = (week) =>
   listSoundPulls(week).map(({ pull, row }) => {
@@ -159,7 +174,7 @@ const allThatMayBeMergedIs: Rule = (week) =>
           (step.continues && (isRequested(step) || step.question)) ||
           step.history.some(({ event }) => event === 'note-late'),
       )
-      .map((step) => Date.parse(step.attempts.at(-1)?.endedAt ?? step.createdAt));
+      .map((step) => Date.parse(step.attempts.at(-1)?.endedAt ?? step.createdAt) + week.forge.skewMs);
     const isWanted = review?.verdict !== 'changes-requested' && requestEnds.every((end) => end < (yes?.at ?? 0));
     const isFree = !pull.isDraft && week.consent.findHold(pull) === null && week.forge.ruleStateOf(pull).wait === null;
     const mayMerge = isWanted && isFree;
@@ -174,22 +189,55 @@ const nothingIsMergedAfterWordsOrRed: Rule = ({ forge }) => forge.hastyMerges;
 
 /** A `/peer merge` is also answered on the pull request. */
 const aYesEndsInAMergeOrAdvice: Rule = ({ forge, consent, rows }) =>
-  forge.openPulls().flatMap((pull) => {
-    const yes = consent.findYes(pull);
-    const row = rows.find((one) => one.pull?.number === pull.number)?.pull;
-    if (yes === undefined || !row) return [];
-    const isAdvice = ({ id, by, body }: Comment): boolean =>
-      by === meshAccount &&
-      ((id > yes.id && body.includes('has not merged')) || /has waited an hour|has not started/.test(body));
-    return [
-      !mergeWaitText(row)?.startsWith('waits for you') && `#${pull.number} has a yes, and ${mergeWaitText(row)}`,
-      yes.isComment &&
-        !forge.commentsOn(pull.number).some(isAdvice) &&
-        `#${pull.number} does not say why it is open (${row.merge})`,
-    ];
-  });
+  forge
+    .openPulls()
+    .filter(isOwn)
+    .flatMap((pull) => {
+      const yes = consent.findYes(pull);
+      const row = rows.find((one) => one.pull?.number === pull.number)?.pull;
+      if (yes === undefined || !row) return [];
+      const isAdvice = ({ id, by, body }: Comment): boolean =>
+        by === meshAccount &&
+        ((id > yes.id && body.includes('has not merged')) || /has waited an hour|has not started/.test(body));
+      return [
+        !mergeWaitText(row)?.startsWith('waits for you') && `#${pull.number} has a yes, and ${mergeWaitText(row)}`,
+        yes.isComment &&
+          !forge.commentsOn(pull.number).some(isAdvice) &&
+          `#${pull.number} does not say why it is open (${row.merge})`,
+      ];
+    });
 
 const noRecheckIsIdle: Rule = ({ idleRechecks }) => idleRechecks;
+
+const everyCommandGetsAnActionOrAnAnswer: Rule = ({ ignoredCommands }) => ignoredCommands;
+
+/** `restarts.test.ts` also compares whole weeks with and without restarts. */
+function aNewPollerDecidesAsTheOldOne({ rows, restart }: QuietWeek): ReturnType<Rule> {
+  const stateOf = ({ waitsFor, pull }: Work): string => `${waitsFor}, stopped: ${pull?.stopped}, merge: ${pull?.merge}`;
+  return [
+    ...restart.decisions.map(({ kind, number, detail }) => `a new poller decides on #${number}: ${kind} ${detail}`),
+    ...rows.map((before) => {
+      const after = restart.rows.find(({ id }) => id === before.id) ?? before;
+      return (
+        stateOf(before) !== stateOf(after) &&
+        `a new poller changes ${before.origin.key} from (${stateOf(before)}) to (${stateOf(after)})`
+      );
+    }),
+  ];
+}
+
+const nothingHappensUnasked: Rule = ({ starts, tasks }) => starts.listUnasked(tasks);
+
+const aLabelWaitsForItsBlockers: Rule = ({ starts, tasks }) => starts.listWrongWaits(tasks);
+
+const thePlanLabelBuildsNothing: Rule = ({ starts }) => starts.listUnplanned();
+
+/** See `parts/plans.ts`. */
+const rulesForParts = [0, 1, 2].map(
+  (index): Rule =>
+    ({ plans, tasks }) =>
+      plans.findViolations(tasks)[index] ?? [],
+);
 
 const rules = [
   noFailedCommitIsMerged,
@@ -203,10 +251,15 @@ const rules = [
   nothingIsMergedAfterWordsOrRed,
   aYesEndsInAMergeOrAdvice,
   noRecheckIsIdle,
+  ...rulesForParts,
+  everyCommandGetsAnActionOrAnAnswer,
+  aNewPollerDecidesAsTheOldOne,
+  nothingHappensUnasked,
+  aLabelWaitsForItsBlockers,
+  thePlanLabelBuildsNothing,
 ];
 
-/** The rules for parts come last: see `parts/plans.ts`. */
 export const findViolations = (week: QuietWeek): readonly string[] =>
-  [...rules.map((rule) => rule(week)), ...week.plans.findViolations(week.tasks)].flatMap((texts, index) =>
-    texts.flatMap((text) => (text === false ? [] : `rule ${index + 1}: ${text}`)),
-  );
+  rules
+    .map((rule) => rule(week))
+    .flatMap((texts, index) => texts.flatMap((text) => (text === false ? [] : `rule ${index + 1}: ${text}`)));

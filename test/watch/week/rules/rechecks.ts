@@ -1,8 +1,8 @@
-import { isRecheck, parsePullKey, recheckedHeadOf } from '../../../src/protocol/values/task-key.ts';
-import type { Consent } from './consent.ts';
-import type { MemoryForge, StoredPull } from './forge.ts';
-import type { Mesh } from './mesh.ts';
-import type { Person } from './person.ts';
+import { isRecheck, parsePullKey, recheckedHeadOf } from '../../../../src/protocol/values/task-key.ts';
+import type { MemoryForge, StoredPull } from '../forge.ts';
+import type { Mesh } from '../mesh.ts';
+import type { Consent } from '../people/consent.ts';
+import type { Person } from '../people/person.ts';
 
 /** A slow poll acts on what was true this long ago. */
 const pollMs = 2 * 60_000;
@@ -27,12 +27,12 @@ export class Rechecks {
       const pull = forge.pulls.get(parsePullKey(body.key)?.number ?? 0);
       if (pull === undefined || !isRecheck(body)) return;
       const isAwaited =
-        (consent.findYes(pull) ?? consent.findYes(pull, Date.now() - pollMs)) !== undefined ||
+        (consent.findYes(pull) ?? consent.findYes(pull, forge.exactNow() - pollMs)) !== undefined ||
         (person.askedAt.get(pull.issue) ?? 0) > (lastRecheckAt.get(pull) ?? pull.openedAt) - pollMs ||
         !isChecked(recheckedHeadOf(body)) ||
         (pull.isDraft && pull.head.verdict === 'failed');
       if (!isAwaited) this.idle.push(`nobody waits for the recheck of #${pull.number} at ${new Date().toISOString()}`);
-      lastRecheckAt.set(pull, Date.now());
+      lastRecheckAt.set(pull, forge.exactNow());
     });
   }
 }

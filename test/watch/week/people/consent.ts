@@ -1,6 +1,8 @@
 /** What Anna has agreed to, judged from the forge alone and without the mesh's code. */
-import type { Watch } from '../../../src/protocol/watch.ts';
-import { anna, type Commit, historyOf, type MemoryForge, meshAccount, type StoredPull } from './forge.ts';
+import type { Comment } from '../../../../src/forge/tracker.ts';
+import type { Watch } from '../../../../src/protocol/watch.ts';
+import { anna, type Commit, historyOf, type MemoryForge, meshAccount, type StoredPull } from '../forge.ts';
+import { ownWordsOf } from './email.ts';
 
 export interface Yes {
   /** The forge numbers all posts in one sequence. It is 0 where no yes is needed. */
@@ -9,7 +11,10 @@ export interface Yes {
   readonly isComment: boolean;
 }
 
-const isWords = ({ body }: { readonly body: string }): boolean => !/^(\/peer( stop| merge| retry)?)?$/.test(body);
+const isWords = ({ body }: { readonly body: string }): boolean =>
+  !/^(\/peer( stop| merge| retry)?)?$/.test(ownWordsOf(body));
+
+const isMergeCommand = ({ by, body }: Comment): boolean => by === anna && ownWordsOf(body) === '/peer merge';
 
 const isRepair = ({ trailers }: Commit): boolean => /:(checks|conflict):/.test(trailers?.event ?? '');
 
@@ -26,6 +31,11 @@ export class Consent {
     this.#watch = watch;
   }
 
+  /** The start of the watch. */
+  get since(): number {
+    return this.#watch.since;
+  }
+
   note(id: number, { head }: StoredPull): void {
     this.#heads.set(id, head);
   }
@@ -33,10 +43,11 @@ export class Consent {
   /** Returns the yes that stands. Words and pushes after `until` are overlooked. */
   findYes(pull: StoredPull, until = Number.POSITIVE_INFINITY): Yes | undefined {
     const { demand } = this.#forge;
-    const { autoMerge, anyBranch } = this.#watch;
+    const { anyBranch, since } = this.#watch;
+    const autoMerge = this.#watch.autoMerge && pull.author === null;
     const decision = pull.reviews.findLast(({ verdict }) => verdict !== 'commented');
     const approval = autoMerge && (anyBranch || demand !== 'nothing') && decision?.verdict === 'approved';
-    const commands = this.#forge.commentsOn(pull.number).filter(({ body }) => body === '/peer merge');
+    const commands = this.#forge.commentsOn(pull.number).filter((one) => isMergeCommand(one) && one.at >= since);
     const yeses = [
       ...commands.map(({ id, at }) => ({ id, at, isComment: true })),
       ...(approval ? [{ id: decision.id, at: decision.at, isComment: false }] : []),
@@ -57,13 +68,13 @@ export class Consent {
     const { head, labels, number } = pull;
     const yes = this.findYes(pull);
     if (yes === undefined) return 'no yes stands';
-    if (labels.length > 0) return `it has the label ${labels}`;
+    if (labels.includes('do-not-merge')) return 'it has the label do-not-merge';
     if (head.ci !== 'passed') return `its check test is ${head.ci}`;
     const comments = this.#forge.commentsOn(number);
     const notice = comments.find(
       ({ by, body }) => by === meshAccount && /has waited an hour|has not started/.test(body),
     );
-    const isPassedOver = comments.some(({ id, body }) => body === '/peer merge' && id > (notice?.id ?? Infinity));
+    const isPassedOver = comments.some((one) => isMergeCommand(one) && one.id > (notice?.id ?? Infinity));
     const previous = this.#forge.commits.get(pull.pushes.at(-2)?.commit ?? head.id);
     const wasSeen = (previous?.lint?.heardAt ?? Infinity) < (pull.pushes.at(-1)?.at ?? 0);
     const lint = head.lint?.state ?? (wasSeen ? 'running' : 'passed');

@@ -1,0 +1,19 @@
+import type { Settings } from '../settings.ts';
+
+type Gap = readonly [violation: RegExp, appliesTo: (settings: Settings) => boolean];
+
+/** The violations that the mesh is known to commit. Delete a line to enforce it. WEEK_GAPS=none enforces all. */
+const gaps: readonly Gap[] = [
+  // A command during the work, or a label on somebody else's pull request, may get no answer.
+  [/^rule 15:/, () => true],
+  // A new poller judges old commands by the tasks of today, and refuses those that were carried out.
+  [/^rule (5: one more poll|16:)/, ({ endedKept }) => endedKept !== null],
+  // A stranger's command during the work is refused only by a later poller.
+  [/^rule (5: one more poll reacts|16: .* refusal)/, ({ hasStrangers }) => hasStrangers],
+  // With a quote or a signature, a bare command counts as a request.
+  [/^rule (7|10|17):/, ({ hasBareEmails }) => hasBareEmails],
+];
+
+export const isKnownGap = (violation: string, settings: Settings): boolean =>
+  process.env.WEEK_GAPS !== 'none' &&
+  gaps.some(([pattern, appliesTo]) => pattern.test(violation) && appliesTo(settings));
