@@ -73,6 +73,8 @@ export interface Ecosystem {
   readonly failedRunLine?: RegExp;
   /** Its group has a mark for each test, as in `..F.s`. The marks count only if the runner prints no summary. */
   readonly progressLine?: RegExp;
+  /** Its group is a file that has reported no test, and that the runner counts as one passed test all the same. */
+  readonly silentFileLine?: RegExp;
   /** Matches a line that shows that tests have run, but not how many. */
   readonly uncountedLine?: RegExp;
   /** Maps each lock file to the manifest that it is generated from. */

@@ -53,6 +53,8 @@ export const javascript: Ecosystem = {
     /^(?<skipped>\d+) (?:pending|(?:tests? )?skipped|skip)$/,
     /^Tests:? (?:\d+ [a-z ]+(?:,| \|) )*(?<skipped>\d+) skipped/,
   ],
+  // node:test, for a plain script and for a file that exits before its tests run
+  silentFileLine: /^(?:✔|ok \d+ -) (\S+\.[cm]?[jt]sx?)(?: \([\d.]+ms\))?$/,
   failLines: [
     /^[#ℹ] fail (?<failed>\d+)$/,
     /^(?<failed>\d+) (?:failing|(?:tests? )?failed|fail)$/,

@@ -7,7 +7,14 @@ import type { CheckRow } from '../protocol/checks.ts';
 import { formatUsd } from '../protocol/values/money.ts';
 import { followUpGoalOf } from '../view/follow-ups.ts';
 import type { TaskJson } from '../view/task-json.ts';
-import { checkResultText, emptyDatabaseText, foldChecks, oldTestsTexts, proofTexts } from '../view/text/check-text.ts';
+import {
+  checkResultText,
+  describeOldFailures,
+  emptyDatabaseText,
+  foldChecks,
+  oldTestsTexts,
+  proofTexts,
+} from '../view/text/check-text.ts';
 import { describeProposal, findEndedPart, steeringHint } from '../view/text/parts-text.ts';
 import { verdictText } from '../view/text/status-label.ts';
 import { isEnded, type PeerNameLookup, stepStatusWord } from '../view/text/task-text.ts';
@@ -175,6 +182,11 @@ function Checks({ head }: { head: Head }) {
       {proof && <p>{proofTexts[proof]}</p>}
       {hasEmptyDatabase && <p>{emptyDatabaseText}</p>}
       {testProblem && <Line text={testProblemText(testProblem)} />}
+      {describeOldFailures(head.checkedBy?.result?.oldFailures).map((line) => (
+        <p key={line}>
+          <Line text={line} />
+        </p>
+      ))}
       {summary && (
         <Fold title={summary} isOpen={false}>
           {folded.map(toRow)}

@@ -39,6 +39,8 @@ export interface TestCount {
   readonly skipped?: number | undefined;
   /** Absent unless a runner has reported failures. */
   readonly failed?: number;
+  /** The files that have reported no test. The runner has counted each as one passed test. Absent if there are none. */
+  readonly silentFiles?: readonly string[] | undefined;
 }
 
 export type CommandStage = 'install' | 'prepare' | 'build' | 'check' | 'test';
@@ -63,6 +65,8 @@ export interface CommandFailure {
 export interface FailureSummary {
   /** The failure lines as they were printed, grouped by their normalized text. */
   readonly failureLines: ReadonlyMap<string, readonly string[]>;
+  /** The first error messages, for people to read. */
+  readonly errors: readonly string[];
   /** Hash of the whole output, with durations and temporary paths removed. */
   readonly digest: string;
   /** Whether the output points to a line of the sources, as that of a compiler or linter does. */

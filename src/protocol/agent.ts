@@ -1,5 +1,6 @@
 import type { Cause } from './causes.ts';
 import type { Checkpoint, SavedWork } from './checkpoint.ts';
+import type { OldFailures } from './old-failures.ts';
 import { handoverOf, type Repository, type Task } from './record.ts';
 import type { Publication, TaskResult } from './state.ts';
 import type { AttemptDetails } from './values/attempt-details.ts';
@@ -112,6 +113,7 @@ export type AgentReport =
       readonly cannotTest?: Cause;
       /** What the change does, in the agent's words. */
       readonly summary?: string;
+      readonly oldFailures?: OldFailures;
     }
   | {
       readonly type: 'failed';

@@ -3,6 +3,7 @@
  * forwards a task's history. So the worker adds the plan to the history in parts, and its outcome has the length.
  * Any other last message of an agent travels in the same parts, which every released version keeps out of sight.
  */
+import { isOldFailuresPart } from './old-failures.ts';
 import type { TaskState } from './state.ts';
 import type { TaskHistoryEvent } from './summary.ts';
 
@@ -12,6 +13,9 @@ export const planQuestion = 'Do you approve my plan?';
 export const isApproval = (answer: string): boolean => /^approve[.!]?$/i.test(answer);
 
 export const isPlanPart = ({ event }: TaskHistoryEvent): boolean => event === 'plan';
+
+/** Whether the event only carries a text that belongs to an outcome, and is not shown in the history. */
+export const isAttachedText = (event: TaskHistoryEvent): boolean => isPlanPart(event) || isOldFailuresPart(event);
 
 /** 1,000 code points have a length of at most 2,000, which is the limit of an event's text. */
 export const splitPlan = (plan: string, origin: Pick<TaskHistoryEvent, 'at' | 'by' | 'attempt'>): TaskHistoryEvent[] =>

@@ -19,6 +19,12 @@ export const historyEventSchema = extensible({
   attempt: z.int().positive().optional(),
   /** The peers that declined the task or could not continue their attempt, grouped by reason. */
   declined: declineGroupsSchema.optional(),
+  /** The counts of `old-failures.ts`. */
+  tests: extensible({
+    passed: z.int().nonnegative().nullable(),
+    failed: z.int().nonnegative().nullable(),
+    omittedNames: z.int().nonnegative(),
+  }).optional(),
 });
 export type TaskHistoryEvent = z.infer<typeof historyEventSchema>;
 

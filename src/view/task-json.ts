@@ -228,6 +228,19 @@ export const taskJsonSchema = z.object({
       /** How many tests fail in the first failed command that counts them, and the name of one. */
       failedTests: z.object({ count: z.int(), name: z.string().nullable() }).exactOptional(),
       /**
+       * Set if the tests fail without the change too: how many pass and fail, the `names` of up to ten that fail on both
+       * commits, and the first error in the output. A count is null if the output does not have it.
+       */
+      oldFailures: z
+        .object({
+          passed: z.int().nullable(),
+          failed: z.int().nullable(),
+          names: z.array(z.string()),
+          omittedNames: z.int(),
+          firstError: z.string().nullable(),
+        })
+        .exactOptional(),
+      /**
        * Whether the change's tests fail without its other files. Null if that is not known. An older peer omits the field.
        */
       proof: z.enum(Proofs).nullable().exactOptional(),

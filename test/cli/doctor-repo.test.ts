@@ -47,6 +47,7 @@ it('shows the failing test, although a table of coverage follows it, and predict
   );
   expect(stderr).toContain('  not ok 1 - adds\n  …\n');
   expect(stdout).toContain('a harmless change would not be verified: `make test` fails without the change too');
+  expect(stdout).toMatch(/^! +tests +Failing both with and without this change: `adds`\.$/m);
 });
 
 it.skipIf((await whyNoSandbox()) !== null)('does not advise `allowHosts` for the name of a container', async () => {

@@ -1,10 +1,12 @@
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { clientOf } from '../../src/cli/context.ts';
 import { follow } from '../../src/cli/follow/follow.ts';
+import { describeTask } from '../../src/cli/output/describe-task.ts';
 import { printSubmission } from '../../src/cli/output/print-submission.ts';
 import type { ControlClient } from '../../src/peer/control/client.ts';
 import { taskJson } from '../../src/peer/control/json.ts';
 import type { Cause } from '../../src/protocol/causes.ts';
+import { splitOldFailures } from '../../src/protocol/old-failures.ts';
 import { assign, cancel, endAttempt, initialState } from '../../src/protocol/state.ts';
 import { type CommitId, type TaskId, wallMs } from '../../src/protocol/values/ids.ts';
 import { alpha, beta, FakeService, makeView } from '../peer/control/fake-service.ts';
@@ -82,6 +84,23 @@ describe('following a task', () => {
     service.change({ ...done, state: endAttempt(assigned.state, { type: 'done', result: failing }, wallMs(2_000)) });
     await follow(world.context(), client, view.task.id, false);
     expect(world.stdout).toContain('tests: 1 fails: greets');
+  });
+
+  it('names the tests that fail without the change too, as `peer task` does', async () => {
+    const facts = { passed: 19, failed: 1, names: ['fetches'], omittedNames: 0, firstError: 'TypeError: fetch failed' };
+    const state = endAttempt(assigned.state, { type: 'done', result: { ...result, verified: false } }, wallMs(2_000));
+    const origin = { at: wallMs(2_000), by: view.task.body.submitter, attempt: 1 };
+    const failing = { ...done, state, story: [...done.story, ...splitOldFailures(facts, origin)] };
+    service.change(failing);
+    await follow(world.context(), client, view.task.id, false);
+    const lines = [
+      '19 tests pass, and 1 test fails.',
+      'Failing both with and without this change: `fetches`.',
+      'First error: `TypeError: fetch failed`',
+      'A test runner may stop at its first failure, so some tests may not have run.',
+    ];
+    expect(world.stdout.filter((line) => /fetch|^tests/.test(line))).toEqual(lines.map((line) => `tests: ${line}`));
+    expect(describeTask(taskJson(failing), () => 'beta')).toContain(`tests      ${lines.join(`\n${' '.repeat(11)}`)}`);
   });
 
   it('prints one event per line as JSON, and the task last', async () => {

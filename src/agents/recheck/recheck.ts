@@ -73,6 +73,8 @@ function formatSummary({ body }: Task, commit: CommitId, verdict: Verdict): stri
     .map((maxLength) =>
       verdict.failures.map((failure) => ({ ...failure, output: clipMiddle(failure.output, maxLength) })),
     )
-    .flatMap((failures) => formatVerdictSection({ ...verdict, failures }, commit, body.repository) ?? [])
+    .flatMap(
+      (failures) => formatVerdictSection({ ...verdict, failures }, commit, body.repository, body.verify !== null) ?? [],
+    )
     .find((text) => text.length <= Limits.plan);
 }

@@ -4,11 +4,25 @@ import { toCodeBlock } from '../../forge/text/code-block.ts';
 import { formatWarning } from '../../forge/text/warning.ts';
 import type { Base } from '../../git/mirror.ts';
 import { describeEnvironment } from '../../project/judge/environment.ts';
-import { type CheckReport, type FailureReport, isChangeAtFault, type Verdict } from '../../project/judge/verdict.ts';
+import {
+  type CheckReport,
+  type FailureReport,
+  isChangeAtFault,
+  oldFailuresOf,
+  toVerifiedFlag,
+  type Verdict,
+} from '../../project/judge/verdict.ts';
 import { formatWithFolder } from '../../project/pipeline.ts';
 import { type CheckRow, needsApproval } from '../../protocol/checks.ts';
+import { addsNoFailure } from '../../protocol/merging.ts';
 import { formatRepository, type Repository } from '../../protocol/record.ts';
-import { checkResultText, formatCheckTable, oldTestsTexts, proofTexts } from '../../view/text/check-text.ts';
+import {
+  checkResultText,
+  describeOldFailures,
+  formatCheckTable,
+  oldTestsTexts,
+  proofTexts,
+} from '../../view/text/check-text.ts';
 import { hasWayOut, testProblemText, wayOutText } from '../../view/text/test-problem-text.ts';
 
 const maxShownFailures = 5;
@@ -79,6 +93,10 @@ const describeOldTests = ({ oldTests }: Verdict): readonly string[] =>
 /** What a reviewer must know before anything else. */
 export const listWarnings = (verdict: Verdict): readonly string[] => [
   ...(needsApproval(verdict.oldTests?.result) ? describeOldTests(verdict) : []),
+  ...namePaths(
+    'The number of passing tests has not grown with these new test files, so the test command may not run them:',
+    verdict.uncountedTestFiles,
+  ),
   ...namePaths('This change edits lint settings in', verdict.lintSettings),
 ];
 
@@ -99,6 +117,7 @@ export function describeChecks(verdict: Verdict): readonly string[] {
     ...(oldTests?.result === 'pass' ? describeOldTests(verdict) : []),
     ...listGaps(verdict),
     ...(rows.length < 2 ? [] : rows),
+    ...describeOldFailures(oldFailuresOf(verdict)),
     ...(facts === null ? [] : [facts]),
   ];
 }
@@ -119,11 +138,19 @@ const toCheckRow = ({ name, folder, result, cause, passedCount = 0, skippedCount
 
 export const toCheckRows = ({ checks }: Verdict): readonly CheckRow[] => checks.map(toCheckRow);
 
+const acceptFailuresText =
+  'This change adds no failure. To merge it anyway, comment `/peer merge` if the mesh watches this repository, or merge it yourself.';
+
 /**
  * Formats the verdict for a pull request. Command output goes into a code block, so that it cannot mention users or
- * close issues.
+ * close issues. With `mustPass`, as for a task with `--verify`, nobody can accept failing tests.
  */
-export function formatVerdictSection(verdict: Verdict, commit: string, repository: Repository): string | null {
+export function formatVerdictSection(
+  verdict: Verdict,
+  commit: string,
+  repository: Repository,
+  mustPass = false,
+): string | null {
   const { type, base, proof, oldTests, environment = [], hasEmptyDatabase } = verdict;
   const reason = type === 'passed' ? '' : unverifiedReasonOf(verdict);
   if (reason === null) return null;
@@ -140,10 +167,15 @@ export function formatVerdictSection(verdict: Verdict, commit: string, repositor
   ];
   const extras = { oldTests: oldTests?.result, proof, hasEmptyDatabase, notes: notes.flatMap((note) => note ?? []) };
   const output = formatFailures(verdict.failures);
+  const findings = { verified: toVerifiedFlag(verdict), testProblem: verdict.problem, checks: rows };
   const parts = [
     formatWarning(listWarnings(verdict)) + [...heading, ...listGaps(verdict)].filter(Boolean).join(' '),
+    describeOldFailures(oldFailuresOf(verdict))
+      .map((line) => `- ${line}`)
+      .join('\n'),
     formatCheckTable(rows, 0, extras),
     ...(output.length === 0 ? [] : ['<details><summary>Output</summary>', ...output, '</details>']),
+    !mustPass && addsNoFailure(findings) && acceptFailuresText,
     ...describeWayOut(verdict, repository),
   ];
   return parts.filter(Boolean).join('\n\n');

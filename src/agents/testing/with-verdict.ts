@@ -1,6 +1,6 @@
 import { clipMiddle } from '../../base/lines.ts';
 import { secrets } from '../../base/secrets/secrets.ts';
-import type { Verdict } from '../../project/judge/verdict.ts';
+import { oldFailuresOf, type Verdict } from '../../project/judge/verdict.ts';
 import { formatWithFolder } from '../../project/pipeline.ts';
 import {
   baseDigits,
@@ -13,6 +13,7 @@ import {
   Proofs,
   packCheck,
 } from '../../protocol/checks.ts';
+import { maxOldFailureNameLength, maxOldFailureNames, type OldFailures } from '../../protocol/old-failures.ts';
 import type { TaskResult } from '../../protocol/state.ts';
 import { encodeCbor } from '../../protocol/values/cbor.ts';
 import { Limits } from '../../protocol/values/limits.ts';
@@ -22,11 +23,10 @@ import { type AttemptResult, cannotTestCause } from '../attempt-result.ts';
  * Adds the checks, and the reason why they did not pass, to an attempt's result. If the tests need an executable that
  * this PC lacks, also sets `cannotTest`, so that this PC leaves similar tasks to other PCs.
  */
-export function withVerdict(
-  attemptResult: AttemptResult,
-  { problem, checks, failures, proof, oldTests, base, hasEmptyDatabase }: Verdict,
-): AttemptResult {
+export function withVerdict(attemptResult: AttemptResult, verdict: Verdict): AttemptResult {
   if (attemptResult.type !== 'done') return attemptResult;
+  const { problem, checks, failures, proof, oldTests, base, hasEmptyDatabase } = verdict;
+  const oldFailures = oldFailuresOf(verdict);
   const { forkPoint, ...required } = {
     ...attemptResult.result,
     ...(problem !== null && { testProblem: problem }),
@@ -41,7 +41,25 @@ export function withVerdict(
   };
   const result = withChecks(complete, checks) ?? (fits(complete) ? complete : shortenProblem(required));
   const cannotTest = problem?.code === 'missing-program' && { cannotTest: cannotTestCause(problem.subject) };
-  return { ...attemptResult, result: withFailedTests(result, failures), ...cannotTest };
+  return {
+    ...attemptResult,
+    result: withFailedTests(result, failures),
+    ...cannotTest,
+    ...(oldFailures && { oldFailures: toSharedForm(oldFailures) }),
+  };
+}
+
+function toSharedForm({ passed, failed, names, omittedNames, firstError }: OldFailures): OldFailures {
+  // The counts come from the output of the repository's code.
+  const toCount = (count: number | null) => (count !== null && count >= 0 && count < 2 ** 31 ? count : null);
+  const shared = names.slice(0, maxOldFailureNames);
+  return {
+    passed: toCount(passed),
+    failed: toCount(failed),
+    names: shared.map((name) => clipMiddle(secrets.redact(name), maxOldFailureNameLength)),
+    omittedNames: omittedNames + names.length - shared.length,
+    firstError: firstError && clipMiddle(secrets.redact(firstError), Limits.line),
+  };
 }
 
 /** Every release passes on and stores a result whose newer fields have at most `Limits.unknownFields` bytes. */

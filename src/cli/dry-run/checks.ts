@@ -3,8 +3,10 @@ import { sanitizeLine } from '../../base/console-text.ts';
 import { mayBeDatabase } from '../../base/service-address.ts';
 import { badFinding, type Check, goodFinding, warningFinding } from '../../daemon/checks/finding.ts';
 import type { DryRunResult } from '../../project/dry-run.ts';
+import { oldFailuresOf } from '../../project/judge/verdict.ts';
 import { formatWithFolder, jobsOf, type Pipeline, type TestRun } from '../../project/pipeline.ts';
 import type { TestProblem } from '../../protocol/causes.ts';
+import { describeOldFailures } from '../../view/text/check-text.ts';
 
 /** Returns the line of config.json that opens the sandbox for this, or null. Tests delete what they find in a database. */
 function suggestedSettingFor({ code, subject }: TestProblem): string | null {
@@ -112,5 +114,6 @@ export function summarizeDryRun(
     verdict.problem === null
       ? warn('test', 'none were found, so no change can be verified')
       : { name: 'cause', ...badFinding(sanitizeLine(prediction)) };
-  return { checks: [...checks, summary], settings };
+  const facts = describeOldFailures(oldFailuresOf(verdict)).map((line) => warn('tests', line));
+  return { checks: [...checks, ...facts, summary], settings };
 }

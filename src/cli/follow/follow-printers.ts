@@ -3,8 +3,8 @@ import { clip } from '../../base/lines.ts';
 import type { TaskJson } from '../../view/task-json.ts';
 import {
   checkResultText,
+  describeFailedTests,
   emptyDatabaseText,
-  failedTestsText,
   foldChecks,
   oldTestsTexts,
   proofTexts,
@@ -138,7 +138,7 @@ function formatEvidence({ result }: TaskJson): readonly string[] {
   return [
     ...shown.map((check) => `check: ${check.command}: ${checkResultText(check)}`),
     ...(summary === null ? [] : [`checks: ${summary}`]),
-    ...(result?.failedTests ? [`tests: ${failedTestsText(result.failedTests)}`] : []),
+    ...describeFailedTests(result ?? {}).map((line) => `tests: ${line}`),
     ...(result?.oldTests ? [`old tests: ${oldTestsTexts[result.oldTests]}`] : []),
     ...(result?.proof ? [`proof: ${proofTexts[result.proof]}`] : []),
     ...(result?.hasEmptyDatabase ? [`data: ${emptyDatabaseText}`] : []),

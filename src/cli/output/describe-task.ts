@@ -5,8 +5,8 @@ import type { BidJson, TaskJson } from '../../view/task-json.ts';
 import { causeText } from '../../view/text/cause-text.ts';
 import {
   checkResultText,
+  describeFailedTests,
   emptyDatabaseText,
-  failedTestsText,
   foldChecks,
   oldTestsTexts,
   proofTexts,
@@ -129,9 +129,10 @@ const agentMessageRows = ({ question, answered }: TaskJson): readonly DetailRow[
   splitQuestion(question ?? answered ?? '').introLines.map((line, index) => [index === 0 ? 'said' : '', line]);
 
 function testRows(task: TaskJson): readonly DetailRow[] {
-  const { proof, oldTests, failedTests, hasEmptyDatabase } = (hasNewerCommits(task) ? null : task.result) ?? {};
+  const result = hasNewerCommits(task) ? null : task.result;
+  const { proof, oldTests, hasEmptyDatabase } = result ?? {};
   return [
-    ['tests', failedTests ? failedTestsText(failedTests) : null],
+    ...describeFailedTests(result ?? {}).map((line, index): DetailRow => [index === 0 ? 'tests' : '', line]),
     ['old tests', oldTests ? oldTestsTexts[oldTests] : null],
     ['proof', proof ? proofTexts[proof] : null],
     ['data', hasEmptyDatabase ? emptyDatabaseText : null],

@@ -1,7 +1,8 @@
 import { watchdogOrOwnPid } from '../../base/process-context.ts';
 import { OldTestResults, Proofs, unpackChecks } from '../../protocol/checks.ts';
 import type { Advert } from '../../protocol/mesh/hello.ts';
-import { findPlan, findSummary, isPlanPart } from '../../protocol/plan.ts';
+import { findOldFailures } from '../../protocol/old-failures.ts';
+import { findPlan, findSummary, isAttachedText } from '../../protocol/plan.ts';
 import { existingBranchOf, formatRepository, type TaskSource } from '../../protocol/record.ts';
 import {
   type AttemptRecord,
@@ -55,6 +56,7 @@ export function taskJson(
   const question = (phase.name === 'failed' && phase.question) || null;
   const plan = findPlan(view);
   const summary = findSummary(view);
+  const oldFailures = findOldFailures(view);
   const existing = existingBranchOf(body);
   const { resolution } = view;
   // No PC is meant to take an order.
@@ -97,7 +99,11 @@ export function taskJson(
     },
     result:
       phase.name === 'done'
-        ? { ...resultJson(phase.result, endTimeOf(body, view.state), view.pull), ...branchStateJson(view) }
+        ? {
+            ...resultJson(phase.result, endTimeOf(body, view.state), view.pull),
+            ...branchStateJson(view),
+            ...(oldFailures && { oldFailures: { ...oldFailures, names: [...oldFailures.names] } }),
+          }
         : null,
     question: retriedAs === null && !isDismissed ? question : null,
     ...(retriedAs !== null && question !== null && { answered: question }),
@@ -111,7 +117,7 @@ export function taskJson(
     cancelPending: view.cancelPending,
     // The saved work of a retried task is shown on the retry instead.
     keptWork: retriedAs === null ? savedWorkJson(view.keptWork) : null,
-    history: view.story.filter((event) => !isPlanPart(event)).map(historyEntryJson),
+    history: view.story.filter((event) => !isAttachedText(event)).map(historyEntryJson),
   });
 }
 

@@ -4,12 +4,13 @@ import { type CheckReason, CheckResults } from '../../protocol/checks.ts';
 import { isChecking, isProse, type Job, jobsOf, stepIdsOf, type ToolRequest } from '../pipeline.ts';
 import { findStep, hasPassed, listSteps, type StepResult } from '../results.ts';
 import { listEnvironment } from './environment.ts';
+import { findUncountedTestFiles, type NewTestsInput } from './new-tests.ts';
+import { collectOldFailures } from './old-failures.ts';
 import { type Judgement, judgeStep } from './step.ts';
-import { isLeftToCi, judgeSuite, type SuiteInput, type SuiteJudgement, sumCounts } from './suite.ts';
+import { isLeftToCi, judgeSuite, type SuiteJudgement, sumCounts } from './suite.ts';
 import { type CheckReport, createVerdict, toProblemSubject, type Verdict } from './verdict.ts';
 
-export interface JudgeInput extends SuiteInput {
-  readonly changedPaths: readonly string[];
+export interface JudgeInput extends NewTestsInput {
   /** What the starting commit asks for. */
   readonly startTools: readonly ToolRequest[];
   /** The suites in which an earlier commit of this attempt has failed a test. */
@@ -20,8 +21,11 @@ export function judge(input: JudgeInput): Verdict {
   const { pipeline, change } = input;
   const suites = pipeline.suites.map((suite) => judgeSuite(suite, input));
   const ways = suites.flatMap(({ suite, way }) => [...suite.firstWay, ...way]);
+  const verdict = decide(suites, input);
+  const uncounted = verdict.type === 'passed' ? findUncountedTestFiles(suites, input) : null;
   const checks = [
     ...suites.flatMap(({ rows }) => rows),
+    ...(uncounted?.rows ?? []),
     ...pipeline.jobs.flatMap((job) => listJobRows(job, stepIdsOf(ways), input)),
     ...pipeline.jobs.flatMap(listLeftOut),
     ...pipeline.untouched.map((command): CheckReport => ({ ...command, result: 'untouched' })),
@@ -32,8 +36,11 @@ export function judge(input: JudgeInput): Verdict {
   );
   const environment = listEnvironment(testJobs, change);
   const hasDatabase = testJobs.some(({ id }) => change[id]?.services.some(({ type }) => type === 'running'));
+  const oldFailure = suites.find(({ hold }) => hold?.problem === verdict.problem)?.hold?.failures[0];
   return {
-    ...decide(suites, input),
+    ...verdict,
+    ...(uncounted && { uncountedTestFiles: uncounted.paths }),
+    ...(oldFailure && { oldFailures: collectOldFailures(suites, oldFailure, input) }),
     // Jobs share their setup, and the entries of a matrix leave the same steps to CI.
     checks: [...new Map(checks.map((row) => [JSON.stringify([row.name, row.folder, row.result]), row])).values()],
     ...(environment.length > 0 && { environment }),

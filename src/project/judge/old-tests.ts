@@ -2,12 +2,13 @@
  * A change can make tests pass by editing them. So the starting commit's tests and test command run on the rest of the
  * change. If they fail, the tests now expect something else. That is often right, so a person decides.
  */
-import type { TestRun } from '../pipeline.ts';
-import { type Results, runsTests, type StepResult } from '../results.ts';
+import { needsApproval } from '../../protocol/checks.ts';
+import { formatWithFolder, type TestRun } from '../pipeline.ts';
+import { hasPassed, type Results, runsTests, type StepResult } from '../results.ts';
 import { failureLinesOf } from './failures.ts';
 import { isFailedDownload, judgeStep } from './step.ts';
-import { hasLostCount, type SuiteInput, skipsMore, stepsOf } from './suite.ts';
-import type { Verdict } from './verdict.ts';
+import { chooseWay, hasLostCount, type SuiteInput, skipsMore, stepsOf } from './suite.ts';
+import { toProblemSubject, type Verdict } from './verdict.ts';
 
 type Outcome = Omit<NonNullable<Verdict['oldTests']>, 'paths'>;
 const noFailure: Outcome = { result: 'pass', failureLines: [] };
@@ -40,4 +41,19 @@ export function judgeOldTests(way: readonly TestRun[], old: Results, input: Suit
     return { result: 'fail', failureLines: outcomes.flatMap(({ failureLines }) => failureLines) };
   const isWhole = steps.length > 0 && !skipsMore(way, input, old) && !hasLostCount(way, input);
   return isWhole && outcomes.every(({ result }) => result === 'pass') ? noFailure : noResult;
+}
+
+/**
+ * An exit code of 0 proves nothing if the change has edited the test command and the old tests do not pass: the new
+ * command may be `true`. It must then show that it has run tests.
+ */
+export function requireCount(verdict: Verdict, input: SuiteInput): Verdict {
+  if (verdict.type !== 'passed' || !needsApproval(verdict.oldTests?.result)) return verdict;
+  const [uncounted] = input.pipeline.suites
+    .map((suite) => stepsOf(chooseWay(suite, input), input.change))
+    .filter((steps) => steps.every(({ tests }) => tests === null))
+    .flatMap((steps) => steps.filter((step) => step.role === 'test' && hasPassed(step)));
+  if (uncounted === undefined) return verdict;
+  const subject = toProblemSubject(formatWithFolder(uncounted.name, uncounted.folder));
+  return { ...verdict, type: 'not-run', problem: { code: 'no-count', subject } };
 }

@@ -1,4 +1,5 @@
 /** Judges the tests of one project: which way decides, and whether it has passed with no fewer tests than before. */
+import { posix } from 'node:path';
 import type { TestProblem } from '../../protocol/causes.ts';
 import { formatWithFolder, type Pipeline, type Suite, stepIdsOf, type TestRun } from '../pipeline.ts';
 import {
@@ -20,6 +21,7 @@ export interface SuiteInput extends Comparison {
   readonly counts: Readonly<Record<string, TestCount | null>>;
   /** It decides only where the counts cannot. */
   readonly deletesTestFiles: boolean;
+  readonly addedTestFiles: readonly string[];
 }
 
 export interface SuiteJudgement {
@@ -36,7 +38,10 @@ export const stepsOf = (way: readonly TestRun[], results: Results): readonly Ste
   stepIdsOf(way).flatMap((id) => findStep(results, id) ?? []);
 
 /** A missing count is not zero, so the sum is null unless some step has one. */
-export function sumCounts(counts: readonly (TestCount | null | undefined)[], key: 'passed' | 'skipped'): number | null {
+export function sumCounts(
+  counts: readonly (TestCount | null | undefined)[],
+  key: 'passed' | 'skipped' | 'failed',
+): number | null {
   const known = counts.flatMap((count) => count?.[key] ?? []);
   return known.length === 0 ? null : known.reduce((sum, count) => sum + count, 0);
 }
@@ -47,13 +52,38 @@ export const countOf = (steps: readonly StepResult[], key: 'passed' | 'skipped')
     key,
   );
 
-/** Returns the count of the starting commit. */
-export function countBefore(way: readonly TestRun[], { start, counts }: SuiteInput, key: 'passed' | 'skipped') {
-  const toCount = (id: string) => {
+const listCountsBefore = (way: readonly TestRun[], { start, counts }: SuiteInput) =>
+  stepIdsOf(way).map((id) => {
     const step = findStep(start, id);
     return step === undefined ? counts[id] : step.tests;
-  };
-  return sumCounts(stepIdsOf(way).map(toCount), key);
+  });
+
+/** Returns the count of the starting commit. */
+export const countBefore = (way: readonly TestRun[], input: SuiteInput, key: 'passed' | 'skipped'): number | null =>
+  sumCounts(listCountsBefore(way, input), key);
+
+/**
+ * Whether files that report no test hide a loss of tests in the total. Such a file may be a plain script of assertions.
+ * But if it had tests before the change, it now ends before they run.
+ */
+export function hidesLostTests(way: readonly TestRun[], input: SuiteInput): boolean {
+  const [now, before] = [stepsOf(way, input.change).map(({ tests }) => tests), listCountsBefore(way, input)];
+  const [passedNow, passedBefore] = [sumCounts(now, 'passed'), sumCounts(before, 'passed')];
+  if (passedNow === null || !passedBefore) return false;
+  const filesOf = (counts: typeof before) => counts.flatMap((count) => count?.silentFiles ?? []);
+  const [filesNow, filesBefore] = [filesOf(now), filesOf(before)];
+  // The runner may name the compiled file, in another folder.
+  const addedNames = new Set(input.addedTestFiles.map((path) => posix.parse(path).name));
+  const oldFiles = new Set(filesBefore);
+  // A script that fails is reported under its path too.
+  const oldFailures = stepsOf(way, input.start).flatMap((step) =>
+    step.type === 'failed' ? failureLinesOf(step.failure) : [],
+  );
+  const hadTests = (path: string): boolean =>
+    !oldFiles.has(path) &&
+    !addedNames.has(posix.parse(path).name) &&
+    !oldFailures.some((line) => findTestName([line]) === path);
+  return passedNow - filesNow.length < passedBefore - filesBefore.length || filesNow.some(hadTests);
 }
 
 const hasEnded = (step: StepResult | undefined): boolean =>
@@ -162,7 +192,10 @@ export function judgeSuite(suite: Suite, input: SuiteInput): SuiteJudgement {
   });
   const holdFor = (problem: TestProblem) => ({ type: 'not-run', problem, failures: [] }) as const;
   const obstacle = way.find((run) => run.obstacle)?.obstacle;
-  const failure = findFailure(way, input);
+  let failure = findFailure(way, input);
+  // Equal failures say nothing if other tests have stopped running.
+  if (failure?.result === 'fails-on-base' && hidesLostTests(way, input))
+    failure = { ...failure, result: 'not-comparable' };
   if (failure !== undefined)
     return end(failure, failure.result === 'failed' ? undefined : explain(failure, suite, input));
   if (obstacle) return end({ result: 'not-run', cause: obstacle }, holdFor({ code: 'test-job', subject: 'test' }));
@@ -208,7 +241,7 @@ function hasLostTests(way: readonly TestRun[], { serviceRuns }: Suite, input: Su
   const after = steps.some((step) => step.role === 'test' && hasPassed(step)) ? countOf(steps, 'passed') : 0;
   if (before === null || after === null) return !after && input.deletesTestFiles;
   const isUncounted = (step: StepResult) => step.role === 'test' && hasPassed(step) && !step.tests?.passed;
-  if (input.deletesTestFiles && steps.some(isUncounted)) return true;
+  if ((input.deletesTestFiles && steps.some(isUncounted)) || hidesLostTests(way, input)) return true;
   // A test that skips itself here is one that a job with a service runs.
   const skipGain = (countOf(steps, 'skipped') ?? Number.NaN) - (countBefore(way, input, 'skipped') ?? Number.NaN);
   if (serviceRuns.length > 0 && after + skipGain < before) return true;

@@ -3,6 +3,7 @@ import { oneLine } from '../../base/lines.ts';
 import { maxSubjectBytes } from '../../protocol/causes.ts';
 import { CheckReasons, CheckResults, OldTestResults, Proofs } from '../../protocol/checks.ts';
 import { findHoldCause, type HoldCause } from '../../protocol/merging.ts';
+import type { OldFailures } from '../../protocol/old-failures.ts';
 import { commitIdSchema } from '../../protocol/values/ids.ts';
 
 const texts = z.array(z.string()).readonly();
@@ -58,6 +59,16 @@ export const verdictSchema = z.object({
   reason: z.string().nullable(),
   /** The commit of the base branch that it holds for. */
   base: z.object({ branch: z.string(), commit: commitIdSchema }).optional(),
+  /** Set if the tests fail without the change too. */
+  oldFailures: z
+    .object({
+      passed: z.int().nullable(),
+      failed: z.int().nullable(),
+      names: texts,
+      omittedNames: z.int(),
+      errors: texts,
+    })
+    .optional(),
   proof: z.enum(Proofs).optional(),
   /** What the starting commit's tests do on a change that edits `paths`. */
   oldTests: z.object({ result: z.enum(OldTestResults), paths: texts, failureLines: texts }).optional(),
@@ -65,6 +76,8 @@ export const verdictSchema = z.object({
   lintSettings: texts.optional(),
   /** The files of a verified change that no check has run, such as a Dockerfile. */
   unrunPaths: texts.optional(),
+  /** The test files that a verified change adds, although the number of passing tests has not grown to match. */
+  uncountedTestFiles: texts.optional(),
   /** The test jobs that a verified change has not passed, because they cannot run here. */
   testsLeftToCi: texts.optional(),
   environment: z.array(environmentRowSchema).readonly().optional(),
@@ -81,6 +94,13 @@ export const createVerdict = (type: Verdict['type'], details: Partial<Verdict> =
   reason: null,
   ...details,
 });
+
+/** Returns the facts about old failures in the form in which people see them. */
+export function oldFailuresOf({ oldFailures }: Pick<Verdict, 'oldFailures'>): OldFailures | undefined {
+  if (oldFailures === undefined) return undefined;
+  const { errors, ...tests } = oldFailures;
+  return { ...tests, firstError: errors[0] ?? null };
+}
 
 export const isChangeAtFault = ({ type, problem }: Verdict): boolean => type === 'failed' && problem === null;
 

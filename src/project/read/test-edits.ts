@@ -20,6 +20,10 @@ export interface TestEdit {
 export interface CheckEdits {
   readonly tests: readonly TestEdit[];
   readonly lintSettings: readonly string[];
+  /** Whether it edits the test command or its settings. */
+  readonly editsTestSettings: boolean;
+  readonly addedTestFiles: readonly string[];
+  readonly deletedTestFiles: readonly string[];
   /** Whether fewer test files are left. A renamed one is still there. */
   readonly deletesTestFiles: boolean;
   /** Whether it changes another file that may hold a test too. No list of test files is complete. */
@@ -42,9 +46,20 @@ export async function findCheckEdits(start: Tree, change: Tree, changedPaths: re
       if (shared.lints && shared.lints(before, after) !== after) lintSettings.push(path);
     }
   }
-  const countTestFiles = (tree: Tree) => changedPaths.filter((path) => isTestFile(path) && tree.has(path)).length;
+  const listAbsentFrom = (tree: Tree) => changedPaths.filter((path) => isTestFile(path) && !tree.has(path));
+  const [addedTestFiles, deletedTestFiles] = [listAbsentFrom(start), listAbsentFrom(change)];
   const mayHideTests = changedPaths.some((path) => !isTestFile(path) && (mayHoldTests(path) || testWord.test(path)));
-  return { tests, lintSettings, mayHideTests, deletesTestFiles: countTestFiles(change) < countTestFiles(start) };
+  const isSetting = ({ path }: TestEdit) =>
+    testSettingsPattern.test(path) || !(mayHoldTests(path) || snapshotPattern.test(path));
+  return {
+    tests,
+    lintSettings,
+    mayHideTests,
+    editsTestSettings: tests.some(isSetting),
+    addedTestFiles,
+    deletedTestFiles,
+    deletesTestFiles: addedTestFiles.length < deletedTestFiles.length,
+  };
 }
 
 export const listEditedPaths = ({ tests }: CheckEdits): readonly string[] =>

@@ -28,7 +28,12 @@ const entrySchema = z.object({
       testsHash: z.string(),
       hasPassed: z.boolean(),
       tests: z
-        .object({ ecosystems: z.array(z.string()).readonly(), passed: z.int().nullable(), skipped: z.int().optional() })
+        .object({
+          ecosystems: z.array(z.string()).readonly(),
+          passed: z.int().nullable(),
+          skipped: z.int().optional(),
+          silentFiles: z.array(z.string()).readonly().optional(),
+        })
         .nullable(),
     }),
   ),

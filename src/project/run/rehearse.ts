@@ -19,6 +19,8 @@ const toJudgeInput = (pipeline: Pipeline, { results }: StartingCommit): JudgeInp
   start: results,
   counts: {},
   deletesTestFiles: false,
+  addedTestFiles: [],
+  deletedTestFiles: [],
   changedPaths: [],
   startTools: pipeline.tools,
   failedSuiteIds: [],

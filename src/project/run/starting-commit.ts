@@ -12,7 +12,7 @@ const isManifest = (path: string): boolean => ecosystems.some(({ inputs }) => in
 
 /**
  * The commit before the change. Only its runs in this attempt can excuse a failure. Memory never makes anything pass:
- * it has counts, and can leave a job that does not decide to CI.
+ * it has counts, knows which tests have passed on this commit, and can leave a job that does not decide to CI.
  */
 export class StartingCommit {
   readonly commit: string;

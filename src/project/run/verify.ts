@@ -2,15 +2,16 @@
  * Runs what the judge needs to know about a change.
  *
  * 1. The tests run first. The other jobs follow, quickest first, or run beside them where a core is idle.
- * 2. What fails also runs on the starting commit. If it passes there, it runs once more, alone.
+ * 2. What fails also runs on the starting commit, unless those tests have passed there on this PC. If only the change
+ *    fails, it runs once more, alone.
  * 3. Failing tests end it at once.
  * 4. The old tests and the proof come last.
  */
 import { mayHoldTests } from '../../ecosystems/table.ts';
 import { type JudgeInput, judge } from '../judge/judge.ts';
-import { judgeOldTests, noResult, seemsWeakened } from '../judge/old-tests.ts';
-import { commandNotFoundCode, isBlamed } from '../judge/step.ts';
-import { chooseWay, countBefore, countOf, findNeededRuns, skipsMore, stepsOf } from '../judge/suite.ts';
+import { judgeOldTests, noResult, requireCount, seemsWeakened } from '../judge/old-tests.ts';
+import { commandNotFoundCode, findFailedService, isBlamed } from '../judge/step.ts';
+import { chooseWay, countBefore, countOf, findNeededRuns, hidesLostTests, skipsMore, stepsOf } from '../judge/suite.ts';
 import { isChangeAtFault, type Verdict } from '../judge/verdict.ts';
 import {
   type Job,
@@ -95,9 +96,10 @@ class Verification {
     const needsOldTests = this.#hadTests(way) && (paths.length > 0 || seemsWeakened(way, input));
     const oldTests = needsOldTests && { ...(await this.#runOldTests(way).catch(orElse(noResult))), paths };
     const limitMs = this.#leftMs > this.#testsMs ? this.#leftMs : 0;
-    const proof =
-      verdict.type === 'passed' && (await findProof(this.#request, way, input, limitMs).catch(orElse(null)));
-    return { ...verdict, ...(oldTests && { oldTests }), ...(proof && { proof }) };
+    const withOldTests = { ...verdict, ...(oldTests && { oldTests }) };
+    const final = edits.editsTestSettings ? requireCount(withOldTests, input) : withOldTests;
+    const proof = final.type === 'passed' && (await findProof(this.#request, way, input, limitMs).catch(orElse(null)));
+    return { ...final, ...(proof && { proof }) };
   }
 
   get #input(): JudgeInput {
@@ -108,6 +110,8 @@ class Verification {
       start: start.results,
       counts: start.countsFor(before.pipeline),
       deletesTestFiles: edits.deletesTestFiles,
+      addedTestFiles: edits.addedTestFiles,
+      deletedTestFiles: edits.deletedTestFiles,
       changedPaths: change.changedPaths,
       startTools: before.pipeline.tools,
       failedSuiteIds: [...failedSuiteIds],
@@ -229,7 +233,12 @@ class Verification {
         : step.type !== 'passed' && step.type !== 'skipped';
     const failedIds = (this.#results[id]?.steps ?? []).filter(mayFailBefore).map((step) => step.id);
     if (failedIds.length > 0) await this.#finishRunningCounts(id);
-    const unknownIds = failedIds.filter((stepId) => !findStep(start.results, stepId));
+    // Without its service, the base commit must show whether the tests need that service.
+    const hasPassedBefore = (stepId: string): boolean =>
+      findStep(this.#results, stepId)?.type === 'failed' &&
+      !findFailedService(this.#results[id]) &&
+      start.hasPassedHere(before.pipeline, [stepId]) === true;
+    const unknownIds = failedIds.filter((stepId) => !findStep(start.results, stepId) && !hasPassedBefore(stepId));
     // Setups that work have no result.
     const isKnown = id in start.results && !job?.steps.some((step) => unknownIds.includes(step.id));
     if (job === undefined || unknownIds.length === 0 || isKnown) return;
@@ -282,7 +291,9 @@ class Verification {
       .map(({ id }) => id);
     const mayHaveFewer =
       steps.length > 0 &&
-      ((countOf(steps, 'passed') ?? 0) < (countBefore(way, input, 'passed') ?? 0) || skipsMore(way, input));
+      ((countOf(steps, 'passed') ?? 0) < (countBefore(way, input, 'passed') ?? 0) ||
+        skipsMore(way, input) ||
+        hidesLostTests(way, input));
     const isNeeded = mustPass
       ? edits.tests.some(({ editsOldTests }) => editsOldTests)
       : mayHaveFewer || testIds.some((id) => !(id in input.counts));

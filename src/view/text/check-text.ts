@@ -7,6 +7,7 @@ import {
   type OldTestResult,
   type Proof,
 } from '../../protocol/checks.ts';
+import { maxOldFailureNameLength, maxOldFailureNames, type OldFailures } from '../../protocol/old-failures.ts';
 
 const resultTexts: Readonly<Record<string, string>> = {
   failed: 'fails',
@@ -56,9 +57,41 @@ export function checkResultText({ result, reason, tests, skipped }: Omit<CheckRo
   return reasonText === undefined ? text : `${text}${leftToCiResults.includes(result) ? ':' : ', and'} ${reasonText}`;
 }
 
-export function failedTestsText({ count, name }: { readonly count: number; readonly name: string | null }): string {
+function failedTestsText({ count, name }: { readonly count: number; readonly name: string | null }): string {
   if (name === null) return count === 1 ? '1 fails' : `${count} fail`;
   return count === 1 ? `1 fails: ${name}` : `${count} fail, such as ${name}`;
+}
+
+function describeCounts({ passed, failed }: OldFailures): string | null {
+  const counts = [
+    passed !== null && (passed === 1 ? '1 test passes' : `${passed} tests pass`),
+    failed !== null && (failed === 1 ? '1 test fails' : `${failed} tests fail`),
+  ].filter(Boolean);
+  return counts.length === 0 ? null : `${counts.join(', and ')}.`;
+}
+
+/** Says which tests fail without the change too, in the same sentences wherever they are shown. */
+export function describeOldFailures(facts: OldFailures | undefined): readonly string[] {
+  if (facts === undefined) return [];
+  const { names, omittedNames, firstError } = facts;
+  const shown = names.slice(0, maxOldFailureNames).map((name) => inlineCode(name, maxOldFailureNameLength));
+  const moreCount = omittedNames + names.length - shown.length;
+  const list = `${shown.join(', ')}${moreCount > 0 ? `, and ${moreCount} more` : ''}`;
+  return [
+    describeCounts(facts),
+    names.length > 0 && `Failing both with and without this change: ${list}.`,
+    firstError !== null && `First error: ${inlineCode(firstError, 300)}`,
+    'A test runner may stop at its first failure, so some tests may not have run.',
+  ].filter((line) => typeof line === 'string');
+}
+
+/** What a terminal says about the failed tests of a result. */
+export function describeFailedTests(result: {
+  readonly oldFailures?: OldFailures;
+  readonly failedTests?: Parameters<typeof failedTestsText>[0];
+}): readonly string[] {
+  const { oldFailures, failedTests } = result;
+  return oldFailures === undefined && failedTests ? [failedTestsText(failedTests)] : describeOldFailures(oldFailures);
 }
 
 export const proofTexts: Readonly<Record<Proof, string>> = {

@@ -1,7 +1,7 @@
 import { formatWarning } from '../../forge/text/warning.ts';
 import { needsApproval } from '../../protocol/checks.ts';
 import { isRecheck } from '../../protocol/values/task-key.ts';
-import { formatCheckTable, oldTestsTexts } from '../../view/text/check-text.ts';
+import { describeOldFailures, formatCheckTable, oldTestsTexts } from '../../view/text/check-text.ts';
 import type { Head } from '../../view/work.ts';
 
 const headlines: Readonly<Record<Head['verdict'], string>> = {
@@ -17,5 +17,6 @@ export function describeHead({ verdict, checkedBy }: Head): string {
   const { checks = [], omittedChecks, proof, oldTests, hasEmptyDatabase } = checkedBy?.result ?? {};
   const warning = formatWarning(needsApproval(oldTests) ? [oldTestsTexts[oldTests]] : []);
   const table = formatCheckTable(checks, omittedChecks, { proof, oldTests, hasEmptyDatabase });
-  return `${warning}${headlines[verdict]}\n\n${table}`.trim();
+  const oldFailures = describeOldFailures(checkedBy?.result?.oldFailures).map((line) => `- ${line}`);
+  return [warning + headlines[verdict], oldFailures.join('\n'), table].filter(Boolean).join('\n\n');
 }

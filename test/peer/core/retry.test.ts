@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { AgentReport, Job } from '../../../src/protocol/agent.ts';
 import type { Checkpoint } from '../../../src/protocol/checkpoint.ts';
+import { findOldFailures } from '../../../src/protocol/old-failures.ts';
 import { draftOf } from '../../../src/protocol/record.ts';
 import { type BlobId, type CommitId, type TaskId, wallMs } from '../../../src/protocol/values/ids.ts';
 import { promptKey } from '../../../src/protocol/values/task-key.ts';
@@ -214,6 +215,17 @@ describe('an agent that asks a question', () => {
       expect(jobsOf(world, next)[0]?.task.body.answers).toMatchObject([{ message: summary, answer: 'The last one.' }]);
     },
   );
+
+  it('tells every peer which tests fail without the change too', () => {
+    const oldFailures = { passed: 19, failed: 2, names: ['a', 'b c'], omittedNames: 0, firstError: 'Error: offline' };
+    const report = { type: 'done', result: nothing, costUsd: null, oldFailures } as const;
+    const world = new World(five, { agent: () => [[100, report]] });
+    world.runFor(100);
+    const task = submitted(world, world.submit('alpha', { key }));
+    world.runFor(minutes);
+    for (const name of ['alpha', 'beta', 'gamma'])
+      expect(findOldFailures(world.task(name, task) ?? expect.unreachable())).toEqual(oldFailures);
+  });
 
   it('goes on after an answer before tasks that already wait', () => {
     const started: string[] = [];

@@ -66,7 +66,7 @@ test.each(listCases<VerdictCase>(import.meta.dirname))('$name', async ({ name, i
     change: toResults(pipeline, input.onChange),
     start: toResults(pipeline, input.onStart),
     counts: Object.fromEntries(remembered.map(({ id, tests }) => [id, tests])),
-    deletesTestFiles: (await findCheckEdits(start, tree, changedPaths)).deletesTestFiles,
+    ...(await findCheckEdits(start, tree, changedPaths)),
     changedPaths,
     startTools: pipeline.tools,
     failedSuiteIds: [],

@@ -29,8 +29,14 @@ describe('the project’s own tests', () => {
     await rehearse(files);
     expect(await verify(files, { 'cases/sum': 'fail' })).toMatchObject({
       type: 'failed',
-      ran: ['change: make test', 'start: make test', 'change: make test'],
+      ran: ['change: make test', 'change: make test'],
     });
+  });
+
+  test('that the change breaks run on the base commit if they have passed only on an earlier one', async () => {
+    await rehearse(suite);
+    const { ran } = await verify({ ...suite, 'b.c': '' }, { 'cases/sum': 'fail' });
+    expect(ran).toEqual(['change: make test', 'start: make test', 'change: make test']);
   });
 
   test('that fail without the change too are compared in each task, because memory excuses nothing', async () => {

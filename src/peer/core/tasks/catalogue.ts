@@ -1,6 +1,6 @@
 import type { Version } from '../../../protocol/coordination/ballot.ts';
 import { generationOf } from '../../../protocol/coordination/generation.ts';
-import { isPlanPart } from '../../../protocol/plan.ts';
+import { isAttachedText } from '../../../protocol/plan.ts';
 import { handoverOf, type Task } from '../../../protocol/record.ts';
 import type { Resolution } from '../../../protocol/resolution.ts';
 import { initialState, isTerminal, ProgressRank, type TaskState } from '../../../protocol/state.ts';
@@ -193,12 +193,12 @@ export class Catalogue {
     this.#indexPhase(updatedEntry);
     this.#revision += 1;
     const hasNewElectors = summary.state.generation?.id !== entry.state.generation?.id;
-    const hasLatePlan = isTerminal(entry.state) && newEvents.some(isPlanPart);
-    if (hasLatePlan || (stampComparison > 0 && (hasNewElectors || isTerminal(updatedEntry.state))))
+    const hasLateText = isTerminal(entry.state) && newEvents.some(isAttachedText);
+    if (hasLateText || (stampComparison > 0 && (hasNewElectors || isTerminal(updatedEntry.state))))
       step.persistLazily(toTaskStateRecord(updatedEntry, updatedEntry.stamp?.version ?? summary.version, step));
     if (stampComparison > 0) this.#updateCheckpoints(entry, updatedEntry, step);
     for (const event of newEvents)
-      if (!isPlanPart(event)) step.emit({ type: 'story', task: summary.task, story: event });
+      if (!isAttachedText(event)) step.emit({ type: 'story', task: summary.task, story: event });
     step.emit({ type: 'task', task: summary.task });
     return stampComparison > 0;
   }

@@ -1,7 +1,8 @@
 import type { PublishStep } from '../../../protocol/agent.ts';
 import { type Checkpoint, isNewerCheckpoint } from '../../../protocol/checkpoint.ts';
 import type { Message, MessageOf } from '../../../protocol/messages.ts';
-import { isPlanPart, splitPlan } from '../../../protocol/plan.ts';
+import { splitOldFailures } from '../../../protocol/old-failures.ts';
+import { isAttachedText, splitPlan } from '../../../protocol/plan.ts';
 import type { Now, PeerId } from '../../../protocol/values/ids.ts';
 import type { CoreConfig } from '../step/io.ts';
 import type { Step } from '../step/step.ts';
@@ -74,20 +75,22 @@ export class Reporter {
     return { operation: publishRequest.operation, validMs };
   }
 
-  sendOutcome(run: Run, { outcome, costUsd, text }: RunEnd, step: Step): void {
-    if (text !== undefined) this.#shareText(run, text, step);
+  sendOutcome(run: Run, end: RunEnd, step: Step): void {
+    const { outcome, costUsd, text, oldFailures } = end;
+    if (text !== undefined || oldFailures !== undefined) this.#shareTexts(run, end, step);
     const { agent } = run;
     const commonFields = { ...this.#commonFields(run), ...(agent !== undefined && { agent }) };
     this.#sendToLeader(run, { type: 'outcome', ...commonFields, ...run.details, outcome, costUsd }, step);
   }
 
-  /** Adds a plan or a summary to the history, and tells all peers. This needs no leader, so an older one may lead. */
-  #shareText({ task: { id }, attempt }: Run, text: string, step: Step): void {
+  /** Adds the texts that no outcome has room for to the history, and tells all peers. This needs no leader. */
+  #shareTexts({ task: { id }, attempt }: Run, { text = '', oldFailures }: RunEnd, step: Step): void {
     const known = this.#catalogue.summaryOf(id);
     if (known === null) return;
-    const sharedParts = known.story.filter((event) => isPlanPart(event) && event.attempt === attempt);
+    const sharedParts = known.story.filter((event) => isAttachedText(event) && event.attempt === attempt);
     const origin = { at: step.wallMs, by: this.#config.self, attempt };
-    const summary = { ...known, story: sharedParts.length > 0 ? sharedParts : splitPlan(text, origin) };
+    const parts = [...splitPlan(text, origin), ...(oldFailures ? splitOldFailures(oldFailures, origin) : [])];
+    const summary = { ...known, story: sharedParts.length > 0 ? sharedParts : parts };
     this.#catalogue.applySummary(summary, step);
     step.broadcast({ type: 'summary', summary });
   }

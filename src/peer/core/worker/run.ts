@@ -1,5 +1,6 @@
 import type { AgentReport, PublishStep, StopReason } from '../../../protocol/agent.ts';
 import type { MessageOf } from '../../../protocol/messages.ts';
+import type { OldFailures } from '../../../protocol/old-failures.ts';
 import type { Task } from '../../../protocol/record.ts';
 import { activePhase, isTerminal, type Outcome, type TaskState } from '../../../protocol/state.ts';
 import type { Progress } from '../../../protocol/summary.ts';
@@ -30,6 +31,7 @@ export interface RunEnd {
   readonly costUsd: number | null;
   /** The agent's plan, or its summary of finished work. */
   readonly text?: string | undefined;
+  readonly oldFailures?: OldFailures | undefined;
 }
 
 /**
@@ -100,6 +102,7 @@ export function toRunEnd(report: EndReport, fallbackCostUsd: number | null): Run
         outcome: { type: 'done', result: report.result },
         costUsd: report.costUsd ?? fallbackCostUsd,
         text: report.summary,
+        oldFailures: report.oldFailures,
       };
     case 'failed': {
       const { type, reason, final, costUsd, keptIn, question, plan } = report;

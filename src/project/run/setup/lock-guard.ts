@@ -41,7 +41,7 @@ export const toLockFailure = ({ name }: ProjectCommand, paths: readonly string[]
   exitDescription: 'has found an outdated lock file: run it, and commit what it writes',
   exitCode: 1,
   tail: paths.join('\n'),
-  summary: new FailureCollector().end(),
+  summary: { ...new FailureCollector().end(), errors: [] },
   obstacle: null,
   missingRoute: null,
 });

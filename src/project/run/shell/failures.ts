@@ -12,6 +12,8 @@ const failurePatterns = [
   /^\s*(?:\d+\) \S|rspec \.\/|Failed \S+ \[|\w+#test_)/,
   // cargo, Gradle, ctest
   /\sFAILED$|\((?:Failed|SEGFAULT|Timeout)\)$/,
+  // pytest's heading of a failed test. `_ _ _` only divides its traceback.
+  /^_+ (?!_ )\S.* _+$/,
   // compilers, ESLint
   /\berror(?:\[\w+\]| [A-Z]+\d+)?: |^\s*\d+:\d+\s+error\s/,
   // linters of Python and Go; rustfmt, Prettier, Black and Ruff
@@ -76,7 +78,7 @@ export class FailureCollector {
     return 'failure';
   }
 
-  end(): FailureSummary {
+  end(): Omit<FailureSummary, 'errors'> {
     return {
       failureLines: this.#lines,
       digest: this.#hash.digest('hex'),

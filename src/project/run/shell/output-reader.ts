@@ -1,4 +1,5 @@
 import { oneLine } from '../../../base/lines.ts';
+import { ErrorCollector } from './errors.ts';
 import { Excerpt } from './excerpt.ts';
 import { FailureCollector } from './failures.ts';
 import { GoEvents } from './go-events.ts';
@@ -9,6 +10,7 @@ import { TestCounter } from './test-count.ts';
 export class OutputReader {
   readonly #prefixes = new PrefixStripper();
   readonly #failures = new FailureCollector();
+  readonly #errors = new ErrorCollector();
   readonly #excerpt = new Excerpt();
   readonly #counter = new TestCounter();
   readonly #goEvents = new GoEvents(this.#counter);
@@ -31,7 +33,8 @@ export class OutputReader {
     for (const line of this.#goEvents.end()) this.#read(line);
     const tests = this.#counter.end();
     const { endsInFailure } = this.#counter;
-    return { tests, endsInFailure, summary: this.#failures.end(), excerpt: this.#excerpt.end() };
+    const summary = { ...this.#failures.end(), errors: this.#errors.end() };
+    return { tests, endsInFailure, summary, excerpt: this.#excerpt.end() };
   }
 
   /** Returns the line without colours, padding and prefix. */
@@ -41,7 +44,9 @@ export class OutputReader {
     const text = oneLine(line.replaceAll(this.#clone, ''), 500).replaceAll(/ +/g, ' ');
     const bare = this.#prefixes.strip(text);
     const kind = this.#failures.push(text, bare);
-    if (kind !== 'passed') this.#excerpt.push(line, kind === 'failure');
+    if (kind === 'passed') return bare;
+    this.#excerpt.push(line, kind === 'failure');
+    this.#errors.push(bare, kind === 'failure');
     return bare;
   }
 }

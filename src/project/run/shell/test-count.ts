@@ -1,4 +1,4 @@
-import { ecosystems } from '../../../ecosystems/table.ts';
+import { ecosystems, isTestFile } from '../../../ecosystems/table.ts';
 import type { TestCount } from '../../results.ts';
 
 /** A passed test in the Test Anything Protocol. It counts only if no runner has printed a summary. */
@@ -8,6 +8,8 @@ const tapPattern = /^\s*ok (?!.*(?:# SKIP|# TODO|\[no tests to run\]))/i;
 const skipMarkPattern = /^\s*(?:ok .*# SKIP|﹣ .* # )/i;
 
 const tapFailurePattern = /^not ok\b(?!.*# (?:SKIP|TODO))/i;
+
+const maxSilentFiles = 5_000;
 
 interface Tally {
   readonly passed: number;
@@ -42,6 +44,7 @@ export class TestCounter {
   readonly #ecosystems = new Set<string>();
   readonly #countedEcosystems = new Set<string>();
   readonly #progress = new Map<string, Tally>();
+  readonly #silentFiles: string[] = [];
   #total = noTests;
   #tap = noTests;
   #isLastSummaryRed = false;
@@ -54,7 +57,11 @@ export class TestCounter {
   /** `line` has no control characters and no prefix, and single spaces. */
   push(line: string): void {
     for (const { name, summaryLines = [], skipLines = [], failLines = [], ...row } of ecosystems) {
-      const { progressLine, uncountedLine, failedRunLine } = row;
+      const { progressLine, uncountedLine, failedRunLine, silentFileLine } = row;
+      // A group of tests may be named after the source file that it tests.
+      const file = silentFileLine?.exec(line)?.[1];
+      if (file !== undefined && isTestFile(file) && this.#silentFiles.length < maxSilentFiles)
+        this.#silentFiles.push(file);
       if (uncountedLine?.test(line)) this.#ecosystems.add(name);
       const marks = progressLine?.exec(line)?.[1];
       if (marks !== undefined) this.#progress.set(name, plus(this.#progress.get(name) ?? noTests, countMarks(marks)));
@@ -102,6 +109,7 @@ export class TestCounter {
       passed: isTap || this.#countedEcosystems.size > 0 ? Math.max(0, passed) : null,
       skipped: haveAllCounted || skipped > 0 ? skipped : undefined,
       ...(failed > 0 && { failed }),
+      ...(this.#silentFiles.length > 0 && { silentFiles: this.#silentFiles }),
     };
   }
 }

@@ -1,0 +1,46 @@
+/** A new test that the test command never reads passes like one that works. Only the counts show the difference. */
+import { posix } from 'node:path';
+import { ecosystems, isTestFile } from '../../ecosystems/table.ts';
+import { listSteps, runsTests } from '../results.ts';
+import { countBefore, countOf, type SuiteInput, type SuiteJudgement, stepsOf } from './suite.ts';
+import type { CheckReport } from './verdict.ts';
+
+export interface NewTestsInput extends SuiteInput {
+  readonly changedPaths: readonly string[];
+  readonly deletedTestFiles: readonly string[];
+}
+
+const maxRows = 3;
+
+/** `test/a.test.js` is a test by its own name. `test/a.js` may be a helper, and `test/a.json` is data. */
+const isNamedAsTest = (path: string): boolean => isTestFile(posix.basename(path));
+const isSource = (path: string): boolean =>
+  /\.(?:sh|bats)$/.test(path) || ecosystems.some(({ sources }) => sources.test(path));
+
+/**
+ * Returns the new test files that the count of passed tests does not account for, or null. They get `rows` only if it is
+ * certain that no test in them has passed.
+ */
+export function findUncountedTestFiles(
+  suites: readonly SuiteJudgement[],
+  input: NewTestsInput,
+): { readonly paths: readonly string[]; readonly rows: readonly CheckReport[] } | null {
+  const { addedTestFiles, deletedTestFiles, changedPaths, change } = input;
+  const ways = suites.filter(({ hasPassed }) => hasPassed).map(({ way }) => way);
+  // An unknown count gives NaN, which shows nothing.
+  const gain = ways
+    .map(
+      (way) =>
+        (countOf(stepsOf(way, change), 'passed') ?? Number.NaN) - (countBefore(way, input, 'passed') ?? Number.NaN),
+    )
+    .reduce((sum, one) => sum + one, 0);
+  const paths = addedTestFiles.filter((path) => isSource(path) && (gain === 0 || isNamedAsTest(path)));
+  // Each new file must add a test, unless it is an old one with a new name.
+  if (!(gain + deletedTestFiles.length < paths.length) || paths.length === 0) return null;
+  // Tests may have moved from an old file into a new one, and another job may have run the new file.
+  const editsOldFiles = changedPaths.some((path) => isTestFile(path) && !addedTestFiles.includes(path));
+  const ownSteps = stepsOf(ways.flat(), change);
+  const hasOtherTests = listSteps(change).some((step) => runsTests(step) && !ownSteps.includes(step));
+  const certain = gain === 0 && !editsOldFiles && !hasOtherTests ? paths.slice(0, maxRows) : [];
+  return { paths, rows: certain.map((name) => ({ name, folder: '', result: 'no-tests' })) };
+}
