@@ -280,7 +280,10 @@ export class PullRequestForge implements Forge {
     const { server, name } = this.#repository;
     const code = cause instanceof GitError ? cause.code : null;
     if (code === 'forbidden') {
-      const fix = 'give the token the right to write contents';
+      const needsSso = cause instanceof GitError && /SAML SSO/.test(cause.stderr);
+      const fix = needsSso
+        ? 'authorize the token for the organization, which uses single sign-on'
+        : 'give the token the right to write contents';
       throw new ForgeError(code, `${server.name} refuses git access to ${slugOf(name)}`, fix, 403, { cause });
     }
     if (code === 'auth') {

@@ -43,6 +43,20 @@ export const signingFix = 'let git sign on that PC without a password: set `comm
 /** Instruction for the user when the server rejects a commit's email address. */
 export const emailFix = 'set an allowed address on that PC with `git config --global user.email`';
 
+/** GitHub's refusal of a changed workflow says what kind of token it got. Each kind gets the permission differently. */
+const workflowFixes = [
+  [/refusing to allow an OAuth App .* workflow/i, 'run `gh auth refresh --scopes workflow`'],
+  [/refusing to allow a GitHub App .* workflow/i, 'give the App the Workflows permission'],
+  [
+    /refusing to allow .* workflow/i,
+    'give the token the Workflows permission (a classic token needs the `workflow` scope)',
+  ],
+] as const;
+
+/** Returns how to let the token change workflows, or null if the error is about something else. */
+export const findWorkflowFix = (error: unknown): string | null =>
+  workflowFixes.find(([words]) => words.test(messageOf(error)))?.[1] ?? null;
+
 type RefusalRule = readonly [words: RegExp, remedy: Remedy];
 
 /**
@@ -56,12 +70,9 @@ const pushRules: readonly RefusalRule[] = [
   ],
   [/must have verified signatures|must be signed/i, { by: 'person', fix: signingFix }],
   [/GH007|(?:author|committer)(?:'s)? email/i, { by: 'person', fix: emailFix }],
-  [
-    /refusing to allow .* workflow/i,
-    // Without the permission to write workflows, GitHub accepts only workflow files that already exist on some branch.
-    // Merging the base branch brings outdated workflow files up to date.
-    { by: 'peer', workaround: 'merge-base', fix: 'let the GitHub login write workflows' },
-  ],
+  // Without the permission to write workflows, GitHub accepts only workflow files that already exist on some branch.
+  // Merging the base branch brings outdated workflow files up to date.
+  ...workflowFixes.map(([words, fix]): RefusalRule => [words, { by: 'peer', workaround: 'merge-base', fix }]),
   [/Commit message (?:must|does not|cannot)/i, { by: 'agent', fix: 'Change the message with `git commit --amend`.' }],
   [
     /GH009|cannot contain secrets|secret detected/i,

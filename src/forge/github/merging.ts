@@ -1,5 +1,6 @@
 import type { CommitId } from '../../protocol/values/ids.ts';
 import { ForgeError, nullIfInaccessible } from '../errors.ts';
+import { findWorkflowFix } from '../git/refusal.ts';
 import { countApprovals, type QueueState, type Reviews, type RuleState, withoutCancelledTwins } from '../reviews.ts';
 import { loginOf } from '../tracker.ts';
 import type { Checks } from './checks.ts';
@@ -34,9 +35,10 @@ export async function fetchRuleState(client: RepositoryClient, checks: Checks, n
 
 /** If the base branch has changed a workflow, GitHub treats its merge like a change to that workflow. */
 export function rethrowWorkflowRefusal(error: unknown): never {
-  if (!(error instanceof ForgeError && /refusing to allow .* workflow/.test(error.message))) throw error;
-  const fix = 'give the token the Workflows permission, or update the branch yourself';
-  throw new ForgeError('invalid', 'GitHub does not let this login merge a changed workflow', fix, error.status);
+  const fix = findWorkflowFix(error);
+  if (!(error instanceof ForgeError) || fix === null) throw error;
+  const problem = 'GitHub does not let this token merge a changed workflow';
+  throw new ForgeError('invalid', problem, `${fix}, or update the branch yourself`, error.status);
 }
 
 export async function merge(client: RepositoryClient, number: number, head: CommitId): Promise<boolean> {

@@ -159,7 +159,8 @@ describe('a person is told what to do, and the work is then published without an
   test.each([
     ['GH013: Commits must have verified signatures. Commit message must match ^fix', 'commit.gpgsign'],
     ['GH007: Your push would publish a private email address.', 'user.email'],
-    ['refusing to allow a GitHub App to create or update workflow without workflows permission', 'write workflows'],
+    ['refusing to allow a GitHub App to create or update workflow without workflows permission', 'give the App the'],
+    ['refusing to allow an OAuth App to create or update workflow without workflow scope', 'gh auth refresh --scopes'],
     ['GH013: Cannot create ref due to creations being restricted.', 'remove the cause'],
   ])('%s', async (words, fix) => {
     const { attempt } = await onGitHub();

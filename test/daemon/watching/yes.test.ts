@@ -394,7 +394,7 @@ describe('the way to merge', () => {
     mesh.push('main');
     await mesh.say('/peer merge');
     for (const _ of [1, 2, 3]) await mesh.settle();
-    expect(mesh.notices()).toEqual([expect.stringContaining('give the token the Workflows permission')]);
+    expect(mesh.notices()).toEqual([expect.stringContaining('give the App the Workflows permission')]);
   });
 });
 

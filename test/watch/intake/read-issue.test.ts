@@ -72,7 +72,9 @@ describe('an issue', () => {
     await using setup = await Setup.start({ issues: [issue] });
     const message = 'Acme/Widgets has no issue 9: check the number';
     await expect(fetchIssue(setup.repository(), 9)).rejects.toMatchObject({ code: 'not-found', message });
-    const noRepository = 'GitHub shows no Acme/Gadgets (404): check its name, and that the token may read it';
+    const noRepository = expect.stringContaining(
+      'GitHub shows no Acme/Gadgets (404): check its name, and that the token',
+    );
     const elsewhere = fetchIssue(setup.repository(undefined, { ...name, name: 'Gadgets' }), 9);
     await expect(elsewhere).rejects.toMatchObject({ code: 'not-found', message: noRepository });
   });

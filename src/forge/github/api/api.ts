@@ -33,6 +33,11 @@ const defaultRateLimitWaitMs = 60_000;
 const urlVariableNames = 'GITHUB_SERVER_URL or GITHUB_API_URL';
 const addressFix = `check the network, and ${urlVariableNames} if it is set`;
 
+const ssoFixes = {
+  gh: 'sign in to it in your browser, then run `gh auth refresh`',
+  token: 'authorize the token for it with "Configure SSO" in your token settings',
+};
+
 const uploadsUrlOf = (apiUrl: string): string =>
   apiUrl.endsWith('/api/v3')
     ? apiUrl.replace(/v3$/, 'uploads')
@@ -92,14 +97,19 @@ export class GitHubApi extends ForgeApi<GitHubRequest> {
       return 'an upload needs write access, and works neither on Enterprise Server nor with every App';
     if (code === 'unauthorized') return login.renewalHint;
     const credential = login.type === 'app' ? 'App' : 'token';
+    // An organization with single sign-on must authorize each token. It refuses others with 403 or 404.
+    const [, ssoUrl] = /^required; url=(https?:\/\/[!-~]{1,500})$/.exec(headers.get('x-github-sso') ?? '') ?? [];
+    if (ssoUrl !== undefined) return `authorize the token for the organization at ${ssoUrl}`;
     if (code === 'not-found') {
       if (!request.path.startsWith('/repos')) return `check ${urlVariableNames}: the API at ${apiUrl} is asked`;
       if (!login.isAvailable) return 'check its name, or set GITHUB_TOKEN if it is private';
-      return `check its name, and that the ${credential} may ${isWrite(request) ? 'write' : 'read'} it`;
+      const advice = `check its name, and that the ${credential} may ${isWrite(request) ? 'write' : 'read'} it`;
+      // A 404 for the repository itself may come without the header.
+      const isRepository = /^\/repos\/[^/]+\/[^/]+$/.test(request.path);
+      return isRepository && login.type !== 'app'
+        ? `${advice}. If its organization uses single sign-on, ${ssoFixes[login.type]}`
+        : advice;
     }
-    // An organization with single sign-on must authorize each token.
-    const [, ssoUrl] = /^required; url=(https?:\/\/[!-~]{1,500})$/.exec(headers.get('x-github-sso') ?? '') ?? [];
-    if (ssoUrl !== undefined) return `authorize the token for the organization at ${ssoUrl}`;
     if (!login.isAvailable) return 'set GITHUB_TOKEN';
     const rights = isWrite(request) ? 'rights to write contents and pull requests' : 'right to read it';
     return `give the ${credential} the ${rights}`;

@@ -46,8 +46,18 @@ export class GhLogin implements GitHubLogin {
 
   async #readGhToken(): Promise<string | null> {
     if (!URL.canParse(this.#serverUrl) || !this.#env.PATH) return null;
-    const args = ['auth', 'token', '--hostname', new URL(this.#serverUrl).host];
+    const { host } = new URL(this.#serverUrl);
+    // gh 2.4 of Ubuntu 22.04 has no `gh auth token`. It keeps the token in its configuration.
+    return (
+      (await this.#ask(['auth', 'token', '--hostname', host])) ??
+      this.#ask(['config', 'get', '--host', host, 'oauth_token'])
+    );
+  }
+
+  async #ask(args: readonly string[]): Promise<string | null> {
     const { failed, stdout } = await run('gh', args, { env: this.#env });
-    return failed ? null : stdout.trim() || null;
+    const answer = stdout.trim();
+    // gh may answer an unknown subcommand with its help text.
+    return failed || !/^\S+$/.test(answer) ? null : answer;
   }
 }

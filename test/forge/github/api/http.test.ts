@@ -121,13 +121,22 @@ describe('a rate limit', () => {
   });
 });
 
-test('a token that single sign-on has not authorized is reported with the link that does it', async () => {
+test.each([403, 404])(
+  'a %i for a token that single sign-on has not authorized has the link that does it',
+  async (status) => {
+    await using setup = await Setup.start();
+    const url = 'https://github.test/orgs/acme/sso?authorization_request=A1';
+    setup.github.plan('repos/get', { type: 'answer', status, headers: { 'x-github-sso': `required; url=${url}` } });
+    await expect(setup.api().repository(name).host.fetchInfo()).rejects.toThrow(
+      `authorize the token for the organization at ${url}`,
+    );
+  },
+);
+
+test('a 404 for the repository mentions single sign-on, even without that link', async () => {
   await using setup = await Setup.start();
-  const url = 'https://github.test/orgs/acme/sso?authorization_request=A1';
-  setup.github.plan('repos/get', { type: 'answer', status: 403, headers: { 'x-github-sso': `required; url=${url}` } });
-  await expect(setup.api().repository(name).host.fetchInfo()).rejects.toThrow(
-    `authorize the token for the organization at ${url}`,
-  );
+  setup.github.plan('repos/get', { type: 'answer', status: 404 });
+  await expect(setup.api().repository(name).host.fetchInfo()).rejects.toThrow(/single sign-on, .*"Configure SSO"/);
 });
 
 test('requests go through the proxy of the environment, except to hosts in NO_PROXY', async () => {

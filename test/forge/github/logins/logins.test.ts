@@ -151,6 +151,18 @@ test('gh is asked for a token again after a minute, so a person can log in while
   }
 });
 
+test.each([0, 1])(
+  'gh 2.4, which answers `gh auth token` with its help and exit code %i, gives its token',
+  async (code) => {
+    const script = `#!/bin/sh
+[ "$*" = "config get --host github.com oauth_token" ] && echo gho_old && exit
+echo "Usage:  gh auth <command> [flags]"; exit ${code}
+`;
+    writeFileSync(join(folder.path, 'gh'), script, { mode: 0o755 });
+    expect(await new GhLogin({ PATH: `${folder.path}:/bin` }, 'https://github.com').token()).toBe('gho_old');
+  },
+);
+
 test('gh may take a minute to answer on a busy PC', async () => {
   const busy = join(folder.path, 'busy');
   writeFileSync(busy, '');
