@@ -11,7 +11,7 @@ export function objectionTo(call: Call): string | null {
   const dialogue = call.messages.filter(({ role }) => role !== 'system');
   if (dialogue[0]?.role !== 'user') return 'messages: first message must use the "user" role';
   if (new Set(call.tools).size < call.tools.length) return 'tools: Tool names must be unique.';
-  return emptyText(dialogue) ?? unpairedTools(merged(dialogue)) ?? invalidThinking(call);
+  return emptyText(dialogue) ?? oversizedImage(dialogue) ?? unpairedTools(merged(dialogue)) ?? invalidThinking(call);
 }
 
 function emptyText(messages: readonly RequestMessage[]): string | null {
@@ -21,6 +21,18 @@ function emptyText(messages: readonly RequestMessage[]): string | null {
       blocksOf(message).some(({ type, text }) => type === 'text' && String(text ?? '').trim() === ''),
   );
   return isEmpty ? 'messages: text content blocks must be non-empty' : null;
+}
+
+/** Knows only the size of a PNG. */
+function oversizedImage(messages: readonly RequestMessage[]): string | null {
+  const images = messages
+    .flatMap(blocksOf)
+    .flatMap(({ content }) => (Array.isArray(content) ? content : []))
+    .filter(({ type }) => type === 'image');
+  const isLarge = (png: Buffer): boolean => Math.max(png.readUInt32BE(16), png.readUInt32BE(20)) > 2_000;
+  return images.length > 20 && images.some(({ source }) => isLarge(Buffer.from(source.data, 'base64')))
+    ? 'At least one of the image dimensions exceed max allowed size for many-image requests: 2000 pixels'
+    : null;
 }
 
 /** Combines neighbouring messages of the same role into one. */

@@ -9,6 +9,9 @@ import { loadSession, type Session, saveSession } from './session-file.ts';
 /** `compact` replaces only tool results that are longer than this. */
 const minElidedLength = 500;
 const elidedResultText = '[left out: this is long past, and the conversation had become too long]';
+/** In a request with more images, the API accepts only 2,000 pixels a side, and rejects most full-page screenshots. */
+const maxImages = 20;
+const droppedImageText = '[An older image was removed from this conversation. Read its file again if you need it.]';
 const interruptedResultText = 'interrupted: the result is unknown. Check before you repeat it.';
 const newInstructionsText = 'Your instructions have changed. From now on, these replace the earlier ones:';
 const restartText =
@@ -112,6 +115,24 @@ export class Conversation {
   }
 
   /**
+   * Replaces the oldest images with a placeholder if there are too many, and returns whether it did. Each change of the
+   * history costs the prompt cache, so it makes room for ten more. Images that the model has yet to see stay if they fit.
+   */
+  async dropOldImages(): Promise<boolean> {
+    const images = listImages(this.#messages);
+    if (images.length <= maxImages) return false;
+    const unseen = listImages(
+      this.#messages.slice(this.#messages.findLastIndex(({ role }) => role === 'assistant') + 1),
+    );
+    const keptCount = Math.min(Math.max(unseen.length, maxImages / 2), maxImages);
+    for (const { content, index } of images.slice(0, -keptCount))
+      content[index] = { type: 'text', text: droppedImageText };
+    this.#dropThinking();
+    await this.#save();
+    return true;
+  }
+
+  /**
    * Discards a history that the API rejects, and starts over from the task prompt. Returns false if the model has not
    * replied yet, or if the conversation has already been restarted.
    * The old history stays on disk until the model replies, because the rejection may have had another cause.
@@ -163,6 +184,13 @@ const buildFirstMessage = (
 
 const blocksOf = ({ content }: BetaMessageParam): readonly BetaContentBlockParam[] =>
   Array.isArray(content) ? content : [];
+
+/** Lists the place of each image, oldest first. Only the results of tools contain images. */
+const listImages = (messages: readonly BetaMessageParam[]) =>
+  messages.flatMap(blocksOf).flatMap((block) => {
+    const content = block.type === 'tool_result' && Array.isArray(block.content) ? block.content : [];
+    return content.flatMap(({ type }, index) => (type === 'image' ? { content, index } : []));
+  });
 
 const isThinking = ({ type }: BetaContentBlockParam): boolean => type === 'thinking' || type === 'redacted_thinking';
 

@@ -76,6 +76,8 @@ export class AgentLoop {
   /** Runs turns with one tool runner. Returns null if the loop should continue with a new runner. */
   async #runTurns(): Promise<AgentLoopOutcome | null> {
     const { request, client, toolset, conversation } = this.#deps;
+    // An older version may have saved the session.
+    await conversation.dropOldImages();
     const runner = client.beta.messages.toolRunner({
       model: request.model,
       max_tokens: maxTokens,
@@ -102,7 +104,10 @@ export class AgentLoop {
       if (results !== null) await conversation.add(results);
       const outcome = this.#checkTurnLimit();
       if (outcome !== null) return outcome;
-      if (results !== null && (await this.#deliverNotes())) return null;
+      if (results === null) continue;
+      // The runner has its own copy of the history, so any change needs a new runner.
+      const hasDroppedImages = await conversation.dropOldImages();
+      if ((await this.#deliverNotes()) || hasDroppedImages) return null;
     }
     return null;
   }

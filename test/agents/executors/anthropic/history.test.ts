@@ -145,3 +145,12 @@ describe('a new conversation goes on with the work, and the log says so,', () =>
     expect(startedAgain()).toEqual([]);
   });
 });
+
+test('the oldest images are dropped before the API would refuse large ones, and the agent goes on', async () => {
+  // The header says 1,280 × 3,000 pixels.
+  writeFileSync(join(bench.cwd, 'page.png'), '89504e470d0a1a0a0000000d494844520000050000000bb8'.padEnd(80, '0'), 'hex');
+  const look = (count: number) => turn(Array.from({ length: count }, () => uses('read', { file_path: 'page.png' })));
+  expect(await run(conversation([look(20), look(1), look(12), done]))).toEqual(finished);
+  const imageCounts = api.calls.map(({ messages }) => JSON.stringify(messages).split('"type":"image"').length - 1);
+  expect([imageCounts, api.objections, startedAgain()]).toEqual([[0, 20, 10, 12], [], []]);
+});
