@@ -1,6 +1,7 @@
 import { matchesGlob } from 'node:path';
 import { configDefaults, defineConfig, type TestProjectInlineConfiguration } from 'vitest/config';
 import { BaseSequencer, type TestSpecification } from 'vitest/node';
+import { noMachineGitConfig } from './test/support/git/machine-config.ts';
 import { compileCache } from './test/support/vitest/compile-cache.ts';
 import { testLimits } from './test/support/wait.ts';
 
@@ -95,7 +96,7 @@ class LongestFirst extends BaseSequencer {
 }
 
 /** In another time zone, an agent's prompt would name a file that sets UTC. */
-const env = { ...compileCache, TZ: 'UTC' };
+const env = { ...compileCache, ...noMachineGitConfig, TZ: 'UTC' };
 
 type Project = TestProjectInlineConfiguration;
 type Settings = NonNullable<Project['test']>;
@@ -140,7 +141,7 @@ export default defineConfig({
         sequence: { groupOrder: 2 },
         env: { ...env, FUZZ_INPUTS: '20000' },
       }),
-      project('fuzz', { include: testsIn('fuzz'), env: { FUZZ_INPUTS: process.env.FUZZ_INPUTS ?? '1000000' } }),
+      project('fuzz', { include: testsIn('fuzz'), env: { ...env, FUZZ_INPUTS: process.env.FUZZ_INPUTS ?? '1000000' } }),
       // YEAR_TASKS sets the tasks of a compressed year, SOAK_RUNS the runs of each kill test, STRANGERS the connections.
       project('soak', {
         ...serial,

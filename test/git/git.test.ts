@@ -37,7 +37,9 @@ describe('git runs', () => {
     const home = join(folder.path, 'home');
     mkdirSync(home);
     writeFileSync(join(home, '.gitconfig'), '[user]\n  name = planted\n[alias]\n  x = !env\n');
-    const before = { HOME: process.env.HOME, GITHUB_TOKEN: process.env.GITHUB_TOKEN };
+    const { HOME, GITHUB_TOKEN, GIT_CONFIG_GLOBAL } = process.env;
+    const before = { HOME, GITHUB_TOKEN, GIT_CONFIG_GLOBAL };
+    delete process.env.GIT_CONFIG_GLOBAL;
     Object.assign(process.env, { HOME: home, GITHUB_TOKEN: 'secret-for-the-test', PEER_MESH_KEY: 'another-secret' });
     try {
       const { stdout } = await git(['-c', 'alias.show-env=!env', 'show-env'], { cwd: folder.path });

@@ -118,6 +118,7 @@ describe.skipIf(reason !== null)('a home full of tools', () => {
     home = join(root, 'home');
     mkdirSync(home);
     vi.stubEnv('HOME', home);
+    vi.stubEnv('GIT_CONFIG_GLOBAL', undefined);
   });
   afterEach(() => vi.unstubAllEnvs());
 

@@ -2,6 +2,7 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { delimiter, dirname } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { noMachineGitConfig } from './git/machine-config.ts';
 import { livenessChecks, patientMs, waitFor } from './wait.ts';
 
 /** The built command, which a person runs as `peer`. */
@@ -22,6 +23,9 @@ export const cleanEnv = (extra: Env = {}): NodeJS.ProcessEnv => ({
   LANG: 'C.UTF-8',
   // Only the tests have one.
   NODE_COMPILE_CACHE: process.env.NODE_COMPILE_CACHE,
+  ...noMachineGitConfig,
+  // A home folder of the test's own may have a `.gitconfig`.
+  ...(extra.HOME !== undefined && { GIT_CONFIG_GLOBAL: undefined }),
   ...extra,
 });
 

@@ -1,3 +1,4 @@
+import { execFileSync } from 'node:child_process';
 import { chownSync, mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
@@ -6,6 +7,7 @@ import { parseRepository, readOriginRepository } from '../../../src/agents/intak
 import { readGitIdentity } from '../../../src/agents/publish/identity.ts';
 import { folderId } from '../../../src/git/folder-id.ts';
 import type { HostId } from '../../../src/protocol/values/ids.ts';
+import { cleanEnv } from '../../support/cli.ts';
 import { git, makeBareRepository } from '../../support/git/repository.ts';
 import { useFolder } from '../support.ts';
 
@@ -33,6 +35,14 @@ const parse = (text: string) => parseRepository(text, { cwd: checkout, host, env
 const origin = () => readOriginRepository(checkout, { host, env: {} });
 const here = (path: string) => ({ type: 'path', path, host, folder: folderId(path) ?? undefined });
 const addRemote = (name: string, url: string): void => void git(checkout, 'remote', 'add', name, url);
+
+test('git reads no configuration of this machine, in a test or in a peer that a test starts', () => {
+  writeFileSync(process.env.GIT_CONFIG_GLOBAL ?? '', '');
+  const GIT_CONFIG_SYSTEM = join(folder.path, 'system');
+  writeFileSync(GIT_CONFIG_SYSTEM, '[safe]\n  directory = *\n');
+  for (const env of [process.env, cleanEnv()])
+    expect(`${execFileSync('git', ['config', '--list'], { cwd: '/', env: { ...env, GIT_CONFIG_SYSTEM } })}`).toBe('');
+});
 
 describe('a repository may be named as in the user’s own git configuration', () => {
   test('by an abbreviation from `insteadOf`', async () => {
