@@ -54,6 +54,7 @@ describe('a workflow run', () => {
     await mesh.settle();
     await mesh.clock.pass(10 * minute);
     expect([await mesh.settle(), mesh.submitted(), mesh.notices()]).toEqual(['ci', [], [expect.stringMatching(text)]]);
+    expect(mesh.waitsFor()).toMatch(/^(your approval to run|a fix for) the workflow CI$/);
     setRun(mesh, { id: 1, status: 'completed', conclusion: 'success' });
     expect(await mesh.settle()).toBe('merged');
   });

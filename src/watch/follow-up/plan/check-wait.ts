@@ -41,6 +41,12 @@ export const isHeadSilent = (input: PlanInput): boolean => input.now - pushTimeO
 const listObstacles = (checks: readonly PullCheck[]): readonly BlockingCheck[] =>
   checks.flatMap(({ name, url, obstacle }) => (obstacle === undefined ? [] : { name, url, cause: obstacle }));
 
+/** Says what a person must do for a workflow run that cannot continue. Returns undefined if there is no such run. */
+export function describeWorkflowNeed(causes: readonly BlockingCheck[]): string | undefined {
+  const run = causes.find(({ cause }) => cause !== 'not-excused');
+  return run && `${run.cause === 'approval' ? 'your approval to run' : 'a fix for'} the workflow ${run.name}`;
+}
+
 const planBaseQuery = (input: PlanInput) => queryIfStale(input, 'baseChecks', input.pull.base, 0);
 const planMergeBaseQuery = (input: PlanInput) => queryIfStale(input, 'mergeBaseChecks', input.pull.head, 0);
 

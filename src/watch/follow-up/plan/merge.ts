@@ -9,7 +9,7 @@ import { hasOldFailures, type MergeWait } from '../../../protocol/merging.ts';
 import { isRecheck } from '../../../protocol/values/task-key.ts';
 import { isEnded } from '../../../view/text/task-text.ts';
 import { hasRunChecks } from '../../../view/work.ts';
-import { type CheckWait, findCheckWait, isHeadSilent } from './check-wait.ts';
+import { type CheckWait, describeWorkflowNeed, findCheckWait, isHeadSilent } from './check-wait.ts';
 import { type Consent, findHoldLabel, findMergeComment, judgeConsent, listDecisions, type Yes } from './consent.ts';
 import { findWaitingRequest } from './context.ts';
 import { describeMergeBlockers, findMergeBlockers, isHeadNew } from './merge-blockers.ts';
@@ -136,7 +136,7 @@ function findForgeWait(input: PlanInput): MergeDecision | null {
   if (checkWait?.type === 'ask') return ask(checkWait);
   if (checkWait?.type === 'silent')
     return { type: 'ci', checkWait, needs: `a result from ${checkWait.names.join(', ')}` };
-  if (checkWait !== null) return { type: 'ci', checkWait };
+  if (checkWait !== null) return { type: 'ci', checkWait, needs: describeWorkflowNeed(checkWait.causes) };
   if (rules.wait === 'ci' && isHeadSilent(input))
     return { type: 'ci', needs: 'a result from a check that the mesh cannot see or skip' };
   if (rules.wait !== null) return { type: rules.wait };
