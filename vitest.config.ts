@@ -75,6 +75,7 @@ const longest = [
   'project/run/setup/incremental',
   'e2e/versions/released',
   'e2e/versions/released-home',
+  'e2e/versions/released-orders',
   'e2e/forge/gitea',
   'e2e/forge/ten-merges',
   'e2e/versions/package',

@@ -126,6 +126,11 @@ export class FakeGitHub extends People implements AsyncDisposable {
     this.#incidents.push({ operation, incident });
   }
 
+  /** Forgets the incidents that have not happened yet. */
+  clearPlans(): void {
+    this.#incidents.length = 0;
+  }
+
   async #answer(request: IncomingMessage, response: ServerResponse): Promise<void> {
     if (isGitUrl(request.url ?? '')) return this.#answerGit(request, response);
     const log = /^\/logs\/(\d+)$/.exec(request.url ?? '')?.[1];
