@@ -78,7 +78,7 @@ function keepLatestSuites(runs: readonly CheckRun[]): readonly CheckRun[] {
 }
 
 /** Each workflow run has a check suite of its own, which holds its jobs. */
-function toChecks(checkRuns: readonly CheckRun[], workflowRuns: readonly WorkflowRun[]): readonly PullCheck[] {
+export function toChecks(checkRuns: readonly CheckRun[], workflowRuns: readonly WorkflowRun[]): readonly PullCheck[] {
   const belongsTo = (job: CheckRun, { check_suite_id: id }: WorkflowRun): boolean =>
     id !== undefined && suiteOf(job) === id;
   const ofWorkflows = keepNewestRuns(workflowRuns).flatMap((run, _, newestRuns) => {

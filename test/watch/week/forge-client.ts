@@ -210,7 +210,17 @@ function reviewsOf(forge: MemoryForge, seen: Seen): Reviews {
       reviews.length,
       lineComments.map(({ editedAt }) => editedAt),
     ];
-    const value = [state, head.id, head.ci, head.lint?.state, talk, hasConflict, pull.isDraft, pull.labels];
+    const value = [
+      state,
+      head.id,
+      head.ci,
+      head.lint?.state,
+      forge.workflow.jobsOf(head.id),
+      talk,
+      hasConflict,
+      pull.isDraft,
+      pull.labels,
+    ];
     return { state, head: head.id, baseTip: forge.main.id, value, coversChecks: true };
   };
   return {
@@ -236,7 +246,7 @@ function reviewsOf(forge: MemoryForge, seen: Seen): Reviews {
     listChecks: async (commit) => {
       const { ci = 'passed', lint = null } = forge.commits.get(commit) ?? {};
       const common = { url: null, jobId: null, annotatedRunId: null, outputText: '' };
-      const checks: PullCheck[] = [{ ...common, name: 'test', state: ci }];
+      const checks: PullCheck[] = [{ ...common, name: 'test', state: ci }, ...forge.workflow.listChecks(commit)];
       if (lint !== null)
         checks.push({
           ...common,
@@ -294,6 +304,7 @@ function reviewsOf(forge: MemoryForge, seen: Seen): Reviews {
       forge.badMerges.push(...faults.flatMap((fault) => (fault ? `#${number} was merged, although ${fault}` : [])));
       const hold = seen.holds.get(number) && forge.findHold(pull);
       if (hold) forge.hastyMerges.push(`#${number} was merged, although ${hold}`);
+      forge.onMergedByMesh(pull);
       forge.noteWrite(`merges #${number} at ${head.slice(0, 7)}`);
       forge.decide('merge', number, head.slice(0, 7));
       forge.end(pull, meshAccount);

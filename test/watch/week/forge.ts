@@ -7,6 +7,7 @@ import type { Head } from '../../../src/view/work.ts';
 import type { Random } from '../../sim/random.ts';
 import type { Decide } from './decisions.ts';
 import type { Settings } from './settings.ts';
+import { Workflow } from './workflow.ts';
 
 export const repository = { owner: 'acme', name: 'widgets' } as const;
 export const anna: Account = { login: 'anna', id: 1, isBot: false };
@@ -119,6 +120,7 @@ export class MemoryForge {
   findObjection: (pull: StoredPull) => string | null = () => null;
   /** Says what is missing for a yes that stands, and for green checks. */
   findHold: (pull: StoredPull) => string | null = () => null;
+  onMergedByMesh: (pull: StoredPull) => void = () => {};
   onClosedByMesh: (issue: number) => unknown = () => {};
   beforeOpenedByMesh: () => Promise<void> = async () => {};
   /** They hear what people, bots and CI do. The event is null for a review, a push or the end of a pull request. */
@@ -126,6 +128,8 @@ export class MemoryForge {
   readonly demand: RuleState['demand'];
   readonly isTokenShared: boolean;
   readonly hasLint: boolean;
+  readonly hasWorkflow: boolean;
+  readonly workflow: Workflow;
   readonly skewMs: number;
   readonly decide: Decide;
   /** From then on, every check reports. */
@@ -142,6 +146,8 @@ export class MemoryForge {
     this.isTokenShared = settings.isTokenShared;
     this.demand = settings.demand;
     this.hasLint = settings.hasLint;
+    this.hasWorkflow = settings.hasWorkflow;
+    this.workflow = new Workflow(this.now, tell);
     this.skewMs = settings.skewMs;
   }
 
@@ -342,6 +348,7 @@ export class MemoryForge {
       },
       ci.whole(1_000, 90_000),
     );
+    if (this.hasWorkflow) this.workflow.start(commit.id, streamOf('workflow'));
     if (this.hasLint) setTimeout(() => this.#runLint(commit, lint), lint.whole(0, 120_000));
   }
 

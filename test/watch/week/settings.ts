@@ -10,6 +10,8 @@ export interface Settings {
   /** What the rules of main demand. The check `test` is required unless that is nothing. */
   readonly demand: RuleState['demand'];
   readonly hasLint: boolean;
+  /** Each commit gets a run of the workflow in `workflow.ts`. */
+  readonly hasWorkflow: boolean;
   readonly autoMerge: boolean;
   readonly anyBranch: boolean;
   /** Polls begin at the multiples of this interval. */
@@ -50,6 +52,7 @@ export function drawSettings(random: Random): Settings {
     isTokenShared,
     demand: random.fork('demand').weighted({ review: isTokenShared ? 0 : 6, checks: 2, nothing: 2 }),
     hasLint: has('lint', 0.5),
+    hasWorkflow: has('workflow', 0.3),
     autoMerge: has('auto-merge', 0.6),
     anyBranch: has('any branch', 0.8),
     pollMs: random.fork('polls').chance(0.2) ? 10_000 : 30_000,
@@ -80,6 +83,7 @@ export const plainSettings: Settings = {
   isTokenShared: false,
   demand: 'review',
   hasLint: false,
+  hasWorkflow: false,
   autoMerge: true,
   anyBranch: true,
   pollMs: 10_000,

@@ -15,7 +15,7 @@ export function simulateWeek(seed: number, chosen: Partial<Settings> = {}, tampe
   return inWorld(settings, random, (world) => live(world, settings, random), tampering);
 }
 
-async function live(world: World, { hasParts, hasRestarts }: Settings, random: Random): Promise<void> {
+async function live(world: World, { hasParts, hasRestarts, hasWorkflow }: Settings, random: Random): Promise<void> {
   const { forge, person, others, plans, consent } = world;
   const planner = new Planner({
     forge,
@@ -45,6 +45,8 @@ async function live(world: World, { hasParts, hasRestarts }: Settings, random: R
   forge.skipIds();
   if (forge.main.isBroken) forge.moveMain({ isBroken: false });
   person.approveAll();
+  // Long enough to see whether every approval leads to a merge or an explanation.
+  if (hasWorkflow) await world.pass(12 * minuteMs);
 }
 
 async function disturb(world: World, hasParts: boolean, random: Random): Promise<void> {

@@ -24,6 +24,7 @@ import { Others } from './people/others.ts';
 import { Person } from './people/person.ts';
 import { Commands } from './rules/commands.ts';
 import { isKnownGap } from './rules/gaps.ts';
+import { MergeTimes } from './rules/merge-times.ts';
 import { Rechecks } from './rules/rechecks.ts';
 import { findViolations } from './rules/rules.ts';
 import { Starts } from './rules/starts.ts';
@@ -90,6 +91,7 @@ export class World {
   readonly #bugs: string[] = [];
   readonly #notices: Notice[] = [];
   readonly #rechecks: Rechecks;
+  readonly #mergeTimes: MergeTimes;
   readonly #commands: Commands;
   readonly #starts: Starts;
   readonly #watch: Watch;
@@ -122,6 +124,8 @@ export class World {
     this.person = new Person({ forge, consent, service, settings, random: random.fork('Anna'), tell: this.tellDeed });
     this.others = new Others(forge, settings, this.tellDeed);
     this.#rechecks = new Rechecks(forge, this.person, consent, this.mesh);
+    this.#mergeTimes = new MergeTimes(forge, this.mesh, consent, () => this.poller !== null);
+    forge.onMergedByMesh = (pull) => this.#mergeTimes.noteMerge(pull);
     forge.beforeOpenedByMesh = () => this.#mayRace();
     forge.findObjection = (pull) => this.person.findObjection(pull, heard);
     forge.findHold = (pull) => consent.findHold(pull);
@@ -241,6 +245,7 @@ export class World {
       lateWrites: forge.writes.slice(writeCount),
       restart: { decisions: decisions.slice(decisionCount), rows: piecesOfWork(tasksJson(mesh.view())) },
       idleRechecks: this.#rechecks.idle,
+      mergeTimes: this.#mergeTimes,
       starts: this.#starts,
       ignoredCommands: this.#commands.listIgnored(),
     });

@@ -13,6 +13,7 @@ import { ciOf, historyOf, type MemoryForge, meshAccount, type StoredPull } from 
 import type { Plans } from '../parts/plans.ts';
 import type { Consent } from '../people/consent.ts';
 import type { Person } from '../people/person.ts';
+import type { MergeTimes } from './merge-times.ts';
 import type { Starts } from './starts.ts';
 
 export interface QuietWeek {
@@ -21,6 +22,7 @@ export interface QuietWeek {
   readonly plans: Plans;
   readonly consent: Consent;
   readonly starts: Starts;
+  readonly mergeTimes: MergeTimes;
   readonly ignoredCommands: readonly string[];
   readonly idleRechecks: readonly string[];
   readonly heard: ReadonlySet<string>;
@@ -232,6 +234,10 @@ const aLabelWaitsForItsBlockers: Rule = ({ starts, tasks }) => starts.listWrongW
 
 const thePlanLabelBuildsNothing: Rule = ({ starts }) => starts.listUnplanned();
 
+const nothingIsMergedDuringAWorkflowRun: Rule = ({ mergeTimes }) => mergeTimes.early;
+
+const greenWorkIsMergedOrExplainedInTime: Rule = ({ mergeTimes }) => mergeTimes.late;
+
 /** See `parts/plans.ts`. */
 const rulesForParts = [0, 1, 2].map(
   (index): Rule =>
@@ -257,6 +263,8 @@ const rules = [
   nothingHappensUnasked,
   aLabelWaitsForItsBlockers,
   thePlanLabelBuildsNothing,
+  nothingIsMergedDuringAWorkflowRun,
+  greenWorkIsMergedOrExplainedInTime,
 ];
 
 export const findViolations = (week: QuietWeek): readonly string[] =>
