@@ -41,6 +41,8 @@ export const resultSchema = extensible({
   }).nullable(),
   /** Set if a schedule had nothing to do. Its branch then does not exist. */
   nothingToDo: z.literal(true).optional(),
+  /** Set if the agent has left work in a stash, a branch or a worktree. Only a person can approve the merge. */
+  incomplete: z.literal(true).optional(),
   /** Whether the repository's checks passed. Absent or null if they prove nothing. */
   verified: z.boolean().nullable().optional(),
   /** Why the tests did not pass, if the change is not at fault. */

@@ -90,6 +90,38 @@ export function describeInAMesh({ executor, api: kind, tools, env, planEnv, sess
       await expectNothingLeft(scene.mesh);
     });
 
+    test('asks the person if the question is in bold, and publishes nothing', async () => {
+      const question = 'Do halves go up, or to the even neighbour?';
+      api.script = conversation([
+        turn([tools.bash('echo half > half.txt')]),
+        turn([says(`I cannot finish this without you.\n\n**QUESTION:** ${question}`)]),
+      ]);
+      scene.github.addIssue({ number: 21, title: 'Round the sums', body: 'They are too exact.', labels: [] });
+      const id = await scene.submit('alpha', 21);
+      const ended = await scene.task('alpha', id, 'the end', ({ state }) => state === 'failed' || state === 'done');
+      expect(ended).toMatchObject({ question, result: null });
+      expect(scene.pullsFor(21)).toBe(0);
+      expect(turnsOf(api.calls)).toEqual([0, 1]);
+    });
+
+    test('asks the agent once about a forgotten stash, in the same session, and publishes both halves', async () => {
+      const commit = 'git add -A; git commit -qm';
+      api.script = conversation([
+        turn([tools.bash(`echo half > half.txt; git stash -qu; echo rest > rest.txt; ${commit} Rest`)]),
+        turn([says('Both halves are there.')]),
+        turn([tools.bash(`git stash pop -q; ${commit} Half`)]),
+        turn([says('The first half was in a stash.')]),
+      ]);
+      scene.github.addIssue({ number: 22, title: 'Add both halves', body: 'There is none.', labels: [] });
+      const { result } = await scene.done('alpha', await scene.submit('alpha', 22));
+      expect(scene.filesAt(result?.commit ?? '')).toEqual(['greeting.txt', 'half.txt', 'rest.txt']);
+      expect(result?.pullRequest?.partial).toBeUndefined();
+      expect(turnsOf(api.calls)).toEqual([0, 1, 2, 3]);
+      const asked = JSON.stringify(api.calls.find(({ turnsSoFar }) => turnsSoFar === 2)?.messages);
+      expect(asked).toContain('the stash: `half.txt`');
+      expect(api.objections).toEqual([]);
+    });
+
     test('continues the session on another PC after an answer to its question, if its own PC is gone', async () => {
       const question = 'Which greeting do you want?';
       api.script = conversation([

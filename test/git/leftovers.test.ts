@@ -172,14 +172,10 @@ describe('another repository', () => {
     expect((await published(await at.open(), `${script} echo b > a.txt`)).files).toEqual(['a.txt']);
   });
 
-  test.each([
-    ['changes of its own', inWorktree('echo c > c.txt'), '.claude/worktrees/fix'],
-    ['commits of its own', inWorktree('echo c > c.txt; git add .; git commit -qm c'), '.claude/worktrees/fix'],
-    ['a part in the work', 'git clone -q "$(git config remote.origin.url)" lib; echo "import lib" > b.txt;', 'lib'],
-  ])('is named to the agent if it has %s', async (_, script, folder) => {
+  test('is named to the agent if it has a part in the work', async () => {
     const workspace = await at.open();
-    agent(workspace, `${script} echo b > a.txt`);
-    const complaint = { code: 'nested-repositories', folders: [folder] };
+    agent(workspace, 'git clone -q "$(git config remote.origin.url)" lib; echo "import lib" > b.txt');
+    const complaint = { code: 'nested-repositories', folders: ['lib'] };
     expect(await workspace.takeSnapshot(signal)).toEqual({ type: 'complaint', complaint });
   });
 

@@ -4,9 +4,10 @@ import { describeWorkProblem } from '../../git/commit/work-problem.ts';
 import { createVerdict, toVerifiedFlag } from '../../project/judge/verdict.ts';
 import type { Checkpoint } from '../../protocol/checkpoint.ts';
 import { type AttemptResult, failedResult, withSummary } from '../attempt-result.ts';
-import { readOutput } from '../description/output.ts';
+import { noOutput, readOutput } from '../description/output.ts';
 import { type FinishedWork, publishWork } from '../publish/publish-work.ts';
 import type { PublishedWork, PublishOutcome } from '../publish/publisher.ts';
+import { formatStrandedWork, loadStrandedWork } from '../publish/stranded-work.ts';
 import { checkMerge } from '../testing/check-merge.ts';
 import { loadVerdict } from '../testing/saved-verdict.ts';
 import type { TestContext } from '../testing/verifier.ts';
@@ -53,19 +54,22 @@ export class Delivery {
         (await workspace.removeWorkflowChanges(snapshot.commit, signal)).commit ?? snapshot.commit,
       ));
     const commit = await this.addResultTrailers({ commit: snapshot.commit, verdict });
-    return this.publish({ commit, fetchResult, summary: null, verdict, review: workspace.reviewTrailer });
+    const strandedWork = await loadStrandedWork(workspace.outputDir);
+    return this.publish({ commit, fetchResult, summary: null, verdict, review: workspace.reviewTrailer, strandedWork });
   }
 
   /** Completes the publication of a commit that an earlier attempt has pushed. */
   async adoptCommit(work: PublishedWork): Promise<AttemptResult> {
     const { commit, checks } = work;
-    const { mirror, publishDir } = this.#context.workspace;
+    const { mirror, publishDir, outputDir } = this.#context.workspace;
     await initPublishRepository({ base: commit, mirrorDir: mirror.dir, publishDir });
     const verdict =
       checks === null
         ? createVerdict('not-run')
         : ((await loadVerdict(this.#context, commit)) ?? (await checkMerge(this.#context, commit)));
-    return withVerdict(this.#withCost(await this.#resources.publisher.adoptCommit(work, verdict)), verdict);
+    const strandedWork = await loadStrandedWork(outputDir);
+    const outcome = await this.#resources.publisher.adoptCommit(work, { verdict, strandedWork });
+    return withVerdict(markIfIncomplete(this.#withCost(outcome), strandedWork), verdict);
   }
 
   async publish(work: FinishedWork): Promise<AttemptResult> {
@@ -76,11 +80,15 @@ export class Delivery {
     // The branch may have got another commit, such as that of a duplicate task. Without a base, it gets a recheck.
     const { base: _, ...withoutBase } = work.verdict;
     const isAsChecked = outcome.type === 'done' && outcome.result.commit === work.commit;
-    const result = withVerdict(outcome, isAsChecked ? work.verdict : withoutBase);
-    if (result.type !== 'done' || result.result.pullRequest !== null) return withSummary(result, work.summary);
-    // No pull request shows the agent's description, so the summary does.
-    const { title, body } = await readOutput(workspace.outputDir);
-    return withSummary(result, [title && `# ${title}`, body, work.summary].filter(Boolean).join('\n\n') || null);
+    const result = withVerdict(markIfIncomplete(outcome, work.strandedWork), isAsChecked ? work.verdict : withoutBase);
+    if (result.type !== 'done') return result;
+    // If no pull request shows the agent's description, the summary does.
+    const { title, body } = result.result.pullRequest === null ? await readOutput(workspace.outputDir) : noOutput;
+    const notice = work.strandedWork.length > 0 && formatStrandedWork(work.strandedWork, task.id);
+    return withSummary(
+      result,
+      [notice, title && `# ${title}`, body, work.summary].filter(Boolean).join('\n\n') || null,
+    );
   }
 
   async endWithoutChanges(summary: string | null): Promise<AttemptResult> {
@@ -92,3 +100,8 @@ export class Delivery {
     return outcome.type === 'done' || outcome.type === 'failed' ? { ...outcome, costUsd: this.#getCostUsd() } : outcome;
   }
 }
+
+const markIfIncomplete = (outcome: AttemptResult, strandedWork: FinishedWork['strandedWork']): AttemptResult =>
+  outcome.type === 'done' && strandedWork.length > 0
+    ? { ...outcome, result: { ...outcome.result, incomplete: true } }
+    : outcome;

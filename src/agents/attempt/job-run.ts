@@ -38,6 +38,7 @@ import { Grants } from '../publish/grants.ts';
 import { NewBranchPublisher } from '../publish/new-branch.ts';
 import { preflight } from '../publish/preflight.ts';
 import type { PublishedWork, Publisher, PublisherDeps } from '../publish/publisher.ts';
+import { saveStrandedWork } from '../publish/stranded-work.ts';
 import { runRecheck } from '../recheck/recheck.ts';
 import { chooseSpecialist } from '../specialists/catalogue.ts';
 import { hasFailedBefore } from '../specialists/model.ts';
@@ -283,6 +284,7 @@ export class JobRun {
     if (outcome.type !== 'finished') return toUnfinishedResult(outcome, this.#costUsd);
     const commit = await delivery.addResultTrailers(outcome);
     await saveVerdict({ ...this.#viewContext, workspace }, commit, outcome.verdict);
+    await saveStrandedWork(workspace.outputDir, outcome.strandedWork);
     const [fetchResult] = await awaitAll([
       workLoop.earlyFetch ?? workspace.refreshMirror(this.#signal),
       checkpointer.save(commit, true),

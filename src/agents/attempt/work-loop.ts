@@ -1,4 +1,5 @@
 import type { SnapshotCommit, WorkSnapshot } from '../../git/commit/snapshot.ts';
+import { describeStrandedWork, type StrandedWork } from '../../git/commit/stranded-work.ts';
 import { describeWorkProblem, type WorkProblem, workProblemPrompt } from '../../git/commit/work-problem.ts';
 import { createWorkflowsOnlyError } from '../../git/commit/workflows.ts';
 import { DiskSpaceMonitor, hasFilledDisk } from '../../git/disk-space.ts';
@@ -14,14 +15,13 @@ import type { CommitId } from '../../protocol/values/ids.ts';
 import { HostFaultError } from '../../sandbox/host-fault-error.ts';
 import type { Checkpointer } from '../checkpoint/checkpointer.ts';
 import type { Executor, ExecutorEvent, ExecutorOutcome } from '../executors/executor.ts';
-import { hasNothingToDo, joinMessages, parseQuestion, withoutMarkers } from '../prompt/last-message.ts';
-import { checkPlan, hasPartSections, parseProposal } from '../prompt/parts.ts';
+import type { Discrepancy } from '../prompt/discrepancies.ts';
+import { fromProgramOutput, hasNothingToDo, joinMessages, readLastMessage } from '../prompt/last-message.ts';
 import {
   buildFollowUpPrompts,
   buildHandoverPrompts,
   buildPrompt,
   buildResumePrompts,
-  buildUncommittedPrompt,
   formatTaskText,
   type Resumption,
 } from '../prompt/prompt.ts';
@@ -36,6 +36,7 @@ import { bringInBaseBranch, createConflictVerdict } from '../testing/base-branch
 import { buildFixTestsPrompt, listLogLines } from '../testing/verdict-text.ts';
 import type { ChangeUnderTest } from '../testing/verifier.ts';
 import { AgentRuns } from './agent-runs.ts';
+import { Clarifier } from './clarifier.ts';
 import type { JobDeps, StepDeps } from './job-deps.ts';
 import type { Notes } from './notes.ts';
 
@@ -64,6 +65,8 @@ export interface FinishedOutcome {
   readonly base: Base;
   readonly merge: TrialMerge;
   readonly verdict: Verdict;
+  /** What the commit lacks, although the agent was asked about it. */
+  readonly strandedWork: readonly StrandedWork[];
 }
 
 export type WorkOutcome =
@@ -82,12 +85,10 @@ export type WorkOutcome =
  */
 type CheckedWork = WorkOutcome | Extract<WorkSnapshot, { type: 'complaint' }>;
 
-type FinalOutcome = Extract<WorkOutcome, { type: 'planned' | 'unchanged' | 'failed' }>;
-
-/** New files beside the agent's commits. */
-interface UncommittedFiles {
-  readonly type: 'uncommitted';
-  readonly paths: readonly string[];
+/** The agent must be asked before its work is tested. */
+interface UnclearWork {
+  readonly type: 'unclear';
+  readonly discrepancies: readonly Discrepancy[];
 }
 
 /** Why the agent runs again after it has finished. */
@@ -106,6 +107,7 @@ type Feedback =
 export class WorkLoop {
   readonly #deps: WorkLoopDeps;
   readonly #runs: AgentRuns;
+  readonly #clarifier: Clarifier;
   /** Whether the last checkpoint contains all work that is worth saving. */
   #isCheckpointCurrent = false;
   /** True once the agent has emitted an event or completed a run. An error before then cannot be the agent's fault. */
@@ -121,8 +123,6 @@ export class WorkLoop {
   #isStuck = false;
   /** Set once. Chasing a busy branch could starve the task, so later moves are for the follow-ups. */
   #base: Base | null = null;
-  /** The uncommitted files that the agent has been asked about. */
-  readonly #askedPaths = new Set<string>();
   /** Number of times the agent was asked to fix a problem in its work. */
   #fixCount = 0;
   /** The most recent publishable work, and how many notes its agent had read. The fallback if a later run fails. */
@@ -140,6 +140,13 @@ export class WorkLoop {
       deps.onEvent(event);
     };
     this.#runs = new AgentRuns({ ...deps, signal: this.#signal, onEvent });
+    this.#clarifier = new Clarifier({
+      ...deps,
+      signal: this.#signal,
+      isProgram: this.#isProgram,
+      canRunAgent: () => this.#runs.canContinue,
+      runAgent: (prompt) => this.#runAgent(prompt),
+    });
   }
 
   async run(): Promise<WorkOutcome> {
@@ -156,11 +163,11 @@ export class WorkLoop {
 
   async #runToOutcome(): Promise<WorkOutcome> {
     try {
-      const outcome = await this.#takePlan(await this.#startFirstRun());
+      const outcome = await this.#clarifier.readFirst(await this.#startFirstRun(), this.#isAnsweringPerson);
       if (outcome.type === 'planned' || outcome.type === 'unchanged') return outcome;
       if (outcome.type !== 'finished') return this.#toUnfinishedOutcome(outcome);
-      const summary = this.#isAnsweringPerson ? outcome.summary : await this.#keepWork(outcome.summary);
-      const result = await this.#fixUntilDone(summary);
+      const result = await this.#fixUntilDone(outcome.summary);
+      if (result.type === 'finished') this.#logStrandedWork(result);
       if (result.type !== 'finished' || !this.#deps.notes.hasPending) return result;
       // The message may call the work off.
       const reason = "nothing is published, because the agent had no time or budget left for a person's message";
@@ -171,46 +178,26 @@ export class WorkLoop {
     }
   }
 
-  /**
-   * Returns the plan that the agent presents, or else its outcome. A person must see all that they approve. A plan that
-   * is too long, or whose parts are wrong, goes back to the agent once.
-   */
-  async #takePlan(outcome: ExecutorOutcome, mayCorrect = true): Promise<ExecutorOutcome | FinalOutcome> {
-    const { job, promptContext } = this.#deps;
-    const isWanted = isPlanning(job.task.body);
-    const text = isWanted ? readWantedPlan(outcome) : await this.#findProposal(outcome);
-    if (text === null) return outcome;
-    const { plan, problem, prompt } = checkPlan(text, promptContext.mayHaveParts, !isWanted);
-    if (plan === '') return { type: 'failed', reason: 'the agent presented no plan' };
-    if (hasNothingToDo(plan)) return { type: 'unchanged', summary: plan };
-    if (problem === null) return { type: 'planned', plan };
-    if (mayCorrect && this.#runs.canContinue) return this.#takePlan(await this.#runAgent(prompt), false);
-    return { type: 'failed', reason: problem, hasIgnoredFixRequests: true };
-  }
-
-  /** An agent that has done the work may still call its steps a plan. Without parts, that work is published. */
-  async #findProposal(outcome: ExecutorOutcome): Promise<string | null> {
-    const { promptContext, workspace } = this.#deps;
-    const plan = promptContext.mayHaveParts && outcome.type === 'finished' ? proposalOf(outcome) : null;
-    if (plan === null || hasPartSections(plan)) return plan;
-    return (await workspace.takeSnapshot(this.#signal)).type === 'unchanged' ? plan : null;
+  /** The workspace is deleted after publishing, so the log keeps the changes that are left out. */
+  #logStrandedWork({ strandedWork }: FinishedOutcome): void {
+    for (const place of strandedWork) {
+      this.#deps.reportProgress(`not published: ${describeStrandedWork(place)}`);
+      for (const line of place.patch.split('\n')) this.#deps.onEvent({ type: 'output', line });
+    }
   }
 
   /** Reruns the agent until its work is publishable and the tests pass, or until a limit is reached. */
   async #fixUntilDone(firstSummary: string | null): Promise<WorkOutcome> {
     let summary = firstSummary;
     const { notes } = this.#deps;
-    for (let mayAsk = true; ; ) {
-      const result: CheckedWork | UncommittedFiles = await this.#commitAndTest(summary, mayAsk);
+    for (;;) {
+      const result: CheckedWork | UnclearWork = await this.#commitAndTest(summary);
       const noteCount = notes.acknowledgedKeys.length;
       const hasHeardMore = (): boolean => notes.acknowledgedKeys.length > noteCount;
-      mayAsk = result.type !== 'uncommitted';
-      if (result.type === 'uncommitted') {
-        const next = await this.#runAgent(buildUncommittedPrompt(result.paths));
-        // Whatever the agent says about its scratch files, its commit stands.
-        if (!hasHeardMore() && next.type !== 'interrupted' && next.type !== 'quota') continue;
-        if (next.type !== 'finished') return this.#toUnfinishedOutcome(next);
-        summary = joinMessages(summary, next.summary);
+      if (result.type === 'unclear') {
+        const answer = await this.#clarifier.ask(result.discrepancies, summary);
+        if (answer.type !== 'finished') return this.#toUnfinishedOutcome(answer);
+        summary = answer.summary;
         continue;
       }
       if (result.type === 'finished') this.#lastFinished = { work: result, noteCount };
@@ -221,9 +208,11 @@ export class WorkLoop {
       const next = await this.#runWithFeedback(feedback);
       if (next.type === 'failed' && !hasHeardMore()) return this.#fallBackToLastFinished(result, next.reason);
       if (next.type !== 'finished') return this.#toUnfinishedOutcome(next);
-      const message = hasHeardMore() ? next.summary : await this.#keepWork(next.summary);
+      const clarified = await this.#clarifier.read(next, hasHeardMore());
+      if (clarified.type !== 'finished') return this.#toUnfinishedOutcome(clarified);
       // Reviewers must hear why the agent has declined a fix.
-      summary = joinMessages(summary, message, isRepair(feedback) && !hasHeardMore() && !hasNothingToDo(next.summary));
+      const isOnlyRepair = isRepair(feedback) && !hasHeardMore() && !hasNothingToDo(next.summary);
+      summary = joinMessages(summary, clarified.summary, isOnlyRepair);
     }
   }
 
@@ -234,14 +223,8 @@ export class WorkLoop {
     return !workspace.hasEarlierWork || isHandover(job) || hasPersonSpoken;
   }
 
-  /**
-   * Only a person calls work off. Takes "nothing to do" out of a message that answers anything else, such as a failed
-   * check or another agent's remarks, unless there is no work.
-   */
-  async #keepWork(message: string | null): Promise<string | null> {
-    if (message === null || !hasNothingToDo(message)) return message;
-    const snapshot = await this.#deps.workspace.takeSnapshot(this.#signal);
-    return snapshot.type === 'unchanged' ? message : withoutMarkers(message);
+  get #isProgram(): boolean {
+    return this.#deps.executor.name === 'command';
   }
 
   /**
@@ -358,7 +341,7 @@ export class WorkLoop {
     return outcome.type === 'interrupted' ? { ...outcome, isSaved: this.#isCheckpointCurrent } : outcome;
   }
 
-  async #commitAndTest(summary: string | null, mayAsk: boolean): Promise<CheckedWork | UncommittedFiles> {
+  async #commitAndTest(summary: string | null): Promise<CheckedWork | UnclearWork> {
     const { workspace, tests, checkpointer, isNewWork, reportProgress } = this.#deps;
     if (hasNothingToDo(summary)) return { type: 'unchanged', summary };
     reportProgress('the agent has finished; committing its work');
@@ -376,12 +359,9 @@ export class WorkLoop {
       reportProgress(describeWorkProblem(snapshot.complaint));
       return snapshot;
     }
-    const { commit, uncommittedPaths: paths } = snapshot;
-    if (mayAsk && this.#runs.canContinue && paths.some((path) => !this.#askedPaths.has(path))) {
-      for (const path of paths) this.#askedPaths.add(path);
-      reportProgress('the agent is asked about files that it has not committed');
-      return { type: 'uncommitted', paths };
-    }
+    const discrepancies = this.#clarifier.findLeftOutWork(snapshot);
+    if (discrepancies.length > 0) return { type: 'unclear', discrepancies };
+    const { commit, strandedWork } = snapshot;
     const publishable = await this.#excludeWorkflows(commit);
     this.#base ??= await workspace.advanceBaseline(await fetching, this.#signal);
     const base = this.#base;
@@ -395,7 +375,7 @@ export class WorkLoop {
     const verdict =
       change === null ? createConflictVerdict(base, merge) : { ...(await this.#runTests(commit, change)), base };
     for (const line of listLogLines(verdict, this.#deps.job.task.body.repository)) reportProgress(line);
-    return { type: 'finished', summary, commit, base, merge, verdict };
+    return { type: 'finished', summary, commit, base, merge, verdict, strandedWork };
   }
 
   async #checkUnchangedWork(summary: string | null): Promise<CheckedWork> {
@@ -480,7 +460,7 @@ export class WorkLoop {
       if (!this.#runs.canContinue) break;
       // A new plan replaces the one before it.
       const previousSummary =
-        outcome.type === 'finished' && !isPlanning(this.#deps.job.task.body) && proposalOf(outcome) === null
+        outcome.type === 'finished' && !isPlanning(this.#deps.job.task.body) && !hasPlan(outcome)
           ? outcome.summary
           : null;
       const next = await this.#runOnce('', this.#wholePrompt);
@@ -525,9 +505,12 @@ export class WorkLoop {
         return run().finally(() => checkpointer.stop());
       });
       this.hasAgentStarted = true;
-      const message = outcome.type === 'finished' && !isPlan ? (outcome.summary ?? '') : '';
-      const question = parseQuestion(message);
-      return question === null ? outcome : { type: 'asked', question, message };
+      if (outcome.type !== 'finished' || outcome.summary === null) return outcome;
+      const message = this.#isProgram ? fromProgramOutput(outcome.summary) : outcome.summary;
+      const { question, nothingToDo } = readLastMessage(message);
+      // A plan may have questions. The clarifier asks about a question beside `NOTHING TO DO`.
+      const hasAsked = question !== null && nothingToDo === null && !isPlan;
+      return hasAsked ? { type: 'asked', question, message } : { ...outcome, summary: message };
     } finally {
       await workspace.makeReadable();
     }
@@ -540,14 +523,8 @@ export class WorkLoop {
   }
 }
 
-const proposalOf = ({ summary, proposal }: Extract<ExecutorOutcome, { type: 'finished' }>): string | null =>
-  proposal ?? parseProposal(summary);
-
-/** The last message of an agent that was asked for a plan is that plan, whatever the agent has done. */
-function readWantedPlan(outcome: ExecutorOutcome): string | null {
-  if (outcome.type === 'asked') return outcome.question;
-  return outcome.type === 'finished' ? (proposalOf(outcome) ?? outcome.summary ?? '') : null;
-}
+const hasPlan = ({ summary, proposal }: Extract<ExecutorOutcome, { type: 'finished' }>): boolean =>
+  proposal !== undefined || readLastMessage(summary).plan !== null;
 
 const needsFix = (work: CheckedWork): boolean =>
   work.type === 'complaint' ||

@@ -1,11 +1,20 @@
 /** The first line of a pull request says whether its merge closes the issue. */
+import { findMarkers } from '../prompt/markers.ts';
 
-const partOfPattern = /^[*_]{0,2}Part of #(\d+)\.?[*_]{0,2}\.?[ \t]*(?:\r?\n|$)/gim;
-
-/** Takes the agent's line `Part of #N.` out of its text. `isPartial` says whether there was one for this issue. */
+/**
+ * Takes the agent's marker `Part of #N.` out of its text, and keeps what follows on that line. `isPartial` says whether
+ * there was one for this issue.
+ */
 export function takePartOf(text: string, issue: number): { readonly text: string; readonly isPartial: boolean } {
-  const rest = text.replaceAll(partOfPattern, (line, number) => (Number(number) === issue ? '' : line));
-  return rest === text ? { text, isPartial: false } : { text: rest.trim(), isPartial: true };
+  const lines = findMarkers(text, new RegExp(`Part of #${issue}\\.?`, 'i'));
+  if (lines.every(({ marker }) => marker === null)) return { text, isPartial: false };
+  const rest = lines.flatMap(({ source, marker }) => {
+    if (marker === null) return source;
+    const endsSentence = marker.isLabel || marker.keyword.endsWith('.') || /^(?:\.|$)/.test(marker.text);
+    // In "Part of #7 is still open", the marker is the subject of the sentence.
+    return endsSentence ? marker.text.replace(/^\.(?:\s+|$)/, '') || [] : source;
+  });
+  return { text: rest.join('\n').trim(), isPartial: true };
 }
 
 export const formatIssueLine = (issue: number, isPartial: boolean): string =>

@@ -86,6 +86,16 @@ export async function updateText(
   return null;
 }
 
+/** Turns the first line `Closes #N.` into `Part of #N.` A part is done with its pull request, so its line stays. */
+export async function markAsPartial(deps: UpdateDeps, pull: number): Promise<void> {
+  const { forge, job } = deps;
+  const { body = '' } = (await tryRequest(deps, async () => forge.fetchPullText?.(pull))) ?? {};
+  const issue = parseClosedIssue(body);
+  if (issue === null || job?.task.body.part !== undefined) return;
+  const partial = body.replace(formatIssueLine(issue, false), formatIssueLine(issue, true));
+  await tryRequest(deps, async () => forge.updatePullText?.(pull, { body: partial }));
+}
+
 const tryRequest = <T>({ backoffMs, signal }: UpdateDeps, request: () => Promise<T>): Promise<T | null> =>
   nullIfFailed(withRetries(request, backoffMs, signal));
 

@@ -1,19 +1,21 @@
 import { homedir } from 'node:os';
 import { join } from 'node:path';
 import { writeFreshFile } from '../../base/files/fresh-file.ts';
-import { clip, stripControlCharacters, TailBuffer } from '../../base/lines.ts';
+import { clip, oneLine, stripControlCharacters, TailBuffer } from '../../base/lines.ts';
+import { findBlocks } from '../../forge/text/blocks.ts';
 import { isPlanning, resultBranchOf } from '../../protocol/record.ts';
 import { Limits } from '../../protocol/values/limits.ts';
 import { findCommandLinePaths } from '../../sandbox/files/tools.ts';
 import { describeTimeout, runWithTimeLimits, type TimedCommandExit } from '../../sandbox/limits/time-limits.ts';
 import { buildAgentEnvironment } from '../../sandbox/processes/environment.ts';
 import { explainHiddenSiblings, explainUnsharedHomePath } from '../../sandbox/sharing.ts';
-import { answerPrefix, hasNothingToDo, parseQuestion } from '../prompt/last-message.ts';
-import { findProposalIn } from '../prompt/parts.ts';
+import { answerPrefix, readLastMessage, withoutMarkers } from '../prompt/last-message.ts';
 import type { Executor, ExecutorContext, ExecutorEvent, ExecutorOutcome, RunLimits, Usability } from './executor.ts';
 
 const maxTailLines = 10;
 const maxTailLineLength = 300;
+/** How far before the tail the start of a code block is looked for. */
+const maxCodeBlockLines = 1_000;
 
 /**
  * Runs any shell command as an agent, in the task's clone. The contract with the command:
@@ -44,7 +46,8 @@ export class CommandExecutor implements Executor {
     // For a pull request, the agent's output ends with one reply per review comment, so keep more lines.
     const { threads = [], reviews = [], comments = [] } = source.type === 'pull' ? source : {};
     const replyCount = threads.length + reviews.length + comments.length;
-    const tail = new TailBuffer(maxTailLines * (1 + replyCount), maxTailLineLength);
+    const tailLineCount = maxTailLines * (1 + replyCount);
+    const recent = new TailBuffer(tailLineCount + maxCodeBlockLines, maxTailLineLength);
     // A plan is all of stdout. What is kept of a longer one than allowed is still too long, so nobody approves a part.
     let output = '';
     const { command, confined, readable } = await prepareShellCommand(this.#command, context, stdin);
@@ -52,14 +55,15 @@ export class CommandExecutor implements Executor {
       onEvent({ type: 'output', line });
       if (stream === 'stdout') output += `${stripControlCharacters(line)}\n`;
       if (output.length > 4 * Limits.plan) output = output.slice(-2 * Limits.plan);
-      const text = tail.push(line);
+      const text = recent.push(line);
       if (text !== '' && stream === 'stdout') onEvent({ type: 'progress', text });
     });
-    const missingExecutableOutcome = detectMissingExecutable(exit, tail.lines, confined.file !== command.file);
+    const tail = takeTail(recent.lines, tailLineCount);
+    const missingExecutableOutcome = detectMissingExecutable(exit, tail, confined.file !== command.file);
     if (missingExecutableOutcome !== null) return missingExecutableOutcome;
-    const outcome = outcomeOf(exit, limits, tail.lines, output.trim(), isPlanning(context.task.body));
+    const outcome = outcomeOf(exit, limits, tail, output.trim(), isPlanning(context.task.body));
     if (confined.file === command.file || outcome.type !== 'failed') return outcome;
-    const hiddenHomeHint = await explainUnsharedHomePath(tail.lines, confined.visiblePaths ?? []);
+    const hiddenHomeHint = await explainUnsharedHomePath(tail, confined.visiblePaths ?? []);
     const hint = hiddenHomeHint ?? (await explainHiddenSiblings(readable, confined.visiblePaths ?? []));
     if (hint !== null) onEvent({ type: 'output', line: `[mesh] ${hint}` });
     return hiddenHomeHint === null ? outcome : { ...outcome, reason: `${hiddenHomeHint}; ${outcome.reason}` };
@@ -110,12 +114,29 @@ export function detectMissingExecutable(
 /** The exit code with which a command asks the user a question. The command's last output is the question. */
 export const questionExitCode = 10;
 
+/** Returns the last lines. If they start inside a code block, its opening fence comes first, so that code stays code. */
+function takeTail(lines: readonly string[], count: number): readonly string[] {
+  const cut = Math.max(0, lines.length - count);
+  const block = findBlocks(lines).find(({ type, start, end }) => type === 'fence' && start < cut && cut < end);
+  return [...(block ? lines.slice(block.start, block.start + 1) : []), ...lines.slice(cut)];
+}
+
 /** Output is mostly progress, so only its tail counts. A plan, an answer and a question are for a person, and stay whole. */
 function findLastMessage(tail: string, stdout: string, isPlan: boolean): string {
   if (isPlan) return stdout || tail;
-  if (parseQuestion(tail) !== null) return parseQuestion(stdout) === null ? tail : stdout.slice(-Limits.plan);
-  if (!hasNothingToDo(stdout)) return tail;
-  return stdout.length <= Limits.plan ? stdout : stdout.slice(`\n${stdout}`.indexOf(`\n${answerPrefix}`));
+  const { question, nothingToDo, replies } = readLastMessage(stdout);
+  if (readLastMessage(tail).question !== null) return question === null ? tail : stdout.slice(-Limits.plan);
+  if (nothingToDo === null) return replies.size === 0 ? tail : withoutStderr(tail, stdout);
+  return stdout.length <= Limits.plan ? stdout : stdout.slice(Math.max(0, `\n${stdout}`.indexOf(`\n${answerPrefix}`)));
+}
+
+/** The text before a program's replies is posted too, and its warnings are not meant for that. */
+function withoutStderr(tail: string, stdout: string): string {
+  const stdoutLines = new Set(stdout.split('\n').map((line) => oneLine(line, maxTailLineLength)));
+  return tail
+    .split('\n')
+    .filter((line) => stdoutLines.has(line))
+    .join('\n');
 }
 
 function outcomeOf(
@@ -133,13 +154,14 @@ function outcomeOf(
   switch (exit.type) {
     case 'exited':
       if (exit.code === 0) {
-        const proposal = findProposalIn(stdout);
+        // A program's output begins with its progress, which is no part of its plan.
+        const proposal = readLastMessage(stdout).plan?.text ?? null;
         return { type: 'finished', summary: message || null, ...(proposal !== null && { proposal }) };
       }
       if (exit.code === questionExitCode && message !== '')
         return {
           type: 'asked',
-          question: message,
+          question: readLastMessage(message).question ?? withoutMarkers(message),
           message: stdout.length > message.length ? stdout.slice(-Limits.plan) : message,
         };
       // A shell exits with 137 if its child was killed by SIGKILL.

@@ -1,26 +1,118 @@
-/** Reads an agent's last message. `rules.ts` tells the agent about its markers. */
+/** Reads an agent's last message, for every executor. `rules.ts` tells the agent about the markers. */
 import { clip } from '../../base/lines.ts';
-import { splitReplies } from '../../forge/text/replies.ts';
+import type { AgentText } from '../../forge/text/replies.ts';
 import { Limits } from '../../protocol/values/limits.ts';
+import { findMarkers, type Marker } from './markers.ts';
 
 export const questionPrefix = 'QUESTION:';
 export const answerPrefix = 'NOTHING TO DO:';
+export const planPrefix = 'PLAN:';
 
-/** In a reply to one of several comments, these words must not discard the work on the others. */
-export const hasNothingToDo = (summary: string | null): boolean =>
-  (splitReplies(summary).summary ?? '').split('\n').some((line) => line.startsWith(answerPrefix));
-
-/** Returns the question (possibly several lines) at the end of an agent's last message, or null if there is none. */
-export function parseQuestion(summary: string | null): string | null {
-  const lines = (summary ?? '').trimEnd().split('\n');
-  const start = lines.findLastIndex((line) => line.startsWith(questionPrefix));
-  const question = start < 0 ? '' : lines.slice(start).join('\n').slice(questionPrefix.length).trim();
-  return question === '' ? null : question;
+/** What a last message says. `summary` is the text before the replies. No text has the marker that introduces it. */
+export interface LastMessage extends AgentText {
+  /** The text after the last `QUESTION`, up to the next marker. */
+  readonly question: string | null;
+  /** Whether the message begins with `NOTHING TO DO`, or has that marker on a later line. */
+  readonly nothingToDo: 'first' | 'later' | null;
+  /** `text` is everything after the first `PLAN`, and `intro` everything before it. */
+  readonly plan: { readonly intro: string; readonly text: string } | null;
 }
 
-const markerPattern = new RegExp(`^(?:${questionPrefix}|${answerPrefix})\\s*`, 'gm');
+type MarkerType = 'QUESTION' | 'NOTHING TO DO' | 'PLAN' | 'REPLY';
 
-export const withoutMarkers = (message: string): string => message.replaceAll(markerPattern, '');
+interface MessageLine {
+  readonly source: string;
+  readonly type: MarkerType | null;
+  /** The line without its marker. */
+  readonly text: string;
+  /** The id of the comment whose reply the line belongs to. */
+  readonly replyTo: number | null;
+}
+
+const keywords = /QUESTION(?: \d\d?)?|NOTHING TO DO|PLAN|REPLY[ \t]+#?\d+/;
+
+/** This function is pure. */
+export function readLastMessage(message: string | null): LastMessage {
+  const lines = readLines(message ?? '');
+  const replies = new Map<number, string>();
+  for (const [index, { type, replyTo }] of lines.entries()) {
+    if (type !== 'REPLY' || replyTo === null) continue;
+    // The last reply to a comment counts.
+    replies.delete(replyTo);
+    replies.set(replyTo, toText(sectionAt(lines, index, (line) => line.type === 'REPLY')));
+  }
+  const ownLines = lines.filter(({ replyTo }) => replyTo === null);
+  const questionAt = lines.findLastIndex(({ type }) => type === 'QUESTION');
+  const planAt = ownLines.findIndex(({ type }) => type === 'PLAN');
+  // In a reply to one of several comments, these words must not discard the work on the others.
+  const nothingAt = ownLines.findIndex(({ type }) => type === 'NOTHING TO DO');
+  const firstAt = lines.findIndex(({ source }) => source.trim() !== '');
+  return {
+    summary: toText(ownLines) || null,
+    replies,
+    question: (questionAt >= 0 && toText(sectionAt(lines, questionAt, ({ type }) => type !== null))) || null,
+    nothingToDo: nothingAt < 0 ? null : nothingAt === firstAt ? 'first' : 'later',
+    plan: planAt < 0 ? null : { intro: toText(lines.slice(0, planAt)), text: toPlan(lines.slice(planAt)) },
+  };
+}
+
+function readLines(message: string): readonly MessageLine[] {
+  let replyTo: number | null = null;
+  return findMarkers(message, keywords).map(({ source, marker }) => {
+    const type = marker && typeOf(marker);
+    if (type === 'REPLY') replyTo = Number(marker?.keyword.replace(/\D+/, ''));
+    return { source, type, replyTo, text: marker !== null && type !== null ? marker.text : source };
+  });
+}
+
+function typeOf({ keyword, isLabel }: Marker): MarkerType | null {
+  if (keyword.startsWith('REPLY')) return 'REPLY';
+  return (isLabel && (['QUESTION', 'NOTHING TO DO', 'PLAN'] as const).find((type) => keyword.startsWith(type))) || null;
+}
+
+/** Returns the line at `start`, and those that follow it up to the next section. */
+function sectionAt(lines: readonly MessageLine[], start: number, isNext: (line: MessageLine) => boolean) {
+  let end = start + 1;
+  for (let line = lines[end]; line !== undefined && !isNext(line); line = lines[end]) end += 1;
+  return lines.slice(start, end);
+}
+
+/** A line that has only a marker leaves no gap. `PLAN` stays, because a summary may call its steps a plan. */
+const toText = (lines: readonly MessageLine[]): string =>
+  lines
+    .flatMap(({ source, type, text }) => (type === 'PLAN' ? source : type !== null && text === '' ? [] : text))
+    .join('\n')
+    .trim();
+
+const toPlan = (lines: readonly MessageLine[]): string =>
+  lines
+    .map(({ source, text }, index) => (index === 0 ? text : source))
+    .join('\n')
+    .trim();
+
+export const hasNothingToDo = (message: string | null): boolean => readLastMessage(message).nothingToDo !== null;
+
+/** Takes out the markers `QUESTION` and `NOTHING TO DO`, and keeps their text. */
+export const withoutMarkers = (message: string): string =>
+  readLines(message)
+    .flatMap(({ source, type, text }) => (type === 'QUESTION' || type === 'NOTHING TO DO' ? text || [] : source))
+    .join('\n');
+
+/** Returns the same text as a message that begins with `NOTHING TO DO`. */
+export const toNothingToDo = (message: string): string => `${answerPrefix}\n${withoutMarkers(message)}`;
+
+/**
+ * A program's output begins with its progress, so the exact `NOTHING TO DO:` counts on any line as if it came first.
+ * Returns the message that a model would have written.
+ */
+export function fromProgramOutput(output: string): string {
+  const { nothingToDo, question } = readLastMessage(output);
+  if (nothingToDo !== 'later' || question !== null) return output;
+  const isExact = readLines(output).some(
+    ({ source, type, replyTo }) => type !== null && replyTo === null && source.startsWith(answerPrefix),
+  );
+  return isExact ? toNothingToDo(output) : output;
+}
 
 /** Returns the message as people read it. Every PC stores it, so it has a limit. */
 export const toShownMessage = (message: string): string => clip(withoutMarkers(message), Limits.plan).toWellFormed();
@@ -30,11 +122,11 @@ export const toShownMessage = (message: string): string => clip(withoutMarkers(m
  * is nothing to do. `isRepair` leaves out the rest of the second message: reviewers never saw what it repairs.
  */
 export function joinMessages(first: string | null, second: string | null, isRepair = false): string | null {
-  if (first === null || hasNothingToDo(first) || hasNothingToDo(second)) return second;
-  const [earlier, later] = [splitReplies(first), splitReplies(second)];
-  const summaries = new Set(isRepair ? [earlier.summary] : [earlier.summary, later.summary]);
-  const replies = [...new Map([...earlier.replies, ...later.replies])].map(
-    ([id, text]) => `REPLY ${id}\n${text.trim()}`,
-  );
+  const [earlier, later] = [readLastMessage(first), readLastMessage(second)];
+  if (first === null || earlier.nothingToDo === 'first' || later.nothingToDo === 'first') return second;
+  // The markers of a second message that is not clear yet must stay as they are.
+  const isKeptWhole = later.nothingToDo !== null;
+  const summaries = new Set([earlier.summary, isKeptWhole ? second : isRepair ? null : later.summary]);
+  const replies = [...new Map([...earlier.replies, ...later.replies])].map(([id, text]) => `REPLY ${id}\n${text}`);
   return [...summaries, ...replies].filter((part) => part !== null).join('\n\n') || null;
 }

@@ -1,43 +1,52 @@
-/** What an agent is told about plans with parts, and how its plan is read. */
+/** What an agent is told about plans with parts, and how its plan is checked. */
+import { clip, inlineCode } from '../../base/lines.ts';
+import { fenceFor } from '../../forge/text/code-block.ts';
 import { stripInvisible } from '../../forge/text/invisible.ts';
+import type { TextFile } from '../../git/commit/snapshot.ts';
 import { parseParts } from '../../protocol/parts/sections.ts';
 import type { TaskBody } from '../../protocol/record.ts';
 import { Limits } from '../../protocol/values/limits.ts';
-import { answerPrefix } from './last-message.ts';
-
-const planPrefix = 'PLAN:';
-
-const prefixPattern = /^[#* ]*PLAN:\**\s*/;
-
-/** Returns the plan that an agent proposes at the start of its last message, or null. */
-export const parseProposal = (message: string | null): string | null =>
-  message !== null && prefixPattern.test(message) ? message.replace(prefixPattern, '') : null;
-
-/** A program's output begins with its progress, so its plan starts at the first line with the prefix. */
-export function findProposalIn(output: string): string | null {
-  const lines = output.split('\n');
-  const start = lines.findIndex((line) => prefixPattern.test(line));
-  return start < 0 ? null : parseProposal(lines.slice(start).join('\n'));
-}
+import { answerPrefix, planPrefix } from './last-message.ts';
 
 /** Whether the plan has sections that are meant as parts, with or without mistakes. */
 export const hasPartSections = (plan: string): boolean =>
   Object.values(parseParts(plan)).some(({ length }) => length > 0);
 
-/** Returns the plan as a person will see it. `problem` says why they must not, and `prompt` asks the agent to fix that. */
-export function checkPlan(text: string, mayHaveParts: boolean, isProposal: boolean) {
-  const plan = stripInvisible(text).toWellFormed();
-  const mistakes = mayHaveParts ? parseParts(plan).mistakes.slice(0, 10) : [];
-  const again = isProposal ? `\nWrite your whole plan again, and begin with \`${planPrefix}\`.` : '';
+const toVisible = (text: string): string => stripInvisible(text).toWellFormed();
+
+/** Returns the plan as a person will see it. `problem` says why they must not, and `request` asks the agent to fix that. */
+export function checkPlan(text: string, mayHaveParts: boolean) {
+  const plan = toVisible(text).trim();
   if (plan.length > Limits.plan)
     return {
       plan,
       problem: `the plan has over ${Limits.plan} characters`,
-      prompt: `Your plan is too long: shorten it.${again}`,
+      request: 'Your plan is too long: shorten it.',
     };
-  if (mistakes.length === 0) return { plan, problem: null, prompt: '' };
-  const prompt = `Correct the parts of your plan:\n${mistakes.map((mistake) => `- ${mistake}\n`).join('')}${again}`;
-  return { plan, problem: `the parts of the plan are wrong: ${mistakes.join(' ')}`, prompt };
+  const mistakes = mayHaveParts ? parseParts(plan).mistakes.slice(0, 10) : [];
+  if (mistakes.length === 0) return { plan, problem: null, request: null };
+  const request = ['Correct the parts of your plan:', ...mistakes.map((mistake) => `- ${mistake}`)].join('\n');
+  return { plan, problem: `the parts of the plan are wrong: ${mistakes.join(' ')}`, request };
+}
+
+/** Room for the name, the fences and the notice of a file that is truncated. */
+const fileFrameLength = 400;
+
+/**
+ * Appends the files that the agent has written beside its plan, which are not published. They share the room that the
+ * plan leaves, and the shortest come first. The heading has level 1, which ends the plan's last part.
+ */
+export function withFiles(plan: string, files: readonly TextFile[]): string {
+  if (files.length === 0) return plan;
+  let whole = `${plan}\n\n# Files that the agent has written`.trimStart();
+  for (const [index, file] of files.toSorted((a, b) => a.text.length - b.text.length).entries()) {
+    const [text, name] = [toVisible(file.text), inlineCode(toVisible(file.path))];
+    const fence = fenceFor(text);
+    const room = Math.floor((Limits.plan - whole.length) / (files.length - index)) - fileFrameLength - 2 * fence.length;
+    const notice = text.length > room ? ` (truncated, because a plan has at most ${Limits.plan} characters)` : '';
+    whole += room > 0 ? `\n\n${name}${notice}:\n\n${fence}\n${clip(text, room)}\n${fence}` : `\n\n${name}${notice}`;
+  }
+  return clip(whole, Limits.plan - 1);
 }
 
 const partsFormat = `Other agents build the parts side by side, one pull request each, once a person has approved the plan. Each part must pass the tests and be fit to merge alone. Parts that run at once should change different files, so spell out what they share, such as a route or a schema. Write 2 to ${Limits.parts} sections like this one. \`Specialty\` is backend, frontend, testing, devops or general. \`After\` names the parts that must be merged first. Both lines are optional.

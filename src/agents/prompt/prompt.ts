@@ -86,9 +86,6 @@ export function buildHandoverPrompts(task: Task, context: PromptContext): Resump
   return { prompt: formatTitle(task), followUp: joinSections(intro, formatRules(task, context), formatTaskText(task)) };
 }
 
-export const buildUncommittedPrompt = (paths: readonly string[]): string =>
-  `These new files are not in your commit: ${formatPaths(paths)}. Commit those that belong to your change, and remove the others. What is left is not published.\n`;
-
 const approvalInstruction = 'The plan is approved: carry it out now. Nothing that you changed while planning was kept.';
 
 /**

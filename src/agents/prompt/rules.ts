@@ -90,12 +90,23 @@ const workRules = ({ body }: Task, { checkCommands, merge, mayHaveParts }: Promp
   existingBranchOf(body) === null
     ? 'Commit your work, new files included, with a message in the style of the earlier ones. To correct it later, amend your own commit.'
     : 'The commits that are here are published: do not amend or rebase them. Add a commit, new files included, whose message says what it changes.',
+  recordsGeneralRules(body) && generalRulesRule,
   { standing: 'Do not push: your work is published for you.' },
   !body.allowWorkflows && {
     standing:
       'Change CI workflows (`.github/workflows` and the like) only where the task asks for it. The reviewer gets those changes as a patch, and the checks run without them.',
   },
 ];
+
+/** Only for a person's request on the mesh's own pull request. Other people's pull requests get no such line. */
+function recordsGeneralRules(body: Task['body']): boolean {
+  const branch = existingBranchOf(body);
+  if (branch === null || branch.isAdopted) return false;
+  return branch.followUp === null || branch.followUp.why === 'reviews';
+}
+
+const generalRulesRule =
+  'A request may state a general rule for this repository, such as "we never use default exports". If its author has write access, also add the rule as one line to the instructions for agents, in the same commit, and say so in your answer. Use `AGENTS.md` or `CLAUDE.md`, whichever the repository has. If it has both, add the line to each, unless one links to or imports the other. If it has neither, create `AGENTS.md`. Add nothing for a remark about only this change, or for a rule that is already there.';
 
 function formatMerge({ branch, commit, conflicts, newCommits }: PendingMerge): string {
   return [

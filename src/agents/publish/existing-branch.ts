@@ -1,21 +1,22 @@
 import { withRetries } from '../../base/retry.ts';
 import { findCommitForEvent } from '../../forge/git/branches.ts';
-import { buildExplanation, buildReplies, splitReplies } from '../../forge/text/replies.ts';
+import { buildExplanation, buildReplies, isSummaryUnused, matchReplies } from '../../forge/text/replies.ts';
 import { WorkspaceError } from '../../git/errors.ts';
 import { isAncestor } from '../../git/git-queries.ts';
 import type { Mirror } from '../../git/mirror.ts';
-import { createVerdict, holdCauseOfVerdict, toVerifiedFlag, type Verdict } from '../../project/judge/verdict.ts';
+import { createVerdict, holdCauseOfVerdict, toVerifiedFlag } from '../../project/judge/verdict.ts';
 import type { ExistingBranch } from '../../protocol/record.ts';
 import type { CommitId } from '../../protocol/values/ids.ts';
 import { failedResult, unchangedResult } from '../attempt-result.ts';
 import { readTextChange, type TextChange } from '../description/present-text.ts';
-import { attachToReplies, updateText } from '../description/update-text.ts';
-import { hasNothingToDo, withoutMarkers } from '../prompt/last-message.ts';
+import { attachToReplies, markAsPartial, updateText } from '../description/update-text.ts';
+import { hasNothingToDo, readLastMessage } from '../prompt/last-message.ts';
 import { listWarnings } from '../testing/verdict-text.ts';
 import { judgePullTip } from './judge-tip.ts';
 import {
   acquireGrant,
   descriptionFromChecks,
+  type Findings,
   fetchTip,
   type PublishedWork,
   type Publisher,
@@ -57,8 +58,8 @@ export class ExistingBranchPublisher implements Publisher {
     throw new WorkspaceError('branch-taken', `pull request #${pull.number} is no longer open: ${fix}`);
   }
 
-  adoptCommit({ commit, checks }: PublishedWork, verdict: Verdict): Promise<PublishOutcome> {
-    return this.#reply(commit, { summary: null, verdict }, checks !== null);
+  adoptCommit({ commit, checks }: PublishedWork, findings: Findings): Promise<PublishOutcome> {
+    return this.#reply(commit, { summary: null, ...findings }, checks !== null);
   }
 
   /**
@@ -107,7 +108,7 @@ export class ExistingBranchPublisher implements Publisher {
     const { followUp } = this.#target;
     if (followUp?.why !== 'reviews' && !hasNothingToDo(summary) && (await this.#readTextChange()) === null)
       return unchangedResult(summary, null, followUp === null);
-    return this.#reply(tip, { summary, verdict: createVerdict('not-run'), files: [] }, false);
+    return this.#reply(tip, { summary, verdict: createVerdict('not-run'), files: [], isUnchanged: true }, false);
   }
 
   async #readTextChange(): Promise<TextChange | null> {
@@ -119,7 +120,11 @@ export class ExistingBranchPublisher implements Publisher {
    * Replies to the reviewers, or else explains the commit. Writes the verdict into the description, and ends a draft
    * whose checks pass now. `commit` is the branch's tip.
    */
-  async #reply(commit: CommitId, description: WorkDescription, hasVerdict = true): Promise<PublishOutcome> {
+  async #reply(
+    commit: CommitId,
+    description: WorkDescription & { readonly isUnchanged?: boolean },
+    hasVerdict = true,
+  ): Promise<PublishOutcome> {
     const { job, event, forge, getNewCommentIds, backoffMs, signal } = this.#deps;
     const { branch, pull, followUp, isAdopted } = this.#target;
     const verified = toVerifiedFlag(description.verdict);
@@ -128,18 +133,22 @@ export class ExistingBranchPublisher implements Publisher {
     if (pull === null) return outcome;
     const comments = [...(followUp?.comments ?? []), ...getNewCommentIds()];
     const pictures = await attachToReplies(this.#deps, pull.number, this.#deps.getOutputDir(), description.summary);
-    const changes = { commit, files: description.files ?? null, failsChecks: verified === false, pictures };
+    const { files = null, isUnchanged = false, strandedWork = [] } = description;
+    const changes = { commit, files, isUnchanged, failsChecks: verified === false, pictures };
     const requests = { threads: [], url: pull.url, ...followUp, comments };
-    const agentText = splitReplies(description.summary && withoutMarkers(description.summary));
+    const requestIds = [...requests.threads, ...(followUp?.reviews ?? []), ...comments];
+    const agentText = matchReplies(readLastMessage(description.summary), requestIds);
     const replies = buildReplies(requests, agentText, event, changes);
     // Work that is called off must not leave its description behind.
     const textChange = hasNothingToDo(description.summary) ? null : await this.#readTextChange();
     const isRequested = followUp === null || followUp.why === 'reviews' || comments.length > 0;
     const textNotice = textChange && (await updateText(this.#deps, pull.number, textChange, isRequested));
+    if (strandedWork.length > 0 && !isAdopted) await markAsPartial(this.#deps, pull.number);
     // The description of a person's pull request has no verdict.
     const warnings = isAdopted ? listWarnings(description.verdict) : [];
     const omissions = [...warnings, ...formatOmissions(job.task, description), ...(textNotice ? [textNotice] : [])];
-    const isExplained = replies.length > 0 && followUp?.why === 'reviews' && omissions.length === 0;
+    const hasMoreToSay = omissions.length > 0 || isSummaryUnused(agentText, requestIds);
+    const isExplained = replies.length > 0 && followUp?.why === 'reviews' && !hasMoreToSay;
     const explanation = isExplained
       ? []
       : [buildExplanation(job.task.body, agentText.summary, event, changes, omissions)];

@@ -1,10 +1,16 @@
 import { waitBeforeRetry, withRetries } from '../../base/retry.ts';
 import type { BranchTip } from '../../forge/forge.ts';
 import { readLocalTip } from '../../forge/git/branches.ts';
-import { buildReplies, type ChangeSummary, splitReplies } from '../../forge/text/replies.ts';
+import {
+  type AgentText,
+  buildReplies,
+  type ChangeSummary,
+  isSummaryUnused,
+  matchReplies,
+} from '../../forge/text/replies.ts';
 import { WorkspaceError } from '../../git/errors.ts';
 import { type Mirror, readBranchTip } from '../../git/mirror.ts';
-import { toVerifiedFlag, type Verdict } from '../../project/judge/verdict.ts';
+import { toVerifiedFlag } from '../../project/judge/verdict.ts';
 import { candidateBranchesOf, scheduledRunOf } from '../../protocol/record.ts';
 import type { TaskResult } from '../../protocol/state.ts';
 import type { CommitId } from '../../protocol/values/ids.ts';
@@ -13,11 +19,12 @@ import { failedResult, unchangedResult } from '../attempt-result.ts';
 import { noOutput, readOutput } from '../description/output.ts';
 import { parseAgentSection, versionOf } from '../description/section.ts';
 import { attachToReplies, updateText } from '../description/update-text.ts';
-import { hasNothingToDo } from '../prompt/last-message.ts';
+import { hasNothingToDo, readLastMessage } from '../prompt/last-message.ts';
 import { judgeTip, type TipVerdict } from './judge-tip.ts';
 import {
   acquireGrant,
   descriptionFromChecks,
+  type Findings,
   fetchTip,
   type PublishedWork,
   type Publisher,
@@ -81,9 +88,9 @@ export class NewBranchPublisher implements Publisher {
     throw new WorkspaceError('branch-taken', reason);
   }
 
-  adoptCommit({ branch, commit, checks }: PublishedWork, verdict: Verdict): Promise<PublishOutcome> {
+  adoptCommit({ branch, commit, checks }: PublishedWork, findings: Findings): Promise<PublishOutcome> {
     this.#branch = branch;
-    return this.#openPullRequest(commit, { summary: null, verdict, review: checks?.review ?? null });
+    return this.#openPullRequest(commit, { summary: null, ...findings, review: checks?.review ?? null });
   }
 
   /** If the connection fails or the branch has moved, reads the branch again and retries with a new grant. */
@@ -157,7 +164,7 @@ export class NewBranchPublisher implements Publisher {
     });
     if (!forge.opensPullRequests) return toOutcome({ branch: this.#branch, commit, pullRequest: null });
     const totalCostUsd = addUsd(job.earlierCostUsd, getCostUsd() ?? 0);
-    const agentText = splitReplies(description.summary);
+    const agentText = matchReplies(readLastMessage(description.summary), this.#issueCommentIds);
     const outputDir = this.#deps.getOutputDir();
     const output = outputDir === null ? noOutput : await readOutput(outputDir, agentText.summary);
     const { title, body, isPartial } = formatPullRequest(
@@ -167,6 +174,8 @@ export class NewBranchPublisher implements Publisher {
       { ...description, summary: agentText.summary, output, models: getModels() },
       totalCostUsd,
     );
+    const isSummaryShown = output.body === '' || output.body === agentText.summary;
+    const replyText = isSummaryShown ? agentText : withSummaryInFirstReply(agentText, this.#issueCommentIds);
     const reason = findHoldReason(description);
     const open = async (): Promise<TaskResult> => {
       await acquireGrant(this.#deps, 'open', commit, commit);
@@ -185,7 +194,8 @@ export class NewBranchPublisher implements Publisher {
       // The result may not show that tests were removed, and the forge may have refused the draft.
       if (reason !== null && verified !== false && result.pullRequest?.state === 'open')
         await forge.hold?.(result.pullRequest.number, { commit, reason, mayDraft: false });
-      const replies = await this.#buildIssueReplies(result, agentText, { commit, files: description.files ?? null });
+      const changes = { commit, files: description.files ?? null };
+      const replies = await this.#buildIssueReplies(result, replyText, changes);
       if (result.pullRequest !== null && replies.length > 0)
         await forge.postReplies?.(result.pullRequest.number, replies);
       return result;
@@ -200,21 +210,28 @@ export class NewBranchPublisher implements Publisher {
     return toOutcome(isPartial && pullRequest ? { ...result, pullRequest: { ...pullRequest, isPartial } } : result);
   }
 
+  get #issueCommentIds(): readonly number[] {
+    return this.#deps.job.task.body.source.type === 'issue' ? this.#deps.getNewCommentIds() : [];
+  }
+
   /**
    * Builds the replies to issue comments that arrived while the agent worked. The replies are posted on the pull
    * request.
    */
-  async #buildIssueReplies(
-    { pullRequest }: TaskResult,
-    agentText: ReturnType<typeof splitReplies>,
-    changes: ChangeSummary,
-  ) {
+  async #buildIssueReplies({ pullRequest }: TaskResult, agentText: AgentText, changes: ChangeSummary) {
     const { source } = this.#deps.job.task.body;
-    const comments = [...this.#deps.getNewCommentIds()];
+    const comments = [...this.#issueCommentIds];
     if (source.type !== 'issue' || pullRequest === null || comments.length === 0) return [];
     const replyTargets = { threads: [], comments, onIssue: { number: source.number, comments }, url: pullRequest.url };
     const texts = comments.map((id) => agentText.replies.get(id) || agentText.summary).join('\n\n');
     const pictures = await attachToReplies(this.#deps, pullRequest.number, this.#deps.getOutputDir(), texts);
     return buildReplies(replyTargets, agentText, this.#deps.event, { ...changes, pictures });
   }
+}
+
+/** The text before the replies may be meant for the people who have commented. */
+function withSummaryInFirstReply(text: AgentText, commentIds: readonly number[]): AgentText {
+  const [first] = commentIds;
+  if (first === undefined || !isSummaryUnused(text, commentIds)) return text;
+  return { ...text, replies: new Map(text.replies).set(first, `${text.summary}\n\n${text.replies.get(first)}`) };
 }

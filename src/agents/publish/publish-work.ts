@@ -1,6 +1,7 @@
 import { awaitAll } from '../../base/await-all.ts';
 import { workaroundFor } from '../../forge/git/refusal.ts';
 import type { SnapshotCommit } from '../../git/commit/snapshot.ts';
+import type { StrandedPaths } from '../../git/commit/stranded-work.ts';
 import { createWorkflowsOnlyError } from '../../git/commit/workflows.ts';
 import { findMergeBase } from '../../git/git-queries.ts';
 import { readBranchTip } from '../../git/mirror.ts';
@@ -16,6 +17,7 @@ import { updateFromBase } from './update-from-base.ts';
 
 export interface FinishedWork extends Pick<WorkDescription, 'summary' | 'verdict'> {
   readonly review: Review | null;
+  readonly strandedWork: readonly StrandedPaths[];
   readonly commit: SnapshotCommit;
   /** The fetch after the agent finished. */
   readonly fetchResult: FetchResult;
@@ -42,7 +44,7 @@ interface PublishWorkDeps {
  */
 export async function publishWork(
   { task, workspace, publisher, preflight, signal, reportProgress }: PublishWorkDeps,
-  { commit: agentCommit, fetchResult, summary, verdict, review }: FinishedWork,
+  { commit: agentCommit, fetchResult, summary, verdict, review, strandedWork }: FinishedWork,
 ): Promise<PublishOutcome> {
   const { commit, excludedChanges } = await workspace.prepareToPublish(agentCommit, fetchResult, signal);
   if (commit === null) throw createWorkflowsOnlyError(task.id);
@@ -52,6 +54,7 @@ export async function publishWork(
     summary,
     verdict,
     review,
+    strandedWork,
     leftOut: excludedChanges,
     lacksSignature: preflight.lacksSignature,
     ...details,

@@ -3,7 +3,7 @@ import type { BranchTip, Forge } from '../../forge/forge.ts';
 import type { CommitChecks } from '../../git/commit/commit.ts';
 import type { Mirror } from '../../git/mirror.ts';
 import type { FetchResult, Workspace } from '../../git/workspace/workspace.ts';
-import { createVerdict, type Verdict } from '../../project/judge/verdict.ts';
+import { createVerdict } from '../../project/judge/verdict.ts';
 import type { AgentReport, Job, PublishStep } from '../../protocol/agent.ts';
 import type { TaskResult } from '../../protocol/state.ts';
 import type { CommitId } from '../../protocol/values/ids.ts';
@@ -29,7 +29,7 @@ export interface Publisher {
    */
   inspectBranch(mirror: Mirror): Promise<PublishedWork | null>;
   /** Accepts an already pushed commit as the result, and opens the pull request or replies on it. */
-  adoptCommit(work: PublishedWork, verdict: Verdict): Promise<PublishOutcome>;
+  adoptCommit(work: PublishedWork, findings: Findings): Promise<PublishOutcome>;
   /** Pushes the commit, and opens the pull request or replies on it. */
   publish(request: PublishRequest): Promise<PublishOutcome>;
   /** Ends an attempt in which the agent changed nothing. `tip` is the commit that it started from. */
@@ -52,6 +52,9 @@ export interface PublisherDeps extends UpdateDeps {
   /** Returns the agent's output folder, or null if the attempt has opened no workspace. */
   readonly getOutputDir: () => string | null;
 }
+
+/** What is known about a commit that an earlier attempt has pushed. */
+export type Findings = Pick<WorkDescription, 'verdict' | 'strandedWork'>;
 
 export interface PublishRequest {
   /** A commit in the workspace's `publishDir`. */

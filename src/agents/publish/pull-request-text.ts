@@ -2,6 +2,7 @@ import { firstLine, oneLine } from '../../base/lines.ts';
 import { fenceFor, toCodeBlock } from '../../forge/text/code-block.ts';
 import { formatSection, type VerdictSection } from '../../forge/text/description.ts';
 import { withWarningOf } from '../../forge/text/warning.ts';
+import type { StrandedPaths } from '../../git/commit/stranded-work.ts';
 import type { ExcludedChanges } from '../../git/commit/workflows.ts';
 import { holdCauseOfVerdict, type Verdict } from '../../project/judge/verdict.ts';
 import type { Task } from '../../protocol/record.ts';
@@ -19,6 +20,7 @@ import {
 import { toPullTitle, withNotices } from '../description/update-text.ts';
 import { formatReviewSection, type Review } from '../review/review.ts';
 import { formatVerdictSection, unverifiedReasonOf } from '../testing/verdict-text.ts';
+import { formatStrandedWork } from './stranded-work.ts';
 
 /** The details of the work that go into the pull request's description. */
 export interface WorkDescription {
@@ -42,6 +44,8 @@ export interface WorkDescription {
   readonly lacksSignature?: boolean;
   /** Files and folders that are not published, because a tool generated them or the agent did not commit them. */
   readonly strayPaths?: readonly string[];
+  /** Work that the agent has left outside its commit. */
+  readonly strandedWork?: readonly StrandedPaths[];
   /** Whether this commit lacks the `Signed-off-by` trailer that most of the repository's commits have. */
   readonly lacksSignOff?: boolean;
   /** The test files that the change deletes. Absent if unknown. */
@@ -63,13 +67,13 @@ export function formatPullRequest(
   description: WorkDescription,
   costUsd: number,
 ): { readonly title: string; readonly body: string; readonly isPartial: boolean } {
-  const { summary, review, output = noOutput } = description;
+  const { summary, review, output = noOutput, strandedWork = [] } = description;
   const { source, part } = task.body;
   const title = toPullTitle(output.title ?? description.title ?? task.body.title);
   const written = output.body || (summary ? `### Summary by the agent\n\n${summary}` : '');
   const own = takePartOf(written, source.type === 'issue' ? source.number : 0);
   // A part is done with its pull request.
-  const isPartial = own.isPartial && part === undefined;
+  const isPartial = (own.isPartial || strandedWork.length > 0) && part === undefined;
   const text = sanitizeToFit(withNotices(own.text, output.notices));
   const head = [
     source.type === 'issue' && formatIssueLine(source.number, isPartial),
@@ -134,7 +138,11 @@ export function toVerdictSection({ body }: Task, commit: CommitId, description: 
 }
 
 /** Lists the tests that the work takes away, and the changes that are not published. */
-export const formatOmissions = ({ id }: Task, { deletedTests, strayPaths, leftOut }: WorkDescription): string[] => [
+export const formatOmissions = (
+  { id }: Task,
+  { strandedWork, deletedTests, strayPaths, leftOut }: WorkDescription,
+): string[] => [
+  ...(strandedWork?.length ? [formatStrandedWork(strandedWork, id)] : []),
   ...(deletedTests?.length ? [formatDeletedTests(deletedTests)] : []),
   ...(strayPaths?.length ? [formatUnpublishedPaths(strayPaths)] : []),
   ...(leftOut ? [formatExcludedWorkflows(leftOut, shortTaskId(id))] : []),

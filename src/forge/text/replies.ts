@@ -10,7 +10,6 @@ import { sanitizeSummary } from './summary.ts';
 type PullSource = Extract<TaskSource, { type: 'pull' }>;
 
 const maxReplyLength = Limits.plan;
-const replyHeaderPattern = /^REPLY[ \t]+#?(\d+):?[ \t]*/;
 
 export interface ReviewReply {
   /** Id of the first comment of the review thread to reply to. Null to reply in the pull request's conversation. */
@@ -30,31 +29,31 @@ export const replyFormatPrompt = [
 export const replyInstructionFor = (commentId: number): string =>
   `end your last message with a line \`REPLY ${commentId}\` and your answer below it.`;
 
-/** Splits the agent's final message into a summary and its replies, by comment id. The last reply to each counts. */
-export function splitReplies(finalMessage: string | null): {
+/** What an agent has written for people: its replies by comment id, and the text before them. */
+export interface AgentText {
   readonly summary: string | null;
   readonly replies: ReadonlyMap<number, string>;
-} {
-  const replies = new Map<number, string>();
-  const summaryLines: string[] = [];
-  let currentCommentId: number | null = null;
-  for (const line of (finalMessage ?? '').split('\n')) {
-    const headerCommentId = replyHeaderPattern.exec(line)?.[1];
-    if (headerCommentId !== undefined) {
-      currentCommentId = Number(headerCommentId);
-      replies.delete(currentCommentId);
-    }
-    const text = headerCommentId === undefined ? line : line.replace(replyHeaderPattern, '');
-    if (currentCommentId === null) summaryLines.push(text);
-    else replies.set(currentCommentId, `${replies.get(currentCommentId) ?? ''}${text}\n`);
-  }
-  return { summary: summaryLines.join('\n').trim() || null, replies };
 }
+
+/** Moves each reply that answers none of these comments into the summary, so that a wrong number does not hide it. */
+export function matchReplies({ summary, replies }: AgentText, commentIds: readonly number[]): AgentText {
+  const unmatched = [...replies].flatMap(([id, text]) => (commentIds.includes(id) ? [] : text));
+  return {
+    summary: [summary, ...unmatched].filter(Boolean).join('\n\n') || null,
+    replies: new Map([...replies].filter(([id]) => commentIds.includes(id))),
+  };
+}
+
+/** Whether `buildReplies` leaves the summary out, because each of these comments has a reply of its own. */
+export const isSummaryUnused = ({ summary, replies }: AgentText, commentIds: readonly number[]): boolean =>
+  summary !== null && commentIds.every((id) => replies.get(id));
 
 /** What the agent actually changed, regardless of what it claims. `files` is null if unknown. */
 export interface ChangeSummary {
   readonly commit: CommitId;
   readonly files: readonly string[] | null;
+  /** Set if the agent has added no commit. `commit` is then the one that it started from. */
+  readonly isUnchanged?: boolean;
   readonly failsChecks?: boolean;
   readonly pictures?: ReplyPictures;
 }
@@ -73,6 +72,8 @@ function formatAgentText(text: string | null, changes: ChangeSummary): string {
   const lacksPicture = findLinks(reply).some(({ target }) => !addresses.has(target));
   return sanitizeSummary([reply, ...(lacksPicture ? notices : [])].join('\n\n'), { pictures: addresses });
 }
+
+const noCommitNotice = '**This reply comes without a commit.** The code is unchanged.';
 
 const maxListedFiles = 5;
 
@@ -97,13 +98,16 @@ function formatFallbackReply({ commit, files }: ChangeSummary): string {
  */
 export function buildReplies(
   source: Pick<PullSource, 'threads' | 'reviews' | 'comments' | 'onIssue' | 'url'>,
-  { summary, replies }: ReturnType<typeof splitReplies>,
+  { summary, replies }: AgentText,
   eventId: string,
   changes: ChangeSummary,
 ): readonly ReviewReply[] {
   // The agent may say that all is done.
   const warning = changes.failsChecks ? `\n\n**The checks fail on ${changes.commit.slice(0, 7)}.**` : '';
-  const replyTextFor = (id: number): string => formatAgentText(replies.get(id)?.trim() || summary, changes) + warning;
+  const replyTextFor = (id: number): string => {
+    const text = replies.get(id) || summary;
+    return formatAgentText(text, changes) + (text && changes.isUnchanged ? `\n\n${noCommitNotice}` : warning);
+  };
   const threadReplies = source.threads.map((threadId) => {
     const marker = eventMarker(eventId);
     return { threadId, marker, body: `${replyTextFor(threadId)}\n\n${marker}` };

@@ -47,23 +47,33 @@ async function resolveHead(text: string, gitDir: string): Promise<Head> {
 }
 
 /**
- * Lists the places where the agent may have left work outside its working tree: branches, tags, the latest stash, and
+ * Lists the places where the agent may have left work outside its working tree: branches, tags, stashes, and
  * commits abandoned on a detached HEAD.
  */
 export async function readTips(clone: string): Promise<readonly CommitTip[]> {
   if (!(await hasGitFolder(clone))) return [];
   const gitDir = join(clone, '.git');
-  const tips = [...(await readRefs(gitDir))].flatMap(([ref, commit]) => {
-    const [, kind, name] = /^refs\/(heads|tags|stash)\/?(.*)$/s.exec(ref) ?? [];
-    return kind === undefined
-      ? []
-      : [{ description: describeRef(kind, name ?? ''), commit, isStash: kind === 'stash' }];
+  const refs = await readRefs(gitDir);
+  const tips = [...refs].flatMap(([ref, commit]) => {
+    const [, kind, name] = /^refs\/(heads|tags)\/(.*)$/s.exec(ref) ?? [];
+    const description = `the ${kind === 'heads' ? 'branch' : 'tag'} \`${name}\``;
+    return kind === undefined ? [] : [{ description, commit, isStash: false }];
   });
-  return [...tips, ...(await readAbandonedCommits(gitDir))];
+  return [...tips, ...(await readStashes(gitDir, refs.get('refs/stash'))), ...(await readAbandonedCommits(gitDir))];
 }
 
-const describeRef = (kind: string, name: string): string =>
-  kind === 'stash' ? 'the stash' : `the ${kind === 'heads' ? 'branch' : 'tag'} \`${name}\``;
+/** Only the latest stash has a ref. The earlier ones are entries of its reflog. */
+async function readStashes(gitDir: string, latest: CommitId | undefined): Promise<readonly CommitTip[]> {
+  if (latest === undefined) return [];
+  const reflog = await readOrEmpty(join(gitDir, 'logs', 'refs', 'stash'));
+  const logged = [...reflog.matchAll(/^\w+ (\w+) /gm)].flatMap(([, id = '']) => commitOrNull(id) ?? []).reverse();
+  const commits = [latest, ...logged.slice(1)];
+  return commits.map((commit, index) => ({
+    description: commits.length === 1 ? 'the stash' : `the stash \`stash@{${index}}\``,
+    commit,
+    isStash: true,
+  }));
+}
 
 /**
  * Finds commits abandoned on a detached HEAD, by parsing the reflog. In a `checkout: moving from X to Y` entry, X is a
@@ -96,13 +106,14 @@ export async function hasMovedOnlyByCommits(clone: string, from: CommitId, to: C
   return current === from;
 }
 
-export interface Worktree {
+/** `commit` is null if the worktree's HEAD cannot be read. */
+export interface Worktree extends Head {
   readonly folder: string;
-  /** Null if the worktree's HEAD cannot be read. */
-  readonly commit: CommitId | null;
+  /** False if the folder is gone, as after it was made in a sandbox's private `/tmp`. Its commits are still there. */
+  readonly exists: boolean;
 }
 
-/** Lists the worktrees from `git worktree add` that still exist. */
+/** Lists the worktrees from `git worktree add`. */
 export async function readWorktrees(clone: string): Promise<readonly Worktree[]> {
   if (!(await hasGitFolder(clone))) return [];
   const gitDir = join(clone, '.git');
@@ -110,9 +121,9 @@ export async function readWorktrees(clone: string): Promise<readonly Worktree[]>
   const worktrees = await Promise.all(
     names.map(async (name) => {
       const gitFilePath = (await readOrEmpty(join(gitDir, 'worktrees', name, 'gitdir'))).trim();
-      if (gitFilePath === '' || !(await exists(gitFilePath))) return [];
-      const { commit } = await resolveHead(await readOrEmpty(join(gitDir, 'worktrees', name, 'HEAD')), gitDir);
-      return [{ folder: dirname(gitFilePath), commit }];
+      if (gitFilePath === '') return [];
+      const head = await resolveHead(await readOrEmpty(join(gitDir, 'worktrees', name, 'HEAD')), gitDir);
+      return [{ ...head, folder: dirname(gitFilePath), exists: await exists(gitFilePath) }];
     }),
   );
   return worktrees.flat();

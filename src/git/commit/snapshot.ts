@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import type { CommitId } from '../../protocol/values/ids.ts';
 import { WorkspaceError } from '../errors.ts';
 import { git } from '../git.ts';
-import { gitOutput, readCommitField } from '../git-queries.ts';
+import { gitOutput, readCommitField, readCommitFile } from '../git-queries.ts';
 import { readTextChanges } from './checks/text-changes.ts';
 import { hasGitFolder, hasMovedOnlyByCommits, readHead } from './clone-refs.ts';
 import { commitTree, stripMeshTrailers, trailersOf } from './commit.ts';
@@ -19,9 +19,10 @@ import {
 import { excludeLeftovers } from './leftovers.ts';
 import { borrowObjects } from './objects.ts';
 import { type Artifacts, findArtifacts, revertArtifacts } from './staging/artifacts.ts';
-import { diffFromAllParents, removeFromIndex } from './staging/index-files.ts';
+import { changedPaths, diffFromAllParents, diffTrees, removeFromIndex } from './staging/index-files.ts';
 import { restoreLineEndings } from './staging/line-endings.ts';
 import { stageClone } from './staging/stage.ts';
+import { findStrandedWork, type StrandedWork } from './stranded-work.ts';
 import type { CommittedWork, SnapshotRequest, Work } from './work.ts';
 import { findContentProblem, findWorkProblem, type WorkProblem } from './work-problem.ts';
 import { isWorkflow } from './workflows.ts';
@@ -34,7 +35,7 @@ import { writeHistory } from './write-history.ts';
  * 2. `history.ts`: tell the agent's commits from those of others.
  * 3. `staging/`: stage the files in a private index, without what the setup changed.
  * 4. `leftovers.ts`: drop what the agent left by accident.
- * 5. `work-problem.ts`: find what the agent must fix first, such as conflicts.
+ * 5. `stranded-work.ts`, `work-problem.ts`: find work that is elsewhere, and what the agent must fix first.
  * 6. `write-history.ts`, `merge.ts`: write the commits.
  * 7. `work-problem.ts`: check them for secrets and for files that cannot be pushed.
  *
@@ -56,6 +57,8 @@ export type WorkSnapshot =
       readonly excludedPaths: readonly string[];
       /** Those of them that are new files beside the agent's own commits. */
       readonly uncommittedPaths: readonly string[];
+      /** The stashes, branches and worktrees with changes that the commit lacks. */
+      readonly strandedWork: readonly StrandedWork[];
       readonly changesWorkflows: boolean;
     } & CommittedWork)
   | { readonly type: 'unchanged' }
@@ -90,7 +93,8 @@ export async function takeSnapshot(request: SnapshotRequest, isMirrorCurrent: bo
   } = await excludeLeftovers(request, rawWork, agentPaths);
   const textChanges = await readTextChanges(request, cleanedWork === rawWork ? changes : await diff(cleanedWork));
   const work = await restoreLineEndings(request, cleanedWork, textChanges);
-  const workProblem = await findWorkProblem(request, work, textChanges);
+  const strandedWork = await findStrandedWork(request, rawWork);
+  const workProblem = await findWorkProblem(request, work, textChanges, strandedWork);
   if (workProblem !== null) return { type: 'complaint', complaint: workProblem };
   if (isUnchanged(request, work)) return { type: 'unchanged' };
   const committedWork = await writeHistory(request, work, { isFinished: true, canKeepCommits: isMirrorCurrent });
@@ -104,6 +108,7 @@ export async function takeSnapshot(request: SnapshotRequest, isMirrorCurrent: bo
     parents,
     excludedPaths,
     uncommittedPaths,
+    strandedWork,
     changesWorkflows,
   };
 }
@@ -120,6 +125,30 @@ function isUnchanged(
   if (base !== remoteBase) return false;
   if (parents.length === 1) return tree === baseTree;
   return merged === null && tree === head.tree && parents.some((parent) => parent === head.commit);
+}
+
+export interface TextFile {
+  readonly path: string;
+  readonly text: string;
+}
+
+const maxNewTextFiles = 20;
+
+/** Returns the text files that the agent has created since it started, committed or not. Logs and the like are left out. */
+export async function readNewTextFiles(request: SnapshotRequest): Promise<readonly TextFile[]> {
+  const rawWork = await readWork(request);
+  if (rawWork.tree === rawWork.baseTree) return [];
+  const options = publishGitOptions(request);
+  const paths = await changedPaths(rawWork.baseTree, rawWork.tree, options);
+  const { work } = await excludeLeftovers({ ...request, trustsCommits: false }, rawWork, paths);
+  const changes = await diffTrees(request.start, work.tree, { ...options, env: work.cloneObjectsEnv });
+  const newFiles = changes.filter(({ before }) => before === null);
+  const files: TextFile[] = [];
+  for (const { path } of (await readTextChanges(request, newFiles)).slice(0, maxNewTextFiles)) {
+    const text = (await readCommitFile(work.tree, path, options))?.trim();
+    if (text) files.push({ path, text });
+  }
+  return files;
 }
 
 /** Commits work that may be unfinished. Returns the base if no file has changed. */

@@ -2,16 +2,16 @@ import { awaitAll } from '../../base/await-all.ts';
 import { limitList } from '../../base/console-text.ts';
 import { oneLine } from '../../base/lines.ts';
 import type { CommitId } from '../../protocol/values/ids.ts';
-import { GitError, git } from '../git.ts';
-import { findMergeBase, gitOutput, gitSucceeds, hasCommit, isAncestor } from '../git-queries.ts';
+import { findMergeBase, hasCommit } from '../git-queries.ts';
 import { describeLeak, findLeaks, type Leak } from './checks/leaks.ts';
 import { findLargeFiles, findLfsChanges, isAttributesFile } from './checks/lfs.ts';
 import { findLocksWithMirror } from './checks/registry-mirrors.ts';
 import { findConflicts, type TextChange } from './checks/text-changes.ts';
-import { type CommitTip, type GitOperation, type Head, readTips, readUnfinishedOperation } from './clone-refs.ts';
-import { publishGitOptions, type ReadWorkRequest } from './import.ts';
-import { findUnmergedRepositories } from './repositories.ts';
-import { changedPaths, listTreeFiles } from './staging/index-files.ts';
+import { type GitOperation, readUnfinishedOperation } from './clone-refs.ts';
+import { publishGitOptions } from './import.ts';
+import { findNestedRepositories } from './repositories.ts';
+import { changedPaths } from './staging/index-files.ts';
+import type { StrandedWork } from './stranded-work.ts';
 import type { CommittedWork, SnapshotRequest, StagedWork, Work } from './work.ts';
 
 /** A reason why the work in a clone cannot be published yet. The agent can fix each problem quickly. */
@@ -21,7 +21,7 @@ export type WorkProblem =
   /** These files lack the changes of the commit that the peer has merged, as after `git reset --hard`. */
   | { readonly code: 'undone-merge'; readonly commit: CommitId; readonly files: readonly string[] }
   | { readonly code: 'nested-repositories'; readonly folders: readonly string[] }
-  /** The work tree lacks changes that the agent committed, stashed or left in another worktree. */
+  /** The work tree is unchanged, and all of the work is in a branch, a stash or another worktree. */
   | { readonly code: 'work-elsewhere'; readonly locations: readonly string[]; readonly branch: string }
   /** The agent wrote only files that git ignores, but tracked files mention them and so seem to need them. */
   | { readonly code: 'only-ignored'; readonly files: readonly string[] }
@@ -41,20 +41,20 @@ export async function findWorkProblem(
   request: SnapshotRequest,
   work: Work,
   textChanges: readonly TextChange[],
+  strandedWork: readonly StrandedWork[],
 ): Promise<WorkProblem | null> {
   const { clone, branch } = request;
   const operation = await readUnfinishedOperation(clone);
   if (operation !== null) return { code: 'unfinished-operation', operation };
-  const { nested, externalWorktrees } = await findUnmergedRepositories(request, work);
+  const nested = await findNestedRepositories(request, work);
   if (nested.length > 0) return { code: 'nested-repositories', folders: nested };
   const files = [...work.staged.unresolvedPaths, ...(await findConflicts(request, work, textChanges))];
   if (files.length > 0) return { code: 'conflicts', files: [...new Set(files)] };
   const undoneMerge = await findUndoneMerge(request, work);
   if (undoneMerge !== null) return undoneMerge;
   const { head, tree, baseTree } = work;
-  const locations = await findMissingWork(request, work, externalWorktrees);
-  if (locations.length > 0) return { code: 'work-elsewhere', locations, branch };
-  if (tree === baseTree) return null;
+  const locations = strandedWork.map(({ location }) => location);
+  if (tree === baseTree) return locations.length > 0 ? { code: 'work-elsewhere', locations, branch } : null;
   const textPaths = textChanges.map(({ path }) => path);
   const lockFiles = await findLocksWithMirror(work, textPaths, publishGitOptions(request));
   if (lockFiles.length > 0) return { code: 'registry-mirror', files: lockFiles };
@@ -93,91 +93,6 @@ export async function findContentProblem(
   if (leaks.length > 0) return { code: 'secrets', leaks };
   if (lfsFiles.length > 0) return { code: 'lfs-changes', files: lfsFiles };
   return oversizedFiles.length > 0 ? { code: 'large-files', files: oversizedFiles } : null;
-}
-
-/**
- * Describes the branches, stashes and worktrees whose changes are missing from the work tree.
- *
- * Work can be missing even if the work tree is modified, because the only modification may be a log file. A branch or
- * stash counts as merged if the work tree changes at least one of the same paths, as after `git merge --squash`.
- */
-async function findMissingWork(
-  request: ReadWorkRequest,
-  work: Work,
-  externalWorktrees: readonly string[],
-): Promise<readonly string[]> {
-  const { head, tree, baseTree, cloneObjectsEnv } = work;
-  if (tree === baseTree) {
-    const worktrees = externalWorktrees.map((path) => `the worktree \`${path}\``);
-    return [...(await findUnmergedTips(request, work)).map(({ description }) => description), ...worktrees];
-  }
-  if (head.commit !== request.base) return [];
-  const tips = await findUnmergedTips(request, work);
-  if (tips.length === 0) return [];
-  const options = { ...publishGitOptions(request), env: cloneObjectsEnv };
-  const changedWorkTreePaths = new Set(await changedPaths(baseTree, tree, options));
-  const missingTipDescriptions: string[] = [];
-  for (const { description, commit, untrackedFilesCommit } of tips) {
-    const paths = [
-      ...(await changedPaths(baseTree, commit, options)),
-      ...(untrackedFilesCommit === null
-        ? []
-        : (await listTreeFiles(untrackedFilesCommit, options)).map(({ path }) => path)),
-    ];
-    if (!paths.some((path) => changedWorkTreePaths.has(path))) missingTipDescriptions.push(description);
-  }
-  return missingTipDescriptions;
-}
-
-/** Maximum number of branch and stash tips to inspect. */
-const maxTips = 50;
-
-interface UnmergedTip extends CommitTip {
-  /** The commit that holds the untracked files of `git stash --include-untracked`, if any. */
-  readonly untrackedFilesCommit: string | null;
-}
-
-/** Returns the agent's branch and stash tips whose changes are in neither the work tree nor the history of HEAD. */
-export async function findUnmergedTips(
-  request: ReadWorkRequest,
-  { head, tree, cloneObjectsEnv }: Work,
-): Promise<readonly UnmergedTip[]> {
-  const options = { ...publishGitOptions(request), env: cloneObjectsEnv };
-  const unmergedTips: UnmergedTip[] = [];
-  for (const tip of (await findAgentTips(request, head)).slice(0, maxTips)) {
-    const { commit } = tip;
-    try {
-      // git keeps the untracked files of a stash in its third parent.
-      const thirdParent = `${commit}^3`;
-      const untrackedFilesCommit =
-        tip.isStash && (await gitSucceeds(['rev-parse', '--verify', '--quiet', thirdParent], options))
-          ? thirdParent
-          : null;
-      if (untrackedFilesCommit === null && (await gitOutput(['rev-parse', `${commit}^{tree}`], options)) === tree)
-        continue;
-      if (await isAncestor(commit, head.commit ?? request.base, options)) continue;
-      unmergedTips.push({ ...tip, untrackedFilesCommit });
-    } catch (error) {
-      // Skip an unreadable commit: the agent could not restore it either.
-      if (error instanceof GitError && error.code === 'failed') continue;
-      throw error;
-    }
-  }
-  return unmergedTips;
-}
-
-/**
- * Returns the branch and stash tips that the agent created, except HEAD. A tip is the agent's if the peer's own
- * repository lacks its commit.
- */
-async function findAgentTips(request: ReadWorkRequest, head: Head): Promise<readonly CommitTip[]> {
-  const skippedCommits = new Set([request.base, head.commit]);
-  const tips = (await readTips(request.clone)).filter(({ commit }) => !skippedCommits.has(commit));
-  if (tips.length === 0) return [];
-  const input = tips.map(({ commit }) => `${commit}\n`).join('');
-  const { stdout } = await git(['cat-file', '--batch-check'], { ...publishGitOptions(request), input });
-  const outputLines = stdout.split('\n');
-  return tips.filter((_, i) => outputLines[i]?.endsWith(' missing'));
 }
 
 /** Describes the problem for logs and users. */

@@ -2,9 +2,9 @@ import { randomUUID } from 'node:crypto';
 import { mkdir, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { ReadWorkRequest } from '../commit/import.ts';
-import { findUnmergedRepositories } from '../commit/repositories.ts';
+import { findNestedRepositories } from '../commit/repositories.ts';
 import { readWork } from '../commit/snapshot.ts';
-import { findUnmergedTips } from '../commit/work-problem.ts';
+import { findStrandedWork } from '../commit/stranded-work.ts';
 import { attemptPaths, makeReadableForGit, tryRemoveFolder } from '../folders.ts';
 
 export interface UnsavedWorkRequest extends Pick<ReadWorkRequest, 'mirrorDir' | 'base' | 'artifacts' | 'submodules'> {
@@ -29,9 +29,8 @@ export async function hasUnsavedWork({ root, saved: savedTree, ...context }: Uns
     const request = { ...context, clone, publishDir, scratch, start: context.base, merged: null, signal };
     const work = await readWork(request);
     if (work.tree !== work.baseTree && work.tree !== savedTree) return true;
-    const { nested, externalWorktrees } = await findUnmergedRepositories(request, work);
-    if (nested.length > 0 || externalWorktrees.length > 0) return true;
-    return (await findUnmergedTips(request, work)).length > 0;
+    if ((await findNestedRepositories(request, work)).length > 0) return true;
+    return (await findStrandedWork(request, work)).length > 0;
   } catch {
     return true;
   } finally {

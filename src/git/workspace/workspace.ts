@@ -14,9 +14,11 @@ import type { ReviewTrailer } from '../commit/commit.ts';
 import { type MergeContext, rebaseWork } from '../commit/merge.ts';
 import {
   findArtifactsSince,
+  readNewTextFiles,
   readWork,
   recreateCommit,
   type SnapshotCommit,
+  type TextFile,
   takeSnapshot,
   type WorkSnapshot,
 } from '../commit/snapshot.ts';
@@ -213,6 +215,11 @@ export class Workspace {
       this.#excludedLeftovers = snapshot.excludedPaths;
       return snapshot;
     });
+  }
+
+  /** Returns the text files that the agent has created. A plan publishes none of them. */
+  readNewTextFiles(signal: AbortSignal): Promise<readonly TextFile[]> {
+    return this.#withTempDir('new-files-', (scratch) => readNewTextFiles(this.#snapshotRequest(scratch, signal)));
   }
 
   /**

@@ -55,13 +55,15 @@ test('elsewhere, such sections are only steps', async () => {
 test.each([
   ['Part of #7.', 'Part of #7.'],
   ['**part of #7**\\r', 'Part of #7.'],
+  ['- **Part of #7**: the page follows.', 'Part of #7.'],
+  ['> Part of #7.', 'Closes #7.'],
   ['Part of #70.', 'Closes #7.'],
   ['It is part of #7.', 'Closes #7.'],
 ])('a description with the line "%s" begins with "%s"', async (line, first) => {
   const describes = `printf '# Subtract\\n\\n${line}\\n\\nMore follows.\\n' > "$PEER_OUTPUT_DIR/pull-request.md"`;
   const { pullRequest } = await start(`echo b > b.txt; ${describes}`).published();
   expect(pc.forge.pulls[0]?.body.split('\n')[0]).toBe(first);
-  expect(pc.forge.pulls[0]?.body.match(/^\W*(?:Closes|Part of) #7\b/gim)).toHaveLength(1);
+  expect(pc.forge.pulls[0]?.body.match(/^[^\w>]*(?:Closes|Part of) #7\b/gim)).toHaveLength(1);
   expect(pullRequest?.isPartial).toBe(first.startsWith('Part') || undefined);
 });
 

@@ -1,5 +1,4 @@
 import { describe, expect, test } from 'vitest';
-import { hasNothingToDo, parseQuestion } from '../../../src/agents/prompt/last-message.ts';
 import { usePc } from '../pc.ts';
 import { jobFor, savedWork } from '../support.ts';
 
@@ -7,31 +6,23 @@ const pc = usePc();
 
 describe('a question', () => {
   test.each([
-    ['I need to know.\nQUESTION: Which client?', 'Which client?'],
-    ['QUESTION: Which of these?\n- old\n- new\n', 'Which of these?\n- old\n- new'],
-    ['The text says "QUESTION: x".', null],
-    ['QUESTION:', null],
-    [null, null],
-  ])('is read from the end of the last message: %j', (summary, question) =>
-    expect(parseQuestion(summary)).toBe(question),
-  );
+    'echo half > b.txt; echo Which client?; exit 10',
+    'echo half > b.txt; echo "QUESTION: Which client?"',
+    'echo half > b.txt; echo "QUESTION: Which client?"; exit 10',
+    'echo half > b.txt; echo "**QUESTION:** Which client?"',
+  ])('ends the attempt, whose work is saved: %s', async (command) => {
+    const task = pc.task();
+    const { reports } = pc.start(command, jobFor(task));
+    const ended = await reports.wait('failed');
+    expect(ended).toMatchObject({ question: 'Which client?', final: true, reason: 'the agent asks: Which client?' });
 
-  test.each(['echo half > b.txt; echo Which client?; exit 10', 'echo half > b.txt; echo "QUESTION: Which client?"'])(
-    'ends the attempt, whose work is saved: %s',
-    async (command) => {
-      const task = pc.task();
-      const { reports } = pc.start(command, jobFor(task));
-      const ended = await reports.wait('failed');
-      expect(ended).toMatchObject({ question: 'Which client?', final: true, reason: 'the agent asks: Which client?' });
-
-      const answers = [{ question: 'Which client?', answer: 'The new one.' }];
-      const saved = savedWork(task, reports.lastCheckpoint);
-      const job = { ...jobFor(pc.task({ answers, round: 2 })), saved };
-      const next = pc.start('test -f b.txt && cat > b.txt; echo answered', job);
-      await next.published();
-      expect(pc.fileOf(job.task, 'b.txt')).toMatch(/You asked: Which client\?\nThe answer is: The new one\./);
-    },
-  );
+    const answers = [{ question: 'Which client?', answer: 'The new one.' }];
+    const saved = savedWork(task, reports.lastCheckpoint);
+    const job = { ...jobFor(pc.task({ answers, round: 2 })), saved };
+    const next = pc.start('test -f b.txt && cat > b.txt; echo answered', job);
+    await next.published();
+    expect(pc.fileOf(job.task, 'b.txt')).toMatch(/You asked: Which client\?\nThe answer is: The new one\./);
+  });
 
   test("before any change goes on from today's base branch, and the agent learns what has changed", async () => {
     const task = pc.task();
@@ -91,9 +82,5 @@ describe('an agent that finds the work called off', () => {
       result: { commit: null, nothingToDo: true },
     });
     expect(reports.of('ready')).toEqual([]);
-  });
-
-  test('says so outside of its replies to single comments', () => {
-    expect([answer, `Done.\nREPLY 7\n${answer}`].map(hasNothingToDo)).toEqual([true, false]);
   });
 });

@@ -1,10 +1,11 @@
 import { expect, test } from 'vitest';
-import { buildReplies, splitReplies } from '../../../src/forge/text/replies.ts';
+import { readLastMessage } from '../../../src/agents/prompt/last-message.ts';
+import { buildReplies } from '../../../src/forge/text/replies.ts';
 import type { CommitId } from '../../../src/protocol/values/ids.ts';
 import { Limits } from '../../../src/protocol/values/limits.ts';
 
 const repliesTo = (threads: number[], message: string) =>
-  buildReplies({ threads, url: 'u' }, splitReplies(message), 'e', { commit: 'a' as CommitId, files: [] }).map(
+  buildReplies({ threads, url: 'u' }, readLastMessage(message), 'e', { commit: 'a' as CommitId, files: [] }).map(
     ({ body, marker }) => body.replace(marker, '').trim(),
   );
 

@@ -112,7 +112,7 @@ export class Attempt {
     if (earlier && pushed) {
       const verdict = forge.check(pushed);
       return withVerdict(
-        { ...(await publisher.adoptCommit(earlier, verdict)), costUsd: null } as AttemptResult,
+        { ...(await publisher.adoptCommit(earlier, { verdict })), costUsd: null } as AttemptResult,
         verdict,
       );
     }

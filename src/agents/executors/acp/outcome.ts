@@ -1,7 +1,6 @@
 import type { StopReason } from '@agentclientprotocol/sdk';
 import { oneLine } from '../../../base/lines.ts';
-import { hasNothingToDo, parseQuestion } from '../../prompt/last-message.ts';
-import { parseProposal } from '../../prompt/parts.ts';
+import { readLastMessage } from '../../prompt/last-message.ts';
 import { outageOutcome } from '../api-proxy/refusals.ts';
 import { type ExecutorOutcome, failedOutcome } from '../executor.ts';
 
@@ -57,7 +56,8 @@ export function outcomeOfTurn(turn: PromptResult, reminded: PromptResult, isTool
     return failedOutcome(`the agent stopped (${reminded.stopReason})${excerpt === '' ? '' : `: ${excerpt}`}`);
   const error = isConfirmed ? undefined : messages.findLast((text) => errorPattern.test(text));
   if (error !== undefined) return outcomeOfError(error);
-  if (isToolUseMissing && (parseQuestion(summary) ?? parseProposal(summary)) === null && !hasNothingToDo(summary))
+  const { question, plan, nothingToDo } = readLastMessage(summary);
+  if (isToolUseMissing && (question ?? plan ?? nothingToDo) === null)
     return outcomeOfError(`the agent used no tool; it said: ${excerpt || 'nothing'}`);
   return { type: 'finished', summary: summary || null };
 }

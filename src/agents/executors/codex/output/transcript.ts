@@ -1,6 +1,6 @@
 import { firstLine } from '../../../../base/lines.ts';
 import type { OutputStream } from '../../../../sandbox/processes/supervised.ts';
-import { parseQuestion } from '../../../prompt/last-message.ts';
+import { readLastMessage } from '../../../prompt/last-message.ts';
 import { JsonLineReader } from '../../cli/json-lines.ts';
 import { deniedEvent, maxProgressLength, outputEvent, progressEvents } from '../../cli/output.ts';
 import type { ExecutorEvent } from '../../executor.ts';
@@ -67,7 +67,7 @@ export class CodexTranscript {
     if (item.type === 'agent_message') {
       const { text = null } = item;
       // A question may refer to options that the model has sent with a tool. Only the log has those.
-      this.lastMessage = parseQuestion(text) === null ? text : [...this.#sentToUser, text].join('\n\n');
+      this.lastMessage = readLastMessage(text).question === null ? text : [...this.#sentToUser, text].join('\n\n');
       if (item.phase === 'final_answer' && text !== null) this.#sentToUser.push(text);
       return firstLineAsProgress(item.text ?? '');
     }

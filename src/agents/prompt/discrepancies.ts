@@ -1,0 +1,53 @@
+/** The question that an agent gets if its last message and its workspace disagree. */
+import { limitList } from '../../base/console-text.ts';
+import { describeStrandedWork, type StrandedPaths } from '../../git/commit/stranded-work.ts';
+import { answerPrefix, planPrefix, questionPrefix } from './last-message.ts';
+import { formatPaths } from './rules.ts';
+
+export type Discrepancy =
+  /** The message has `NOTHING TO DO`, and also a question or a plan. */
+  | { readonly type: 'contradiction'; readonly other: 'question' | 'plan' }
+  /** The message has `NOTHING TO DO` below its first line, and there is a change. */
+  | { readonly type: 'late-marker' }
+  | { readonly type: 'uncommitted-files'; readonly paths: readonly string[] }
+  | { readonly type: 'stranded-work'; readonly places: readonly StrandedPaths[] }
+  /** New text files beside a plan. */
+  | { readonly type: 'plan-files'; readonly paths: readonly string[] }
+  /** `request` asks to shorten the plan, or to correct its parts. */
+  | { readonly type: 'invalid-plan'; readonly request: string };
+
+const planEnding = `Write your whole plan again, and begin with \`${planPrefix}\`.`;
+const summaryEnding = 'People get your earlier message too, so say only what is new.';
+
+/** No line of the prompt starts with a marker, because a program may echo its input. */
+export function buildDiscrepancyPrompt(discrepancies: readonly Discrepancy[], subject: 'plan' | 'summary'): string {
+  const ending = subject === 'plan' ? planEnding : isOnlyScratchFiles(discrepancies) ? [] : summaryEnding;
+  return `${[discrepancies.map(formatDiscrepancy), ending].flat().join('\n\n')}\n`;
+}
+
+/** If so, the agent's answer is only for the peer. */
+export const isOnlyScratchFiles = (discrepancies: readonly Discrepancy[]): boolean =>
+  discrepancies.every(({ type }) => type === 'uncommitted-files');
+
+function formatDiscrepancy(discrepancy: Discrepancy): string {
+  switch (discrepancy.type) {
+    case 'contradiction':
+      return discrepancy.other === 'plan'
+        ? `Your last message is a plan, but it also says \`${answerPrefix}\`. If the task needs no work at all, ignore the rest of this message, and begin your answer with that marker. Otherwise leave the marker out.`
+        : `Your last message has both \`${questionPrefix}\` and \`${answerPrefix}\`, which contradict each other. If you cannot go on without a person, ask your question again, with its marker. If the task needs no work at all, undo any changes, and begin your answer with \`${answerPrefix}\`. If the work is done, use no marker.`;
+    case 'late-marker':
+      return `A line of your last message says \`${answerPrefix}\`, but you have made a change. The change will be published. If none of it is wanted, undo it now, including your commits.`;
+    case 'uncommitted-files':
+      return `These new files are not in your commit: ${formatPaths(discrepancy.paths)}. Commit those that belong to your change, and remove the others. What is left is not published.`;
+    case 'stranded-work':
+      return [
+        'Your clone lacks the changes in these places, so they would not be published:',
+        ...limitList(discrepancy.places.map(describeStrandedWork), 20).map((place) => `- ${place}`),
+        'If they belong to your change, bring them into the current branch of your clone, and commit them. Remove each place that you no longer need, with `git stash drop`, `git worktree remove` or `git branch -D`. People are told about the changes that stay there.',
+      ].join('\n');
+    case 'plan-files':
+      return `You have written ${formatPaths(discrepancy.paths)}. The person sees only your last message, and all files are thrown away. Put what the person needs from those files into your plan, and delete the files.`;
+    case 'invalid-plan':
+      return discrepancy.request;
+  }
+}

@@ -1,0 +1,244 @@
+/** What happens if an agent's last message and its workspace disagree. */
+import { beforeEach, describe, expect, test } from 'vitest';
+import { CommandExecutor } from '../../../src/agents/executors/command.ts';
+import type { Executor } from '../../../src/agents/executors/executor.ts';
+import type { TaskBody, TaskSource } from '../../../src/protocol/record.ts';
+import { Limits } from '../../../src/protocol/values/limits.ts';
+import { plan as planInParts } from '../../watch/parts/world.ts';
+import { asModel, usePc } from '../pc.ts';
+import { jobFor, savedWork } from '../support.ts';
+
+const pc = usePc();
+beforeEach(() => pc.opensPullRequests());
+
+const source = { type: 'issue', number: 7, url: 'u', author: 'ann', labels: [] } satisfies TaskSource;
+const commits = (file: string): string => `echo ${file} > ${file}; git add ${file}; git commit -qm Add`;
+const stashes = `echo lost > c.txt; git stash -qu; ${commits('b.txt')}`;
+
+/** What the agent does in one run, and its last message. */
+type Run = readonly [script: string, message: string];
+
+/** Starts an agent that repeats its last run. `prompts` gets one entry for each run. */
+function start(runs: readonly Run[], body: Partial<TaskBody> = {}, isProgram = false) {
+  const prompts: string[] = [];
+  const run: Executor['run'] = async (context, onEvent) => {
+    const [script = '', summary = ''] = runs[prompts.length] ?? runs.at(-1) ?? [];
+    prompts.push(context.followUp ?? context.prompt);
+    if (isProgram) return new CommandExecutor(`${script}; cat <<'END'\n${summary}\nEND`).run(context, onEvent);
+    const outcome = await new CommandExecutor(script).run(context, onEvent);
+    return outcome.type === 'finished' ? { type: 'finished', summary } : outcome;
+  };
+  const executor = { ...asModel(''), ...(isProgram && { name: 'command' }), run };
+  return { ...pc.start(executor, jobFor(pc.task({ source, ...body })), { mayHaveParts: () => true }), prompts };
+}
+
+test('an ordinary task runs its agent once', async () => {
+  const checksOldCode = `echo new > a.txt; git stash -q; git stash pop -q; git commit -qam Change`;
+  const { published, prompts } = start([[checksOldCode, '## Summary\n\n```\nQUESTION: in code\n```']]);
+  expect(await published()).not.toHaveProperty('incomplete');
+  expect(prompts).toHaveLength(1);
+  expect(pc.forge.pulls[0]?.body).toMatch(/^Closes #7/);
+});
+
+describe('NOTHING TO DO below the first line', () => {
+  const message = 'Adds b.\n\nNOTHING TO DO: The README is fine.';
+
+  test.each<[string, Run]>([
+    ['confirms its change', [':', 'It is wanted.']],
+    ['begins its answer with the marker', [':', 'NOTHING TO DO: All is committed.']],
+    ['fails', ['exit 1', '']],
+  ])('does not discard a commit if the agent %s', async (_, answer) => {
+    const { job, published, prompts } = start([[commits('b.txt'), message], answer]);
+    await published();
+    expect(pc.filesOf(job.task)).toContain('b.txt');
+    expect(pc.forge.pulls[0]?.body).toContain('Adds b.\n\nThe README is fine.');
+    expect(prompts).toHaveLength(2);
+  });
+
+  test.each<[string, Run[], boolean]>([
+    ['without a change', [[':', message]], false],
+    [
+      'if the agent undoes its change',
+      [
+        [commits('b.txt'), message],
+        ['git reset -q --hard HEAD~', 'Undone.'],
+      ],
+      false,
+    ],
+    ['from a program', [[commits('b.txt'), message]], true],
+  ])('ends the task %s', async (_, runs, isProgram) => {
+    const { answered, prompts } = start(runs, {}, isProgram);
+    expect(await answered()).toMatchObject({ commit: null, nothingToDo: true });
+    expect(prompts).toHaveLength(runs.length);
+  });
+});
+
+test('all points are in one question', async () => {
+  const { published, prompts } = start([
+    [`${stashes}; touch scratch`, 'Adds b.\nNOTHING TO DO: docs'],
+    [':', 'Fine.'],
+  ]);
+  await published();
+  expect(prompts).toHaveLength(2);
+  await expect(prompts[1]).toMatchFileSnapshot('prompts/discrepancies.txt');
+});
+
+describe('markers that contradict each other', () => {
+  const message = 'NOTHING TO DO: It exists.\n\n**QUESTION:** Which one?';
+
+  test.each<[string, Run]>([
+    ['repeats them', [':', message]],
+    ['fails', ['exit 1', '']],
+  ])('reach the person as a question, with the work saved, if the agent %s', async (_, answer) => {
+    const { reports, prompts } = start([[commits('b.txt'), message], answer]);
+    expect(await reports.wait('failed')).toMatchObject({
+      question: 'Which one?',
+      summary: expect.stringContaining('It exists.'),
+    });
+    expect(reports.lastCheckpoint && pc.filesSaved(reports.lastCheckpoint)).toContain('b.txt');
+    expect(prompts).toHaveLength(2);
+  });
+
+  test.each([
+    [':', false],
+    [commits('b.txt'), true],
+  ])('are settled by the answer, which discards no work: %s', async (script, isPublished) => {
+    const { answered } = start([
+      [script, message],
+      [':', 'NOTHING TO DO: I have no question.'],
+    ]);
+    expect((await answered()).commit !== null).toBe(isPublished);
+  });
+});
+
+describe('a stash', () => {
+  test.each([false, true])('is published after one question (program: %s)', async (isProgram) => {
+    const runs: Run[] = [
+      [stashes, 'Adds b and c.'],
+      ['git stash pop -q; git add .; git commit -qm More', 'Now it does.'],
+    ];
+    const { job, published } = start(runs, {}, isProgram);
+    expect(await published()).not.toHaveProperty('incomplete');
+    expect(pc.filesOf(job.task)).toEqual(['a.txt', 'b.txt', 'c.txt']);
+    expect(pc.forge.pulls[0]?.body).toMatch(/^Closes #7/);
+  });
+
+  const keepsStash: Run[] = [
+    [stashes, 'Adds b.'],
+    [':', 'NOTHING TO DO: c is not ready.'],
+  ];
+
+  test('that stays is named in the pull request, which leaves the issue open, and is kept in the log', async () => {
+    const { published, prompts, reports, log } = start(keepsStash);
+    expect(await published()).toMatchObject({ incomplete: true, pullRequest: { isPartial: true } });
+    expect(pc.forge.pulls[0]?.body).toMatch(/^Part of #7\..*c is not ready\..*Not included.*the stash: c\.txt/s);
+    expect((await reports.wait('done')).summary).toContain('the stash: c.txt');
+    expect(await log()).toContain('+++ b/c.txt\n@@ -0,0 +1 @@\n+lost\n');
+    expect(prompts).toHaveLength(2);
+  });
+
+  test('that stays is also named if another attempt publishes the work', async () => {
+    const first = start(keepsStash);
+    await first.reports.wait('ready');
+    const saved = savedWork(first.job.task, await first.handedOver());
+    const next = pc.start('exit 1', { ...first.job, attempt: 2, saved });
+    expect(await next.published()).toMatchObject({ incomplete: true });
+    expect(pc.forge.pulls[0]?.body).toMatch(/^Part of #7\..*the stash: c\.txt/s);
+  });
+
+  test('that a follow-up leaves is named in a comment, and the issue stays open', async () => {
+    const { branch, pullRequest: pull } = await start([[commits('first.txt'), 'Done.']]).published();
+    const more = { round: 2, source: { ...source, continues: { branch, pull } } };
+    expect(await start(keepsStash, more).answered()).toMatchObject({ incomplete: true });
+    expect(pc.forge.pulls[0]?.body).toMatch(/^Part of #7\./);
+    expect(pc.forge.replies.at(-1)?.body).toContain('the stash: c.txt');
+  });
+
+  test('may lead to a question for the person', async () => {
+    const { reports } = start([
+      [stashes, 'Adds b.'],
+      [':', 'QUESTION: Is c wanted?'],
+    ]);
+    expect(await reports.wait('failed')).toMatchObject({
+      question: 'Is c wanted?',
+      summary: 'Adds b.\n\nIs c wanted?',
+    });
+  });
+});
+
+describe('a plan', () => {
+  const wanted = { source: { ...source, plan: 'wanted' } } as const;
+  const inFile: Run = ['echo Use cents. > plan.md; echo x > run.log', 'See `plan.md`.'];
+  const shownFile = '# Files that the agent has written\n\n`plan.md`:\n\n```\nUse cents.\n```';
+
+  test.each<[string, Run, string]>([
+    ['writes it out', [':', '## PLAN\nUse cents.'], 'Use cents.'],
+    ['only comments on it', [':', 'Yes.'], `See \`plan.md\`.\n\nYes.\n\n${shownFile}`],
+    ['calls it off', [':', 'NOTHING TO DO: It is there.'], `See \`plan.md\`.\n\n${shownFile}`],
+    ['fails', ['exit 1', ''], `See \`plan.md\`.\n\n${shownFile}`],
+  ])('in a file reaches the person if the agent %s', async (_, answer, plan) => {
+    const { reports, prompts } = start([inFile, answer], wanted);
+    expect((await reports.wait('failed')).plan).toBe(plan);
+    expect(prompts).toHaveLength(2);
+  });
+
+  test('of a program shows the files that it names', async () => {
+    const { reports } = start([[`${inFile[0]}; echo early > b.txt`, inFile[1]]], wanted, true);
+    expect((await reports.wait('failed')).plan).toBe(`See \`plan.md\`.\n\n${shownFile}`);
+  });
+
+  test('says so if a file is too long for it', async () => {
+    const { plan = '' } = await start([['seq 20000 > plan.md', 'See the file.']], wanted).reports.wait('failed');
+    expect(plan).toMatch(/`plan.md` \(truncated.*\n```\n1\n2\n.*```$/s);
+    expect(plan.length).toBeLessThanOrEqual(Limits.plan);
+  });
+
+  test('keeps the text before its marker', async () => {
+    const { reports, prompts } = start([[':', `This is large.\n\n**PLAN:**\n${planInParts}`]]);
+    expect((await reports.wait('failed')).plan).toBe(`This is large.\n\n${planInParts}`);
+    expect(prompts).toHaveLength(1);
+  });
+
+  test('is not ended by NOTHING TO DO in one of its steps', async () => {
+    const steps = '1. Add sub.\n2. NOTHING TO DO: the README.';
+    const { reports, prompts } = start([[':', steps]], wanted);
+    expect((await reports.wait('failed')).plan).toBe(steps);
+    expect(prompts).toHaveLength(2);
+  });
+});
+
+describe('on a pull request', () => {
+  async function review(run: Run, isAdopted = false) {
+    const { branch, pullRequest } = await start([[commits('first.txt'), 'Done.']]).published();
+    const about = { number: 1, url: pullRequest?.url ?? '', branch, ...(isAdopted && { adopted: true as const }) };
+    const attempt = start([run], { source: { type: 'pull', ...about, why: 'reviews', threads: [5] } });
+    await attempt.answered();
+    return { prompt: attempt.prompts[0], replies: pc.forge.replies.map(({ body }) => body) };
+  }
+
+  test.each([
+    ['the text before the replies', 'It locks the table.\n\n**REPLY 5** Renamed.'],
+    ['a reply with a wrong number', 'REPLY 5\nRenamed.\nREPLY 6\nIt locks the table.'],
+  ])('%s is posted too', async (_, message) => {
+    const { replies } = await review([commits('b.txt'), message]);
+    expect(replies).toEqual([expect.stringMatching(/^Renamed\.\n\n<!--/), expect.stringContaining('locks the table')]);
+  });
+
+  test('a reply without a commit says so', async () => {
+    const { replies } = await review([':', 'REPLY 5\nDone, and pushed.']);
+    expect(replies).toEqual([expect.stringContaining('Done, and pushed.\n\n**This reply comes without a commit.**')]);
+  });
+
+  test.each([
+    ["the mesh's own", false],
+    ["not on a person's", true],
+  ])('the agent is told to write general rules down: %s', async (_, isAdopted) => {
+    const { prompt } = await review([':', 'REPLY 5\nNo.'], isAdopted);
+    expect(prompt?.includes('`AGENTS.md` or `CLAUDE.md`')).toBe(!isAdopted);
+  });
+});
+
+test("a marker in a program's long code block is not a question", async () => {
+  const quiz = `\`\`\`\n${'line\n'.repeat(20)}QUESTION: What is 2 + 2?\n\`\`\`\nAdds a quiz.`;
+  expect((await start([[commits('b.txt'), quiz]], {}, true).published()).commit).not.toBeNull();
+});
