@@ -248,6 +248,8 @@ export const taskJsonSchema = z.object({
       oldTests: z.enum(OldTestResults).exactOptional(),
       /** Set if the tests had a database. It began empty, so no migration has met a row. */
       hasEmptyDatabase: z.literal(true).exactOptional(),
+      /** Set if the agent left work in a stash, a branch or a worktree. The merge then needs a person's approval. */
+      incomplete: z.literal(true).exactOptional(),
       /**
        * The code review that a second agent did before publishing. `by` names the reviewer. `remarks` is the number of
        * review comments, or null if the review failed.

@@ -80,6 +80,20 @@ describe('the merge', () => {
     },
   );
 
+  test.each(['an approval', '/peer merge'])('needs %s if an agent has left work out', async (approval) => {
+    await using mesh = await start();
+    mesh.push(branch);
+    mesh.passCi();
+    await mesh.settle();
+    mesh.endStep({ incomplete: true });
+    expect(await mesh.settle()).toBe('consent');
+    expect(mesh.waitsFor()).toContain('left some of its work out');
+    await mesh.clock.pass(1_000);
+    if (approval === '/peer merge') await mesh.say(approval);
+    else mesh.approve();
+    expect(await mesh.settle()).toBe('merged');
+  });
+
   test('gives up its turn if the forge accepts an update and does nothing, and asks again later', async () => {
     await using mesh = await start({ isStrict: true });
     mesh.passCi();

@@ -74,7 +74,16 @@ function findConsentWait(input: PlanInput, consent: Consent): MergeDecision | nu
   const label = findHoldLabel(input);
   if (label !== undefined) return { type: 'consent', needs: `the label ${formatCodeSpans([label])} to be removed` };
   if (consent.type === 'unknown') return { type: 'forge' };
+  if (hasUnapprovedOmission(input, consent))
+    return { type: 'consent', needs: 'a `/peer merge`, because the agent left some of its work out' };
   return areOldTestsApproved(input, consent) ? null : { type: 'expectations' };
+}
+
+/** Whether a step has left work out, and no person has approved the merge since. */
+function hasUnapprovedOmission({ work }: PlanInput, consent: Consent): boolean {
+  if (consent.type !== 'given') return false;
+  const unapprovedSteps = consent.yes.type === 'opening' ? (work?.steps ?? []) : consent.repairs;
+  return unapprovedSteps.some(({ result }) => result?.incomplete);
 }
 
 /** If the base branch has moved since the result, the recheck comes first: the tests may pass by now. */
