@@ -112,6 +112,8 @@ export class MemoryForge {
   main: Tip = { id: 'a'.repeat(40) as CommitId, version: 1, isBroken: false };
   /** The heads and tips on whose merge the mesh has seen no failure. */
   readonly checkedPairs = new Set<string>();
+  /** Those on whose merge it has seen only the failures of main. `/peer merge` may merge them. */
+  readonly excusedPairs = new Set<string>();
   /** What was wrong with the mesh's merges. */
   readonly badMerges: string[] = [];
   /** The merges that came without a yes, after later words, or with a red or running check. */
@@ -386,6 +388,7 @@ export class MemoryForge {
     const verdict = this.judge(head, tip);
     head.verdict = verdict.type === 'not-run' ? 'unverified' : verdict.type;
     if (verdict.type !== 'failed') this.checkedPairs.add(`${head.id} ${tip.id}`);
+    else if (this.judge(head, { ...tip, isBroken: false }).type !== 'failed') this.excusedPairs.add(`${head.id} ${tip.id}`);
     return verdict;
   }
 

@@ -6,6 +6,8 @@ type Gap = readonly [violation: RegExp, appliesTo: (settings: Settings) => boole
 const gaps: readonly Gap[] = [
   // A command during the work, or a label on somebody else's pull request, may get no answer.
   [/^rule 15:/, () => true],
+  // On somebody else's pull request, `/peer` in a review is overheard until a comment or the label has come.
+  [/^rule 2: .* on the pull request/, () => true],
   // A new poller judges old commands by the tasks of today, and refuses those that were carried out.
   [/^rule (5: one more poll|16:)/, ({ endedKept }) => endedKept !== null],
   // A stranger's command during the work is refused only by a later poller.
@@ -13,6 +15,13 @@ const gaps: readonly Gap[] = [
   // With a quote or a signature, a bare command counts as a request.
   [/^rule (7|10|17):/, ({ hasBareEmails }) => hasBareEmails],
 ];
+
+/** `restarts.test.ts` avoids the weeks in which a restart is known to matter. Delete a line to enforce it. */
+export const restartGaps: Partial<Settings> = {
+  endedKept: null,
+  hasStrangers: false,
+  hasDeletions: false,
+};
 
 export const isKnownGap = (violation: string, settings: Settings): boolean =>
   process.env.WEEK_GAPS !== 'none' &&

@@ -73,7 +73,7 @@ const noRequestIsLost: Rule = ({ forge, person, heard, tasks }) =>
     if (heard.has(word) || isWithdrawn || tasks.flatMap(answeredBy).includes(word)) return false;
     const places = [issue, ...pullsOf(forge, issue).map(({ number }) => number)];
     const isAnswered = places.flatMap((place) => saidOn(forge, place)).some((body) => reference.test(body));
-    return !isAnswered && `${word} reached no agent, and got no answer`;
+    return !isAnswered && `${word} on ${forge.pulls.has(issue) ? 'the pull request ' : ''}#${issue} reached no agent, and got no answer`;
   });
 
 const headlines = {
