@@ -1,3 +1,4 @@
+import { isBlockedComment } from '../../../../src/forge/text/marker.ts';
 import type { IssueEvent } from '../../../../src/forge/tracker.ts';
 import { isTerminal } from '../../../../src/protocol/state.ts';
 import { type Decision, numberOf } from '../decisions.ts';
@@ -68,7 +69,7 @@ export class Commands {
       return;
     }
     // A label that asks for what is the case needs nothing. A reaction does not say which change of a label it is for.
-    const isAtWork = tasksBefore.length > 0 || pullsBefore.some(({ author }) => author === null);
+    const isAtWork = this.#saysThatItWaits(event.issue) || tasksBefore.length > 0 || pullsBefore.some(({ author }) => author === null);
     const isMoot =
       event.type === 'labeled'
         ? isAtWork
@@ -79,6 +80,10 @@ export class Commands {
         comment: null,
         text: `${event.isPull ? 'the pull request ' : ''}#${event.issue} was ${event.type} without an action or an answer`,
       });
+  }
+
+  #saysThatItWaits(issue: number): boolean {
+    return this.#world.forge.commentsOn(issue).some(({ by, body }) => by === meshAccount && isBlockedComment(body));
   }
 
   #listOpenTasks(isHere: (number: number) => boolean): readonly string[] {

@@ -9,7 +9,7 @@ import { mergeWaitText } from '../../../../src/view/text/merge-text.ts';
 import { isRequested, type Work } from '../../../../src/view/work.ts';
 import { wishesIn } from '../agents.ts';
 import type { Decision } from '../decisions.ts';
-import { ciOf, historyOf, type MemoryForge, meshAccount, type StoredPull } from '../forge.ts';
+import { type Commit, ciOf, historyOf, type MemoryForge, meshAccount, type StoredPull } from '../forge.ts';
 import type { Plans } from '../parts/plans.ts';
 import type { Consent } from '../people/consent.ts';
 import type { Person } from '../people/person.ts';
@@ -55,10 +55,11 @@ const rowsOf = (rows: readonly Work[], issue: number): readonly Work[] =>
 /** A failed commit is also merged if only unchecked commits follow it. */
 const noFailedCommitIsMerged: Rule = ({ forge }) =>
   [...forge.pulls.values()].map(({ number, mergedBy, head }) => {
+    const isExcused = ({ id }: Commit): boolean => [...forge.excusedPairs].some((pair) => pair.startsWith(id));
     const judged = historyOf(head).find(
-      ({ verdict, quality }) => verdict === 'passed' || (verdict === 'failed' && quality === 'failed'),
+      (commit) => commit.verdict === 'passed' || isExcused(commit) || (commit.verdict === 'failed' && commit.quality === 'failed'),
     );
-    return mergedBy === meshAccount.login && judged?.verdict === 'failed' && `the mesh merged #${number}, which fails`;
+    return mergedBy === meshAccount.login && judged?.quality === 'failed' && `the mesh merged #${number}, which fails`;
   });
 
 /** What a task itself answers: it has failed with these words in hand, or its history says that they came too late. */

@@ -1,11 +1,20 @@
-/** Faults at the poller's two seams, the forge and the mesh. They show that the rules for commands can fail. */
-import { expect, test } from 'vitest';
+/** Each rule can fail. The faults for the rules about commands lie at the poller's two seams, the forge and the mesh. */
+import { expect, onTestFinished, test, vi } from 'vitest';
+import * as comments from '../../../../src/forge/comments.ts';
+import * as merging from '../../../../src/protocol/merging.ts';
+import * as checkWait from '../../../../src/watch/follow-up/plan/check-wait.ts';
+import * as droppedRequests from '../../../../src/watch/follow-up/plan/dropped-requests.ts';
+import * as merge from '../../../../src/watch/follow-up/plan/merge.ts';
+import * as mergeSteps from '../../../../src/watch/follow-up/plan/merge-steps.ts';
+import * as posts from '../../../../src/watch/follow-up/plan/posts.ts';
+import * as recheck from '../../../../src/watch/follow-up/plan/recheck.ts';
+import type { Settings } from '../settings.ts';
 import type { Command } from '../../../../src/peer/core/step/io.ts';
 import { draftOf } from '../../../../src/protocol/record.ts';
 import { anna, mallory, type StoredPull } from '../forge.ts';
 import type { Tampering } from '../world.ts';
 import { changeAnswers, changeRecords, forgetsStops, hidesStops } from './faults.ts';
-import { runScript, type Script } from './script.ts';
+import { playScript, runScript, type Script, until } from './script.ts';
 
 const startsAfresh: Tampering = {
   service: ({ sendCommand, view }) => ({
@@ -79,4 +88,100 @@ test.each<readonly [rule: number, fault: string, tampering: Tampering, script: S
   expect([...sound.violations, ...sound.gaps]).toEqual([]);
   const { violations, gaps } = await runScript(script, {}, tampering);
   expect([...violations, ...gaps]).toContainEqual(expect.stringMatching(`^rule ${rule}:`));
+});
+
+const failing =
+  (script: Script): Script =>
+  (world) => {
+    world.fates.push('failed');
+    return script(world);
+  };
+
+const approve = afterPull(({ person }, pull) => person.review(pull, 'approved'));
+
+const approveWhileLintRuns: Script = async (world) => {
+  world.person.file();
+  await until(world, () => world.forge.pulls.get(2)?.head.lint?.state === 'running');
+  world.person.approveAll();
+};
+
+type Plant = () => { mockRestore: () => void };
+
+test.each<readonly [rule: number, fault: string, plant: Plant, script: Script, settings?: Partial<Settings>]>([
+  [1, 'a failing commit is not held', () => vi.spyOn(merging, 'findHoldCause').mockReturnValue(null), failing(approve)],
+  [
+    2,
+    'a merge drops requests in silence',
+    () => vi.spyOn(droppedRequests, 'describeDroppedRequests').mockReturnValue(null),
+    afterPull(({ person }, pull) => [person.commentOnLine(pull), person.end(pull, 'merges')]),
+  ],
+  [
+    3,
+    'the description keeps its first verdict',
+    () => vi.spyOn(comments, 'ensureSection').mockResolvedValue(),
+    afterPull(({ person }) => person.request(2)),
+  ],
+  [
+    5,
+    'a PC does not recognize the comments of the mesh',
+    () => vi.spyOn(comments.MeshComments.prototype, 'filter').mockResolvedValue([]),
+    afterPull(({ person }) => person.say(1, '/peer')),
+  ],
+  [
+    6,
+    'a verdict never gets old',
+    () => vi.spyOn(recheck, 'isVerdictCurrent').mockReturnValue(true),
+    afterPull(({ person }) => [person.pushToMain(false), person.approveAll()]),
+  ],
+  [
+    7,
+    'a pull request never gives up its turn',
+    () => vi.spyOn(merge, 'isInLine').mockReturnValue(true),
+    afterPull(
+      ({ person }) => person.file(),
+      ({ person, forge }) => [person.pushToMain(false), person.review(forge.pulls.get(4) as StoredPull, 'approved')],
+    ),
+  ],
+  [
+    8,
+    'nothing is checked again',
+    () => vi.spyOn(recheck, 'planRecheck').mockReturnValue(null),
+    failing(afterPull(({ person }, pull) => person.push(pull, 'passed'))),
+  ],
+  [
+    9,
+    'words after a yes are overheard',
+    () => vi.spyOn(posts, 'listWords').mockReturnValue([]),
+    afterPull(({ person }, pull) => [person.review(pull, 'approved'), setTimeout(() => person.remark(2), 2_000)]),
+  ],
+  [
+    9,
+    'only required checks count',
+    () => vi.spyOn(checkWait, 'findCheckWait').mockReturnValue(null),
+    approveWhileLintRuns,
+    { hasLint: true },
+  ],
+  [
+    10,
+    'a yes is held in silence',
+    () => vi.spyOn(mergeSteps, 'planWaitComment').mockReturnValue(null),
+    afterPull(({ person }, pull) => person.sayMerge(pull)),
+  ],
+  [
+    11,
+    'every old verdict is renewed',
+    () => {
+      const { planRecheck } = recheck;
+      return vi.spyOn(recheck, 'planRecheck').mockImplementation((input) => planRecheck(input, true, true));
+    },
+    afterPull(
+      ({ person }) => person.pushToMain(false),
+      ({ person }) => person.pushToMain(false),
+    ),
+  ],
+])('a fault in the follower breaks rule %i: %s', async (rule, _fault, plant, script, settings = {}) => {
+  await playScript(script, settings);
+  const spy = plant();
+  onTestFinished(() => spy.mockRestore());
+  expect((await runScript(script, settings)).violations).toContainEqual(expect.stringMatching(`^rule ${rule}:`));
 });
