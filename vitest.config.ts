@@ -41,7 +41,7 @@ const slow = [
   'test/cli/{run,process,follow,logs,secrets,completion,doctor-repo}.test.ts',
   'test/agents/executors/{acp,*/executor}.test.ts',
   'test/agents/executors/anthropic/{history,contract}.test.ts',
-  'test/daemon/watching/{auto-merge,ci-before-merge,hearing,old-failures,quota,watch,yes}.test.ts',
+  'test/daemon/watching/{auto-merge,ci-before-merge,hearing,old-failures,quota,request-counts,watch,yes}.test.ts',
   'test/watch/{week/*,week/*/*,intake/watcher,schedule/seeded}.test.ts',
   'test/sandbox/{bubblewrap,home,network,planted}.test.ts',
   'test/peer/{hostile-member,core/growth,network/processes}.test.ts',

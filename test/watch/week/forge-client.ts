@@ -296,7 +296,9 @@ function reviewsOf(forge: MemoryForge, seen: Seen): Reviews {
       if (!forge.canMerge(pull) || pull.head.id !== head)
         throw new ForgeError('invalid', 'the pull request has changed', 'try again', 409);
       const tip = seen.tip && performance.now() - seen.tip.at <= maxDelayMs ? seen.tip : forge.main;
-      const isCommanded = forge.commentsOn(number).some(({ by, body }) => by === anna && body.startsWith('/peer merge'));
+      const isCommanded = forge
+        .commentsOn(number)
+        .some(({ by, body }) => by === anna && body.startsWith('/peer merge'));
       const isExcused = isCommanded && forge.excusedPairs.has(`${head} ${tip.id}`);
       const faults = [
         !forge.checkedPairs.has(`${head} ${tip.id}`) && !isExcused && 'that pair of commits has not passed',

@@ -388,7 +388,8 @@ export class MemoryForge {
     const verdict = this.judge(head, tip);
     head.verdict = verdict.type === 'not-run' ? 'unverified' : verdict.type;
     if (verdict.type !== 'failed') this.checkedPairs.add(`${head.id} ${tip.id}`);
-    else if (this.judge(head, { ...tip, isBroken: false }).type !== 'failed') this.excusedPairs.add(`${head.id} ${tip.id}`);
+    else if (this.judge(head, { ...tip, isBroken: false }).type !== 'failed')
+      this.excusedPairs.add(`${head.id} ${tip.id}`);
     return verdict;
   }
 

@@ -1,11 +1,11 @@
 /** Lives through each week twice. In one run, the poller loses its memory after each thing that a person does. */
 import { expect, test } from 'vitest';
+import { seedAfter } from '../../sim/seeds.ts';
 import { listDifferences } from './differences.ts';
 import { restartGaps } from './rules/gaps.ts';
 import { forgetsStops } from './scripts/faults.ts';
 import { simulateWeek } from './week.ts';
 import type { Tampering } from './world.ts';
-import { seedAfter } from '../../sim/seeds.ts';
 
 /** WEEK_SEEDS chooses other seeds, such as `1-5000` or `42`. */
 const [first = 1, last = first] = (process.env.WEEK_SEEDS ?? '1-10').split('-').map(Number);
@@ -27,6 +27,7 @@ test.each(seeds)('in week %i, a restarted poller decides as the old one did', as
 });
 
 test('a planted fault makes a difference: a stop lives only in memory', async () => {
-  const find = async (seed: number): Promise<unknown> => (await compare(seed, forgetsStops)).difference ?? find(seedAfter(seed));
+  const find = async (seed: number): Promise<unknown> =>
+    (await compare(seed, forgetsStops)).difference ?? find(seedAfter(seed));
   expect(await find(1)).toBeDefined();
 });

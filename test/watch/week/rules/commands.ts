@@ -69,7 +69,8 @@ export class Commands {
       return;
     }
     // A label that asks for what is the case needs nothing. A reaction does not say which change of a label it is for.
-    const isAtWork = this.#saysThatItWaits(event.issue) || tasksBefore.length > 0 || pullsBefore.some(({ author }) => author === null);
+    const isAtWork =
+      this.#saysThatItWaits(event.issue) || tasksBefore.length > 0 || pullsBefore.some(({ author }) => author === null);
     const isMoot =
       event.type === 'labeled'
         ? isAtWork

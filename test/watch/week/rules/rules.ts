@@ -57,7 +57,10 @@ const noFailedCommitIsMerged: Rule = ({ forge }) =>
   [...forge.pulls.values()].map(({ number, mergedBy, head }) => {
     const isExcused = ({ id }: Commit): boolean => [...forge.excusedPairs].some((pair) => pair.startsWith(id));
     const judged = historyOf(head).find(
-      (commit) => commit.verdict === 'passed' || isExcused(commit) || (commit.verdict === 'failed' && commit.quality === 'failed'),
+      (commit) =>
+        commit.verdict === 'passed' ||
+        isExcused(commit) ||
+        (commit.verdict === 'failed' && commit.quality === 'failed'),
     );
     return mergedBy === meshAccount.login && judged?.quality === 'failed' && `the mesh merged #${number}, which fails`;
   });
@@ -74,7 +77,10 @@ const noRequestIsLost: Rule = ({ forge, person, heard, tasks }) =>
     if (heard.has(word) || isWithdrawn || tasks.flatMap(answeredBy).includes(word)) return false;
     const places = [issue, ...pullsOf(forge, issue).map(({ number }) => number)];
     const isAnswered = places.flatMap((place) => saidOn(forge, place)).some((body) => reference.test(body));
-    return !isAnswered && `${word} on ${forge.pulls.has(issue) ? 'the pull request ' : ''}#${issue} reached no agent, and got no answer`;
+    return (
+      !isAnswered &&
+      `${word} on ${forge.pulls.has(issue) ? 'the pull request ' : ''}#${issue} reached no agent, and got no answer`
+    );
   });
 
 const headlines = {

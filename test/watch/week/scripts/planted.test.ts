@@ -1,17 +1,17 @@
 /** Each rule can fail. The faults for the rules about commands lie at the poller's two seams, the forge and the mesh. */
 import { expect, onTestFinished, test, vi } from 'vitest';
 import * as comments from '../../../../src/forge/comments.ts';
+import type { Command } from '../../../../src/peer/core/step/io.ts';
 import * as merging from '../../../../src/protocol/merging.ts';
+import { draftOf } from '../../../../src/protocol/record.ts';
 import * as checkWait from '../../../../src/watch/follow-up/plan/check-wait.ts';
 import * as droppedRequests from '../../../../src/watch/follow-up/plan/dropped-requests.ts';
 import * as merge from '../../../../src/watch/follow-up/plan/merge.ts';
 import * as mergeSteps from '../../../../src/watch/follow-up/plan/merge-steps.ts';
 import * as posts from '../../../../src/watch/follow-up/plan/posts.ts';
 import * as recheck from '../../../../src/watch/follow-up/plan/recheck.ts';
-import type { Settings } from '../settings.ts';
-import type { Command } from '../../../../src/peer/core/step/io.ts';
-import { draftOf } from '../../../../src/protocol/record.ts';
 import { anna, mallory, type StoredPull } from '../forge.ts';
+import type { Settings } from '../settings.ts';
 import type { Tampering } from '../world.ts';
 import { changeAnswers, changeRecords, forgetsStops, hidesStops } from './faults.ts';
 import { playScript, runScript, type Script, until } from './script.ts';
