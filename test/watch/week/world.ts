@@ -13,7 +13,7 @@ import { alpha } from '../../peer/control/fake-service.ts';
 import { Random } from '../../sim/random.ts';
 import { type Fate, sleep } from './agents.ts';
 import { type Decide, type Decision, numberOf, observeTasks } from './decisions.ts';
-import { MemoryForge, repository } from './forge.ts';
+import { anna, MemoryForge, repository } from './forge.ts';
 import { openMemoryForge } from './forge-client.ts';
 import { Mesh } from './mesh.ts';
 import { maxDelayMs, Network, type Wire } from './network.ts';
@@ -249,7 +249,8 @@ export class World {
       starts: this.#starts,
       ignoredCommands: this.#commands.listIgnored(),
     });
-    const gaps = violations.filter((violation) => isKnownGap(violation, this.#settings));
+    const hasDeletions = forge.changes.some(({ type, by }) => type === 'deleted' && by === anna);
+    const gaps = violations.filter((violation) => isKnownGap(violation, { ...this.#settings, hasDeletions }));
     return {
       violations: [...this.#bugs, ...violations.filter((one) => !gaps.includes(one))],
       gaps,

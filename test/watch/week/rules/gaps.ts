@@ -12,6 +12,8 @@ const gaps: readonly Gap[] = [
   [/^rule (5: one more poll|16:)/, ({ endedKept }) => endedKept !== null],
   // A stranger's command during the work is refused only by a later poller.
   [/^rule (5: one more poll reacts|16: .* refusal)/, ({ hasStrangers }) => hasStrangers],
+  // A poller may still act on a deleted command, which a new poller does not know.
+  [/^rule (5: one more poll|16:)/, ({ hasDeletions }) => hasDeletions],
   // With a quote or a signature, a bare command counts as a request.
   [/^rule (7|10|17):/, ({ hasBareEmails }) => hasBareEmails],
 ];

@@ -11,7 +11,6 @@ import * as mergeSteps from '../../../../src/watch/follow-up/plan/merge-steps.ts
 import * as posts from '../../../../src/watch/follow-up/plan/posts.ts';
 import * as recheck from '../../../../src/watch/follow-up/plan/recheck.ts';
 import { anna, mallory, type StoredPull } from '../forge.ts';
-import type { Settings } from '../settings.ts';
 import type { Tampering } from '../world.ts';
 import { changeAnswers, changeRecords, forgetsStops, hidesStops } from './faults.ts';
 import { playScript, runScript, type Script, until } from './script.ts';
@@ -107,7 +106,7 @@ const approveWhileLintRuns: Script = async (world) => {
 
 type Plant = () => { mockRestore: () => void };
 
-test.each<readonly [rule: number, fault: string, plant: Plant, script: Script, settings?: Partial<Settings>]>([
+test.each<readonly [rule: number, fault: string, plant: Plant, script: Script]>([
   [1, 'a failing commit is not held', () => vi.spyOn(merging, 'findHoldCause').mockReturnValue(null), failing(approve)],
   [
     2,
@@ -159,7 +158,6 @@ test.each<readonly [rule: number, fault: string, plant: Plant, script: Script, s
     'only required checks count',
     () => vi.spyOn(checkWait, 'findCheckWait').mockReturnValue(null),
     approveWhileLintRuns,
-    { hasLint: true },
   ],
   [
     10,
@@ -179,7 +177,8 @@ test.each<readonly [rule: number, fault: string, plant: Plant, script: Script, s
       ({ person }) => person.pushToMain(false),
     ),
   ],
-])('a fault in the follower breaks rule %i: %s', async (rule, _fault, plant, script, settings = {}) => {
+])('a fault in the follower breaks rule %i: %s', async (rule, _fault, plant, script) => {
+  const settings = { hasLint: script === approveWhileLintRuns };
   await playScript(script, settings);
   const spy = plant();
   onTestFinished(() => spy.mockRestore());
