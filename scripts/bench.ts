@@ -15,6 +15,7 @@ import { peersIdle, screenIdle } from './bench/idle.ts';
 import { partsAtOnce } from './bench/parts.ts';
 import { measureQueue, whyNotMeasured } from './bench/queues/measure.ts';
 import { realTask } from './bench/real-task.ts';
+import { repeatedWork } from './bench/repeated-work.ts';
 import { connectTime, startTime } from './bench/start.ts';
 import { testedTasks } from './bench/tested-task.ts';
 import { seedRate } from './simulate/seeds.ts';
@@ -47,6 +48,7 @@ const parts: readonly (readonly [string, () => Promise<readonly Figure[]>])[] = 
   ['beside the release: failover', () => failoverBesideRelease(quick ? 2 : 7)],
   ['a tested task', () => testedTasks(quick ? 2 : 5, quick ? 0.1 : 1, values.project)],
   ['an application', () => applicationTasks(quick ? 2 : 5)],
+  ['work that is not repeated', () => repeatedWork(quick ? 5 : 20, quick ? 5 : 30)],
   ['a comment on Gitea', () => commentToAgent(quick ? 3 : 10)],
   ['an issue in parts, on Gitea', () => partsAtOnce(quick ? 20 : 60)],
   ...queues.map((name) => [`the same tasks given to ${name}`, () => measured(name)] as const),

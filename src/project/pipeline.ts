@@ -165,6 +165,8 @@ export interface ScriptStep extends StepBase {
   readonly isGate: boolean;
   /** In the agent's clone, `git checkout` or `git clean` would lose work. */
   readonly usesGit: boolean;
+  /** What it seems to leave behind. The warm checkout keeps a `build`. It never keeps `data`, which a second run adds to. */
+  readonly makes: 'build' | 'data' | 'unknown';
 }
 
 export type Step = CommandStep | ScriptStep;

@@ -16,15 +16,7 @@ import { type CommitId, commitIdSchema } from '../../protocol/values/ids.ts';
 import { isWithin } from '../../sandbox/files/visible-files.ts';
 import { type FreeSpaceReader, minFreeGibToKeepWarm } from '../disk-space.ts';
 import { attemptPaths, moveToTrash, removeFolderInBackground } from '../folders.ts';
-import {
-  bytesOf,
-  type FolderRecord,
-  rescanSubfolder,
-  restoreFolder,
-  scanFolder,
-  storeFolder,
-  Walk,
-} from './file-sync.ts';
+import { bytesOf, type FolderRecord, rescanEntry, restoreFolder, scanFolder, storeFolder, Walk } from './file-sync.ts';
 
 const gib = 1024 ** 3;
 const maxSearchedBytes = 64 * 1024 ** 2;
@@ -57,8 +49,11 @@ export interface SaveRequest {
   readonly lentAtMs?: number;
   /** False if only git has changed the view. */
   readonly hasRunCommands: boolean;
-  /** Set after checks have run. The base then gets only these folders of the clone, and the caches of the home. */
-  readonly onlyFolders?: readonly string[];
+  /**
+   * Set after steps of a job have run. The base then gets only these files and folders of the clone, and the caches of
+   * the home. It keeps its `setup` if that is null here.
+   */
+  readonly onlyPaths?: readonly string[];
   readonly signal: AbortSignal;
 }
 
@@ -139,11 +134,11 @@ export class BaseFolder {
   save(view: number, root: string, taken: BaseState | null, request: SaveRequest): Promise<BaseState | undefined> {
     return this.#runExclusive(async () => {
       if ((await this.readState())?.version !== taken?.version) return;
-      const { fingerprint, commit, lentFiles, hasRunCommands, onlyFolders, signal } = request;
+      const { fingerprint, commit, lentFiles, hasRunCommands, onlyPaths, signal } = request;
       const paths = attemptPaths(root);
       const walk = new Walk(signal, !hasRunCommands);
       const previous = taken === null ? undefined : await this.#readRecord(view);
-      if (onlyFolders && !(previous && taken?.hasClone && taken.commit === commit)) return;
+      if (onlyPaths && !(previous && taken?.hasClone && taken.commit === commit)) return;
       const lentPaths = new Set(lentFiles.map(({ path }) => join(paths.clone, path)));
       const isLentCopy = createCopyCheck(request);
       let hasLentCopy = false;
@@ -157,12 +152,11 @@ export class BaseFolder {
         isCacheEntry(path.slice(paths.home.length + 1), stats.isDirectory()) && isShareable(path, stats);
       await mkdir(paths.home, { recursive: true, mode: 0o700 });
       const home = await scanFolder(paths.home, previous?.home, isCache, walk);
-      const scan = (path: string, known: FolderRecord | undefined) => scanFolder(path, known, isShareable, walk);
-      let clone = (onlyFolders && previous?.clone) ?? (await scan(paths.clone, previous?.clone));
-      for (const folder of onlyFolders ?? [])
-        clone = await rescanSubfolder(paths.clone, clone, folder.split('/'), scan);
+      let clone = (onlyPaths && previous?.clone) ?? (await scanFolder(paths.clone, previous?.clone, isShareable, walk));
+      for (const path of onlyPaths ?? [])
+        clone = await rescanEntry(paths.clone, clone, path.split('/'), isShareable, walk);
       const hasClone = !hasLentCopy && bytesOf(home) + bytesOf(clone) <= maxBaseBytes;
-      if (onlyFolders && !hasClone) return;
+      if (onlyPaths && !hasClone) return;
       const version = randomUUID();
       const record = { version, home, clone: hasClone ? clone : { ...clone, ctimeMs: 0, files: [], folders: [] } };
       const bytes = bytesOf(record.home) + bytesOf(record.clone);
@@ -173,9 +167,9 @@ export class BaseFolder {
       await rm(join(this.#dir, 'base.json'), { force: true });
       for (const part of parts)
         await storeFolder({ view: paths[part], base: join(this.#dir, part) }, record[part], previous?.[part], walk);
-      if (!onlyFolders) await copyRegularFile(paths.viewIndex, join(this.#dir, 'index'), Infinity);
+      if (!onlyPaths) await copyRegularFile(paths.viewIndex, join(this.#dir, 'index'), Infinity);
       await this.#writeRecord(view, record);
-      const setup = onlyFolders ? taken?.setup : request.setup;
+      const setup = onlyPaths ? (request.setup ?? taken?.setup) : request.setup;
       const state: BaseState = { version, fingerprint, commit, hasClone, savedFrom: view, bytes, setup };
       await writeFileAtomic(join(this.#dir, 'base.json'), JSON.stringify(state));
       return state;

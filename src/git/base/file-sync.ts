@@ -101,17 +101,28 @@ export async function scanFolder(
   return files.length + folders.length === names.length ? record : { ...record, ctimeMs: 0 };
 }
 
-/** Records one folder below `path` anew. The rest of the record stays, so a restore undoes all other changes. */
-export async function rescanSubfolder(
+/** Records one file or folder below `path` anew. The rest of the record stays, so a restore undoes all other changes. */
+export async function rescanEntry(
   path: string,
   record: FolderRecord,
-  [name, ...rest]: readonly string[],
-  scan: (path: string, previous: FolderRecord | undefined) => Promise<FolderRecord>,
+  [name = '', ...rest]: readonly string[],
+  accepts: (path: string, stats: fs.Stats) => boolean,
+  walk: Walk,
 ): Promise<FolderRecord> {
-  const [child, known] = [`${path}/${name}`, record.folders.find((folder) => folder.name === name)];
-  if (!lstatOrUndefined(child)?.isDirectory() || record.files.some(([fileName]) => fileName === name)) return record;
+  const child = `${path}/${name}`;
+  const stats = lstatOrUndefined(child);
+  const known = record.folders.find((folder) => folder.name === name);
+  const knownFile = record.files.find(([fileName]) => fileName === name);
+  if (stats?.isFile() || stats?.isSymbolicLink()) {
+    if (rest.length > 0 || known || isSameFile(stats, knownFile) || !accepts(child, stats)) return record;
+    const file: FileRecord = [name, stats.ino, stats.ctimeMs, stats.size, 0];
+    return { ...record, ctimeMs: 0, files: [...record.files.filter((one) => one !== knownFile), file] };
+  }
+  if (!stats?.isDirectory() || knownFile) return record;
   const folder =
-    rest.length === 0 ? await scan(child, known) : known && (await rescanSubfolder(child, known, rest, scan));
+    rest.length === 0
+      ? await scanFolder(child, known, accepts, walk)
+      : known && (await rescanEntry(child, known, rest, accepts, walk));
   return folder
     ? { ...record, ctimeMs: 0, folders: [...record.folders.filter((one) => one !== known), folder] }
     : record;

@@ -59,7 +59,7 @@ export interface View {
   /** Whether the view holds only code of the trusted branch. */
   readonly isTrusted: boolean;
   /**
-   * Makes this view the base. Call it after the setup, or with `onlyFolders` after the checks. Null unless the view is
+   * Makes this view the base. Call it after the setup, or with `onlyPaths` after steps of a job. Null unless the view is
    * trusted and at least as new as the base.
    */
   readonly save: ((request: Omit<SaveRequest, 'fingerprint' | 'commit'>) => Promise<void>) | null;
@@ -87,7 +87,7 @@ export async function openView(request: ViewRequest): Promise<View & { readonly 
   const canSave = lease !== null && isTrusted && (base === null || (await isAncestor(base.commit, commit, options)));
   const save: View['save'] = async (saveRequest) => {
     // Otherwise git would read, in every later view, each file that it wrote in the same second as the index.
-    if (!saveRequest.onlyFolders) await refreshIndex(withWorkTree(options, clone, viewIndex));
+    if (!saveRequest.onlyPaths) await refreshIndex(withWorkTree(options, clone, viewIndex));
     await lease?.save(root, { ...saveRequest, commit });
   };
   return {

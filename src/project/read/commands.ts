@@ -2,6 +2,7 @@
 
 import { posix } from 'node:path';
 import type { ProjectCommand } from '../../ecosystems/ecosystem.ts';
+import type { ScriptStep } from '../pipeline.ts';
 import type { ScriptCommand } from './script.ts';
 
 /**
@@ -140,6 +141,12 @@ export const isOwnInstall = ({ words }: ScriptCommand): boolean =>
   [plainInstallPattern, ...ownInstallPatterns].some((pattern) => pattern.test(words.join(' ')));
 
 export const isBuild = ({ words }: ScriptCommand): boolean => buildPattern.test(words.join(' '));
+
+/** Says what a whole script leaves behind. */
+export function guessOutput(script: string): ScriptStep['makes'] {
+  if (/migrat|seed|loaddata|fixture|sqlite|\b(?:db|database|ecto)\b/i.test(script)) return 'data';
+  return /build|compile|\b(?:c?make|tsc)\b/i.test(script) ? 'build' : 'unknown';
+}
 
 /** Matches the well-known actions that only prepare a machine or keep its files. Any other may change what passes. */
 export const preparingActionPattern =

@@ -1,5 +1,3 @@
-import { lstatSync } from 'node:fs';
-import { join, posix } from 'node:path';
 import { z } from 'zod';
 import { messageOf } from '../../base/exit.ts';
 import { oneLine } from '../../base/lines.ts';
@@ -18,10 +16,13 @@ import { findProjects, findProjectsForFolder, type Project } from '../read/proje
 import type { CommandFailure } from '../results.ts';
 import type { ProjectSettings } from '../settings.ts';
 import type { Programs } from './programs.ts';
+import { decidesTests } from './rewrites.ts';
 import { Services } from './services/services.ts';
 import { Builder } from './setup/builder.ts';
 import { Installer, type Installs, installsSchema, type SetupStep, WarmSetupError } from './setup/installer.ts';
 import { type LendResult, lendFiles, removeLentFiles } from './setup/lend.ts';
+import { isEdited, listCleanCaches } from './setup/outputs.ts';
+import { isBuildStep, PreparedOutputs, preparedSchema } from './setup/prepared.ts';
 import { canRun, type Deadline, Shell, type ShellOptions } from './shell/shell.ts';
 import { type Toolchain, withToolchain } from './tools/toolchain.ts';
 
@@ -63,6 +64,7 @@ const baseSetupSchema = z.object({
   installs: installsSchema,
   built: z.array(z.string()),
   outputs: z.record(z.string(), z.array(z.string())),
+  prepared: preparedSchema.default({}),
 });
 
 /** Runs `action`, which sets up a view. Runs it again with `isCold` if that setup needs a fresh clone. */
@@ -97,6 +99,7 @@ export class Checkout {
   readonly toolchain: Toolchain;
   readonly services: Services;
   readonly pipeline: Pipeline;
+  readonly prepared: PreparedOutputs;
   /** The installs and builds that have failed. */
   readonly setupFailures = new Map<CommandFailure, ProjectCommand>();
   /** Set by `setUp`. */
@@ -108,6 +111,8 @@ export class Checkout {
   readonly #builder: Builder;
   readonly #baseTree: Tree | null;
   readonly #baseSetup: z.infer<typeof baseSetupSchema> | undefined;
+  /** Set once this view has been saved as the base. */
+  #savedSetup: object | undefined;
   readonly #customSetup: ProjectCommand | false | null;
   #lentFiles: readonly LentFile[] = [];
   #lentAtMs = 0;
@@ -145,7 +150,9 @@ export class Checkout {
       canRun: canRunHere,
     });
     this.#baseSetup = baseSetupSchema.safeParse(built?.setup).data;
-    const { built: ids = [], outputs = {} } = this.#baseSetup ?? {};
+    const { built: ids = [], outputs = {}, prepared = {} } = this.#baseSetup ?? {};
+    const save = this.canBecomeBase ? (paths: readonly string[]) => this.#keepPrepared(paths) : null;
+    this.prepared = new PreparedOutputs({ tree, projects, known: prepared, save });
     this.#builder = new Builder(this.shell, canRunHere, this.#baseTree && { tree: this.#baseTree, ids, outputs });
   }
 
@@ -228,15 +235,22 @@ export class Checkout {
       (step) => step.type !== 'failed' || (step.failure.exitCode !== null && canResume(step)),
     );
     const hasRunCommands = this.shell.hasRunCommands;
-    const isBehind = this.#baseTree === null || this.tree.changedSince(this.#baseTree).length > maxUnsavedFiles;
+    // The outputs of a preparing step can only be added to a base of the same commit.
+    const maxBehind = testJobs.some((job) => job.steps.some(isBuildStep)) ? 0 : maxUnsavedFiles;
+    const isBehind = this.#baseTree === null || this.tree.changedSince(this.#baseTree).length > maxBehind;
+    const setup = {
+      installs,
+      built: this.#builder.builtIds,
+      outputs: this.#builder.outputs,
+      prepared: this.prepared.record,
+    };
     if (isComplete && (hasRunCommands || isBehind)) {
-      const setup = { installs, built: this.#builder.builtIds, outputs: this.#builder.outputs };
       await this.#save({ setup, hasRunCommands });
+      this.#savedSetup = setup;
     }
     if (isComplete && this.#installer.freshIds.size > 0 && view.saveChange) {
       // The outputs of builds are still those of the base.
-      const setup = { installs, built: [], outputs: this.#builder.outputs };
-      await this.#save({ setup, hasRunCommands }, view.saveChange);
+      await this.#save({ setup: { ...setup, built: [] }, hasRunCommands }, view.saveChange);
     }
     this.#setUpAtMs = Date.now();
     for (const step of steps) if (step.type === 'failed') this.setupFailures.set(step.failure, step.command);
@@ -250,23 +264,21 @@ export class Checkout {
    */
   async keepCaches(): Promise<void> {
     await this.shell.cleanUp();
-    const isEdited = (path: string): boolean =>
-      (lstatSync(join(this.tree.clone, path), { throwIfNoEntry: false })?.ctimeMs ?? Infinity) > this.#setUpAtMs;
-    const onlyFolders = this.#projects
-      .filter(
-        ({ ecosystem, tree }) =>
-          !tree.pathsMatching(ecosystem.sources).some((path) => isEdited(posix.join(tree.folder, path))),
-      )
-      .flatMap(({ ecosystem, tree }) =>
-        (ecosystem.caches ?? [])
-          .filter((name) => tree.subtree(name).paths.length === 0)
-          .map((name) => posix.join(tree.folder, name)),
-      );
-    await this.#save({ setup: null, hasRunCommands: true, onlyFolders });
+    const onlyPaths = listCleanCaches(this.#projects, this.#setUpAtMs);
+    await this.#save({ setup: null, hasRunCommands: true, onlyPaths });
+  }
+
+  /** Like a cache, what a step has built from edited sources is not kept. */
+  async #keepPrepared(paths: readonly string[]): Promise<void> {
+    const saved = this.#savedSetup ?? this.#baseSetup;
+    const hasEdits = this.tree.paths.some((path) => decidesTests(path) && isEdited(this.tree, path, this.#setUpAtMs));
+    if (saved === undefined || hasEdits) return;
+    const onlyPaths = [...paths, ...listCleanCaches(this.#projects, this.#setUpAtMs)];
+    await this.#save({ setup: { ...saved, prepared: this.prepared.record }, hasRunCommands: true, onlyPaths });
   }
 
   async #save(
-    request: Pick<SaveRequest, 'setup' | 'hasRunCommands' | 'onlyFolders'>,
+    request: Pick<SaveRequest, 'setup' | 'hasRunCommands' | 'onlyPaths'>,
     save = this.#options.view.save,
   ): Promise<void> {
     const { view, signal, onNotice } = this.#options;
@@ -284,6 +296,7 @@ export class Checkout {
   async #installAndBuild(deadline: Deadline, shouldBuild: boolean): Promise<Omit<SetupResult, 'lendResult'>> {
     const { settings, view } = this.#options;
     const projects = this.#relevantProjects;
+    await this.prepared.removeStale(this.#baseTree, this.pipeline.jobs);
     // Nothing would update the outputs before the user's own test command.
     await this.#builder.removeStaleOutputs(this.#projects, typeof settings.verify === 'string');
     const steps = await this.#installer.setUp(projects, this.#baseSetup?.installs ?? {}, deadline, shouldBuild);

@@ -43,6 +43,8 @@ export interface JobRequest extends Omit<Purpose, 'signal'> {
   readonly base: string;
   readonly deadline: Deadline;
   readonly onSetUp?: () => void;
+  /** Called before each step. */
+  readonly onStep?: ((step: Step) => void) | undefined;
 }
 
 export interface JobRun {
@@ -66,7 +68,10 @@ export function runJob(target: Target, job: Job, request: JobRequest): Promise<J
     const runner = await openJob(checkout, job, target.changedPaths, { head: target.commit, base }, deadline);
     const whole = target.pipeline.jobs.find(({ id }) => id === job.id)?.steps ?? [];
     const throughTests = whole.slice(0, whole.findLastIndex(({ role }) => role === 'test') + 1);
-    const run = (step: Step, limit: Deadline) => runner.run(step, limit, throughTests.includes(step));
+    const run = (step: Step, limit: Deadline) => {
+      request.onStep?.(step);
+      return runner.run(step, limit, throughTests.includes(step));
+    };
     const steps: StepResult[] = [];
     const tests = stepsThrough(job, testIds);
     const startedAt = performance.now();

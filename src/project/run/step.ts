@@ -74,9 +74,11 @@ export class StepRunner {
   async run(step: Step, deadline: Deadline, keepsSources: boolean): Promise<StepResult> {
     const { id, name, folder, role } = step;
     if (role === 'test') await this.restoreSources(deadline);
-    const ended =
-      step.type === 'command' ? this.#runCommand(step, deadline) : this.#runScript(step, deadline, keepsSources);
-    return { id, name, folder, role, tests: null, ...(await ended) };
+    return this.#checkout.prepared.run(step, async () => {
+      const ended =
+        step.type === 'command' ? this.#runCommand(step, deadline) : this.#runScript(step, deadline, keepsSources);
+      return { id, name, folder, role, tests: null, ...(await ended) };
+    });
   }
 
   async restoreSources(deadline: Deadline): Promise<void> {

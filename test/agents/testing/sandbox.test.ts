@@ -57,6 +57,12 @@ describe.skipIf(reason !== null)('tests in a sandbox', () => {
     expect(await work()).toMatchObject({ runs: 1, testProblem: { code: 'blocked-host', subject: 'api.firm.test' } });
   });
 
+  test('have failed if one of them needs a blocked host, so the pull request is a draft that names it', async () => {
+    pc.personPushes(testedBy(`echo ok 1; node -e 'fetch("https://api.firm.test")' || echo not ok 2 - rates; exit 1`));
+    expect(await work()).toMatchObject({ runs: 1, verified: false, testProblem: { code: 'blocked-host' } });
+    expect(pc.forge.pulls[0]).toMatchObject({ isDraft: true, body: expect.stringContaining('this change: `rates`.') });
+  });
+
   test('name a hidden file, without the name of the person’s home', async () => {
     writeTree(home(), { 'data/big.csv': '' });
     pc.personPushes(testedBy('cat ~/data/big.csv'));

@@ -3,7 +3,7 @@ import { posix } from 'node:path';
 import { oneLine } from '../../../base/lines.ts';
 import { checksFile } from '../../../git/commit/workflows.ts';
 import { type Cause, laterRunner, type Service, type Variables } from '../../pipeline.ts';
-import { findPublishingCommand, findRole, preparingActionPattern } from '../commands.ts';
+import { findPublishingCommand, findRole, guessOutput, preparingActionPattern } from '../commands.ts';
 import { listCommands, toOpaqueCommand, withoutCommands } from '../script.ts';
 import { managesServices, readJobServices, readStartedServices } from './containers.ts';
 import { withForgeValues, withoutUnknowns, withRunner } from './events.ts';
@@ -258,6 +258,7 @@ function readScript(title: string, step: Step, scope: StepScope): CiStep {
     isBackground: scope.isDetached && !commands.some((command) => ['lint', 'test'].includes(findRole(command))),
     isGate: /\.outcome\b/.test(step.if ?? ''),
     usesGit: /(?:^|[\s;&|(`])git\s/.test(code),
+    makes: guessOutput(code),
     commands,
     missingEnv: variables.flatMap(([name, value]) => (value instanceof Unknown && value !== later ? [name] : [])),
     leftOut: causes.find(Boolean) || null,

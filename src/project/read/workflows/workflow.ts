@@ -61,6 +61,7 @@ export const ciOnly = (name: string, code: Cause['code'], subject: string): CiSt
   isBackground: false,
   isGate: false,
   usesGit: false,
+  makes: 'unknown',
   commands: [],
   missingEnv: [],
   leftOut: { code, subject },

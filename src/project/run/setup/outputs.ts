@@ -1,6 +1,8 @@
+import { lstatSync } from 'node:fs';
 import { readdir } from 'node:fs/promises';
 import { dirname, join, posix } from 'node:path';
 import { isInsideClone } from '../../../base/files/inspect.ts';
+import type { Ecosystem } from '../../../ecosystems/ecosystem.ts';
 import type { Tree } from '../../../ecosystems/tree.ts';
 import { parentFoldersOf } from '../../../git/commit/staging/artifacts.ts';
 import { removeFolder } from '../../../git/folders.ts';
@@ -8,19 +10,25 @@ import type { Project } from '../../read/projects.ts';
 
 /** What a setup makes in a project may still hold a file that a later commit deletes. A new clone would not have it. */
 
+/** A project, or the whole repository. */
+export interface OutputScope {
+  readonly tree: Tree;
+  readonly ecosystem: Pick<Ecosystem, 'installed' | 'caches'>;
+}
+
 /** Runs `action`, and returns its result with what it has added to the project's tracked folders. */
-export async function recordOutputs<T>(project: Project, action: () => Promise<T>) {
+export async function recordOutputs<T>(project: OutputScope, action: () => Promise<T>) {
   const before = await listUntracked(project);
   const result = await action();
   return { result, outputs: [...(await listUntracked(project))].filter((path) => !before.has(path)) };
 }
 
 /** Whether a file of the project was deleted or renamed since `olderRoot`. */
-export const hasLostFiles = ({ tree }: Project, olderRoot: Tree): boolean =>
+export const hasLostFiles = ({ tree }: OutputScope, olderRoot: Tree): boolean =>
   olderRoot.subtree(tree.folder).paths.some((path) => !tree.has(path));
 
 /** Removes recorded outputs, unless they are tracked by now. */
-export async function removeOutputs(project: Project, outputs: readonly string[]): Promise<void> {
+export async function removeOutputs(project: OutputScope, outputs: readonly string[]): Promise<void> {
   const { tree } = project;
   const untracked = await listUntracked(project);
   for (const output of outputs.filter((path) => untracked.has(path))) {
@@ -29,8 +37,24 @@ export async function removeOutputs(project: Project, outputs: readonly string[]
   }
 }
 
+/** Whether a tracked file was written or removed after `sinceMs`. `path` is relative to `tree`. */
+export const isEdited = (tree: Tree, path: string, sinceMs: number): boolean =>
+  (lstatSync(join(tree.clone, tree.folder, path), { throwIfNoEntry: false })?.ctimeMs ?? Infinity) > sinceMs;
+
+/** Returns the cache folders of the projects whose sources nothing has edited after `sinceMs`. */
+export const listCleanCaches = (projects: readonly Project[], sinceMs: number): readonly string[] =>
+  projects
+    .filter(
+      ({ ecosystem, tree }) => !tree.pathsMatching(ecosystem.sources).some((path) => isEdited(tree, path, sinceMs)),
+    )
+    .flatMap(({ ecosystem, tree }) =>
+      (ecosystem.caches ?? [])
+        .filter((name) => tree.subtree(name).paths.length === 0)
+        .map((name) => posix.join(tree.folder, name)),
+    );
+
 /** Never descends into an untracked folder, so it is quick. Leaves out packages, and what its tool validates. */
-async function listUntracked({ tree, ecosystem }: Project): Promise<ReadonlySet<string>> {
+async function listUntracked({ tree, ecosystem }: OutputScope): Promise<ReadonlySet<string>> {
   const folders = new Set(['', ...tree.paths.flatMap(parentFoldersOf)]);
   const kept = [...(ecosystem.installed ?? []), ...(ecosystem.caches ?? [])];
   const isKept = (name: string): boolean =>

@@ -1,0 +1,65 @@
+import { once } from 'node:events';
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import { beforeEach, describe, expect, test } from 'vitest';
+import { defaultSetup } from '../../../src/project/settings.ts';
+import { job, workflow } from '../../project/support.ts';
+import { sandboxesFor, whyNoSandbox } from '../../sandbox/support.ts';
+import { jobFor } from '../support.ts';
+import { useVerify } from './support.ts';
+
+describe.skipIf((await whyNoSandbox()) !== null)('what a preparing step builds on the base commit', () => {
+  const { pc } = useVerify();
+  let [host, coldBuildCount] = ['', 0];
+  beforeEach(async () => {
+    coldBuildCount = 0;
+    const server = createServer((_, response) => response.end(`${++coldBuildCount}`));
+    await once(server.listen(0, '127.0.0.1'), 'listening');
+    host = `localhost:${(server.address() as AddressInfo).port}`;
+    return () => void server.close();
+  });
+
+  async function work(agent: string) {
+    const attempt = pc.start(agent, jobFor(pc.task({ title: agent })), {
+      sandboxes: await sandboxesFor(pc.home, { allowHosts: [host] }),
+      setup: { ...defaultSetup, installTools: false },
+      verify: { commands: {}, maxFixes: 0 },
+      freeBytes: async () => 100 * 1024 ** 3,
+    });
+    const result = await attempt.published();
+    await attempt.agents.close();
+    return { ...result, task: attempt.job.task };
+  }
+
+  /** The build copies `src` to `out`. The tests read only `out`, which git does not ignore. */
+  const project = (...steps: readonly string[]) => ({
+    Makefile: 'compile:\n\t@sh build.sh\ntest:\n\t@grep -q good out/a && test -e out/b && echo ok 1\n',
+    'build.sh': `[ -e stamp ] || curl -s http://${host}/ > stamp; mkdir -p out; cp -u src/* out/`,
+    'src/a': 'good',
+    'src/b': '',
+    ...workflow({ ci: job([...steps, 'make test']) }),
+  });
+
+  test.each([
+    ['before the agent starts', 'sh build.sh'],
+    ['in the baseline run', 'make -j2'],
+  ])('%s is built from cold once, and is not published', async (_, step) => {
+    pc.personPushes(project(step));
+    const { verified, task } = await work('echo very good > src/a');
+    expect([verified, coldBuildCount]).toEqual([true, 1]);
+    expect(() => pc.fileOf(task, 'stamp')).toThrow();
+  });
+
+  test('hides neither a changed source nor a deleted one, and has nothing of an agent', async () => {
+    pc.personPushes({ ...project('sh build.sh'), '.gitignore': 'out' });
+    expect((await work('echo bad > src/a; make; touch -d tomorrow out/a')).verified).toBe(false);
+    expect([(await work('echo c > src/c')).verified, coldBuildCount]).toEqual([true, 1]);
+    expect((await work('rm src/b')).verified).toBe(false);
+  });
+
+  test('is removed for a step that fails on top of it, and never has the data of a seed', async () => {
+    const files = project('mkdir out && sh build.sh', 'echo row >> seeds.txt');
+    pc.personPushes({ ...files, Makefile: 'test:\n\t@test -e out/a && test $$(wc -l < seeds.txt) = 1 && echo ok 1\n' });
+    expect((await work('echo c > src/c')).verified).toBe(true);
+  });
+});
