@@ -87,6 +87,37 @@ const runsNothing: Rule = (source) => {
   ];
 };
 
+/** These files decide what the mesh does with a repository. A restarted poller must decide the same. */
+const deciders = [
+  'src/watch/intake/decide',
+  'src/watch/follow-up/plan',
+  'src/watch/tasks',
+  ...['answers', 'command', 'grammar', 'horizon', 'mail', 'timeline', 'wish'].map(
+    (name) => `src/watch/commands/${name}.ts`,
+  ),
+  ...['decide', 'role'].map((name) => `src/watch/parts/${name}.ts`),
+];
+
+const decidesOnly: Rule = ({ path, code }) =>
+  impurities
+    // Parsing a time reads no clock.
+    .filter(([, pattern]) => isUnder(path, deciders) && pattern.test(code.replaceAll('Date.parse', '')))
+    .map(([what]) => `uses ${what}`);
+
+/** Each room of `src/watch` imports only from those before it, so no two import each other. */
+const watchRooms = ['commands', 'tasks', 'blocked', 'issue-text', 'report', 'schedule', 'parts', 'follow-up', 'intake'];
+const roomOf = (path: string): string | undefined => /^src\/watch\/([^/]+)\//.exec(path)?.[1];
+
+const roomsInOrder: Rule = (source) => {
+  if (!isUnder(source.path, ['src/watch'])) return [];
+  const room = roomOf(source.path);
+  if (room !== undefined && !watchRooms.includes(room)) return ['is in an unknown room'];
+  const targets = source.imports.filter(isOurs).map((one) => targetOf(source, one));
+  return targets
+    .filter((target) => watchRooms.indexOf(roomOf(target) ?? '') > watchRooms.indexOf(room ?? ''))
+    .map((target) => `imports ${target}`);
+};
+
 /** Which of our folders each folder may import. The first entry that matches a path applies. */
 const layers: readonly (readonly [folder: string, mayImport: readonly string[]])[] = [
   ['src/base', ['src/base']],
@@ -220,6 +251,8 @@ function importCycles(sources: readonly Source[]): readonly string[] {
 const rules = {
   pure,
   runsNothing,
+  decidesOnly,
+  roomsInOrder,
   layered,
   libp2pOnlyInTheNetwork,
   forgeNeutral,
@@ -245,6 +278,15 @@ describe('the source', () => {
 
   it('reads and judges a pipeline without running anything', () => {
     expect(violations(rules.runsNothing, sources)).toEqual([]);
+  });
+
+  it('decides about a watched repository in pure functions', () => {
+    for (const decider of deciders) expect(sources.some(({ path }) => isUnder(path, [decider]))).toBe(true);
+    expect(violations(rules.decidesOnly, sources)).toEqual([]);
+  });
+
+  it('has no two rooms in src/watch that import each other', () => {
+    expect(violations(rules.roomsInOrder, sources)).toEqual([]);
   });
 
   it('imports only from its own and lower layers', () => {
@@ -306,6 +348,10 @@ describe('the rules', () => {
     ['runsNothing', 'src/project/read/a.ts', "import { b } from '../run/b.ts';"],
     ['runsNothing', 'src/project/read/a.ts', "import { readFile } from 'node:fs/promises';"],
     ['runsNothing', 'src/project/judge/a.ts', 'const a = await b;'],
+    ['decidesOnly', 'src/watch/intake/decide/a.ts', 'const at = Date.now();'],
+    ['decidesOnly', 'src/watch/commands/wish.ts', 'const a = await b;'],
+    ['roomsInOrder', 'src/watch/commands/a.ts', "import type { B } from '../tasks/b.ts';"],
+    ['roomsInOrder', 'src/watch/a.ts', "import { b } from './commands/b.ts';"],
     ['layered', 'src/protocol/a.ts', "import type { B } from '../election/b.ts';"],
     ['layered', 'src/election/a.ts', "import { b } from '../peer/core/b.ts';"],
     ['layered', 'src/election/a.ts', "export { b } from '../agents/b.ts';"],

@@ -1,6 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { findPackageJSON } from 'node:module';
 import { Command } from 'commander';
+import { findClosestWord } from '../base/closest-word.ts';
 import { sanitizeLine } from '../base/console-text.ts';
 import { type CliError, type ExitCode, ExitCodes, usageError } from '../base/exit.ts';
 import { clip } from '../base/lines.ts';
@@ -8,7 +9,6 @@ import { secrets } from '../base/secrets/secrets.ts';
 import { normalizeEnv } from '../base/user-input/variables.ts';
 import { stderrWriter } from '../daemon/log/stderr-writer.ts';
 import { isForegroundStart } from '../daemon/updater/launch.ts';
-import { findClosestWord } from '../peer/home/closest-word.ts';
 import { normalizeHomeEnv } from '../peer/home/home.ts';
 import type { Context } from './context.ts';
 import { toExitReport } from './errors.ts';

@@ -8,6 +8,7 @@ import { pageHandlers } from './http-api.ts';
 import { memberHandlers } from './mesh/routes.ts';
 import { askForge, forgeHandlers } from './requests/forge.ts';
 import { createPauseSaver } from './requests/pause.ts';
+import { findReason } from './requests/reason.ts';
 import { createDraftBuilder } from './requests/tasks.ts';
 import { findWaitingWork } from './requests/waiting-work.ts';
 import type { RunningPeer } from './running-peer.ts';
@@ -35,6 +36,7 @@ export async function serveControlApi(
     handlers: {
       ...forgeHandlers(context.env),
       forgeWaiting: ({ body }) => askForge(() => findWaitingWork(peer, body)),
+      forgeReason: ({ body }) => askForge(() => findReason(peer, body)),
       ...(!isAlone && memberHandlers(service, meshFile, rollout)),
       ...(rollout && updateHandlers(service, rollout)),
       ...pageHandlers(httpApi, home),

@@ -13,7 +13,7 @@ import type { WallMs } from '../protocol/values/ids.ts';
 import type { CodeHost } from './code-host.ts';
 import type { RepositoryName } from './names.ts';
 import type { Reviews } from './reviews.ts';
-import type { IssueEvent, Tracker } from './tracker.ts';
+import type { Tracker } from './tracker.ts';
 
 /** What is known about the forge without loading its client. */
 export interface ForgeAddress {
@@ -68,8 +68,8 @@ export interface ForgeRepository {
 export interface WebhookDelivery extends RepositoryName {
   /** The repository's id. */
   readonly id: number;
-  /** Null if the payload alone does not say what happened. The watcher then polls at once. */
-  readonly event: IssueEvent | null;
+  /** The issue that may have a new command. The watcher reads it itself, because the feeds may lag behind a webhook. */
+  readonly issue: number | null;
   /** The commit whose checks have changed: see `Reviews.invalidateChecks`. */
   readonly checkedCommit?: string;
 }

@@ -45,31 +45,12 @@ export interface Comment extends Activity {
   readonly editedAt: WallMs;
 }
 
-/** `id` is the same at every read. `closed` is reported only for issues, labels also for pull requests. */
+/** `id` is the same at every read. Only labels are reported for pull requests too. */
 export type IssueEvent = Activity & { readonly id: string } & (
     | { readonly type: 'labeled' | 'unlabeled'; readonly label: string }
     | { readonly type: 'closed' }
-    /** `previousBody` is the text before an edit. Only a webhook knows it. */
-    | {
-        readonly type: 'comment';
-        readonly comment: number;
-        readonly body: string;
-        readonly previousBody: string | null;
-      }
+    | { readonly type: 'reopened' }
   );
-
-/**
- * An edit has its own time only if the `previousBody` is known. Otherwise the event is dated at the comment's creation,
- * so an edit starts no work if the issue has had a task since.
- */
-export const toCommentEvent = ({ id, editedAt, ...comment }: Comment, previousBody: string | null): IssueEvent => ({
-  ...comment,
-  ...(previousBody !== null && { at: editedAt }),
-  type: 'comment',
-  id: `comment ${id} ${editedAt}`,
-  comment: id,
-  previousBody,
-});
 
 /** A pull request that closes an issue. */
 export interface ClosingPull extends IssueName {
@@ -85,7 +66,7 @@ export interface Tracker {
   listLabelledIssues(label: string): Promise<readonly Issue[]>;
   /** Lists the issues, open or closed, that have changed from `since` on. Oldest first, without pull requests. */
   listIssuesSince(since: WallMs): Promise<readonly Issue[]>;
-  /** Lists who labelled, unlabelled and closed an issue, oldest first. */
+  /** Lists who labelled, unlabelled, closed and reopened an issue, oldest first. */
   listEvents(issue: number): Promise<readonly IssueEvent[]>;
   /**
    * Like `listEvents`, for all issues and pull requests, from `since` on. The poller calls it every 30 s with the same
@@ -106,7 +87,7 @@ export interface Tracker {
   listsVersion?(): string;
   /**
    * Returns who edited an issue's title or body at or after `since`, with null for a deleted account. Omit it unless
-   * the forge shows every edit. A person must then confirm the text of a stranger's issue: see `watch/intake/approval.ts`.
+   * the forge shows every edit. A person must then confirm the text of a stranger's issue: see `watch/issue-text/approval.ts`.
    */
   listEditorsSince?(issue: number, since: WallMs): Promise<readonly (string | null)[]>;
   /** Throws `forbidden` if this login may not know. An unknown account has no access. */

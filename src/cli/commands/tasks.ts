@@ -1,11 +1,13 @@
 import type { Command } from 'commander';
-import { failedError } from '../../base/exit.ts';
+import { ExitCodes, failedError } from '../../base/exit.ts';
+import { ControlError } from '../../peer/control/client.ts';
 import { createChoiceParser } from '../../peer/home/settings/flag-parsers.ts';
 import { Statuses } from '../../view/statuses.ts';
 import { joinWords } from '../../view/text/cause-text.ts';
 import { createNameLookup, latestWebUrlOf, statusWord } from '../../view/text/task-text.ts';
 import { connectToRead } from '../connection.ts';
 import type { Context } from '../context.ts';
+import { explainReference } from '../forge/explain-reference.ts';
 import { resolveTaskArgument } from '../forge/resolve-task-argument.ts';
 import { parseTaskReference, taskArgumentHelp } from '../option-parsers.ts';
 import { describeTasks } from '../output/describe-tasks.ts';
@@ -43,23 +45,31 @@ export function addTasksCommand(program: Command, context: Context): void {
 export function addTaskCommand(program: Command, context: Context): void {
   program
     .command('task')
-    .description('show one task: what happened, and what you can do')
+    .description('show what happened to a task, an issue or a pull request, why, and what you can do')
     .argument('<id>', taskArgumentHelp, parseTaskReference)
     .option('--verbose', 'also its key, its bids, its checkpoints, and the PCs that store it')
     .option('--json', 'as JSON')
-    .addHelpText('after', '\nExamples:\n  peer task 3f9a\n  peer task 3f9a --json')
+    .addHelpText('after', '\nExamples:\n  peer task 7\n  peer task acme/shop#7\n  peer task 3f9a --json')
     .action(async (id: string, { json, verbose = false }: { json?: boolean; verbose?: boolean }) => {
       await using connection = await connectToRead(context, id);
       const { client } = connection;
-      const [task, peers] = await Promise.all([
-        client.task(await resolveTaskArgument(context, client, id)),
-        client.peers(),
-      ]);
+      const task = await client.task(await resolveTaskArgument(context, client, id)).catch(async (error: unknown) => {
+        if (!(error instanceof ControlError) || error.code !== 'not-found') throw error;
+        const { explanation, note } = await explainReference(context, connection, id, null);
+        if (explanation === undefined)
+          throw note === undefined ? error : new ControlError('not-found', `${error.message}; ${note}`);
+        context.err(explanation);
+        return null;
+      });
+      if (task === null) return context.setExitCode(ExitCodes.usage);
       if (json === true) return context.out(JSON.stringify(task));
-      const allTasks = await client.tasks();
+      const [peers, allTasks] = await Promise.all([client.peers(), client.tasks()]);
       const { describeTask } = await import('../output/describe-task.ts');
       const firstStep = connection.isOffline ? await startPeerHint(context) : null;
       context.out(describeTask(task, createNameLookup(peers), context.columns, allTasks, verbose, firstStep));
+      const { explanation, note } = await explainReference(context, connection, id, task);
+      if (explanation !== undefined) context.out(`\n${explanation}`);
+      if (note !== undefined) context.err(`note: ${note}`);
     });
 }
 

@@ -16,6 +16,7 @@ import {
 } from '../../agents/specialists/catalogue.ts';
 import { readPersonalConfig } from '../../agents/specialists/personal.ts';
 import { formatSpecialistProblem } from '../../agents/specialists/specialist.ts';
+import { findClosestWord } from '../../base/closest-word.ts';
 import { sanitizeLine, sanitizeName } from '../../base/console-text.ts';
 import { CliError } from '../../base/exit.ts';
 import { clip } from '../../base/lines.ts';
@@ -24,7 +25,6 @@ import { forgeAddress } from '../../forge/address.ts';
 import { tokenFromEnv } from '../../peer/control/http/token.ts';
 import type { Log } from '../../peer/driver.ts';
 import { toMultiaddr } from '../../peer/home/address.ts';
-import { findClosestWord } from '../../peer/home/closest-word.ts';
 import { type Config, locateSetting } from '../../peer/home/config.ts';
 import { HomeError } from '../../peer/home/errors.ts';
 import type { Home } from '../../peer/home/home.ts';

@@ -23,7 +23,7 @@ import { Limits } from '../../protocol/values/limits.ts';
 import type { Priority } from '../../protocol/values/names.ts';
 import { promptKey } from '../../protocol/values/task-key.ts';
 import { defaultLabel, hasPlanLabel } from '../../protocol/watch.ts';
-import type { IssueSnapshot } from '../../watch/intake/read-issue.ts';
+import type { IssueSnapshot } from '../../watch/issue-text/read-issue.ts';
 import { loadNormalizedConfig } from '../startup/config.ts';
 
 /** The options that a user can set when submitting a task. */

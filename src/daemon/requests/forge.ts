@@ -6,7 +6,7 @@ import { ForgeError } from '../../forge/errors.ts';
 import { checkPermissions, checkToken, openForge } from '../../forge/open.ts';
 import { ControlError } from '../../peer/control/errors.ts';
 import type { Handlers, RouteReply } from '../../peer/control/routes.ts';
-import { fetchIssueWithBlockers } from '../../watch/intake/read-issue.ts';
+import { fetchIssueWithBlockers } from '../../watch/issue-text/read-issue.ts';
 
 export async function readLogin(env: Environment): Promise<RouteReply<'forgeLogin'>> {
   const token = await checkToken(env);

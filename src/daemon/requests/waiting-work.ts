@@ -6,10 +6,10 @@ import type { RouteRequest } from '../../peer/control/routes.ts';
 import type { Draft } from '../../protocol/record.ts';
 import { wallMs } from '../../protocol/values/ids.ts';
 import { pullKeyPrefix } from '../../protocol/values/task-key.ts';
+import { Writers } from '../../watch/commands/writers.ts';
 import { Follower } from '../../watch/follow-up/follower.ts';
 import { findPushObstacle } from '../../watch/follow-up/open-pull.ts';
-import { createRequestRules } from '../../watch/follow-up/request-rules.ts';
-import { Writers } from '../../watch/writers.ts';
+import { requestsOnly } from '../../watch/follow-up/pull-commands.ts';
 import type { RunningPeer } from '../running-peer.ts';
 import { WatchedIssues } from '../watching/watched-issues.ts';
 
@@ -43,11 +43,8 @@ export async function findWaitingWork(
     forge,
     mesh,
     now,
-    ...createRequestRules(repository, mesh, new Writers(forge)),
+    commands: requestsOnly({ forge, mesh, writers: new Writers(forge) }),
     listAdoptedPulls: () => [],
-    // This request is newer than any stop.
-    isStopped: () => false,
-    lastResumedAt: () => null,
   });
   const { followUps, notes } = await follower.listWaiting(tracked, pull);
   const drafts: Draft[] = [];

@@ -15,8 +15,9 @@ import { type Watch, watchKeyOf } from '../../protocol/watch.ts';
 import { piecesOfWork, type Work } from '../../view/work.ts';
 import type { WatchedRepository } from '../../watch/intake/mesh.ts';
 import type { OpenOrder, PartsMesh, PreparedTask } from '../../watch/parts/mesh.ts';
+import { findLatestTask } from '../../watch/tasks/known-task.ts';
 import { buildDraft, contentFromIssue, type SubmissionContext } from '../requests/draft.ts';
-import { findLatestTask, type TaskLookup } from './renamed-view.ts';
+import type { TaskLookup } from './renamed-view.ts';
 
 /** Connects the issues that are built in parts to the tasks of the mesh. */
 export class PartsTasks implements PartsMesh {
@@ -76,10 +77,10 @@ export class PartsTasks implements PartsMesh {
     if (!this.#tasksOf(watch).some(isNew)) await this.#service.sendCommand({ type: 'submit', draft, again: true });
   }
 
-  /** For a person's trigger, which starts a round only if it is newer than the last one. */
-  async submit(repository: WatchedRepository, task: PreparedTask, trigger: Trigger): Promise<Reply> {
+  /** For a person's trigger, which without `again` starts a round only if it is newer than the last one. */
+  async submit(repository: WatchedRepository, task: PreparedTask, trigger: Trigger, again: boolean): Promise<Reply> {
     const draft = await this.#buildDraft(repository, task, trigger);
-    return this.#service.sendCommand({ type: 'submit', draft, again: false });
+    return this.#service.sendCommand({ type: 'submit', draft, again });
   }
 
   async cancel(task: TaskId, reason: string): Promise<void> {

@@ -1,7 +1,6 @@
 import type { TaskView } from '../../peer/core/step/io.ts';
-import { isDuplicate } from '../../peer/core/tasks/rounds.ts';
 import type { View } from '../../peer/core/view.ts';
-import type { TaskId, TaskKey } from '../../protocol/values/ids.ts';
+import type { TaskKey } from '../../protocol/values/ids.ts';
 import { replaceKeyRepository } from '../../protocol/values/task-key.ts';
 import { type PullRequestStatus, watchKeyOf } from '../../protocol/watch.ts';
 
@@ -56,12 +55,6 @@ export function underCurrentNames(view: View, server: string | undefined): TaskL
       ...view.rounds(key).map((round) => ({ ...round, round: round.round + roundOffsetOf(key) })),
     ],
   };
-}
-
-export function findLatestTask(view: TaskLookup, key: TaskKey, except?: TaskId): TaskView | null {
-  const rounds = view.rounds(key).filter(({ task, end }) => task !== except && !isDuplicate(end));
-  const latest = rounds.toSorted((a, b) => a.round - b.round).at(-1);
-  return latest === undefined ? null : view.task(latest.task);
 }
 
 /** The way back: the core matches a pull request to its tasks by the repository's name as a task has stored it. */

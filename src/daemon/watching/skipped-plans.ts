@@ -1,27 +1,14 @@
 import { spawnJob } from '../../base/supervisor.ts';
-import type { TaskView } from '../../peer/core/step/io.ts';
 import type { View } from '../../peer/core/view.ts';
 import type { PeerService } from '../../peer/service.ts';
-import { planLengthOf } from '../../protocol/plan.ts';
-import { buildsOnEarlierWork, draftOf, isPlanning, type Task, withPlan } from '../../protocol/record.ts';
+import { buildsOnEarlierWork, draftOf, type Task, withPlan } from '../../protocol/record.ts';
 import { isTerminal } from '../../protocol/state.ts';
 import type { TaskId } from '../../protocol/values/ids.ts';
-import { defaultLabel, hasPlanLabel, watchKeyOf } from '../../protocol/watch.ts';
-import { findLatestTask } from './renamed-view.ts';
+import { defaultLabel, watchKeyOf } from '../../protocol/watch.ts';
+import { needsPlan } from '../../watch/tasks/issue-rounds.ts';
+import { findLatestTask } from '../../watch/tasks/known-task.ts';
 
 const reason = 'an older PC started it without a plan';
-
-/** Whether the task is to present a plan, or has presented one unasked. */
-export const isAboutPlan = ({ task: { body }, state }: TaskView): boolean =>
-  body.order === undefined && (isPlanning(body) || planLengthOf(state) !== null);
-
-/** Whether new work on an issue begins with a plan. After a plan, a comment that starts again is not an approval. */
-export const needsPlan = (
-  labels: readonly string[],
-  watchLabel: string,
-  isComment: boolean,
-  last: TaskView | null,
-): boolean => hasPlanLabel(labels, watchLabel) || (isComment && last !== null && isAboutPlan(last));
 
 /**
  * An older PC knows no plans, and submits ordinary work instead. Cancels that work, and submits it again with a plan.

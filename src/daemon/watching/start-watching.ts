@@ -15,9 +15,10 @@ import { type WallMs, wallMs } from '../../protocol/values/ids.ts';
 import { Limits } from '../../protocol/values/limits.ts';
 import { type Watch, type WatchKey, watchKeyOf } from '../../protocol/watch.ts';
 import { toIsoTime } from '../../view/text/cause-text.ts';
+import type { Clock } from '../../watch/clock.ts';
 import { submitBacklog } from '../../watch/intake/backlog.ts';
 import { prepareWatch } from '../../watch/intake/prepare-watch.ts';
-import { type Clock, Watcher } from '../../watch/intake/watcher.ts';
+import { Watcher } from '../../watch/intake/watcher.ts';
 import { reportBranchStates } from './folder-branches.ts';
 import { watchSchedules } from './schedules.ts';
 import { replaceSkippedPlans } from './skipped-plans.ts';
@@ -69,8 +70,8 @@ export function startWatching(
       server,
       mesh: watchedIssues,
       clock,
-      onTrigger: ({ owner, name }, { issue, event, by }, refusal) => {
-        const description = `${owner}/${name}#${issue}: ${event} by ${by?.login ?? 'a deleted account'}`;
+      onTrigger: ({ owner, name }, { issue, source, by }, refusal) => {
+        const description = `${owner}/${name}#${issue}: ${source} by ${by?.login ?? 'a deleted account'}`;
         log('info', refusal === null ? 'issue-event' : 'issue-event-refused', {
           reason: refusal === null ? description : `${description}: ${refusal}`,
         });
@@ -111,7 +112,7 @@ export function startWatching(
     }),
   ];
   return {
-    handleWebhook: (delivery) => spawnJob('handling a webhook', async () => watcher?.handleWebhook(delivery)),
+    handleWebhook: (delivery) => watcher?.handleWebhook(delivery),
     close: () => {
       unsubscribe();
       for (const stop of stopFunctions) stop();

@@ -38,5 +38,5 @@ function parseWebhook(payload: unknown): WebhookDelivery | null {
   const { repository, sha } = payloadSchema.safeParse(payload).data ?? {};
   if (repository === undefined) return null;
   const { owner, name, id } = repository;
-  return { owner: owner.login, name, id, event: null, ...(sha && { checkedCommit: sha }) };
+  return { owner: owner.login, name, id, issue: null, ...(sha && { checkedCommit: sha }) };
 }

@@ -58,6 +58,7 @@ export class GiteaTracker implements Tracker {
     return (await this.#fetchTimeline(issue)).flatMap(({ id, type, user: by, body, created_at: at, label }) => {
       const common = { id: `event ${id}`, issue, by, at, ...(isPull && { isPull }) };
       if (type === 'close' && !isPull) return { ...common, type: 'closed' } as IssueEvent;
+      if (type === 'reopen' && !isPull) return { ...common, type: 'reopened' };
       if (type !== 'label' || label == null) return [];
       return { ...common, type: body === '1' ? 'labeled' : 'unlabeled', label: label.name };
     });

@@ -127,6 +127,7 @@ export function toIssueEvents({ id, event, actor: by, created_at: at, label, iss
   const isPull = issue.pull_request != null;
   const common = { id: `event ${id}`, issue: issue.number, by, at, ...(isPull && { isPull }) };
   if (event === 'closed' || event === 'converted_to_discussion') return isPull ? [] : [{ ...common, type: 'closed' }];
+  if (event === 'reopened') return isPull ? [] : [{ ...common, type: event }];
   if ((event !== 'labeled' && event !== 'unlabeled') || label?.name == null) return [];
   return [{ ...common, type: event, label: label.name }];
 }

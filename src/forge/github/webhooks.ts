@@ -1,19 +1,15 @@
 import { z } from 'zod';
 import type { WebhookDelivery } from '../server.ts';
-import { type IssueEvent, toCommentEvent } from '../tracker.ts';
-import { accountSchema, commentSchema, issueNumberSchema, repositoryNameSchema, timeSchema } from './schemas.ts';
+import { isByMesh } from '../text/replies.ts';
+import { issueNumberSchema, repositoryNameSchema } from './schemas.ts';
 
-const issueFields = { issue: issueNumberSchema.extend({ updated_at: timeSchema }), sender: accountSchema };
-
-/** The `issues` and `issue_comment` payloads that can start or stop work. */
-const eventPayloadSchema = z.union([
-  z.object({ ...issueFields, action: z.enum(['labeled', 'unlabeled']), label: z.object({ name: z.string() }) }),
-  z.object({ ...issueFields, action: z.literal('closed') }),
+/** The `issues` and `issue_comment` payloads that can bring a command. */
+const commandPayloadSchema = z.union([
+  z.object({ action: z.enum(['labeled', 'unlabeled', 'closed']), issue: issueNumberSchema }),
   z.object({
     action: z.enum(['created', 'edited']),
     issue: issueNumberSchema,
-    comment: commentSchema,
-    changes: z.object({ body: z.object({ from: z.string() }).optional() }).optional(),
+    comment: z.object({ body: z.string() }),
   }),
 ]);
 
@@ -26,22 +22,12 @@ export function parseWebhook(json: unknown): WebhookDelivery | null {
   const { data: payload } = payloadSchema.safeParse(json);
   if (payload === undefined) return null;
   const { id, name, owner } = payload.repository;
-  const delivery = { id, name, owner: owner.login, event: null };
-  const { data } = eventPayloadSchema.safeParse(json);
-  if (data !== undefined) return data.issue.pull_request == null ? { ...delivery, event: toEvent(data) } : delivery;
+  const delivery = { id, name, owner: owner.login, issue: null };
+  const { data } = commandPayloadSchema.safeParse(json);
+  if (data !== undefined) {
+    if (data.issue.pull_request != null) return delivery;
+    return 'comment' in data && isByMesh(data.comment.body) ? null : { ...delivery, issue: data.issue.number };
+  }
   const isIssueRemoved = 'issue' in payload && ['deleted', 'transferred'].includes(payload.action);
   return isIssueRemoved || pullPayloadFields.some((field) => field in payload) ? delivery : null;
-}
-
-function toEvent(payload: z.infer<typeof eventPayloadSchema>): IssueEvent {
-  if ('comment' in payload) {
-    const { action, issue, comment, changes } = payload;
-    const previousBody = action === 'edited' ? (changes?.body?.from ?? comment.body) : null;
-    return toCommentEvent({ ...comment, issue: issue.number }, previousBody);
-  }
-  const { action, issue, sender: by } = payload;
-  const common = { id: `${action} ${issue.number} ${issue.updated_at}`, issue: issue.number, by, at: issue.updated_at };
-  return payload.action === 'closed'
-    ? { ...common, type: 'closed' }
-    : { ...common, type: payload.action, label: payload.label.name };
 }

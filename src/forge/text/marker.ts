@@ -2,7 +2,7 @@
  * A marker is an HTML comment, which a forge does not render. Every issue comment that the mesh posts starts with this
  * prefix.
  */
-const markerPrefix = '<!-- issue-mesh:';
+export const markerPrefix = '<!-- issue-mesh:';
 
 /** Identifies the progress comment, so that any PC can find it regardless of which login wrote it. */
 export const progressMarker = `${markerPrefix}progress -->`;

@@ -1,6 +1,7 @@
 import { z } from 'zod';
 import { knownRepositorySchema, localDraftSchema } from '../../protocol/record.ts';
 import type { TaskKey } from '../../protocol/values/ids.ts';
+import { explanationSchema } from '../../view/reason.ts';
 
 export const issueRequestSchema = z.strictObject({
   owner: z.string(),
@@ -84,3 +85,12 @@ export const waitingRequestSchema = repositoryNameSchema.extend({
 export const waitingWorkSchema = z
   .object({ head: z.string(), drafts: z.array(localDraftSchema), notes: z.array(z.string()) })
   .nullable();
+
+/** `reference` is as a user types it. A bare number means `currentRepository`, or else the only watched repository. */
+export const reasonRequestSchema = z.strictObject({ reference: z.string(), currentRepository: z.string().nullable() });
+export const reasonReplySchema = z.discriminatedUnion('type', [
+  z.object({ type: z.literal('explained'), explanation: explanationSchema }),
+  z.object({ type: z.literal('not-watched') }),
+  z.object({ type: z.literal('not-found'), repository: z.string() }),
+  z.object({ type: z.literal('several'), repositories: z.array(z.string()) }),
+]);

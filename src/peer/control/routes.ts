@@ -212,6 +212,10 @@ export const routes = {
     body: { WaitingQuery: forge.waitingRequestSchema },
     response: { WaitingWork: forge.waitingWorkSchema },
   }),
+  forgeReason: post('/api/github/reason', {
+    body: { ReasonQuery: forge.reasonRequestSchema },
+    response: { Reason: forge.reasonReplySchema },
+  }),
   forgeRights: post('/api/github/rights', {
     body: { Repository: forge.repositoryNameSchema },
     response: { Permissions: forge.permissionReportSchema },

@@ -1,6 +1,6 @@
 import { z } from 'zod';
+import { findClosestWord } from '../../base/closest-word.ts';
 import { formatFileLocation } from '../../base/user-input/text-file.ts';
-import { findClosestWord } from './closest-word.ts';
 import { formatConfigIssue, formatIgnoredSettings } from './config-messages.ts';
 import { readDecodedIfExists } from './files.ts';
 import type { Home } from './home.ts';

@@ -7,13 +7,14 @@ import type { Pull, PullFingerprint } from '../../forge/reviews.ts';
 import { onceMarker } from '../../forge/text/marker.ts';
 import { parseAnsweredRequest } from '../../forge/text/replies.ts';
 import { baseDigits } from '../../protocol/checks.ts';
-import { type WallMs, wallMs } from '../../protocol/values/ids.ts';
+import { wallMs } from '../../protocol/values/ids.ts';
 import { isRecheck, pullKeyPrefix } from '../../protocol/values/task-key.ts';
+import { toStopRecord } from '../commands/answers.ts';
+import { formatStop } from '../commands/stop-text.ts';
 import { deleteMergedBranch } from './merged-branch.ts';
 import type { OpenPull } from './open-pull.ts';
 import { findWaitingRequest } from './plan/context.ts';
 import { describeDroppedRequests } from './plan/dropped-requests.ts';
-import { runPlan } from './plan/loop.ts';
 import { decideMerge, isInLine, keepsTurn, type MergeDecision } from './plan/merge.ts';
 import { describeMergeBlockers, planThreadQuery, toWaitText } from './plan/merge-blockers.ts';
 import { ownerOfOrder } from './plan/merge-steps.ts';
@@ -29,27 +30,14 @@ import {
   recordQueryResult,
   recordRefusal,
 } from './plan/state.ts';
-import {
-  type FollowedRepository,
-  type FollowUpDraft,
-  type FollowUpTask,
-  stopResumeIssueOf,
-  type TrackedPull,
-} from './pull-mesh.ts';
+import type { FollowedRepository, FollowUpDraft, FollowUpTask, TrackedPull } from './pull-mesh.ts';
 import { type PullHandler, PullPoller } from './pull-poller.ts';
 import { PullReader, type ReaderDeps, rulesTtlMs } from './pull-reader.ts';
+import { runPlan } from './run-plan.ts';
 
 export interface FollowerDeps extends ReaderDeps {
   /** Returns other users' pull requests that the mesh was asked to follow. */
   readonly listAdoptedPulls: () => readonly TrackedPull[];
-  /** Whether a user has stopped the work on the issue since the work was requested. */
-  readonly isStopped: (issue: NonNullable<TrackedPull['issue']>) => boolean;
-  /** Returns when a user last resumed the work on the issue after a stop. */
-  readonly lastResumedAt: (issue: number) => WallMs | null;
-  /** Returns when a user last asked for work on the issue. That does not change its pull request's fingerprint. */
-  readonly lastAskedAt?: (issue: number) => WallMs | null;
-  /** Returns when somebody last changed a comment or a label. Nor need that change a fingerprint. */
-  readonly lastHeardAt?: (issue: number) => WallMs | null;
   /** Whether this PC may still merge, and has handled all that people have said on these issues and pull requests. */
   readonly mayStillMerge?: (numbers: readonly number[], repository: FollowedRepository) => Promise<boolean>;
 }
@@ -115,11 +103,7 @@ export class Follower {
     const { forge, mesh } = this.#deps;
     const tasks = mesh.listFollowUps(pullKeyPrefix(forge.name, read.number)).filter(({ isDone }) => isDone);
     const snapshot = await this.#readSnapshot(tracked, read, tasks, undefined);
-    const acknowledgedCommentIds = [
-      ...(tracked.acknowledgedCommentIds ?? []),
-      ...(await this.#listAnswered(snapshot.pull)),
-    ];
-    const trackedPull = { ...tracked, acknowledgedCommentIds };
+    const trackedPull = await this.#withAnswered(tracked, snapshot.pull);
     const followUps: FollowUpDraft[] = [];
     const notes: string[] = [];
     // A person asks now, so nothing waits for reviewers to be quiet.
@@ -135,30 +119,29 @@ export class Follower {
     return { followUps, notes };
   }
 
-  /** Lists the requests that have a reply on the forge. A PC that works alone does not know the tasks of the others. */
-  async #listAnswered({ conversation }: OpenPull): Promise<readonly number[]> {
-    const ids: number[] = [];
+  /** Adds the requests that have a reply on the forge. Their tasks may be pruned, or unknown to a PC that works alone. */
+  async #withAnswered(tracked: TrackedPull, { conversation }: OpenPull): Promise<TrackedPull> {
+    const ids = [...(tracked.acknowledgedCommentIds ?? [])];
     for (const { by, body } of conversation) {
       const id = parseAnsweredRequest(body);
-      if (id !== null && by !== null && (by.isBot || (await this.#deps.canRequestWork(by.login)))) ids.push(id);
+      if (id !== null && by !== null && (by.isBot || (await this.#deps.commands.canRequestWork(by.login))))
+        ids.push(id);
     }
-    return ids;
+    return { ...tracked, acknowledgedCommentIds: ids };
   }
 
   #handlerOf(repository: FollowedRepository, tracked: TrackedPull): PullHandler {
-    const { mesh, isStopped, lastResumedAt, now } = this.#deps;
+    const { mesh, commands, now } = this.#deps;
     const state = this.#states.get(tracked.number) ?? { cache: emptyPullCache, lastError: null, hasTurn: false };
     this.#states.set(tracked.number, state);
     const { lastError } = state;
     state.lastError = null;
     const prefix = pullKeyPrefix(repository, tracked.number);
     const tasks = mesh.listFollowUps(prefix);
-    const issue = stopResumeIssueOf(tracked);
     return {
       ownState: ({ head, baseTip }) => [
         tasks.map(({ key, hasEnded, commit }) => `${key} ${hasEnded} ${commit}`).sort(),
-        [isStopped(issue), lastResumedAt(issue.number), this.#deps.lastAskedAt?.(issue.number) ?? tracked.askedAt],
-        [tracked.number, issue.number, issue.parent ?? 0].map((number) => this.#deps.lastHeardAt?.(number)),
+        commands.versionOf(tracked),
         this.#autoMergeOf(tracked, repository),
         recheckStateOf(mesh.findWork(repository, tracked.number, head), baseTip),
         this.#wakeUpStateOf(tracked, state),
@@ -231,8 +214,7 @@ export class Follower {
     fingerprint: PullFingerprint | undefined,
     repository?: FollowedRepository,
   ): Promise<PullSnapshot> {
-    const { forge, mesh, isStopped, lastResumedAt } = this.#deps;
-    const issue = stopResumeIssueOf(trackedPull);
+    const { forge, mesh } = this.#deps;
     const facts = await this.#reader.read(trackedPull, read, tasks);
     const { pull, work, queueState } = facts;
     // Only an older version has turned on the forge's auto-merge, perhaps before `--no-auto-merge`.
@@ -246,10 +228,7 @@ export class Follower {
       hasOwnOrder:
         orderedBy !== null && (orderedBy === pull.author || orderedBy === (await forge.server.fetchLoginName())),
       areChecksInFingerprint: fingerprint?.coversChecks === true,
-      isStopped: isStopped(issue),
-      resumedAt: lastResumedAt(issue.number),
       isMeshFull: mesh.isFull(),
-      askedAt: this.#deps.lastAskedAt?.(issue.number) ?? null,
       mayMerge: repository !== undefined && mayMerge(trackedPull),
       autoMerge: this.#autoMergeOf(trackedPull, repository),
       isAnotherPullNext: this.#isAnotherPullNext(pull.number, pull.base),
@@ -260,7 +239,8 @@ export class Follower {
   async #reportDroppedRequests(tracked: TrackedPull, read: Pull, tasks: readonly FollowUpTask[]): Promise<void> {
     const snapshot = await this.#readSnapshot(tracked, read, tasks, undefined);
     if (snapshot.isStopped) return;
-    const input = { ...snapshot, cache: emptyPullCache, now: this.#deps.now() };
+    const trackedPull = await this.#withAnswered(tracked, snapshot.pull);
+    const input = { ...snapshot, trackedPull, cache: emptyPullCache, now: this.#deps.now() };
     const query = planThreadQuery(input, 0);
     const cache =
       query && recordQueryResult(input.cache, query, await this.#reader.runQuery(input.pull, query), input.now);
@@ -305,6 +285,12 @@ export class Follower {
           return 'done';
         case 'say':
           await say(action.id, action.text);
+          return 'done';
+        case 'record-stop':
+          await this.#comments.ensure(
+            action.stop.issue,
+            toStopRecord(action.stop, formatStop(action.stop, `its work on #${number}`)),
+          );
           return 'done';
         case 'rerun':
           return (await forge.reviews.rerunChecks?.(action.checks)) ? 'changed' : 'done';
@@ -365,7 +351,7 @@ export class Follower {
       decideMerge({ ...snapshot, ...changes, cache: state.cache, now: now() });
     for (let { query } = decide(); query !== undefined; { query } = decide())
       state.cache = recordQueryResult(state.cache, query, await this.#reader.runQuery(snapshot.pull, query), now());
-    if (!(await mayStillMerge?.([number, stopResumeIssueOf(tracked).number], repository))) return;
+    if (!(await mayStillMerge?.([number, tracked.issue?.number ?? number], repository))) return;
     this.#reader.forgetTips();
     const baseTip = (await forge.host.findBranch(read.base))?.commit ?? null;
     const { head } = snapshot.pull;

@@ -15,7 +15,7 @@ import { isByMesh, isMeshPullComment, parseAnsweredThread } from '../../forge/te
 import { type Comment, loginOf } from '../../forge/tracker.ts';
 import type { Fork } from '../../protocol/record.ts';
 import type { CommitId, WallMs } from '../../protocol/values/ids.ts';
-import { hasPeerCommand } from '../intake/peer-command.ts';
+import { hasPeerCommand } from '../commands/grammar.ts';
 import type { TrackedPull } from './pull-mesh.ts';
 
 /** A request for changes: either a review's body, without its inline comments, or a conversation comment. */
@@ -56,6 +56,8 @@ export interface OpenPull extends Pick<Pull, PullFacts | PullFlags | 'openedAt'>
   readonly reviews: readonly PullFeedback[];
   /** The top-level comments. */
   readonly conversation: readonly Comment[];
+  /** Those, and the comments on its issue and on that issue's parent. */
+  readonly relatedComments: readonly Comment[];
   /** All of them, oldest first, whether or not they ask for work. */
   readonly posts: readonly Post[];
   readonly checks: readonly PullCheck[];
@@ -119,6 +121,7 @@ export async function readOpenPull(
     pushObstacle: findPushObstacle(pull),
     comments: conversation.reduce(insertThreadReply, lineComments),
     conversation,
+    relatedComments: [...parentComments, ...issueComments, ...conversation],
     posts: posts
       .filter((post) => !(isComment(post) ? isByMesh : isMeshPullComment)(post.body))
       .sort((a, b) => a.at - b.at || a.id - b.id),

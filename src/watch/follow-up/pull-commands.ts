@@ -1,90 +1,141 @@
-import { nullIfNotFound } from '../../forge/errors.ts';
+/** Reads what people want of a pull request from the timeline that it shares with its issue. */
 import type { ForgeRepository } from '../../forge/server.ts';
-import { type WallMs, wallMs } from '../../protocol/values/ids.ts';
-import type { EventContext } from '../intake/handle-events.ts';
-import type { TriggerHistory } from '../intake/history.ts';
-import type { WatcherMesh } from '../intake/mesh.ts';
-import { maxEventAgeMs } from '../intake/triggers.ts';
-import { findPushObstacle } from './open-pull.ts';
-import type { ExpiredPull, TrackedPull } from './pull-mesh.ts';
+import { isByMesh } from '../../forge/text/replies.ts';
+import type { Comment } from '../../forge/tracker.ts';
+import type { TaskKey, WallMs } from '../../protocol/values/ids.ts';
+import { issueKey } from '../../protocol/values/task-key.ts';
+import { isClosedByOwnMerge } from '../blocked/blocked-issues.ts';
+import { type Command, parseCommand, withoutText } from '../commands/command.ts';
+import type { Histories } from '../commands/histories.ts';
+import type { Horizon } from '../commands/horizon.ts';
+import type { TimelineReader } from '../commands/read-timeline.ts';
+import { byTime } from '../commands/timeline.ts';
+import { findWish, joinWithParent, type Wish } from '../commands/wish.ts';
+import type { Writers } from '../commands/writers.ts';
+import { listAllEntries } from '../parts/read-family.ts';
+import { findReplanTime, toCommands } from '../parts/role.ts';
+import { clarify, findPullFor, type IssueRound, isClosedByKnownMerge } from '../tasks/rounds.ts';
+import type { OpenPull } from './open-pull.ts';
+import { type PullWish, runningWish, toPullWish } from './plan/wish.ts';
+import type { FollowUpTask, TrackedPull } from './pull-mesh.ts';
 
-interface PullCommandsDeps {
-  readonly forge: ForgeRepository;
-  readonly mesh: Pick<WatcherMesh, 'listMeshPulls' | 'listExpiredPulls'>;
-  readonly history: TriggerHistory;
-  readonly now: () => WallMs;
+/** The async methods throw ForgeError. */
+export interface CommandSource {
+  canRequestWork(login: string): Promise<boolean>;
+  /** Whether a top-level comment on the pull request, or on its issue, asks for a change to it. */
+  isWorkRequest(comment: Comment, pull: number): boolean;
+  readWish(tracked: TrackedPull, pull: OpenPull, tasks: readonly FollowUpTask[]): Promise<PullWish>;
+  /** JSON that changes when somebody writes or labels. A pull request's fingerprint does not cover its issue. */
+  versionOf(tracked: TrackedPull): unknown;
 }
 
-/**
- * Handles user commands on pull requests. The syntax is the same as on issues. A command on one of the mesh's pull
- * requests also applies to the linked issue. A start command on someone else's pull request makes the mesh adopt
- * (follow) that pull request.
- */
-export class PullCommands {
-  readonly #deps: PullCommandsDeps;
-  readonly #adoptedPullNumbers = new Set<number>();
+interface RequestDeps {
+  readonly forge: ForgeRepository;
+  readonly writers: Writers;
+  readonly mesh: { rounds(key: TaskKey): readonly IssueRound[]; isSpecialty(name: string): boolean };
+}
 
-  constructor(deps: PullCommandsDeps) {
-    this.#deps = deps;
-  }
+interface WatchDeps extends RequestDeps {
+  readonly histories: Histories;
+  readonly timelines: TimelineReader;
+  isTrusted(login: string | null): Promise<boolean>;
+  horizon(): Horizon;
+}
 
-  /**
-   * Adapts `context`, which handles events on issues, to events on pull requests. The adapted context validates each
-   * command and records it in the history, but starts and stops no tasks. `Follower` does that at its next poll.
-   */
-  eventContextFor(context: EventContext): EventContext {
-    const { forge, mesh, history } = this.#deps;
-    const issueByPull = new Map(
-      mesh.listMeshPulls(forge.name).map(({ number, issue }) => [number, issue?.number ?? number]),
-    );
-    const issueNumberOf = (pull: number): number => issueByPull.get(pull) ?? pull;
-    return {
-      ...context,
-      history: {
-        add: (trigger) => {
-          if (!issueByPull.has(trigger.issue) && trigger.type === 'start') this.#adoptedPullNumbers.add(trigger.issue);
-          history.add({ ...trigger, issue: issueNumberOf(trigger.issue) });
-        },
-        stoppedSince: (pull, until) => history.stoppedSince(issueNumberOf(pull), until),
-        isParentStopped: (pull, at) => history.isParentStopped(issueNumberOf(pull), at),
-      },
-      // Pretend that the pull request has one finished task, so that every command is accepted regardless of earlier
-      // commands.
-      listRounds: (pull) => [{ requestedAt: wallMs(0), endedAt: wallMs(0), pull }],
-      forgottenUntil: () => 0,
-      // `start` below checks the pull request itself.
-      wasOpen: async () => false,
-      reportIfBlocked: async () => false,
-      isAtTaskLimit: () => false,
-      start: async ({ issue, at }) => {
-        const pull = await nullIfNotFound(forge.reviews.fetchPull(issue));
-        if (pull === null) return null;
-        if (pull.state === 'open') return findPushObstacle(pull);
-        return (pull.endedAt ?? at) < at ? `#${issue} was ${pull.state} before: ask for more on an issue` : null;
-      },
-      stop: async () => {},
-    };
-  }
+/** For a person who asks in a terminal. That request is newer than any stop. */
+export const requestsOnly = ({ forge, writers, mesh }: RequestDeps): CommandSource => ({
+  canRequestWork: async (login) => !login.endsWith('[bot]') && writers.has(login),
+  isWorkRequest: ({ issue, at, body }, pull) =>
+    !isByMesh(body) &&
+    parseCommand(body, { isSpecialty: (name) => mesh.isSpecialty(name) })?.hasInstructions === true &&
+    (issue === pull || findPullFor({ at, text: body }, mesh.rounds(issueKey(forge.name, issue))) === pull),
+  readWish: async () => runningWish,
+  versionOf: () => null,
+});
 
-  /** Returns other users' pull requests that the mesh has adopted, including those that a user has since stopped. */
-  listAdoptedPulls(): readonly TrackedPull[] {
-    const { forge, mesh, history, now } = this.#deps;
-    const meshPullNumbers = new Set(mesh.listMeshPulls(forge.name).map(({ number }) => number));
-    return [...this.#adoptedPullNumbers].flatMap((number) => {
-      const askedAt = history.startedAt(number);
-      if (meshPullNumbers.has(number) || askedAt === null || askedAt < now() - maxEventAgeMs) return [];
-      return { number, task: null, issue: null, askedAt };
-    });
-  }
+export function watchedCommands(deps: WatchDeps): CommandSource {
+  const requests = requestsOnly(deps);
+  return {
+    ...requests,
+    readWish: async (tracked, pull, tasks) => {
+      const reading = { deps, pull, from: startOf(tracked, pull, tasks) };
+      const onPull = [...(await readCommands(reading, pull.number)), ...(await readReviewCommands(requests, pull))];
+      const { issue } = tracked;
+      const onIssue = issue === null ? [] : await readIssueCommands(reading, issue.number, issue.askedAt);
+      const commands = withoutRepeatedRecords([...onIssue, ...onPull].sort(byTime));
+      const own = findWish(commands);
+      const parent = issue?.parent === undefined ? null : await readParentWish(reading, issue.parent, issue.askedAt);
+      const wish = parent === null ? own : joinWithParent(own, parent);
+      return toPullWish({ tracked, commands, own, wish, horizon: deps.horizon() });
+    },
+    versionOf: ({ number, issue }) =>
+      [number, issue?.number ?? [], issue?.parent ?? []].flat().map((place) => deps.histories.versionOf(place)),
+  };
+}
 
-  /** Returns the mesh's own and the adopted pull requests whose time is over, unless a user has asked again. */
-  listExpiredPulls(): readonly ExpiredPull[] {
-    const { forge, mesh, history, now } = this.#deps;
-    const adopted = [...this.#adoptedPullNumbers].map((number) => ({
-      number,
-      expiredAt: (history.startedAt(number) ?? now()) + maxEventAgeMs,
-    }));
-    const isFollowed = (pull: number) => adopted.some(({ number, expiredAt }) => number === pull && expiredAt >= now());
-    return [...mesh.listExpiredPulls(forge.name), ...adopted].filter(({ number }) => !isFollowed(number));
+interface Reading {
+  readonly deps: WatchDeps;
+  readonly pull: OpenPull;
+  /** Older events do not matter. */
+  readonly from: number;
+}
+
+/** Somebody else's pull request matters only from the command on that has handed it to the mesh. */
+const startOf = ({ task, issue }: TrackedPull, { openedAt }: OpenPull, tasks: readonly FollowUpTask[]): number =>
+  task === null ? Math.min(...tasks.map(({ createdAt = Infinity }) => createdAt)) : (issue?.askedAt ?? openedAt);
+
+async function readCommands({ deps, pull, from }: Reading, place: number): Promise<readonly Command[]> {
+  const events = await deps.histories.readEvents(place, from);
+  const comments = pull.relatedComments.filter(({ issue }) => issue === place);
+  return (await deps.timelines.read({ events, comments, isPull: place === pull.number })).commands;
+}
+
+/** Leaves out what came before the pull request's task, and a closing by the merge of the mesh's own pull request. */
+async function readIssueCommands(reading: Reading, issue: number, askedAt: WallMs): Promise<readonly Command[]> {
+  const { forge, mesh } = reading.deps;
+  const rounds = mesh.rounds(issueKey(forge.name, issue));
+  const commands = (await readCommands(reading, issue))
+    .filter(
+      (command) => command.at > askedAt && !(command.source === 'closed' && isClosedByKnownMerge(command, rounds)),
+    )
+    .map((command) => clarify(command, rounds));
+  const { lastStop } = findWish(commands);
+  const isNewClosing = lastStop?.source === 'closed' && lastStop.answer === undefined;
+  return isNewClosing && (await isClosedByOwnMerge(forge, issue, rounds))
+    ? commands.filter((command) => command !== lastStop)
+    : commands;
+}
+
+/** Reviews and line comments are in no feed. */
+async function readReviewCommands({ canRequestWork }: CommandSource, pull: OpenPull): Promise<readonly Command[]> {
+  const commands: Command[] = [];
+  for (const { id, by, at, body, place } of pull.posts) {
+    const { type } =
+      ((place === 'review' || place === 'line') && parseCommand(body, { isSpecialty: () => false })) || {};
+    if ((type === 'start' || type === 'stop') && (await canRequestWork(by)))
+      commands.push({ ...withoutText, type, source: 'review', issue: pull.number, by: { login: by }, at, comment: id });
   }
+  return commands;
+}
+
+/** The timeline has the record of a review's stop, but not that review. */
+const withoutRepeatedRecords = (commands: readonly Command[]): readonly Command[] =>
+  commands.filter(
+    (command) =>
+      command.source !== 'review' ||
+      command.answer !== undefined ||
+      !commands.some((other) => other.source === 'review' && other.comment === command.comment && other !== command),
+  );
+
+async function readParentWish(reading: Reading, parent: number, askedAt: WallMs): Promise<Wish> {
+  const { deps, pull } = reading;
+  const comments = pull.relatedComments.filter(({ issue }) => issue === parent);
+  const commands = [
+    ...toCommands(parent, await listAllEntries(deps, comments)),
+    ...(await readCommands(reading, parent)),
+  ]
+    .filter(({ at }) => at > askedAt)
+    .sort((a, b) => a.at - b.at);
+  const replannedAt = findReplanTime(askedAt, commands, deps.mesh.rounds(issueKey(deps.forge.name, parent)));
+  return findWish(commands.filter(({ at }) => at <= (replannedAt ?? at)));
 }

@@ -1,6 +1,6 @@
 import type { RepositoryName } from '../../forge/names.ts';
 import type { TaskSource } from '../../protocol/record.ts';
-import { type CommitId, type TaskId, type TaskKey, type WallMs, wallMs } from '../../protocol/values/ids.ts';
+import type { CommitId, TaskId, TaskKey, WallMs } from '../../protocol/values/ids.ts';
 import type { Note } from '../../protocol/values/notes.ts';
 import type { PullRequestStatus, Watch } from '../../protocol/watch.ts';
 import type { Work } from '../../view/work.ts';
@@ -98,7 +98,3 @@ export interface FollowUpMesh {
   warnAutoMergeProblem(repository: RepositoryName, problem: string): void;
   broadcastPulls(pulls: readonly PullRequestStatus[]): Promise<void>;
 }
-
-/** Returns the issue on which users stop and resume the work. Falls back to the pull request itself. */
-export const stopResumeIssueOf = ({ number, issue }: TrackedPull): NonNullable<TrackedPull['issue']> =>
-  issue ?? { number, askedAt: wallMs(0) };

@@ -7,35 +7,23 @@ import { PullRequestForge } from '../../forge/pull-request-forge.ts';
 import { isSameCheck, type LineComment, type MergeRules, type Pull, type PullCheck } from '../../forge/reviews.ts';
 import type { ForgeRepository } from '../../forge/server.ts';
 import { eventMarkerPrefix, missingChecksMarkerPrefix, silenceMarkerPrefix } from '../../forge/text/marker.ts';
-import type { Comment } from '../../forge/tracker.ts';
 import type { CommitId, WallMs } from '../../protocol/values/ids.ts';
 import { isRecheck, parsePullKey } from '../../protocol/values/task-key.ts';
 import type { Work } from '../../view/work.ts';
-import type { Origin } from '../intake/history.ts';
-import { isComment, type OpenPull, readChecks, readOpenPull } from './open-pull.ts';
+import { hasInstructions, isMergeCommand, parsePeerCommand } from '../commands/grammar.ts';
+import { type OpenPull, readChecks, readOpenPull } from './open-pull.ts';
 import { listAnswers } from './plan/posts.ts';
 import { endOf, isVerdictCurrent } from './plan/recheck.ts';
 import type { PullQuery, PullQueryResults, PullSnapshot } from './plan/state.ts';
-import { type FollowUpMesh, type FollowUpTask, stopResumeIssueOf, type TrackedPull } from './pull-mesh.ts';
+import type { PullWish } from './plan/wish.ts';
+import type { CommandSource } from './pull-commands.ts';
+import type { FollowUpMesh, FollowUpTask, TrackedPull } from './pull-mesh.ts';
 
 export interface ReaderDeps {
   readonly forge: ForgeRepository;
   readonly mesh: FollowUpMesh;
   readonly now: () => WallMs;
-  readonly canRequestWork: (login: string) => Promise<boolean>;
-  /** Whether a top-level comment on the pull request, or on its issue, asks for a change to it. */
-  readonly isWorkRequest: (comment: Comment, pull: number) => boolean;
-  /**
-   * Applies the command in a comment, such as `/peer stop`, to `issue` if the author is authorized. Returns true
-   * if the comment is only a command, with no work for an agent. A `/peer` reply returns false, because it asks the
-   * agent to address the thread.
-   */
-  readonly handleCommand: (
-    issue: number,
-    comment: Pick<LineComment, 'by' | 'body' | 'at'>,
-    isReply: boolean,
-    origin?: Origin,
-  ) => Promise<boolean>;
+  readonly commands: CommandSource;
 }
 
 type ForgeFacts =
@@ -74,17 +62,18 @@ export class PullReader {
     tracked: TrackedPull,
     listed: Pull,
     tasks: readonly FollowUpTask[],
-  ): Promise<Pick<PullSnapshot, ForgeFacts>> {
-    const { forge, mesh, now, canRequestWork, isWorkRequest } = this.#deps;
+  ): Promise<Pick<PullSnapshot, ForgeFacts> & PullWish> {
+    const { forge, mesh, now, commands } = this.#deps;
     const read = await this.#withTrueHead(listed);
     const withCommands = await readOpenPull(
       forge,
       read,
       now(),
-      (one) => isWorkRequest(one, read.number),
+      (one) => commands.isWorkRequest(one, read.number),
       tracked.issue,
     );
-    const said = await this.#applyAndStripCommands(withCommands, tracked);
+    const wish = await commands.readWish(tracked, withCommands, tasks);
+    const said = withoutBareCommands(withCommands, wish);
     const work = mesh.findWork(forge.name, read.number, read.head);
     const answers = listAnswers(said, tasks).map(({ id, by, body, at, editedAt }) => ({
       id,
@@ -100,8 +89,9 @@ export class PullReader {
     const logins = [...pull.posts, ...pull.comments, ...pull.reviews, ...pull.decisions].map(({ by }) => by);
     const writers = new Set<string>();
     for (const login of new Set(pull.fork === null ? logins : [...logins, pull.author]))
-      if (await canRequestWork(login)) writers.add(login);
+      if (await commands.canRequestWork(login)) writers.add(login);
     return {
+      ...wish,
       pull,
       work,
       writers,
@@ -206,20 +196,6 @@ export class PullReader {
     return tip;
   }
 
-  async #applyAndStripCommands(pull: OpenPull, tracked: TrackedPull): Promise<OpenPull> {
-    const { number: issue, parent, askedAt } = stopResumeIssueOf(tracked);
-    // The feed of comments starts with the watch, but an earlier stop still holds.
-    for (const post of pull.posts.filter((one) => isComment(one) && one.at > askedAt))
-      await this.#deps.handleCommand(issue, post, false, post.issue === parent ? 'parent' : 'own');
-    const commands = new Set<unknown>();
-    for (const comment of [...pull.comments, ...pull.reviews]) {
-      const isReply = 'thread' in comment && comment.thread !== comment.id;
-      if (await this.#deps.handleCommand(issue, comment, isReply)) commands.add(comment);
-    }
-    const isNotCommand = (comment: unknown): boolean => !commands.has(comment);
-    return { ...pull, comments: pull.comments.filter(isNotCommand), reviews: pull.reviews.filter(isNotCommand) };
-  }
-
   async #mergeRulesOf(base: string): Promise<MergeRules> {
     const { forge, now } = this.#deps;
     const cached = this.#rulesByBase.get(base);
@@ -228,6 +204,21 @@ export class PullReader {
     this.#rulesByBase.set(base, { at: now(), rules });
     return rules;
   }
+}
+
+/** Leaves only what asks an agent for work. A bare `/peer` in a thread asks it to address that thread. */
+function withoutBareCommands(pull: OpenPull, { answeredIds, expiredIds }: PullWish): OpenPull {
+  const isBareCommand = ({ body }: Pick<LineComment, 'body'>, isReply: boolean): boolean => {
+    const command = parsePeerCommand(body, () => false);
+    if (command === null || command.isVague) return isMergeCommand(body);
+    return command.type === 'stop' || (!isReply && !hasInstructions(command, body));
+  };
+  const settledIds = [...answeredIds, ...expiredIds];
+  return {
+    ...pull,
+    comments: pull.comments.filter((comment) => !isBareCommand(comment, comment.thread !== comment.id)),
+    reviews: pull.reviews.filter((one) => (one.isComment ? !settledIds.includes(one.id) : !isBareCommand(one, false))),
+  };
 }
 
 /** Returns when a follow-up has pushed the head, if it was to resolve a conflict or has merged with `baseTip`. Else 0. */

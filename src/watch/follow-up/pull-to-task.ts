@@ -4,7 +4,7 @@ import type { TaskSource } from '../../protocol/record.ts';
 import { type TaskKey, type WallMs, wallMs } from '../../protocol/values/ids.ts';
 import { Limits } from '../../protocol/values/limits.ts';
 import { type PullEvent, pullKey } from '../../protocol/values/task-key.ts';
-import { hasPeerCommand } from '../intake/peer-command.ts';
+import { hasPeerCommand } from '../commands/grammar.ts';
 import type { OpenPull, PullFeedback } from './open-pull.ts';
 
 type PullSource = Extract<TaskSource, { type: 'pull' }>;

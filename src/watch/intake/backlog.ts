@@ -1,60 +1,77 @@
 import { ForgeError } from '../../forge/errors.ts';
 import type { ForgeRepository } from '../../forge/server.ts';
-import type { TaskId } from '../../protocol/values/ids.ts';
+import { type TaskId, wallMs } from '../../protocol/values/ids.ts';
+import { issueKey } from '../../protocol/values/task-key.ts';
 import type { Watch } from '../../protocol/watch.ts';
-import { BlockedIssues, formatBlockers } from '../blocked/blocked-issues.ts';
+import { formatBlockers } from '../blocked/wait-notice.ts';
 import { listLabelledIssues } from '../labelled-issues.ts';
-import { trustOf } from '../parts/families.ts';
-import { findRecord } from '../parts/read-family.ts';
-import { Writers } from '../writers.ts';
-import { findRefusalReason } from './authorization.ts';
+import { latestOf } from '../tasks/rounds.ts';
 import type { SubmitOutcome, WatcherMesh } from './mesh.ts';
-import { findLabelling, type TriggerEvent, toTrigger } from './triggers.ts';
-
-type BacklogMesh = Pick<WatcherMesh, 'rounds'> & {
-  submit(watch: Watch, trigger: TriggerEvent): Promise<SubmitOutcome>;
-};
+import { Performer } from './performer.ts';
+import { listPulls, type Reading, readDecision } from './read-facts.ts';
+import { openSources, type Sources } from './sources.ts';
 
 /**
- * Submits the open issues that have one of the watch's labels, oldest first. Checks that an authorized account added each
- * label, because issue forms can label an outsider's issue automatically.
+ * Starts the open issues that have one of the watch's labels, oldest first. The rules are those of a poll, except that
+ * a label counts at any age. So a label from an issue form, or one that a stop has followed, starts nothing.
  *
  * @throws ForgeError
  */
-export async function submitBacklog(forge: ForgeRepository, watch: Watch, mesh: BacklogMesh) {
+export async function submitBacklog(forge: ForgeRepository, watch: Watch, mesh: WatcherMesh) {
   const backlog: { readonly issue: number; readonly task: TaskId }[] = [];
   const notes: string[] = [];
-  const writers = new Writers(forge);
-  const isTrusted = trustOf(forge, writers, () => watch);
-  const blockedIssues = new BlockedIssues(forge, mesh, Date.now);
-  for (const { number: issue, commentCount } of await listLabelledIssues(forge.tracker, watch.label)) {
-    const event = findLabelling(await forge.tracker.listEvents(issue), watch);
-    const trigger = event && toTrigger(event, { ...watch, since: event.at }, () => false);
-    const refusal = trigger && (await findRefusalReason(trigger.by, watch, writers));
-    if (!trigger || refusal !== null) {
-      notes.push(`#${issue}: ${refusal ?? `${forge.server.name} does not say who put the label on`}`);
-      continue;
-    }
-    const { record } =
-      (commentCount > 0 && (await findRecord({ forge, isTrusted }, await forge.tracker.listComments(issue)))) || {};
-    if (record !== undefined && !record.progress.isEnded) {
-      notes.push(`#${issue} is built in parts`);
-      continue;
-    }
-    const blockers = await blockedIssues.reportBlockers(issue);
-    if (blockers.length > 0) {
-      notes.push(`#${issue} ${formatBlockers(blockers)}`);
-      continue;
-    }
+  const sources = openSources(
+    forge,
+    mesh,
+    () => wallMs(Date.now()),
+    () => watch,
+  );
+  const performer = new Performer(sources, () => {});
+  for (const { number: issue } of await listLabelledIssues(forge.tracker, watch.label)) {
     // An error about one issue must not keep the others from being submitted.
-    const outcome: SubmitOutcome = await mesh
-      .submit(watch, trigger)
-      .catch((error) => (error instanceof ForgeError ? { refused: error.message } : Promise.reject(error)));
+    const outcome: SubmitOutcome = await startIssue(sources, performer, issue).catch((error) =>
+      error instanceof ForgeError ? { refused: `#${issue}: ${error.message}` } : Promise.reject(error),
+    );
     if ('task' in outcome) backlog.push({ issue, task: outcome.task });
-    else if (outcome.isFull) {
-      notes.push(`#${issue} and what comes after it: ${outcome.refused}; then run this command again`);
-      break;
-    } else notes.push(`#${issue}: ${outcome.refused}`);
+    else notes.push(outcome.refused);
+    if ('isFull' in outcome && outcome.isFull) break;
   }
   return { backlog, notes };
+}
+
+async function startIssue(sources: Sources, performer: Performer, issue: number): Promise<SubmitOutcome> {
+  const { histories, families, mesh, watch } = sources;
+  await histories.reread(issue);
+  await families.lookForRecord(histories.get(issue).comments);
+  const reading = await readDecision(sources, issue, { isPull: false, pulls: listPulls(sources), isBacklog: true });
+  const { actions, reason } = reading.decision;
+  const full = {
+    refused: `#${issue} and what comes after it: the mesh has too many open tasks. When some have ended, run this command again`,
+    isFull: true,
+  };
+  if (reason.type === 'mesh-full') return full;
+  for (const action of actions) {
+    if (action.type === 'wait') await performer.perform(issue, false, action);
+    if (action.type !== 'start') continue;
+    const outcome = await performer.start(action.command);
+    return 'task' in outcome ? outcome : outcome.isFull ? full : { refused: `#${issue}: ${outcome.refused}` };
+  }
+  const { task } = latestOf(mesh.rounds(issueKey(watch(), issue))) ?? {};
+  const hasTask = task !== undefined && reason.type !== 'blocked' && reason.type !== 'parent';
+  return hasTask ? { task } : { refused: `#${issue}${describeSkip(sources, reading)}` };
+}
+
+function describeSkip({ forge }: Sources, { decision: { reason }, timeline }: Reading): string {
+  switch (reason.type) {
+    case 'blocked':
+      return ` ${formatBlockers(reason.blockers)}`;
+    case 'parent':
+      return ' is built in parts';
+    case 'stopped':
+      return ' was stopped or closed after it got the label: to start it, comment `/peer` there';
+    case 'answered':
+      return ': the mesh has refused its label, and has said why on the issue';
+    default:
+      return `: ${timeline.forbidden.at(-1)?.refusal ?? `${forge.server.name} does not say who put the label on`}`;
+  }
 }

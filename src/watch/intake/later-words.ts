@@ -1,17 +1,16 @@
 /** The agent of an issue hears what writers have said there since its prompt was made, as it stands now. */
-import { createHash } from 'node:crypto';
 import { nullIfNotFound } from '../../forge/errors.ts';
 import type { ForgeRepository } from '../../forge/server.ts';
 import { isByMesh } from '../../forge/text/replies.ts';
 import { type Comment, loginOf } from '../../forge/tracker.ts';
 import type { WallMs } from '../../protocol/values/ids.ts';
-import { Limits } from '../../protocol/values/limits.ts';
-import type { Note } from '../../protocol/values/notes.ts';
 import { issueKey } from '../../protocol/values/task-key.ts';
-import { Writers } from '../writers.ts';
+import { hasPeerCommand, isOnlyCommand, parseMessage, toNoteText } from '../commands/grammar.ts';
+import { Writers } from '../commands/writers.ts';
+import { toRemarkNote } from '../tasks/notes.ts';
+import { type IssueRound, isMissingFromPrompt } from '../tasks/rounds.ts';
+import type { StartRequest } from './decide/facts.ts';
 import type { WatcherMesh } from './mesh.ts';
-import { hasPeerCommand, isOnlyCommand, parseMessage, toNoteText } from './peer-command.ts';
-import { type IssueRound, isMissingFromPrompt, type TriggerEvent } from './triggers.ts';
 
 /** A task is made a moment after its issue was read, and by another clock. */
 const readingMs = 10_000;
@@ -30,7 +29,7 @@ const isUnheard = ({ id, at, body }: Comment, round: IssueRound): boolean =>
   isMissingFromPrompt({ at, text: body }, round) && !round.notedCommentIds?.includes(id);
 
 /** Returns the trigger's text, after all that the agent of `round` has not heard. @throws ForgeError */
-export async function readAnswer(forge: ForgeRepository, trigger: TriggerEvent, round: IssueRound): Promise<string> {
+export async function readAnswer(forge: ForgeRepository, trigger: StartRequest, round: IssueRound): Promise<string> {
   const isBefore = ({ id, at }: Comment): boolean =>
     trigger.comment === null ? at <= trigger.at : id < trigger.comment;
   const comments = (await forge.tracker.listComments(trigger.issue)).filter(
@@ -38,16 +37,10 @@ export async function readAnswer(forge: ForgeRepository, trigger: TriggerEvent, 
   );
   const words = await filterWords(comments, new Writers(forge));
   // A bot that may start work is no writer.
-  const byBots = (trigger.earlierTexts ?? []).filter((text) => !words.some(({ body }) => body === text));
+  const byBots = trigger.earlierTexts.filter((text) => !words.some(({ body }) => body === text));
   const textOf = (body: string): string => parseMessage(body).text;
   const said = words.map(({ by, body }) => (by?.login === trigger.by?.login ? '' : `${by?.login}: `) + textOf(body));
   return [...byBots.map(textOf), ...said, textOf(trigger.text)].filter(Boolean).join('\n\n');
-}
-
-/** The same words get the same key on every PC. The agent need not reply to such a note. */
-export function toRemarkNote(id: number, by: string, at: WallMs, text: string): Note {
-  const key = createHash('sha256').update(`${id} ${text}`).digest('hex').slice(0, 16);
-  return { key, by, at, text: text.slice(0, Limits.answer).toWellFormed() };
 }
 
 /**

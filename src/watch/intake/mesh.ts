@@ -1,9 +1,11 @@
 import type { RepositoryName } from '../../forge/names.ts';
 import type { TaskId, TaskKey } from '../../protocol/values/ids.ts';
 import type { Watch, WatchKey } from '../../protocol/watch.ts';
+import type { Command } from '../commands/command.ts';
 import type { ExpiredPull, FollowUpMesh } from '../follow-up/pull-mesh.ts';
 import type { PartsMesh, PreparedTask } from '../parts/mesh.ts';
-import type { IssueRound, TriggerEvent } from './triggers.ts';
+import type { IssueRound } from '../tasks/rounds.ts';
+import type { StartRequest } from './decide/facts.ts';
 
 export type WatchedRepository = Pick<Watch, 'owner' | 'name' | 'label' | 'budgetUsd' | 'base'>;
 
@@ -33,12 +35,12 @@ export interface WatcherMesh extends FollowUpMesh {
   /** Returns the issues of a repository that have an open task. */
   listIssuesWithOpenTask(repository: RepositoryName): readonly number[];
   isSpecialty(name: string): boolean;
-  /** Submits the issue. Returns null on success, or the reason for the refusal. @throws ForgeError */
-  startTask(repository: WatchedRepository, trigger: TriggerEvent, prepared?: PreparedTask): Promise<string | null>;
+  /** Answers the agent's open question, or else submits the issue. @throws ForgeError */
+  startTask(repository: WatchedRepository, request: StartRequest, prepared?: PreparedTask): Promise<SubmitOutcome>;
   /** Sends a comment as a note to the agents of the tasks whose key starts with `keyPrefix`. */
-  sendNote(keyPrefix: string, trigger: TriggerEvent): Promise<void>;
-  /** Cancels the open tasks with this key. */
-  cancelTasks(key: TaskKey, trigger: TriggerEvent): Promise<void>;
+  sendNote(keyPrefix: string, command: Command): Promise<void>;
+  /** Cancels the open tasks with this key that are older than the stop, and dismisses their failures. */
+  cancelTasks(key: TaskKey, command: Command): Promise<void>;
   /** Cancels the open task with this key, because the comment that asked for it is gone. */
   withdrawTask(key: TaskKey): Promise<void>;
   listExpiredPulls(repository: RepositoryName): readonly ExpiredPull[];

@@ -2,8 +2,8 @@ import { ForgeError, nullIfRefused } from '../../forge/errors.ts';
 import { type RepositoryName, slugOf } from '../../forge/names.ts';
 import type { ForgeRepository, ForgeServer } from '../../forge/server.ts';
 import { defaultLabel, planLabelOf, serverHashOf, type Watch } from '../../protocol/watch.ts';
+import { requireWriteAccess } from '../commands/writers.ts';
 import { listLabelledIssues } from '../labelled-issues.ts';
-import { requireWriteAccess } from '../writers.ts';
 
 /** A user's request to watch a repository. If it is already watched, omitted settings keep their current values. */
 export interface WatchOptions extends RepositoryName {

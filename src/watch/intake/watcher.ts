@@ -3,8 +3,10 @@ import { ForgeError } from '../../forge/errors.ts';
 import type { ForgeServer, WebhookDelivery } from '../../forge/server.ts';
 import type { WallMs } from '../../protocol/values/ids.ts';
 import { type Watch, type WatchKey, watchKeyOf } from '../../protocol/watch.ts';
+import type { Clock } from '../clock.ts';
 import type { WatcherMesh } from './mesh.ts';
-import { type RejectedTrigger, RepositoryWatcher, type TriggerListener } from './repository-watcher.ts';
+import type { RejectedTrigger, TriggerListener } from './performer.ts';
+import { RepositoryWatcher } from './repository-watcher.ts';
 
 export const pollIntervalMs = 30_000;
 /** For `activePeriodMs` after activity in a repository, a person is probably there, and waits for the mesh. */
@@ -21,12 +23,6 @@ const webhookDebounceMs = 200;
 const webhookIntervalMs = 2_000;
 /** How often a PC checks its access to a repository that another PC polls. */
 const accessCheckIntervalMs = 6 * 3_600_000;
-
-/** The watcher's clock and timers. `after` returns a function that cancels the timer. */
-export interface Clock {
-  now(): WallMs;
-  after(ms: number, run: () => Promise<void>): () => void;
-}
 
 export interface WatcherOptions {
   readonly server: ForgeServer;
@@ -135,11 +131,8 @@ export class Watcher {
     return { lastPollAt, refusals, mergeProblem, problem: state.problem };
   }
 
-  /**
-   * Handles a webhook. Returns false if this PC does not watch the repository. If handling fails, the next poll picks
-   * up the event.
-   */
-  async handleWebhook({ event, id, checkedCommit, ...name }: WebhookDelivery): Promise<boolean> {
+  /** A webhook starts a poll, and says which issue to look at. Returns false if this PC does not watch the repository. */
+  handleWebhook({ issue, id, checkedCommit, ...name }: WebhookDelivery): boolean {
     const matchesDelivery = ({ key, watch }: ReturnType<WatcherMesh['watches']>[number]): boolean =>
       watch.id === undefined ? key === watchKeyOf(name) : watch.id === id;
     const entry = this.#options.mesh.watches().find(matchesDelivery);
@@ -147,16 +140,8 @@ export class Watcher {
     const state = this.#states.get(entry.key);
     if (state === undefined) return false;
     if (checkedCommit !== undefined) state.repositoryWatcher.invalidateChecks(checkedCommit);
-    const isRenamed = entry.key !== watchKeyOf(name);
-    if (event === null || isRenamed || state.repositoryWatcher.needsHistory(event)) {
-      this.#pollSoon(entry.key, state);
-      return true;
-    }
-    try {
-      await state.repositoryWatcher.handleEvents([event]);
-    } catch (error) {
-      if (!(error instanceof ForgeError)) throw error;
-    }
+    if (issue !== null) state.repositoryWatcher.mention(issue);
+    this.#pollSoon(entry.key, state);
     return true;
   }
 

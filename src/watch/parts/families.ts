@@ -3,20 +3,18 @@ import { ForgeError, nullIfNotFound } from '../../forge/errors.ts';
 import { slugOf } from '../../forge/names.ts';
 import type { ForgeRepository } from '../../forge/server.ts';
 import { isMeshComment, partsMarkerPrefix } from '../../forge/text/marker.ts';
-import type { Comment, IssueEvent } from '../../forge/tracker.ts';
-import { wallMs } from '../../protocol/values/ids.ts';
+import type { Comment, Issue, IssueEvent } from '../../forge/tracker.ts';
 import type { Watch } from '../../protocol/watch.ts';
 import { formatPartNames } from '../../view/text/parts-text.ts';
 import type { Work } from '../../view/work.ts';
-import type { EventContext } from '../intake/handle-events.ts';
-import type { TriggerHistory } from '../intake/history.ts';
-import { hasInstructions, type TriggerEvent, toTriggerRecord } from '../intake/triggers.ts';
-import type { Writers } from '../writers.ts';
-import { decideParts, listBlockers } from './decide.ts';
+import { type Command, toTrigger } from '../commands/command.ts';
+import type { Writers } from '../commands/writers.ts';
+import { decideParts, isStopped, listBlockers } from './decide.ts';
 import { FamilyKeeper, type KeeperDeps } from './family-keeper.ts';
 import type { PreparedTask } from './mesh.ts';
-import { findRecord, type ReadFamily } from './read-family.ts';
+import type { ReadFamily } from './read-family.ts';
 import { parentOfPart, parseRecord } from './record.ts';
+import { entryKeyOf, type PartsRole } from './role.ts';
 import { prepareTask } from './task-text.ts';
 
 /** No list of events shows that an issue was reopened or deleted. */
@@ -46,24 +44,18 @@ export function trustOf({ server }: ForgeRepository, writers: Writers, watch: ()
  */
 export class Families {
   readonly #deps: KeeperDeps;
-  readonly #history: Pick<TriggerHistory, 'add'>;
   readonly #tracked = new Map<number, Tracked>();
   /** Parents whose first read may fail. The caller passes old comments only once. */
   readonly #found = new Set<number>();
 
-  constructor(deps: KeeperDeps, history: Pick<TriggerHistory, 'add'>) {
+  constructor(deps: KeeperDeps) {
     this.#deps = deps;
-    this.#history = history;
   }
 
   /** Finds new parents, and notes which families the news are about. Call it before the news are handled. */
   async sync(comments: readonly Comment[], events: readonly IssueEvent[]): Promise<void> {
     const { forge, mesh } = this.#deps;
-    const recorded = comments.filter((comment) => {
-      const record = parseRecord(comment);
-      return record !== null && !record.progress.isEnded;
-    });
-    for (const { issue } of recorded) this.#found.add(issue);
+    for (const { issue } of comments.filter(isOpenRecord)) this.#found.add(issue);
     for (const parent of [...mesh.parts.listParents(forge.name), ...this.#found]) await this.#track(parent);
     this.#found.clear();
     const news = comments.filter(({ body }) => !isMeshComment(body) || body.startsWith(partsMarkerPrefix));
@@ -73,18 +65,20 @@ export class Families {
       const changes = news.filter(({ issue, body }) => issues.includes(issue) && body !== family?.copies[0]?.body);
       if (changes.length > 0 || events.some(({ issue }) => issues.includes(issue))) tracked.version = null;
       // Another PC has written to the record.
-      if (changes.some(({ body }) => isMeshComment(body))) await this.#read(tracked);
+      if (changes.some(({ body }) => isMeshComment(body))) await tracked.keeper.read();
     }
   }
 
-  /** Whether the issue is a parent or a part, as far as this PC knows. */
-  has(issue: number): boolean {
-    const { forge, mesh } = this.#deps;
-    const isPart = mesh.parts
-      .listWork(forge.name)
-      .get(issue)
-      ?.some(({ origin }) => origin.part !== undefined);
-    return isPart || this.#findTracked(issue) !== undefined || mesh.parts.listParents(forge.name).includes(issue);
+  /** After weeks of silence, neither a task nor a recent comment shows that an issue is a parent. Its comments do. */
+  async lookForRecord(comments: readonly Comment[]): Promise<void> {
+    const record = comments.find(isOpenRecord);
+    if (record !== undefined) await this.#track(record.issue);
+  }
+
+  /** Likewise, only its body may show that an issue is a part. */
+  async lookForParent({ body }: Pick<Issue, 'body'>): Promise<void> {
+    const parent = parentOfPart(body);
+    if (parent !== null) await this.#track(parent);
   }
 
   /** Returns the parents of those issues that are parts. */
@@ -92,45 +86,46 @@ export class Families {
     return issues.flatMap((issue) => this.#findTracked(issue)?.keeper.family?.number ?? []);
   }
 
-  /** Whether the event happened on a parent whose last agent has not started. It then steers the parts. */
-  steers({ issue }: Pick<IssueEvent, 'issue'>): boolean {
-    const family = this.#tracked.get(issue)?.keeper.family;
-    return family != null && family.parent !== null && !['last', 'ended'].includes(decideParts(family).phase);
+  /** Returns null for an ordinary issue. A parent becomes one when its last agent starts. */
+  roleOf(issue: number): PartsRole | null {
+    const family = this.#findTracked(issue)?.keeper.family;
+    if (!family?.parent) return null;
+    const entries = family.entries.filter(({ type }) => type !== 'ask');
+    if (issue !== family.number) {
+      const parentStoppedAt = isStopped(entries) ? (entries.at(-1)?.at ?? null) : null;
+      return { type: 'part', parent: family.number, parentStoppedAt };
+    }
+    const isOver = ['last', 'ended'].includes(decideParts(family).phase);
+    return isOver ? null : { type: 'parent', approvedAt: family.record.at, entries };
   }
 
-  /** Leaves out the events that led to the approval. */
-  listSteering(events: readonly IssueEvent[]): readonly IssueEvent[] {
-    const approvedAt = (issue: number): number => this.#tracked.get(issue)?.keeper.family?.record.at ?? 0;
-    return events.filter((event) => this.steers(event) && event.at > approvedAt(event.issue));
+  /** Writes a stop or a resume into the parent's record. */
+  async steer(command: Command): Promise<void> {
+    const { forge, mesh } = this.#deps;
+    const { issue, type, source, at, hasInstructions } = command;
+    const tracked = await this.#track(issue);
+    const family = await tracked.keeper.read();
+    if (family === null) return;
+    tracked.version = null;
+    await tracked.keeper.obey(family, {
+      type: type === 'stop' ? 'stop' : 'resume',
+      key: entryKeyOf(command),
+      at,
+      isBare: source === 'comment' && !hasInstructions,
+    });
+    await tracked.keeper.read();
+    if (type === 'start') await mesh.parts.markSeen(forge.name, issue, toTrigger(command));
   }
 
-  /** Adapts `context` to the events that steer. It writes each command into the record, and starts no agent. */
-  eventContextFor(context: EventContext): EventContext {
-    return {
-      ...context,
-      history: { add: () => {}, stoppedSince: () => null, isParentStopped: () => false },
-      // With one finished task, every command is accepted. The record knows which are new.
-      listRounds: (issue) => [{ requestedAt: wallMs(0), endedAt: wallMs(0), pull: issue }],
-      forgottenUntil: () => 0,
-      wasOpen: async () => false,
-      reportIfBlocked: async () => false,
-      isAtTaskLimit: () => false,
-      isSolvedByMesh: async () => false,
-      start: (trigger) => this.#steer(trigger).then(() => null),
-      stop: (trigger) => this.#steer(trigger),
-    };
-  }
-
-  /**
-   * Returns what a person's trigger starts on a part, or on a parent after its parts. A string is the reason for a
-   * refusal. Returns `steered` if the issue turns out to be a parent, and null for any other issue.
-   */
-  async prepare(trigger: TriggerEvent): Promise<PreparedTask | { refused: string } | 'steered' | null> {
-    const { issue } = trigger;
-    const tracked = this.#findTracked(issue) ?? (trigger.event === 'comment' ? await this.#lookUp(issue) : undefined);
-    const family = tracked && (await this.#read(tracked));
+  /** Returns what a request starts on a part, or on a parent after its parts. Returns null for any other task. */
+  async prepare({ issue, type, source }: Command): Promise<PreparedTask | { refused: string } | null> {
+    const isUnknown = source === 'comment' && this.#findTracked(issue) === undefined;
+    const unknownIssue = isUnknown ? await nullIfNotFound(this.#deps.forge.tracker.fetchIssue(issue)) : null;
+    if (unknownIssue !== null) await this.lookForParent(unknownIssue);
+    const family = await this.#findTracked(issue)?.keeper.read();
     if (!family?.parent) return this.#refuseForeignRecord(issue);
-    if (this.steers(trigger)) return this.#steer(trigger).then(() => 'steered');
+    // These ask for a new plan, and only an approval builds one.
+    if (type === 'plan' || this.roleOf(issue)?.type === 'parent') return null;
     const decision = decideParts(family);
     const part = family.parts.find((one) => one.issue?.number === issue) ?? null;
     const found = issue === family.number ? family.parent : part?.found;
@@ -162,7 +157,7 @@ export class Families {
       const tracked = await this.#track(order.parent);
       tracked.version = null;
       await tracked.keeper.takeOrder(order);
-      await this.#read(tracked);
+      await tracked.keeper.read();
     }
   }
 
@@ -203,47 +198,15 @@ export class Families {
     const known = this.#tracked.get(parent);
     if (known !== undefined) return known;
     const tracked = { keeper: new FamilyKeeper(this.#deps, parent), version: null, readAt: 0 };
-    await this.#read(tracked);
+    await tracked.keeper.read();
     this.#tracked.set(parent, tracked);
     return tracked;
   }
+}
 
-  /** After weeks of silence, neither a task nor a recent comment shows that an issue is a parent or a part. */
-  async #lookUp(number: number): Promise<Tracked | undefined> {
-    const { tracker } = this.#deps.forge;
-    const issue = await nullIfNotFound(tracker.fetchIssue(number));
-    if (issue === null) return undefined;
-    const isParent = issue.commentCount > 1 && (await findRecord(this.#deps, await tracker.listComments(number)));
-    const parent = isParent ? number : parentOfPart(issue.body);
-    if (parent !== null) await this.#track(parent);
-    return this.#findTracked(number);
-  }
-
-  /** The followers of the parts' pull requests learn of the parent's stops from the history. */
-  async #read({ keeper }: Tracked): Promise<ReadFamily | null> {
-    const family = await keeper.read();
-    const commands = family?.entries.filter(({ type }) => type !== 'ask') ?? [];
-    for (const issue of family?.parts.flatMap((part) => part.issue?.number ?? []) ?? [])
-      for (const { type, at } of commands)
-        this.#history.add({ issue, at, type: type === 'stop' ? 'stop' : 'start' }, 'parent');
-    return family;
-  }
-
-  async #steer(trigger: TriggerEvent): Promise<void> {
-    const { issue, type, event, comment, at, text } = trigger;
-    const tracked = await this.#track(issue);
-    const family = await this.#read(tracked);
-    if (family === null) return;
-    tracked.version = null;
-    await tracked.keeper.obey(family, {
-      type: type === 'stop' ? 'stop' : 'resume',
-      key: `${type}-${comment ?? at}`,
-      at,
-      isBare: event === 'comment' && !hasInstructions(trigger, text),
-    });
-    await this.#read(tracked);
-    if (type === 'start') await this.#deps.mesh.parts.markSeen(this.#deps.forge.name, issue, toTriggerRecord(trigger));
-  }
+function isOpenRecord(comment: Comment): boolean {
+  const record = parseRecord(comment);
+  return record !== null && !record.progress.isEnded;
 }
 
 function versionOf(family: ReadFamily | null, work: ReadonlyMap<number, readonly Work[]>, isFull: boolean): string {

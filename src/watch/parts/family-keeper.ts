@@ -8,9 +8,8 @@ import { type Part, parseParts } from '../../protocol/parts/sections.ts';
 import { type WallMs, wallMs } from '../../protocol/values/ids.ts';
 import { Limits } from '../../protocol/values/limits.ts';
 import { isRecheck } from '../../protocol/values/task-key.ts';
-import { type Watch, watchKeyOf } from '../../protocol/watch.ts';
+import { type PullRequestStatus, type Watch, watchKeyOf } from '../../protocol/watch.ts';
 import { isEnded } from '../../view/text/task-text.ts';
-import type { WatcherMesh } from '../intake/mesh.ts';
 import {
   formatAnswer,
   formatList,
@@ -29,19 +28,23 @@ import {
   listGivenUp,
   type PartsAction,
 } from './decide.ts';
-import type { OpenOrder } from './mesh.ts';
+import type { OpenOrder, PartsMesh } from './mesh.ts';
 import { type ReadDeps, type ReadFamily, readFamily } from './read-family.ts';
 import { type Entry, entryMarker, fitText, formatEntry, formatRecord, recordIdOf, recordMarker } from './record.ts';
 import { headingOf, listWords, prepareTask } from './task-text.ts';
 
 export interface KeeperDeps extends ReadDeps {
-  readonly mesh: Pick<WatcherMesh, 'parts' | 'broadcastPulls' | 'isFull'>;
+  readonly mesh: {
+    readonly parts: PartsMesh;
+    isFull(): boolean;
+    broadcastPulls(pulls: readonly PullRequestStatus[]): Promise<void>;
+  };
   readonly now: () => WallMs;
   watch(): Watch;
 }
 
 /** A stop or a resume, from the forge or from an order. */
-export interface Command extends Pick<Entry, 'key' | 'at'> {
+export interface Steering extends Pick<Entry, 'key' | 'at'> {
   readonly type: 'stop' | 'resume';
   /** Only a bare `/peer` gives parts up. */
   readonly isBare: boolean;
@@ -126,7 +129,7 @@ export class FamilyKeeper {
   }
 
   /** Writes a command into the record, unless that has a later one. */
-  async obey(family: ReadFamily, { isBare, words = '', ...entry }: Command): Promise<void> {
+  async obey(family: ReadFamily, { isBare, words = '', ...entry }: Steering): Promise<void> {
     const commands = family.entries.filter(({ type }) => type !== 'ask');
     if (commands.some(({ key, at }) => key === entry.key || at > entry.at)) return;
     if (entry.type === 'stop') return this.#writeEntry(family, entry, stopText);

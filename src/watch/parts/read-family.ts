@@ -6,9 +6,9 @@ import { isMeshComment, partsMarkerPrefix } from '../../forge/text/marker.ts';
 import type { Comment, Issue } from '../../forge/tracker.ts';
 import type { Part } from '../../protocol/parts/sections.ts';
 import type { Work } from '../../view/work.ts';
-import { parsePeerCommand } from '../intake/peer-command.ts';
+import { parsePeerCommand } from '../commands/grammar.ts';
 import type { Family, PartFacts } from './decide.ts';
-import { type PartsRecord, parseEntries, parseRecord, partMarker } from './record.ts';
+import { type Entry, type PartsRecord, parseEntries, parseRecord, partMarker } from './record.ts';
 
 export interface ReadDeps {
   readonly forge: ForgeRepository;
@@ -62,6 +62,14 @@ export async function findRecord(deps: ReadDeps, comments: readonly Comment[]) {
   const record = newest[0]?.record;
   if (record === undefined) return null;
   return { record, copies: newest.map(({ comment }) => comment), entries: parseEntries(record.id, trusted) };
+}
+
+/** Lists the entries of all of the issue's records. The parts of an earlier plan may still have pull requests. */
+export async function listAllEntries(deps: ReadDeps, comments: readonly Comment[]): Promise<readonly Entry[]> {
+  const marked = comments.filter(({ body }) => body.startsWith(partsMarkerPrefix));
+  const trusted = await filterTrusted(deps, marked);
+  const ids = new Set(trusted.flatMap((comment) => parseRecord(comment)?.id ?? []));
+  return [...ids].flatMap((id) => parseEntries(id, trusted));
 }
 
 /** Returns null if the issue has no record. @throws ForgeError */

@@ -9,7 +9,7 @@ import { type WallMs, wallMs } from '../../protocol/values/ids.ts';
 import { setBounded } from '../../protocol/values/set-bounded.ts';
 import { watchKeyOf } from '../../protocol/watch.ts';
 import { isEnded } from '../../view/text/task-text.ts';
-import type { Clock } from '../intake/watcher.ts';
+import type { Clock } from '../clock.ts';
 import type { ReportedTask } from './progress-text.ts';
 import { listWantedComments, type WantedComment, type WatchedRepository } from './wanted-comments.ts';
 

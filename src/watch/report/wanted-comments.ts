@@ -11,7 +11,7 @@ import { type Watch, watchKeyOf } from '../../protocol/watch.ts';
 import type { TaskJson } from '../../view/task-json.ts';
 import { isEnded } from '../../view/text/task-text.ts';
 import { lastChangeTimeOf, piecesOfWork, type Work } from '../../view/work.ts';
-import { maxEventAgeMs } from '../intake/triggers.ts';
+import { maxCommandAgeMs } from '../commands/horizon.ts';
 import {
   type Answer,
   formatFindings,
@@ -40,7 +40,7 @@ export function listWantedComments(
 ): readonly WantedComment[] {
   const byId = new Map(tasks.map((reported) => [reported.task.id, reported]));
   // No PC may have polled for days. Older changes are assumed to have been reported.
-  const isRecent = (time: string): boolean => now - Date.parse(time) < maxEventAgeMs;
+  const isRecent = (time: string): boolean => now - Date.parse(time) < maxCommandAgeMs;
   const pieces = piecesOfWork(tasks.map(({ task }) => task));
   // A person may submit an issue and also label it. That is one task, without a trigger if the submit came first.
   const wasAskedHere = ({ trigger, createdAt }: TaskJson): boolean =>

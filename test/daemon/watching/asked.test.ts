@@ -5,7 +5,7 @@ import type { Command, Reply } from '../../../src/peer/core/step/io.ts';
 import { assign, cancel, endAttempt, initialState } from '../../../src/protocol/state.ts';
 import { type CommitId, type PeerId, type TaskKey, wallMs } from '../../../src/protocol/values/ids.ts';
 import type { PullRequestStatus, Watch } from '../../../src/protocol/watch.ts';
-import { isMeshPullFor } from '../../../src/watch/blocked/blocked-issues.ts';
+import { isClosedByOwnMerge } from '../../../src/watch/blocked/blocked-issues.ts';
 import { RepositoryWatcher } from '../../../src/watch/intake/repository-watcher.ts';
 import { World } from '../../cli/world.ts';
 import { name, Setup } from '../../forge/github/setup.ts';
@@ -129,10 +129,7 @@ test('failed checks wait while the pull request is in the merge queue, because a
 });
 
 test('an issue counts as solved if it was closed by merging its own pull request', async () => {
-  const isSolved = async () => {
-    const closer = await setup.repository().tracker.findCloser(7);
-    return closer !== null && isMeshPullFor({ repository: name, number: 7 }, [], closer);
-  };
+  const isSolved = () => isClosedByOwnMerge(setup.repository(), 7, []);
   setup.github.change('closed', 7, 'Acme');
   expect(await isSolved()).toBe(false);
   setup.github.change('reopened', 7, 'Acme');

@@ -5,6 +5,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { readCatalogue } from '../../../src/agents/specialists/catalogue.ts';
 import { WatchedIssues } from '../../../src/daemon/watching/watched-issues.ts';
 import { type TaskKey, wallMs } from '../../../src/protocol/values/ids.ts';
+import { submitBacklog } from '../../../src/watch/intake/backlog.ts';
 import { RepositoryWatcher } from '../../../src/watch/intake/repository-watcher.ts';
 import { World } from '../../cli/world.ts';
 import { pollingForge } from '../../forge/polling.ts';
@@ -47,33 +48,22 @@ test('three webhooks, a poll and a backlog at the same moment start only one tas
   const client = pollingForge(context.env, now).repository(watch);
   const watchers = issues.map((one) => new RepositoryWatcher(watch, client, one, now, () => {}));
   const [first, second, third, poller] = watchers;
-  const at = wallMs(Math.floor(Date.now() / 1_000) * 1_000);
-  const by = { login: 'acme', id: 1, isBot: false };
-  const common = {
-    event: 'label',
-    by,
-    at,
-    comment: null,
-    text: '',
-    specialties: [],
-    isBareCommand: true,
-    isVague: false,
-  } as const;
-  const eventFor = (issue: number) => ({ type: 'labeled', id: `${issue}`, issue, by, at, label: 'peer' }) as const;
   const all = Array.from({ length: issueCount }, (_, index) => index + 1);
   for (const issue of all) github.label(issue, 'peer', 'acme');
-  const sources = all.flatMap((issue) => {
-    const webhooks = [first, second, third].map((watcher) => watcher?.handleEvents([eventFor(issue)]));
-    return [...webhooks, issues.at(-1)?.submit(watch, { ...common, type: 'start', issue })];
-  });
   // On a busy machine the fake GitHub may not answer in time. A real watcher also tries again.
-  const look = waitFor('the poll has worked', () =>
-    poller?.poll().then(
-      () => true,
-      () => false,
-    ),
-  );
-  await mesh.alive(Promise.all([...sources, look]));
+  const poll = (watcher: RepositoryWatcher | undefined) =>
+    waitFor('the poll has worked', () =>
+      watcher?.poll().then(
+        () => true,
+        () => false,
+      ),
+    );
+  const onWebhooks = (watcher: RepositoryWatcher | undefined) => {
+    for (const issue of all) watcher?.mention(issue);
+    return poll(watcher);
+  };
+  const backlogs = issues.slice(-1).map((one) => submitBacklog(client, watch, one));
+  await mesh.alive(Promise.all([...[first, second, third].map(onWebhooks), ...backlogs, poll(poller)]));
 
   // The others were cancelled as its duplicates.
   const openTasks = ({ service }: LocalPeer, issue: number): number =>
@@ -87,7 +77,7 @@ test('three webhooks, a poll and a backlog at the same moment start only one tas
   const hasEnded = () => peers.every((peer) => all.every((issue) => openTasks(peer, issue) === 0));
   await mesh.alive(waitFor('all tasks have ended', hasEnded));
 
-  await mesh.alive(Promise.all(all.map((issue) => first?.handleEvents([eventFor(issue)]))));
+  await mesh.alive(onWebhooks(first));
   expect(
     peers[0]?.service
       .view()

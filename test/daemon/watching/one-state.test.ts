@@ -9,7 +9,7 @@ import { pullKey } from '../../../src/protocol/values/task-key.ts';
 import { name } from '../../forge/github/setup.ts';
 import { alpha, makeView } from '../../peer/control/fake-service.ts';
 import { git } from '../../support/git/repository.ts';
-import { prose } from '../../watch/intake/prose.ts';
+import { prose } from '../../watch/intake/decide/prose.ts';
 import { watchedMesh } from './polling-pc.ts';
 
 const branch = 'peer/issue-7';

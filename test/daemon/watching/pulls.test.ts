@@ -7,13 +7,22 @@ import { assign, endAttempt, initialState } from '../../../src/protocol/state.ts
 import type { Tombstone } from '../../../src/protocol/tombstone.ts';
 import { type CommitId, type PeerId, type TaskKey, wallMs } from '../../../src/protocol/values/ids.ts';
 import { watchKeyOf } from '../../../src/protocol/watch.ts';
-import { isUnhandled, type TriggerEvent } from '../../../src/watch/intake/triggers.ts';
+import { type Command, withoutText } from '../../../src/watch/commands/command.ts';
+import { hasEndedBefore } from '../../../src/watch/tasks/rounds.ts';
 import { World } from '../../cli/world.ts';
 import { draft, endedAs, FakeService, makeView } from '../../peer/control/fake-service.ts';
 
 const repository = { type: 'github', owner: 'Acme', name: 'widgets' } as const;
 const key = 'github:acme/widgets!12:checks:1' as TaskKey;
 const url = 'https://github.com/Acme/widgets/pull/12';
+const closingAt = (at: number): Command => ({
+  ...withoutText,
+  type: 'stop',
+  source: 'closed',
+  issue: 7,
+  by: null,
+  at: wallMs(at),
+});
 const source: Extract<TaskSource, { type: 'pull' }> = {
   type: 'pull',
   number: 12,
@@ -82,8 +91,7 @@ test('a label starts no second task if the clock of the PC is late, as after a s
   const issue: TaskSource = { type: 'issue', number: 7, url, author: 'ada', labels: [], trigger };
   const key = 'github:acme/widgets#7' as TaskKey;
   const issues = issuesOf(new FakeService(makeView('Fix it', { state: done(1) }, { repository, key, source: issue })));
-  const isNew = (ms: number): boolean =>
-    isUnhandled({ type: 'start', at: wallMs(ms), isVague: false } as TriggerEvent, issues.rounds(key));
+  const isNew = (ms: number): boolean => issues.rounds(key).every((round) => hasEndedBefore(wallMs(ms), round));
   expect([isNew(at), isNew(at + 1_000)]).toEqual([false, true]);
 });
 
@@ -95,8 +103,7 @@ test('a stop on GitHub ends no work that a person has asked for later', async ()
   const asked = makeView('Fix it', { state: endedAs({ type: 'failed', reason: 'it asks', final: true }) }, draft);
   const retry = makeView('Fix it', {}, { ...draft, round: 2 }, 5_000);
   const service = new FakeService(asked, retry);
-  const stop = (at: number): Promise<void> =>
-    issuesOf(service).cancelTasks(key, { type: 'stop', event: 'comment', by: null, at: wallMs(at) } as TriggerEvent);
+  const stop = (at: number): Promise<void> => issuesOf(service).cancelTasks(key, closingAt(at));
   await stop(4_000);
   expect(service.commands).toEqual([]);
   await stop(6_000);
@@ -107,8 +114,11 @@ test('nobody has to look at a failure after a stop on GitHub', async () => {
   const draft = { repository, key: 'github:acme/widgets#7' as TaskKey };
   const failed = makeView('Fix it', { state: endedAs({ type: 'failed', reason: 'no idea', final: true }) }, draft);
   const service = new FakeService(failed);
-  const stop = { type: 'stop', event: 'closed', by: null, at: wallMs(4_000), isVague: false } as TriggerEvent;
-  const isUnsettled = (): boolean => isUnhandled(stop, issuesOf(service).rounds(draft.key));
+  const stop = closingAt(4_000);
+  const isUnsettled = (): boolean =>
+    issuesOf(service)
+      .rounds(draft.key)
+      .some(({ needsPerson }) => needsPerson);
   expect(isUnsettled()).toBe(true);
   await issuesOf(service).cancelTasks(draft.key, stop);
   const [command] = service.commands;
@@ -125,8 +135,11 @@ test('a stop does not dismiss a failure again and again after its task was prune
   if (phase.name !== 'failed') throw new Error('it has not failed');
   const pruned = { task: followUp.task.id, key, round: 1, end: phase, endedAt: wallMs(2_000) } as Tombstone;
   service.tombstones = () => [pruned];
-  const stop = { type: 'stop', event: 'closed', by: null, at: wallMs(4_000), isVague: false } as TriggerEvent;
-  expect(isUnhandled(stop, issuesOf(service).rounds(key))).toBe(false);
+  expect(
+    issuesOf(service)
+      .rounds(key)
+      .map(({ needsPerson }) => needsPerson),
+  ).toEqual([undefined]);
 });
 
 test('only the open follow-ups of a pull request are cancelled', async () => {
@@ -193,7 +206,7 @@ test('after a renaming, an issue keeps its rounds in their order, and its open t
   const [before, after] = issues.rounds(newKey);
   expect([before?.task, after?.task, after?.requestedAt]).toEqual([ended.task.id, open.task.id, before?.endedAt]);
   expect(issues.listIssuesWithOpenTask(renamed)).toEqual([7, 8]);
-  const stop = { event: 'closed', by: null, at: wallMs(5_000) } as TriggerEvent;
+  const stop = closingAt(5_000);
   await issues.cancelTasks('github:acme/gadgets#8' as TaskKey, stop);
   expect(service.commands).toMatchObject([{ type: 'cancel', task: other.task.id }]);
 });
@@ -219,17 +232,16 @@ test('after a renaming, a pull request is still looked after, under the new name
 });
 test('a comment is passed on to the agent that works there, unless its task began with the comment', async () => {
   const at = wallMs(5_000);
-  const comment = (id: number, text = '/peer Take the left one.'): TriggerEvent => ({
+  const comment = (id: number, text = '/peer Take the left one.'): Command => ({
     type: 'start',
     issue: 12,
-    event: 'comment',
-    by: { login: 'ann', id: 1, isBot: false },
+    source: 'comment',
+    by: { login: 'ann' },
     at,
     comment: id,
     text,
     specialties: [],
-    isBareCommand: false,
-    isVague: false,
+    hasInstructions: true,
   });
   const answering = makeView(
     'Answer',

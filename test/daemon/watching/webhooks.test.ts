@@ -19,35 +19,20 @@ async function post(body: string, { path = webhookPath, signature = sign(body), 
   return { status, delivered };
 }
 
-const codertocat = { login: 'Codertocat', id: 21031067, isBot: false };
 const repository = { owner: 'Codertocat', name: 'Hello-World', id: expect.any(Number) };
-const event = { issue: 1, by: codertocat };
 
 describe("GitHub's own payloads", () => {
-  test.each([
-    ['issues labeled', { ...event, type: 'labeled', label: 'bug', at: Date.parse('2019-05-15T15:20:18Z') }],
-    ['issues unlabeled', { ...event, type: 'unlabeled', label: 'bug' }],
-    [
-      'issue_comment created',
-      { ...event, type: 'comment', body: expect.stringContaining('right!'), previousBody: null },
-    ],
-    [
-      'issue_comment edited',
-      {
-        ...event,
-        type: 'comment',
-        body: "You are totally right! I'll get this fixed today.",
-        previousBody: "You are totally right! I'll get this fixed right away.",
-      },
-    ],
-  ])('the event "%s" is understood', async (name, expected) => {
-    const body = JSON.stringify(examples[name]);
-    const delivery = { ...repository, event: expected };
-    expect(await post(body)).toMatchObject({ status: 202, delivered: [delivery] });
-    const form = new URLSearchParams({ payload: body }).toString();
-    const type = 'application/x-www-form-urlencoded';
-    expect(await post(form, { type })).toMatchObject({ status: 202, delivered: [delivery] });
-  });
+  test.each(['issues labeled', 'issues unlabeled', 'issue_comment created', 'issue_comment edited'])(
+    'the event "%s" names its issue',
+    async (name) => {
+      const body = JSON.stringify(examples[name]);
+      const delivery = { ...repository, issue: 1 };
+      expect(await post(body)).toMatchObject({ status: 202, delivered: [delivery] });
+      const form = new URLSearchParams({ payload: body }).toString();
+      const type = 'application/x-www-form-urlencoded';
+      expect(await post(form, { type })).toMatchObject({ status: 202, delivered: [delivery] });
+    },
+  );
 
   test.each([
     ...[
@@ -58,7 +43,7 @@ describe("GitHub's own payloads", () => {
     ],
     ...['check_suite completed', 'check_run completed', 'workflow_run completed'],
   ])('the event "%s" makes the poller look at the pull requests', async (name) => {
-    const delivered = [{ ...repository, event: null }];
+    const delivered = [{ ...repository, issue: null }];
     expect(await post(JSON.stringify(examples[name]))).toEqual({ status: 202, delivered });
   });
 
@@ -68,13 +53,13 @@ describe("GitHub's own payloads", () => {
 
   test('a commit status, as from another CI service, makes the poller look', async () => {
     const status = { repository: examples['check_run completed'].repository, context: 'ci', state: 'failure' };
-    expect((await post(JSON.stringify(status))).delivered).toEqual([{ ...repository, event: null }]);
+    expect((await post(JSON.stringify(status))).delivered).toEqual([{ ...repository, issue: null }]);
   });
 
   test('a comment on a pull request makes the poller look', async () => {
     const example = examples['issue_comment created'];
     const issue = { ...example.issue, pull_request: { url: 'https://api.github.com/repos/a/b/pulls/1' } };
-    const delivered = [{ ...repository, event: null }];
+    const delivered = [{ ...repository, issue: null }];
     expect(await post(JSON.stringify({ ...example, issue }))).toEqual({ status: 202, delivered });
   });
 });

@@ -3,7 +3,7 @@ import { describe, expect, test } from 'vitest';
 import { PullRequestForge } from '../../../src/forge/pull-request-forge.ts';
 import type { CommitId } from '../../../src/protocol/values/ids.ts';
 import { wallMs } from '../../../src/protocol/values/ids.ts';
-import { fetchIssue } from '../../../src/watch/intake/read-issue.ts';
+import { fetchIssue } from '../../../src/watch/issue-text/read-issue.ts';
 import { waitFor } from '../../support/wait.ts';
 import { taskOf } from '../commits.ts';
 import type { ForgeWorld } from './world.ts';

@@ -112,6 +112,7 @@ export class FollowUps implements Observer {
       isEmpty: false,
       body: '',
       conversation: [],
+      relatedComments: [],
       posts: [],
       labels: [],
       openedAt: wallMs(0),

@@ -1,5 +1,7 @@
+import { MeshComments } from '../../../src/forge/comments.ts';
 import type { IssueName } from '../../../src/forge/names.ts';
-import { BlockedIssues } from '../../../src/watch/blocked/blocked-issues.ts';
+import { Blockers } from '../../../src/watch/blocked/blocked-issues.ts';
+import { toWaitNotice } from '../../../src/watch/blocked/wait-notice.ts';
 import type { Setup } from '../../forge/github/setup.ts';
 
 /** Reports an issue as blocked. The fake GitHub knows no dependencies between repositories, so they are given here. */
@@ -7,5 +9,6 @@ export async function reportBlocked(setup: Setup, issue: number, blockers: reado
   const forge = setup.repository();
   const open = await forge.tracker.fetchIssue(issue);
   forge.tracker.listBlockers = async () => blockers.map((blocker) => ({ ...open, ...blocker }));
-  await new BlockedIssues(forge, { rounds: () => [] }, Date.now).reportBlockers(issue);
+  const names = await new Blockers(forge, { rounds: () => [] }, Date.now).list(issue);
+  await new MeshComments(forge).ensure(issue, toWaitNotice(names));
 }

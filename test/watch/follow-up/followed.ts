@@ -12,6 +12,7 @@ import type { FakeRepository } from '../../support/fake-github/given.ts';
 import { type FakeGitHub, startFakeGitHub } from '../../support/fake-github/server.ts';
 import { git, makeBareRepository } from '../../support/git/repository.ts';
 import { pushed, step } from '../../view/steps.ts';
+import { commandsOf } from './commands.ts';
 
 const name = { owner: 'acme', name: 'widgets' };
 const branch = 'peer/issue-7';
@@ -45,12 +46,8 @@ export class Followed implements AsyncDisposable {
     this.#follower = new Follower({
       forge: pollingForge(env, now).repository(name),
       now,
-      canRequestWork: async (login) => login === 'anna' || login === 'mesh-bot',
-      isWorkRequest: ({ body }) => body.startsWith('/peer '),
-      handleCommand: async () => false,
+      commands: commandsOf(['anna', 'mesh-bot']),
       mayStillMerge: async () => true,
-      isStopped: () => false,
-      lastResumedAt: () => null,
       listAdoptedPulls: () => [],
       mesh: {
         isFull: () => false,

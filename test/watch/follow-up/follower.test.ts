@@ -11,6 +11,7 @@ import type { FollowUpDraft, FollowUpMesh, FollowUpTask, TrackedPull } from '../
 import { pollingForge } from '../../forge/polling.ts';
 import { type FakeGitHub, startFakeGitHub } from '../../support/fake-github/server.ts';
 import { git, makeBareRepository } from '../../support/git/repository.ts';
+import { commandsOf } from './commands.ts';
 
 const name = { owner: 'acme', name: 'widgets', budgetUsd: null };
 const minute = 60_000;
@@ -82,14 +83,8 @@ beforeEach(async () => {
     meanwhile();
     return found;
   };
-  const asked = {
-    isStopped: () => isStopped,
-    lastResumedAt: () => continuedAt,
-    isWorkRequest: ({ body }: { body: string }) => body.startsWith('/peer '),
-    listAdoptedPulls: () => [],
-    handleCommand: async () => false,
-  };
-  follower = new Follower({ forge, mesh, now, canRequestWork: async (login) => login === 'anna', ...asked });
+  const commands = commandsOf(['anna'], () => ({ isStopped, resumedAt: continuedAt }));
+  follower = new Follower({ forge, mesh, now, commands, listAdoptedPulls: () => [] });
 });
 afterEach(async () => {
   rmSync(folder, { recursive: true, force: true });

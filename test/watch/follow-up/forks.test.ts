@@ -11,6 +11,7 @@ import type { FollowUpDraft, FollowUpTask } from '../../../src/watch/follow-up/p
 import { pollingForge } from '../../forge/polling.ts';
 import { type FakeGitHub, startFakeGitHub } from '../../support/fake-github/server.ts';
 import { git, makeBareRepository } from '../../support/git/repository.ts';
+import { commandsOf } from './commands.ts';
 
 const name = { owner: 'acme', name: 'widgets' };
 const { signal } = new AbortController();
@@ -90,11 +91,7 @@ function followerOf(tasks: (FollowUpTask & FollowUpDraft)[], askedAt: () => Wall
         return 'done';
       },
     },
-    canRequestWork: async (login) => login === 'anna',
-    isWorkRequest: () => false,
-    handleCommand: async () => false,
-    isStopped: () => false,
-    lastResumedAt: () => null,
+    commands: commandsOf(['anna']),
     listAdoptedPulls: () => [{ number: 1, task: null, issue: null, askedAt: askedAt() }],
   });
 }

@@ -23,6 +23,7 @@ const pull: OpenPull = {
   isEmpty: false,
   body: '',
   conversation: [],
+  relatedComments: [],
   posts: [],
   labels: [],
   openedAt: wallMs(0),

@@ -1,8 +1,8 @@
 import { describe, expect, test } from 'vitest';
 import type { ForgeRepository } from '../../../src/forge/server.ts';
 import { wallMs } from '../../../src/protocol/values/ids.ts';
-import { assertApproved } from '../../../src/watch/intake/approval.ts';
-import { Writers } from '../../../src/watch/writers.ts';
+import { Writers } from '../../../src/watch/commands/writers.ts';
+import { assertApproved } from '../../../src/watch/issue-text/approval.ts';
 import { Setup } from '../../forge/github/setup.ts';
 
 /** Issue 7 on a forge that shows no edits. `anna` may write, `eve` may not. */

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { formatIssueText } from '../../../src/forge/text/issue-text.ts';
 import { Limits } from '../../../src/protocol/values/limits.ts';
-import { fetchIssue } from '../../../src/watch/intake/read-issue.ts';
+import { fetchIssue } from '../../../src/watch/issue-text/read-issue.ts';
 import { branch, name, Setup } from '../../forge/github/setup.ts';
 
 const issue = {

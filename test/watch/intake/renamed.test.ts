@@ -90,10 +90,9 @@ test('a webhook with the new name makes the watcher look, and one of another rep
   await world.clock.pass(minute);
   renameAndReplace(world);
   world.github.label(2, 'peer', 'anna', 'labeled', 'acme/gadgets');
-  const event = { type: 'labeled', id: '2', issue: 2, by: null, at: world.clock.now(), label: 'peer' } as const;
   const deliver = (name: string) =>
-    watcher.handleWebhook({ owner: 'acme', name, id: world.github.idOf(`acme/${name}`), event });
-  expect([await deliver('widgets'), await deliver('gadgets')]).toEqual([false, true]);
+    watcher.handleWebhook({ owner: 'acme', name, id: world.github.idOf(`acme/${name}`), issue: 2 });
+  expect([deliver('widgets'), deliver('gadgets')]).toEqual([false, true]);
   await world.clock.pass(5_000);
   expect(startedIn(world)).toEqual({ ...done, 'github:acme/gadgets#2': 1 });
   watcher.close();

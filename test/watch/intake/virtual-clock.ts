@@ -1,5 +1,5 @@
 import { type WallMs, wallMs } from '../../../src/protocol/values/ids.ts';
-import type { Clock } from '../../../src/watch/intake/watcher.ts';
+import type { Clock } from '../../../src/watch/clock.ts';
 
 interface Timer {
   readonly at: number;

@@ -2,12 +2,12 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { ForgeServer } from '../../../src/forge/server.ts';
-import type { TaskKey, WallMs } from '../../../src/protocol/values/ids.ts';
+import type { TaskId, TaskKey, WallMs } from '../../../src/protocol/values/ids.ts';
 import { issueKey, replaceKeyRepository } from '../../../src/protocol/values/task-key.ts';
 import { type Watch, type WatchKey, watchKeyOf } from '../../../src/protocol/watch.ts';
 import type { WatcherMesh } from '../../../src/watch/intake/mesh.ts';
-import type { IssueRound } from '../../../src/watch/intake/triggers.ts';
 import { Watcher } from '../../../src/watch/intake/watcher.ts';
+import type { IssueRound } from '../../../src/watch/tasks/rounds.ts';
 import { pollingForge } from '../../forge/polling.ts';
 import type { FakeRepository } from '../../support/fake-github/given.ts';
 import { type FakeGitHub, startFakeGitHub } from '../../support/fake-github/server.ts';
@@ -92,7 +92,7 @@ export class WatchedWorld implements AsyncDisposable {
       startTask: async (repository, { issue, at }) => {
         const key = issueKey(repository, issue);
         this.tasks.set(key, [...(this.tasks.get(key) ?? []), { requestedAt: at, endedAt: null, pull: null }]);
-        return null;
+        return { task: `${key}` as TaskId };
       },
       cancelTasks: async (key) => {
         for (const stored of this.#keysOf(key)) this.end(stored);

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { progressMarker } from '../../../src/forge/text/marker.ts';
+import { answerMarker, progressMarker } from '../../../src/forge/text/marker.ts';
 import { watchKeyOf } from '../../../src/protocol/watch.ts';
 import { WatchedWorld } from './watched-world.ts';
 
@@ -61,7 +61,7 @@ describe('after the mesh has written a comment', () => {
     const counts: number[] = [];
     const id = scene.world.github.idOf('acme/widgets');
     while (counts.length < 6) {
-      await scene.watcher.handleWebhook({ owner: 'acme', name: 'widgets', id, event: null });
+      scene.watcher.handleWebhook({ owner: 'acme', name: 'widgets', id, issue: null });
       counts.push(await scene.requestsIn(500));
     }
     expect(counts).toEqual([2, 0, 0, 0, 2, 0]);
@@ -183,10 +183,16 @@ test('a webhook starts work on a PC that does not poll, unless the repository is
   await using world = await WatchedWorld.start();
   const watcher = world.watcher('alpha', () => false);
   await world.clock.pass(minute);
-  const by = { login: 'anna', id: 1, isBot: false };
-  const hook = (issue: number): Promise<boolean> => {
-    const event = { type: 'labeled', id: `${issue}`, issue, by, at: world.clock.now(), label: 'peer' } as const;
-    return watcher.handleWebhook({ owner: 'acme', name: 'widgets', id: world.github.idOf('acme/widgets'), event });
+  const hook = async (issue: number): Promise<boolean> => {
+    world.github.label(issue, 'peer', 'anna');
+    const isWatched = watcher.handleWebhook({
+      owner: 'acme',
+      name: 'widgets',
+      id: world.github.idOf('acme/widgets'),
+      issue,
+    });
+    await world.clock.pass(5_000);
+    return isWatched;
   };
   expect(await hook(1)).toBe(true);
   world.isLeft = true;
@@ -319,8 +325,7 @@ describe('a labelled issue that others block', () => {
     const watcher = world.watcher('beta', () => false);
     await world.clock.pass(minute);
     for (const issue of [2, 3]) world.github.change('closed', issue, 'anna');
-    const event = { type: 'closed', id: '3', issue: 3, by: null, at: world.clock.now() } as const;
-    await watcher.handleWebhook({ owner: 'acme', name: 'widgets', id: world.github.idOf('acme/widgets'), event });
+    watcher.handleWebhook({ owner: 'acme', name: 'widgets', id: world.github.idOf('acme/widgets'), issue: 3 });
     await world.clock.pass(5_000);
     expect(world.started).toEqual({ '#1': 1 });
     watcher.close();
@@ -392,4 +397,34 @@ describe('a labelled issue that others block', () => {
     expect(world.started).toEqual({});
     watcher.close();
   });
+});
+
+test('an answer is written once, and the mesh does not take it for a command', async () => {
+  await using world = await WatchedWorld.start();
+  const first = world.watcher('alpha');
+  await world.clock.pass(minute);
+  const id = world.github.comment(1, 'anna', '`/peer`');
+  await world.clock.pass(minute);
+  first.close();
+  const second = world.watcher('beta');
+  await world.clock.pass(minute);
+  second.close();
+  const said = world.github.comments(1).map(({ body }) => body);
+  expect(said).toEqual(['`/peer`', expect.stringContaining('begin a paragraph with')]);
+  expect(said[1]).toContain(answerMarker(id));
+  expect([world.started, world.github.violations()]).toEqual([{}, []]);
+});
+
+test('a request that is deleted while it waits for a free place starts nothing', async () => {
+  await using world = await WatchedWorld.start();
+  const watcher = world.watcher('alpha');
+  await world.clock.pass(minute);
+  world.isFull = true;
+  const id = world.github.comment(1, 'anna', '/peer');
+  await world.clock.pass(minute);
+  world.github.removeComment(id);
+  world.isFull = false;
+  await world.clock.pass(minute);
+  expect(world.started).toEqual({});
+  watcher.close();
 });

@@ -135,8 +135,7 @@ test('later edits change nothing, and neither does the loss of every task', asyn
   expect(prompt).toMatch(/^Write `mean.js`.*Show the sum and the mean.*The work on #2/s);
   expect(prompt).not.toContain('coins');
   const watch = world.service.view().watches()[0]?.watch;
-  const backlog =
-    watch && (await submitBacklog(world.forge, watch, { rounds: () => [], submit: () => expect.unreachable() }));
+  const backlog = watch && (await submitBacklog(world.forge, watch, world.connect()));
   expect(backlog?.notes).toEqual(['#1 is built in parts']);
 });
 

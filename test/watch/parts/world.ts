@@ -108,11 +108,20 @@ export class PartsWorld implements AsyncDisposable {
     this.restartPoller();
   }
 
+  connect(): WatchedIssues {
+    return new WatchedIssues(this.#world.context(this.#setup.env()), this.service, noSpecialists, () => {});
+  }
+
   /** The poller forgets all that it has read. */
   restartPoller(): void {
     const [env, watch, now] = [this.#setup.env(), this.#watch, () => wallMs(Date.now())];
-    const issues = new WatchedIssues(this.#world.context(env), this.service, noSpecialists, () => {});
-    const watcher = new RepositoryWatcher(watch, pollingForge(env, now).repository(watch), issues, now, () => {});
+    const watcher = new RepositoryWatcher(
+      watch,
+      pollingForge(env, now).repository(watch),
+      this.connect(),
+      now,
+      () => {},
+    );
     const comments = new ProgressComments(openForge(env), { now, after: () => () => {} }, wallMs(0), now);
     this.#poll = async () => {
       await watcher.poll();

@@ -1,6 +1,6 @@
 import { hash } from 'node:crypto';
 import type { LineComment, NewPull, Pull, PullCheck, Push, Review, RuleState } from '../../../src/forge/reviews.ts';
-import { type Account, type Comment, type IssueEvent, toCommentEvent } from '../../../src/forge/tracker.ts';
+import type { Account, Comment, IssueEvent } from '../../../src/forge/tracker.ts';
 import { createVerdict, type Verdict } from '../../../src/project/judge/verdict.ts';
 import { type CommitId, type TaskId, type WallMs, wallMs } from '../../../src/protocol/values/ids.ts';
 import type { Head } from '../../../src/view/work.ts';
@@ -55,6 +55,23 @@ export interface StoredIssue {
   readonly body: string;
   readonly openedAt: WallMs;
 }
+
+/** What somebody does on an issue or a pull request. `previousBody` is the text of a comment before an edit. */
+export type Activity =
+  | IssueEvent
+  | (Omit<Comment, 'id'> & {
+      readonly type: 'comment';
+      readonly comment: number;
+      readonly previousBody: string | null;
+    });
+
+const toActivity = ({ id, ...comment }: Comment, previousBody: string | null): Activity => ({
+  ...comment,
+  ...(previousBody !== null && { at: comment.editedAt }),
+  type: 'comment',
+  comment: id,
+  previousBody,
+});
 
 /** What the forge's lists of events and comments do not show. */
 export type Change = Pick<Comment, 'issue' | 'by' | 'at'> &
@@ -126,7 +143,7 @@ export class MemoryForge {
   onClosedByMesh: (issue: number) => unknown = () => {};
   beforeOpenedByMesh: () => Promise<void> = async () => {};
   /** They hear what people, bots and CI do. The event is null for a review, a push or the end of a pull request. */
-  readonly activityListeners: ((event: IssueEvent | null) => void)[] = [];
+  readonly activityListeners: ((event: Activity | null) => void)[] = [];
   readonly demand: RuleState['demand'];
   readonly isTokenShared: boolean;
   readonly hasLint: boolean;
@@ -209,7 +226,7 @@ export class MemoryForge {
   commentsOn = (issue: number): Comment[] =>
     [...this.comments.values()].filter((one) => one.issue === issue).sort((a, b) => a.id - b.id);
 
-  noteActivity(event: IssueEvent | null): void {
+  noteActivity(event: Activity | null): void {
     for (const listener of this.activityListeners) listener(event);
   }
 
@@ -222,7 +239,7 @@ export class MemoryForge {
     const [id, at] = [this.nextId(), this.now()];
     const comment = { id, issue, by, body, at, editedAt: at, ...(this.pulls.has(issue) && { isPull: true as const }) };
     this.comments.set(id, comment);
-    if (by !== meshAccount) this.noteActivity(toCommentEvent(comment, null));
+    if (by !== meshAccount) this.noteActivity(toActivity(comment, null));
     return id;
   }
 
@@ -230,7 +247,7 @@ export class MemoryForge {
     const comment = { ...before, body, editedAt: this.now() };
     this.comments.set(before.id, comment);
     this.changes.push({ type: 'edited', issue: before.issue, by, at: this.now(), before });
-    if (by !== meshAccount) this.noteActivity(toCommentEvent(comment, before.body));
+    if (by !== meshAccount) this.noteActivity(toActivity(comment, before.body));
   }
 
   deleteComment(before: Comment, by: Account): void {

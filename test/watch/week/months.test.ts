@@ -9,15 +9,15 @@ import type { View } from '../../../src/peer/core/view.ts';
 import type { PeerService } from '../../../src/peer/service.ts';
 import type { Draft } from '../../../src/protocol/record.ts';
 import { isTerminal } from '../../../src/protocol/state.ts';
-import type { TaskKey } from '../../../src/protocol/values/ids.ts';
+import { type TaskKey, wallMs } from '../../../src/protocol/values/ids.ts';
 import { isRecheck, issueKey, parseIssueKey, pullKey } from '../../../src/protocol/values/task-key.ts';
 import { dayText } from '../../../src/view/costs.ts';
-import { handleEvents } from '../../../src/watch/intake/handle-events.ts';
-import type { TriggerEvent } from '../../../src/watch/intake/triggers.ts';
+import type { Command } from '../../../src/watch/commands/command.ts';
+import { findHorizon } from '../../../src/watch/commands/horizon.ts';
 import { type AgentScript, someCommit } from '../../sim/pc/script.ts';
 import { World } from '../../sim/world.ts';
 import { isLongRun, leftToLongRun } from '../../support/vitest/long-run.ts';
-import { FakeDesk, person, watch } from '../intake/desk.ts';
+import { onIssue, person, watch } from '../intake/decide/desk.ts';
 
 const dayMs = 24 * 3_600_000;
 const [days, issuesPerDay, rechecksPerIssue] = [91, 100, 3];
@@ -68,7 +68,7 @@ class Months {
     }
     world.runFor(6_000);
     const issues = Array.from({ length: issuesPerDay }, (_, index) => day * issuesPerDay + index + 1);
-    const label = { type: 'labeled', label: watch.label, by: person('owner'), at: this.#now() } as const;
+    const label = { type: 'labeled', label: watch.label, by: person('anna'), at: this.#now() } as const;
     this.#labels.push(...issues.map((issue) => ({ ...label, id: `${issue}`, issue })));
     await this.#poll(restarts ? this.#labels : this.#labels.slice(-issuesPerDay));
     this.#work(issues.map((issue) => pullKey(repository, issue, { kind: 'review', id: '1' })));
@@ -85,22 +85,20 @@ class Months {
   async #poll(events: readonly IssueEvent[]): Promise<void> {
     const service = { view: () => this.#view('desktop') } as PeerService;
     const mesh = new WatchedIssues({ env: {} } as ProcessContext, service, noSpecialists, () => {});
-    const desk = new FakeDesk();
-    await handleEvents(
-      events,
-      Object.assign(desk, {
-        watch: { ...watch, since: 0 },
-        now: this.#now,
-        listRounds: (issue: number) => mesh.rounds(issueKey(repository, issue)),
-        forgottenUntil: () => mesh.forgottenUntil(),
-      }),
-    );
-    const toDraft = ({ issue, at }: TriggerEvent): Partial<Draft> => {
+    const now = this.#now();
+    const horizon = findHorizon({ since: wallMs(0) }, now, mesh.forgottenUntil());
+    const started: Command[] = [];
+    for (const event of events) {
+      const facts = { number: event.issue, now, horizon, rounds: mesh.rounds(issueKey(repository, event.issue)) };
+      for (const action of (await onIssue([event], facts)).actions)
+        if (action.type === 'start') started.push(action.command);
+    }
+    const toDraft = ({ issue, at }: Command): Partial<Draft> => {
       const trigger = { event: 'label', by: 'owner', at } as const;
       const source = { type: 'issue', number: issue, url: 'https://forge.test', author: 'ann', labels: [] } as const;
       return { key: issueKey(repository, issue), source: { ...source, labels: [], trigger } };
     };
-    this.#run(desk.started.map(toDraft));
+    this.#run(started.map(toDraft));
   }
 
   #work(keys: readonly TaskKey[]): void {

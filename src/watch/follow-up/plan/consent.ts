@@ -4,7 +4,7 @@ import type { WallMs } from '../../../protocol/values/ids.ts';
 import { isRecheck, parsePullKey } from '../../../protocol/values/task-key.ts';
 import type { TaskJson } from '../../../view/task-json.ts';
 import { hasRunChecks, isRequested } from '../../../view/work.ts';
-import { hasMergeLine, isMergeCommand } from '../../intake/peer-command.ts';
+import { hasMergeLine, isMergeCommand } from '../../commands/grammar.ts';
 import { isComment, type Post } from '../open-pull.ts';
 import { listExhaustedThreads, listOpenRequests } from '../pull-to-task.ts';
 import { buildFollowUpContext, withoutHandledComments } from './context.ts';
@@ -35,14 +35,22 @@ export type Consent =
 export const listDecisions = ({ pull, writers }: PlanInput, verdict: Review['verdict']): readonly Review[] =>
   pull.decisions.filter((review) => review.verdict === verdict && writers.has(review.by));
 
-export const listMergeCommands = ({ pull, writers, mayMerge }: PlanInput): readonly Post[] =>
-  pull.posts.filter(({ by, body, place }) => mayMerge && place !== 'issue' && writers.has(by) && hasMergeLine(body));
+/** Leaves out those that the mesh, in any version, has refused. */
+export const listMergeCommands = ({ pull, writers, mayMerge, answeredIds }: PlanInput): readonly Post[] =>
+  pull.posts.filter(
+    ({ id, by, body, place }) =>
+      mayMerge && place !== 'issue' && writers.has(by) && hasMergeLine(body) && !answeredIds.includes(id),
+  );
 
 /** Says why a `/peer merge` is no yes. An older version took it for a request, and gave it to an agent. */
-export function findFlaw({ tasks, trackedPull }: PlanInput, { id, place, body, at, editedAt }: Post): string | null {
+export function findFlaw(
+  { tasks, trackedPull, expiredIds }: PlanInput,
+  { id, place, body, at, editedAt }: Post,
+): string | null {
   if (place !== 'conversation') return 'is part of a review';
   if (!isMergeCommand(body)) return 'comes with other words';
   if (editedAt !== at) return 'was edited';
+  if (expiredIds.includes(id)) return 'is older than two weeks, or than the watch';
   const wasReceived = trackedPull.acknowledgedCommentIds?.includes(id) || tasks.some((task) => hasReceived(task, id));
   return wasReceived ? 'went to an agent' : null;
 }
@@ -69,6 +77,7 @@ export function judgeConsent(input: PlanInput, demand: RuleState['demand'] | nul
 function judgeYes(input: PlanInput, yes: Yes): Consent | PullQuery {
   const words = listWords(input).findLast((post) => isAfter(post, yes));
   if (words !== undefined) return { type: 'ended', yes, since: `what ${words.by} has written` };
+  if (isBeforeStop(yes, input)) return { type: 'ended', yes, since: 'the last stop' };
   if (yes.at < lastRequestTimeOf(input)) return { type: 'ended', yes, since: 'the last request or question' };
   if (yes.type === 'opening') return { type: 'given', yes, repairs: [] };
   const repairs = planPushesQuery(input) ?? traceRepairs(input, yes.commit || findHeadAt(input, yes.at));
@@ -79,6 +88,12 @@ function judgeYes(input: PlanInput, yes: Yes): Consent | PullQuery {
 
 /** GitHub dates some line comments up to 3 s after the review that they belong to. A later time is an edit. */
 const reviewCommentLagMs = 10_000;
+
+/** A resume lets `--auto-merge` go on where no person has to approve. */
+function isBeforeStop({ type, id, at }: Yes, { lastStop }: PlanInput): boolean {
+  if (lastStop === null || type === 'opening' || at > lastStop.at) return false;
+  return at < lastStop.at || type !== 'comment' || lastStop.source !== 'comment' || id < (lastStop.comment ?? Infinity);
+}
 
 /** Times have whole seconds. In doubt, the words are later. */
 function isAfter(post: Post, yes: Yes): boolean {

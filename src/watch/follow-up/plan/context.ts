@@ -3,7 +3,7 @@ import { isMeshPullComment } from '../../../forge/text/replies.ts';
 import { type CommitId, type TaskKey, wallMs } from '../../../protocol/values/ids.ts';
 import { addTimestampToKey, parsePullKey } from '../../../protocol/values/task-key.ts';
 import { isRequested } from '../../../view/work.ts';
-import { hasPeerCommand } from '../../intake/peer-command.ts';
+import { hasPeerCommand } from '../../commands/grammar.ts';
 import type { OpenPull } from '../open-pull.ts';
 import type { FollowUpTask } from '../pull-mesh.ts';
 import { type FollowUpContext, type FollowUpNeed, findNeed } from '../pull-to-task.ts';
@@ -52,6 +52,7 @@ function countCommitsThatFixChecks(tasks: readonly FollowUpTask[], head: CommitI
 /** Returns the pull request without the threads and reviews that users have already handled. */
 export function withoutHandledComments(input: PlanInput): OpenPull {
   const { pull, trackedPull, writers, cache } = input;
+  if (input.isMergeOnly) return { ...pull, comments: [], reviews: [] };
   const resolvedThreadIds = cache.queryResults.conversations?.value?.resolvedThreadIds;
   // If the mesh did not open the pull request, what its author writes without `/peer` is for the reviewers.
   const externalAuthor = trackedPull.task === null ? pull.author : null;
@@ -104,8 +105,14 @@ export function findWaitingRequest(input: PlanInput): FollowUpNeed | null {
  * Whether a user with write access has vouched for the head commit. In a fork, an outsider can push after the work was
  * requested, and an agent would then run unreviewed code.
  */
-export const isHeadTrusted = ({ pull: { fork, head, author }, trackedPull, tasks, writers }: PlanInput): boolean =>
+export const isHeadTrusted = ({
+  pull: { fork, head, author },
+  trackedPull,
+  askedAt,
+  tasks,
+  writers,
+}: PlanInput): boolean =>
   fork === null ||
-  fork.pushedAt <= (trackedPull.askedAt ?? 0) ||
+  fork.pushedAt <= (askedAt ?? trackedPull.askedAt ?? 0) ||
   tasks.some(({ commit }) => commit === head) ||
   writers.has(author);

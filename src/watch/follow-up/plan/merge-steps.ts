@@ -40,7 +40,8 @@ export function planWaitComment(input: PlanInput, decision: MergeDecision, isAtR
     const action = commentOnce(input, `no yes ${command.id}`, text);
     if (action !== null) return action;
   }
-  if (yes === undefined || type === 'merge') return null;
+  // A stop has its own record.
+  if (yes === undefined || type === 'merge' || type === 'stopped') return null;
   if (checkWait?.type === 'silent') return checkWait.isNamed ? null : planSilenceComment(input, checkWait);
   const [blocking] = checkWait?.causes ?? [];
   if (blocking !== undefined) return planCheckComment(input, yes.id, blocking);

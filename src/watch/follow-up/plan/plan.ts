@@ -1,10 +1,9 @@
 import type { WallMs } from '../../../protocol/values/ids.ts';
 import { parsePullKey } from '../../../protocol/values/task-key.ts';
-import { toRemarkNote } from '../../intake/later-words.ts';
-import { toNoteText } from '../../intake/peer-command.ts';
+import { toNoteText } from '../../commands/grammar.ts';
+import { toRemarkNote } from '../../tasks/notes.ts';
 import type { FailedCheck } from '../open-pull.ts';
 import { buildFollowUpPrompt, followUpTitle, formatLastMessage } from '../prompt.ts';
-import { stopResumeIssueOf } from '../pull-mesh.ts';
 import {
   type FollowUpContext,
   type FollowUpNeed,
@@ -51,7 +50,7 @@ const maxFollowUps = 20;
 /** Returns the next step for an open pull request. This function is pure. */
 export function planPullStep(snapshot: PullSnapshot, cache: PullCache, now: WallMs): PullStep {
   const input = { ...snapshot, cache, now };
-  const preparation = planVerdict(input) ?? planMergeBlockerQuery(input);
+  const preparation = planStopRecord(input) ?? planVerdict(input) ?? planMergeBlockerQuery(input);
   if (preparation !== null) return preparation;
   const decision = decideMerge(input);
   const step =
@@ -69,11 +68,10 @@ export function planPullStep(snapshot: PullSnapshot, cache: PullCache, now: Wall
 
 function planWork(input: PlanInput, decision: MergeDecision): PullStep | null {
   const step =
-    planWithdrawal(input) ??
-    planRemarkNote(input) ??
+    (input.isMergeOnly ? planCancel(input) : (planWithdrawal(input) ?? planRemarkNote(input))) ??
     planBlockerComment(input) ??
     planMerge(input, decision) ??
-    planFollowUp(input, buildFollowUpContext(input));
+    (input.isMergeOnly ? null : planFollowUp(input, buildFollowUpContext(input)));
   if (step !== null && step.type !== 'wait') return step;
   return planRecheck(input, isInLine(input), decision.consent?.type === 'given') ?? step;
 }
@@ -108,6 +106,11 @@ function planRemarkNote(input: PlanInput): PullAction | null {
   return null;
 }
 
+function planStopRecord(input: PlanInput): PullAction | null {
+  const stop = input.unrecordedStop;
+  return stop && unlessPerformed(input, { type: 'record-stop', id: `stop ${stop.comment} ${stop.at}`, stop });
+}
+
 /** A reviewer may not know of the stop. Reopening an issue does not resume its work, for example. */
 function planStopComment(input: PlanInput): PullAction | null {
   if (findWaitingRequest(input) === null) return null;
@@ -119,8 +122,8 @@ function planStopComment(input: PlanInput): PullAction | null {
 function planCancel(input: PlanInput): PullAction | null {
   // A person may ask for more with `peer answer` after they have stopped the follow-ups.
   const openTasks = input.tasks.filter(({ key, hasEnded }) => !hasEnded && parsePullKey(key) !== null);
-  const reason = `the work on #${stopResumeIssueOf(input.trackedPull).number} was stopped by a label or a comment`;
-  return openTasks.length === 0 && findOpenRecheck(input.work) === undefined
+  const reason = `the work on #${input.trackedPull.issue?.number ?? input.pull.number} was stopped by a label or a comment`;
+  return openTasks.length === 0 && (input.isMergeOnly || findOpenRecheck(input.work) === undefined)
     ? null
     : { type: 'cancel', id: 'cancel', reason };
 }

@@ -1,6 +1,6 @@
 /** An agent hears what writers have said, as it stands now. These functions compare that with what tasks have got. */
 import { isRecheck, parsePullKey } from '../../../protocol/values/task-key.ts';
-import { hasPeerCommand, isOnlyCommand, toNoteText } from '../../intake/peer-command.ts';
+import { hasPeerCommand, isOnlyCommand, toNoteText } from '../../commands/grammar.ts';
 import { isComment, type OpenPull, type Post } from '../open-pull.ts';
 import type { FollowUpTask } from '../pull-mesh.ts';
 import type { PullSnapshot } from './state.ts';

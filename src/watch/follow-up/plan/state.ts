@@ -14,11 +14,13 @@ import type { Comment } from '../../../forge/tracker.ts';
 import type { CommitId, TaskKey, WallMs } from '../../../protocol/values/ids.ts';
 import type { Note } from '../../../protocol/values/notes.ts';
 import type { Work } from '../../../view/work.ts';
+import type { Command } from '../../commands/command.ts';
 import type { FailedCheck, OpenPull } from '../open-pull.ts';
 import type { FollowUpDraft, FollowUpTask, TrackedPull } from '../pull-mesh.ts';
+import type { PullWish } from './wish.ts';
 
 /** The state of an open pull request on the forge and in the mesh, at one poll. */
-export interface PullSnapshot {
+export interface PullSnapshot extends PullWish {
   readonly pull: OpenPull;
   readonly trackedPull: TrackedPull;
   /**
@@ -41,12 +43,6 @@ export interface PullSnapshot {
   readonly writers: ReadonlySet<string>;
   /** Whether the pull request's fingerprint, which is used to detect changes, covers its checks. */
   readonly areChecksInFingerprint: boolean;
-  /** Whether a user has stopped the work on this pull request. */
-  readonly isStopped: boolean;
-  /** When a user last resumed the work after a stop. */
-  readonly resumedAt: WallMs | null;
-  /** When a user last wrote `/peer` or added the label. */
-  readonly askedAt: WallMs | null;
   /** Whether the mesh has reached its limit of open tasks. */
   readonly isMeshFull: boolean;
   /** False if only a person may merge this pull request. */
@@ -98,6 +94,7 @@ export interface PullQuery {
  */
 export type PullAction = { readonly id: string } & (
   | { readonly type: 'say'; readonly text: string }
+  | { readonly type: 'record-stop'; readonly stop: Command }
   | { readonly type: 'warn'; readonly problem: string }
   | { readonly type: 'submit'; readonly draft: FollowUpDraft }
   | { readonly type: 'cancel'; readonly reason: string; readonly key?: string }

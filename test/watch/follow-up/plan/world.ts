@@ -1,7 +1,6 @@
 import type { LineComment, PullCheck } from '../../../../src/forge/reviews.ts';
 import { type CommitId, type TaskId, wallMs } from '../../../../src/protocol/values/ids.ts';
 import type { OpenPull, PullFeedback } from '../../../../src/watch/follow-up/open-pull.ts';
-import { runPlan } from '../../../../src/watch/follow-up/plan/loop.ts';
 import {
   type ActionResult,
   emptyPullCache,
@@ -9,7 +8,9 @@ import {
   type PullQuery,
   type PullQueryResults,
 } from '../../../../src/watch/follow-up/plan/state.ts';
+import { runningWish } from '../../../../src/watch/follow-up/plan/wish.ts';
 import type { FollowUpDraft, FollowUpTask } from '../../../../src/watch/follow-up/pull-mesh.ts';
+import { runPlan } from '../../../../src/watch/follow-up/run-plan.ts';
 
 /** What happens to the next write or question. `lost`: GitHub carries it out, and its answer does not arrive. */
 export type Fault = 'refused' | 'lost';
@@ -43,6 +44,7 @@ export class PullWorld {
     title: 'Work',
     body: '',
     conversation: [],
+    relatedComments: [],
     posts: [],
     labels: [],
     openedAt: wallMs(0),
@@ -131,6 +133,7 @@ export class PullWorld {
     const lines = this.pull.comments.map((one) => ({ ...one, place: 'line' as const }));
     const reviews = this.pull.reviews.map((one) => ({ ...one, editedAt: one.at, place: 'review' as const }));
     const snapshot = {
+      ...runningWish,
       pull: { ...this.pull, posts: [...lines, ...reviews].filter(({ by }) => by !== 'mesh') },
       trackedPull: { number: 12, task: 'first' as TaskId, issue: null },
       tasks: this.tasks,

@@ -1,5 +1,5 @@
 /** What Anna has agreed to, judged from the forge alone and without the mesh's code. */
-import type { Comment } from '../../../../src/forge/tracker.ts';
+import type { Comment, IssueEvent } from '../../../../src/forge/tracker.ts';
 import type { Watch } from '../../../../src/protocol/watch.ts';
 import { anna, type Commit, historyOf, type MemoryForge, meshAccount, type StoredPull } from '../forge.ts';
 import { ownWordsOf } from './email.ts';
@@ -60,7 +60,15 @@ export class Consent {
       return id === 0 || later.every((commit) => isRepair(commit) || commit.isCleanMerge);
     };
     const lastWordsAt = Math.max(0, ...this.#listWordTimes(pull).filter((at) => at <= until));
-    return yeses.sort((a, b) => a.id - b.id).findLast((yes) => lastWordsAt <= yes.at && isCovered(yes));
+    const stoppedAt = Math.max(0, ...this.#listStopTimes(pull).filter((at) => at <= until));
+    const stands = (yes: Yes): boolean => lastWordsAt <= yes.at && (yes.id === 0 || stoppedAt < yes.at);
+    return yeses.sort((a, b) => a.id - b.id).findLast((yes) => stands(yes) && isCovered(yes));
+  }
+
+  /** Whether a `/peer merge` has come after the last stop. */
+  hasMergeCommand(pull: StoredPull): boolean {
+    const stoppedAt = Math.max(0, ...this.#listStopTimes(pull));
+    return this.#forge.commentsOn(pull.number).some((one) => isMergeCommand(one) && one.at > stoppedAt);
   }
 
   /** Says why the mesh must not merge now, or returns null. */
@@ -79,6 +87,22 @@ export class Consent {
     const wasSeen = (previous?.lint?.heardAt ?? Infinity) < (pull.pushes.at(-1)?.at ?? 0);
     const lint = head.lint?.state ?? (wasSeen ? 'running' : 'passed');
     return lint === 'passed' || (lint === 'running' && isPassedOver) ? null : `its check lint is ${lint}`;
+  }
+
+  /** A stop that Anna has deleted counts if the mesh has recorded it. */
+  #listStopTimes({ number, issue }: StoredPull): readonly number[] {
+    const places = [number, issue, this.#parentOf(issue) ?? 0];
+    const comments = places.flatMap((place) => this.#forge.commentsOn(place));
+    const recorded = comments.flatMap(
+      ({ body }) => /stop comment \d+ (\d+) -->|"type":"stop".*"at":(\d+)/.exec(body)?.slice(1).find(Boolean) ?? [],
+    );
+    const isStop = (event: IssueEvent): boolean =>
+      event.type === 'closed' || (event.type === 'unlabeled' && event.label === 'peer' && event.by === anna);
+    return [
+      ...comments.filter(({ by, body }) => by === anna && ownWordsOf(body) === '/peer stop').map(({ at }) => at),
+      ...this.#forge.events.filter((event) => places.includes(event.issue) && isStop(event)).map(({ at }) => at),
+      ...recorded.map(Number),
+    ];
   }
 
   #listWordTimes({ number, issue, reviews, lineComments }: StoredPull): readonly number[] {

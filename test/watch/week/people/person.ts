@@ -91,8 +91,11 @@ export class Person {
     }
   }
 
-  findObjection({ issue, openedAt }: StoredPull, heard: ReadonlySet<string>): string | null {
-    if (!this.#doubtful.has(issue) && (this.#stopped.get(issue) ?? 0) > openedAt + 1_000) return 'Anna has stopped it';
+  findObjection(pull: StoredPull, heard: ReadonlySet<string>): string | null {
+    const { issue, openedAt } = pull;
+    const isStopped = !this.#doubtful.has(issue) && (this.#stopped.get(issue) ?? 0) > openedAt + 1_000;
+    // A `/peer merge` after the stop is a new wish.
+    if (isStopped && !this.#consent.hasMergeCommand(pull)) return 'Anna has stopped it';
     // With two pull requests for one issue, a wish may be about the other one.
     if (this.repeats.get(issue)) return null;
     const since = Math.max(openedAt + 1_000, this.#consents.get(issue) ?? 0);
@@ -180,7 +183,8 @@ export class Person {
     // She may have asked for a second plan, which the removal does stop.
     if (isLabelled && isTidying && this.repeats.get(number) !== 0) this.#withdraw(({ issue }) => issue === number);
     if (!isLabelled) {
-      this.#ask(number);
+      // The plan label resumes nothing.
+      if (label === 'peer' || !hasPull) this.#ask(number);
       this.repeats.set(number, (this.repeats.get(number) ?? 0) + 1);
     }
     forge.setLabel(number, label, !isLabelled, anna);

@@ -1,8 +1,7 @@
 import { isBlockedComment } from '../../../../src/forge/text/marker.ts';
-import type { IssueEvent } from '../../../../src/forge/tracker.ts';
 import { isTerminal } from '../../../../src/protocol/state.ts';
 import { type Decision, numberOf } from '../decisions.ts';
-import { anna, type MemoryForge, meshAccount } from '../forge.ts';
+import { type Activity, anna, type MemoryForge, meshAccount } from '../forge.ts';
 import type { Mesh } from '../mesh.ts';
 import { ownWordsOf } from '../people/email.ts';
 
@@ -14,16 +13,16 @@ interface Surroundings {
   readonly waitForPolls: () => Promise<void>;
 }
 
-const isCommand = (event: IssueEvent): boolean =>
+const isCommand = (event: Activity): boolean =>
   event.type === 'comment'
     ? /^\/peer/m.test(ownWordsOf(event.body))
-    : event.type === 'closed' || event.label.startsWith('peer');
+    : event.type === 'closed' || ('label' in event && event.label.startsWith('peer'));
 
 /** Follows each of Anna's commands until it has got an action or an answer. */
 export class Commands {
   readonly #ignored: { readonly comment: number | null; readonly text: string }[] = [];
   readonly #world: Surroundings;
-  readonly #lastByTimeline = new Map<number, IssueEvent>();
+  readonly #lastByTimeline = new Map<number, Activity>();
 
   constructor(world: Surroundings) {
     this.#world = world;
@@ -41,7 +40,7 @@ export class Commands {
     return this.#ignored.flatMap(({ comment, text }) => (isAnswered(comment) ? [] : text));
   }
 
-  async #follow(event: IssueEvent): Promise<void> {
+  async #follow(event: Activity): Promise<void> {
     const { forge, decisions, waitForPolls } = this.#world;
     const timeline = forge.timelineOf(event.issue);
     const isHere = (number: number): boolean => forge.timelineOf(number) === timeline;
@@ -93,7 +92,7 @@ export class Commands {
   }
 
   /** These are the exceptions: a merge that closes the issue, and a `peer:plan` that has done its job. */
-  #mayStopNothing(event: IssueEvent): boolean {
+  #mayStopNothing(event: Activity): boolean {
     return 'label' in event ? event.label === 'peer:plan' : Boolean(this.#world.forge.issues.get(event.issue)?.closer);
   }
 }

@@ -1,0 +1,34 @@
+import { parseReference } from '../../base/user-input/reference.ts';
+import { nullIfNotFound } from '../../forge/errors.ts';
+import { slugOf } from '../../forge/names.ts';
+import { openForge } from '../../forge/open.ts';
+import type { RouteReply, RouteRequest } from '../../peer/control/routes.ts';
+import { wallMs } from '../../protocol/values/ids.ts';
+import { explainIssue } from '../../watch/intake/explain.ts';
+import type { RunningPeer } from '../running-peer.ts';
+import { WatchedIssues } from '../watching/watched-issues.ts';
+
+/** Says why the mesh does, or does not, work on the issue or pull request that `reference` names. @throws ForgeError */
+export async function findReason(
+  { context, service, offer, log }: Pick<RunningPeer, 'context' | 'service' | 'offer' | 'log'>,
+  { reference, currentRepository }: RouteRequest<'forgeReason'>['body'],
+): Promise<RouteReply<'forgeReason'>> {
+  const { owner, name, number = null } = parseReference(reference) ?? {};
+  const named = [owner, name].filter((part) => part != null).join('/');
+  const watches = service.view().watches();
+  const withName = (repository: string) =>
+    watches.filter(({ key, watch }) =>
+      [key, watch.formerly].some((one) => `/${one}`.endsWith(`/${repository.toLowerCase()}`)),
+    );
+  const inClone = currentRepository === null ? [] : withName(currentRepository);
+  const matches = named === '' ? (inClone.length > 0 ? inClone : watches) : withName(named);
+  const [match] = matches;
+  if (match === undefined || number === null) return { type: 'not-watched' };
+  if (matches.length > 1) return { type: 'several', repositories: matches.map(({ watch }) => slugOf(watch)) };
+  const { watch, poller } = match;
+  const mesh = new WatchedIssues(context, service, offer.catalogue, log);
+  const forge = openForge(context.env, { retryDelaysMs: [] }).repository(watch);
+  const explanation = await nullIfNotFound(explainIssue(forge, watch, mesh, number, () => wallMs(Date.now())));
+  if (explanation === null) return { type: 'not-found', repository: slugOf(watch) };
+  return { type: 'explained', explanation: { ...explanation, isPolled: poller !== null } };
+}

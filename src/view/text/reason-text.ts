@@ -1,0 +1,145 @@
+import { findClosestWord } from '../../base/closest-word.ts';
+import { hasLabel, planLabelOf } from '../../protocol/watch.ts';
+import type { Explanation, Reason } from '../reason.ts';
+import { joinWords } from './cause-text.ts';
+
+/** Why the mesh does what it does, and what a person can do next. */
+export interface ReasonText {
+  readonly why: string;
+  readonly next: string | null;
+}
+
+type CommandFacts = Pick<Extract<Reason, { type: 'stopped' }>, 'by' | 'at' | 'source'>;
+type TimeFormatter = (at: number) => string;
+
+/** As in `the label from anna (14:00)`. */
+export const formatCommand = ({ by, at, source }: CommandFacts, formatTime: TimeFormatter): string =>
+  `the ${source === 'label' ? 'label' : 'comment'}${by === null ? '' : ` from ${by}`} (${formatTime(at)})`;
+
+export function describeReason(explanation: Explanation, formatTime: TimeFormatter): ReasonText {
+  const { reason, repository, number, isPull, isOpen, isPolled, watchLabel } = explanation;
+  const subject = isPull ? 'pull request' : 'issue';
+  const reopen = isOpen ? '' : `reopen the ${subject}, and `;
+  const start = isPull
+    ? `To have it tested and merged, ${reopen}comment \`/peer merge\` on it. To let an agent repair it too, comment \`/peer\`.`
+    : `To start work, ${reopen}comment \`/peer\` on the issue.`;
+  switch (reason.type) {
+    case 'no-command':
+      return {
+        why: `Nobody has added the label \`${watchLabel}\` or commented \`/peer\`.${hintAtLabel(explanation)}`,
+        next: start,
+      };
+    case 'not-allowed':
+      return {
+        why: 'The only requests come from accounts that may not start work.',
+        next: `${start} You need write access to ${repository}.`,
+      };
+    case 'too-old': {
+      const backlog = ` To start all labelled issues, run \`peer watch --repo ${repository} --backlog\`.`;
+      const why = `The mesh ignores ${formatCommand(reason, formatTime)}, because ${ageLimits[reason.limit]}.`;
+      return { why, next: start + (reason.source === 'label' && !isPull ? backlog : '') };
+    }
+    case 'answered':
+      return {
+        why: `The mesh has answered ${formatCommand(reason, formatTime)}: ${toPlainText(reason.answer)}`,
+        next: null,
+      };
+    case 'stopped':
+      return { why: formatStop(reason, formatTime), next: start };
+    case 'blocked':
+      return {
+        why: `The issue waits until ${joinWords(reason.blockers, 'and')} ${reason.blockers.length === 1 ? 'is' : 'are'} closed.`,
+        next: 'The work then starts by itself. To start it now, comment `/peer` on the issue.',
+      };
+    case 'mesh-full':
+      return {
+        why: 'The mesh has reached its limit of open tasks.',
+        next: 'The work starts when other tasks have ended. `peer tasks` lists them.',
+      };
+    case 'due':
+      return isPolled
+        ? {
+            why: `The mesh has not acted on ${formatCommand(reason, formatTime)} yet.`,
+            next: 'Wait for the next poll, which usually comes within 30 seconds.',
+          }
+        : {
+            why: `No PC polls ${repository}, so nobody has read ${formatCommand(reason, formatTime)}.`,
+            next: 'Run `peer watch` to see why.',
+          };
+    case 'working':
+      return { why: 'The issue has a task that is still open.', next: null };
+    case 'needs-person':
+      return needs[reason.need];
+    case 'has-pull':
+      return {
+        why: `The work goes on in the pull request #${reason.pull}.`,
+        next: `Run \`peer task ${repository}#${reason.pull}\`.`,
+      };
+    case 'finished':
+      return { why: 'The last task has ended, and nobody has asked for more since.', next: start };
+    case 'parent':
+      return reason.isStopped
+        ? {
+            why: 'The issue is built in parts, and they are stopped.',
+            next: `To continue, ${reopen}comment \`/peer\` on the issue.`,
+          }
+        : { why: 'The issue is built in parts.', next: null };
+    case 'part':
+      return {
+        why: `The issue is a part of #${reason.parent}, and starts when the parts before it are merged.`,
+        next: `Run \`peer task ${repository}#${reason.parent}\` to see all parts.`,
+      };
+    case 'followed':
+      return reason.isMergeOnly
+        ? {
+            why: `The mesh tests #${number} with its base branch, and merges it if the tests and CI pass. No agent runs.`,
+            next: 'To let an agent repair a failure or a conflict, comment `/peer` on it.',
+          }
+        : {
+            why: `The mesh follows #${number}: it tests each new commit, and an agent repairs failures and conflicts.`,
+            next: 'To have it merged, comment `/peer merge` on it.',
+          };
+    case 'pull-ended':
+      return {
+        why: `The pull request is ${reason.state}.`,
+        next: 'To ask for more, comment `/peer` on an open issue.',
+      };
+  }
+}
+
+const ageLimits = {
+  watch: 'it is from before the repository was watched',
+  age: 'it is more than 14 days old',
+  pruned: 'the mesh has pruned the tasks from that time, and may already have done the work',
+} as const;
+
+const needs = {
+  answer: {
+    why: 'The agent has asked a question.',
+    next: 'Answer it on the issue, in a comment that starts with `/peer`.',
+  },
+  approval: { why: 'The agent has a plan that waits for an approval.', next: 'Comment `/peer approve` on the issue.' },
+  retry: { why: 'The last task has failed.', next: 'To try again, comment `/peer` on the issue.' },
+} as const;
+
+function formatStop({ by, at, source }: CommandFacts, formatTime: TimeFormatter): string {
+  const deeds = {
+    closed: 'closed the issue',
+    label: 'removed the label',
+    comment: 'wrote `/peer stop`',
+    review: 'wrote `/peer stop`',
+  };
+  return `The work is stopped, because ${by ?? 'somebody'} ${deeds[source]} (${formatTime(at)}).`;
+}
+
+function hintAtLabel({ labels, watchLabel, isPull }: Explanation): string {
+  const planLabel = planLabelOf(watchLabel);
+  if (isPull && hasLabel(labels, planLabel)) return ` The label \`${planLabel}\` has no effect on a pull request.`;
+  // A label that was renamed, or that came with an imported issue, has no event under this name.
+  if (hasLabel(labels, watchLabel)) return ' It has that label, but the forge does not say who added it.';
+  const similar = labels.find((label) => findClosestWord(label, [watchLabel, planLabel]) !== null);
+  return similar === undefined ? '' : ` The label \`${similar}\` looks similar, but starts nothing.`;
+}
+
+const toPlainText = (markdown: string): string =>
+  markdown.replaceAll(/\[([^\]]*)\]\([^)]*\)/g, '$1').replaceAll('**', '');

@@ -1,0 +1,21 @@
+/** A waiting issue says so in its progress comment. That comment is also how every PC knows that the issue waits. */
+import type { MarkedComment } from '../../forge/comments.ts';
+import { blockedMarker, progressMarker } from '../../forge/text/marker.ts';
+
+/** Formats blockers as `waits until #5 and #6 are closed`. */
+export const formatBlockers = (blockers: readonly string[]): string =>
+  `waits until ${blockers.join(', ').replace(/, ([^,]+)$/, ' and $1')} ${blockers.length === 1 ? 'is' : 'are'} closed`;
+
+const toProgressComment = (text: string): MarkedComment => ({
+  marker: progressMarker,
+  body: `${progressMarker}\n${text}`,
+});
+
+export const toWaitNotice = (blockers: readonly string[]): MarkedComment =>
+  toProgressComment(
+    `${blockedMarker}\n**issue-mesh** ${formatBlockers(blockers)}.\n\nTo start now, comment \`/peer\`.`,
+  );
+
+export const endOfWaitNotice = toProgressComment(
+  '**issue-mesh** is not working on this issue. To start, put the label on again or comment `/peer`.',
+);

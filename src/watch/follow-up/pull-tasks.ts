@@ -1,0 +1,109 @@
+/** Finds the mesh's pull requests, and the tasks on each, among its tasks. This file is pure. */
+import type { RepositoryName } from '../../forge/names.ts';
+import { existingBranchOf } from '../../protocol/record.ts';
+import { endTimeOf, isTerminal, notesWithText } from '../../protocol/state.ts';
+import type { TaskKey } from '../../protocol/values/ids.ts';
+import { addUsd, remainingUsd } from '../../protocol/values/money.ts';
+import { extractPullKeyPrefix, isRecheck, pullKeyPrefix } from '../../protocol/values/task-key.ts';
+import { watchKeyOf } from '../../protocol/watch.ts';
+import { pullTrackingMs } from '../../view/groups.ts';
+import { listRounds } from '../tasks/issue-rounds.ts';
+import {
+  commentIdsToAnswer,
+  commentNotesOf,
+  type KnownTask,
+  listAgentTasks,
+  noteCommentIds,
+  type TaskLookup,
+} from '../tasks/known-task.ts';
+import type { ExpiredPull, FollowUpTask, TrackedPull } from './pull-mesh.ts';
+
+/** Lists the tasks that have opened a pull request, each with the time until which the mesh follows it. */
+function listOpeningTasks(lookup: TaskLookup, repository: RepositoryName): readonly (KnownTask & ExpiredPull)[] {
+  const key = watchKeyOf(repository);
+  return lookup.tasks().flatMap((known) => {
+    const [{ body }, { phase, attempts }] = [known.task, known.state];
+    if (phase.name !== 'done' || body.repository.type !== 'github' || existingBranchOf(body) !== null) return [];
+    const { pullRequest } = phase.result;
+    if (pullRequest === null || watchKeyOf(body.repository) !== key) return [];
+    return { ...known, number: pullRequest.number, expiredAt: (attempts.at(-1)?.endedAt ?? 0) + pullTrackingMs };
+  });
+}
+
+export function listMeshPulls(lookup: TaskLookup, repository: RepositoryName, now: number): readonly TrackedPull[] {
+  const pulls = new Map<number, TrackedPull>();
+  for (const { number, expiredAt, task, state, pull } of listOpeningTasks(lookup, repository)) {
+    if (now > expiredAt) continue;
+    const { body } = task;
+    const round = listRounds(lookup, body.key).find((candidate) => candidate.task === task.id);
+    const issue =
+      body.source.type === 'issue' && round !== undefined
+        ? { number: body.source.number, askedAt: round.requestedAt, ...(body.part && { parent: body.part.parent }) }
+        : null;
+    pulls.set(number, {
+      number,
+      task: task.id,
+      issue,
+      acknowledgedCommentIds: noteCommentIds(state),
+      ...(body.writesChecks === true && { needsPerson: true }),
+      lastStatus: pull,
+    });
+  }
+  return [...pulls.values()];
+}
+
+export function listExpiredPulls(lookup: TaskLookup, repository: RepositoryName, now: number): readonly ExpiredPull[] {
+  const all = listOpeningTasks(lookup, repository);
+  const followed = new Set(all.flatMap(({ number, expiredAt }) => (now > expiredAt ? [] : number)));
+  return all.filter(({ number, pull }) => !followed.has(number) && (pull?.state ?? 'open') === 'open');
+}
+
+/** Returns the follow-ups with this key prefix, and the tasks in which people asked for more on their pull request. */
+export const listTasksOnPull = (lookup: TaskLookup, prefix: string): readonly KnownTask[] =>
+  lookup.tasks().filter(({ task: { body } }) => {
+    const pull = existingBranchOf(body)?.pull;
+    const isContinued =
+      pull && body.repository.type === 'github' && pullKeyPrefix(body.repository, pull.number) === prefix;
+    return isContinued || body.key.startsWith(prefix);
+  });
+
+export const listAgentTasksOnPull = (lookup: TaskLookup, prefix: string): readonly KnownTask[] =>
+  listTasksOnPull(lookup, prefix).filter(({ task }) => !isRecheck(task.body));
+
+export const toFollowUpTask = ({ task: { body }, state }: KnownTask): FollowUpTask => ({
+  key: body.key,
+  hasEnded: isTerminal(state),
+  isDone: state.phase.name === 'done',
+  createdAt: body.createdAt,
+  startedAt: state.attempts.at(-1)?.startedAt,
+  hasAsked: state.phase.name === 'failed' && state.phase.question !== undefined,
+  endedAt: endTimeOf(body, state),
+  ...(body.source.type === 'pull' && {
+    threadIds: body.source.threads,
+    commentIds: body.source.comments ?? [],
+    readUntil: body.source.readUntil ?? body.createdAt,
+  }),
+  notes: commentNotesOf(state),
+  messages: [
+    ...(body.source.type === 'pull' ? [] : (body.answers ?? []).map(({ answer }) => answer)),
+    ...notesWithText(state).flatMap(({ by, text }) => (by === null ? text : [])),
+  ],
+  cancelledAt: state.phase.name === 'cancelled' ? endTimeOf(body, state) : null,
+  commit: state.phase.name === 'done' ? state.phase.result.commit : null,
+  answeredCommentIds:
+    state.phase.name === 'done'
+      ? [...(body.source.type === 'pull' ? commentIdsToAnswer(body.source) : []), ...noteCommentIds(state)]
+      : [],
+});
+
+/** The task that opened a pull request and all its follow-ups share one budget. */
+export function findUnspentBudget(
+  lookup: TaskLookup,
+  original: KnownTask | null,
+  key: TaskKey,
+  budgetUsd: number | null,
+): number | null {
+  const tasks = [...(original === null ? [] : [original]), ...listAgentTasks(lookup, extractPullKeyPrefix(key))];
+  const spentUsd = tasks.reduce((sum, { state }) => addUsd(sum, state.spentUsd), 0);
+  return budgetUsd === null ? null : remainingUsd(budgetUsd, spentUsd);
+}

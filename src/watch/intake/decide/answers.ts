@@ -1,0 +1,22 @@
+/** The commands that start and stop nothing wherever they stand. Each gets an answer or a reaction. */
+import type { Command } from '../../commands/command.ts';
+import { hasEndedBefore } from '../../tasks/rounds.ts';
+import { type Action, answer, type Facts, isPending } from './facts.ts';
+
+export const answerUnclear = (commands: readonly Command[], facts: Facts): readonly Action[] =>
+  commands.flatMap((command) => {
+    const { type, issue, at } = command;
+    // An older version has taken some of these for a request.
+    const hasStartedTask = facts.rounds.some(({ requestedAt }) => requestedAt === at);
+    if (issue !== facts.number || !isPending(command, facts) || hasStartedTask) return [];
+    if (type === 'approve') return answer(command, { type: 'no-plan' });
+    return type === 'unclear-start' || type === 'unclear-stop' ? answer(command, { type: 'unclear' }) : [];
+  });
+
+/** A stranger gets a reaction and no comment, so that nobody can make the mesh write. */
+export const ignoreForbidden = ({ timeline, rounds, horizon }: Facts): readonly Action[] =>
+  timeline.forbidden.flatMap((command) => {
+    const isRequest = command.type === 'start' || command.type === 'plan';
+    const isMoot = isRequest && rounds.some((round) => !hasEndedBefore(command.at, round));
+    return command.at < horizon.at || isMoot || command.type === 'drop-plan' ? [] : { type: 'ignore', command };
+  });

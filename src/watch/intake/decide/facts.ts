@@ -1,0 +1,120 @@
+/** What `decideIssue` and `decidePull` know, and what they return. Everything in this folder is pure. */
+import type { WallMs } from '../../../protocol/values/ids.ts';
+import type { Reason } from '../../../view/reason.ts';
+import type { Command } from '../../commands/command.ts';
+import type { Horizon } from '../../commands/horizon.ts';
+import type { ForbiddenCommand, Timeline } from '../../commands/timeline.ts';
+import type { ExpiredPull, TrackedPull } from '../../follow-up/pull-mesh.ts';
+import type { PartsRole } from '../../parts/role.ts';
+import type { IssueRound } from '../../tasks/rounds.ts';
+
+export interface PullState {
+  readonly state: 'open' | 'closed' | 'merged';
+  readonly endedAt: number | null;
+  readonly isInFork: boolean;
+  /** Why the mesh cannot push to its branch. */
+  readonly pushObstacle: string | null;
+}
+
+/** Facts that cost a request. A decider asks for each by returning a `Query`. */
+export interface Lookups {
+  /** The issue's labels. */
+  readonly labels?: readonly string[];
+  /** The open issues and pull requests that the issue waits for, such as `#5`. */
+  readonly blockers?: readonly string[];
+  /** Whether the merge of the mesh's own pull request has closed the issue last. */
+  readonly isClosedByOwnMerge?: boolean;
+  readonly pulls?: Readonly<Record<number, PullState>>;
+}
+
+export type Query =
+  | { readonly topic: 'labels' | 'blockers' | 'closer' }
+  | { readonly topic: 'pull'; readonly pull: number };
+
+export interface Facts extends Lookups {
+  readonly number: number;
+  readonly now: WallMs;
+  readonly horizon: Horizon;
+  readonly timeline: Timeline;
+  /** The tasks of the issue, or the follow-ups of the pull request. */
+  readonly rounds: readonly IssueRound[];
+}
+
+export interface IssueFacts extends Facts {
+  readonly label: string;
+  /** The commands on the issue's open pull request. The two share one timeline. */
+  readonly pullCommands: readonly Command[];
+  /** The mesh's open pull requests for this issue: those that it follows, and those that it no longer does. */
+  readonly followedPulls: readonly number[];
+  readonly expiredPulls: readonly ExpiredPull[];
+  readonly role: PartsRole | null;
+  readonly isMeshFull: boolean;
+  /** Set by `peer watch --backlog`, for which a label counts at any age. */
+  readonly isBacklog?: boolean;
+}
+
+export interface PullFacts extends Facts {
+  /** Null if somebody else has opened the pull request, or if the mesh's two weeks are over. */
+  readonly own: Pick<TrackedPull, 'needsPerson'> | null;
+}
+
+/** Why the mesh does not do what a command says. `intake/answer-text.ts` has the words. */
+export type Answer =
+  | { readonly type: 'unclear' | 'no-plan' | 'missed' | 'at-work' | 'was-closed' | 'parts-run' | 'words-for-parts' }
+  | { readonly type: 'merge-fork' | 'merge-own-checks' }
+  | { readonly type: 'merge-on-issue'; readonly pull: number | null }
+  | { readonly type: 'pull-is-open' | 'pull-expired' | 'plan-beside-pull'; readonly pull: number }
+  | { readonly type: 'pull-ended'; readonly pull: number; readonly state: 'merged' | 'closed' }
+  | { readonly type: 'parent-stopped' | 'plan-on-part'; readonly parent: number }
+  /** A problem that only the attempt to start has shown. */
+  | { readonly type: 'problem'; readonly problem: string };
+
+/** The last of the open requests. The texts of the earlier ones add up. */
+export interface StartRequest extends Command {
+  readonly earlierTexts: readonly string[];
+  /** Set if the command came while a stop was still cancelling the last task, whose end is therefore later. */
+  readonly isAfterStop: boolean;
+}
+
+export type Action =
+  | { readonly type: 'start'; readonly command: StartRequest }
+  /** Cancels the tasks from before the command, and dismisses their failures and questions. */
+  | { readonly type: 'stop'; readonly command: Command }
+  | { readonly type: 'record-stop'; readonly command: Command; readonly hasEffect: boolean }
+  /** Sends the comment to the running agent. */
+  | { readonly type: 'note'; readonly command: Command }
+  /** Writes a stop or a resume into the record of the parts. */
+  | { readonly type: 'steer'; readonly command: Command }
+  | { readonly type: 'wait'; readonly command: Command; readonly blockers: readonly string[] }
+  | { readonly type: 'stop-waiting' }
+  | { readonly type: 'answer'; readonly command: Command; readonly answer: Answer }
+  /** These two only add a reaction. The follower of a pull request carries out an accepted command. */
+  | { readonly type: 'accept'; readonly command: Command }
+  | { readonly type: 'ignore'; readonly command: ForbiddenCommand };
+
+export interface Decision {
+  /** Each may be repeated, also by a second poller. */
+  readonly actions: readonly Action[];
+  readonly reason: Reason;
+  /** Set for somebody else's pull request: when a person last asked the mesh to follow or to merge it. */
+  readonly adoptedAt?: WallMs;
+}
+
+export const isQuery = (result: object): result is Query => 'topic' in result;
+
+export const answer = (command: Command, reply: Answer): Action => ({ type: 'answer', command, answer: reply });
+
+/** An answer that only informs would confuse after this time. A refusal always gets one. */
+const maxCourtesyAgeMs = 24 * 3_600_000;
+
+export const isRecent = ({ at }: Command, { now, horizon }: Facts): boolean =>
+  at >= horizon.at && now - at <= maxCourtesyAgeMs;
+
+/** Whether the command may still start or approve something. */
+export const isPending = (command: Command, { horizon }: Facts): boolean =>
+  command.answer === undefined && command.at >= horizon.at;
+
+export const wasOpenAt = ({ state, endedAt }: PullState, at: WallMs): boolean =>
+  state === 'open' || (endedAt ?? 0) >= at;
+
+export const factsOf = ({ by, at, source }: Command) => ({ by: by?.login ?? null, at, source });

@@ -1,0 +1,128 @@
+/**
+ * The rules for the commands on an issue. `decideIssue` compares the timeline with the tasks, and returns what is left
+ * to do, with the reason. It remembers nothing, so a restarted or a second poller decides the same.
+ *
+ * 1. The last command decides whether the work runs or is stopped, however old it is.
+ * 2. A stop ends only what was requested before it.
+ * 3. A request stays open until a task, a running agent or the mesh's answer has it. It goes to the first of these that
+ *    exists: the parts, the running agent, the open question or plan, the open pull request, a new task.
+ * 4. A command from before the horizon starts nothing. A label for which the mesh waits does not expire.
+ */
+import { wallMs } from '../../../protocol/values/ids.ts';
+import type { Reason } from '../../../view/reason.ts';
+import type { Command } from '../../commands/command.ts';
+import { findWish, type Wish } from '../../commands/wish.ts';
+import { hasEndedBefore, type IssueRound, latestOf } from '../../tasks/rounds.ts';
+import { answerUnclear, ignoreForbidden } from './answers.ts';
+import {
+  type Action,
+  answer,
+  type Decision,
+  factsOf,
+  type IssueFacts,
+  isPending,
+  isQuery,
+  isRecent,
+  type Query,
+} from './facts.ts';
+import { decideParent } from './parent.ts';
+import { isRequest, isWaiting, routeRequests } from './requests.ts';
+import { resolveCommands } from './resolve.ts';
+
+export function decideIssue(facts: IssueFacts): Decision | Query {
+  const commands = resolveCommands(facts);
+  if (isQuery(commands)) return commands;
+  const { role } = facts;
+  const decision =
+    (role?.type === 'parent' ? decideParent(commands, role, facts) : null) ?? decideWork(findWish(commands), facts);
+  if (isQuery(decision)) return decision;
+  const others = [...answerUnclear(commands, facts), ...answerMerges(commands, facts), ...ignoreForbidden(facts)];
+  return { ...decision, actions: [...decision.actions, ...others] };
+}
+
+function decideWork(wish: Wish, given: IssueFacts): Decision | Query {
+  const stop = findStopInEffect(wish);
+  const stopActions = stop === null ? [] : planStop(stop, given);
+  // A request after the stop waits until the stopped task has ended.
+  if (stop !== null && stopActions.some(({ type }) => type === 'stop'))
+    return { actions: stopActions, reason: { type: 'stopped', ...factsOf(stop) } };
+  const facts = { ...given, rounds: given.rounds.map((round) => endedAtStop(round, stop)) };
+  const routed = routeRequests(wish.standing, facts);
+  if (isQuery(routed)) return routed;
+  const actions = [...stopActions, ...routed.actions];
+  const last = routed.open.at(-1);
+  if (last === undefined) {
+    if (isWaiting(facts)) actions.push({ type: 'stop-waiting' });
+    return { actions, reason: explainRest(wish, facts) };
+  }
+  if (facts.isMeshFull) return { actions, reason: { type: 'mesh-full', ...factsOf(last) } };
+  // Only a label waits for other issues. A `/peer` comment starts the work at once.
+  const blockers = routed.open.every(({ source }) => source === 'label') ? facts.blockers : [];
+  if (blockers === undefined) return { topic: 'blockers' };
+  if (blockers.length > 0)
+    return {
+      actions: [...actions, { type: 'wait', command: last, blockers }],
+      reason: { type: 'blocked', ...factsOf(last), blockers },
+    };
+  const command = {
+    ...last,
+    earlierTexts: routed.open.slice(0, -1).flatMap(({ text }) => text || []),
+    isAfterStop: given.rounds.some((round) => !hasEndedBefore(last.at, round)),
+  };
+  return { actions: [...actions, { type: 'start', command }], reason: { type: 'due', ...factsOf(last) } };
+}
+
+/** A stop that a start has followed before any poll cancels nothing. One that the mesh has recorded is carried out. */
+const findStopInEffect = ({ lastStop, isStopped }: Wish): Command | null =>
+  isStopped || lastStop?.answer !== undefined ? lastStop : null;
+
+function planStop(stop: Command, facts: IssueFacts): readonly Action[] {
+  const earlier = facts.rounds.filter(({ requestedAt }) => requestedAt <= stop.at);
+  const isAlive = earlier.some(({ endedAt, needsPerson }) => endedAt === null || needsPerson);
+  const actions: readonly Action[] = isAlive ? [{ type: 'stop', command: stop }] : [];
+  if (stop.answer !== undefined) return actions;
+  // The record may have failed after the cancellation.
+  const hasEnded = (round: IssueRound): boolean =>
+    (round.wasCancelled === true && !hasEndedBefore(stop.at, round)) || (round.dismissedAt ?? 0) >= stop.at;
+  const hasEffect = isAlive || isWaiting(facts) || (isRecent(stop, facts) && earlier.some(hasEnded));
+  // The follower of a pull request records the stops that end its work.
+  const isUnanswered = stop.source === 'comment' && stop.issue === facts.number && facts.followedPulls.length === 0;
+  const isLatest = earlier.length === facts.rounds.length;
+  const needsRecord = hasEffect || (isUnanswered && isLatest && isRecent(stop, facts));
+  if (needsRecord) return [...actions, { type: 'record-stop', command: stop, hasEffect }];
+  const needsReaction = facts.followedPulls.length > 0 ? isRecent(stop, facts) : isUnanswered && isPending(stop, facts);
+  return isLatest && needsReaction ? [{ type: 'accept', command: stop }] : [];
+}
+
+/** A cancellation takes a moment, and a PC's clock may be ahead. The stopped task must not swallow a later request. */
+function endedAtStop(round: IssueRound, stop: Command | null): IssueRound {
+  const isStopped = stop?.answer !== undefined && round.wasCancelled && round.requestedAt < stop.at;
+  return isStopped ? { ...round, endedAt: wallMs(Math.min(round.endedAt ?? 0, stop.at - 1)) } : round;
+}
+
+const answerMerges = (commands: readonly Command[], facts: IssueFacts): readonly Action[] =>
+  commands
+    .filter((command) => command.type === 'merge' && command.issue === facts.number && isPending(command, facts))
+    .map((command) => answer(command, { type: 'merge-on-issue', pull: facts.followedPulls.at(-1) ?? null }));
+
+/** Says why nothing starts. */
+function explainRest({ lastStop, isStopped, standing }: Wish, facts: IssueFacts): Reason {
+  const { rounds, timeline, horizon, role, followedPulls } = facts;
+  const round = latestOf(rounds);
+  if (rounds.some(({ endedAt }) => endedAt === null)) return { type: 'working' };
+  const request = standing.findLast((command) => isRequest(command) && command.issue === facts.number);
+  const isUnmet = request !== undefined && (round === undefined || hasEndedBefore(request.at, round));
+  if (isUnmet && followedPulls.length === 0) {
+    if (request.answer !== undefined) return { type: 'answered', ...factsOf(request), answer: request.answer };
+    if (request.at < horizon.at) return { type: 'too-old', ...factsOf(request), limit: horizon.limit };
+  }
+  if (isStopped && lastStop !== null && lastStop.at >= (round?.requestedAt ?? 0))
+    return { type: 'stopped', ...factsOf(lastStop) };
+  if (round?.needsPerson)
+    return { type: 'needs-person', need: !round.hasAsked ? 'retry' : round.isPlanning ? 'approval' : 'answer' };
+  const pull = followedPulls.at(-1) ?? facts.expiredPulls.at(-1)?.number;
+  if (pull !== undefined) return { type: 'has-pull', pull };
+  if (round !== undefined) return { type: 'finished' };
+  if (role?.type === 'part') return { type: 'part', parent: role.parent };
+  return { type: timeline.forbidden.some(isRequest) ? 'not-allowed' : 'no-command' };
+}

@@ -1,0 +1,94 @@
+/**
+ * The rules for the commands on a pull request. `decidePull` answers them, and says whether the mesh takes on somebody
+ * else's pull request. The follower reads the same timeline, and starts, stops and merges.
+ */
+import type { Reason } from '../../../view/reason.ts';
+import type { Command } from '../../commands/command.ts';
+import { isMergeCommand } from '../../commands/grammar.ts';
+import { findWish, type Wish } from '../../commands/wish.ts';
+import { hasNote, isInstructionDuring } from '../../tasks/rounds.ts';
+import { answerUnclear, ignoreForbidden } from './answers.ts';
+import {
+  type Action,
+  type Answer,
+  answer,
+  type Decision,
+  factsOf,
+  isPending,
+  isRecent,
+  type PullFacts,
+  type PullState,
+  type Query,
+  wasOpenAt,
+} from './facts.ts';
+
+const isRequest = ({ type }: Command): boolean => type === 'start' || type === 'merge';
+
+export function decidePull(facts: PullFacts): Decision | Query {
+  const { commands } = facts.timeline;
+  const wish = findWish(commands);
+  const others = [...answerUnclear(commands, facts), ...ignoreForbidden(facts)];
+  const requests = commands.filter((command) => isRequest(command) && isPending(command, facts));
+  const pull = facts.pulls?.[facts.number];
+  const stop = wish.lastStop !== null && wish.isStopped && isPending(wish.lastStop, facts) ? wish.lastStop : null;
+  if (pull === undefined) {
+    if (requests.length > 0 || stop?.source === 'comment') return { topic: 'pull', pull: facts.number };
+    return { actions: others, reason: explain(wish, [], facts) };
+  }
+  const accepted = requests.filter((request) => pull.state === 'open' && findObstacle(request, pull, facts) === null);
+  const isFollowed = pull.state === 'open' && (facts.own !== null || accepted.length > 0);
+  const actions = [
+    ...requests.filter((request) => wish.standing.includes(request)).flatMap((one) => planRequest(one, pull, facts)),
+    ...(stop === null ? [] : planStop(stop, isFollowed, facts)),
+    ...others,
+  ];
+  // The follower must see the end of a pull request, to cancel its tasks and to tell the other PCs.
+  const adoptedAt = requests.findLast(
+    (request) => wasOpenAt(pull, request.at) && findObstacle(request, pull, facts) === null,
+  )?.at;
+  const reason: Reason =
+    pull.state === 'open' ? explain(wish, accepted, facts) : { type: 'pull-ended', state: pull.state };
+  return { actions, reason, ...(facts.own === null && adoptedAt !== undefined && { adoptedAt }) };
+}
+
+/** The follower records the stops that end its work. */
+function planStop(stop: Command, isFollowed: boolean, facts: PullFacts): readonly Action[] {
+  if (!isFollowed && stop.source !== 'comment') return [];
+  const needsAnswer = !isFollowed && isRecent(stop, facts);
+  return [needsAnswer ? { type: 'record-stop', command: stop, hasEffect: false } : { type: 'accept', command: stop }];
+}
+
+function findObstacle({ type, at }: Command, pull: PullState, { number, own }: PullFacts): Answer | null {
+  if (pull.state !== 'open')
+    return wasOpenAt(pull, at) ? null : { type: 'pull-ended', pull: number, state: pull.state };
+  if (type === 'start') return pull.pushObstacle === null ? null : { type: 'problem', problem: pull.pushObstacle };
+  if (pull.isInFork) return { type: 'merge-fork' };
+  return own?.needsPerson ? { type: 'merge-own-checks' } : null;
+}
+
+function planRequest(request: Command, pull: PullState, facts: PullFacts): readonly Action[] {
+  const obstacle = findObstacle(request, pull, facts);
+  if (obstacle !== null) return [answer(request, obstacle)];
+  if (pull.state !== 'open') return [];
+  // The follower says why a `/peer merge` with other words does not count.
+  if (request.type === 'merge' && !isMergeCommand(request.text)) return [];
+  const isNote = facts.rounds.some(
+    (round) => round.endedAt === null && isInstructionDuring(request, round) && !hasNote(round, request),
+  );
+  return [{ type: isNote ? 'note' : 'accept', command: request }];
+}
+
+function explain({ lastStop, isStopped, standing }: Wish, accepted: readonly Command[], facts: PullFacts): Reason {
+  const { own, timeline, horizon } = facts;
+  const types = accepted.filter((request) => standing.includes(request)).map(({ type }) => type);
+  if (types.includes('start') || (own !== null && !isStopped)) return { type: 'followed', isMergeOnly: false };
+  if (types.includes('merge')) return { type: 'followed', isMergeOnly: true };
+  const request = standing.findLast(isRequest);
+  if (request?.answer !== undefined) return { type: 'answered', ...factsOf(request), answer: request.answer };
+  if (request !== undefined)
+    return request.at < horizon.at
+      ? { type: 'too-old', ...factsOf(request), limit: horizon.limit }
+      : { type: 'due', ...factsOf(request) };
+  if (lastStop !== null) return { type: 'stopped', ...factsOf(lastStop) };
+  return { type: timeline.forbidden.some(isRequest) ? 'not-allowed' : 'no-command' };
+}

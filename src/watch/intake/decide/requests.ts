@@ -1,0 +1,90 @@
+/** Finds out who has each request on an issue: a task, its running agent, the open pull request, or nobody yet. */
+import type { Command } from '../../commands/command.ts';
+import { findPullFor, hasEndedBefore, hasNote, isInstructionDuring, wasMissed } from '../../tasks/rounds.ts';
+import { type Action, answer, type IssueFacts, isPending, isQuery, isRecent, type Query, wasOpenAt } from './facts.ts';
+
+/** A person who labels an issue and then reopens it does both within this time. */
+const reopeningDelayMs = 5 * 60_000;
+
+export const isRequest = ({ type }: Command): boolean => type === 'start' || type === 'plan';
+
+/** Whether the mesh has written that the issue waits, and has had no task for it since. */
+export const isWaiting = ({ timeline: { waitNotice }, rounds }: IssueFacts): boolean =>
+  waitNotice !== null && rounds.every(({ endedAt }) => endedAt !== null && endedAt <= waitNotice.editedAt);
+
+/** `open` are the requests for a new task, or for the open question or plan. Oldest first. */
+export function routeRequests(
+  standing: readonly Command[],
+  facts: IssueFacts,
+): { readonly open: readonly Command[]; readonly actions: readonly Action[] } | Query {
+  const open: Command[] = [];
+  const actions: Action[] = [];
+  const missed: Command[] = [];
+  for (const request of standing.filter((command) => isOwnRequest(command, facts))) {
+    const route = findRoute(request, facts);
+    if (route === 'open') open.push(request);
+    else if (route === 'missed') missed.push(request);
+    else if (isQuery(route)) return route;
+    else actions.push(...route);
+  }
+  // The next task gets the words that the last one has missed.
+  if (open.length > 0) return { open: [...missed, ...open], actions };
+  return { open, actions: [...actions, ...missed.map((request) => answer(request, { type: 'missed' }))] };
+}
+
+function isOwnRequest(command: Command, facts: IssueFacts): boolean {
+  if (!isRequest(command) || command.issue !== facts.number) return false;
+  if (command.source !== 'label' || !(isWaiting(facts) || facts.isBacklog)) return isPending(command, facts);
+  // Somebody who may not give commands may still have removed the label while it waited.
+  const removal = command.type === 'plan' ? 'drop-plan' : 'stop';
+  const isRemoved = facts.timeline.forbidden.some(
+    ({ type, source, at }) => type === removal && source === 'label' && at >= command.at,
+  );
+  return command.answer === undefined && !isRemoved;
+}
+
+function findRoute(request: Command, facts: IssueFacts): 'open' | 'missed' | readonly Action[] | Query {
+  const { rounds, role } = facts;
+  const holders = rounds.filter((round) => !hasEndedBefore(request.at, round));
+  const pull = holders.length === 0 || request.hasInstructions ? findPullFor(request, rounds) : null;
+  const state = pull === null ? null : facts.pulls?.[pull];
+  if (state === undefined) return { topic: 'pull', pull: pull ?? 0 };
+  const isForPull = state !== null && wasOpenAt(state, request.at);
+  if (holders.length > 0) {
+    // A round that continues a pull request is cancelled as soon as the mesh knows that the pull request has ended.
+    const isStranded = pull !== null && !isForPull && holders.some((round) => round.pull === pull);
+    return isStranded || wasMissed(request, rounds) ? 'missed' : planForAgent(request, facts);
+  }
+  if (pull !== null && isForPull) return state.state === 'open' ? planForPull(request, pull, facts) : [];
+  if (request.type === 'plan' && role?.type === 'part')
+    return [answer(request, { type: 'plan-on-part', parent: role.parent })];
+  return wasGivenWhileClosed(request, facts) ? [answer(request, { type: 'was-closed' })] : 'open';
+}
+
+function planForAgent(request: Command, facts: IssueFacts): readonly Action[] {
+  const running = facts.rounds.filter(({ endedAt }) => endedAt === null);
+  if (running.some((round) => isInstructionDuring(request, round) && !hasNote(round, request)))
+    return [{ type: 'note', command: request }];
+  const isRepeat = !request.hasInstructions && running.some(({ requestedAt }) => requestedAt < request.at);
+  if (!isRepeat || !isRecent(request, facts)) return [];
+  return [request.source === 'comment' ? answer(request, { type: 'at-work' }) : { type: 'accept', command: request }];
+}
+
+/** The follower of the pull request reads the request from the issue. */
+function planForPull(request: Command, pull: number, { role, expiredPulls }: IssueFacts): readonly Action[] {
+  if (request.type === 'plan') return [answer(request, { type: 'plan-beside-pull', pull })];
+  if (role?.type === 'part' && (role.parentStoppedAt ?? Infinity) < request.at)
+    return [answer(request, { type: 'parent-stopped', parent: role.parent })];
+  if (expiredPulls.some(({ number, expiredAt }) => number === pull && expiredAt < request.at))
+    return [answer(request, { type: 'pull-expired', pull })];
+  const accept = { type: 'accept', command: request } as const;
+  const isBare = request.source === 'comment' && !request.hasInstructions;
+  return isBare ? [accept, answer(request, { type: 'pull-is-open', pull })] : [accept];
+}
+
+/** Reopening an issue resumes nothing. Older versions have refused such a label without a comment. */
+function wasGivenWhileClosed({ source, at }: Command, { timeline }: IssueFacts): boolean {
+  const closedAt = timeline.commands.findLast((command) => command.source === 'closed' && command.at <= at)?.at;
+  const reopenedAt = timeline.reopenings.find((time) => time >= (closedAt ?? Infinity));
+  return source === 'label' && reopenedAt !== undefined && reopenedAt - at > reopeningDelayMs;
+}

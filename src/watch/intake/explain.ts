@@ -1,0 +1,46 @@
+import { slugOf } from '../../forge/names.ts';
+import type { ForgeRepository } from '../../forge/server.ts';
+import { visibleText, visibleTitle } from '../../forge/text/issue-text.ts';
+import type { WallMs } from '../../protocol/values/ids.ts';
+import { Limits } from '../../protocol/values/limits.ts';
+import type { Watch } from '../../protocol/watch.ts';
+import type { Explanation } from '../../view/reason.ts';
+import { factsOf } from './decide/facts.ts';
+import type { WatcherMesh } from './mesh.ts';
+import { listPulls, readDecision } from './read-facts.ts';
+import { openSources } from './sources.ts';
+
+/**
+ * Decides about an issue or a pull request as the poller does, and returns the reason. Changes nothing, so any PC may
+ * call it.
+ *
+ * @throws ForgeError
+ */
+export async function explainIssue(
+  forge: ForgeRepository,
+  watch: Watch,
+  mesh: WatcherMesh,
+  number: number,
+  now: () => WallMs,
+): Promise<Omit<Explanation, 'isPolled'>> {
+  const sources = openSources(forge, mesh, now, () => watch);
+  const { histories, families } = sources;
+  const [issue] = await Promise.all([forge.tracker.fetchIssue(number), histories.reread(number)]);
+  await families.lookForRecord(histories.get(number).comments);
+  await families.lookForParent(issue);
+  const { isPull, labels, state } = issue;
+  const { decision, timeline } = await readDecision(sources, number, { isPull, pulls: listPulls(sources) });
+  const { reason } = decision;
+  const lastByAccount = new Map(timeline.forbidden.map((command) => [command.by?.login, command]));
+  return {
+    repository: slugOf(watch),
+    number,
+    title: visibleTitle(issue.title, Limits.title),
+    isPull,
+    isOpen: state === 'open',
+    labels,
+    watchLabel: watch.label,
+    reason: reason.type === 'answered' ? { ...reason, answer: visibleText(reason.answer).trim() } : reason,
+    refused: [...lastByAccount.values()].map((command) => ({ ...factsOf(command), refusal: command.refusal })),
+  };
+}

@@ -1,0 +1,158 @@
+import { type MarkedComment, MeshComments } from '../../forge/comments.ts';
+import { nullIfFailed, nullIfRefused } from '../../forge/errors.ts';
+import type { RepositoryName } from '../../forge/names.ts';
+import type { WallMs } from '../../protocol/values/ids.ts';
+import { setBounded } from '../../protocol/values/set-bounded.ts';
+import { issueKey, pullKeyPrefix } from '../../protocol/values/task-key.ts';
+import { endOfWaitNotice, toWaitNotice } from '../blocked/wait-notice.ts';
+import { toAnswer, toStopRecord } from '../commands/answers.ts';
+import { type Command, keyOf } from '../commands/command.ts';
+import { formatStop } from '../commands/stop-text.ts';
+import { formatAnswer, formatRefusalReason } from './answer-text.ts';
+import type { Action, Answer, StartRequest } from './decide/facts.ts';
+import type { SubmitOutcome } from './mesh.ts';
+import type { Sources } from './sources.ts';
+
+const maxRefusals = 20;
+const maxRememberedActions = 10_000;
+
+/** A command that has started or stopped nothing, for `peer watch`. */
+export interface RejectedTrigger {
+  readonly issue: number;
+  readonly event: 'label' | 'comment';
+  /** Null for a deleted account. */
+  readonly by: string | null;
+  readonly at: WallMs;
+  readonly reason: string;
+}
+
+/** Reports a handled command. `refusal` is null if the command was accepted. */
+export type TriggerListener = (repository: RepositoryName, command: Command, refusal: string | null) => void;
+
+/** Carries out what the deciders return. It decides nothing. All async methods throw ForgeError. */
+export class Performer {
+  readonly #sources: Sources;
+  readonly #onTrigger: TriggerListener;
+  readonly #comments: MeshComments;
+  /** The forge does not show these actions to the deciders, or may have refused them. Repeating one only costs requests. */
+  readonly #performed = new Map<string, true>();
+  /** Newest first. */
+  refusals: readonly RejectedTrigger[] = [];
+
+  constructor(sources: Sources, onTrigger: TriggerListener) {
+    this.#sources = sources;
+    this.#onTrigger = onTrigger;
+    this.#comments = new MeshComments(sources.forge);
+  }
+
+  isNew(action: Action): boolean {
+    return !this.#performed.has(idOf(action) ?? '');
+  }
+
+  /** Returns false if the issue must be decided again, although nothing may have changed on the forge. */
+  async perform(number: number, isPull: boolean, action: Action): Promise<boolean> {
+    const { mesh, watch, families } = this.#sources;
+    switch (action.type) {
+      case 'start':
+        return this.#start(action.command);
+      case 'stop':
+        await mesh.cancelTasks(issueKey(watch(), number), action.command);
+        await this.#react(action.command, null);
+        break;
+      case 'note':
+        await mesh.sendNote((isPull ? pullKeyPrefix : issueKey)(watch(), number), action.command);
+        await this.#react(action.command, null);
+        break;
+      case 'steer':
+        await families.steer(action.command);
+        await this.#react(action.command, null);
+        break;
+      case 'record-stop': {
+        const place = action.command.issue === number ? 'this issue' : `#${number}`;
+        const text = action.hasEffect
+          ? formatStop(action.command, `its work on ${place}`)
+          : `**issue-mesh** was not working on this ${isPull ? 'pull request' : 'issue'}, so there was nothing to stop.`;
+        await this.#write(action.command.issue, toStopRecord(action.command, text));
+        break;
+      }
+      case 'wait':
+        await this.#write(number, toWaitNotice(action.blockers));
+        await this.#react(action.command, null);
+        break;
+      case 'stop-waiting':
+        await this.#write(number, endOfWaitNotice);
+        break;
+      case 'answer':
+        await this.#answer(action.command, action.answer);
+        break;
+      case 'accept':
+        await this.#react(action.command, null);
+        break;
+      case 'ignore':
+        await this.#react(action.command, action.command.refusal);
+        break;
+    }
+    this.#remember(idOf(action));
+    return true;
+  }
+
+  /** Submits the task, and answers a refusal. */
+  async start(request: StartRequest): Promise<SubmitOutcome> {
+    const { mesh, watch, families } = this.#sources;
+    const prepared = await families.prepare(request);
+    const outcome =
+      prepared !== null && 'refused' in prepared
+        ? prepared
+        : await mesh.startTask(watch(), request, prepared ?? undefined);
+    if ('task' in outcome) await this.#react(request, null);
+    else if (!isFull(outcome)) await this.#answer(request, { type: 'problem', problem: outcome.refused });
+    return outcome;
+  }
+
+  async #start(request: StartRequest): Promise<boolean> {
+    // Another task may have taken the last free slot in the meantime.
+    return !isFull(await this.start(request));
+  }
+
+  async #answer(command: Command, answer: Answer): Promise<void> {
+    const { label } = this.#sources.watch();
+    await this.#write(command.issue, toAnswer(command, formatAnswer(answer, command, label)));
+    const refusal = formatRefusalReason(answer, label);
+    if (refusal !== null) await this.#react(command, refusal);
+  }
+
+  /** The forge may refuse the comment: the issue may be locked, or the token may be read-only. */
+  async #write(issue: number, comment: MarkedComment): Promise<void> {
+    await nullIfRefused(this.#comments.ensure(issue, comment, this.#sources.histories.get(issue).comments));
+  }
+
+  /** Tells the command's author and the owner of the mesh, once. */
+  async #react(command: Command, refusal: string | null): Promise<void> {
+    const { forge, watch } = this.#sources;
+    const { issue, source, comment, by, at } = command;
+    const id = `react ${nameOf(command)} ${refusal}`;
+    if (this.#performed.has(id)) return;
+    this.#remember(id);
+    this.#onTrigger(watch(), command, refusal);
+    if (source !== 'label' && source !== 'comment') return;
+    if (refusal !== null) {
+      const rejected = { issue, event: source, by: by?.login ?? null, at, reason: refusal };
+      this.refusals = [rejected, ...this.refusals].sort((a, b) => b.at - a.at).slice(0, maxRefusals);
+    }
+    await nullIfFailed(forge.tracker.react(issue, comment, refusal === null ? 'eyes' : 'confused'));
+  }
+
+  #remember(id: string | null): void {
+    if (id !== null) setBounded(this.#performed, id, true, maxRememberedActions);
+  }
+}
+
+const isFull = (outcome: SubmitOutcome): boolean => 'isFull' in outcome && outcome.isFull === true;
+
+const nameOf = (command: Command): string => `${command.issue} ${command.type} ${keyOf(command)}`;
+
+/** Null for an action whose effect the next decision sees. */
+function idOf(action: Action): string | null {
+  const isSeen = action.type === 'start' || action.type === 'stop' || action.type === 'note' || action.type === 'wait';
+  return isSeen || action.type === 'stop-waiting' ? null : `${action.type} ${nameOf(action.command)}`;
+}

@@ -1,0 +1,128 @@
+/** Reads what the deciders need to know about an issue or a pull request. The async functions throw ForgeError. */
+import { nullIfNotFound } from '../../forge/errors.ts';
+import { issueKey, pullKeyPrefix } from '../../protocol/values/task-key.ts';
+import { isClosedByOwnMerge } from '../blocked/blocked-issues.ts';
+import type { Timeline } from '../commands/timeline.ts';
+import { findPushObstacle } from '../follow-up/open-pull.ts';
+import type { ExpiredPull, TrackedPull } from '../follow-up/pull-mesh.ts';
+import { findOpenQuestion, type IssueRound, latestOf } from '../tasks/rounds.ts';
+import { type Decision, isQuery, type Lookups, type PullState, type Query } from './decide/facts.ts';
+import { decideIssue } from './decide/issue.ts';
+import { decidePull } from './decide/pull.ts';
+import type { Sources } from './sources.ts';
+
+/** The mesh's pull requests in the repository. Listing them scans all tasks, so one list serves a whole poll. */
+export interface MeshPulls {
+  readonly followed: readonly TrackedPull[];
+  readonly expired: readonly ExpiredPull[];
+}
+
+export const listPulls = ({ mesh, watch }: Sources): MeshPulls => ({
+  followed: mesh.listMeshPulls(watch()),
+  expired: mesh.listExpiredPulls(watch()),
+});
+
+const isOpen = ({ lastStatus }: TrackedPull): boolean => (lastStatus?.state ?? 'open') === 'open';
+
+/** What the mesh knows about an issue or a pull request. It is JSON, and costs no request. */
+export function readMeshFacts({ mesh, watch, families }: Sources, number: number, isPull: boolean, pulls: MeshPulls) {
+  if (isPull) {
+    const own = pulls.followed.find((pull) => pull.number === number);
+    const keys = new Set(mesh.listFollowUps(pullKeyPrefix(watch(), number)).map(({ key }) => key));
+    const rounds = [...keys].flatMap((key) => mesh.rounds(key));
+    return { isPull, rounds, own: own === undefined ? null : { needsPerson: own.needsPerson === true } } as const;
+  }
+  const rounds = mesh.rounds(issueKey(watch(), number));
+  const hasOpened = (pull: { readonly number: number }): boolean => rounds.some((round) => round.pull === pull.number);
+  const followedPulls = pulls.followed.filter((pull) => hasOpened(pull) && isOpen(pull)).map((pull) => pull.number);
+  const expiredPulls = pulls.expired.filter(hasOpened).map(({ number, expiredAt }) => ({ number, expiredAt }));
+  const sharedPull = followedPulls.find((pull) => pull === latestOf(rounds)?.pull);
+  return { isPull, rounds, followedPulls, expiredPulls, sharedPull, role: families.roleOf(number) } as const;
+}
+
+export interface Reading {
+  readonly decision: Decision;
+  readonly timeline: Timeline;
+  /** The answers to the decider's queries. A second reading in the same poll may use them again. */
+  readonly lookups: Lookups;
+}
+
+export interface ReadOptions {
+  readonly isPull: boolean;
+  readonly pulls: MeshPulls;
+  readonly lookups?: Lookups;
+  readonly isBacklog?: boolean;
+}
+
+/** Decides about an issue or a pull request, and changes nothing. */
+export async function readDecision(sources: Sources, number: number, options: ReadOptions): Promise<Reading> {
+  const { isPull, pulls, isBacklog = false } = options;
+  const known = readMeshFacts(sources, number, isPull, pulls);
+  const timeline = await readTimeline(sources, number, isPull, known.rounds);
+  const shared =
+    known.sharedPull === undefined ? null : await readTimeline(sources, known.sharedPull, true, known.rounds);
+  const common = { number, timeline, now: sources.now(), horizon: sources.horizon() };
+  const issueFacts = { label: sources.watch().label, pullCommands: shared?.commands ?? [], isBacklog };
+  for (let { lookups = {} } = options; ; ) {
+    const decision = known.isPull
+      ? decidePull({ ...known, ...common, ...lookups })
+      : decideIssue({ ...known, ...common, ...issueFacts, isMeshFull: sources.mesh.isFull(), ...lookups });
+    if (!isQuery(decision)) return { decision, timeline, lookups };
+    lookups = { ...lookups, ...(await lookUp(sources, number, decision, lookups, pulls)) };
+  }
+}
+
+/** What is older than the feeds matters only to a task that was there then, and to a label that has waited since. */
+async function readTimeline(
+  { histories, timelines }: Sources,
+  number: number,
+  isPull: boolean,
+  rounds: readonly IssueRound[],
+): Promise<Timeline> {
+  const alive = rounds.filter(({ endedAt, needsPerson }) => endedAt === null || needsPerson);
+  const asked = isPull ? undefined : findOpenQuestion(rounds)?.askedLogin;
+  const read = async (from: number) => timelines.read({ ...(await histories.read(number, from)), isPull }, asked);
+  const timeline = await read(Math.min(...alive.map(({ requestedAt, createdAt = requestedAt }) => createdAt)));
+  return timeline.waitNotice !== null &&
+    !timeline.commands.some(({ type, source }) => type === 'start' && source === 'label')
+    ? read(0)
+    : timeline;
+}
+
+async function lookUp(
+  sources: Sources,
+  issue: number,
+  query: Query,
+  known: Lookups,
+  pulls: MeshPulls,
+): Promise<Lookups> {
+  const { forge, mesh, watch, blockers } = sources;
+  switch (query.topic) {
+    case 'labels':
+      return { labels: (await forge.tracker.fetchIssue(issue)).labels };
+    case 'blockers':
+      return { blockers: await blockers.list(issue) };
+    case 'closer':
+      return { isClosedByOwnMerge: await isClosedByOwnMerge(forge, issue, mesh.rounds(issueKey(watch(), issue))) };
+    case 'pull':
+      return { pulls: { ...known.pulls, [query.pull]: await readPullState(sources, query.pull, pulls) } };
+  }
+}
+
+async function readPullState({ forge }: Sources, number: number, { followed }: MeshPulls): Promise<PullState> {
+  const status = followed.find((pull) => pull.number === number)?.lastStatus;
+  const ended = { isInFork: false, pushObstacle: null };
+  // A merge is final.
+  if (status?.state === 'merged' && status.endedAt !== undefined)
+    return { ...ended, state: 'merged', endedAt: status.endedAt };
+  const pull = await nullIfNotFound(forge.reviews.fetchPull(number));
+  if (pull !== null)
+    return {
+      state: pull.state,
+      endedAt: pull.endedAt,
+      isInFork: pull.fork !== null,
+      pushObstacle: findPushObstacle(pull),
+    };
+  // Only the mesh remembers when a deleted pull request ended.
+  return { ...ended, state: 'closed', endedAt: status?.state === 'closed' ? (status.endedAt ?? status.at) - 1 : null };
+}

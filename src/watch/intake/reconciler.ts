@@ -1,0 +1,184 @@
+/**
+ * ```text
+ * feeds, webhooks, tasks → issue numbers → read the timeline → decide (pure) → actions and one reason
+ * ```
+ *
+ * An event only says which issue to look at. The first decision is made from the feeds' copy of the timeline, and costs
+ * no request. If it has something to do, the comments are read from the forge, and only a second decision is carried out.
+ */
+import { isTransient } from '../../base/retry.ts';
+import { ForgeError, nullIfNotFound } from '../../forge/errors.ts';
+import { isSameRepository } from '../../forge/names.ts';
+import { isBlockedComment, progressMarker } from '../../forge/text/marker.ts';
+import type { Comment } from '../../forge/tracker.ts';
+import type { WallMs } from '../../protocol/values/ids.ts';
+import type { Reason } from '../../view/reason.ts';
+import { maxCommandAgeMs } from '../commands/horizon.ts';
+import type { ExpiredPull, TrackedPull } from '../follow-up/pull-mesh.ts';
+import { listLabelledIssues } from '../labelled-issues.ts';
+import type { Action } from './decide/facts.ts';
+import type { Performer } from './performer.ts';
+import { listPulls, type MeshPulls, readDecision, readMeshFacts } from './read-facts.ts';
+import type { Sources } from './sources.ts';
+
+interface Look {
+  /** What the last decision was made from. Null if the issue must be decided again. */
+  version: string | null;
+  reason?: Reason;
+  /** When the request that waits was made. */
+  waitsSince?: number;
+}
+
+/** Decides about every issue and pull request with commands, whenever its facts change. Async methods throw ForgeError. */
+export class Reconciler {
+  readonly #sources: Sources;
+  readonly #performer: Performer;
+  readonly #looks = new Map<number, Look>();
+  readonly #mentioned = new Set<number>();
+  /** When a person last asked the mesh to follow or merge somebody else's pull request. */
+  readonly #adoptedAt = new Map<number, WallMs>();
+  #hasScanned = false;
+
+  constructor(sources: Sources, performer: Performer) {
+    this.#sources = sources;
+    this.#performer = performer;
+  }
+
+  notice(news: readonly Pick<Comment, 'issue'>[]): void {
+    for (const { issue } of news) this.#looks.set(issue, { ...this.#looks.get(issue), version: null });
+  }
+
+  mention(issue: number): void {
+    this.#mentioned.add(issue);
+  }
+
+  /** Looks at what has changed. Returns false if the forge has failed for an issue, which the next poll then repeats. */
+  async reconcile(): Promise<boolean> {
+    const { mesh, watch, histories } = this.#sources;
+    if (!this.#hasScanned) await this.#scanLabelledIssues();
+    for (const issue of this.#mentioned) {
+      await nullIfNotFound(histories.reread(issue));
+      this.#mentioned.delete(issue);
+      this.notice([{ issue }]);
+    }
+    const pulls = listPulls(this.#sources);
+    const issuesOfPulls = pulls.followed.flatMap(({ number, issue }) =>
+      issue && histories.has(number) ? issue.number : [],
+    );
+    const numbers = new Set([...this.#looks.keys(), ...mesh.listIssuesWithOpenTask(watch()), ...issuesOfPulls]);
+    let areAllSettled = true;
+    for (const number of this.#sortByAge(numbers))
+      if (this.#looks.get(number)?.version !== this.#versionOf(number, pulls))
+        areAllSettled = (await this.#tryToLook(number, pulls)) && areAllSettled;
+    return areAllSettled;
+  }
+
+  /** Looks at the issues that wait. Nothing on their own timelines shows when that ends. */
+  async reconcileWaiting(): Promise<void> {
+    const waiting = [...this.#looks].filter(
+      ([, { reason }]) => reason?.type === 'blocked' || reason?.type === 'mesh-full',
+    );
+    if (waiting.length === 0) return;
+    const pulls = listPulls(this.#sources);
+    for (const number of this.#sortByAge(waiting.map(([issue]) => issue)))
+      if (!this.#sources.mesh.isFull()) await this.#tryToLook(number, pulls);
+  }
+
+  /** Returns other people's pull requests that the mesh follows, including those that a person has since stopped. */
+  listAdoptedPulls(): readonly TrackedPull[] {
+    return [...this.#adoptedAt].flatMap(([number, askedAt]) =>
+      askedAt < this.#sources.horizon().at ? [] : { number, task: null, issue: null, askedAt },
+    );
+  }
+
+  /** Returns the mesh's own and the adopted pull requests whose time is over, unless a person has asked again. */
+  listExpiredPulls(): readonly ExpiredPull[] {
+    const { mesh, watch, now } = this.#sources;
+    const adopted = [...this.#adoptedAt].map(([number, at]) => ({ number, expiredAt: at + maxCommandAgeMs }));
+    const isFollowed = (pull: number) => adopted.some(({ number, expiredAt }) => number === pull && expiredAt >= now());
+    return [...mesh.listExpiredPulls(watch()), ...adopted].filter(({ number }) => !isFollowed(number));
+  }
+
+  /** An issue may have waited, or have been in parts, for longer than the feeds go back. Only its comments show that. */
+  async #scanLabelledIssues(): Promise<void> {
+    const { forge, mesh, watch, histories, families } = this.#sources;
+    const atWork = mesh.listIssuesWithOpenTask(watch());
+    for (const { number, commentCount } of await listLabelledIssues(forge.tracker, watch().label)) {
+      const hasRecentProgress = histories.get(number).comments.some(({ body }) => body.startsWith(progressMarker));
+      if (commentCount === 0 || hasRecentProgress || atWork.includes(number)) continue;
+      await nullIfNotFound(histories.rereadComments(number));
+      const { comments } = histories.get(number);
+      await families.lookForRecord(comments);
+      if (comments.some(({ body }) => isBlockedComment(body))) this.notice([{ issue: number }]);
+    }
+    this.#hasScanned = true;
+  }
+
+  /** The oldest request starts first. An issue that is new to this PC counts from its last label or comment. */
+  #sortByAge(numbers: Iterable<number>): readonly number[] {
+    const timeOf = (number: number): number => {
+      const { events, comments } = this.#sources.histories.get(number);
+      return this.#looks.get(number)?.waitsSince ?? (events.at(-1) ?? comments.at(-1))?.at ?? 0;
+    };
+    const timed = [...numbers].map((number) => ({ number, at: timeOf(number) }));
+    return timed.sort((a, b) => a.at - b.at || a.number - b.number).map(({ number }) => number);
+  }
+
+  #versionOf(number: number, pulls: MeshPulls): string {
+    const { histories, watch } = this.#sources;
+    const facts = readMeshFacts(this.#sources, number, histories.get(number).isPull, pulls);
+    const versions = [number, facts.sharedPull ?? []].flat().map((one) => histories.versionOf(one));
+    return JSON.stringify([facts, versions, watch().bots]);
+  }
+
+  async #tryToLook(number: number, pulls: MeshPulls): Promise<boolean> {
+    try {
+      await this.#look(number, pulls);
+      return true;
+    } catch (error) {
+      if (!(error instanceof ForgeError) || (error.code !== 'not-found' && !isTransient(error))) throw error;
+      if (error.code === 'not-found') this.#looks.delete(number);
+      else this.notice([{ issue: number }]);
+      return error.code === 'not-found';
+    }
+  }
+
+  async #look(number: number, pulls: MeshPulls): Promise<void> {
+    const { histories, families } = this.#sources;
+    const { isPull } = histories.get(number);
+    const isNew = (action: Action): boolean => this.#performer.isNew(action);
+    // A task may change while the forge answers, so this is taken first.
+    const version = this.#versionOf(number, pulls);
+    let reading = await readDecision(this.#sources, number, { isPull, pulls });
+    if (reading.decision.actions.some((action) => isNew(action) && !isReaction(action))) {
+      if (await this.#hasMovedWhileWaiting(number, reading.decision.reason)) return void this.#looks.delete(number);
+      await histories.rereadComments(number);
+      await families.lookForRecord(histories.get(number).comments);
+      reading = await readDecision(this.#sources, number, {
+        isPull,
+        pulls: listPulls(this.#sources),
+        lookups: reading.lookups,
+      });
+    }
+    const { decision, timeline } = reading;
+    const { reason, adoptedAt } = decision;
+    if (adoptedAt !== undefined) this.#adoptedAt.set(number, adoptedAt);
+    else if ((this.#adoptedAt.get(number) ?? 0) >= this.#sources.horizon().at) this.#adoptedAt.delete(number);
+    let isSettled = true;
+    for (const action of decision.actions.filter(isNew))
+      isSettled = (await this.#performer.perform(number, isPull, action)) && isSettled;
+    const hasCommands = timeline.commands.length > 0 || reason.type === 'working' || reason.type === 'has-pull';
+    if (!hasCommands) return void this.#looks.delete(number);
+    const waitsSince = 'at' in reason ? reason.at : undefined;
+    this.#looks.set(number, { version: isSettled ? version : null, reason, ...(waitsSince && { waitsSince }) });
+  }
+
+  /** The forge answers for an issue that was transferred, but the new repository's issue is none of this watch. */
+  async #hasMovedWhileWaiting(number: number, reason: Reason): Promise<boolean> {
+    const { forge } = this.#sources;
+    if (reason.type !== 'due' || this.#looks.get(number)?.reason?.type !== 'blocked') return false;
+    return !isSameRepository((await forge.tracker.fetchIssue(number)).repository, forge.name);
+  }
+}
+
+const isReaction = ({ type }: Action): boolean => type === 'accept' || type === 'ignore';

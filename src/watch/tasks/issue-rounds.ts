@@ -1,0 +1,110 @@
+/** Turns the tasks of an issue into its rounds. This file is pure. */
+import { planLengthOf } from '../../protocol/plan.ts';
+import { existingBranchOf, isPlanning } from '../../protocol/record.ts';
+import { type TaskId, type TaskKey, type WallMs, wallMs } from '../../protocol/values/ids.ts';
+import { hasPlanLabel } from '../../protocol/watch.ts';
+import {
+  commentNotesOf,
+  isDuplicate,
+  type KnownRound,
+  type KnownTask,
+  noteCommentIds,
+  type TaskLookup,
+} from './known-task.ts';
+import type { IssueRound } from './rounds.ts';
+
+/** Whether the task is to present a plan, or has presented one unasked. */
+export const isAboutPlan = ({ task: { body }, state }: KnownTask): boolean =>
+  body.order === undefined && (isPlanning(body) || planLengthOf(state) !== null);
+
+/** Whether new work on an issue begins with a plan. After a plan, a comment that starts again is not an approval. */
+export const needsPlan = (
+  labels: readonly string[],
+  watchLabel: string,
+  isComment: boolean,
+  last: KnownTask | null,
+): boolean => hasPlanLabel(labels, watchLabel) || (isComment && last !== null && isAboutPlan(last));
+
+/** What a round that has published nothing leaves to a retry, which continues with the same prompt. */
+interface Inheritance {
+  readonly prompt: string | undefined;
+  readonly readUntil: WallMs;
+  readonly answers: readonly string[];
+}
+
+/** Oldest first. */
+export function listRounds(lookup: TaskLookup, key: TaskKey): readonly (IssueRound & { readonly task: TaskId })[] {
+  const all = lookup.rounds(key);
+  // Two pollers may start the same round. The one that has lost must not count as the issue's last.
+  const hasLost = ({ round, end }: KnownRound): boolean =>
+    isDuplicate(end) && all.some((other) => other.round === round && !isDuplicate(other.end));
+  const rounds = all.filter((round) => !hasLost(round)).sort((a, b) => a.round - b.round);
+  let inherited: Inheritance | null = null;
+  return rounds.map((round) => {
+    const known = lookup.task(round.task);
+    const earlier = rounds.filter((other) => other.round < round.round);
+    const request = requestOf(known, wallMs(Math.max(0, ...earlier.map(({ endedAt }) => endedAt ?? 0))));
+    const { prompt, answers: given = [] } = known?.task.body ?? {};
+    const continued = request.isRetry && inherited?.prompt === prompt ? inherited : null;
+    const answers = [...(continued?.answers ?? []), ...given.map(({ answer }) => answer)];
+    const { end } = round;
+    if (!isDuplicate(end)) {
+      const hasPublished = end?.name === 'done' && end.result.nothingToDo !== true;
+      inherited = hasPublished
+        ? null
+        : { prompt, readUntil: continued?.readUntil ?? request.facts.requestedAt, answers };
+    }
+    return {
+      task: round.task,
+      ...request.facts,
+      ...(continued !== null && { readUntil: continued.readUntil, answers }),
+      ...(known?.state.notes && { notedCommentIds: noteCommentIds(known.state), notes: commentNotesOf(known.state) }),
+      ...(known !== null && isAboutPlan(known) && { isPlanning: true }),
+      ...endOf(round, known, request.facts.requestedAt),
+      ...failureOf(
+        round,
+        known,
+        rounds.some((other) => other.round > round.round),
+      ),
+    };
+  });
+}
+
+/** A retry inherits the trigger of the first round, so it counts from its creation. An older stop must not cancel it. */
+function requestOf(known: KnownTask | null, previousEnd: WallMs) {
+  const { source, createdAt = previousEnd } = known?.task.body ?? {};
+  const trigger = source?.type === 'issue' ? source.trigger : undefined;
+  const isRetry = trigger === undefined || trigger.at <= previousEnd;
+  const facts = {
+    requestedAt: wallMs(Math.max(previousEnd, isRetry ? createdAt : trigger.at)),
+    createdAt,
+    ...(!isRetry && trigger.comment !== undefined && { request: { comment: trigger.comment, readAt: createdAt } }),
+  };
+  return { isRetry, facts };
+}
+
+function endOf({ end, endedAt }: KnownRound, known: KnownTask | null, requestedAt: WallMs) {
+  const result = end?.name === 'done' ? end.result : null;
+  const pull = result === null ? known && existingBranchOf(known.task.body)?.pull : result.pullRequest;
+  const isMerged = known?.pull?.state === 'merged' && result?.pullRequest?.isPartial !== true;
+  const target = known?.task.body.base === null ? ('default-branch' as const) : ('named-base' as const);
+  return {
+    // If this PC's clock is behind, the end would precede the request, which would then start the same work again.
+    endedAt: endedAt && wallMs(Math.max(requestedAt, endedAt)),
+    pull: pull?.number ?? null,
+    ...(endedAt === null && { startedAt: known?.state.attempts.at(-1)?.startedAt }),
+    ...(result?.nothingToDo && { hadNothingToDo: true }),
+    ...(end?.name === 'cancelled' && !isDuplicate(end) && !known?.task.body.order && { wasCancelled: true }),
+    ...(isMerged && { merged: target, mergedAt: known.pull?.endedAt }),
+  };
+}
+
+function failureOf({ end }: KnownRound, known: KnownTask | null, isRetried: boolean) {
+  const hasAsked = end?.name === 'failed' && end.question !== undefined;
+  const { source } = known?.task.body ?? {};
+  const askedLogin = hasAsked && source?.type === 'issue' ? source.trigger?.by : undefined;
+  const facts = { hasAsked, ...(askedLogin !== undefined && { askedLogin }) };
+  // A failure needs no person if the task was pruned or retried.
+  if (end?.name !== 'failed' || known === null || isRetried) return facts;
+  return { ...facts, ...(known.resolution === null ? { needsPerson: true } : { dismissedAt: known.resolution.at }) };
+}

@@ -1,0 +1,59 @@
+import type { Task, TaskSource } from '../../protocol/record.ts';
+import type { Resolution } from '../../protocol/resolution.ts';
+import { notesWithText, type TaskState, type TerminalPhase } from '../../protocol/state.ts';
+import type { TaskHistoryEvent } from '../../protocol/summary.ts';
+import type { TaskId, TaskKey, WallMs } from '../../protocol/values/ids.ts';
+import { parseCommentKey } from '../../protocol/values/notes.ts';
+import { isRecheck } from '../../protocol/values/task-key.ts';
+import type { PullRequestStatus } from '../../protocol/watch.ts';
+
+/** What this PC knows about a task that it still stores. */
+export interface KnownTask {
+  readonly task: Task;
+  readonly state: TaskState;
+  readonly story: readonly TaskHistoryEvent[];
+  readonly resolution: Resolution | null;
+  readonly pull: PullRequestStatus | null;
+}
+
+/** What is left of a task after it has been pruned. */
+export interface KnownRound {
+  readonly task: TaskId;
+  readonly round: number;
+  readonly end: TerminalPhase | null;
+  readonly endedAt: WallMs | null;
+}
+
+/** The mesh's tasks on one forge, under the present names of their repositories. */
+export interface TaskLookup<T extends KnownTask = KnownTask> {
+  tasks(): readonly T[];
+  task(id: TaskId): T | null;
+  rounds(key: TaskKey): readonly KnownRound[];
+}
+
+export const isDuplicate = (end: TerminalPhase | null): boolean =>
+  end?.name === 'cancelled' && end.duplicateOf !== null;
+
+export function findLatestTask<T extends KnownTask>(lookup: TaskLookup<T>, key: TaskKey, except?: TaskId): T | null {
+  const rounds = lookup.rounds(key).filter(({ task, end }) => task !== except && !isDuplicate(end));
+  const latest = rounds.toSorted((a, b) => a.round - b.round).at(-1);
+  return latest === undefined ? null : lookup.task(latest.task);
+}
+
+/** Lists the tasks whose key starts with the prefix, without rechecks. */
+export const listAgentTasks = (lookup: TaskLookup, prefix: string): readonly KnownTask[] =>
+  lookup.tasks().filter(({ task }) => task.body.key.startsWith(prefix) && !isRecheck(task.body));
+
+export const commentIdsToAnswer = ({
+  reviews = [],
+  comments = [],
+}: Extract<TaskSource, { type: 'pull' }>): readonly number[] => [...reviews, ...comments];
+
+export const noteCommentIds = ({ notes = [] }: TaskState): readonly number[] =>
+  notes.flatMap(({ key }) => parseCommentKey(key) ?? []);
+
+export const commentNotesOf = (state: TaskState): readonly { readonly id: number; readonly text: string }[] =>
+  notesWithText(state).flatMap(({ key, text }) => {
+    const id = parseCommentKey(key);
+    return id === null ? [] : { id, text };
+  });

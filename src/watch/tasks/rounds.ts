@@ -1,0 +1,112 @@
+/** Compares the commands on an issue with its tasks. This file is pure. */
+import type { TaskId, WallMs } from '../../protocol/values/ids.ts';
+import type { Command } from '../commands/command.ts';
+import { parseMessage } from '../commands/grammar.ts';
+
+/** One task of an issue. An issue gets a new task, called a round, each time work on it starts again. */
+export interface IssueRound {
+  readonly task?: TaskId;
+  /** When the task was requested. */
+  readonly requestedAt: WallMs;
+  /** When it was submitted. After `--backlog` or a wait for other issues, that is much later. */
+  readonly createdAt?: WallMs;
+  /** Set for a retry from the page or a terminal, whose task lacks the issue's comments from this time on. */
+  readonly readUntil?: WallMs;
+  /** The answers and notes that its prompt has from earlier rounds. */
+  readonly answers?: readonly string[];
+  /** The comments that were sent to its agent. */
+  readonly notedCommentIds?: readonly number[];
+  /** The same, with the texts that they had then. */
+  readonly notes?: readonly { readonly id: number; readonly text: string }[];
+  /** The comment that started it, and when the mesh read that. */
+  readonly request?: { readonly comment: number; readonly readAt: WallMs };
+  /** When the last attempt of an open task began. */
+  readonly startedAt?: WallMs | undefined;
+  /** The person whom its question mentions. */
+  readonly askedLogin?: string;
+  /** Null while the task is open. */
+  readonly endedAt: WallMs | null;
+  /** Number of the pull request that the task opened, or adds to. */
+  readonly pull: number | null;
+  /**
+   * The branch into which the pull request was merged. `named-base` means a base branch that the task specified. Absent
+   * if no merge is known, or if it has done only a part of the issue.
+   */
+  readonly merged?: 'default-branch' | 'named-base';
+  readonly mergedAt?: WallMs | undefined;
+  /** True if the task only presents a plan. */
+  readonly isPlanning?: boolean;
+  /** True if it was cancelled, other than as a duplicate. */
+  readonly wasCancelled?: boolean;
+  /** True if its agent found nothing to do. */
+  readonly hadNothingToDo?: boolean;
+  /** True if the task ended with a question to the user. */
+  readonly hasAsked?: boolean;
+  /** True if the task failed or asked a question, and no user has responded yet. */
+  readonly needsPerson?: boolean;
+  /** When a user dismissed the failure or question. */
+  readonly dismissedAt?: WallMs;
+}
+
+export const hasEndedBefore = (at: WallMs, { endedAt }: IssueRound): boolean => endedAt !== null && endedAt < at;
+
+export const latestOf = (rounds: readonly IssueRound[]): IssueRound | undefined =>
+  rounds.toSorted((a, b) => a.requestedAt - b.requestedAt).at(-1);
+
+/** Returns the round that was the issue's latest at this time. */
+export const roundBefore = (at: WallMs, rounds: readonly IssueRound[]): IssueRound | undefined =>
+  latestOf(rounds.filter(({ requestedAt }) => requestedAt < at));
+
+/** Returns the round whose question the next comment of `askedLogin` answers. A plan needs a command. */
+export const findOpenQuestion = (rounds: readonly IssueRound[]): IssueRound | undefined =>
+  rounds.find(({ needsPerson, askedLogin, isPlanning }) => needsPerson && askedLogin && !isPlanning);
+
+/** `/peer approve`, and a `/peer` line in backticks, start work only as the answer to a plan or a question. */
+export function clarify(command: Command, rounds: readonly IssueRound[]): Command {
+  if (command.type !== 'approve' && command.type !== 'unclear-start') return command;
+  const last = roundBefore(command.at, rounds);
+  return last?.hasAsked && hasEndedBefore(command.at, last) ? { ...command, type: 'start' } : command;
+}
+
+/** How long after a merge a forge has closed the issues that the pull request names. */
+const closingDelayMs = 60_000;
+
+/** Whether the mesh already knows that the merge of its own pull request has closed the issue. */
+export const isClosedByKnownMerge = ({ at }: Command, rounds: readonly IssueRound[]): boolean =>
+  rounds.some(({ merged, mergedAt = at }) => merged === 'default-branch' && Math.abs(at - mergedAt) < closingDelayMs);
+
+type Said = Pick<Command, 'at' | 'text'>;
+
+/** Whether the round's prompt lacks the comment. Of an answer that an older PC has passed on, only the text is known. */
+export const isMissingFromPrompt = ({ at, text }: Said, { requestedAt, readUntil, answers }: IssueRound): boolean =>
+  requestedAt < at || ((readUntil ?? at) < at && !answers?.some((answer) => answer.includes(parseMessage(text).text)));
+
+/** Whether the command has instructions that came too late for the round's prompt, but before its end. */
+export const isInstructionDuring = (command: Command, round: IssueRound): boolean =>
+  command.hasInstructions && !hasEndedBefore(command.at, round) && isMissingFromPrompt(command, round);
+
+export const hasNote = ({ notedCommentIds = [] }: IssueRound, { comment }: Command): boolean =>
+  comment !== null && notedCommentIds.includes(comment);
+
+/** Whether the last round has ended without the comment, and without a pull request on which it could follow. */
+export function wasMissed(command: Command, rounds: readonly IssueRound[]): boolean {
+  const last = latestOf(rounds);
+  if (last?.pull !== null || !(last.needsPerson || last.hadNothingToDo || last.wasCancelled)) return false;
+  return !hasNote(last, command) && isInstructionDuring(command, last);
+}
+
+/**
+ * Returns the pull request to which a comment on the issue goes, provided that it is open. Returns null if there is
+ * none, or if the comment is for a task: it started one, answers its question, or is a note for its agent.
+ */
+export function findPullFor({ at, text }: Said, rounds: readonly IssueRound[]): number | null {
+  const earlier = rounds
+    .filter((round) => round.requestedAt === at || isMissingFromPrompt({ at, text }, round))
+    .sort((a, b) => a.requestedAt - b.requestedAt);
+  const last = earlier.at(-1);
+  if (last === undefined || last.requestedAt === at) return null;
+  if (!hasEndedBefore(at, last)) return last.pull;
+  // A bare `/peer` answers nothing. It would start afresh, beside the pull request that the question is about.
+  const isForQuestion = last.hasAsked && (last.pull === null || last.isPlanning || parseMessage(text).text !== '');
+  return isForQuestion ? null : (earlier.findLast(({ pull }) => pull !== null)?.pull ?? null);
+}
