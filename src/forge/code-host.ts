@@ -62,6 +62,8 @@ export interface CodeHost {
   deleteBranch(name: string): Promise<void>;
   /** `link` is a symlink or a submodule. A null `branch` means the default branch. */
   findEntryType(path: string, branch: string | null): Promise<'folder' | 'file' | 'link' | null>;
+  /** Returns the id of a file's content in this commit. Null if there is no such file. */
+  findBlobId(path: string, commit: CommitId): Promise<string | null>;
   /** Lists a folder's files. A missing folder has none. */
   listFolder(path: string, branch: string): Promise<readonly FolderFile[]>;
   findPullTemplate(): Promise<string | null>;

@@ -62,6 +62,10 @@ export const resultSchema = extensible({
   proof: z.int().nonnegative().optional(),
   /** A position in `OldTestResults`. Absent if the change leaves the old tests as they are. */
   oldTests: z.int().nonnegative().optional(),
+  /** Set if only earlier commits of the pull request have edited the old tests. Their approval then still holds. */
+  sameTests: z.literal(true).optional(),
+  /** Set if a recheck has found that the commit conflicts with the base branch. No check has run. */
+  conflicts: z.literal(true).optional(),
   /** Set if the tests had a database, which began without rows. */
   emptyDb: z.literal(true).optional(),
   /**

@@ -246,6 +246,10 @@ export const taskJsonSchema = z.object({
       proof: z.enum(Proofs).nullable().exactOptional(),
       /** What the starting commit's tests do on the change. Absent if the change leaves them as they are. */
       oldTests: z.enum(OldTestResults).exactOptional(),
+      /** Set if only earlier commits of the pull request have edited the old tests. */
+      hasSameTests: z.literal(true).exactOptional(),
+      /** Set if a recheck has found a conflict with the base branch, and so has run no check. */
+      hasConflict: z.literal(true).exactOptional(),
       /** Set if the tests had a database. It began empty, so no migration has met a row. */
       hasEmptyDatabase: z.literal(true).exactOptional(),
       /** Set if the agent left work in a stash, a branch or a worktree. The merge then needs a person's approval. */

@@ -155,18 +155,22 @@ export function placeOf({ key, repository, result, continues }: TaskJson): strin
 export const lastChangeTimeOf = ({ resolution, attempts, createdAt }: TaskJson): string =>
   resolution?.at ?? attempts.at(-1)?.endedAt ?? createdAt;
 
+const hasPublished = ({ result }: TaskJson): boolean => result !== null && !result.nothingToDo;
+
 /** The steps share one place, and there is at least one. */
 function stateOf(allSteps: readonly TaskJson[]): Omit<Work, 'id' | 'steps' | 'costUsd'> {
   // A recheck only renews the verdict of the head.
   const steps = allSteps.every(isRecheck) ? allSteps : allSteps.filter((step) => !isRecheck(step));
   const last = steps.at(-1) as TaskJson;
   const origin = steps.findLast((step) => !addsToBranch(step)) ?? steps[0] ?? last;
-  const published = steps.findLast(({ result }) => result !== null && !result.nothingToDo) ?? null;
+  // On somebody else's pull request, only a recheck may have a result.
+  const published = steps.findLast(hasPublished) ?? allSteps.findLast(hasPublished) ?? null;
   const pull = published?.result?.pullRequest ?? null;
   const head = published && headOf(allSteps, published);
   const changedAt = steps.map(lastChangeTimeOf).toSorted().at(-1) ?? last.createdAt;
   const facts = { origin, published, pull, head, changedAt, failures: [] };
-  const end = steps.find(({ status }) => status === 'merged') ?? steps.find(({ status }) => status === 'closed');
+  const findEnd = (status: Status) => [...steps, ...allSteps].find((step) => step.status === status);
+  const end = findEnd('merged') ?? findEnd('closed');
   if (end !== undefined) return { ...facts, current: end, status: end.status, waitsFor: null };
 
   const failures = pull?.stopped ? [] : steps.filter((step) => stillFails(step, steps, pull));
@@ -181,6 +185,10 @@ function stateOf(allSteps: readonly TaskJson[]): Omit<Work, 'id' | 'steps' | 'co
   const headFails = isBad(head) || pull?.checks === 'failed';
   return { ...facts, failures, current, status, waitsFor: needOf(status, current, headFails) };
 }
+
+/** Returns the step that has opened the pull request. Null if somebody else has. */
+export const findOpeningStep = (work: Work | null): TaskJson | null =>
+  work === null || addsToBranch(work.origin) ? null : work.origin;
 
 export const holdCauseOf = (step: TaskJson | null | undefined): HoldCause | null => findHoldCause(step?.result ?? {});
 

@@ -128,7 +128,8 @@ export class ExistingBranchPublisher implements Publisher {
     const { job, event, forge, getNewCommentIds, backoffMs, signal } = this.#deps;
     const { branch, pull, followUp, isAdopted } = this.#target;
     const verified = toVerifiedFlag(description.verdict);
-    const result = { branch, commit, pullRequest: pull && { ...pull, state: 'open' as const } };
+    const pullRequest = pull && { ...pull, state: 'open' as const };
+    const result = { branch, commit, pullRequest, ...(hasSameTests(description) && { sameTests: true as const }) };
     const outcome = { type: 'done', result: verified === null ? result : { ...result, verified } } as const;
     if (pull === null) return outcome;
     const comments = [...(followUp?.comments ?? []), ...getNewCommentIds()];
@@ -164,4 +165,10 @@ export class ExistingBranchPublisher implements Publisher {
     await withRetries(send, backoffMs, signal);
     return outcome;
   }
+}
+
+/** Whether the pull request edits old tests, but this commit has touched none of them. */
+function hasSameTests({ verdict, files }: WorkDescription): boolean {
+  const editedPaths = verdict.oldTests?.paths ?? [];
+  return editedPaths.length > 0 && files != null && !files.some((file) => editedPaths.includes(file));
 }

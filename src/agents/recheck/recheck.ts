@@ -12,7 +12,7 @@ import type { CommitId } from '../../protocol/values/ids.ts';
 import { Limits } from '../../protocol/values/limits.ts';
 import { recheckedHeadOf } from '../../protocol/values/task-key.ts';
 import type { JobDeps } from '../attempt/job-deps.ts';
-import { type AttemptResult, failedResult } from '../attempt-result.ts';
+import type { AttemptResult } from '../attempt-result.ts';
 import { checkMerge } from '../testing/check-merge.ts';
 import { describeVerdict, formatVerdictSection } from '../testing/verdict-text.ts';
 import { createBasePolicy, type ViewContext } from '../testing/views.ts';
@@ -26,7 +26,7 @@ export async function runRecheck(context: JobDeps & ViewContext, job: Job, forge
     const { tipAtStart: head, mirror, publishDir } = workspace;
     await initPublishRepository({ base: head, mirrorDir: mirror.dir, publishDir });
     const verdict = await checkMerge({ ...context, workspace, sandbox }, head, job.mustTest);
-    return verdict.base ? toRecheckResult(job.task, head, verdict) : failedResult(describeVerdict(verdict), null, true);
+    return verdict.base ? toRecheckResult(job.task, head, verdict) : toConflictResult(job.task, head, verdict);
   } finally {
     await sandbox.close();
     // If the folder cannot be removed now, the peer removes it at its next start.
@@ -58,11 +58,22 @@ async function openWorkspace(context: JobDeps & ViewContext, { task, attempt }: 
   });
 }
 
+function toResultPlace(task: Task, commit: CommitId) {
+  const pull = existingBranchOf(task.body)?.pull ?? null;
+  return { branch: resultBranchOf(task), commit, pullRequest: pull && { ...pull, state: 'open' as const } };
+}
+
+/** A forge may take minutes to show a conflict, so the poller learns of it from this result. */
+const toConflictResult = (task: Task, commit: CommitId, verdict: Verdict): AttemptResult => ({
+  type: 'done',
+  result: { ...toResultPlace(task, commit), conflicts: true },
+  costUsd: null,
+  summary: describeVerdict(verdict),
+});
+
 /** The summary goes into the description, and to the agent that fixes a failure. */
 export function toRecheckResult(task: Task, commit: CommitId, verdict: Verdict): AttemptResult {
-  const pull = existingBranchOf(task.body)?.pull ?? null;
-  const pullRequest = pull && { ...pull, state: 'open' as const };
-  const result = { branch: resultBranchOf(task), commit, pullRequest, verified: toVerifiedFlag(verdict) };
+  const result = { ...toResultPlace(task, commit), verified: toVerifiedFlag(verdict) };
   const summary = formatSummary(task, commit, verdict);
   return withVerdict({ type: 'done', result, costUsd: null, ...(summary && { summary }) }, verdict);
 }

@@ -21,7 +21,7 @@ const infoSchema = repositorySchema.extend({
 });
 
 /** A folder is a list of its entries. */
-const contentSchema = z.union([z.array(z.unknown()), z.object({ type: z.string() })]);
+const contentSchema = z.union([z.array(z.unknown()), z.object({ type: z.string(), sha: z.string() })]);
 
 const commitsSchema = listOf(z.object({ sha: z.string() }));
 
@@ -121,6 +121,13 @@ export class GiteaCodeHost implements CodeHost {
     if (content === null) return null;
     if (Array.isArray(content)) return 'folder';
     return content.type === 'file' ? 'file' : 'link';
+  }
+
+  async findBlobId(path: string, ref: CommitId): Promise<string | null> {
+    const content = await nullIfNotFound(
+      this.#api.get(contentSchema, `${this.#path}/contents/${encodePath(path)}`, { ref }),
+    );
+    return content === null || Array.isArray(content) ? null : content.sha;
   }
 
   listFolder(folder: string, ref: string) {

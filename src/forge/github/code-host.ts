@@ -16,6 +16,11 @@ const entryTypeSchema = z.union([
   z.object({ type: z.string() }).transform(({ type }) => (type === 'file' ? 'file' : 'link')),
 ]);
 
+const blobIdSchema = z.union([
+  z.array(z.unknown()).transform(() => null),
+  z.object({ sha: z.string() }).transform(({ sha }) => sha),
+]);
+
 /** GitHub does not apply the templates in a template folder by itself. */
 const defaultTemplatePattern = /^(?:.*\/)?pull_request_template(?:\.\w+)?$/i;
 
@@ -39,6 +44,8 @@ export function createCodeHost(client: RepositoryClient): CodeHost {
     },
     findEntryType: (path, ref) =>
       nullIfNotFound(client.get(entryTypeSchema, `/contents/${encodeURIComponent(path)}`, ref === null ? {} : { ref })),
+    findBlobId: (path, ref) =>
+      nullIfNotFound(client.get(blobIdSchema, `/contents/${encodeURIComponent(path)}`, { ref })),
     listFolder: (folder, ref) =>
       listFolder(folder, {
         getContent: (schema, path) => client.get(schema, `/contents/${encodeURIComponent(path)}`, { ref }),

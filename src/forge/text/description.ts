@@ -3,6 +3,7 @@
 import type { HoldCause } from '../../protocol/merging.ts';
 import type { CommitId } from '../../protocol/values/ids.ts';
 import { formatUsd } from '../../protocol/values/money.ts';
+import { resultMarker } from './marker.ts';
 import { withoutWarning, withWarningOf } from './warning.ts';
 
 export interface VerdictSection {
@@ -35,10 +36,18 @@ export const hasSection = (body: string): boolean => sectionPattern.test(body);
 export const hasHoldCause = (body: string, cause: HoldCause): boolean =>
   /^<!-- issue-mesh:verdict \w+ \w+ (\w+)/m.exec(body)?.[1] === cause;
 
-export function formatSection(section: VerdictSection): string {
-  const shortId = section.commit.slice(0, 7);
-  const footer = section.text.includes(`: ${shortId}`) ? [] : [`<sub>This is about commit ${shortId}.</sub>`];
-  return [startOf(section), indentMarkers(withoutWarning(section.text)), ...footer, end].join('\n\n');
+function listFooter({ commit, text }: VerdictSection): readonly string[] {
+  const shortId = commit.slice(0, 7);
+  return text.includes(`: ${shortId}`) ? [] : [`<sub>This is about commit ${shortId}.</sub>`];
+}
+
+export const formatSection = (section: VerdictSection): string =>
+  [startOf(section), indentMarkers(withoutWarning(section.text)), ...listFooter(section), end].join('\n\n');
+
+/** Formats the same verdict as a comment, for a pull request that the mesh has not opened. */
+export function formatResultComment(section: VerdictSection): string {
+  const heading = `${resultMarker}\n**issue-mesh** tests this pull request together with its base branch.`;
+  return [heading, indentMarkers(section.text), ...listFooter(section)].join('\n\n');
 }
 
 /**

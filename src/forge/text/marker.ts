@@ -16,6 +16,9 @@ export const answerMarker = (commentId: number): string => `${markerPrefix}answe
 /** Identifies a comment that the mesh posts once, on a pull request or an issue. */
 export const onceMarker = (id: string): string => `${markerPrefix} ${id} -->`;
 
+/** Identifies the comment with the test result, on a pull request whose description is not the mesh's. */
+export const resultMarker = `${markerPrefix}result -->`;
+
 /** Begins the record of a hold: see `hold.ts`. */
 export const holdMarkerPrefix = `${markerPrefix} hold `;
 

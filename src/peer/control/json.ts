@@ -383,6 +383,8 @@ const resultJson = (
     failedTests,
     proof,
     oldTests,
+    sameTests,
+    conflicts,
     emptyDb,
     secondLook,
   }: TaskResult,
@@ -402,6 +404,8 @@ const resultJson = (
   ...(failedTests && { failedTests: { count: failedTests.count, name: failedTests.name ?? null } }),
   proof: Proofs[proof ?? -1] ?? null,
   ...(oldTests !== undefined && { oldTests: OldTestResults[oldTests] ?? 'unknown' }),
+  ...(sameTests && { hasSameTests: sameTests }),
+  ...(conflicts && { hasConflict: conflicts }),
   ...(emptyDb && { hasEmptyDatabase: emptyDb }),
   ...(secondLook !== undefined && { secondLook: { by: secondLook.by, remarks: secondLook.remarks } }),
 });

@@ -5,7 +5,7 @@ import { onceMarker, unfollowedMarkerPrefix } from '../../forge/text/marker.ts';
 import type { ExpiredPull } from './pull-mesh.ts';
 
 const text =
-  '**issue-mesh** has stopped following this pull request, after two weeks. To resume for two more, comment `/peer` here. It then answers reviews and fixes checks again, but you merge it yourself.';
+  '**issue-mesh** has stopped following this pull request, after two weeks. To have it answer reviews and fix checks for two more weeks, comment `/peer`. To have it test and merge the pull request, comment `/peer merge`.';
 
 /** Says once on an open pull request that the mesh no longer follows it. */
 export class ExpiredPulls {

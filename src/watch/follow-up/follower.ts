@@ -4,12 +4,14 @@ import { ensureSection, MeshComments } from '../../forge/comments.ts';
 import { ForgeError, nullIfRefused } from '../../forge/errors.ts';
 import { holdPull } from '../../forge/hold.ts';
 import type { Pull, PullFingerprint } from '../../forge/reviews.ts';
-import { onceMarker } from '../../forge/text/marker.ts';
+import { formatResultComment } from '../../forge/text/description.ts';
+import { onceMarker, resultMarker } from '../../forge/text/marker.ts';
 import { parseAnsweredRequest } from '../../forge/text/replies.ts';
 import { baseDigits } from '../../protocol/checks.ts';
 import { wallMs } from '../../protocol/values/ids.ts';
 import { isRecheck, pullKeyPrefix } from '../../protocol/values/task-key.ts';
 import { toStopRecord } from '../commands/answers.ts';
+import { isMergeCommand } from '../commands/grammar.ts';
 import { formatStop } from '../commands/stop-text.ts';
 import { deleteMergedBranch } from './merged-branch.ts';
 import type { OpenPull } from './open-pull.ts';
@@ -174,7 +176,7 @@ export class Follower {
         // The merge may have taken the commit of a task that has yet to reply.
         if (work?.steps.some((step) => step.state === 'publishing')) return false;
         await nullIfRefused(this.#reportDroppedRequests(tracked, read, mesh.listFollowUps(prefix)));
-        if (end === 'merged' && state.mergedHead === read.head)
+        if (end === 'merged' && state.mergedHead === read.head && tracked.task !== null)
           await nullIfRefused(deleteMergedBranch(this.#deps.forge, read));
         return true;
       },
@@ -191,7 +193,8 @@ export class Follower {
   }
 
   #autoMergeOf(tracked: TrackedPull, repository?: FollowedRepository): PullSnapshot['autoMerge'] {
-    if (!repository?.autoMerge || !mayMerge(tracked) || this.autoMergeProblem !== null) return 'off';
+    const isOwn = tracked.task !== null && !tracked.needsPerson;
+    if (!repository?.autoMerge || !isOwn || this.autoMergeProblem !== null) return 'off';
     return repository.anyBranch ? 'any-branch' : 'with-rules';
   }
 
@@ -220,16 +223,21 @@ export class Follower {
     // Only an older version has turned on the forge's auto-merge, perhaps before `--no-auto-merge`.
     const mayBeLeftOver = repository?.autoMerge === false && work?.origin.result?.base === undefined;
     const mayHaveOrdered = repository?.autoMerge || mayBeLeftOver || (repository && queueState.type === 'queued');
-    const orderedBy = mayHaveOrdered && trackedPull.task !== null ? ownerOfOrder(facts) : null;
+    const isOwn = trackedPull.task !== null;
+    // On somebody else's pull request, the mesh gives no order but a place in the queue, after a `/peer merge`.
+    const mayHaveQueued =
+      repository && queueState.type === 'queued' && pull.posts.some(({ body }) => isMergeCommand(body));
+    const orderedBy = (isOwn ? mayHaveOrdered : mayHaveQueued) ? ownerOfOrder(facts) : null;
     return {
       ...facts,
       trackedPull,
       tasks,
       hasOwnOrder:
-        orderedBy !== null && (orderedBy === pull.author || orderedBy === (await forge.server.fetchLoginName())),
+        orderedBy !== null &&
+        ((isOwn && orderedBy === pull.author) || orderedBy === (await forge.server.fetchLoginName())),
       areChecksInFingerprint: fingerprint?.coversChecks === true,
       isMeshFull: mesh.isFull(),
-      mayMerge: repository !== undefined && mayMerge(trackedPull),
+      mayMerge: repository !== undefined && !trackedPull.needsPerson && read.fork === null,
       autoMerge: this.#autoMergeOf(trackedPull, repository),
       isAnotherPullNext: this.#isAnotherPullNext(pull.number, pull.base),
     };
@@ -315,6 +323,11 @@ export class Follower {
         case 'describe':
           await ensureSection(forge.reviews, number, action.section);
           return 'done';
+        case 'show-result': {
+          const comment = { marker: resultMarker, body: formatResultComment(action.section) };
+          await this.#comments.ensure(number, comment, pull.conversation);
+          return 'done';
+        }
         case 'update-branch':
           await forge.reviews.updateBranch(number, head);
           return 'changed';
@@ -360,8 +373,6 @@ export class Follower {
     else state.cache = recordRefusal(state.cache, head, null, now());
   }
 }
-
-const mayMerge = ({ task, needsPerson }: TrackedPull): boolean => task !== null && !needsPerson;
 
 /** Returns what every PC shows about an open pull request, beside its checks and reviews. */
 function toStatus(input: PlanInput, { type, needs }: MergeDecision) {

@@ -105,6 +105,7 @@ const titlePrefixes = {
   checks: 'Fix the checks of',
   conflict: 'Resolve the conflicts of',
   recheck: 'Recheck',
+  test: 'Test',
 } as const;
 
 export const followUpTitle = (

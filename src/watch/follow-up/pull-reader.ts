@@ -7,13 +7,14 @@ import { PullRequestForge } from '../../forge/pull-request-forge.ts';
 import { isSameCheck, type LineComment, type MergeRules, type Pull, type PullCheck } from '../../forge/reviews.ts';
 import type { ForgeRepository } from '../../forge/server.ts';
 import { eventMarkerPrefix, missingChecksMarkerPrefix, silenceMarkerPrefix } from '../../forge/text/marker.ts';
+import { checksFile } from '../../git/commit/workflows.ts';
 import type { CommitId, WallMs } from '../../protocol/values/ids.ts';
 import { isRecheck, parsePullKey } from '../../protocol/values/task-key.ts';
 import type { Work } from '../../view/work.ts';
 import { hasInstructions, isMergeCommand, parsePeerCommand } from '../commands/grammar.ts';
 import { type OpenPull, readChecks, readOpenPull } from './open-pull.ts';
 import { listAnswers } from './plan/posts.ts';
-import { endOf, isVerdictCurrent } from './plan/recheck.ts';
+import { endOf, hasFoundConflict, isVerdictCurrent } from './plan/recheck.ts';
 import type { PullQuery, PullQueryResults, PullSnapshot } from './plan/state.ts';
 import type { PullWish } from './plan/wish.ts';
 import type { CommandSource } from './pull-commands.ts';
@@ -85,7 +86,12 @@ export class PullReader {
     }));
     const baseTip = await this.#tipOf(read.base);
     const mayBeResolved = read.isMergeable === false && now() - resolutionTimeOf(work, baseTip) < conflictLagMs;
-    const pull = { ...said, reviews: [...said.reviews, ...answers], ...(mayBeResolved && { isMergeable: null }) };
+    const isMergeable = hasFoundConflict({ pull: read, work, baseTip })
+      ? false
+      : mayBeResolved
+        ? null
+        : read.isMergeable;
+    const pull = { ...said, reviews: [...said.reviews, ...answers], isMergeable };
     const logins = [...pull.posts, ...pull.comments, ...pull.reviews, ...pull.decisions].map(({ by }) => by);
     const writers = new Set<string>();
     for (const login of new Set(pull.fork === null ? logins : [...logins, pull.author]))
@@ -134,6 +140,8 @@ export class PullReader {
         return reviews.listPushes(pull);
       case 'cleanMerges':
         return this.#findCleanMerges(pull);
+      case 'editsChecksFile':
+        return this.#editsChecksFile(pull);
       case 'failures':
         return Promise.all(checks.map(async (check) => ({ ...check, ...(await reviews.fetchFailureDetails(check)) })));
       case 'removal': {
@@ -149,6 +157,12 @@ export class PullReader {
 
   async #mergeBaseChecksOf(base: string, commit: CommitId): Promise<readonly PullCheck[]> {
     return this.#checksOf(await nullIfRefused(this.#deps.forge.host.findMergeBase(base, commit)));
+  }
+
+  async #editsChecksFile({ base, head }: OpenPull): Promise<boolean> {
+    const { host } = this.#deps.forge;
+    const start = (await host.findMergeBase(base, head)) ?? (await this.#tipOf(base));
+    return (start && (await host.findBlobId(checksFile, start))) !== (await host.findBlobId(checksFile, head));
   }
 
   async #listOwnFailures(base: string, commits: readonly CommitId[]): Promise<readonly PullCheck[]> {

@@ -133,7 +133,7 @@ const fillerPattern =
 const agreementPattern = /^(?:\+1|ok|okay|fine|agreed|understood|got|makes|sense|sounds?)$/i;
 
 /** Whether a comment requests no work: it has no words, or only words of courtesy. */
-function isNonActionable(body: string, isReply = false): boolean {
+export function isNonActionable(body: string, isReply = false): boolean {
   if (/[?👎]/u.test(body)) return false;
   const words = body.match(/\+1\b|[\p{L}\p{N}]+/gu) ?? [];
   const isCourtesyWord = (word: string): boolean =>

@@ -42,6 +42,8 @@ function codeHostContract(start: () => Promise<ForgeWorld>): void {
     expect(await host.findBranch('peer')).toBeNull();
     const types = await Promise.all(['docs', 'docs/a.txt', 'nothing'].map((path) => host.findEntryType(path, null)));
     expect(types).toEqual(['folder', 'file', null]);
+    const blobIds = await Promise.all(['docs', 'docs/a.txt', 'nothing'].map((path) => host.findBlobId(path, commit)));
+    expect(blobIds).toEqual([null, expect.stringMatching(/^[0-9a-f]{40}$/), null]);
     expect(await host.findPullTemplate()).toBeNull();
     expect(await new PullRequestForge(world.forge).fetchTip('peer/issue-1')).toMatchObject({ commit });
   });

@@ -110,6 +110,7 @@ const argumentsOf: Readonly<Record<string, readonly unknown[]>> = {
   findMergeBase: ['main', commit],
   deleteBranch: ['topic'],
   findEntryType: ['docs', null],
+  findBlobId: ['docs/a.txt', commit],
   listFolder: ['docs', 'main'],
   fetchCommitRules: ['topic', 'main'],
   downloadAttachment: ['elsewhere'],

@@ -93,6 +93,8 @@ const hostOf = (forge: MemoryForge, seen: Seen): CodeHost => ({
     forge.branches.delete(name);
     forge.noteWrite(`deletes the branch ${name}`);
   },
+  // No commit of the week has a file with checks.
+  findBlobId: async () => null,
   checkPermissions: unused,
   findEntryType: unused,
   listFolder: unused,

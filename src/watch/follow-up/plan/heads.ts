@@ -3,6 +3,7 @@ import type { Push } from '../../../forge/reviews.ts';
 import { type CommitId, wallMs } from '../../../protocol/values/ids.ts';
 import { parsePullKey } from '../../../protocol/values/task-key.ts';
 import type { TaskJson } from '../../../view/task-json.ts';
+import { findOpeningStep } from '../../../view/work.ts';
 import { endOf } from './recheck.ts';
 import { type PlanInput, type PullQuery, queryIfStale } from './state.ts';
 
@@ -15,8 +16,8 @@ function listKnownPushes({ pull, work, cache }: PlanInput): readonly Push[] {
   const ofSteps = (work?.steps ?? []).flatMap((step) =>
     step.result?.commit ? { commit: step.result.commit, at: wallMs(endOf(step)) } : [],
   );
-  const pushes = cache.queryResults.pushes?.value ?? ofSteps.slice(1);
-  const first = work?.origin.result?.commit;
+  const first = findOpeningStep(work)?.result?.commit;
+  const pushes = cache.queryResults.pushes?.value ?? ofSteps.slice(first ? 1 : 0);
   const opening = first && pushes[0]?.commit !== first ? [{ commit: first, at: pull.openedAt }] : [];
   const all = [...opening, ...pushes].sort((a, b) => a.at - b.at);
   return all.filter(({ commit }, index) => commit !== all[index - 1]?.commit);
@@ -38,7 +39,8 @@ export function listHeads(input: PlanInput): readonly Push[] {
 
 /** A push in the same second counts as later. */
 export function findHeadAt(input: PlanInput, time: number): CommitId | undefined {
-  return listHeads(input).findLast(({ at }) => at < time)?.commit ?? input.work?.origin.result?.commit ?? undefined;
+  const first = findOpeningStep(input.work)?.result?.commit ?? undefined;
+  return listHeads(input).findLast(({ at }) => at < time)?.commit ?? first;
 }
 
 export const hasNote = ({ history }: TaskJson): boolean => history.some(({ event }) => event === 'note');

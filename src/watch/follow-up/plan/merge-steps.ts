@@ -25,6 +25,8 @@ const hints: Readonly<Record<string, string>> = {
   refused: ' Once the cause is gone, the mesh tries again within ten minutes.',
 };
 
+const agentHint = ' No agent works on this pull request. A `/peer` comment would start one.';
+
 /** Says once for each yes what a person must do. `isAtRest`: the mesh has nothing else to try. */
 export function planWaitComment(input: PlanInput, decision: MergeDecision, isAtRest: boolean): PullAction | null {
   const { type, needs, consent, checkWait } = decision;
@@ -52,7 +54,8 @@ export function planWaitComment(input: PlanInput, decision: MergeDecision, isAtR
     type === 'refused' && input.cache.refusal !== undefined && input.cache.refusal.at === input.cache.refusal.since;
   if (actor !== 'you' || !isDue || mayPass) return null;
   const cause = consent?.type === 'ended' ? 'ended' : type;
-  const hint = hints[cause] ?? '';
+  const needsAgent = input.isMergeOnly && type !== 'draft' && repairableWaits.includes(type);
+  const hint = needsAgent ? agentHint : (hints[cause] ?? '');
   const id = `not merged ${yes.id} ${cause}`;
   return commentOnce(
     input,

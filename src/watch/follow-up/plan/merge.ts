@@ -49,6 +49,7 @@ export function decideMerge(input: PlanInput): MergeDecision {
   const consent = judgeConsent(input, rules?.demand ?? null);
   if (consent.type === 'ask') return ask(consent);
   const decision =
+    findChecksFileWait(input, consent) ??
     findConsentWait(input, consent) ??
     findOldFailuresWait(input) ??
     findQueueWait(input, consent) ??
@@ -61,12 +62,23 @@ export function decideMerge(input: PlanInput): MergeDecision {
 function findObjection(input: PlanInput): MergeWait | null {
   const { pull, work, tasks, baseTip } = input;
   if (input.isStopped) return 'stopped';
-  if (tasks.some(({ hasEnded }) => !hasEnded) || (work !== null && !isEnded(work.current))) return 'step';
+  const hasOpenStep = work !== null && !isRecheck(work.current) && !isEnded(work.current);
+  if (tasks.some(({ hasEnded }) => !hasEnded) || hasOpenStep) return 'step';
   if (findWaitingRequest(input) !== null) return 'request';
   if (pull.isDraft) return 'draft';
   if (pull.isMergeable === false) return 'conflict';
   if (isVerdictCurrent(work, baseTip) && isHeld(input) && !mayAcceptOldFailures(input)) return 'fix';
   return listDecisions(input, 'changes-requested').length > 0 ? 'changes' : null;
+}
+
+/** A pull request could otherwise choose its own checks. The mesh's agents cannot publish a change to that file. */
+function findChecksFileWait(input: PlanInput, consent: Consent): MergeDecision | null {
+  if (input.trackedPull.task !== null || consent.type !== 'given') return null;
+  const query = queryIfStale(input, 'editsChecksFile', `${input.pull.head} ${input.pull.base}`, Infinity);
+  if (query !== null) return ask(query);
+  return input.cache.queryResults.editsChecksFile?.value
+    ? { type: 'person', needs: 'a merge by hand, because it changes `.peer/checks.yml`' }
+    : null;
 }
 
 function findConsentWait(input: PlanInput, consent: Consent): MergeDecision | null {
@@ -103,11 +115,10 @@ function areOldTestsApproved(input: PlanInput, consent: Consent): boolean {
   if (listDecisions(input, 'approved').some(({ commit }) => commit === input.pull.head)) return true;
   const given = consent.type === 'given' ? consent : null;
   const repairs = given?.repairs.map(({ result }) => result) ?? [];
-  if (repairs.some((result) => needsApproval(result?.oldTests))) return false;
+  if (repairs.some((result) => needsApproval(result?.oldTests) && !result?.hasSameTests)) return false;
   // A later step may not run the old tests at all. That does not undo what they have said.
   if (!needsApproval(input.work?.steps.findLast(({ result }) => result?.oldTests)?.result?.oldTests)) return true;
-  const isYes = given?.yes.type === 'comment' || (given?.yes.type === 'approval' && input.autoMerge === 'any-branch');
-  return isYes && repairs.every((result) => result?.verified);
+  return given !== null && given.yes.type !== 'opening' && repairs.every((result) => result?.verified);
 }
 
 function findQueueWait({ queueState, work, askedAt }: PlanInput, consent: Consent): MergeDecision | null {

@@ -3,7 +3,7 @@
  * is merged only after a `/peer merge` that was written after the result. An approval or `--auto-merge` is not enough.
  */
 import { addsNoFailure, hasOldFailures } from '../../../protocol/merging.ts';
-import { hasRunChecks } from '../../../view/work.ts';
+import { findOpeningStep, hasRunChecks } from '../../../view/work.ts';
 import { judgeConsent } from './consent.ts';
 import { endOf } from './recheck.ts';
 import type { PlanInput, PullQuery } from './state.ts';
@@ -21,7 +21,7 @@ function findReportTime({ work }: PlanInput): number {
     .slice(steps.findLastIndex(({ result }) => result?.verified) + 1)
     .find(({ result }) => hasOldFailures(result ?? {}));
   // The first result is in the description from the start, a moment before its task ends.
-  return first === work?.origin ? 0 : endOf(first);
+  return first === findOpeningStep(work) ? 0 : endOf(first);
 }
 
 /** Whether a `/peer merge` is in force that was written after the failing tests were reported. */

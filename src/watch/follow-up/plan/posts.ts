@@ -3,11 +3,20 @@ import { isRecheck, parsePullKey } from '../../../protocol/values/task-key.ts';
 import { hasPeerCommand, isOnlyCommand, toNoteText } from '../../commands/grammar.ts';
 import { isComment, type OpenPull, type Post } from '../open-pull.ts';
 import type { FollowUpTask } from '../pull-mesh.ts';
+import { isNonActionable } from '../pull-to-task.ts';
 import type { PullSnapshot } from './state.ts';
 
-/** Lists what people with write access have said, beyond bare commands. */
+/** Lists what people with write access have said, beyond bare commands and the thanks in an approval. */
 export const listWords = ({ pull, writers }: PullSnapshot): readonly Post[] =>
-  pull.posts.filter(({ by, body }) => writers.has(by) && body.trim() !== '' && !isOnlyCommand(body));
+  pull.posts.filter(
+    (post) =>
+      writers.has(post.by) && post.body.trim() !== '' && !isOnlyCommand(post.body) && !isPlainApproval(post, pull),
+  );
+
+const isPlainApproval = ({ id, place, body }: Post, { decisions }: OpenPull): boolean =>
+  place === 'review' &&
+  isNonActionable(body) &&
+  decisions.some((review) => review.id === id && review.verdict === 'approved');
 
 /** Lists the words that ask for no work, and that no agent has finished a step with. */
 export function listRemarks(snapshot: PullSnapshot): readonly Post[] {

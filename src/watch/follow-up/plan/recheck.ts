@@ -1,6 +1,7 @@
 /** A verdict belongs to two commits: the head, and the tip of the base branch. A recheck renews it if somebody waits. */
 import { baseDigits } from '../../../protocol/checks.ts';
 import { addsNoFailure } from '../../../protocol/merging.ts';
+import type { CommitId } from '../../../protocol/values/ids.ts';
 import {
   addTimestampToKey,
   isRecheck,
@@ -44,10 +45,15 @@ const listRechecks = (work: Work | null): readonly TaskJson[] => work?.steps.fil
 export const findOpenRecheck = (work: Work | null): TaskJson | undefined =>
   listRechecks(work).find((step) => !isEnded(step));
 
-const pairOf = ({ pull, baseTip }: PlanInput): string => `${pull.head}-${baseTip?.slice(0, baseDigits)}`;
+type PairFacts = Pick<PlanInput, 'work' | 'baseTip'> & { readonly pull: { readonly head: CommitId } };
 
-const listTries = (input: PlanInput): readonly TaskJson[] =>
-  listRechecks(input.work).filter(({ key }) => parsePullKey(key)?.event.id === pairOf(input));
+const pairOf = ({ pull, baseTip }: PairFacts): string => `${pull.head}-${baseTip?.slice(0, baseDigits)}`;
+
+const listTries = (facts: PairFacts): readonly TaskJson[] =>
+  listRechecks(facts.work).filter(({ key }) => parsePullKey(key)?.event.id === pairOf(facts));
+
+/** Whether a recheck has found that the head conflicts with the tip of the base branch. */
+export const hasFoundConflict = (facts: PairFacts): boolean => listTries(facts).at(-1)?.result?.hasConflict === true;
 
 /** A person who has just approved is about to merge. */
 const isJustApproved = ({ pull, work, writers, now }: PlanInput): boolean =>
@@ -60,7 +66,7 @@ const isJustApproved = ({ pull, work, writers, now }: PlanInput): boolean =>
 export function canRecheck(input: PlanInput): boolean {
   const open = findOpenRecheck(input.work);
   if (open !== undefined) return !isWaitingForUser(open);
-  return input.work?.head != null && input.baseTip !== null && mayRecheck(input) && listTries(input).length < maxTries;
+  return mayRecheck(input) && listTries(input).length < maxTries;
 }
 
 /** Whether the last two urgent rechecks were in vain, although nothing but the base branch has changed. */
@@ -89,11 +95,12 @@ export function recheckStateOf(work: Work | null, baseTip: string | null): unkno
 
 /** `hasYes`: the mesh will merge the pull request itself, so a recheck waits for its turn. */
 export function planRecheck(input: PlanInput, isInLine: boolean, hasYes: boolean): PullAction | null {
-  const { pull, work, baseTip, askedAt } = input;
-  if (!work?.head || baseTip === null || !mayRecheck(input)) return null;
-  const isAsked = (askedAt ?? 0) > endOf(work.steps.at(-1));
-  const waitsForBase = pull.isDraft && holdCauseOf(work.head.checkedBy) === 'base';
-  const isAwaited = isInLine || waitsForBase || work.head.verdict === 'unchecked' || (!hasYes && isJustApproved(input));
+  const { pull, work, baseTip, askedAt, isMergeOnly, trackedPull } = input;
+  if (!mayRecheck(input)) return null;
+  const isAsked = !isMergeOnly && (askedAt ?? 0) > endOf(work?.steps.at(-1));
+  const waitsForBase = pull.isDraft && holdCauseOf(work?.head?.checkedBy) === 'base';
+  const isUntested = !isMergeOnly && !work?.head?.checkedBy;
+  const isAwaited = isInLine || waitsForBase || isUntested || (!hasYes && isJustApproved(input));
   const open = findOpenRecheck(work);
   if (open !== undefined) {
     if (recheckedHeadOf(open) === pull.head) return null;
@@ -108,9 +115,9 @@ export function planRecheck(input: PlanInput, isInLine: boolean, hasYes: boolean
   const need = { kind: 'recheck' } as const;
   const draft = {
     key,
-    title: followUpTitle(pull, need),
+    title: followUpTitle(pull, work?.head?.checkedBy ? need : { kind: 'test' }),
     prompt: 'Run the checks on the merge with the base branch.',
-    source: { ...toPullSource(pull, need), ...(input.trackedPull.task === null && { adopted: true as const }) },
+    source: { ...toPullSource(pull, need), ...(trackedPull.task === null && { adopted: true as const }) },
     base: pull.base,
     priority: 'high' as const,
   };
@@ -119,7 +126,9 @@ export function planRecheck(input: PlanInput, isInLine: boolean, hasYes: boolean
 
 /** A step that is about to push brings its own verdict, and a merge queue tests the merge itself. */
 function mayRecheck(input: PlanInput): boolean {
-  const { pull, tasks, queueState, isMeshFull } = input;
+  const { pull, work, baseTip, tasks, queueState, isMeshFull } = input;
+  // A fork's code runs only after a person has asked an agent to work on it.
+  if (baseTip === null || (pull.fork !== null && !work?.head)) return false;
   const isAtWork = tasks.some(({ hasEnded }) => !hasEnded) || findWaitingRequest(input) !== null;
   const hasMerge = pull.isMergeable !== false && !pull.isEmpty && !pull.pushObstacle;
   return hasMerge && isHeadTrusted(input) && !isAtWork && !isMeshFull && queueState.type !== 'queued';

@@ -75,6 +75,8 @@ export interface PullQueryResults {
   readonly pushes: readonly Push[] | null;
   /** Maps each clean merge of the base to its first parent. Null if git has failed. */
   readonly cleanMerges: ReadonlyMap<CommitId, CommitId> | null;
+  /** Whether the pull request changes the file that decides what verifies a change. */
+  readonly editsChecksFile: boolean;
   /** Failure details for the checks in `PullQuery.checks`. */
   readonly failures: readonly FailedCheck[];
 }
@@ -107,6 +109,7 @@ export type PullAction = { readonly id: string } & (
   | { readonly type: 'hold'; readonly hold: Hold }
   | { readonly type: 'ready' }
   | { readonly type: 'describe'; readonly section: VerdictSection }
+  | { readonly type: 'show-result'; readonly section: VerdictSection }
 );
 
 /**

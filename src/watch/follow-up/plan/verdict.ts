@@ -1,5 +1,6 @@
 /** Keeps a pull request in line with the verdict of its head commit. A worker does the same when it pushes. */
-import { hasSection, withSection } from '../../../forge/text/description.ts';
+import { hasSection, type VerdictSection, withSection } from '../../../forge/text/description.ts';
+import { resultMarker } from '../../../forge/text/marker.ts';
 import { needsApproval } from '../../../protocol/checks.ts';
 import { isRecheck } from '../../../protocol/values/task-key.ts';
 import { isEnded } from '../../../view/text/task-text.ts';
@@ -12,7 +13,8 @@ import { formatCodeSpans, type PlanInput, type PullAction, type PullQuery, unles
 
 /** Returns the next correction of what a person's push, a crash or an older PC has left behind. */
 export const planVerdict = (input: PlanInput): PullAction | PullQuery | null =>
-  planHold(input) ?? planDescription(input) ?? planReady(input);
+  planHold(input) ??
+  (input.trackedPull.task === null ? planResultComment(input) : (planDescription(input) ?? planReady(input)));
 
 /** Each commit is held once, so a person can overrule the mesh. */
 function planHold(input: PlanInput): PullAction | null {
@@ -35,37 +37,51 @@ function planHold(input: PlanInput): PullAction | null {
   });
 }
 
-function planDescription(input: PlanInput): PullAction | null {
-  const { pull, work, trackedPull } = input;
+function toSection({ pull, work }: PlanInput): VerdictSection | null {
   // The head may be the commit that is being published, whose verdict the mesh does not have yet.
-  if (trackedPull.task === null || !work?.head || work.current.state === 'publishing') return null;
+  if (!work?.head || work.current.state === 'publishing') return null;
   const { verdict, checkedBy } = work.head;
-  const recheck = checkedBy && isRecheck(checkedBy) ? checkedBy.id.slice(0, 8) : undefined;
-  // The cost of a running agent changes all the time.
-  const costUsd = isEnded(work.current) ? work.costUsd : null;
-  const section = {
+  return {
     commit: pull.head,
     verdict,
     text: describeHead(work.head),
     cause: holdCauseOf(checkedBy),
-    recheck,
-    costUsd,
+    recheck: checkedBy && isRecheck(checkedBy) ? checkedBy.id.slice(0, 8) : undefined,
+    // The cost of a running agent changes all the time.
+    costUsd: isEnded(work.current) ? work.costUsd : null,
   };
+}
+
+function planDescription(input: PlanInput): PullAction | null {
+  const { pull, work, trackedPull } = input;
+  const section = toSection(input);
+  if (section === null) return null;
+  const checkedBy = work?.head?.checkedBy;
   // What an older PC wrote about the first commit is true, and has the logs.
-  const isTrue = work.head.checkedBy?.id === trackedPull.task && !hasSection(pull.body);
+  const isTrue = checkedBy?.id === trackedPull.task && !hasSection(pull.body);
   if (isTrue || withSection(pull.body, section) === pull.body) return null;
+  const id = `describe ${pull.head} ${checkedBy?.id}${section.costUsd ? ` ${section.costUsd}` : ''}`;
+  return unlessPerformed(input, { type: 'describe', id, section });
+}
+
+/** The description of somebody else's pull request is theirs, so the result is one comment that the mesh keeps current. */
+function planResultComment(input: PlanInput): PullAction | null {
+  const { pull, work } = input;
+  const section = toSection(input);
+  const hasComment = pull.conversation.some(({ body }) => body.startsWith(resultMarker));
+  if (section === null || pull.fork !== null || (section.verdict === 'unchecked' && !hasComment)) return null;
   return unlessPerformed(input, {
-    type: 'describe',
-    id: `describe ${pull.head} ${checkedBy?.id}${costUsd ? ` ${costUsd}` : ''}`,
+    type: 'show-result',
+    id: `result ${pull.head} ${work?.head?.checkedBy?.id}`,
     section,
   });
 }
 
 /** `markReady` leaves a draft that a person has made. */
 function planReady(input: PlanInput): PullAction | PullQuery | null {
-  const { pull, work, holds, tasks, trackedPull } = input;
+  const { pull, work, holds, tasks } = input;
   const checkedBy = work?.head?.checkedBy;
-  if (!pull.isDraft || trackedPull.task === null || !checkedBy || tasks.some(({ hasEnded }) => !hasEnded)) return null;
+  if (!pull.isDraft || !checkedBy || tasks.some(({ hasEnded }) => !hasEnded)) return null;
   // A worker may hold a commit for a reason that its result does not show, such as deleted tests that it could not count.
   const { verified, oldTests } = checkedBy.result ?? {};
   const endsHold = isRecheck(checkedBy) && (verified || !needsApproval(oldTests));
