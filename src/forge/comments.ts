@@ -19,7 +19,7 @@ const hasMarker = (body: string, marker: string): boolean =>
   body.startsWith(marker) || body.startsWith(marker, body.trimEnd().lastIndexOf('\n') + 1);
 
 /** Whether writing `wanted` would change nothing. A forge may trim a text, and a browser sends CRLF. */
-const isSameText = (posted: string, wanted: string): boolean =>
+export const isSameText = (posted: string, wanted: string): boolean =>
   posted.replaceAll('\r\n', '\n').trim() === secrets.redact(wanted).replaceAll('\r\n', '\n').trim();
 
 /** Reads the description right before it writes, so as not to undo a person's edit. @throws ForgeError */

@@ -1,4 +1,4 @@
-import type { WallMs } from '../protocol/values/ids.ts';
+import type { CommitId, WallMs } from '../protocol/values/ids.ts';
 import type { IssueName } from './names.ts';
 
 export interface Account {
@@ -100,6 +100,8 @@ export interface Tracker {
   listClosingPulls(issue: number): Promise<readonly ClosingPull[]>;
   /** Returns the pull request whose merge closed the issue last. */
   findCloser(issue: number): Promise<ClosingPull | null>;
+  /** Returns the commit whose message closed the issue last, as with `Fixes #7`. */
+  findClosingCommit(issue: number): Promise<CommitId | null>;
   createIssue(title: string, body: string): Promise<Issue>;
   /** Repeating it changes nothing. Not every forge shows the reason. */
   closeIssue(number: number, reason: 'completed' | 'not_planned'): Promise<void>;

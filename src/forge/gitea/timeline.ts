@@ -1,4 +1,5 @@
 import { z } from 'zod';
+import { commitIdSchema } from '../../protocol/values/ids.ts';
 import { type GiteaApi, pageSize } from './api.ts';
 import { accountSchema, issueSchema, listOf, timeSchema } from './schemas.ts';
 
@@ -12,6 +13,7 @@ const entrySchema = z.object({
   old_title: z.string(),
   new_title: z.string(),
   ref_action: z.string(),
+  ref_commit_sha: commitIdSchema.nullish().catch(null),
   ref_issue: issueSchema.nullish(),
 });
 

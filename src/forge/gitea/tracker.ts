@@ -1,5 +1,5 @@
 import { z } from 'zod';
-import type { WallMs } from '../../protocol/values/ids.ts';
+import type { CommitId, WallMs } from '../../protocol/values/ids.ts';
 import { ForgeError, nullIfInaccessible, nullIfNotFound, nullIfRefused, nullOn } from '../errors.ts';
 import { slugOf } from '../names.ts';
 import type { Account, ClosingPull, Comment, Issue, IssueEvent, Tracker } from '../tracker.ts';
@@ -147,6 +147,16 @@ export class GiteaTracker implements Tracker {
       return delayMs >= 0 && delayMs < closingDelayMs;
     });
     return closer === undefined ? null : this.#toClosingPull(closer);
+  }
+
+  /** Gitea adds the commit's reference, and right after it closes the issue. */
+  async findClosingCommit(issue: number): Promise<CommitId | null> {
+    const timeline = await this.#fetchTimeline(issue);
+    const index = timeline.findLastIndex(({ type }) => type === 'close');
+    const [reference, closing] = [timeline[index - 1], timeline[index]];
+    const isCause =
+      reference?.type === 'commit_ref' && (closing?.created_at ?? 0) - reference.created_at < closingDelayMs;
+    return (isCause && reference.ref_commit_sha) || null;
   }
 
   async createIssue(title: string, body: string): Promise<Issue> {

@@ -1,4 +1,5 @@
 import { z } from 'zod';
+import { commitIdSchema } from '../../protocol/values/ids.ts';
 import { nullIfInaccessible, nullIfNotFound } from '../errors.ts';
 import type { Comment, Tracker } from '../tracker.ts';
 import { pageSize, type RepositoryClient } from './client.ts';
@@ -8,6 +9,8 @@ import { commentSchema, eventSchema, issueSchema, toIssueEvents, userSchema } fr
 /** GitHub reports the maintain role as `write` and the triage role as `read`. Custom roles map to these values too. */
 const permissionSchema = z.object({ permission: z.string() });
 const idSchema = z.object({ id: z.int() });
+
+const closingEventSchema = z.object({ event: z.string(), commit_id: commitIdSchema.nullish().catch(null) });
 
 export const createTracker = (client: RepositoryClient): Tracker => ({
   fetchIssue: (number) => client.get(issueSchema, `/issues/${number}`),
@@ -68,6 +71,9 @@ export const createTracker = (client: RepositoryClient): Tracker => ({
     return issue?.closedByPullRequestsReferences.filter(({ state }) => state === 'OPEN') ?? [];
   },
   findCloser: async (number) => (await client.query(closerQuery, { number })).timelineItems.at(-1)?.closer ?? null,
+  findClosingCommit: async (number) =>
+    (await client.list(closingEventSchema, `/issues/${number}/events`)).findLast(({ event }) => event === 'closed')
+      ?.commit_id ?? null,
   createIssue: (title, body) => client.post(issueSchema, '/issues', { title, body }),
   async closeIssue(number, reason) {
     await client.write('PATCH', `/issues/${number}`, { state: 'closed', state_reason: reason });

@@ -127,17 +127,18 @@ export function splitQuestion(message: string): {
 }
 
 /** Tells the user how to answer the agent's question. */
-export function answerHint({ id, plan }: Pick<TaskJson, 'id' | 'plan'>): string {
+export function answerHint({ id, plan }: Pick<TaskJson, 'id' | 'plan'>, isPlanShown = false): string {
   const shortId = id.slice(0, 8);
   if (plan === undefined) return `\`peer answer ${shortId} TEXT\` answers`;
-  return `\`peer task ${shortId}\` shows the plan; \`peer answer ${shortId} TEXT\` corrects it; \`peer answer ${shortId} --approve\` approves it`;
+  const intro = isPlanShown ? '' : `\`peer task ${shortId}\` shows the plan; `;
+  return `${intro}\`peer answer ${shortId} TEXT\` corrects ${isPlanShown ? 'the plan' : 'it'}; \`peer answer ${shortId} --approve\` approves it`;
 }
 
-/** Suggests the user's next step for a task that failed or asked a question. */
+/** Suggests the user's next step, in the details of a task that failed or asked a question. */
 export function nextStepText(task: TaskJson, nameOf: PeerNameLookup): string | null {
   const shortId = task.id.slice(0, 8);
   if (task.status === 'needs-answer')
-    return `${answerHint(task)}, and the work goes on; or \`peer dismiss ${shortId}\` if nothing is left to do`;
+    return `${answerHint(task, true)}, and the work goes on; or \`peer dismiss ${shortId}\` if nothing is left to do`;
   if (task.status !== 'failed' || task.pruned === true) return null;
   return (
     savedWorkText(task, nameOf) ?? `\`peer retry ${shortId}\` tries it again; \`peer dismiss ${shortId}\` gives it up`
@@ -169,7 +170,7 @@ export function resultText(task: TaskJson): string {
   const { id, repository, result, attempts } = task;
   if (isInParts(task)) return `\`peer task ${id.slice(0, 8)}\` shows them`;
   if (result === null) return '-';
-  if (result.nothingToDo) return 'nothing to do';
+  if (result.nothingToDo) return task.afterParts ? 'built in parts, which have left nothing out' : 'nothing to do';
   const { pullRequest, branch, branchState, verified, testProblem, secondLook } = result;
   if (branchState !== undefined) return `branch ${branch} (${branchState})`;
   const checksFailText = `not ready: its checks fail (\`peer logs ${id.slice(0, 8)}\`)`;

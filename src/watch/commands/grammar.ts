@@ -26,7 +26,7 @@ const nearMissPattern = /^ {0,3}[*_]{0,3}\/peer[-_/]?/i;
 const codeSpanPattern = /^ {0,3}`(\/peer[^`]*)`[ \t]*$/i;
 
 /** With any other word, as in `/peer merge after the release`, the line is prose for an agent. */
-const mergeLinePattern = /^ {0,3}\/peer:?\s+(?:please\s+)?merge(?:,?\s+please)?[.!]?\s*$/i;
+const mergeLinePattern = /^ {0,3}\/peer:?\s+(?:please\s+)?merge(?:[,.!]?\s+(?:please|thanks|thank you))?[.!]?\s*$/i;
 
 const markdown = new MarkdownIt('commonmark');
 

@@ -10,7 +10,7 @@ import { formatMergedCount, formatPartNames } from '../../view/text/parts-text.t
 import { isEnded } from '../../view/text/task-text.ts';
 import type { Work } from '../../view/work.ts';
 import { formatMention } from '../report/progress-text.ts';
-import { type Decision, type Family, listBlockers, type PartFacts } from './decide.ts';
+import { type Decision, type Family, isReopened, listBlockers, type PartFacts } from './decide.ts';
 import { type PartsRecord, partMarker } from './record.ts';
 
 /** Null in a public repository, where a comment must not reveal the names of PCs. */
@@ -33,7 +33,7 @@ export function formatList(family: Family, decision: Decision, nameOf: NameLooku
   const rows = parts.map((part, index) =>
     toRow([
       `${part.number}\\. ${sanitizeText(part.title)}${part.issue === null ? '' : ` (#${part.issue.number})`}`,
-      formatState(part, decision, nameOf),
+      formatState(family, part, decision, nameOf),
       costs[index] ? formatUsd(costs[index]) : '',
     ]),
   );
@@ -65,7 +65,13 @@ function formatHeadline({ isOpen }: Family, { phase, states }: Decision): string
   }
 }
 
-function formatState(part: PartFacts, { phase, states, progress }: Decision, nameOf: NameLookup): string {
+function formatState(
+  family: Family,
+  part: PartFacts,
+  { phase, states, progress }: Decision,
+  nameOf: NameLookup,
+): string {
+  const { pull, commit } = progress.parts[part.number - 1] ?? {};
   const blockers = listBlockers(part, states);
   switch (states[part.number - 1] ?? 'unmade') {
     case 'unmade':
@@ -76,11 +82,11 @@ function formatState(part: PartFacts, { phase, states, progress }: Decision, nam
     case 'started':
       return formatWork(part, nameOf);
     case 'ended':
-      return `**needs you:** ${formatEnd(part)}`;
+      return `**needs you:** ${formatEnd(family, part)}`;
     case 'skipped':
       return 'given up';
     case 'done':
-      return `merged: #${progress.parts[part.number - 1]?.pull}`;
+      return commit === undefined ? `merged: #${pull}` : `done by hand: ${commit.slice(0, 7)}`;
   }
 }
 
@@ -105,7 +111,9 @@ function formatWork({ work, pull }: PartFacts, nameOf: NameLookup): string {
   return `${needTexts[waitsFor]}${place ? ` on ${sanitizeText(place)}` : ''}${reference}`;
 }
 
-function formatEnd({ issue, pull, work }: PartFacts): string {
+function formatEnd(family: Family, part: PartFacts): string {
+  const { issue, pull, work } = part;
+  if (isReopened(family, part) && pull === null) return 'its issue was reopened after the merge';
   const last = work.at(-1);
   const isAboutPull = last === undefined || last.pull?.number === pull?.number;
   if (pull?.state === 'elsewhere' && isAboutPull) return `#${pull.number} was merged into another branch`;
@@ -128,18 +136,23 @@ export function formatGraph(parts: readonly Pick<Part, 'number' | 'title' | 'aft
   return edges.length === 0 ? null : ['```mermaid', 'flowchart TD', ...nodes, ...edges, '```'].join('\n');
 }
 
-export function formatQuestion({ asker }: PartsRecord, part: PartFacts): string {
+export function formatQuestion(family: Family, part: PartFacts): string {
   const issue = `#${part.issue?.number}`;
   const isOpen = part.issue?.state === 'open';
   const ways = [
     `- To try again, ${isOpen ? `comment \`/peer\` on ${issue}` : `reopen ${issue} and comment \`/peer\` there`}.`,
-    `- To go on without it, ${isOpen ? `close ${issue} and ` : ''}comment \`/peer\` here.`,
+    isReopened(family, part)
+      ? `- If it is done after all, close ${issue}. Until then, the parts that need it wait.`
+      : `- To go on without it, or if you have done it yourself, ${isOpen ? `close ${issue} and ` : ''}comment \`/peer\` here.`,
   ];
-  return `**issue-mesh** asks about part ${part.number} (${issue}): ${formatEnd(part)}.\n\n${ways.join('\n')}${formatMention(asker)}`;
+  return `**issue-mesh** asks about part ${part.number} (${issue}): ${formatEnd(family, part)}.\n\n${ways.join('\n')}${formatMention(family.record.asker)}`;
 }
 
 export const formatRefusedIssue = ({ asker }: PartsRecord, { number }: Part, problem: string): string =>
   `**issue-mesh** could not open the issue for part ${number}: ${sanitizeText(oneLine(problem, 500))}\n\nIt tries again every ten minutes, and when you comment \`/peer\`.${formatMention(asker)}`;
+
+export const editText =
+  '**issue-mesh** has noticed that this issue was edited. Its agent gets the approved text, and not the edit. To change what it does, comment `/peer` and the change.';
 
 export const stopText = '**issue-mesh** has stopped all parts. Their issues and pull requests stay open.';
 

@@ -6,7 +6,7 @@ import type { Issue } from '../../forge/tracker.ts';
 import { parentStoppedReason } from '../../protocol/parts/orders.ts';
 import type { Part } from '../../protocol/parts/sections.ts';
 import type { PartState } from '../../protocol/parts/status.ts';
-import type { TaskId } from '../../protocol/values/ids.ts';
+import type { CommitId, TaskId } from '../../protocol/values/ids.ts';
 import type { TaskJson } from '../../view/task-json.ts';
 import { isEnded } from '../../view/text/task-text.ts';
 import type { Work } from '../../view/work.ts';
@@ -31,6 +31,10 @@ export interface PartFacts extends Part {
   readonly work: readonly Work[];
   /** Its merged pull request, or else its newest. `elsewhere`: merged into another branch than the watch's base. */
   readonly pull: { readonly number: number; readonly state: 'open' | 'closed' | 'merged' | 'elsewhere' } | null;
+  /** The commit that has brought its work into the base branch without a pull request. */
+  readonly commit: CommitId | null;
+  /** Whether its issue has another text than the mesh gave it. */
+  readonly isEdited: boolean;
   /** Whether the last command on its own issue is a stop. */
   readonly isStopped: boolean;
 }
@@ -50,6 +54,7 @@ export type PartsAction =
   | { readonly type: 'cancel'; readonly task: TaskId; readonly reason: string }
   | { readonly type: 'start'; readonly part: PartFacts }
   | { readonly type: 'ask'; readonly part: PartFacts; readonly key: string }
+  | { readonly type: 'explain-edit'; readonly issue: number }
   | { readonly type: 'start-last' }
   /** Closes the parent with this task's answer. */
   | { readonly type: 'finish'; readonly task: TaskJson };
@@ -68,6 +73,7 @@ export function decideParts(family: Family): Decision {
   const states = family.parts.map((part) => stateOf(family, part));
   const actions = [
     ...family.parts.flatMap((part) => tidyUp(family, part)),
+    ...(phase === 'running' || phase === 'stopped' ? explainEdits(family, states) : []),
     ...(phase === 'running' ? advance(family, states) : []),
     ...(phase === 'stopped' ? stopAll(family) : []),
     ...(phase === 'last' ? finish(family) : []),
@@ -107,10 +113,16 @@ const knownOf = ({ record }: Family, { number }: Part): Progress['parts'][number
 
 const wasCancelledByParent = (work: readonly Work[]): boolean => work.at(-1)?.current.reason === parentStoppedReason;
 
+/** A person reopens the issue of a part that is done if its work was bad, and may have reverted it. */
+export const isReopened = (family: Family, part: PartFacts): boolean =>
+  knownOf(family, part).isDone === true && part.issue?.state === 'open' && !family.record.progress.isLastStarted;
+
+const hasReachedBase = ({ pull, commit }: PartFacts): boolean => pull?.state === 'merged' || commit !== null;
+
 function stateOf(family: Family, part: PartFacts): PartState {
   const { issue, work, pull } = part;
   const known = knownOf(family, part);
-  if (known.isDone || pull?.state === 'merged') return 'done';
+  if (hasReachedBase(part) || (known.isDone && !isReopened(family, part))) return 'done';
   if (issue === null) return 'unmade';
   if (issue.state === 'closed')
     return family.entries.some(({ without }) => without?.includes(part.number)) ? 'skipped' : 'ended';
@@ -118,18 +130,19 @@ function stateOf(family: Family, part: PartFacts): PartState {
   const goesOn = (piece: Work): boolean =>
     piece.waitsFor !== null && (piece.pull?.number !== pull?.number || (pull?.state ?? 'open') === 'open');
   if (pull?.state === 'open' || work.some(goesOn)) return 'started';
+  if (known.isDone && !wasCancelledByParent(work)) return 'ended';
   // Its tasks are pruned, or have not reached this PC yet.
   if (work.length === 0 && known.isStarted && !known.isPaused) return pull === null ? 'started' : 'ended';
   const isDue = work.length === 0 || wasCancelledByParent(work);
   return isDue && !part.isStopped ? 'waiting' : 'ended';
 }
 
-/** Each of these happens once, so a person may reopen a part that is done. */
+/** Each merge closes the issue once, so a person may reopen a part that is done. */
 function tidyUp(family: Family, part: PartFacts): readonly PartsAction[] {
   const { issue, twins, pull } = part;
   if (issue === null) return [];
   const known = knownOf(family, part);
-  const isNewlyDone = pull?.state === 'merged' && !known.isDone && issue.state === 'open';
+  const isNewlyDone = pull?.state === 'merged' && issue.state === 'open';
   return [
     ...twins.map((twin) => ({ type: 'close', issue: twin, reason: 'not_planned' }) as const),
     ...(known.issue === issue.number ? [] : [{ type: 'link', issue: issue.number } as const]),
@@ -137,13 +150,19 @@ function tidyUp(family: Family, part: PartFacts): readonly PartsAction[] {
   ];
 }
 
+/** The agent gets the approved text, so an edit of a waiting part's issue would be lost without a word. */
+const explainEdits = ({ parts }: Family, states: readonly PartState[]): readonly PartsAction[] =>
+  parts.flatMap(({ issue, isEdited }, index) =>
+    issue !== null && isEdited && states[index] === 'waiting' ? { type: 'explain-edit', issue: issue.number } : [],
+  );
+
 function advance(family: Family, states: readonly PartState[]): readonly PartsAction[] {
   const rivals = family.tasks.filter((task) => isRival(family.record, task) && !isEnded(task));
   // A rival may be publishing, and then cannot be cancelled.
   if (rivals.length > 0) return rivals.map(({ id }) => ({ type: 'cancel', task: id, reason: rivalReason }));
   if (states.every(isOver)) return [{ type: 'start-last' }];
   return family.parts.flatMap((part, index): readonly PartsAction[] => {
-    const key = askKeyOf(part);
+    const key = askKeyOf(family, part);
     if (states[index] === 'unmade') return [{ type: 'create', part }];
     if (states[index] === 'ended')
       return family.entries.some((entry) => entry.key === key) ? [] : [{ type: 'ask', part, key }];
@@ -158,13 +177,13 @@ export const listBlockers = ({ after }: Part, states: readonly PartState[]): rea
   after.filter((number) => !isOver(states[number - 1]));
 
 /** The mesh asks once about each try. */
-const askKeyOf = ({ number, work }: PartFacts): string =>
-  `ended-${number}-${work.at(-1)?.origin.id.slice(0, 8) ?? 'none'}`;
+const askKeyOf = (family: Family, part: PartFacts): string =>
+  `${isReopened(family, part) ? 'reopened' : 'ended'}-${part.number}-${part.work.at(-1)?.origin.id.slice(0, 8) ?? 'none'}`;
 
 /** A person gives a part up by closing its issue, and answering the mesh's question about it with a bare `/peer`. */
 export function listGivenUp(family: Family, answeredAt: number): readonly number[] {
   const wasAsked = (part: PartFacts): boolean =>
-    family.entries.some(({ key, at }) => key === askKeyOf(part) && at <= answeredAt);
+    family.entries.some(({ key, at }) => key === askKeyOf(family, part) && at <= answeredAt);
   return family.parts
     .filter((part) => stateOf(family, part) === 'ended' && part.issue?.state === 'closed' && wasAsked(part))
     .map(({ number }) => number);
@@ -187,15 +206,15 @@ function finish(family: Family): readonly PartsAction[] {
 
 function progressOf(family: Family, phase: Phase): Progress {
   const parts = family.parts.map((part) => {
-    const { issue, work, pull } = part;
+    const { issue, work, pull, commit } = part;
     const known = knownOf(family, part);
     const costUsd = work.reduce((sum, piece) => sum + (piece.costUsd ?? 0), 0);
     return {
       ...known,
       ...(issue !== null && { issue: issue.number }),
       ...(work.length > 0 && { isStarted: true as const, isPaused: wasCancelledByParent(work) || undefined }),
-      ...(pull !== null && !known.isDone && { pull: pull.number }),
-      ...(pull?.state === 'merged' && { isDone: true as const }),
+      ...(pull !== null && (!known.isDone || pull.state === 'merged') && { pull: pull.number }),
+      ...(hasReachedBase(part) && { isDone: true as const, commit: commit ?? undefined }),
       ...(costUsd > (known.costUsd ?? 0) && { costUsd }),
     };
   });

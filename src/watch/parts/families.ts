@@ -17,7 +17,7 @@ import { parentOfPart, parseRecord } from './record.ts';
 import { entryKeyOf, type PartsRole } from './role.ts';
 import { prepareTask } from './task-text.ts';
 
-/** No list of events shows that an issue was reopened or deleted. */
+/** No list of events shows that an issue was edited or deleted. */
 const rereadMs = 10 * 60_000;
 
 interface Tracked {

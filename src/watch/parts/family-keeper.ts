@@ -2,7 +2,7 @@ import { isTransient } from '../../base/retry.ts';
 import { MeshComments } from '../../forge/comments.ts';
 import { ForgeError, nullIfRefused } from '../../forge/errors.ts';
 import { visibleTitle } from '../../forge/text/issue-text.ts';
-import { findingsMarkerPrefix } from '../../forge/text/marker.ts';
+import { findingsMarkerPrefix, onceMarker } from '../../forge/text/marker.ts';
 import { recordedReason } from '../../protocol/parts/orders.ts';
 import { type Part, parseParts } from '../../protocol/parts/sections.ts';
 import { type WallMs, wallMs } from '../../protocol/values/ids.ts';
@@ -11,6 +11,7 @@ import { isRecheck } from '../../protocol/values/task-key.ts';
 import { type PullRequestStatus, type Watch, watchKeyOf } from '../../protocol/watch.ts';
 import { isEnded } from '../../view/text/task-text.ts';
 import {
+  editText,
   formatAnswer,
   formatList,
   formatPartIssue,
@@ -172,7 +173,12 @@ export class FamilyKeeper {
         return this.#start(family, decision, null);
       case 'ask': {
         const entry = { type: 'ask', key: action.key, at: now() } as const;
-        return this.#writeEntry(family, entry, formatQuestion(family.record, action.part));
+        return this.#writeEntry(family, entry, formatQuestion(family, action.part));
+      }
+      case 'explain-edit': {
+        const marker = onceMarker('part edited');
+        const comment = { marker, body: `${marker}\n${editText}`, isFinal: true };
+        return void (await nullIfRefused(this.#comments.ensure(action.issue, comment)));
       }
       case 'finish': {
         const marker = `${findingsMarkerPrefix}${action.task.id} -->`;

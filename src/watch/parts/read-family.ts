@@ -1,3 +1,4 @@
+import { isSameText } from '../../forge/comments.ts';
 import { nullIfNotFound, nullIfRefused } from '../../forge/errors.ts';
 import { isSameRepository } from '../../forge/names.ts';
 import type { Pull } from '../../forge/reviews.ts';
@@ -7,6 +8,7 @@ import type { Comment, Issue } from '../../forge/tracker.ts';
 import type { Part } from '../../protocol/parts/sections.ts';
 import type { Work } from '../../view/work.ts';
 import { parsePeerCommand } from '../commands/grammar.ts';
+import { formatPartIssue } from './comment-text.ts';
 import type { Family, PartFacts } from './decide.ts';
 import { type Entry, type PartsRecord, parseEntries, parseRecord, partMarker } from './record.ts';
 
@@ -118,21 +120,40 @@ async function readPart(
   // Work that has begun stays where it is, even if the forge shows an older twin only now.
   const numbers = [known.issue ?? [], known.isStarted ? [] : marked.map((issue) => issue.number)].flat();
   if (numbers.length === 0)
-    return { ...part, issue: null, found: null, twins: [], work: [], pull: null, isStopped: false };
+    return {
+      ...part,
+      issue: null,
+      found: null,
+      twins: [],
+      work: [],
+      pull: null,
+      commit: null,
+      isStopped: false,
+      isEdited: false,
+    };
   const number = Math.min(...numbers);
   const found = issues.find((issue) => issue.number === number) ?? (await fetchOwnIssue(deps, number));
   const work = workOf(number);
-  const isIdle = !known.isDone && work.every(({ waitsFor }) => waitsFor === null);
+  // Once the last agent has started, a part is an ordinary issue.
+  const isSettled = known.isDone === true && (found?.state !== 'open' || record.progress.isLastStarted === true);
+  const isIdle = !isSettled && work.every(({ waitsFor }) => waitsFor === null);
   const comments = isIdle && found?.commentCount ? await listWritersComments(deps, number) : [];
   const commands = comments.flatMap(({ body }) => parsePeerCommand(body, () => false) ?? []);
-  const pulls = [known.pull ?? [], work.flatMap(({ pull }) => pull?.number ?? [])].flat();
+  // A part that was reopened needs another merge.
+  const pulls = [known.pull ?? [], work.flatMap(({ pull }) => pull?.number ?? [])]
+    .flat()
+    .filter((pull) => !known.isDone || pull > (known.pull ?? 0));
+  const pull = isSettled ? null : await readPull(deps, found, pulls, base);
+  const mayBeDoneByHand = !known.isDone && found?.state === 'closed' && pull?.state !== 'merged';
   return {
     ...part,
     issue: { number, state: found?.state ?? 'closed' },
     found,
     twins: marked.filter((twin) => twin.number !== number && twin.state === 'open').map((twin) => twin.number),
     work,
-    pull: known.isDone ? null : await readPull(deps, found, pulls, base),
+    pull,
+    commit: mayBeDoneByHand ? await findCommitInBase(deps, number, work, base) : null,
+    isEdited: found !== null && !isSameText(found.body, formatPartIssue(record, parent, part)),
     isStopped: commands.findLast(({ isVague }) => !isVague)?.type === 'stop',
   };
 }
@@ -143,6 +164,14 @@ export async function listWritersComments(deps: ReadDeps, issue: number): Promis
     deps,
     comments.filter(({ body }) => !isMeshComment(body)),
   );
+}
+
+/** A person may finish a part without a pull request: with a commit that closes its issue, or by merging its branch. */
+async function findCommitInBase({ forge }: ReadDeps, issue: number, work: readonly Work[], base: string) {
+  const closingCommit = await nullIfRefused(forge.tracker.findClosingCommit(issue));
+  for (const commit of [closingCommit, work.at(-1)?.published?.result?.commit])
+    if (commit && (await nullIfRefused(forge.host.findMergeBase(base, commit))) === commit) return commit;
+  return null;
 }
 
 /** A person's own pull request counts too, if it has closed the issue. */

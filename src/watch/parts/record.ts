@@ -25,6 +25,8 @@ const progressSchema = z.object({
       isPaused: z.literal(true).optional(),
       pull: numberSchema.optional(),
       isDone: z.literal(true).optional(),
+      /** Set if it was done without a pull request. */
+      commit: z.string().optional(),
       costUsd: z.number().optional(),
     }),
   ),

@@ -43,7 +43,7 @@ export async function prepareTask(
 ): Promise<{ readonly task: PreparedTask; readonly trigger: Trigger }> {
   const { record, number: parent } = family;
   const [comments, outcomes, branch] = await Promise.all([
-    part === null || issue.commentCount === 0 ? [] : listWritersComments(deps, issue.number),
+    listCommentsOn(deps, part === null ? family.parts.flatMap(({ found }) => found ?? []) : [issue]),
     Promise.all(family.parts.map((other) => describeOutcome(deps, other, decision))),
     deps.forge.host.findAlternativeBranch?.(issue.number),
   ]);
@@ -84,6 +84,11 @@ export async function prepareTask(
   };
 }
 
+async function listCommentsOn(deps: ReadDeps, issues: readonly Issue[]): Promise<readonly Comment[]> {
+  const commented = issues.filter(({ commentCount }) => commentCount !== 0);
+  return (await Promise.all(commented.map(({ number }) => listWritersComments(deps, number)))).flat();
+}
+
 const introOf = ({ number }: ReadPart, family: ReadFamily): string =>
   `--- That is part ${number} of ${family.parts.length} of issue #${family.number}. Other agents build the other parts. What follows is context ---`;
 
@@ -104,8 +109,9 @@ function joinToFit(before: readonly string[], parentText: string, after: readonl
 
 async function describeOutcome(deps: ReadDeps, { number }: ReadPart, decision: Decision): Promise<string | null> {
   const state: PartState | undefined = decision.states[number - 1];
-  const pullNumber = decision.progress.parts[number - 1]?.pull;
-  if (state === 'skipped') return `--- Part ${number} was given up by a person. Leave it out ---`;
+  const { pull: pullNumber, commit } = decision.progress.parts[number - 1] ?? {};
+  if (state === 'skipped') return `--- Part ${number} was given up by a person, or they have done it. Leave it out ---`;
+  if (state === 'done' && commit) return `--- Part ${number} was done by a person, in commit ${commit.slice(0, 7)} ---`;
   if (state !== 'done' || pullNumber === undefined) return null;
   const pull = await nullIfNotFound(deps.forge.reviews.fetchPull(pullNumber));
   const heading = `--- Part ${number} is merged, as #${pullNumber}`;

@@ -17,8 +17,28 @@ export async function startWithPull(rules: Partial<FakeRepository> = {}, autoMer
     mayBypass: true,
     ...rules,
   });
+  const body = formatSection({ commit: mesh.commit, verdict: 'passed', text: 'Verified.' });
+  return follow(mesh, mesh.publish(7, body, true), branch);
+}
+
+export const updateBranch = 'renovate/left-pad';
+
+/** A bot has opened a pull request, which the mesh has never seen. `main` has no rules. */
+export async function startWithOthersPull(autoMerge: boolean | 'any-branch' = false) {
+  const mesh = await watchedMesh([], undefined, autoMerge);
+  git(mesh.bare, 'update-ref', `refs/heads/${updateBranch}`, mesh.commit);
+  const pull = {
+    title: 'Update left-pad',
+    body: 'My text.',
+    head: updateBranch,
+    base: 'main',
+    author: 'renovate[bot]',
+  };
+  return follow(mesh, mesh.github.openPull(pull), updateBranch);
+}
+
+async function follow(mesh: Awaited<ReturnType<typeof watchedMesh>>, number: number, branch: string) {
   const { github, bare, service, clock } = mesh;
-  const number = mesh.publish(7, formatSection({ commit: mesh.commit, verdict: 'passed', text: 'Verified.' }), true);
   const poll = mesh.start('alpha');
   await clock.pass(1_000);
   const head = () => git(bare, 'rev-parse', branch) as CommitId;
@@ -49,7 +69,8 @@ export async function startWithPull(rules: Partial<FakeRepository> = {}, autoMer
     /** Polls, and returns what the merge waits for. */
     async settle() {
       for (const _ of ['act', 'see']) await poll();
-      return pull().state === 'merged' ? 'merged' : service.tasks()[0]?.pull?.merge;
+      const statuses = service.commands.flatMap((command) => (command.type === 'pulls' ? command.pulls : []));
+      return pull().state === 'merged' ? 'merged' : statuses.findLast((status) => status.number === number)?.merge;
     },
     /** Ends the open task. By default, it has checked the head with the tip of main. */
     endStep(findings: Partial<TaskResult> = {}, summary = '') {

@@ -44,7 +44,7 @@ describe('`/peer merge`', () => {
     expect([await mesh.settle(), mesh.submitted()]).toEqual(['person', []]);
   });
 
-  test('with more words is a request, and no yes afterwards if it is cut down', async () => {
+  test('with more words on its line is a request, and no yes afterwards if it is cut down', async () => {
     await using mesh = await onFreePlan();
     const id = await mesh.say('/peer merge after the release');
     expect(await mesh.settle()).toBe('step');
@@ -55,19 +55,18 @@ describe('`/peer merge`', () => {
     expect(mesh.notices()).toEqual([expect.stringContaining('ignores a `/peer merge` that was edited')]);
   });
 
-  test.each(['Looks fine.\r\n/peer merge', '/peer merge, please'])(
-    'is no yes in %j, and the mesh says so',
-    async (body) => {
-      await using mesh = await onFreePlan();
-      await mesh.say(body);
-      await mesh.settle();
-      mesh.endStep();
-      expect(await mesh.settle()).toBe('person');
-      expect(mesh.notices()).toEqual([
-        expect.stringContaining('comes with other words. To merge this, write it alone'),
-      ]);
-    },
-  );
+  test('with another line is no yes and starts no agent, and the mesh says so', async () => {
+    await using mesh = await onFreePlan();
+    await mesh.say('Looks fine.\r\n/peer merge');
+    expect([await mesh.settle(), mesh.submitted()]).toEqual(['person', []]);
+    expect(mesh.notices()).toEqual([expect.stringContaining('comes with other words. To merge this, write it alone')]);
+  });
+
+  test.each(['/peer merge, please', '/peer merge. Thanks!'])('is a yes in %j', async (body) => {
+    await using mesh = await onFreePlan();
+    await mesh.say(body);
+    expect([await mesh.settle(), mesh.submitted()]).toEqual(['merged', []]);
+  });
 
   test('is no yes if an older version has given it to an agent', async () => {
     await using mesh = await onFreePlan();
@@ -85,24 +84,23 @@ describe('`/peer merge`', () => {
   test('in the wrong place starts and merges nothing, and says where it belongs', async () => {
     await using mesh = await onFreePlan();
     const { github, number } = mesh;
-    git(mesh.bare, 'branch', 'mine', branch);
-    const foreign = github.openPull({ title: 'Mine', head: 'mine', base: 'main', author: 'anna' });
-    for (const place of [7, foreign]) await mesh.say('/peer merge', 'anna', place);
+    await mesh.say('/peer merge', 'anna', 7);
     github.discussion().review({ pull: number, author: 'anna', state: 'COMMENTED', body: '/peer merge' });
     expect([await mesh.settle(), mesh.submitted()]).toEqual(['person', []]);
     expect(github.comments(7).map(({ body }) => body)).toContainEqual(
       expect.stringContaining('on the pull request itself'),
     );
-    expect(github.comments(foreign).at(-1)?.body).toContain('merges only its own pull requests');
     expect(mesh.notices()).toEqual([expect.stringContaining('is part of a review')]);
   });
 
-  test('does not end a stop, and says so', async () => {
+  test('after a stop merges, and resumes no agent', async () => {
     await using mesh = await onFreePlan();
     await mesh.say('/peer stop');
     await mesh.say('/peer merge');
-    expect(await mesh.settle()).toBe('stopped');
-    expect(mesh.notices()).toEqual([expect.stringContaining('waits for you: the work was stopped')]);
+    report(mesh, job('lint', 'failure'));
+    expect([await mesh.settle(), mesh.submitted()]).toEqual(['ci', []]);
+    report(mesh, job('lint', 'success'));
+    expect(await mesh.settle()).toBe('merged');
   });
 
   test('is held by a stop in backticks, which is no command', async () => {
@@ -121,6 +119,8 @@ describe('`/peer merge`', () => {
     Object.assign(mesh.service.watched[0]?.watch ?? {}, { since: mesh.clock.now() });
     expect(await mesh.settle()).toBe('stopped');
     await mesh.say('/peer');
+    expect(await mesh.settle()).toBe('consent');
+    await mesh.say('/peer merge');
     expect(await mesh.settle()).toBe('merged');
   });
 
@@ -270,6 +270,29 @@ describe('a yes', () => {
     expect(await repaired(mesh, { oldTests: OldTestResults.indexOf('fail') })).toBe('expectations');
     await mesh.say('/peer merge');
     expect(await mesh.settle()).toBe('merged');
+  });
+
+  test('still approves the changes to old tests after a repair that has touched none', async () => {
+    await using mesh = await onFreePlan();
+    expect(await repaired(mesh, { oldTests: OldTestResults.indexOf('fail'), sameTests: true })).toBe('merged');
+  });
+
+  test('lasts through an approval that only says thanks', async () => {
+    await using mesh = await onFreePlan();
+    expect(await repaired(mesh, { oldTests: OldTestResults.indexOf('fail') })).toBe('expectations');
+    const approval = { author: 'anna', state: 'APPROVED', body: 'Thanks!', commit: mesh.head() } as const;
+    mesh.github.discussion().review({ ...approval, pull: mesh.number });
+    expect(await mesh.settle()).toBe('merged');
+  });
+
+  test('brings an agent for a conflict that a recheck finds before the forge does', async () => {
+    await using mesh = await onFreePlan();
+    mesh.push('main');
+    await mesh.say('/peer merge');
+    expect(await mesh.settle()).toBe('recheck');
+    mesh.endStep({ conflicts: true, verified: undefined, base: undefined });
+    expect(await mesh.settle()).toBe('step');
+    expect([mesh.submitted(), mesh.notices()]).toMatchObject([[{ why: 'recheck' }, { why: 'conflict' }], []]);
   });
 
   test('ends with a person’s commit, also if no PC saw the two apart', async () => {

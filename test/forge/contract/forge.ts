@@ -137,7 +137,7 @@ function trackerContract(start: () => Promise<ForgeWorld>): void {
     expect(await tracker.listEventsSince(longAgo)).toEqual(events);
     expect(await tracker.listEventsSince(events[0]?.at ?? longAgo)).toEqual(events);
     expect(await tracker.listEventsSince(inADay())).toEqual([]);
-    expect(await tracker.findCloser(issue)).toBeNull();
+    expect([await tracker.findCloser(issue), await tracker.findClosingCommit(issue)]).toEqual([null, null]);
   });
 
   test('writes, edits, lists and deletes comments', async () => {

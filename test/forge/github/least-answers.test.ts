@@ -118,6 +118,7 @@ const argumentsOf: Readonly<Record<string, readonly unknown[]>> = {
   listLabelledIssues: ['peer'],
   listEventsSince: [wallMs(0)],
   listCommentsSince: [wallMs(0)],
+  findClosingCommit: [1],
   listEditorsSince: [1, wallMs(0)],
   hasWriteAccess: ['anna'],
   findAccount: ['anna'],

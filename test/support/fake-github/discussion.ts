@@ -2,6 +2,8 @@ import type { PullState } from './model.ts';
 
 /** Somebody changed an issue. */
 export interface IssueEventState {
+  /** The commit that has closed the issue. */
+  readonly commit?: string | undefined;
   readonly id: number;
   readonly event:
     | 'labeled'

@@ -252,12 +252,17 @@ export class RepositoryState {
     this.issueEvents.push({ id: nextId(), event, issue: number, label, by, at: this.time() });
   }
 
-  changeIssue(event: Exclude<IssueEventState['event'], 'labeled' | 'unlabeled'>, issue: number, by: string): void {
+  changeIssue(
+    event: Exclude<IssueEventState['event'], 'labeled' | 'unlabeled'>,
+    issue: number,
+    by: string,
+    commit?: string,
+  ): void {
     const pull = this.pulls.find(({ number }) => number === issue);
     if (event === 'convert_to_draft' && pull !== undefined) pull.draft = true;
     else if (event !== 'locked' && !event.includes('merge'))
       this.issue(issue).state = event === 'reopened' ? 'open' : 'closed';
-    this.issueEvents.push({ id: nextId(), event, issue, label: null, by, at: this.time() });
+    this.issueEvents.push({ id: nextId(), event, issue, label: null, by, at: this.time(), commit });
   }
 
   /** The merge queue removes a pull request after it has tested it together with others. */

@@ -129,6 +129,11 @@ export class People {
     this.#find(slug).changeIssue(event, issue, by);
   }
 
+  /** Somebody pushes a commit whose message closes the issue. */
+  closeByCommit(issue: number, commit: string, by: string, slug?: string): void {
+    this.#find(slug).changeIssue('closed', issue, by, commit);
+  }
+
   /** GitHub throws a pull request out of the merge queue. `commit`: what it has tested there. */
   removeFromQueue(pull: number, reason: string, commit: string, slug?: string): void {
     this.#find(slug).removeFromQueue(pull, reason, commit);

@@ -8,8 +8,9 @@ import { nodeIdOf } from './model.ts';
 
 type Json = Readonly<Record<string, unknown>>;
 
-const eventFields = ({ id, event, by, at, label }: IssueEventState): Json => ({
+const eventFields = ({ id, event, by, at, label, commit }: IssueEventState): Json => ({
   id,
+  commit_id: commit ?? null,
   event,
   actor: accountOf(by),
   created_at: at,

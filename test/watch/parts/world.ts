@@ -255,6 +255,13 @@ export class PartsWorld implements AsyncDisposable {
     return number;
   }
 
+  /** Pushes a commit to the base branch, and returns it. */
+  commitToMain(): string {
+    const { bare } = this.#setup;
+    git(bare, 'update-ref', 'refs/heads/main', git(bare, 'commit-tree', 'main^{tree}', '-p', 'main', '-m', 'By hand'));
+    return git(bare, 'rev-parse', 'main');
+  }
+
   async merge(pull: number): Promise<void> {
     this.github.mergePull(pull);
     await this.poll();

@@ -150,6 +150,7 @@ function trackerOf(forge: MemoryForge): Omit<Tracker, 'react'> {
       const { closer } = found(forge.issues.get(number));
       return closer && toClosing(closer);
     },
+    findClosingCommit: async () => null,
     postComment: async (issue, body) => {
       const id = forge.comment(requirePlace(issue), meshAccount, body);
       forge.noteWrite(`posts ${id} on #${issue}: ${body}`);

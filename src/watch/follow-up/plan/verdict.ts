@@ -47,8 +47,8 @@ function toSection({ pull, work }: PlanInput): VerdictSection | null {
     text: describeHead(work.head),
     cause: holdCauseOf(checkedBy),
     recheck: checkedBy && isRecheck(checkedBy) ? checkedBy.id.slice(0, 8) : undefined,
-    // The cost of a running agent changes all the time.
-    costUsd: isEnded(work.current) ? work.costUsd : null,
+    // The cost of a running agent changes all the time. The list of parts has the total cost of an issue in parts.
+    costUsd: isEnded(work.current) && !work.origin.afterParts ? work.costUsd : null,
   };
 }
 

@@ -1,0 +1,157 @@
+import { describe, expect, test } from 'vitest';
+import { packCheck } from '../../../src/protocol/checks.ts';
+import { git } from '../../support/git/repository.ts';
+import { startWithOthersPull, updateBranch } from './open-pull.ts';
+
+type Mesh = Awaited<ReturnType<typeof startWithOthersPull>>;
+
+const passes = { checks: [packCheck('npm test', 'passed')] };
+const fails = { verified: false, checks: [packCheck('npm test', 'failed')] };
+const conflicts = { conflicts: true, verified: undefined, base: undefined } as const;
+const dayMs = 24 * 3_600_000;
+
+const stepsOf = (mesh: Mesh) => mesh.submitted().map((source) => source.type === 'pull' && source.why);
+
+async function label(mesh: Mesh): Promise<void> {
+  mesh.github.pulls();
+  await mesh.clock.pass(1_000);
+  mesh.github.label(mesh.number, 'peer', 'anna');
+}
+
+async function push(mesh: Mesh): Promise<void> {
+  await mesh.clock.pass(1_000);
+  mesh.push(updateBranch);
+}
+
+function commitChecksFile({ bare }: Mesh, branch: string): void {
+  git(bare, 'read-tree', branch);
+  git(bare, 'update-index', '--add', '--cacheinfo', `100644,${git(bare, 'rev-parse', 'main:a.txt')},.peer/checks.yml`);
+  const commit = git(bare, 'commit-tree', git(bare, 'write-tree'), '-p', branch, '-m', 'Change the checks');
+  git(bare, 'update-ref', `refs/heads/${branch}`, commit);
+}
+
+describe('`/peer merge` on somebody else’s pull request', () => {
+  test('tests and merges it at any age, and leaves its description and its branch alone', async () => {
+    await using mesh = await startWithOthersPull();
+    mesh.github.pulls();
+    await mesh.clock.pass(40 * dayMs);
+    await mesh.say('/peer merge');
+    expect(await mesh.settle()).toBe('recheck');
+    mesh.endStep(passes);
+    expect([await mesh.settle(), stepsOf(mesh)]).toEqual(['merged', ['recheck']]);
+    expect(mesh.notices()).toEqual([expect.stringMatching(/Verified.*npm test/s)]);
+    await mesh.settle();
+    expect([mesh.pull().body, mesh.head()]).toEqual(['My text.', mesh.commit]);
+  });
+
+  test.each([
+    ['fails its tests', fails, 'fix'],
+    ['conflicts', conflicts, 'conflict'],
+  ])('starts no agent if it %s, and says that `/peer` would', async (_, findings, wait) => {
+    await using mesh = await startWithOthersPull();
+    await mesh.say('/peer merge');
+    await mesh.settle();
+    mesh.endStep(findings);
+    expect([await mesh.settle(), stepsOf(mesh), mesh.pull().draft]).toEqual([wait, ['recheck'], false]);
+    expect(mesh.notices().at(-1)).toContain('A `/peer` comment would start one.');
+
+    await mesh.say('/peer');
+    expect(await mesh.settle()).toBe('step');
+    await push(mesh);
+    mesh.endStep(passes);
+    expect(await mesh.settle()).toBe('merged');
+  });
+
+  test('takes no comment for a request, but a newer one blocks the merge', async () => {
+    await using mesh = await startWithOthersPull();
+    mesh.github.discussion().review({ pull: mesh.number, author: 'anna', state: 'COMMENTED', body: 'Rename this.' });
+    await mesh.say('/peer merge');
+    await mesh.settle();
+    await mesh.say('Wait for the release.');
+    mesh.endStep(passes);
+    expect([await mesh.settle(), stepsOf(mesh)]).toEqual(['consent', ['recheck']]);
+  });
+
+  test.each(['before', 'after'])('does not cover a commit that is pushed later, %s the first test', async (when) => {
+    await using mesh = await startWithOthersPull();
+    await mesh.say('/peer merge');
+    if (when === 'after') {
+      await mesh.settle();
+      mesh.endStep(passes);
+    }
+    await push(mesh);
+    expect(await mesh.settle()).toBe('consent');
+    expect(mesh.openStep()).toBeUndefined();
+  });
+
+  test('does not cover a later commit that a label has had tested', async () => {
+    await using mesh = await startWithOthersPull();
+    await label(mesh);
+    await mesh.say('/peer merge');
+    await push(mesh);
+    await mesh.settle();
+    mesh.endStep(passes);
+    expect(await mesh.settle()).toBe('consent');
+  });
+
+  test('leaves a change of the checks to a person', async () => {
+    await using mesh = await startWithOthersPull();
+    commitChecksFile(mesh, updateBranch);
+    await mesh.say('/peer merge');
+    expect([await mesh.settle(), stepsOf(mesh)]).toEqual(['person', []]);
+    expect(mesh.notices()).toEqual([expect.stringContaining('by hand, because it changes `.peer/checks.yml`')]);
+  });
+
+  test('does not take the base branch’s change of the checks for its own', async () => {
+    await using mesh = await startWithOthersPull();
+    commitChecksFile(mesh, 'main');
+    await mesh.say('/peer merge');
+    expect(await mesh.settle()).toBe('recheck');
+  });
+
+  test('stays refused if an older version has refused it', async () => {
+    await using mesh = await startWithOthersPull();
+    const id = await mesh.say('/peer merge');
+    await mesh.say(`<!-- issue-mesh:answer to ${id} -->\nMerge this one yourself.`, 'mesh-bot');
+    expect([await mesh.settle(), stepsOf(mesh)]).toEqual([undefined, []]);
+  });
+});
+
+describe('the label on somebody else’s pull request', () => {
+  test('tests each new commit, and keeps the result in one comment', async () => {
+    await using mesh = await startWithOthersPull();
+    await label(mesh);
+    await mesh.settle();
+    expect(mesh.openStep()?.title).toBe(`Test #${mesh.number}: Update left-pad`);
+    mesh.endStep(passes);
+    expect([await mesh.settle(), mesh.notices()]).toEqual(['person', [expect.stringContaining('Verified')]]);
+
+    await push(mesh);
+    await mesh.settle();
+    expect(mesh.notices()).toEqual([expect.stringContaining('Not checked')]);
+    mesh.endStep(passes);
+    await mesh.settle();
+    expect(mesh.notices()).toEqual([expect.stringMatching(`Verified[^]*${mesh.head().slice(0, 7)}`)]);
+    expect([stepsOf(mesh), mesh.pull().body]).toEqual([['recheck', 'recheck'], 'My text.']);
+  });
+
+  test('brings an agent for a failure, and never makes it a draft', async () => {
+    await using mesh = await startWithOthersPull();
+    await label(mesh);
+    await mesh.settle();
+    mesh.endStep(fails);
+    expect([await mesh.settle(), stepsOf(mesh)]).toEqual(['step', ['recheck', 'checks']]);
+    await push(mesh);
+    mesh.endStep(fails);
+    expect([await mesh.settle(), mesh.pull().draft]).toEqual(['fix', false]);
+  });
+
+  test('does not bring `--auto-merge` with it', async () => {
+    await using mesh = await startWithOthersPull('any-branch');
+    await label(mesh);
+    await mesh.settle();
+    mesh.endStep(passes);
+    mesh.approve();
+    expect(await mesh.settle()).toBe('person');
+  });
+});
