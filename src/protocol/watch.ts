@@ -5,6 +5,7 @@ import { baseDigits } from './checks.ts';
 import { MergeWaits } from './merging.ts';
 import { partsStatusSchema } from './parts/status.ts';
 import { extensible } from './values/bounds.ts';
+import { encodeCbor } from './values/cbor.ts';
 import { editSchema } from './values/edits.ts';
 import { commitIdSchema, wallMsSchema } from './values/ids.ts';
 import { Limits } from './values/limits.ts';
@@ -38,6 +39,8 @@ export const watchBaseSchema = z
     (name) => utf8ToBytes(name).length <= Limits.baseBranchName,
     `at most ${Limits.baseBranchName} bytes expected`,
   );
+
+export const maxOpenSchema = z.int().min(0).max(Limits.maxOpen);
 
 export const watchKeySchema = z
   .string()
@@ -77,8 +80,20 @@ export const watchSchema = extensible({
   formerly: watchKeySchema.optional(),
   /** See `serverHashOf`. The whole address might not fit beside the other fields that older peers do not know. */
   server: z.string().max(8).optional(),
+  /** The ids of the other repositories that tasks may read. Unlike a name, an id never passes to another repository. */
+  with: z.array(z.int().positive()).max(Limits.otherRepositories).readonly().optional(),
+  /** The most issues that may be in progress or in review at once. Absent or 0: no limit. */
+  maxOpen: maxOpenSchema.optional(),
 });
 export type Watch = Readonly<z.infer<typeof watchSchema>>;
+
+/**
+ * Returns by how many bytes the watch is too large for the first version, or 0 if it fits. That version knows only six
+ * fields, and drops a watch whose other fields exceed `Limits.unknownFields`.
+ */
+export function excessBytesOf({ owner, name, label, since, bots, budgetUsd, ...laterFields }: Watch): number {
+  return Math.max(0, encodeCbor(laterFields).length - Limits.unknownFields);
+}
 
 export const watchKeyOf = ({ owner, name }: Pick<Watch, 'owner' | 'name'>): WatchKey =>
   `${owner}/${name}`.toLowerCase() as WatchKey;

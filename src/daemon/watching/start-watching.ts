@@ -12,8 +12,7 @@ import type { Log } from '../../peer/driver.ts';
 import type { PeerService } from '../../peer/service.ts';
 import { endTimeOf } from '../../protocol/state.ts';
 import { type WallMs, wallMs } from '../../protocol/values/ids.ts';
-import { Limits } from '../../protocol/values/limits.ts';
-import { type Watch, type WatchKey, watchKeyOf } from '../../protocol/watch.ts';
+import { excessBytesOf, type Watch, type WatchKey, watchKeyOf } from '../../protocol/watch.ts';
 import { toIsoTime } from '../../view/text/cause-text.ts';
 import type { Clock } from '../../watch/clock.ts';
 import { submitBacklog } from '../../watch/intake/backlog.ts';
@@ -163,10 +162,9 @@ async function updateWatchName(service: PeerService, key: WatchKey, { owner, nam
   const updatedWatch = { ...storedWatch, owner, name, id };
   const newKey = watchKeyOf(updatedWatch);
   if (newKey === key) return isWatchAccepted(await service.sendCommand({ type: 'watch', watch: updatedWatch }));
-  // The repository was renamed. Record the old name in `formerly` if there is room: `formerly` and `base` share one
-  // size limit, because older peers store only a limited amount of unknown fields. Otherwise set `since` to now, so
-  // that past events start no work.
-  const hasRoomForFormerName = (storedWatch.base ?? '').length + key.length <= Limits.baseBranchName;
+  // The repository was renamed. Record the old name in `formerly` if older peers have room for it. Otherwise set
+  // `since` to now, so that past events start no work.
+  const hasRoomForFormerName = excessBytesOf({ ...updatedWatch, ...watches.get(newKey), formerly: key }) === 0;
   const historyFields = hasRoomForFormerName ? { formerly: key } : { since: wallMs(Date.now()) };
   const watch = { ...updatedWatch, ...watches.get(newKey), ...historyFields };
   if (!isWatchAccepted(await service.sendCommand({ type: 'watch', watch }))) return false;

@@ -72,6 +72,10 @@ export const Limits = {
   /** A label name. GitHub allows 50 characters, and an emoji has a length of 2 in JavaScript. */
   label: 100,
   botsPerWatch: 10,
+  /** The other repositories that a task may read. */
+  otherRepositories: 4,
+  /** The largest `maxOpen` of a watch. */
+  maxOpen: 100,
   /** The name of the base branch for a watched repository's pull requests. */
   baseBranchName: 200,
   /** The address of a forge. It must fit in `unknownFields`. */

@@ -1,7 +1,7 @@
 import { ForgeError, nullIfRefused } from '../../forge/errors.ts';
 import { type RepositoryName, slugOf } from '../../forge/names.ts';
 import type { ForgeRepository, ForgeServer } from '../../forge/server.ts';
-import { defaultLabel, planLabelOf, serverHashOf, type Watch } from '../../protocol/watch.ts';
+import { defaultLabel, excessBytesOf, planLabelOf, serverHashOf, type Watch } from '../../protocol/watch.ts';
 import { requireWriteAccess } from '../commands/writers.ts';
 import { listLabelledIssues } from '../labelled-issues.ts';
 
@@ -60,12 +60,23 @@ export async function prepareWatch(
     // If the label changed, ignore earlier events: adding the new label was not yet a request to start work.
     since: isSameLabel ? existingWatch.since : info.readAt,
   };
+  requireRoomFor(watch);
   // Keep all validation above this point, because `ensureLabel` may change the repository.
   const notes = await ensureLabel(forge, effectiveLabel, 'Starts work on an issue');
   notes.push(...(await ensureLabel(forge, planLabelOf(effectiveLabel), 'Starts work with a plan to approve')));
   const backlogIssues = isSameLabel || backlog ? [] : await listLabelledIssues(forge.tracker, effectiveLabel);
   if (backlogIssues.length > 0) notes.push(formatBacklogNotice(backlogIssues.length));
   return { watch, notes };
+}
+
+function requireRoomFor(watch: Watch): void {
+  const excessBytes = excessBytesOf(watch);
+  if (excessBytes === 0) return;
+  const fix =
+    watch.formerly === undefined
+      ? 'use a --base branch with a shorter name, or fewer --with repositories'
+      : `the settings include the former name ${watch.formerly}: run \`peer unwatch\`, and watch the repository again`;
+  throw invalidError(`the settings for ${slugOf(watch)} are ${excessBytes} bytes too large to share between PCs`, fix);
 }
 
 function formatBacklogNotice(count: number): string {
