@@ -10,14 +10,10 @@ import { buildsOnEarlierWork, type Draft, withPlan } from '../record.ts';
 import type { TaskState } from '../state.ts';
 import { Limits } from '../values/limits.ts';
 import { type Watch, watchKeyOf } from '../watch.ts';
+import { decodeCancelCause } from './cancel-causes.ts';
 import { parseParts } from './sections.ts';
 
 export type Order = NonNullable<Draft['order']>;
-
-/** The reason with which the poller ends an order that it has written down. */
-export const recordedReason = 'its parts are issues of their own';
-/** The reason with which the poller cancels the task of a part that is to start again after the stop. */
-export const parentStoppedReason = 'its parent issue is stopped';
 
 /** What stands for an approval without words. */
 export const plainApproval = 'Yes.';
@@ -53,7 +49,7 @@ export function toOrder(draft: Draft, order: Order, plan: string, words = plainA
 export function orderOf({ order, answers = [] }: Draft, { phase }: TaskState) {
   const { plan } = answers.at(-1) ?? {};
   if (order === undefined || plan === undefined) return null;
-  if (phase.name === 'cancelled' && phase.reason !== recordedReason && order === 'approve') return null;
+  if (phase.name === 'cancelled' && decodeCancelCause(phase.reason) !== 'recorded' && order === 'approve') return null;
   const said = answers.flatMap(({ question, answer }) =>
     question === '' || question === planQuestion ? (answer === plainApproval ? [] : answer) : `${question}\n${answer}`,
   );

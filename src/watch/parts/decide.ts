@@ -3,7 +3,7 @@
  * into what to create, start, ask or close. A poller may repeat it at any time, and so may a second one.
  */
 import type { Issue } from '../../forge/tracker.ts';
-import { parentStoppedReason } from '../../protocol/parts/orders.ts';
+import { cancelReasons, decodeCancelCause } from '../../protocol/parts/cancel-causes.ts';
 import type { Part } from '../../protocol/parts/sections.ts';
 import type { PartState } from '../../protocol/parts/status.ts';
 import type { CommitId, TaskId } from '../../protocol/values/ids.ts';
@@ -111,7 +111,8 @@ export const isOver = (state: PartState | undefined): boolean => state === 'done
 const knownOf = ({ record }: Family, { number }: Part): Progress['parts'][number] =>
   record.progress.parts[number - 1] ?? {};
 
-const wasCancelledByParent = (work: readonly Work[]): boolean => work.at(-1)?.current.reason === parentStoppedReason;
+const wasCancelledByParent = (work: readonly Work[]): boolean =>
+  decodeCancelCause(work.at(-1)?.current.reason) === 'parentStopped';
 
 /** A person reopens the issue of a part that is done if its work was bad, and may have reverted it. */
 export const isReopened = (family: Family, part: PartFacts): boolean =>
@@ -194,7 +195,7 @@ const stopAll = ({ parts }: Family): readonly PartsAction[] =>
   parts
     .flatMap(({ work }) => work.flatMap(({ steps, origin }) => steps.filter(({ key }) => key === origin.key)))
     .filter((step) => !isEnded(step))
-    .map(({ id }) => ({ type: 'cancel', task: id, reason: parentStoppedReason }));
+    .map(({ id }) => ({ type: 'cancel', task: id, reason: cancelReasons.parentStopped }));
 
 /** A last pull request closes the parent by itself. */
 function finish(family: Family): readonly PartsAction[] {

@@ -3,7 +3,7 @@ import { MeshComments } from '../../forge/comments.ts';
 import { ForgeError, nullIfRefused } from '../../forge/errors.ts';
 import { visibleTitle } from '../../forge/text/issue-text.ts';
 import { findingsMarkerPrefix, onceMarker } from '../../forge/text/marker.ts';
-import { recordedReason } from '../../protocol/parts/orders.ts';
+import { cancelReasons } from '../../protocol/parts/cancel-causes.ts';
 import { type Part, parseParts } from '../../protocol/parts/sections.ts';
 import { type WallMs, wallMs } from '../../protocol/values/ids.ts';
 import { Limits } from '../../protocol/values/limits.ts';
@@ -96,7 +96,7 @@ export class FamilyKeeper {
       const command = { type: order.order, key: task.slice(0, 16), at: wallMs(Math.max(at, latestAt)) };
       await this.obey(family, { ...command, isBare: words === '', words });
     }
-    await this.#deps.mesh.parts.cancel(task, refusal ?? recordedReason);
+    await this.#deps.mesh.parts.cancel(task, refusal ?? cancelReasons.recorded);
   }
 
   /** Returns why no parts are made, or null. */

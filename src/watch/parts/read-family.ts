@@ -134,15 +134,16 @@ async function readPart(
   const number = Math.min(...numbers);
   const found = issues.find((issue) => issue.number === number) ?? (await fetchOwnIssue(deps, number));
   const work = workOf(number);
-  // Once the last agent has started, a part is an ordinary issue.
-  const isSettled = known.isDone === true && (found?.state !== 'open' || record.progress.isLastStarted === true);
-  const isIdle = !isSettled && work.every(({ waitsFor }) => waitsFor === null);
-  const comments = isIdle && found?.commentCount ? await listWritersComments(deps, number) : [];
-  const commands = comments.flatMap(({ body }) => parsePeerCommand(body, () => false) ?? []);
   // A part that was reopened needs another merge.
   const pulls = [known.pull ?? [], work.flatMap(({ pull }) => pull?.number ?? [])]
     .flat()
     .filter((pull) => !known.isDone || pull > (known.pull ?? 0));
+  const isUnchanged = found?.state !== 'open' && pulls.length === 0;
+  // Once the last agent has started, a part is an ordinary issue.
+  const isSettled = known.isDone === true && (isUnchanged || record.progress.isLastStarted === true);
+  const isIdle = !isSettled && work.every(({ waitsFor }) => waitsFor === null);
+  const comments = isIdle && found?.commentCount ? await listWritersComments(deps, number) : [];
+  const commands = comments.flatMap(({ body }) => parsePeerCommand(body, () => false) ?? []);
   const pull = isSettled ? null : await readPull(deps, found, pulls, base);
   const mayBeDoneByHand = !known.isDone && found?.state === 'closed' && pull?.state !== 'merged';
   return {

@@ -1,7 +1,7 @@
 import { inlineCode, oneLine } from '../../base/lines.ts';
 import { toQuote } from '../../forge/text/replies.ts';
 import { sanitizePlan, sanitizeSummary } from '../../forge/text/summary.ts';
-import { parentStoppedReason } from '../../protocol/parts/orders.ts';
+import { decodeCancelCause } from '../../protocol/parts/cancel-causes.ts';
 import type { Draft } from '../../protocol/record.ts';
 import { formatUsd } from '../../protocol/values/money.ts';
 import { type PullEvent, parsePullKey } from '../../protocol/values/task-key.ts';
@@ -163,7 +163,7 @@ function formatState(task: TaskJson, nameOf: WorkerNameLookup): string {
   const location = nameOf === null || task.worker === null ? '' : ` on ${sanitizeLine(nameOf(task.worker))}`;
   if (task.resolution?.state === 'taken') return 'stopped: a person has taken the work over.';
   if (isInParts(task)) return 'has split this issue into parts: see below.';
-  if (task.reason === parentStoppedReason) return `stopped, together with #${task.part?.parent}.`;
+  if (decodeCancelCause(task.reason) === 'parentStopped') return `stopped, together with #${task.part?.parent}.`;
   if (task.afterParts && task.result?.nothingToDo) return 'is done: see below.';
   const pull = parsePullKey(task.key);
   const goal = pull === null ? '' : ` to ${followUpGoals[pull.event.kind]} #${pull.number}`;

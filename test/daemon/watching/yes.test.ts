@@ -119,9 +119,9 @@ describe('`/peer merge`', () => {
     Object.assign(mesh.service.watched[0]?.watch ?? {}, { since: mesh.clock.now() });
     expect(await mesh.settle()).toBe('stopped');
     await mesh.say('/peer');
-    expect(await mesh.settle()).toBe('consent');
-    await mesh.say('/peer merge');
-    expect(await mesh.settle()).toBe('merged');
+    await mesh.settle();
+    mesh.endStep();
+    expect(await mesh.settle()).toBe('person');
   });
 
   test('does not pass the rules of the branch with an owner’s token', async () => {

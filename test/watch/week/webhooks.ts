@@ -10,7 +10,6 @@ export function sendWebhooks(forge: MemoryForge, random: Random, receive: (deliv
       ...repository,
       id: 1,
       issue: event === null || event.isPull ? null : event.issue,
-      event: event?.isPull ? null : event,
     };
     const delaysMs = {
       prompt: [dice.whole(50, 2_000)],
