@@ -76,6 +76,7 @@ const longest = [
   'e2e/versions/released',
   'e2e/versions/released-home',
   'e2e/versions/released-orders',
+  'e2e/versions/released-commands',
   'e2e/forge/gitea',
   'e2e/forge/ten-merges',
   'e2e/forge/ten-updates',
