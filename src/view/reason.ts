@@ -15,7 +15,7 @@ export const reasonSchema = z.discriminatedUnion('type', [
   reason('no-command', {}),
   /** The only commands come from accounts that may not give them. */
   reason('not-allowed', {}),
-  reason('too-old', { ...commandFacts, limit: z.enum(['watch', 'age', 'pruned']) }),
+  reason('too-old', { ...commandFacts, limit: z.enum(['watch', 'age', 'pruned', 'expired']) }),
   /** The mesh has answered the last command, and started nothing. `answer` is its comment, in Markdown. */
   reason('answered', { ...commandFacts, answer: z.string() }),
   reason('stopped', commandFacts),
@@ -28,9 +28,9 @@ export const reasonSchema = z.discriminatedUnion('type', [
   reason('has-pull', { pull: z.int() }),
   reason('finished', {}),
   reason('parent', { isStopped: z.boolean() }),
-  reason('part', { parent: z.int() }),
+  reason('part', { parent: z.int(), isParentStopped: z.boolean() }),
   /** The mesh follows this pull request. If `isMergeOnly`, it tests and merges it, and starts no agent. */
-  reason('followed', { isMergeOnly: z.boolean() }),
+  reason('followed', { isMergeOnly: z.boolean(), merge: z.enum(['requested', 'possible', 'by-hand']) }),
   reason('pull-ended', { state: z.enum(['merged', 'closed']) }),
 ]);
 export type Reason = Readonly<z.infer<typeof reasonSchema>>;

@@ -25,10 +25,13 @@ export async function describeWork(workspace: Workspace, commit: CommitId, task:
   const forkPoint = isOwnBranch
     ? await findMergeBase(commit, (await workspace.getBaseline(signal)).commit, options)
     : null;
-  const [agentSubjects, personSubjects, files, deletedTests, lacksSignOff] = await awaitAll([
+  const listMergedFiles = async (merged: CommitId): Promise<readonly string[]> =>
+    pathsChangedFromAllParents([(await findMergeBase(remoteBase, merged, options)) ?? remoteBase], merged, options);
+  const [agentSubjects, personSubjects, files, mergedFiles, deletedTests, lacksSignOff] = await awaitAll([
     listSubjects(commit, parents),
     base === remoteBase ? [] : listSubjects(base, [remoteBase]),
     pathsChangedFromAllParents([remoteBase, ...mergedCommits], commit, options),
+    Promise.all(mergedCommits.map(listMergedFiles)),
     findDeletedTests(forkPoint ?? remoteBase, commit, options),
     commitConventions.usesSignOff && isSignedOff(commit, options).then((hasSignOff) => !hasSignOff),
   ]);
@@ -48,6 +51,7 @@ export async function describeWork(workspace: Workspace, commit: CommitId, task:
   return {
     title: pullTitle,
     files,
+    mergedFiles: mergedFiles.flat(),
     deletedTests: deletedTests.filter(isOwnChange),
     lacksSignOff,
     rebasedOntoBranch: rewrittenBranch,

@@ -167,8 +167,10 @@ export class ExistingBranchPublisher implements Publisher {
   }
 }
 
-/** Whether the pull request edits old tests, but this commit has touched none of them. */
-function hasSameTests({ verdict, files }: WorkDescription): boolean {
+/** Whether the pull request edits old tests, but neither this commit nor what it merges has touched any of them. */
+function hasSameTests({ verdict, files, mergedFiles = [] }: WorkDescription): boolean {
   const editedPaths = verdict.oldTests?.paths ?? [];
-  return editedPaths.length > 0 && files != null && !files.some((file) => editedPaths.includes(file));
+  return (
+    editedPaths.length > 0 && files != null && ![...files, ...mergedFiles].some((file) => editedPaths.includes(file))
+  );
 }

@@ -54,6 +54,8 @@ export interface WorkDescription {
   readonly models?: readonly string[];
   /** The files that the work changes. Absent if unknown. */
   readonly files?: readonly string[];
+  /** The files that were changed on the branches that the commit merges. */
+  readonly mergedFiles?: readonly string[];
 }
 
 /** For the last line and the verdict's markers. */

@@ -85,20 +85,19 @@ export function describeReason(explanation: Explanation, formatTime: TimeFormatt
           }
         : { why: 'The issue is built in parts.', next: null };
     case 'part':
-      return {
-        why: `The issue is a part of #${reason.parent}, and starts when the parts before it are merged.`,
-        next: `Run \`peer task ${repository}#${reason.parent}\` to see all parts.`,
-      };
-    case 'followed':
-      return reason.isMergeOnly
+      return reason.isParentStopped
         ? {
-            why: `The mesh tests #${number} with its base branch, and merges it if the tests and CI pass. No agent runs.`,
-            next: 'To let an agent repair a failure or a conflict, comment `/peer` on it.',
+            why: `The issue is a part of #${reason.parent}, whose parts are stopped.`,
+            next: `To continue, comment \`/peer\` on #${reason.parent}.`,
           }
         : {
-            why: `The mesh follows #${number}: it tests each new commit, and an agent repairs failures and conflicts.`,
-            next: 'To have it merged, comment `/peer merge` on it.',
+            why: `The issue is a part of #${reason.parent}, and starts when the parts before it are merged.`,
+            next: `Run \`peer task ${repository}#${reason.parent}\` to see all parts.`,
           };
+    case 'followed':
+      return isPolled
+        ? describeFollowing(reason)
+        : { why: `No PC polls ${repository}, so nothing happens on #${number}.`, next: 'Run `peer watch` to see why.' };
     case 'pull-ended':
       return {
         why: `The pull request is ${reason.state}.`,
@@ -107,9 +106,23 @@ export function describeReason(explanation: Explanation, formatTime: TimeFormatt
   }
 }
 
+function describeFollowing({ isMergeOnly, merge }: Extract<Reason, { type: 'followed' }>): ReasonText {
+  const why = isMergeOnly
+    ? 'Somebody has commented `/peer merge`. No agent works on the pull request.'
+    : 'The mesh follows the pull request, and an agent repairs its failures and conflicts.';
+  const next = {
+    requested:
+      'The mesh merges it when its tests and CI pass, unless somebody has commented or pushed since `/peer merge`. If the merge needs you, the mesh says so on the pull request.',
+    possible: 'To have it merged, comment `/peer merge` on it.',
+    'by-hand': 'The mesh does not merge this pull request. Merge it yourself.',
+  };
+  return { why, next: next[merge] };
+}
+
 const ageLimits = {
   watch: 'it is from before the repository was watched',
   age: 'it is more than 14 days old',
+  expired: 'the mesh has since stopped following the pull request, two weeks after it opened it',
   pruned: 'the mesh has pruned the tasks from that time, and may already have done the work',
 } as const;
 

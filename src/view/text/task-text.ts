@@ -170,7 +170,8 @@ export function resultText(task: TaskJson): string {
   const { id, repository, result, attempts } = task;
   if (isInParts(task)) return `\`peer task ${id.slice(0, 8)}\` shows them`;
   if (result === null) return '-';
-  if (result.nothingToDo) return task.afterParts ? 'built in parts, which have left nothing out' : 'nothing to do';
+  if (result.nothingToDo)
+    return task.afterParts ? 'done: its parts are merged, and the last agent found nothing missing' : 'nothing to do';
   const { pullRequest, branch, branchState, verified, testProblem, secondLook } = result;
   if (branchState !== undefined) return `branch ${branch} (${branchState})`;
   const checksFailText = `not ready: its checks fail (\`peer logs ${id.slice(0, 8)}\`)`;

@@ -10,8 +10,11 @@ const maxClockSkewMs = 3_600_000;
 /** A command from before `at` starts and approves nothing new. A stop counts at any age. */
 export interface Horizon {
   readonly at: WallMs;
-  /** The start of the `watch`, the maximum `age`, or the time before which tasks may have been `pruned`. */
-  readonly limit: 'watch' | 'age' | 'pruned';
+  /**
+   * The start of the `watch`, the maximum `age`, the time before which tasks may have been `pruned`, or the time at which
+   * the mesh's own pull request has `expired`.
+   */
+  readonly limit: 'watch' | 'age' | 'pruned' | 'expired';
 }
 
 /** Returns the time from which the poller reads the repository's feeds. */
@@ -25,3 +28,7 @@ export function findHorizon(watch: Pick<Watch, 'since'>, now: WallMs, forgottenU
   if (prunedAt > at) return { at: wallMs(prunedAt), limit: 'pruned' };
   return { at, limit: at === watch.since ? 'watch' : 'age' };
 }
+
+/** An expired pull request no longer shares its issue's timeline, where a stop may have ended the earlier commands. */
+export const afterExpiry = (horizon: Horizon, expiredAt = 0): Horizon =>
+  expiredAt > horizon.at ? { at: wallMs(expiredAt), limit: 'expired' } : horizon;

@@ -7,7 +7,8 @@ const quotePattern = /^ {0,3}>/;
 
 /** Outlook does not quote. It appends the original message below a rule or a block of headers. */
 const originalMessagePattern =
-  /^(?:-{3,} ?(?:original message|ursprüngliche nachricht|message d'origine|mensaje original) ?-{3,}|(?:_{8,}\n+)?\*{0,2}(?:from|von|de) ?:.*\n\*{0,2}(?:sent|date|gesendet|envoyé|enviado(?: el)?) ?:)/im;
+  /^(?:-{3,} ?(?:original message|ursprüngliche nachricht|message d'origine|mensaje original) ?-{3,}|(?:_{8,}\n+)?\*{0,2}(?:from|von|de) ?:.*\n\*{0,2}(?:sent|date|gesendet|envoyé|enviado(?: el)?) ?:.*\n\*{0,2}(?:to|an|à|para) ?:)/gim;
+const fencePattern = /^ {0,3}(?:```|~~~)/gm;
 
 /** As in `On Monday, Anna wrote:` or `Am 3. Mai schrieb Anna:`. */
 const attributionPattern =
@@ -24,7 +25,11 @@ const namePattern = /^\p{Lu}[\p{Ll}.'-]*(?: \p{Lu}[\p{L}.'-]*){0,2}$/u;
 /** Removes an original message that a mail program has appended without quoting it. */
 export function withoutOriginalMessage(comment: string): string {
   const text = comment.replaceAll('\r\n', '\n');
-  return text.slice(0, originalMessagePattern.exec(text)?.index);
+  const [header] = text.matchAll(originalMessagePattern);
+  const ownText = text.slice(0, header?.index);
+  // A person who pastes a mail or a patch into a code block may go on below it.
+  const isInCodeBlock = (ownText.match(fencePattern)?.length ?? 0) % 2 === 1;
+  return isInCodeBlock ? text : ownText;
 }
 
 /** Returns the lines that the author has typed: no quotes, no "wrote:" line above a quote, and no signature. */

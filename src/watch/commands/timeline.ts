@@ -33,10 +33,14 @@ export const listCommands = (history: History, grammar: Grammar, asked?: string)
 
 /**
  * A forge tells the time in whole seconds. Within one, comments come in the order of their ids, and before events: a
- * comment may come with the closing of its issue.
+ * comment may come with the closing of its issue. The plan label comes last, because one edit may swap the two labels.
  */
 export const byTime = (a: Command, b: Command): number =>
-  a.at - b.at || (a.comment ?? Number.MAX_SAFE_INTEGER) - (b.comment ?? Number.MAX_SAFE_INTEGER);
+  a.at - b.at ||
+  (a.comment ?? Number.MAX_SAFE_INTEGER) - (b.comment ?? Number.MAX_SAFE_INTEGER) ||
+  Number(isAboutPlanLabel(a)) - Number(isAboutPlanLabel(b));
+
+const isAboutPlanLabel = ({ type }: Command): boolean => type === 'plan' || type === 'drop-plan';
 
 /** Joins the commands with the mesh's answers to them. `meshComments` are those whose markers can be trusted. */
 export function buildTimeline(

@@ -7,7 +7,7 @@ import { issueKey } from '../../protocol/values/task-key.ts';
 import { isClosedByOwnMerge } from '../blocked/blocked-issues.ts';
 import { type Command, parseCommand, withoutText } from '../commands/command.ts';
 import type { Histories } from '../commands/histories.ts';
-import type { Horizon } from '../commands/horizon.ts';
+import { afterExpiry, type Horizon } from '../commands/horizon.ts';
 import type { TimelineReader } from '../commands/read-timeline.ts';
 import { byTime } from '../commands/timeline.ts';
 import { findWish, joinWithParent, type Wish } from '../commands/wish.ts';
@@ -66,7 +66,7 @@ export function watchedCommands(deps: WatchDeps): CommandSource {
       const own = findWish(commands);
       const parent = issue?.parent === undefined ? null : await readParentWish(reading, issue.parent, issue.askedAt);
       const wish = parent === null ? own : joinWithParent(own, parent);
-      return toPullWish({ tracked, commands, own, wish, horizon: deps.horizon() });
+      return toPullWish({ tracked, commands, own, wish, horizon: afterExpiry(deps.horizon(), tracked.expiredAt) });
     },
     versionOf: ({ number, issue }) =>
       [number, issue?.number ?? [], issue?.parent ?? []].flat().map((place) => deps.histories.versionOf(place)),

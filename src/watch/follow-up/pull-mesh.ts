@@ -19,6 +19,8 @@ export interface TrackedPull {
   readonly acknowledgedCommentIds?: readonly number[];
   /** For an adopted pull request: when a user last asked the mesh to follow it. */
   readonly askedAt?: WallMs;
+  /** For an adopted pull request that the mesh has opened: when its first two weeks ended. */
+  readonly expiredAt?: number | undefined;
   /** Set if only a person may merge it. */
   readonly needsPerson?: boolean;
   readonly lastStatus?: PullRequestStatus | null;

@@ -54,6 +54,8 @@ function wordingOf(answer: Answer, label: string): Wording {
       return { refusal: 'it never merges a change to its own checks. Merge this one yourself' };
     case 'was-closed':
       return { refusal: 'the issue was closed when the label was added. To start now, comment `/peer`' };
+    case 'label-removed':
+      return { refusal: 'somebody has removed the label again. To start now, comment `/peer`' };
     case 'parts-run':
       return { refusal: `the parts of the approved plan are being built. To get a new plan, ${newPlan}` };
     case 'plan-beside-pull':

@@ -7,7 +7,7 @@ import type { Watch } from '../../protocol/watch.ts';
 import type { Explanation } from '../../view/reason.ts';
 import { factsOf } from './decide/facts.ts';
 import type { WatcherMesh } from './mesh.ts';
-import { listPulls, readDecision } from './read-facts.ts';
+import { listPulls, readDecision, readPullState } from './read-facts.ts';
 import { openSources } from './sources.ts';
 
 /**
@@ -29,7 +29,10 @@ export async function explainIssue(
   await families.lookForRecord(histories.get(number).comments);
   await families.lookForParent(issue);
   const { isPull, labels, state } = issue;
-  const { decision, timeline } = await readDecision(sources, number, { isPull, pulls: listPulls(sources) });
+  const pulls = listPulls(sources);
+  // Without a command, the decider would not ask whether the pull request has ended.
+  const lookups = isPull ? { pulls: { [number]: await readPullState(sources, number, pulls) } } : {};
+  const { decision, timeline } = await readDecision(sources, number, { isPull, pulls, lookups });
   const { reason } = decision;
   const lastByAccount = new Map(timeline.forbidden.map((command) => [command.by?.login, command]));
   return {

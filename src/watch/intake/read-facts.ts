@@ -2,6 +2,7 @@
 import { nullIfNotFound } from '../../forge/errors.ts';
 import { issueKey, pullKeyPrefix } from '../../protocol/values/task-key.ts';
 import { isClosedByOwnMerge } from '../blocked/blocked-issues.ts';
+import { afterExpiry } from '../commands/horizon.ts';
 import type { Timeline } from '../commands/timeline.ts';
 import { findPushObstacle } from '../follow-up/open-pull.ts';
 import type { ExpiredPull, TrackedPull } from '../follow-up/pull-mesh.ts';
@@ -22,6 +23,9 @@ export const listPulls = ({ mesh, watch }: Sources): MeshPulls => ({
   expired: mesh.listExpiredPulls(watch()),
 });
 
+export const findExpiry = (expired: readonly ExpiredPull[], pull: number): number | undefined =>
+  expired.findLast(({ number }) => number === pull)?.expiredAt;
+
 const isOpen = ({ lastStatus }: TrackedPull): boolean => (lastStatus?.state ?? 'open') === 'open';
 
 /** What the mesh knows about an issue or a pull request. It is JSON, and costs no request. */
@@ -30,7 +34,9 @@ export function readMeshFacts({ mesh, watch, families }: Sources, number: number
     const own = pulls.followed.find((pull) => pull.number === number);
     const keys = new Set(mesh.listFollowUps(pullKeyPrefix(watch(), number)).map(({ key }) => key));
     const rounds = [...keys].flatMap((key) => mesh.rounds(key));
-    return { isPull, rounds, own: own === undefined ? null : { needsPerson: own.needsPerson === true } } as const;
+    const expiredAt = own === undefined ? findExpiry(pulls.expired, number) : undefined;
+    const ownFacts = own === undefined ? null : { needsPerson: own.needsPerson === true };
+    return { isPull, rounds, expiredAt, own: ownFacts } as const;
   }
   const rounds = mesh.rounds(issueKey(watch(), number));
   const hasOpened = (pull: { readonly number: number }): boolean => rounds.some((round) => round.pull === pull.number);
@@ -61,7 +67,7 @@ export async function readDecision(sources: Sources, number: number, options: Re
   const timeline = await readTimeline(sources, number, isPull, known.rounds);
   const shared =
     known.sharedPull === undefined ? null : await readTimeline(sources, known.sharedPull, true, known.rounds);
-  const common = { number, timeline, now: sources.now(), horizon: sources.horizon() };
+  const common = { number, timeline, now: sources.now(), horizon: afterExpiry(sources.horizon(), known.expiredAt) };
   const issueFacts = { label: sources.watch().label, pullCommands: shared?.commands ?? [], isBacklog };
   for (let { lookups = {} } = options; ; ) {
     const decision = known.isPull
@@ -109,7 +115,7 @@ async function lookUp(
   }
 }
 
-async function readPullState({ forge }: Sources, number: number, { followed }: MeshPulls): Promise<PullState> {
+export async function readPullState({ forge }: Sources, number: number, { followed }: MeshPulls): Promise<PullState> {
   const status = followed.find((pull) => pull.number === number)?.lastStatus;
   const ended = { isInFork: false, pushObstacle: null };
   // A merge is final.

@@ -12,13 +12,14 @@ import { isSameRepository } from '../../forge/names.ts';
 import { isBlockedComment, progressMarker } from '../../forge/text/marker.ts';
 import type { Comment } from '../../forge/tracker.ts';
 import type { WallMs } from '../../protocol/values/ids.ts';
+import { pullKeyPrefix } from '../../protocol/values/task-key.ts';
 import type { Reason } from '../../view/reason.ts';
 import { maxCommandAgeMs } from '../commands/horizon.ts';
 import type { ExpiredPull, TrackedPull } from '../follow-up/pull-mesh.ts';
 import { listLabelledIssues } from '../labelled-issues.ts';
 import type { Action } from './decide/facts.ts';
 import type { Performer } from './performer.ts';
-import { listPulls, type MeshPulls, readDecision, readMeshFacts } from './read-facts.ts';
+import { findExpiry, listPulls, type MeshPulls, readDecision, readMeshFacts } from './read-facts.ts';
 import type { Sources } from './sources.ts';
 
 interface Look {
@@ -86,9 +87,16 @@ export class Reconciler {
 
   /** Returns other people's pull requests that the mesh follows, including those that a person has since stopped. */
   listAdoptedPulls(): readonly TrackedPull[] {
-    return [...this.#adoptedAt].flatMap(([number, askedAt]) =>
-      askedAt < this.#sources.horizon().at ? [] : { number, task: null, issue: null, askedAt },
-    );
+    const { mesh, watch, horizon } = this.#sources;
+    const adopted = [...this.#adoptedAt].filter(([, askedAt]) => askedAt >= horizon().at);
+    const expired = adopted.length === 0 ? [] : mesh.listExpiredPulls(watch());
+    return adopted.map(([number, askedAt]) => ({
+      number,
+      task: null,
+      issue: null,
+      askedAt,
+      expiredAt: findExpiry(expired, number),
+    }));
   }
 
   /** Returns the mesh's own and the adopted pull requests whose time is over, unless a person has asked again. */
@@ -133,7 +141,7 @@ export class Reconciler {
 
   async #tryToLook(number: number, pulls: MeshPulls): Promise<boolean> {
     try {
-      await this.#look(number, pulls);
+      if (!(await this.#isStillBlocked(number, pulls))) await this.#look(number, pulls);
       return true;
     } catch (error) {
       if (!(error instanceof ForgeError) || (error.code !== 'not-found' && !isTransient(error))) throw error;
@@ -141,6 +149,13 @@ export class Reconciler {
       else this.notice([{ issue: number }]);
       return error.code === 'not-found';
     }
+  }
+
+  /** Reading the timeline again would cost requests for the permissions of its authors. */
+  async #isStillBlocked(number: number, pulls: MeshPulls): Promise<boolean> {
+    const { version, reason } = this.#looks.get(number) ?? {};
+    if (reason?.type !== 'blocked' || version !== this.#versionOf(number, pulls)) return false;
+    return `${await this.#sources.blockers.list(number)}` === `${reason.blockers}`;
   }
 
   async #look(number: number, pulls: MeshPulls): Promise<void> {
@@ -162,15 +177,23 @@ export class Reconciler {
     }
     const { decision, timeline } = reading;
     const { reason, adoptedAt } = decision;
-    if (adoptedAt !== undefined) this.#adoptedAt.set(number, adoptedAt);
-    else if ((this.#adoptedAt.get(number) ?? 0) >= this.#sources.horizon().at) this.#adoptedAt.delete(number);
+    this.#updateAdoption(number, adoptedAt);
     let isSettled = true;
     for (const action of decision.actions.filter(isNew))
       isSettled = (await this.#performer.perform(number, isPull, action)) && isSettled;
-    const hasCommands = timeline.commands.length > 0 || reason.type === 'working' || reason.type === 'has-pull';
-    if (!hasCommands) return void this.#looks.delete(number);
+    const hasWork = reason.type === 'working' || reason.type === 'has-pull' || this.#adoptedAt.has(number);
+    if (timeline.commands.length === 0 && !hasWork) return void this.#looks.delete(number);
     const waitsSince = 'at' in reason ? reason.at : undefined;
     this.#looks.set(number, { version: isSettled ? version : null, reason, ...(waitsSince && { waitsSince }) });
+  }
+
+  /** If its command is gone, a pull request is followed until the follower has cancelled its agent. */
+  #updateAdoption(number: number, adoptedAt: WallMs | undefined): void {
+    const { mesh, watch, horizon } = this.#sources;
+    if (adoptedAt !== undefined) return void this.#adoptedAt.set(number, adoptedAt);
+    if ((this.#adoptedAt.get(number) ?? 0) < horizon().at) return;
+    const tasks = mesh.listFollowUps(pullKeyPrefix(watch(), number));
+    if (tasks.every(({ hasEnded }) => hasEnded)) this.#adoptedAt.delete(number);
   }
 
   /** The forge answers for an issue that was transferred, but the new repository's issue is none of this watch. */

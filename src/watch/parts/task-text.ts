@@ -110,7 +110,7 @@ function joinToFit(before: readonly string[], parentText: string, after: readonl
 async function describeOutcome(deps: ReadDeps, { number }: ReadPart, decision: Decision): Promise<string | null> {
   const state: PartState | undefined = decision.states[number - 1];
   const { pull: pullNumber, commit } = decision.progress.parts[number - 1] ?? {};
-  if (state === 'skipped') return `--- Part ${number} was given up by a person, or they have done it. Leave it out ---`;
+  if (state === 'skipped') return `--- Part ${number} was given up or finished by hand. Leave it out ---`;
   if (state === 'done' && commit) return `--- Part ${number} was done by a person, in commit ${commit.slice(0, 7)} ---`;
   if (state !== 'done' || pullNumber === undefined) return null;
   const pull = await nullIfNotFound(deps.forge.reviews.fetchPull(pullNumber));

@@ -1,7 +1,7 @@
-import { describe, expect, test } from 'vitest';
+import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { packCheck } from '../../../src/protocol/checks.ts';
 import { git } from '../../support/git/repository.ts';
-import { startWithOthersPull, updateBranch } from './open-pull.ts';
+import { startWithOthersPull, startWithPull, updateBranch } from './open-pull.ts';
 
 type Mesh = Awaited<ReturnType<typeof startWithOthersPull>>;
 
@@ -94,6 +94,16 @@ describe('`/peer merge` on somebody else’s pull request', () => {
     expect(await mesh.settle()).toBe('consent');
   });
 
+  test('is needed again if the tests could not run, and there is no CI', async () => {
+    await using mesh = await startWithOthersPull();
+    await mesh.say('/peer merge');
+    await mesh.settle();
+    mesh.endStep({ verified: null, testProblem: { code: 'blocked-host', subject: 'example.test' } });
+    expect(await mesh.settle()).toBe('consent');
+    await mesh.say('/peer merge');
+    expect(await mesh.settle()).toBe('merged');
+  });
+
   test('leaves a change of the checks to a person', async () => {
     await using mesh = await startWithOthersPull();
     commitChecksFile(mesh, updateBranch);
@@ -146,6 +156,15 @@ describe('the label on somebody else’s pull request', () => {
     expect([await mesh.settle(), mesh.pull().draft]).toEqual(['fix', false]);
   });
 
+  test('keeps the pull request followed until the agent of a withdrawn request is cancelled', async () => {
+    await using mesh = await startWithOthersPull();
+    const id = await mesh.say('/peer fix the lint');
+    expect(await mesh.settle()).toBe('step');
+    mesh.github.editComment(id, 'I will fix the lint.');
+    await mesh.settle();
+    expect(mesh.openStep()).toBeUndefined();
+  });
+
   test('does not bring `--auto-merge` with it', async () => {
     await using mesh = await startWithOthersPull('any-branch');
     await label(mesh);
@@ -154,4 +173,17 @@ describe('the label on somebody else’s pull request', () => {
     mesh.approve();
     expect(await mesh.settle()).toBe('person');
   });
+});
+
+test('the mesh’s own pull request needs a new `/peer merge` after its two weeks', async () => {
+  await using mesh = await startWithPull({ requiredChecks: [] }, false);
+  await mesh.clock.pass(12 * dayMs);
+  await mesh.say('/peer merge');
+  await mesh.say('/peer stop', 'anna', 7);
+  await mesh.clock.pass(3 * dayMs);
+  vi.useFakeTimers({ toFake: ['Date'], now: mesh.clock.now() });
+  onTestFinished(() => void vi.useRealTimers());
+  expect(await mesh.settle()).not.toBe('merged');
+  await mesh.say('/peer merge');
+  expect(await mesh.settle()).toBe('merged');
 });

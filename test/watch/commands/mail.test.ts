@@ -78,3 +78,10 @@ test('a sentence of the author is never taken for a part of the mail', () => {
     }),
   );
 });
+
+test.each([
+  'From: Anna <anna@example.org>\nDate: Mon, 4 May 2026\nSubject: [PATCH] Use cents',
+  '```\nFrom: Anna\nSent: Monday\nTo: Bob\n```',
+])('a command below the pasted text %j counts', (pasted) => {
+  expect(parse(`${pasted}\n\n/peer stop`)?.type).toBe('stop');
+});

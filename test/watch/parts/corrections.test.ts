@@ -88,7 +88,7 @@ test('`peer task` is right about a plan that it shows, and about a finished pare
   await world.say(1, '/peer approve');
   for (const issue of [2, 3, 4]) await world.completes(issue);
   await world.findsNothing(1, 'The report is complete.');
-  expect(describeParent(world)).toContain('built in parts, which have left nothing out');
+  expect(describeParent(world)).toContain('its parts are merged, and the last agent found nothing missing');
 });
 
 test('the last pull request does not give its own cost as the cost in all', async () => {

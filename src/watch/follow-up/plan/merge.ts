@@ -7,8 +7,9 @@ import type { RuleState } from '../../../forge/reviews.ts';
 import { needsApproval } from '../../../protocol/checks.ts';
 import { hasOldFailures, type MergeWait } from '../../../protocol/merging.ts';
 import { isRecheck } from '../../../protocol/values/task-key.ts';
+import type { TaskJson } from '../../../view/task-json.ts';
 import { isEnded } from '../../../view/text/task-text.ts';
-import { hasRunChecks } from '../../../view/work.ts';
+import { findOpeningStep, hasRunChecks } from '../../../view/work.ts';
 import { type CheckWait, describeWorkflowNeed, findCheckWait, isHeadSilent } from './check-wait.ts';
 import { type Consent, findHoldLabel, findMergeComment, judgeConsent, listDecisions, type Yes } from './consent.ts';
 import { findWaitingRequest } from './context.ts';
@@ -52,6 +53,7 @@ export function decideMerge(input: PlanInput): MergeDecision {
     findChecksFileWait(input, consent) ??
     findConsentWait(input, consent) ??
     findOldFailuresWait(input) ??
+    findUntestedWait(input, consent) ??
     findQueueWait(input, consent) ??
     (findMergeBlockers(input).length > 0 ? ({ type: 'rules', needs: describeMergeBlockers(input) } as const) : null) ??
     (consent.type === 'given' ? (findForgeWait(input) ?? findOwnWait(input)) : findPersonWait(input, rules));
@@ -108,6 +110,16 @@ function findOldFailuresWait(input: PlanInput): MergeDecision | null {
   return isAccepted
     ? null
     : { type: 'consent', needs: `${action}, because tests fail both with and without this change` };
+}
+
+/** On somebody else's pull request, a yes may come before the first result. It does not approve a merge without tests. */
+function findUntestedWait({ work, pull }: PlanInput, consent: Consent): MergeDecision | null {
+  const couldNotRun = ({ result }: TaskJson): boolean =>
+    result?.verified === null && result.testProblem !== undefined && result.testProblem.code !== 'no-tests';
+  const checkedBy = work?.head?.checkedBy;
+  if (consent.type !== 'given' || findOpeningStep(work) !== null || pull.checks.length > 0) return null;
+  if (!checkedBy || !couldNotRun(checkedBy) || consent.yes.at >= endOf(work.steps.find(couldNotRun))) return null;
+  return { type: 'consent', needs: 'a new `/peer merge`, because the mesh could not run its tests' };
 }
 
 /** A yes approves only those changes to old tests that were pushed before it. */
@@ -179,11 +191,10 @@ function findOwnWait(input: PlanInput): MergeDecision {
   if (isVerdictCurrent(work, baseTip) && findOpenRecheck(work) === undefined)
     return { type: pull.isMergeable === null ? 'forge' : 'merge' };
   if (canRecheck(input) || input.isMeshFull) return { type: isOutrun(input) ? 'outrun' : 'recheck' };
-  const isUntaken = findOpenRecheck(work) !== undefined;
-  return {
-    type: 'recheck',
-    needs: isUntaken ? 'a PC that can run its checks' : 'a `/peer retry`, as its rechecks had no result',
-  };
+  if (findOpenRecheck(work) !== undefined) return { type: 'recheck', needs: 'a PC that can run its checks' };
+  // `/peer retry` would also let agents work on it.
+  const action = input.isMergeOnly ? 'a merge by hand, or a `/peer retry`' : 'a `/peer retry`';
+  return { type: 'recheck', needs: `${action}, because the mesh could not run its checks in three tries` };
 }
 
 /** Returns how long ago the mesh asked for an update of this head. Null if it has not, or may ask again. */

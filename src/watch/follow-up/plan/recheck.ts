@@ -33,7 +33,8 @@ export function isRecheckBlind(work: Work | null): boolean {
   const step = work?.head?.checkedBy;
   if (!step || !isRecheck(step) || step.result?.verified !== null || !step.result.testProblem || holdCauseOf(step))
     return false;
-  const sinceLastPush = work.steps.slice(work.steps.findLastIndex((one) => !isRecheck(one) && hasRunChecks(one)));
+  const lastPush = work.steps.findLastIndex((one) => !isRecheck(one) && hasRunChecks(one));
+  const sinceLastPush = work.steps.slice(Math.max(0, lastPush));
   return sinceLastPush.some(({ result }) => typeof result?.verified === 'boolean');
 }
 

@@ -42,7 +42,7 @@ export function decideIssue(facts: IssueFacts): Decision | Query {
 
 function decideWork(wish: Wish, given: IssueFacts): Decision | Query {
   const stop = findStopInEffect(wish);
-  const stopActions = stop === null ? [] : planStop(stop, given);
+  const stopActions = stop === null ? [] : planStop(stop, wish, given);
   // A request after the stop waits until the stopped task has ended.
   if (stop !== null && stopActions.some(({ type }) => type === 'stop'))
     return { actions: stopActions, reason: { type: 'stopped', ...factsOf(stop) } };
@@ -76,8 +76,11 @@ function decideWork(wish: Wish, given: IssueFacts): Decision | Query {
 const findStopInEffect = ({ lastStop, isStopped }: Wish): Command | null =>
   isStopped || lastStop?.answer !== undefined ? lastStop : null;
 
-function planStop(stop: Command, facts: IssueFacts): readonly Action[] {
-  const earlier = facts.rounds.filter(({ requestedAt }) => requestedAt <= stop.at);
+function planStop(stop: Command, { standing }: Wish, facts: IssueFacts): readonly Action[] {
+  // A request may follow the stop within the same second.
+  const isForLaterRequest = ({ requestedAt }: IssueRound) =>
+    standing.some((one) => isRequest(one) && one.at === requestedAt);
+  const earlier = facts.rounds.filter((round) => round.requestedAt <= stop.at && !isForLaterRequest(round));
   const isAlive = earlier.some(({ endedAt, needsPerson }) => endedAt === null || needsPerson);
   const actions: readonly Action[] = isAlive ? [{ type: 'stop', command: stop }] : [];
   if (stop.answer !== undefined) return actions;
@@ -116,13 +119,15 @@ function explainRest({ lastStop, isStopped, standing }: Wish, facts: IssueFacts)
     if (request.answer !== undefined) return { type: 'answered', ...factsOf(request), answer: request.answer };
     if (request.at < horizon.at) return { type: 'too-old', ...factsOf(request), limit: horizon.limit };
   }
-  if (isStopped && lastStop !== null && lastStop.at >= (round?.requestedAt ?? 0))
+  const wasWanted = round !== undefined || lastStop?.source !== 'closed' || timeline.commands.some(isRequest);
+  if (isStopped && wasWanted && lastStop !== null && lastStop.at >= (round?.requestedAt ?? 0))
     return { type: 'stopped', ...factsOf(lastStop) };
   if (round?.needsPerson)
     return { type: 'needs-person', need: !round.hasAsked ? 'retry' : round.isPlanning ? 'approval' : 'answer' };
   const pull = followedPulls.at(-1) ?? facts.expiredPulls.at(-1)?.number;
   if (pull !== undefined) return { type: 'has-pull', pull };
   if (round !== undefined) return { type: 'finished' };
-  if (role?.type === 'part') return { type: 'part', parent: role.parent };
+  if (role?.type === 'part')
+    return { type: 'part', parent: role.parent, isParentStopped: role.parentStoppedAt !== null };
   return { type: timeline.forbidden.some(isRequest) ? 'not-allowed' : 'no-command' };
 }

@@ -81,8 +81,10 @@ function planRequest(request: Command, pull: PullState, facts: PullFacts): reado
 function explain({ lastStop, isStopped, standing }: Wish, accepted: readonly Command[], facts: PullFacts): Reason {
   const { own, timeline, horizon } = facts;
   const types = accepted.filter((request) => standing.includes(request)).map(({ type }) => type);
-  if (types.includes('start') || (own !== null && !isStopped)) return { type: 'followed', isMergeOnly: false };
-  if (types.includes('merge')) return { type: 'followed', isMergeOnly: true };
+  const isByHand = own?.needsPerson || facts.pulls?.[facts.number]?.isInFork;
+  const merge = types.includes('merge') ? 'requested' : isByHand ? 'by-hand' : 'possible';
+  const runsAgents = types.includes('start') || (own !== null && !isStopped);
+  if (runsAgents || merge === 'requested') return { type: 'followed', isMergeOnly: !runsAgents, merge };
   const request = standing.findLast(isRequest);
   if (request?.answer !== undefined) return { type: 'answered', ...factsOf(request), answer: request.answer };
   if (request !== undefined)

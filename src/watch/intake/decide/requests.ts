@@ -34,13 +34,15 @@ export function routeRequests(
 
 function isOwnRequest(command: Command, facts: IssueFacts): boolean {
   if (!isRequest(command) || command.issue !== facts.number) return false;
-  if (command.source !== 'label' || !(isWaiting(facts) || facts.isBacklog)) return isPending(command, facts);
-  // Somebody who may not give commands may still have removed the label while it waited.
-  const removal = command.type === 'plan' ? 'drop-plan' : 'stop';
-  const isRemoved = facts.timeline.forbidden.some(
-    ({ type, source, at }) => type === removal && source === 'label' && at >= command.at,
-  );
-  return command.answer === undefined && !isRemoved;
+  const neverExpires = command.source === 'label' && (isWaiting(facts) || facts.isBacklog);
+  return neverExpires ? command.answer === undefined : isPending(command, facts);
+}
+
+/** Somebody who may not give commands may still remove a label that has started nothing yet. */
+function wasRemoved({ type, source, at }: Command, { timeline }: IssueFacts): boolean {
+  const removal = type === 'plan' ? 'drop-plan' : 'stop';
+  const isRemoval = (one: Command): boolean => one.type === removal && one.source === 'label' && one.at >= at;
+  return source === 'label' && timeline.forbidden.some(isRemoval);
 }
 
 function findRoute(request: Command, facts: IssueFacts): 'open' | 'missed' | readonly Action[] | Query {
@@ -58,6 +60,7 @@ function findRoute(request: Command, facts: IssueFacts): 'open' | 'missed' | rea
   if (pull !== null && isForPull) return state.state === 'open' ? planForPull(request, pull, facts) : [];
   if (request.type === 'plan' && role?.type === 'part')
     return [answer(request, { type: 'plan-on-part', parent: role.parent })];
+  if (wasRemoved(request, facts)) return [answer(request, { type: 'label-removed' })];
   return wasGivenWhileClosed(request, facts) ? [answer(request, { type: 'was-closed' })] : 'open';
 }
 
@@ -84,7 +87,7 @@ function planForPull(request: Command, pull: number, { role, expiredPulls }: Iss
 
 /** Reopening an issue resumes nothing. Older versions have refused such a label without a comment. */
 function wasGivenWhileClosed({ source, at }: Command, { timeline }: IssueFacts): boolean {
-  const closedAt = timeline.commands.findLast((command) => command.source === 'closed' && command.at <= at)?.at;
-  const reopenedAt = timeline.reopenings.find((time) => time >= (closedAt ?? Infinity));
-  return source === 'label' && reopenedAt !== undefined && reopenedAt - at > reopeningDelayMs;
+  // The closing may be older than the feeds. One after the label would have been a stop.
+  const reopenedAt = timeline.reopenings.find((time) => time >= at) ?? at;
+  return source === 'label' && reopenedAt - at > reopeningDelayMs;
 }

@@ -320,7 +320,7 @@ describe('a label on an issue that others block', () => {
       'ends when a triager removes it',
       [],
       [labeled(day(1)), waitNotice(day(2)), unlabeled(day(3), eve)],
-      'stop-waiting: too-old',
+      'answer label-removed, stop-waiting: too-old',
     ],
   ]);
 });
@@ -393,4 +393,30 @@ describe('only an approval builds a plan', () => {
       parent(),
     ],
   ]);
+});
+
+describe('a label', () => {
+  const swap = [unlabeled(day(15)), labeled(day(15), anna, 'peer:plan')];
+  const planning: IssueRound = { requestedAt: day(15), endedAt: null, pull: null, isPlanning: true };
+  decides([
+    [
+      'that a triager has removed starts nothing once the wait is over',
+      [],
+      [labeled(day(15)), unlabeled(day(16), eve)],
+      'answer label-removed: no-command',
+    ],
+    [
+      'on an issue that was closed long before stays refused',
+      [],
+      [labeled(day(15)), reopened(day(16))],
+      'answer was-closed: no-command',
+    ],
+    ['that is swapped for the plan label asks for a plan', [ended], swap, 'start: due'],
+    ['does so in either order', [ended], swap.toReversed(), 'start: due'],
+    ['and its removal does not cancel that plan', [ended, planning], swap, 'nothing: working'],
+  ]);
+});
+
+test('closing an issue that nobody has asked for is no reason', async () => {
+  expect(summarize(await onIssue([closed(day(15)), reopened(day(16))]))).toBe('nothing: no-command');
 });
