@@ -12,7 +12,7 @@ const agent = untilLetGo(
     'cat > prompt-$run.txt',
     'picture=$(sed -n "s/.*\\[image: \\(.*\\)\\].*/\\1/p" prompt-$run.txt)',
     'if [ -n "$picture" ]; then cp "$picture" seen.gif; fi',
-    'if grep -q "use French" prompt-$run.txt; then echo bonjour > greeting.txt; echo In French now.; fi',
+    'if grep -q "use French" prompt-$run.txt; then echo bonjour > greeting.txt; [ $run != 2 ] || echo In French now.; fi',
     'if grep -q "please fix" prompt-$run.txt; then echo "Bonjour à tous" > greeting.txt; fi',
     '[ -f greeting.txt ] || echo hello > greeting.txt',
     'sed -n "s/^Comment \\([0-9]*\\) on .*/REPLY \\1\\nDone in run $run./p" prompt-$run.txt',
