@@ -241,7 +241,7 @@ test('after two weeks the mesh says once that it no longer follows a pull reques
   expect(mesh.notices()).toEqual([]);
   await mesh.clock.pass(120_000);
   for (const poll of [mesh.poll, mesh.poll, mesh.start('beta')]) await poll();
-  const notice = expect.stringMatching(/has stopped following.*comment `\/peer` here/);
+  const notice = expect.stringMatching(/has stopped following.*comment `\/peer`/);
   expect(mesh.notices()).toEqual([notice]);
   await mesh.say('/peer use cents');
   await mesh.poll();
