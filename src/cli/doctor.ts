@@ -209,7 +209,9 @@ async function checkForgeLogin(env: Environment, client: ControlClient): Promise
 function loginFinding(env: Environment, login: RouteReply<'forgeLogin'>, prefix: string, suffix: string): Finding {
   switch (login.type) {
     case 'none':
-      return warningFinding(`${prefix}no login, so no pull requests: ${forgeAddress(env).loginAdvice}${suffix}`);
+      return warningFinding(
+        `${prefix}no credentials, so this PC cannot open pull requests: ${forgeAddress(env).loginAdvice}${suffix}`,
+      );
     case 'valid':
       return goodFinding(`${prefix}logged in as ${login.login}`);
     case 'refused':

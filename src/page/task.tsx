@@ -111,7 +111,8 @@ function Step({ step, work, nameOf }: { step: TaskJson; work: Work; nameOf: Peer
   const { id, attempt, worker, costUsd, continues } = step;
   const isCurrent = step === work.current;
   const name =
-    followUpGoalOf(step) ?? (continues ? 'request' : step.plan ? 'plan' : step.afterParts ? 'last look' : 'task');
+    followUpGoalOf(step) ??
+    (continues ? 'request' : step.plan ? 'plan' : step.afterParts ? 'checking the finished parts' : 'task');
   const text = step.summary ?? step.plan ?? step.question ?? step.answered ?? step.reason;
   const isShownAbove = step.result ? text === summaryOf(work) : isCurrent && work.waitsFor !== null;
   const facts = [

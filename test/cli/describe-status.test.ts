@@ -105,7 +105,7 @@ it('a PC with several agents shows which one takes new work, and until when the 
   ];
   const peers = status.peers.map((peer) => (peer.self ? { ...peer, agents } : peer));
   expect(describeStatus({ ...status, peers }, 0)).toMatch(
-    /^agents of alpha: claude-code rests until \d\d:\d\d, command takes new work, anthropic is ready$/m,
+    /^agents of alpha: claude-code is paused until \d\d:\d\d, command takes new work, anthropic is ready$/m,
   );
   expect(describeStatus(status, 0)).not.toContain('agents of');
 });

@@ -168,7 +168,7 @@ it('a task that ended with a question says so, with the command that answers it'
   expect(lines[0]).toBe(`${task.id.slice(0, 16)}  asks: Which green?`);
   expect(lines.at(-1)).toMatch(/ ended {6}attempt 1 asked: Which green\?$/);
   expect(lines).toContain(
-    `next       \`peer answer ${id} TEXT\` answers, and the work goes on; or \`peer dismiss ${id}\` if nothing is left to do`,
+    `next       \`peer answer ${id} TEXT\` answers, and the work continues; or \`peer dismiss ${id}\` if nothing is left to do`,
   );
 });
 
@@ -344,8 +344,8 @@ describe('a task whose work has more steps', () => {
     expect(shown(draft({ head: commit(2) }), fix)).toMatch(new RegExp(latest, 'm'));
   });
 
-  it('says that a request waits', () => {
-    expect(shown(draft({ requestWaiting: true }))).toMatch(/^latest +.*a request waits(?!.*peer task)/m);
+  it('says that a request is waiting', () => {
+    expect(shown(draft({ requestWaiting: true }))).toMatch(/^latest +.*a request is waiting(?!.*peer task)/m);
   });
 
   it('has the summary and the address of the issue, and its key only if verbose', () => {

@@ -44,7 +44,7 @@ it('a start without an agent and a login says in a few short lines how to get bo
     80,
   ).split('\n');
   expect(lines.join(' ').replaceAll(/ +/g, ' ')).toMatch(
-    /agent none, .* install Claude Code.* GitHub no login, so this PC opens no pull requests: set GITHUB_TOKEN or/,
+    /agent none, .* install Claude Code.* GitHub no credentials, so this PC cannot open pull requests: set GITHUB_TOKEN or/,
   );
   expect(lines.join(' ')).not.toContain('peer submit');
   expect(lines.length).toBeLessThan(10);

@@ -157,15 +157,15 @@ it('a head that removes tests needs a person, and is not ready', () => {
   expect([namesIn(issue), ...notesIn(issue)]).toEqual([{ person: ['issue'] }, 'PR #2 · it removes tests']);
 });
 
-it('a pull request is not to be reviewed while a request waits', () => {
+it('a pull request is not to be reviewed while a request is waiting', () => {
   const issue = step('issue', 1, pushed(1, true, { checks: 'passed', requestWaiting: true }));
   expect(namesIn(issue)).toEqual({ waiting: ['issue'] });
-  expect(notesIn(issue)).toEqual(['PR #2 · a request waits']);
+  expect(notesIn(issue)).toEqual(['PR #2 · a request is waiting']);
   expect(notesIn(step('issue', 1, pushed(1, false, { requestWaiting: true })))).toEqual([
-    'PR #2 · a request waits · its checks fail',
+    'PR #2 · a request is waiting · its checks fail',
   ]);
   expect(notesIn(issue, followUp('review:9', 2, { state: 'assigned' }))).toEqual([
-    'PR #2 · answering comments · desktop · a request waits',
+    'PR #2 · answering comments · desktop · a request is waiting',
   ]);
 });
 

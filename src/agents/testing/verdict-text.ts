@@ -103,7 +103,7 @@ export const listWarnings = (verdict: Verdict): readonly string[] => [
 /** What the passing tests do not show. */
 const listGaps = ({ testsLeftToCi, unrunPaths }: Verdict): readonly string[] => [
   ...namePaths('Only CI runs the tests of', testsLeftToCi),
-  ...namePaths('Nothing here has run', unrunPaths),
+  ...namePaths('The checks did not run', unrunPaths),
 ];
 
 /** Returns the lines for the log. Each check gets one, unless the verdict itself names the only check. */

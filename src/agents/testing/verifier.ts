@@ -91,7 +91,7 @@ export class Verifier {
       return rehearse(target, start, jobs, { remainingLimits, signal }, onStep);
     };
     const signal = AbortSignal.any([this.#context.signal, this.#rehearsalAbort.signal]);
-    const log = (line: string): void => onEvent(meshLogEvent(`the rehearsal ${line}`));
+    const log = (line: string): void => onEvent(meshLogEvent(`the baseline run ${line}`));
     const rehearseBesideAgent = async (): Promise<void> => {
       // The attempt first prepares the view that the checks will use. The rehearsal uses the same one.
       await nextTurn();
@@ -216,7 +216,7 @@ export class Verifier {
           ? withCheckout(
               quiet,
               workspace.withView,
-              { ...at, signal, logPrefix: 'in the rehearsal, ', hasLowPriority: true },
+              { ...at, signal, logPrefix: 'in the baseline run, ', hasLowPriority: true },
               action,
             )
           : withCheckout(this.#context, workspace.withView, { ...at, signal, logPrefix, label }, action),

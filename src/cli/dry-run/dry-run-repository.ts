@@ -66,7 +66,7 @@ export async function dryRunRepository(context: Context, repo: string, flags: St
     ? await createVisibleFolder(home.folder, 'rehearsals', ownScratch)
     : ownScratch;
   const abortController = new AbortController();
-  const onSignal = (): void => abortController.abort(usageError('the rehearsal was stopped'));
+  const onSignal = (): void => abortController.abort(usageError('the test run was stopped'));
   process.once('SIGINT', onSignal).once('SIGTERM', onSignal);
   try {
     err(`cloning ${sanitizeLine(formatRepository(repository))} …`);

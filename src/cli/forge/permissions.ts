@@ -84,9 +84,9 @@ async function fetchPermissions(
 export function formatPermissionReport(repository: string, { missing, unknown }: PermissionReport): string {
   if (missing.length > 0) {
     const descriptions = missing.map(({ what, permission }) => `${what} (it needs ${permission})`);
-    return `${repository}: the login cannot ${descriptions.join(', ')}`;
+    return `${repository}: the token cannot ${descriptions.join(', ')}`;
   }
-  if (unknown.length === 0) return `${repository}: the login has all rights that the mesh needs`;
+  if (unknown.length === 0) return `${repository}: the token has all permissions that the mesh needs`;
   return `${repository}: GitHub does not say whether a fine-grained token may write; it needs ${formatPermissionNames(unknown)}`;
 }
 

@@ -168,10 +168,9 @@ function submissionRows(task: TaskJson, nameOf: PeerNameLookup, isVerbose: boole
   return [
     ...details,
     // Specialties inferred from the issue are only a preference: any PC may take the task.
-    [
-      requiresExplicit || requires.length === 0 ? 'requires' : 'prefers',
-      task.order ? null : `${requires.join(', ') || 'nothing'} (${requiresReason})`,
-    ],
+    requires.length === 0
+      ? ['specialty', task.order ? null : 'any']
+      : [requiresExplicit ? 'requires' : 'prefers', task.order ? null : `${requires.join(', ')} (${requiresReason})`],
     ['stored by', isVerbose ? peersText(task.electors) : null],
   ];
 }

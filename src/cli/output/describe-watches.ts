@@ -60,7 +60,7 @@ const scheduleLines = ({ repository, schedules = [] }: WatchJson): readonly stri
   schedules.map((schedule) => {
     const subject = `${repository}: schedule ${schedule.name}`;
     if ('mistake' in schedule) return sanitizeLine(`${subject} does not run: ${schedule.mistake}`);
-    const rest = schedule.restsFor === null ? '' : `, but rests while #${schedule.restsFor} is open`;
+    const rest = schedule.restsFor === null ? '' : `, but is paused while #${schedule.restsFor} is open`;
     return sanitizeLine(`${subject} is next due at ${schedule.next} (${schedule.timezone})${rest}`);
   });
 

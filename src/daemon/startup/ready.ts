@@ -108,7 +108,7 @@ function loginText(login: TokenCheckResult | null, { loginAdvice }: ForgeAddress
     case 'valid':
       return `logged in as ${login.login}`;
     case 'none':
-      return `no login, so this PC opens no pull requests: ${loginAdvice}, then start again`;
+      return `no credentials, so this PC cannot open pull requests: ${loginAdvice}, then start again`;
     case 'refused':
       return login.error.code === 'unauthorized'
         ? `this PC opens no pull requests, because ${login.error.message}`

@@ -27,7 +27,7 @@ const reasonTexts: Readonly<Record<string, string>> = {
   'hidden-path': 'the sandbox hides a file',
   'missing-program': 'a program is missing',
   'missing-version': 'a version is missing',
-  'no-route': 'the sandbox has no route to an address',
+  'no-route': 'the sandbox cannot reach an IP address',
   'ci-service': 'a service is missing',
   'ci-variable': 'CI provides a variable',
   'ci-step': 'CI runs another step first',

@@ -10,7 +10,7 @@ const waits: Readonly<Record<MergeWait, readonly [Actor, string]>> = {
   request: ['the mesh', 'an agent must answer a request first'],
   step: ['the mesh', 'an agent is at work'],
   fix: ['you', 'fix its checks, or ask for that with `/peer`'],
-  draft: ['you', 'it is a draft'],
+  draft: ['you', 'fix the draft, or mark it as ready for review'],
   conflict: ['you', 'resolve its conflict, unless an agent does'],
   changes: ['you', 'a reviewer has requested changes, and must approve it'],
   consent: ['you', 'it needs a `/peer merge` after the last request or question'],
@@ -24,8 +24,8 @@ const waits: Readonly<Record<MergeWait, readonly [Actor, string]>> = {
   update: ['the mesh', 'it updates the branch from its base'],
   recheck: ['the mesh', 'it runs the checks on the newest base'],
   outrun: ['you', 'its base branch moves faster than the checks, so pause the pushes or merge it yourself'],
-  forge: ['the mesh', 'the forge is not ready yet'],
-  refused: ['you', 'the forge refuses, so merge it yourself'],
+  forge: ['the mesh', 'GitHub or Gitea is still checking it'],
+  refused: ['you', 'the server refuses the merge, so merge it yourself'],
   queue: ['CI', 'it is in the merge queue'],
   dequeued: ['you', 'it has left the merge queue, and `/peer merge` adds it again'],
 };
@@ -36,7 +36,7 @@ const waitsWithNeeds: readonly MergeWait[] = ['consent', 'ci', 'rules', 'person'
 /** Says in one sentence, without its subject, who must act and what the merge waits for. `needs` is `waitsFor`. */
 export function describeMergeWait(wait: MergeWait, needs: string | undefined, isCiRed: boolean) {
   const say = (actor: Actor, detail: string) => ({ actor, text: `waits for ${actor}: ${detail}` });
-  if (needs !== undefined && wait === 'refused') return say('you', `the forge refuses (${needs})`);
+  if (needs !== undefined && wait === 'refused') return say('you', `the server refuses the merge (${needs})`);
   if (needs !== undefined && waitsWithNeeds.includes(wait)) return say('you', `it needs ${needs}`);
   return wait === 'ci' && isCiRed ? say('you', 'CI fails, so fix it or run it again') : say(...waits[wait]);
 }

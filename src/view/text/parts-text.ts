@@ -62,7 +62,7 @@ export function partText(part: NonNullable<Work['parts']>[number], parent: Work)
 export function steeringHint(work: Work): string | null {
   const shortId = work.current.id.slice(0, 8);
   const ended = findEndedPart(work);
-  if (ended !== undefined) return `the issue asks whether to try part ${ended.number} again, or to go on without it`;
+  if (ended !== undefined) return `the issue asks whether to try part ${ended.number} again, or to continue without it`;
   if (work.current.parts?.state === 'stopped') return `\`peer retry ${shortId}\` resumes the parts`;
   return work.waitsFor === 'parts'
     ? `\`peer answer ${shortId} TEXT\` tells all their agents; \`peer cancel ${shortId}\` stops them`

@@ -37,7 +37,7 @@ export function agentsText({ agents, executor }: PeerJson, nowMs: number): strin
   if (agents.length < 2) return executor ?? 'none';
   return agents
     .map(({ name, until }) => {
-      if (until !== null) return `${name} rests until ${formatLocalTime(until, nowMs)}`;
+      if (until !== null) return `${name} is paused until ${formatLocalTime(until, nowMs)}`;
       return name === executor ? `${name} takes new work` : `${name} is ready`;
     })
     .join(', ');

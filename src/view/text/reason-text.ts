@@ -72,7 +72,7 @@ export function describeReason(explanation: Explanation, formatTime: TimeFormatt
       return needs[reason.need];
     case 'has-pull':
       return {
-        why: `The work goes on in the pull request #${reason.pull}.`,
+        why: `The work continues in the pull request #${reason.pull}.`,
         next: `Run \`peer task ${repository}#${reason.pull}\`.`,
       };
     case 'finished':
@@ -149,7 +149,7 @@ function hintAtLabel({ labels, watchLabel, isPull }: Explanation): string {
   const planLabel = planLabelOf(watchLabel);
   if (isPull && hasLabel(labels, planLabel)) return ` The label \`${planLabel}\` has no effect on a pull request.`;
   // A label that was renamed, or that came with an imported issue, has no event under this name.
-  if (hasLabel(labels, watchLabel)) return ' It has that label, but the forge does not say who added it.';
+  if (hasLabel(labels, watchLabel)) return ' It has that label, but its history does not say who added it.';
   const similar = labels.find((label) => findClosestWord(label, [watchLabel, planLabel]) !== null);
   return similar === undefined ? '' : ` The label \`${similar}\` looks similar, but starts nothing.`;
 }

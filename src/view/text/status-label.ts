@@ -54,12 +54,12 @@ export function stateTexts(work: Work, nameOf: PeerNameLookup, nowMs: number): r
   if (waitsFor === null) return [];
   // A row names only the verdicts that call for a closer look.
   const verdictTexts = head && (isBad(head) || head.isOld || head.verdict === 'unchecked') ? [verdictText(head)] : [];
-  if (waitsFor === 'request') return ['a request waits', ...verdictTexts];
+  if (waitsFor === 'request') return ['a request is waiting', ...verdictTexts];
   if (waitsFor !== 'review' && waitsFor !== 'fix') {
     const texts = [
-      followUpGoalOf(current) ?? (current.afterParts && 'last look'),
+      followUpGoalOf(current) ?? (current.afterParts && 'checking the finished parts'),
       stepText(work, nameOf, nowMs),
-      pull?.requestWaiting && 'a request waits',
+      pull?.requestWaiting && 'a request is waiting',
     ];
     return texts.filter((text) => typeof text === 'string');
   }
@@ -86,7 +86,7 @@ function findingText(head: Head): string {
   if (verdict !== 'failed')
     return { passed: 'its checks pass', unverified: 'not verified', unchecked: 'not checked by the mesh' }[verdict];
   const place = result?.pullRequest?.checks === 'passed' ? ' in the mesh' : '';
-  return `its checks fail${result?.testProblem ? ' without it too' : place}`;
+  return `its checks fail${result?.testProblem ? ', with and without the change' : place}`;
 }
 
 function stepText({ current, waitsFor }: Work, nameOf: PeerNameLookup, nowMs: number): string {

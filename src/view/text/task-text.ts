@@ -138,7 +138,7 @@ export function answerHint({ id, plan }: Pick<TaskJson, 'id' | 'plan'>, isPlanSh
 export function nextStepText(task: TaskJson, nameOf: PeerNameLookup): string | null {
   const shortId = task.id.slice(0, 8);
   if (task.status === 'needs-answer')
-    return `${answerHint(task, true)}, and the work goes on; or \`peer dismiss ${shortId}\` if nothing is left to do`;
+    return `${answerHint(task, true)}, and the work continues; or \`peer dismiss ${shortId}\` if nothing is left to do`;
   if (task.status !== 'failed' || task.pruned === true) return null;
   return (
     savedWorkText(task, nameOf) ?? `\`peer retry ${shortId}\` tries it again; \`peer dismiss ${shortId}\` gives it up`

@@ -19,7 +19,7 @@ export function testProblemText(problem: TestProblem, pcDescription = 'the PC th
     case 'blocked-host':
       return `the checks fail, and the sandbox has blocked ${subject}`;
     case 'local-service':
-      return `the checks fail, and never get the PC's own service at ${subject}`;
+      return `the checks fail, and the sandbox has blocked the local service at ${subject}`;
     case 'hidden-path':
       return `the checks fail, and the sandbox hides ${subject}`;
     case 'missing-program':
@@ -27,7 +27,7 @@ export function testProblemText(problem: TestProblem, pcDescription = 'the PC th
     case 'missing-version':
       return `the repository asks for ${subject}, which is not on ${pcDescription}`;
     case 'no-route':
-      return `${subject} fails without the change too, and dials an address to which the sandbox has no route`;
+      return `${subject} fails without the change too, and connects to an IP address that the sandbox cannot reach`;
     case 'ci-service':
       return `the service ${subject} did not run on ${pcDescription}, and tests fail or may have skipped themselves`;
     case 'test-job':
@@ -47,7 +47,7 @@ export function testProblemText(problem: TestProblem, pcDescription = 'the PC th
     case 'no-count':
       return `${subject} no longer shows that any test has run`;
     case 'unrun-file':
-      return `nothing here has run ${subject}`;
+      return `the checks did not run ${subject}`;
     case 'removed':
       return `${subject} runs fewer tests than without the change`;
     case 'fails-on-base':

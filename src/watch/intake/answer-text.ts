@@ -36,7 +36,7 @@ function wordingOf(answer: Answer, label: string): Wording {
       };
     case 'pull-is-open':
       return {
-        hint: `#${answer.pull} is open already, and the work goes on there. To change it, write \`/peer\` and what to do.`,
+        hint: `#${answer.pull} is open already, and the work continues there. To change it, write \`/peer\` and what to do.`,
       };
     case 'words-for-parts':
       return {

@@ -37,7 +37,7 @@ export function formatList(family: Family, decision: Decision, nameOf: NameLooku
       costs[index] ? formatUsd(costs[index]) : '',
     ]),
   );
-  const place = record.pc === undefined ? 'on the page or in a terminal' : `on ${sanitizeText(record.pc)}`;
+  const place = record.pc === undefined ? 'on the web page or in a terminal' : `on ${sanitizeText(record.pc)}`;
   const approval = `Approved ${record.approver === null ? place : `by ${sanitizeText(record.approver)}`}.`;
   return [
     `**issue-mesh** ${formatHeadline(family, decision)}`,
@@ -55,9 +55,9 @@ function formatHeadline({ isOpen }: Family, { phase, states }: Decision): string
     case 'running':
       return `builds this issue in parts. ${count}\n\n\`/peer stop\` stops them all. Other words after \`/peer\` go to their agents.`;
     case 'stopped':
-      return `has stopped the parts. ${count} To go on, ${isOpen ? '' : 'reopen this issue and '}comment \`/peer\`.`;
+      return `has stopped the parts. ${count} To continue, ${isOpen ? '' : 'reopen this issue and '}comment \`/peer\`.`;
     case 'whole':
-      return `starts no more parts, because this issue has a pull request of its own. ${count} To go on with them, close that pull request.`;
+      return `starts no more parts, because this issue has a pull request of its own. ${count} To continue with them, close that pull request.`;
     case 'last':
       return `has finished the parts. ${count} A last agent looks for what they have missed.`;
     case 'ended':
@@ -99,7 +99,7 @@ const needTexts: Readonly<Record<NonNullable<Work['waitsFor']>, string>> = {
   review: 'to review',
   pc: 'waits for a PC',
   agent: 'working',
-  request: 'a request waits',
+  request: 'a request is waiting',
   parts: 'built in parts',
 };
 
@@ -143,7 +143,7 @@ export function formatQuestion(family: Family, part: PartFacts): string {
     `- To try again, ${isOpen ? `comment \`/peer\` on ${issue}` : `reopen ${issue} and comment \`/peer\` there`}.`,
     isReopened(family, part)
       ? `- If it is done after all, close ${issue}. Until then, the parts that need it wait.`
-      : `- To go on without it, or if you have done it yourself, ${isOpen ? `close ${issue} and ` : ''}comment \`/peer\` here.`,
+      : `- To continue without it, or if you have done it yourself, ${isOpen ? `close ${issue} and ` : ''}comment \`/peer\` here.`,
   ];
   return `**issue-mesh** asks about part ${part.number} (${issue}): ${formatEnd(family, part)}.\n\n${ways.join('\n')}${formatMention(family.record.asker)}`;
 }
@@ -158,8 +158,9 @@ export const stopText = '**issue-mesh** has stopped all parts. Their issues and 
 
 export function formatResume(without: readonly number[], words: string): string {
   const omission = without.length === 0 ? '' : `, without ${formatPartNames(without)}`;
-  const quote = words === '' ? '' : ` Their agents get these words from the page or a terminal:\n\n${toQuote(words)}`;
-  return `**issue-mesh** goes on with the parts${omission}.${quote}`;
+  const quote =
+    words === '' ? '' : ` Their agents get these words from the web page or a terminal:\n\n${toQuote(words)}`;
+  return `**issue-mesh** continues with the parts${omission}.${quote}`;
 }
 
 export const formatAnswer = ({ asker }: PartsRecord, { summary }: TaskJson): string =>

@@ -7,7 +7,7 @@ import type { Head } from '../../view/work.ts';
 const headlines: Readonly<Record<Head['verdict'], string>> = {
   passed: 'Verified: its checks pass.',
   failed: '**Not ready: its checks fail.**',
-  unverified: 'Not verified: its checks prove nothing.',
+  unverified: 'Not verified: no test shows that the change works.',
   unchecked: 'Not checked by the mesh.',
 };
 

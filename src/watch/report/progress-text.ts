@@ -116,7 +116,7 @@ export function formatPastNotice(task: TaskJson, answer: Answer | null): string 
   const heading =
     answer === null
       ? '**This no longer needs you.**'
-      : `**${answer.isApproval ? 'Approved' : 'Answered'} on the page or in a terminal:**\n\n${toQuote(answer.text)}`;
+      : `**${answer.isApproval ? 'Approved' : 'Answered'} on the web page or in a terminal:**\n\n${toQuote(answer.text)}`;
   return `${heading}\n\nEarlier: **issue-mesh** ${formatProblem(task)}${formatPlan(task)}`;
 }
 
@@ -178,7 +178,7 @@ function formatState(task: TaskJson, nameOf: WorkerNameLookup): string {
       return 'is working on it with a newer version.';
     case 'done':
       return task.result?.nothingToDo
-        ? `has changed nothing${task.summary ? ': see below' : ''}. To go on, comment \`/peer\` and what to do.`
+        ? `has changed nothing${task.summary ? ': see below' : ''}. To continue, comment \`/peer\` and what to do.`
         : 'is done.';
     case 'failed':
       if (task.dismissed) return `stopped. ${restartHint}`;

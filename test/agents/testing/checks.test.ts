@@ -62,7 +62,7 @@ describe.skipIf(reason !== null)('in a sandbox', () => {
       sandboxes: await sandboxesFor(pc.home),
       freeBytes: async () => 100 * 1024 ** 3,
     });
-    await waitFor('the rehearsal', async () => (await log()).includes('the rehearsal has ended'), log);
+    await waitFor('the rehearsal', async () => (await log()).includes('the baseline run has ended'), log);
     writeTree(join(pc.home, 'work', `${shortTaskId(task.id)}-1`, 'clone'), { go: '' });
     await published();
     const text = await log();
@@ -76,8 +76,8 @@ describe.skipIf(reason !== null)('in a sandbox', () => {
       sandboxes: await sandboxesFor(pc.home),
       checkpointIntervalMs: 100,
     });
-    await waitFor('the rehearsal', async () => (await log()).includes('the rehearsal has ended'), log);
-    expect(await log()).toContain('[mesh] in the rehearsal, verifying: sleep 2');
+    await waitFor('the rehearsal', async () => (await log()).includes('the baseline run has ended'), log);
+    expect(await log()).toContain('[mesh] in the baseline run, verifying: sleep 2');
   });
 
   test('the sandbox is named if a test waits for a connection to time out', async () => {

@@ -86,11 +86,11 @@ it('an address that is longer than the line is shown whole, from the start of a 
   const url = `https://github.com/acme/${'widgets'.repeat(6)}/pull/7`;
   const state = reduceScreen(stateOf(crowded(), 60, 20), {
     type: 'notice',
-    text: `no browser here; the address is\n${url}`,
+    text: `no browser here; the URL is\n${url}`,
   });
   const lines = renderScreen(state).map(plainText);
   expect(lines).toHaveLength(20);
-  expect(lines.slice(-3).join('\n')).toBe(` no browser here; the address is\n ${url.slice(0, 59)}\n${url.slice(59)}`);
+  expect(lines.slice(-3).join('\n')).toBe(` no browser here; the URL is\n ${url.slice(0, 59)}\n${url.slice(59)}`);
 });
 
 it('a PC that was lost stays in the list, and its page says since when', () => {

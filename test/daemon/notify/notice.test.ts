@@ -126,7 +126,7 @@ describe('the news of a piece of work', () => {
     expect(newsIn(red, followUp(`checks:${commit(1)}`, 2))).toEqual([null]);
   });
 
-  it('is not that it is ready while a request waits', () => {
+  it('is not that it is ready while a request is waiting', () => {
     expect(newsIn(issue({ requestWaiting: true }))).toEqual([null]);
   });
 });

@@ -272,14 +272,14 @@ describe('after a question', () => {
     mesh.answerOnPage('Blue, @eve.');
     await mesh.poll();
     expect(texts()).toHaveLength(2);
-    expect(texts()[1]).toMatch(/Answered on the page.*> Blue, @\u200Beve\..*Which one/s);
+    expect(texts()[1]).toMatch(/Answered on the web page.*> Blue, @\u200Beve\..*Which one/s);
   });
 
   test('the issue shows an approval from the page', async () => {
     await using mesh = await asked('peer:plan', planQuestion);
     mesh.answerOnPage('Be quick.', true);
     await mesh.poll();
-    expect(mesh.github.comments(7).at(-1)?.body).toMatch(/Approved on the page.*> Be quick\./s);
+    expect(mesh.github.comments(7).at(-1)?.body).toMatch(/Approved on the web page.*> Be quick\./s);
   });
 
   test('a comment that an answer from the page overtakes reaches the agent', async () => {

@@ -25,7 +25,7 @@ export const updateBranch = 'renovate/left-pad';
 
 /** A bot has opened a pull request, which the mesh has never seen. `main` has no rules. */
 export async function startWithOthersPull(autoMerge: boolean | 'any-branch' = false) {
-  const mesh = await watchedMesh([], undefined, autoMerge);
+  const mesh = await watchedMesh([], undefined, autoMerge, { requiredChecks: [] });
   git(mesh.bare, 'update-ref', `refs/heads/${updateBranch}`, mesh.commit);
   const pull = {
     title: 'Update left-pad',

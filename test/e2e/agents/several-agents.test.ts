@@ -40,7 +40,7 @@ it('if the first agent reaches its limit on all PCs, the second one finishes its
   const next = await scene.done('beta', await scene.submit('beta', 8));
   expect(next.attempts.at(-1)?.outcome).toBe('done');
   const { stdout } = await scene.peer('alpha').cli(['status']);
-  expect(stdout).toMatch(/agents of beta: anthropic rests until .*, command takes new work/);
+  expect(stdout).toMatch(/agents of beta: anthropic is paused until .*, command takes new work/);
 });
 
 it.skipIf(whyNotReleased !== null)('the released program on another PC understands which agent works', async () => {

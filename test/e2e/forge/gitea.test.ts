@@ -123,7 +123,7 @@ describe.skipIf(lacksGitea)(onGitea('a mesh on the real Gitea'), () => {
     const config = { executor: 'command', command: agent };
     const peer = mesh.add({ name: 'alpha', config }, gitea.envOf());
     const { stdout } = await peer.cli(['doctor'], { cwd: repository.clone() });
-    expect(stdout).toMatch(/Gitea +logged in as mesh-bot\n.*Gitea rights .*the login has all rights/);
+    expect(stdout).toMatch(/Gitea +logged in as mesh-bot\n.*Gitea rights .*the token has all permissions/);
     const run = await peer.cli(['run', `${repository.url}/issues/${issue}`, '--verify', '! grep hello greeting.txt']);
     expect(await repository.pulls(), run.stderr).toMatchObject([
       { draft: true, title: expect.stringMatching(/^WIP: /) },

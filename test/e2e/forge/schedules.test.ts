@@ -48,7 +48,9 @@ it('makes up the last slot of each schedule once, and lists the schedules on eve
       const output = (await peer.cli(['watch'])).stdout;
       return output.includes(': schedule ') && output;
     });
-    expect(stdout).toContain(`schedule deps is next due at ${next} (UTC), but rests while #${pull?.number} is open\n`);
+    expect(stdout).toContain(
+      `schedule deps is next due at ${next} (UTC), but is paused while #${pull?.number} is open\n`,
+    );
     expect(stdout).toContain(`schedule audit is next due at ${next} (UTC)\n`);
     expect(stdout).toContain(`schedule young is next due at ${next} (UTC)\n`);
     expect(stdout).toContain('schedule often does not run: cron: it may run at most once an hour');

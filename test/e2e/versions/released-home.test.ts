@@ -168,7 +168,7 @@ it.skipIf(whyNoCache !== null)(
     const [stamp, earlierStamp] = [result, scheduled.result].map((one) => scene.fileAt(one?.commit ?? '', 'stamp.txt'));
     expect(stamp).toBe(earlierStamp);
     const watches = async () => (await alpha.cli(['watch'])).stdout;
-    const rests = `rests while #${scheduled.result?.pullRequest?.number} is open`;
+    const rests = `is paused while #${scheduled.result?.pullRequest?.number} is open`;
     await waitFor('the schedule is known', async () => (await watches()).includes(rests), watches);
     expect((await alpha.status()).tasks.filter(({ key }) => key === scheduled.key)).toHaveLength(1);
   },

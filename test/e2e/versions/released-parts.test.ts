@@ -103,7 +103,7 @@ describe.skipIf(whyNotReleased !== null)(whyNotReleased ?? 'parts beside the rel
     // Only the plan before it now tells the old PC that this is no ordinary issue.
     github.label(7, 'peer:plan', 'acme', 'unlabeled');
     github.comment(7, 'acme', '/peer');
-    await until('the answer', () => github.comments(7).some(({ body }) => body.includes('goes on with the parts')));
+    await until('the answer', () => github.comments(7).some(({ body }) => body.includes('continues with the parts')));
     github.mergePull(first.number);
     github.mergePull((await until('the second pull request', () => github.pulls()[1])).number);
     await until('the issue is closed', () => github.issues().find(({ number }) => number === 7)?.state === 'closed');

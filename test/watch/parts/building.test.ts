@@ -82,7 +82,7 @@ test('an approval on the page starts no agent on the parent, and its words reach
   expect(world.started).toEqual([1, 2, 3]);
   for (const issue of [2, 3]) expect(world.jobOf(issue).task.body.prompt).toContain('approval ---\nUse cents.');
   expect(world.list).toMatch(/working on laptop.*Approved on laptop/s);
-  expect(world.said(1)[1]).toMatch(/^\*\*Approved on the page or in a terminal/);
+  expect(world.said(1)[1]).toMatch(/^\*\*Approved on the web page or in a terminal/);
 });
 
 test('a correction of a proposal asks for a new plan, and so does a bare /peer', async () => {

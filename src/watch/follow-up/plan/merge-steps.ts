@@ -99,7 +99,7 @@ const takeBackCauses: Readonly<Partial<Record<MergeDecision['type'], string>>> =
   request: 'the work goes on',
   step: 'the work goes on',
   draft: 'the work goes on',
-  consent: 'a comment, a label or a commit holds it',
+  consent: 'a newer comment, a label or a commit blocks the merge',
 };
 
 /** The mesh may share its login with a person. So it takes each order back once, and they can give it again. */

@@ -18,7 +18,7 @@ describe('the missing rights of a login are found without writing anything', () 
   test('for a classic token, from its scopes', async () => {
     await using setup = await Setup.start();
     setup.github.scopes = 'gist, repo';
-    expect(await textFor(setup)).toBe('acme/widgets: the login has all rights that the mesh needs');
+    expect(await textFor(setup)).toBe('acme/widgets: the token has all permissions that the mesh needs');
     setup.github.scopes = 'gist';
     expect(await textFor(setup)).toMatch(/cannot read issues \(it needs the scope repo\), push \(it needs/);
   });
@@ -30,13 +30,13 @@ describe('the missing rights of a login are found without writing anything', () 
       `acme/widgets: GitHub does not say whether a fine-grained token may write; it needs ${needed}`,
     );
     setup.github.plan('actions/list-workflow-runs-for-repo', { type: 'answer', status: 403 });
-    expect(await textFor(setup)).toBe('acme/widgets: the login cannot read checks (it needs actions: read)');
+    expect(await textFor(setup)).toBe('acme/widgets: the token cannot read checks (it needs actions: read)');
     setup.github.plan('repos/get-combined-status-for-ref', { type: 'answer', status: 403 });
-    expect(await textFor(setup)).toBe('acme/widgets: the login cannot read commit statuses (it needs statuses: read)');
+    expect(await textFor(setup)).toBe('acme/widgets: the token cannot read commit statuses (it needs statuses: read)');
     setup.github.plan('repos/get-combined-status-for-ref', { type: 'answer', status: 422 });
     expect(await textFor(setup)).toContain('GitHub does not say');
     setup.github.plan('git', { type: 'answer', status: 403 });
-    expect(await textFor(setup)).toBe('acme/widgets: the login cannot push (it needs contents: write)');
+    expect(await textFor(setup)).toBe('acme/widgets: the token cannot push (it needs contents: write)');
   });
 
   test('for a user who has only read access', async () => {
@@ -54,7 +54,7 @@ describe('the missing rights of a login are found without writing anything', () 
     await using setup = await Setup.start({}, app);
     const env = { ...setup.env(null), GITHUB_APP_ID: '42', GITHUB_APP_PRIVATE_KEY_FILE: keyFile };
     expect(await textFor(setup, env)).toBe(
-      'acme/widgets: the login cannot open pull requests (it needs pull_requests: write), label and comment on issues (it needs issues: write), read checks (it needs actions: read), read checks of other services (it needs checks: read)',
+      'acme/widgets: the token cannot open pull requests (it needs pull_requests: write), label and comment on issues (it needs issues: write), read checks (it needs actions: read), read checks of other services (it needs checks: read)',
     );
     await expect(setup.forgeOf(env).assertCanPublish()).rejects.toThrow('give it pull_requests: write');
   });
