@@ -227,7 +227,7 @@ function getBranch({ repository, params, shapes, url }: RepositoryCall): Answer 
 function getContent({ repository, params, query, shapes }: RepositoryCall): Answer {
   const path = params.path ?? '';
   const ref = query.ref ?? repository.defaultBranch;
-  if (repository.branch(ref) === null) return notFound;
+  if (repository.branch(ref) === null && !/^[0-9a-f]{40}$/.test(ref)) return notFound;
   const [entry] = repository.entries(ref, path);
   if (entry === undefined) return notFound;
   return ok(

@@ -23,12 +23,12 @@ export function changeRecords(change: (record: Record<string, unknown>) => objec
 
 export const hidesStops = changeRecords((record) => (record.body === '/peer stop' ? null : record));
 
-/** A poller sees only the stops that were given since its start. */
+/** A poller sees only the stops, and the records of stops, that were written since its start. */
 export const forgetsStops: Tampering = {
   forge: (server) => {
     const startedAt = Date.now();
     const isOldStop = ({ body, at }: Record<string, unknown>): boolean =>
-      body === '/peer stop' && Number(at) < startedAt;
+      /^\/peer stop$|<!-- issue-mesh: stop /.test(`${body}`) && Number(at) < startedAt;
     changeRecords((record) => (isOldStop(record) ? null : record)).forge?.(server);
   },
 };
