@@ -49,7 +49,9 @@ export function collectOldFailures(
   const namedSteps = listSteps(change).filter(
     (step) => step.type === 'failed' && step.failure.command === named.command && step.folder === named.folder,
   );
-  const errors = [...namedSteps.slice(0, 1), ...steps].flatMap((step) =>
+  // If some tests pass, the step that failed before them may have nothing to do with their errors.
+  const haveTestsPassed = counts.some((count) => count?.passed);
+  const errors = [...(haveTestsPassed ? [] : namedSteps.slice(0, 1)), ...steps].flatMap((step) =>
     step.type === 'failed' ? listErrors(step.failure) : [],
   );
   return {

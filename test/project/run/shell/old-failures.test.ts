@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
 import { withVerdict } from '../../../../src/agents/testing/with-verdict.ts';
 import { buildFixPrompt } from '../../../../src/cli/dry-run/fix-prompt.ts';
+import { job, workflow } from '../../support.ts';
 import { suite, useRepository } from '../repository.ts';
 
 const { verify } = useRepository();
@@ -55,6 +56,13 @@ test('failures that cannot be compared show their first error, such as a missing
   ]);
   expect([problem?.code, text]).toEqual(['not-comparable', expect.stringContaining(`- First error: \`${error}\``)]);
   expect(text).not.toContain('/peer merge');
+});
+
+test('the first error is that of the tests, although a step that they can do without has failed before', async () => {
+  const tests = 'echo ok 1; echo not ok 2 - rates; echo Error: offline; exit 1';
+  const files = { ...suite, 'run.sh': tests, ...workflow({ ci: job(['sh docs.sh', 'make test']) }) };
+  const { oldFailures } = await verify({ ...files, 'docs.sh': 'echo Error: no theme; exit 1' }, { 'a.c': 'int a;' });
+  expect(oldFailures?.errors).toEqual(['Error: offline']);
 });
 
 test('a result has the first ten of many names, and the agent of --fix gets them all with their errors', async () => {
