@@ -50,7 +50,7 @@ async function breakingChange(suiteSeconds: number): Promise<readonly Figure[]> 
   await using pc = await startPc();
   const repository = pc.createRepository({
     Makefile: 'test:\n\t@sh test.sh\n',
-    'test.sh': `${pc.report('suite')}; sleep ${suiteSeconds}; if grep -q bad a.c; then echo not ok 1; exit 1; fi; echo ok 1`,
+    'test.sh': `sleep ${suiteSeconds}; ${pc.report('suite')}; if grep -q bad a.c; then echo not ok 1; exit 1; fi; echo ok 1`,
     'a.c': 'good',
   });
   await pc.runTask(repository, 'Add a note');
