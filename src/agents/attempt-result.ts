@@ -3,6 +3,7 @@ import { oneLine } from '../base/lines.ts';
 import { codeOf } from '../base/retry.ts';
 import { ForgeError, type ForgeErrorCode } from '../forge/errors.ts';
 import { formatRefusal, remedyFor } from '../forge/git/refusal.ts';
+import { GrantError } from '../forge/other-repositories.ts';
 import { WorkspaceError } from '../git/errors.ts';
 import { GitError, type GitErrorCode } from '../git/git.ts';
 import type { AgentReport } from '../protocol/agent.ts';
@@ -91,6 +92,8 @@ export function describeAttemptResult(result: AttemptResult): string {
  * filling the disk. A refusal would rerun and bill that agent on one peer after another.
  */
 export function errorToAttemptResult(error: unknown, costUsd: number | null, canRetryAtNoCost = true): AttemptResult {
+  // The saved work stays, and a retry resumes it once the repository can be read again.
+  if (error instanceof GrantError) return failedResult(error.message, costUsd, true);
   const remedy = remedyFor(error);
   if (remedy !== null && remedy.by !== 'time')
     return failedResult(formatRefusal(error, remedy), costUsd, remedy.by !== 'agent');
@@ -159,5 +162,5 @@ export function refusalCauseOf(error: unknown): Cause | null {
 /** Whether every further attempt would fail too. */
 const isPermanentError = (error: unknown): boolean =>
   error instanceof WorkspaceError &&
-  !['bad-result', 'base-rewritten'].includes(error.code) &&
+  !['bad-result', 'base-rewritten', 'grant-ended'].includes(error.code) &&
   refusalCauseOf(error) === null;

@@ -60,3 +60,10 @@ export const parseSubfolderOption = createParser(invalidFolderMessage, parseSubf
 export const parseModelName = createParser(`expected ${modelNameHint}`, (text) =>
   modelPattern.test(text) ? text : null,
 );
+
+export const withOption = [
+  '--with <repository>',
+  'another repository that the agent and the checks may read, at ../NAME; up to four times',
+  // After `--no-with`, the earlier value is false.
+  (text: string, previous?: readonly string[] | false) => parseCommaList(text, previous || []),
+] as const;

@@ -24,6 +24,8 @@ export interface SubmitFlags extends TaskOptions {
    * conversation.
    */
   readonly session?: string | true;
+  /** `--with`: the other repositories that the agent and the checks may read. */
+  readonly with?: readonly string[];
   readonly follow?: boolean;
   readonly json?: boolean;
 }

@@ -9,6 +9,7 @@ import { sanitizeTitle, taskName } from '../view/text/task-name.ts';
 import { connectToMesh } from './connection.ts';
 import type { Context } from './context.ts';
 import { type FollowGuard, follow } from './follow/follow.ts';
+import { resolveGrant } from './forge/other-repositories.ts';
 import { createSubmissionLookups } from './forge/peer-queries.ts';
 import { printSubmission } from './output/print-submission.ts';
 import { withProgress } from './output/progress.ts';
@@ -32,7 +33,7 @@ export async function submitRequests(
   guard?: FollowGuard,
   followedIds: string[] = [],
 ): Promise<void> {
-  await using connection = await connectToMesh(context, { needsTasks: false });
+  await using connection = await connectToMesh(context, { needsTasks: flags.with !== undefined });
   const { client } = connection;
   for (const { repository } of requests) await rememberCloneOrWarn(context, repository);
   if (flags.budgetUsd !== undefined) await warnIfCostUnknown(context, client);
@@ -56,12 +57,12 @@ export async function submitRequests(
 function createDraftBuilder(context: Context, client: ControlClient) {
   const lookups = createSubmissionLookups(client, context.env);
   const origin: SubmissionContext = { ...context, warn: (text) => context.err(`note: ${text(asFlag)}`) };
+  const build = async (request: SubmitRequest, flags: SubmitFlags): Promise<Draft> => {
+    const draft = await buildCheckedDraft(origin, flags, request, lookups);
+    return { ...draft, ...(await resolveGrant(context, client, draft.repository, flags.with)) };
+  };
   return (request: SubmitRequest, flags: SubmitFlags): Promise<Draft> =>
-    withProgress(
-      context,
-      'reading the issues and checking the repository',
-      buildCheckedDraft(origin, flags, request, lookups),
-    );
+    withProgress(context, 'reading the issues and checking the repository', build(request, flags));
 }
 
 async function* handOver(

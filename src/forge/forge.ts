@@ -1,5 +1,6 @@
 import type { CommitChecks } from '../git/commit/commit.ts';
 import type { GitRemote } from '../git/git.ts';
+import type { OtherRemote } from '../git/other-repositories.ts';
 import type { Cause } from '../protocol/causes.ts';
 import type { Fork, Repository } from '../protocol/record.ts';
 import type { TaskResult } from '../protocol/state.ts';
@@ -85,6 +86,8 @@ export interface Forge {
    * @throws ForgeError if this PC's login is known to lack the permission to publish.
    */
   assertCanPublish?(): Promise<void>;
+  /** Returns the other repositories with these ids. @throws GrantError unless work here may read them now. */
+  resolveOthers?(ids: readonly number[]): Promise<readonly OtherRemote[]>;
   /** Returns the forge's rules for commits. A null `base` means the default branch. */
   fetchCommitRules?(branch: string, base: string | null): Promise<CommitRules>;
   /** Downloads an image from the text of an issue or pull request. Returns null if that fails. */

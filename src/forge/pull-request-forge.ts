@@ -1,6 +1,7 @@
 import { tmpdir } from 'node:os';
 import { isCommitMessageOfTask } from '../git/commit/commit.ts';
 import { GitError, type GitRemote } from '../git/git.ts';
+import type { OtherRemote } from '../git/other-repositories.ts';
 import type { Fork } from '../protocol/record.ts';
 import type { TaskResult } from '../protocol/state.ts';
 import type { CommitId } from '../protocol/values/ids.ts';
@@ -13,6 +14,7 @@ import { findCleanMerges } from './git/clean-merges.ts';
 import { RefusalError, workaroundFor } from './git/refusal.ts';
 import { findHolds, type Hold, holdPull } from './hold.ts';
 import { type RepositoryName, slugOf } from './names.ts';
+import { findSubmoduleProblem, folderNameOf, resolveOtherRepositories } from './other-repositories.ts';
 import { type CommitRules, noCommitRules } from './patterns.ts';
 import type { NewPull, Pull } from './reviews.ts';
 import type { ForgeRepository } from './server.ts';
@@ -47,6 +49,7 @@ export class PullRequestForge implements Forge {
   readonly #repository: ForgeRepository;
   readonly #scratchDir: string;
   readonly #fork: Fork | null;
+  readonly #submoduleProblems = new Map<string, string | null>();
   #cachedCurrent: Promise<CurrentRepository> | null = null;
   /** Started by `push`, so that the following `openPullRequest` or `postReplies` need not wait for it. */
   #prefetchedLookup: Lookup | null = null;
@@ -65,7 +68,26 @@ export class PullRequestForge implements Forge {
     // A forge redirects an old name, and git must not follow a redirect with a token.
     const { info } = await this.#current();
     const authorization = await this.#repository.host.gitAuthorization();
-    return { url: this.#urlOf(info), authorization, defaultBranch: info.defaultBranch };
+    const remote = { url: this.#urlOf(info), authorization, defaultBranch: info.defaultBranch };
+    return info.isPrivate ? remote : { ...remote, findSubmoduleProblem: (url) => this.#findSubmoduleProblem(url) };
+  }
+
+  /** Every view of an attempt asks, so the answers are kept. */
+  async #findSubmoduleProblem(url: string): Promise<string | null> {
+    if (!this.#submoduleProblems.has(url))
+      this.#submoduleProblems.set(url, await findSubmoduleProblem(this.#repository, url));
+    return this.#submoduleProblems.get(url) ?? null;
+  }
+
+  async resolveOthers(ids: readonly number[]): Promise<readonly OtherRemote[]> {
+    const others = await resolveOtherRepositories(this.#repository, ids);
+    return Promise.all(
+      others.map(async (info) => {
+        const authorization = await this.#repository.server.repository(info).host.gitAuthorization();
+        const remote = { url: this.#urlOf(info), authorization, defaultBranch: info.defaultBranch };
+        return { id: info.id, slug: slugOf(info), folder: folderNameOf(info), remote };
+      }),
+    );
   }
 
   async assertCanPublish(): Promise<void> {

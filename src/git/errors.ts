@@ -23,6 +23,10 @@ export type WorkspaceErrorCode =
   | 'too-large'
   /** The saved work of an earlier attempt is damaged. */
   | 'bad-checkpoint'
+  /** A repository that `--with` names cannot be fetched or placed. */
+  | 'other-repository'
+  /** The agent could read a repository that is no longer allowed. */
+  | 'grant-ended'
   | 'no-space'
   /** This PC's cached copy of the repository is corrupt, and cannot be replaced while another attempt uses it. */
   | 'mirror-in-use';

@@ -8,6 +8,8 @@ import { sandboxHomeOf } from '../sandbox/sandbox.ts';
 /** Returns the paths inside an attempt's root folder, `work/<task>-<attempt>`. */
 export const attemptPaths = (root: string) => ({
   clone: join(root, 'clone'),
+  /** Has a copy of each other repository that the task may read. */
+  others: join(root, 'others'),
   sandboxDir: join(root, 'sandbox'),
   home: sandboxHomeOf({ stateDir: join(root, 'sandbox') }),
   /** A copy of the clone's index from before the setup. */

@@ -19,6 +19,8 @@ export interface GitRemote {
   readonly authorization: string | null;
   /** The default branch, if already known from GitHub's API. Avoids a `git ls-remote` call. */
   readonly defaultBranch?: string;
+  /** Set for a public repository. Returns why it must not get the submodule at this URL, or null if it may. */
+  readonly findSubmoduleProblem?: (url: string) => Promise<string | null>;
 }
 
 export interface GitOptions {

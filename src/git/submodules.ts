@@ -104,6 +104,13 @@ async function cloneSubmodule(
     return parseServerUrl(request.remote.url) === null ? localRepositorySkipReason : 'it is on another server';
   const folder = join(clone, submodule.path);
   if ((await realpath(folder)) !== join(await realpath(clone), submodule.path)) return 'a link is in its place';
+  const problem = (await request.remote.findSubmoduleProblem?.(remote.url)) ?? null;
+  if (problem !== null) {
+    // The warm checkout may have it from a time when it was allowed.
+    await removeFolder(folder);
+    await mkdir(folder);
+    return problem;
+  }
   const mirror = await mirrors.acquire(remote, signal);
   results.mirrors.push(mirror);
   await cloneInto(folder, mirror.dir, submodule.commit, remote, signal);

@@ -10,6 +10,12 @@ import { tryRemoveFolder } from '../git/folders.ts';
 import type { GitRemote } from '../git/git.ts';
 import { readCommitFile } from '../git/git-queries.ts';
 import { Mirrors } from '../git/mirror.ts';
+import {
+  copiesKeyOf,
+  fetchOtherRepositories,
+  type OtherRemote,
+  type OtherRepository,
+} from '../git/other-repositories.ts';
 import { withPristineClone } from '../git/workspace/baseline.ts';
 import type { Repository } from '../protocol/record.ts';
 import type { TimeLimits } from '../sandbox/limits/time-limits.ts';
@@ -19,6 +25,7 @@ import { describeTool } from './judge/environment.ts';
 import { chooseWay } from './judge/suite.ts';
 import type { EnvironmentRow, Verdict } from './judge/verdict.ts';
 import type { Pipeline } from './pipeline.ts';
+import { addOtherRepositories } from './read/needed-repositories.ts';
 import { printChecksFile } from './read/print-checks-file.ts';
 import { isInSideFolder } from './read/projects.ts';
 import { readPipeline } from './read/read-pipeline.ts';
@@ -35,6 +42,7 @@ import type { ProjectSettings } from './settings.ts';
 export interface DryRunRequest {
   readonly repository: Repository;
   readonly remote: GitRemote;
+  readonly otherRemotes?: readonly OtherRemote[];
   readonly settings: ProjectSettings;
   readonly openSandbox: () => Sandbox;
   readonly isConfined: boolean;
@@ -52,6 +60,7 @@ export interface DryRunRequest {
 }
 
 export interface DryRunResult {
+  readonly others: readonly OtherRepository[];
   readonly setup: SetupResult;
   readonly pipeline: Pipeline;
   readonly environment: readonly EnvironmentRow[];
@@ -80,13 +89,26 @@ export async function dryRun(request: DryRunRequest): Promise<DryRunResult> {
     const { commit, branch } = base;
     const files = await listTreeFiles(commit, { gitDir: mirrorDir, signal });
     request.onCloned(branch, performance.now() - startedAt);
+    const others = await fetchOtherRepositories(request.otherRemotes ?? [], mirrors, signal);
     const root = join(tempFolder, 'view');
-    const view = { root, commit, files, mirrorDir, mirrors, remote, signal, trustedTip: commit, identity: null };
+    const view = {
+      root,
+      commit,
+      files,
+      mirrorDir,
+      mirrors,
+      remote,
+      signal,
+      trustedTip: commit,
+      identity: null,
+      others,
+    };
     const readFile = ({ path }: { path: string }) => readCommitFile(commit, path, { gitDir: mirrorDir, signal });
     const tree = Tree.of(root, files, readFile);
     const changedPaths = tree.paths.filter((path) => !isInSideFolder(path));
     const pipeline = await readPipeline({
       ...request,
+      otherSlugs: others.map(({ slug }) => slug),
       baseBranch: branch,
       start: tree,
       tree,
@@ -103,10 +125,16 @@ export async function dryRun(request: DryRunRequest): Promise<DryRunResult> {
           return action(checkout);
         },
         async (isCold, use) => {
-          const lease = bases.lease({ mirrorDir, branch, tip: commit, fingerprint: '' });
+          const lease = bases.lease({ mirrorDir, branch, tip: commit, fingerprint: '', copies: copiesKeyOf(others) });
           await mkdir(root, { recursive: true });
           return withPristineClone(
-            { ...view, lease, isCold, repositoryName: cloneFolderName(repository) },
+            {
+              ...view,
+              lease,
+              isCold,
+              isInPlace: !request.hasPrivateNetwork,
+              repositoryName: cloneFolderName(repository),
+            },
             use,
           ).finally(async () => {
             await lease.giveBack(root);
@@ -126,12 +154,14 @@ export async function dryRun(request: DryRunRequest): Promise<DryRunResult> {
     const setup = first?.setup ?? (await withCheckout(deadline, (checkout) => checkout.setUp(deadline)));
     const way = pipeline.suites.flatMap((suite) => chooseWay(suite, input));
     const failingIds = listSteps(input.start).flatMap(({ id, type }) => (type === 'failed' ? [id] : []));
+    const fullVerdict = await addOtherRepositories(verdict, { repository, url: remote.url, others, tree, pipeline });
     return {
+      others,
       setup,
       pipeline,
       environment: verdict.environment ?? checkouts[0]?.toolchain.tools.map(describeTool) ?? [],
       checksFile: printChecksFile({ pipeline, way, failingIds }),
-      verdict: settings.verify === false ? null : verdict,
+      verdict: settings.verify === false ? null : fullVerdict,
       gap,
     };
   } finally {

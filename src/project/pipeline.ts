@@ -38,8 +38,21 @@ export interface Pipeline {
   readonly sources: readonly { readonly path: string; readonly suiteIds: readonly string[] }[];
   /** The changed files that tests say nothing about, such as a Dockerfile, each with the steps that may run it. */
   readonly deploymentFiles: readonly { readonly path: string; readonly stepIds: readonly string[] }[];
+  /** The other repositories that CI's jobs check out. Only those that `--with` allows are put there. */
+  readonly otherCheckouts?: readonly OtherCheckout[];
   /** Why no result can verify a change: the file has a mistake, or needs a sandbox. */
   readonly problem: Cause | null;
+}
+
+/** An `actions/checkout` step for another repository. Paths are relative to the job's workspace. */
+export interface OtherCheckout {
+  /** `owner/name`. */
+  readonly slug: string;
+  /** Null for the default branch. */
+  readonly ref: string | null;
+  readonly path: string;
+  /** Where the job has its own repository. */
+  readonly ownPath: string;
 }
 
 /** A tool that a repository needs. */

@@ -3,6 +3,7 @@ import { extensible } from './values/bounds.ts';
 import { blobIdSchema, commitIdSchema, peerIdSchema, taskIdSchema, wallMsSchema } from './values/ids.ts';
 import { Limits } from './values/limits.ts';
 import { noteKeysSchema } from './values/notes.ts';
+import { otherRepositoryIdsSchema } from './values/schemas.ts';
 
 /** Describes a worker's saved progress. `blob` is the hash of the checkpoint data. */
 export const checkpointSchema = extensible({
@@ -26,6 +27,8 @@ export const checkpointSchema = extensible({
   output: z.literal(true).optional(),
   /** Set if an agent of this work had lent files or passed secrets, which its pictures may show. */
   hadSecrets: z.literal(true).optional(),
+  /** The other repositories that the agent could read. The work is resumed only while all of them are allowed. */
+  with: otherRepositoryIdsSchema.optional(),
   /** The keys of the notes that the agent has acknowledged. */
   heard: noteKeysSchema.readonly().optional(),
   at: wallMsSchema,

@@ -27,7 +27,7 @@ const utf8StringSchema = (maxBytes: number) =>
     .max(maxBytes)
     .refine((text) => utf8ToBytes(text).length <= maxBytes, `longer than ${maxBytes / 1024} KiB`);
 
-import { budgetSchema, modelSchema, specialtySchema } from './values/schemas.ts';
+import { budgetSchema, modelSchema, otherRepositoryIdsSchema, specialtySchema } from './values/schemas.ts';
 
 export const bytesSchema: z.ZodType<Uint8Array> = z.instanceof(Uint8Array);
 
@@ -54,7 +54,7 @@ export const knownRepositorySchema = z.discriminatedUnion('type', [
 export type Repository = z.infer<typeof knownRepositorySchema>;
 
 /** These types hide a repository on a forge from older peers. See `encodeDraft`. */
-const hiddenTypes = { adopted: 'github-adopted', elsewhere: 'other-forge' };
+const hiddenTypes = { adopted: 'github-adopted', elsewhere: 'other-forge', withOthers: 'forge-with' };
 export const repositorySchema = z.preprocess(
   (value) => (hasType(value) && Object.values(hiddenTypes).includes(value.type) ? { ...value, type: 'github' } : value),
   openUnion<Repository>(knownRepositorySchema, 'type', { type: 'git', url: 'newer' }),
@@ -247,18 +247,20 @@ export function sourceSuffixOf(draft: { readonly source: TaskSource }): string |
 /**
  * Encodes a draft for the wire. An older peer would take the result on a person's own pull request for one that the
  * mesh opened, and follow up on it. So that task's repository gets an unknown type too, as does one that an older peer
- * would look for on GitHub.
+ * would look for on GitHub, and one that it would work on without its other repositories.
  */
-export function encodeDraft<Request extends Pick<Draft, 'source' | 'repository'>>(draft: Request): Request {
+export function encodeDraft<Request extends Pick<Draft, 'source' | 'repository' | 'with'>>(draft: Request): Request {
   const { source, repository } = draft;
   const suffix = sourceSuffixOf(draft);
   const isAdopted = suffix !== null && repository.type === 'github' && existingBranchOf(draft)?.isAdopted === true;
   const isElsewhere = repository.type === 'github' && repository.server !== undefined;
+  const hasOthers = repository.type === 'github' && draft.with !== undefined;
   return {
     ...draft,
     ...(suffix !== null && { source: { ...source, type: `${source.type}-${suffix}` } }),
     ...(isAdopted && { repository: { ...repository, type: hiddenTypes.adopted } }),
     ...(isElsewhere && { repository: { ...repository, type: hiddenTypes.elsewhere } }),
+    ...(hasOthers && { repository: { ...repository, type: hiddenTypes.withOthers } }),
   };
 }
 
@@ -309,6 +311,11 @@ const draftShape = {
    * Whether changes to CI workflows may be published. Off by default, because workflows run before anyone reviews them.
    */
   allowWorkflows: z.boolean().optional(),
+  /**
+   * The other repositories that the task may read, unless its repository is watched: the watch then decides. An empty
+   * list still hides the task from older peers, which would resume work that was saved under an ended grant.
+   */
+  with: otherRepositoryIdsSchema.optional(),
   /** Set by `peer doctor --fix`. The task may publish `.peer/checks.yml`, and is to change nothing else. */
   writesChecks: z.boolean().optional(),
   /** Set if the issue is the part with this `number` of the plan for the issue `parent`. Follow-ups inherit it. */

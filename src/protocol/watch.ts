@@ -4,12 +4,13 @@ import { z } from 'zod';
 import { baseDigits } from './checks.ts';
 import { MergeWaits } from './merging.ts';
 import { partsStatusSchema } from './parts/status.ts';
+import type { Repository } from './record.ts';
 import { extensible } from './values/bounds.ts';
 import { encodeCbor } from './values/cbor.ts';
 import { editSchema } from './values/edits.ts';
 import { commitIdSchema, wallMsSchema } from './values/ids.ts';
 import { Limits } from './values/limits.ts';
-import { budgetSchema } from './values/schemas.ts';
+import { budgetSchema, otherRepositoryIdsSchema } from './values/schemas.ts';
 
 declare const brand: unique symbol;
 /** Identifies a watched repository: `owner/name` in lower case. */
@@ -80,8 +81,8 @@ export const watchSchema = extensible({
   formerly: watchKeySchema.optional(),
   /** See `serverHashOf`. The whole address might not fit beside the other fields that older peers do not know. */
   server: z.string().max(8).optional(),
-  /** The ids of the other repositories that tasks may read. Unlike a name, an id never passes to another repository. */
-  with: z.array(z.int().positive()).max(Limits.otherRepositories).readonly().optional(),
+  /** The other repositories that every attempt in this repository may read. */
+  with: otherRepositoryIdsSchema.optional(),
   /** The most issues that may be in progress or in review at once. Absent or 0: no limit. */
   maxOpen: maxOpenSchema.optional(),
 });
@@ -101,6 +102,14 @@ export const watchKeyOf = ({ owner, name }: Pick<Watch, 'owner' | 'name'>): Watc
 /** Returns the short hash by which a watch names its forge. GitHub has none. */
 export const serverHashOf = (server?: string): string | undefined =>
   server && bytesToHex(sha256(utf8ToBytes(server))).slice(0, 8);
+
+/** Returns the watch of a task's repository, also if the task has the repository's former name. */
+export function findWatchOf(repository: Repository, watches: readonly { readonly watch: Watch }[]): Watch | null {
+  if (repository.type !== 'github') return null;
+  const key = watchKeyOf(repository);
+  const onForge = watches.map(({ watch }) => watch).filter(({ server }) => server === serverHashOf(repository.server));
+  return onForge.find((watch) => watchKeyOf(watch) === key) ?? onForge.find(({ formerly }) => formerly === key) ?? null;
+}
 
 /** Returns the short hash by which a peer advertises that it can poll a watched repository. */
 export const watchKeyHashOf = (key: WatchKey): string => bytesToHex(sha256(utf8ToBytes(key))).slice(0, 16);

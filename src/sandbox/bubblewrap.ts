@@ -155,7 +155,9 @@ export class Bubblewrap implements Sandbox {
     };
   }
 
-  toSandboxPath(path: string, { clone, repositoryName }: AttemptPaths): string {
+  toSandboxPath(path: string, { clone, repositoryName, others = [] }: AttemptPaths): string {
+    const other = others.find(({ dir }) => isWithin(path, dir));
+    if (other !== undefined) return join('/code', relative(dirname(other.dir), path));
     return isWithin(path, clone) ? join('/code', repositoryName, relative(clone, path)) : path;
   }
 
@@ -179,7 +181,7 @@ export class Bubblewrap implements Sandbox {
     return setup;
   }
 
-  async #createSetup(paths: AttemptPaths, { services = [] }: SandboxNeeds): Promise<AttemptSetup> {
+  async #createSetup(paths: AttemptPaths, { services = [], sharedHosts = [] }: SandboxNeeds): Promise<AttemptSetup> {
     const { userHome } = this.#deps;
     const [tmp, aboveClone] = [join(paths.stateDir, 'tmp'), join(paths.stateDir, 'code')];
     for (const folder of [tmp, aboveClone]) await mkdir(folder, { recursive: true, mode: 0o700 });
@@ -191,7 +193,7 @@ export class Bubblewrap implements Sandbox {
         .some(({ host, port }) => isLoopback(host) && services.some((one) => one.port === port));
     const allowHosts = this.#deps.allowHosts.filter((entry) => !isService(entry));
     const createAllowList = (hosts: readonly string[]) =>
-      new AllowList([...defaultRegistryHosts, ...allowHosts, ...hosts], settings.hosts);
+      new AllowList([...defaultRegistryHosts, ...sharedHosts, ...allowHosts, ...hosts], settings.hosts);
     const sandboxClonePath = this.toSandboxPath(paths.clone, paths);
     const mounts: readonly Mount[] = [
       ...(await this.#commonMounts),
@@ -204,6 +206,9 @@ export class Bubblewrap implements Sandbox {
       // As in CI, what one command writes beside the clone is there for the next.
       { type: 'writable', path: dirname(sandboxClonePath), source: aboveClone },
       { type: 'writable', path: sandboxClonePath, source: paths.clone },
+      ...(paths.others ?? []).map(
+        ({ dir }): Mount => ({ type: 'writable', path: this.toSandboxPath(dir, paths), source: dir }),
+      ),
       // The peer refers to files by the clone's host path, so make that path a symlink to the clone's sandbox path. Put
       // the symlink on a tmpfs, because bubblewrap fails if an earlier command has left the symlink behind.
       { type: 'empty', path: dirname(paths.clone) },

@@ -2,6 +2,17 @@ import { join } from 'node:path';
 import type { PublicAccess } from './network/public-access.ts';
 import type { SupervisedCommand } from './processes/supervised.ts';
 
+/** Another repository that commands may read. */
+export interface OtherFolder {
+  /** `owner/name`. */
+  readonly slug: string;
+  /** The forge's HTTP(S) URL for git. */
+  readonly url: string;
+  /** The writable copy. Commands find it beside the clone, under the same name. */
+  readonly dir: string;
+  readonly mirrorDir: string;
+}
+
 export interface AttemptPaths {
   readonly clone: string;
   /** The repository's name, as a single path segment. In a sandbox, the clone is at `/code/<name>`. */
@@ -10,6 +21,8 @@ export interface AttemptPaths {
   readonly writableDirs: readonly string[];
   /** Folders that commands may only read, such as the git mirror from which the clone borrows objects. */
   readonly readableDirs: readonly string[];
+  /** The other repositories that commands may use. In a sandbox, each is at `/code/<name>`. */
+  readonly others?: readonly OtherFolder[];
   /**
    * The sandbox's state folder, created on demand. It must be outside all writable folders, so that the agent cannot
    * influence what is mounted.
@@ -30,6 +43,8 @@ export interface SandboxNeeds {
    * same address in the sandbox.
    */
   readonly hosts: readonly string[];
+  /** Public hosts that every command in the attempt's folder may reach, as it may a package registry. */
+  readonly sharedHosts?: readonly string[];
   /**
    * The agent CLI's credentials. Unless `Sandbox.isInPlace` is set, the CLI's shell commands run in a nested sandbox
    * that hides the credentials.

@@ -80,6 +80,7 @@ export class AgentRuns {
       confine,
       limits: this.#limitsForExecutor(executor, timeoutMs),
       sandboxCwd: sandbox.toSandboxPath(runOptions.cwd, attemptPaths),
+      otherDirs: (attemptPaths.others ?? []).map(({ dir }) => sandbox.toSandboxPath(dir, attemptPaths)),
       tmpDir: tmpDir.path,
       isConfined,
       isInPlace: sandbox.isInPlace === true,

@@ -12,6 +12,7 @@ import { checkMerge } from '../testing/check-merge.ts';
 import { loadVerdict } from '../testing/saved-verdict.ts';
 import type { TestContext } from '../testing/verifier.ts';
 import { withVerdict } from '../testing/with-verdict.ts';
+import { confirmGrant } from './grant.ts';
 import type { AttemptResources, JobDeps } from './job-deps.ts';
 
 /** Turns finished work into the attempt's result, whether this attempt or an earlier one has finished it. */
@@ -74,6 +75,7 @@ export class Delivery {
 
   async publish(work: FinishedWork): Promise<AttemptResult> {
     const { task, workspace, signal, reportProgress } = this.#context;
+    await confirmGrant(this.#context, this.#resources.forge, workspace.others);
     const outcome = this.#withCost(
       await publishWork({ ...this.#resources, task, workspace, signal, reportProgress }, work),
     );

@@ -55,6 +55,7 @@ export function createJobDeps(options: AgentRunnerOptions) {
     meshSecret: '',
     retentionStatusOf: () => 'unknown',
     watchedBranchOf: () => null,
+    watchOf: () => null,
     mayHaveParts: () => false,
     verify: defaultVerify,
     setup: defaultSetup,

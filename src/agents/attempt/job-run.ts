@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { awaitAll } from '../../base/await-all.ts';
 import type { Forge } from '../../forge/forge.ts';
 import { toAgentMessageOrThrow } from '../../forge/git/refusal.ts';
+import type { OtherRepository } from '../../git/other-repositories.ts';
 import type { Workspace } from '../../git/workspace/workspace.ts';
 import { retryCold } from '../../project/run/checkout.ts';
 import { Programs } from '../../project/run/programs.ts';
@@ -49,6 +50,7 @@ import { createBasePolicy, type ViewContext } from '../testing/views.ts';
 import { budgetExhaustedReason } from './agent-runs.ts';
 import { downloadAttachments } from './attachments.ts';
 import { Delivery } from './delivery.ts';
+import { confirmGrant, openGrant, withoutEndedGrants } from './grant.ts';
 import type { AttemptResources, JobDeps } from './job-deps.ts';
 import { Notes } from './notes.ts';
 import { type OpenedWorkspace, openWorkspace } from './open-workspace.ts';
@@ -61,7 +63,7 @@ const immediateFailureMs = 10_000;
 
 /** Runs one attempt, from its start to its final report. The `Job` describes the attempt to run. */
 export class JobRun {
-  readonly #job: Job;
+  #job: Job;
   readonly #deps: JobDeps;
   readonly #sendReport: (report: AgentReport) => void;
   readonly #abortController = new AbortController();
@@ -72,6 +74,7 @@ export class JobRun {
   readonly notes: Notes;
   /** Prefix of the tags that mark this attempt's child processes, so that they can be found and killed. */
   readonly #processTagPrefix: string;
+  #others: readonly OtherRepository[] = [];
   #stopReason: StopReason | null = null;
   #workspace: Workspace | null = null;
   #tests: AttemptTests | null = null;
@@ -104,6 +107,7 @@ export class JobRun {
   /** Resolves with the final report, which the caller sends. All processes of the attempt have exited by that time. */
   async run(): Promise<AttemptResult> {
     const result = await this.#runAttempt().catch((error: unknown) => this.#errorToResult(error));
+    for (const { release } of this.#others) release();
     const finalResult =
       this.#signal.aborted && result.type !== 'done'
         ? stoppedResult(this.#costUsd)
@@ -143,14 +147,37 @@ export class JobRun {
 
   async #runAttempt(): Promise<AttemptResult> {
     const { task, attempt } = this.#job;
-    const { forgeFor, executor, logs } = this.#deps;
+    const { forgeFor, logs } = this.#deps;
     this.#signal.throwIfAborted();
     this.#reporter.attachLog(logs.open(task.id, attempt));
     this.#reporter.log(`attempt ${attempt}: ${task.body.title}`);
     const { repository } = task.body;
     const forge = forgeFor(repository, existingBranchOf(task.body)?.followUp?.fork);
     if ('noAccess' in forge) return refusedResult(forge.noAccess);
-    if (isRecheck(task.body)) return runRecheck(this.#viewContext, this.#job, forge);
+    await this.#applyGrant(forge);
+    if (!isRecheck(task.body)) return this.#runTask(forge);
+    const result = await runRecheck(this.#viewContext, this.#job, forge);
+    await this.#confirmGrant(forge);
+    return result;
+  }
+
+  async #applyGrant(forge: Forge): Promise<void> {
+    this.#others = await openGrant(this.#viewContext, forge);
+    const job = withoutEndedGrants(this.#job, this.#others);
+    if (job !== this.#job)
+      this.#reporter.reportProgress(
+        'the saved work is not resumed, because --with no longer allows a repository that it used',
+      );
+    this.#job = job;
+  }
+
+  #confirmGrant(forge: Forge): Promise<void> {
+    return confirmGrant(this.#viewContext, forge, this.#others);
+  }
+
+  async #runTask(forge: Forge): Promise<AttemptResult> {
+    const { task } = this.#job;
+    const { executor } = this.#deps;
     const publisher = this.#createPublisher(forge);
     const earlierPush = await publisher.findEarlierPush();
     if ('reason' in executor) return refusedResult({ code: 'no-executor', fixes: [] });
@@ -159,7 +186,7 @@ export class JobRun {
     const template = (publisher.isNewWork ? forge.fetchPullTemplate?.() : null) ?? Promise.resolve(null);
     template.catch(() => {});
     try {
-      const preflightResult = await preflight(forge, task, this.#deps.identityFor(repository));
+      const preflightResult = await preflight(forge, task, this.#deps.identityFor(task.body.repository));
       const resources = { executor, publisher, forge, defaultPullTemplate: template, preflight: preflightResult };
       return await retryCold(async (isCold) => {
         if (isCold) {
@@ -234,6 +261,7 @@ export class JobRun {
     const openedWorkspace = await openWorkspace({
       ...this.#deps,
       job: this.#job,
+      others: this.#others,
       ...preflightResult,
       basePolicy: await createBasePolicy(this.#viewContext, { identity, isCold, runsAgent }),
       event: this.#eventId,
@@ -242,6 +270,8 @@ export class JobRun {
       signal: this.#signal,
       reportProgress: this.#reporter.reportProgress,
     });
+    for (const { path, reason } of openedWorkspace.workspace.missingSubmodules)
+      this.#reporter.reportProgress(`the submodule ${path} is skipped: ${reason}`);
     this.#deps.access.invalidate(this.#job.task.body.repository);
     return openedWorkspace;
   }
@@ -272,6 +302,8 @@ export class JobRun {
       );
     if (this.#needsCheckpoint(outcome, publisher) && !workLoop.hasFilledDisk) await checkpointer.save();
     this.#signal.throwIfAborted();
+    // A question, a plan or a reply is published too. `Delivery` confirms the grant for finished work.
+    if (outcome.type !== 'finished') await this.#confirmGrant(resources.forge);
     const delivery = this.#createDelivery(workspace, resources);
     if (outcome.type === 'unchanged') return delivery.endWithoutChanges(outcome.summary);
     if (
@@ -347,6 +379,7 @@ export class JobRun {
     return {
       ...this.#deps,
       task: this.#job.task,
+      others: this.#others,
       programs: this.#programs,
       openSandbox: () => this.#openSandbox(),
       processTagPrefix: this.#processTagPrefix,

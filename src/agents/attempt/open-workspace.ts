@@ -3,6 +3,7 @@ import { messageOf } from '../../base/exit.ts';
 import { withRetries } from '../../base/retry.ts';
 import type { SavedCheckpoint } from '../../git/bundle.ts';
 import type { Mirror } from '../../git/mirror.ts';
+import type { OtherRepository } from '../../git/other-repositories.ts';
 import type { Workspace } from '../../git/workspace/workspace.ts';
 import type { BasePolicy, OpenWorkspaceRequest } from '../../git/workspace/workspaces.ts';
 import { isHandover, type Job } from '../../protocol/agent.ts';
@@ -21,6 +22,7 @@ export interface OpenWorkspaceDeps
     Pick<PreflightResult, 'remote' | 'identity' | 'createDefaultSubject'> {
   readonly job: Job;
   readonly basePolicy: BasePolicy;
+  readonly others: readonly OtherRepository[];
   /** The id of the event that triggered the task. See `eventIdOf`. */
   readonly event: string;
   readonly executor: Executor;
@@ -142,12 +144,12 @@ async function openFrom(
   deps: OpenWorkspaceDeps,
   { savedWork = null, retainedTaskId = null, publishedWork = null }: EarlierWork,
 ): Promise<Omit<OpenedWorkspace, 'resumedCheckpoint'>> {
-  const { job, event: eventId, remote, executor, workspaces, identity, basePolicy, backoffMs, signal } = deps;
+  const { job, event: eventId, remote, executor, workspaces, identity, basePolicy, others, backoffMs, signal } = deps;
   const { sessionFormat, coAuthor = null } = executor;
   // A program may not understand the question about files beside its commits.
   const trustsCommits = executor.name !== 'command';
   const attempt = { task: job.task, attempt: job.attempt, eventId, identity, coAuthor, sessionFormat, trustsCommits };
-  const request = { ...attempt, remote, savedWork, retainedTaskId, publishedWork, basePolicy, signal };
+  const request = { ...attempt, remote, savedWork, retainedTaskId, publishedWork, basePolicy, others, signal };
   let alreadyPublished: PublishedWork | null = null;
   const onFetched = async (mirror: Mirror): Promise<void> => {
     alreadyPublished = await deps.publisher.inspectBranch(mirror);

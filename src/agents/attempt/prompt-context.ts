@@ -1,3 +1,4 @@
+import { dirname, join } from 'node:path';
 import { nullIfFailed } from '../../forge/errors.ts';
 import type { Workspace } from '../../git/workspace/workspace.ts';
 import { isHandover, type Job } from '../../protocol/agent.ts';
@@ -32,8 +33,22 @@ export async function preparePromptContext(deps: PromptDeps): Promise<PromptCont
     merge: await workspace.describeMerge(signal),
     mayHaveParts: deps.mayHaveParts,
     checkCommands: deps.job.task.body.writesChecks ? [] : tests.commandLines,
-    hints: [...workspace.agentHints, ...tests.setupNotes, ...preflight.promptNotes, ...forgeRejections],
+    hints: [
+      ...describeOthers(deps),
+      ...workspace.agentHints,
+      ...tests.setupNotes,
+      ...preflight.promptNotes,
+      ...forgeRejections,
+    ],
   };
+}
+
+function describeOthers({ workspace, sandbox }: PromptDeps): readonly string[] {
+  const parent = dirname(sandbox.toSandboxPath(workspace.clone, workspace.sandboxPaths));
+  return workspace.others.map(
+    ({ slug, folder, commit }) =>
+      `\`../${folder}\` (\`${join(parent, folder)}\`) is a copy of the repository ${slug} at commit ${commit}. You may read it. Changes there are not published, and the checks do not see them. If the task needs a change in ${slug}, say so.`,
+  );
 }
 
 async function prepareTextDuty({ job, workspace, forge, defaultPullTemplate }: PromptDeps): Promise<TextDuty> {

@@ -4,6 +4,7 @@ import type { SetupSettings, VerifySettings } from '../../project/settings.ts';
 import type { RetentionStatus } from '../../protocol/agent.ts';
 import type { Draft, Repository } from '../../protocol/record.ts';
 import type { HostId, TaskId } from '../../protocol/values/ids.ts';
+import type { Watch } from '../../protocol/watch.ts';
 import type { SandboxFactory } from '../../sandbox/sandbox.ts';
 import type { CheckpointFiles } from '../checkpoint/files.ts';
 import type { NoExecutor, Reviewer } from '../executors/choose.ts';
@@ -42,6 +43,8 @@ export interface AgentRunnerOptions {
   readonly retentionStatusOf?: (task: TaskId) => RetentionStatus;
   /** Returns the base branch that the repository's watch names, if any. */
   readonly watchedBranchOf?: (repository: Repository) => string | null;
+  /** Returns the repository's watch, or null if it is not watched. */
+  readonly watchOf?: (repository: Repository) => Pick<Watch, 'with'> | null;
   /** Whether a poller would build the parts of this task's plan. */
   readonly mayHaveParts?: (draft: Draft) => boolean;
   /** Creates the agents' sandboxes. If omitted, agents run unconfined. */

@@ -140,6 +140,7 @@ export class Checkpointer {
       ...metadata,
       ...(keys.length > 0 && { heard: keys }),
       ...(packedWork.hasOutput && { output: true }),
+      ...(workspace.others.length > 0 && { with: workspace.others.map(({ id }) => id) }),
       ...(this.#deps.hadSecrets() && { hadSecrets: true }),
     };
     report({ type: 'checkpoint', checkpoint: this.latestCheckpoint });

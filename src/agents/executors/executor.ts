@@ -81,6 +81,8 @@ export interface ExecutorContext {
   readonly sessionDir: string;
   /** The folder that `confine` names in `PEER_OUTPUT_DIR`. The agent's tools must be able to write it. A reviewer has none. */
   readonly outputDir?: string;
+  /** The copies of other repositories, as commands see them. The agent's tools must be able to use them. */
+  readonly otherDirs?: readonly string[];
   /** The tag to put on every process that the executor starts, so that the peer can find and kill them. */
   readonly processTag: string;
   /**

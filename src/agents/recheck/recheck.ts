@@ -43,6 +43,7 @@ async function openWorkspace(context: JobDeps & ViewContext, { task, attempt }: 
     eventId: task.id,
     coAuthor: null,
     sessionFormat: null,
+    others: context.others,
     savedWork: null,
     retainedTaskId: null,
     publishedWork: null,

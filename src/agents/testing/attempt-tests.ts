@@ -5,6 +5,7 @@ import { createCommand } from '../../ecosystems/ecosystem.ts';
 import { commandNotFoundCode } from '../../project/judge/step.ts';
 import { createVerdict, type Verdict } from '../../project/judge/verdict.ts';
 import { stepIdsOf } from '../../project/pipeline.ts';
+import { addOtherRepositories } from '../../project/read/needed-repositories.ts';
 import { toLintJob } from '../../project/read/ways.ts';
 import { nameService } from '../../project/results.ts';
 import { Checkout } from '../../project/run/checkout.ts';
@@ -150,7 +151,17 @@ export class AttemptTests {
     const { commit } = await this.#reader.readStart();
     const line = `${findHookScript}\ntrap "git reset --quiet --soft $(git rev-parse HEAD)" EXIT\ngit reset --quiet --soft ${commit} && "$hook"`;
     const hookJobs = this.#hasHookFailed ? [toLintJob({ command: toHookCommand(line), project: null })] : [];
-    return this.checkout.withFreePorts(() => this.#verifier.verify(change, hookJobs, deadline), deadline);
+    const verdict = await this.checkout.withFreePorts(
+      () => this.#verifier.verify(change, hookJobs, deadline),
+      deadline,
+    );
+    const { task, others, workspace } = this.#context;
+    return addOtherRepositories(verdict, {
+      ...change,
+      repository: task.body.repository,
+      url: workspace.remoteUrl,
+      others,
+    });
   }
 
   /**

@@ -1,4 +1,5 @@
 /** A verdict travels with its saved work, whole. A commit's trailer says too little to publish it by. */
+
 import { createHmac } from 'node:crypto';
 import { rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -6,6 +7,7 @@ import { readRegularFile } from '../../base/files/regular-file.ts';
 import { parseJsonAs } from '../../base/parse-json.ts';
 import { secrets } from '../../base/secrets/secrets.ts';
 import { readCommitField } from '../../git/git-queries.ts';
+import { copiesKeyOf } from '../../git/other-repositories.ts';
 import { type Verdict, verdictSchema } from '../../project/judge/verdict.ts';
 import type { CommitId } from '../../protocol/values/ids.ts';
 import type { JobDeps, StepDeps } from '../attempt/job-deps.ts';
@@ -17,10 +19,15 @@ const maxFileBytes = 1024 * 1024;
 /** Every release packs the output folder into a checkpoint. */
 const fileOf = ({ workspace }: Deps): string => join(workspace.outputDir, '.verdict');
 
-/** The agent can write to that folder. Each attempt makes its own commit of the same files, so the MAC covers the tree. */
+/**
+ * The agent can write to that folder. Each attempt makes its own commit of the same files, so the MAC covers the tree.
+ * It also covers the commits of the other repositories, so the checks run again if one has moved.
+ */
 async function macOf({ workspace, signal, meshSecret }: Deps, commit: CommitId, json: string): Promise<string> {
   const tree = await readCommitField(commit, '%T', { gitDir: workspace.publishDir, signal });
-  return createHmac('sha256', meshSecret).update(`verdict ${tree} ${json}`).digest('hex');
+  return createHmac('sha256', meshSecret)
+    .update(`verdict ${tree}${copiesKeyOf(workspace.others)} ${json}`)
+    .digest('hex');
 }
 
 /** Call it before the last checkpoint. Without the record, the checks only run again. */

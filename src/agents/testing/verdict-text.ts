@@ -56,8 +56,22 @@ export const describeVerdict = (verdict: Verdict): string =>
     ? `verified: ${describePassedChecks(verdict)} passed`
     : `not verified: ${unverifiedReasonOf(verdict) ?? 'the reason is unknown'}`;
 
-/** If the tests do not work on the starting commit, there is one way out. */
-function describeWayOut({ type, problem, checks }: Verdict, repository: Repository): readonly string[] {
+/** Advises `--with` for the repositories that the checks seem to lack. Returns null if there are none. */
+export function describeNeededRepositories({ neededRepositories: needed = [], others = [] }: Verdict): string | null {
+  if (needed.length === 0) return null;
+  const flags = [...others.map(({ repository }) => repository), ...needed].map((slug) => `--with ${slug}`).join(' ');
+  const names = needed.map((slug) => inlineCode(slug)).join(' and ');
+  return `The checks seem to need ${names}. To let them read ${needed.length === 1 ? 'that repository' : 'those repositories'}, add ${inlineCode(flags, 500)} to \`peer watch\`, \`peer submit\`, \`peer run\` or \`peer doctor\`.`;
+}
+
+const describeOthers = ({ others = [] }: Verdict): readonly string[] =>
+  others.map(({ repository, commit }) => `Other repository: ${inlineCode(repository)} at ${commit.slice(0, 10)}.`);
+
+/** Says what to do if the tests do not work on the starting commit. */
+function describeWayOut(verdict: Verdict, repository: Repository): readonly string[] {
+  const { type, problem, checks } = verdict;
+  const advice = describeNeededRepositories(verdict);
+  if (advice !== null) return [advice];
   const hasOnlyCi = type === 'not-run' && checks.length > 0 && checks.every(({ result }) => result !== 'passed');
   return (problem === null ? hasOnlyCi : hasWayOut(problem))
     ? [`To get the tests running, ${wayOutText(formatRepository(repository))}.`]
@@ -163,6 +177,7 @@ export function formatVerdictSection(
       : [unverified, commits && `Checked: ${commits}.`];
   const notes = [
     describeEnvironment(environment),
+    ...describeOthers(verdict),
     ...(oldTests?.result === 'pass' ? namePaths('Edited tests:', oldTests.paths) : []),
   ];
   const extras = { oldTests: oldTests?.result, proof, hasEmptyDatabase, notes: notes.flatMap((note) => note ?? []) };

@@ -5,6 +5,7 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import { messageOf } from '../../base/exit.ts';
 import { mayHoldTests } from '../../ecosystems/table.ts';
 import type { Tree } from '../../ecosystems/tree.ts';
+import { copiesKeyOf } from '../../git/other-repositories.ts';
 import type { ViewTarget } from '../../git/workspace/baseline.ts';
 import { noResult } from '../../project/judge/old-tests.ts';
 import { createVerdict, type Verdict } from '../../project/judge/verdict.ts';
@@ -172,14 +173,15 @@ export class Verifier {
   }
 
   async getStart(): Promise<StartingCommit> {
-    const { task, home, sandboxes } = this.#context;
+    const { task, home, sandboxes, others } = this.#context;
     const baseline = await this.#reader.readStart();
     if (this.#start?.commit === baseline.commit) return this.#start;
     const name = createHash('sha256').update(formatRepository(task.body.repository)).digest('hex').slice(0, 16);
     // What fails for lack of a tool may work once its install has.
     const versions = this.#agentCheckout.toolchain.tools.map(({ request, version }) => `${request.name} ${version}`);
     const pc = [sandboxes.name, await fingerprintTools(join(home, 'config.json')), ...versions].join(' ');
-    this.#start = new StartingCommit(baseline, new CheckMemory(join(home, 'checks', `${name}.json`)), pc);
+    const memory = new CheckMemory(join(home, 'checks', `${name}.json`));
+    this.#start = new StartingCommit(baseline, memory, pc + copiesKeyOf(others));
     return this.#start;
   }
 

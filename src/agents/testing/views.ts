@@ -1,6 +1,7 @@
 import type { Tree } from '../../ecosystems/tree.ts';
 import type { GitIdentity } from '../../git/commit/commit.ts';
 import { DiskSpaceMonitor } from '../../git/disk-space.ts';
+import type { OtherRepository } from '../../git/other-repositories.ts';
 import type { ViewTarget } from '../../git/workspace/baseline.ts';
 import type { WorkspaceContext } from '../../git/workspace/workspace-context.ts';
 import type { BasePolicy } from '../../git/workspace/workspaces.ts';
@@ -21,6 +22,8 @@ export interface ViewContext
   extends Omit<StepDeps, 'workspace' | 'sandbox'>,
     Pick<JobDeps, 'home' | 'setup' | 'verify' | 'sandboxes' | 'watchedBranchOf'> {
   readonly task: Task;
+  /** The other repositories that the attempt may read. */
+  readonly others: readonly OtherRepository[];
   readonly programs: Programs;
   /** A checkpoint suspends the processes with `processTagPrefix`. That would falsify the rehearsal's times. */
   readonly rehearsalTagPrefix: string;
@@ -73,6 +76,7 @@ export function settingsOf(context: ViewContext): ProjectSettings {
 
 export const toPipelineRequest = (context: ViewContext, baseBranch: string) => ({
   repository: context.task.body.repository,
+  otherSlugs: context.others.map(({ slug }) => slug),
   baseBranch,
   settings: settingsOf(context),
   isConfined: context.sandboxes.name !== null,

@@ -4,6 +4,7 @@ import { stripControlCharacters } from '../../base/lines.ts';
 import type { Check } from '../../daemon/checks/finding.ts';
 import type { StartFlags } from '../../daemon/startup/start-options.ts';
 import { type Context, clientOf } from '../context.ts';
+import { withOption } from '../option-parsers.ts';
 import { print } from '../output/print.ts';
 import { withProgress } from '../output/progress.ts';
 import { formatTable } from '../output/table.ts';
@@ -12,6 +13,7 @@ import { mergeWithSavedOptions } from '../start/last-options.ts';
 interface DoctorFlags {
   readonly json?: boolean;
   readonly repo?: string;
+  readonly with?: readonly string[];
   readonly fix?: boolean;
 }
 
@@ -20,16 +22,19 @@ export function addDoctorCommand(program: Command, context: Context): void {
     .command('doctor')
     .description('check the setup of this PC and say how to fix problems')
     .option('--repo <repository>', 'clone, install and test it as a task would, without an agent')
+    .option(...withOption)
     .option('--fix', 'if its tests do not work, let an agent write .peer/checks.yml')
     .option('--json', 'as JSON')
     .addHelpText(
       'after',
       '\nExamples:\n  peer doctor\n  peer doctor --repo acme/widgets\n  peer doctor --repo acme/widgets --fix\n\nThe exit code is 1 if a check is BAD, else 0. If --fix starts a task, it goes\non as `peer run` does, with its output and exit codes.',
     )
-    .action(async ({ json, repo, fix = false }: DoctorFlags) => {
+    .action(async ({ json, repo, with: others, fix = false }: DoctorFlags) => {
       if (fix && repo === undefined)
         throw usageError('--fix needs --repo, such as `peer doctor --repo acme/widgets --fix`');
-      const { checks, settings, advice, fixPrompt, checksFile } = await runChecks(context, repo, fix);
+      if (others !== undefined && repo === undefined)
+        throw usageError('--with needs --repo, such as `peer doctor --repo acme/web --with acme/api`');
+      const { checks, settings, advice, fixPrompt, checksFile } = await runChecks(context, repo, others, fix);
       const isHealthy = checks.every(({ state }) => state !== 'bad');
       const rows = checks.map(({ state, name, detail }) => [stateLabels[state], name, detail]);
       const layout = { terminalWidth: context.columns, overflow: 'wrap' } as const;
@@ -45,6 +50,7 @@ export function addDoctorCommand(program: Command, context: Context): void {
         const { run } = await import('../run/run.ts');
         const flags = {
           repo,
+          ...(others && { with: others }),
           prompt: [fixPrompt],
           priority: 'normal',
           writesChecks: true,
@@ -58,7 +64,7 @@ export function addDoctorCommand(program: Command, context: Context): void {
 /**
  * Checks this PC, or dry-runs `repo` if given. `settings` holds the lines that the user should add to the config file.
  */
-async function runChecks(context: Context, repo: string | undefined, fix: boolean) {
+async function runChecks(context: Context, repo: string | undefined, others: DoctorFlags['with'], fix: boolean) {
   const flags = await loadSavedStartFlags(context);
   if (repo === undefined) {
     const { runDoctorChecks } = await import('../doctor.ts');
@@ -71,9 +77,10 @@ async function runChecks(context: Context, repo: string | undefined, fix: boolea
     settings,
     config: configPath,
     isVerified,
+    lacksRepository,
     fixPrompt,
     checksFile,
-  } = await dryRunRepository(context, repo, flags);
+  } = await dryRunRepository(context, repo, flags, others);
   const settingsText = settings.map((line) => `\n  ${line}`).join(',');
   const advice = [
     checksFile &&
@@ -84,7 +91,7 @@ async function runChecks(context: Context, repo: string | undefined, fix: boolea
       'If the tests lack a service, a variable or a step, add --fix: an agent then writes .peer/checks.yml.',
     fix &&
       fixPrompt === null &&
-      `No task was started: ${isVerified ? 'the tests work already' : 'the cause is on this PC'}.`,
+      `No task was started: ${isVerified ? 'the tests work already' : lacksRepository ? 'no file can allow another repository' : 'the cause is on this PC'}.`,
   ];
   return {
     checks,

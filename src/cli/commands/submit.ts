@@ -8,7 +8,13 @@ import {
 } from '../../peer/home/settings/flag-parsers.ts';
 import { Priorities } from '../../protocol/values/names.ts';
 import type { Context } from '../context.ts';
-import { collectRepeated, parseCommaList, parseModelName, parseSubfolderOption } from '../option-parsers.ts';
+import {
+  collectRepeated,
+  parseCommaList,
+  parseModelName,
+  parseSubfolderOption,
+  withOption,
+} from '../option-parsers.ts';
 import type { SubmitFlags } from '../submit-flags.ts';
 
 /** Adds the arguments and options that `submit` and `run` share. */
@@ -30,6 +36,7 @@ export const addTaskOptions = (command: Command): Command =>
       "command that tests the result, which is a draft if it fails (default: the repository's tests)",
       createTextParser(2_000),
     )
+    .option(...withOption)
     .option('--plan', 'first present a plan, and change nothing until `peer answer --approve`')
     .option('--allow-workflows', 'publish changes to CI workflows too, which run before anybody has reviewed them')
     .option('--all-comments', 'let the agent read comments by people without write access, too')

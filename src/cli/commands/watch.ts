@@ -2,12 +2,13 @@ import type { Command } from 'commander';
 import { usageError } from '../../base/exit.ts';
 import { parseList } from '../../base/user-input/list.ts';
 import { forgeAddress } from '../../forge/address.ts';
+import { slugOf } from '../../forge/names.ts';
 import type { WatchRequest } from '../../peer/control/watch-schemas.ts';
 import { createTextParser, parseUsdOption } from '../../peer/home/settings/flag-parsers.ts';
 import { connectToMesh } from '../connection.ts';
 import { type Context, clientOf } from '../context.ts';
 import { isWatched } from '../forge/is-watched.ts';
-import { parseCommaList } from '../option-parsers.ts';
+import { parseCommaList, withOption } from '../option-parsers.ts';
 import { describeWatches, describeWatchReply } from '../output/describe-watches.ts';
 import { withProgress } from '../output/progress.ts';
 import { wrapLines } from '../output/table.ts';
@@ -20,6 +21,8 @@ interface WatchFlags {
   readonly budgetUsd?: number;
   readonly base?: string;
   readonly autoMerge?: boolean;
+  /** False for `--no-with`. */
+  readonly with?: readonly string[] | false;
   readonly json?: boolean;
 }
 
@@ -35,6 +38,8 @@ export function addWatchCommand(program: Command, context: Context): void {
     .option('--base <branch>', 'where pull requests go (default: the default branch)')
     .option('--auto-merge', "merge the mesh's pull requests after an approval, or once required checks pass")
     .option('--no-auto-merge', 'merge only after `/peer merge` (default)')
+    .option(...withOption)
+    .option('--no-with', 'let the agent read no other repository (default)')
     .option('--json', 'as JSON')
     .addHelpText(
       'after',
@@ -93,12 +98,13 @@ async function listWatches(context: Context, json: boolean): Promise<void> {
  */
 async function saveWatch(
   context: Context,
-  { repo, allowBot, json, backlog = false, ...watchOptions }: WatchFlags,
+  { repo, allowBot, with: otherTexts, json, backlog = false, ...watchOptions }: WatchFlags,
 ): Promise<void> {
   const bots = allowBot === undefined ? {} : { bots: [...allowBot] };
   const request: WatchRequest = {
     ...watchOptions,
     ...bots,
+    ...(otherTexts !== undefined && { with: await parseWithFlag(context, otherTexts || []) }),
     repo: await resolveHostedRepository(context, repo),
     backlog,
   };
@@ -114,6 +120,11 @@ async function saveWatch(
   const options = { body: request, ...(request.backlog && { timeoutMs: 15 * 60_000 }) };
   const reply = await withProgress(context, 'asking GitHub', client.call('watch', options));
   context.out(json === true ? JSON.stringify(reply) : wrapLines(describeWatchReply(reply), context.columns));
+}
+
+async function parseWithFlag(context: Context, texts: readonly string[]): Promise<string[]> {
+  const { parseOtherRepositories } = await import('../forge/other-repositories.ts');
+  return (await parseOtherRepositories(context, texts)).map(slugOf);
 }
 
 /** Resolves `repo` to `owner/name`. If `repo` is absent or is the path of a clone, uses the clone's origin. */

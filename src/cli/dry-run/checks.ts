@@ -1,4 +1,4 @@
-import { describeResult, unverifiedReasonOf } from '../../agents/testing/verdict-text.ts';
+import { describeNeededRepositories, describeResult, unverifiedReasonOf } from '../../agents/testing/verdict-text.ts';
 import { sanitizeLine } from '../../base/console-text.ts';
 import { mayBeDatabase } from '../../base/service-address.ts';
 import { badFinding, type Check, goodFinding, warningFinding } from '../../daemon/checks/finding.ts';
@@ -46,7 +46,16 @@ export const findErrorLine = (output: string): string | undefined =>
 const namesCause = (output: string): boolean => findErrorLine(output)?.startsWith('Assertion') === false;
 
 /** Puts the environment between the clone and the commands. A way that the other one has replaced is not bad. */
-export function orderChecks(checks: readonly Check[], { environment, verdict }: DryRunResult): readonly Check[] {
+export function orderChecks(
+  checks: readonly Check[],
+  { others, environment, verdict }: DryRunResult,
+): readonly Check[] {
+  const copies = others.map(
+    ({ slug, folder, commit }): Check => ({
+      name: 'with',
+      ...goodFinding(`${slug} at ${commit.slice(0, 10)}, in ../${folder}`),
+    }),
+  );
   const rows = environment.map(({ kind, text, declaredIn, state }): Check => {
     const detail = sanitizeLine(declaredIn === '' ? text : `${text}, from ${declaredIn}`);
     return { name: kind, ...(state === 'works' ? goodFinding(detail) : warningFinding(detail)) };
@@ -55,7 +64,7 @@ export function orderChecks(checks: readonly Check[], { environment, verdict }: 
     .map(
       (check): Check => (check.state === 'bad' && verdict?.type === 'passed' ? { ...check, state: 'warning' } : check),
     )
-    .toSpliced(checks.findIndex(({ name }) => name === 'clone') + 1, 0, ...rows);
+    .toSpliced(checks.findIndex(({ name }) => name === 'clone') + 1, 0, ...copies, ...rows);
 }
 
 /**
@@ -80,11 +89,13 @@ export function summarizeDryRun(
       .filter(({ result }) => result === 'ci-only' || result === 'not-run')
       .map((check) => warn('check', `${formatWithFolder(check.name, check.folder)}: ${describeResult(check)}`)),
   ];
+  const advice = verdict && describeNeededRepositories(verdict);
   // What the sandbox denies after another step has failed first is only a fact beside that.
   const hasEarlierFault = verdict?.problem?.code === 'fails-on-base';
-  const causes = hasEarlierFault ? [] : [verdict?.problem, ...(verdict?.checks ?? []).map(({ cause }) => cause)];
+  const causes =
+    hasEarlierFault || advice ? [] : [verdict?.problem, ...(verdict?.checks ?? []).map(({ cause }) => cause)];
   const settings = [...new Set(causes.flatMap((cause) => (cause && suggestedSettingFor(cause)) ?? []))];
-  if (settings.length === 0 && hasSetupFailed)
+  if (settings.length === 0 && hasSetupFailed && !advice)
     settings.push(`"setup": { ${JSON.stringify(repository)}: "YOUR COMMAND" }`);
   if (verdict === null)
     return { checks: [...checks, { name: 'test', ...goodFinding('switched off in config.json') }], settings };
@@ -98,6 +109,7 @@ export function summarizeDryRun(
   // A test can miss a file of the system without naming it. Only a run outside would show that, and the user decides on it.
   if (
     isSandboxed &&
+    !advice &&
     environment.every(({ kind }) => kind !== 'service') &&
     broken === undefined &&
     !verdict.failures.some(({ output }) => namesCause(output)) &&
@@ -115,5 +127,5 @@ export function summarizeDryRun(
       ? warn('test', 'none were found, so no change can be verified')
       : { name: 'cause', ...badFinding(sanitizeLine(prediction)) };
   const facts = describeOldFailures(oldFailuresOf(verdict)).map((line) => warn('tests', line));
-  return { checks: [...checks, ...facts, summary], settings };
+  return { checks: [...checks, ...facts, summary, ...(advice ? [warn('with', advice)] : [])], settings };
 }

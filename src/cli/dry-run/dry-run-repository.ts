@@ -8,7 +8,8 @@ import { defaultIdleTimeoutMs, defaultTaskTimeoutMs, resolveRepository } from '.
 import { loadNormalizedConfig } from '../../daemon/startup/config.ts';
 import { resolveStartOptions, type StartFlags } from '../../daemon/startup/start-options.ts';
 import { forgeAddress, withServer } from '../../forge/address.ts';
-import { createForgeResolver } from '../../forge/open.ts';
+import { createForgeResolver, openForge } from '../../forge/open.ts';
+import { resolveOtherRepositories } from '../../forge/other-repositories.ts';
 import { createVisibleFolder, removeVisibleFolderIfEmpty } from '../../git/workspace/visible-folder.ts';
 import { locateHome } from '../../peer/home/home.ts';
 import { commandScratchOf } from '../../peer/home/scratch.ts';
@@ -18,12 +19,13 @@ import { formatWithFolder } from '../../project/pipeline.ts';
 import { Programs } from '../../project/run/programs.ts';
 import type { ShellEvent } from '../../project/run/shell/shell.ts';
 import { noTestsExitCode } from '../../project/run/step.ts';
-import { formatRepository } from '../../protocol/record.ts';
+import { formatRepository, type Repository } from '../../protocol/record.ts';
 import { formatElapsed } from '../../sandbox/limits/time-limits.ts';
 import { openSandboxes } from '../../sandbox/open-sandboxes.ts';
 import { noSandboxFactory } from '../../sandbox/sandbox.ts';
 import { withSharedAccess } from '../../sandbox/sharing.ts';
-import type { Context } from '../context.ts';
+import { type Context, clientOf } from '../context.ts';
+import { findWatchJson, parseOtherRepositories, requireOnForge } from '../forge/other-repositories.ts';
 import { describePipeline, findErrorLine, orderChecks, summarizeDryRun } from './checks.ts';
 import { buildFixPrompt } from './fix-prompt.ts';
 
@@ -36,7 +38,12 @@ const progressIntervalMs = 10_000;
  * Runs `peer doctor --repo`: clones, sets up and tests a repository without an agent. Progress and the output of failed
  * commands go to stderr.
  */
-export async function dryRunRepository(context: Context, repo: string, flags: StartFlags) {
+export async function dryRunRepository(
+  context: Context,
+  repo: string,
+  flags: StartFlags,
+  otherTexts?: readonly string[],
+) {
   const { env, err } = context;
   const home = locateHome(env);
   const options = resolveStartOptions(flags, await loadNormalizedConfig(env, home), null);
@@ -51,6 +58,8 @@ export async function dryRunRepository(context: Context, repo: string, flags: St
   const forge = createForgeResolver(env)(withServer({ repository }, env).repository);
   const { name, loginAdvice } = forgeAddress(env);
   if ('noAccess' in forge) throw usageError(`no login for ${name}: ${loginAdvice}`);
+  const otherIds = await findOtherIds(context, repository, otherTexts);
+  const otherRemotes = (await forge.resolveOthers?.(otherIds)) ?? [];
 
   const isSandboxed = sandboxSupport.type === 'sandbox';
   const checks: Check[] = [
@@ -73,6 +82,7 @@ export async function dryRunRepository(context: Context, repo: string, flags: St
     const dryRunResult = await dryRun({
       repository,
       remote: await forge.remote(),
+      otherRemotes,
       settings: projectSettingsFor(repository, options),
       openSandbox: () => sandboxes.open((detail) => err(`  ${sanitizeLine(detail)}`)),
       isConfined: isSandboxed,
@@ -97,15 +107,37 @@ export async function dryRunRepository(context: Context, repo: string, flags: St
     const hasOwnCommand = projectSettingsFor(repository, options).verify !== null;
     const isPcAtFault =
       !isSandboxed || hasOwnCommand || environment.some(({ kind, state }) => kind === 'service' && state === 'broken');
+    const lacksRepository = verdict?.neededRepositories !== undefined;
     const isVerified = verdict?.type === 'passed';
     const fixPrompt =
-      verdict === null || isVerified || isPcAtFault ? null : buildFixPrompt(allChecks, verdict, checksFile);
-    return { checks: allChecks, settings: summary.settings, config: home.config, isVerified, fixPrompt, checksFile };
+      verdict === null || isVerified || isPcAtFault || lacksRepository
+        ? null
+        : buildFixPrompt(allChecks, verdict, checksFile);
+    return {
+      checks: allChecks,
+      settings: summary.settings,
+      config: home.config,
+      isVerified,
+      lacksRepository,
+      fixPrompt,
+      checksFile,
+    };
   } finally {
     process.off('SIGINT', onSignal).off('SIGTERM', onSignal);
     if (sandboxes.isInPlace) await removeVisibleFolderIfEmpty(scratchFolder);
     await rmdir(ownScratch).catch(() => {});
   }
+}
+
+/** Without `--with`, the dry run gets what a task would: the repositories of the watch, if a running peer knows one. */
+async function findOtherIds(context: Context, repository: Repository, texts?: readonly string[]): Promise<number[]> {
+  if (texts !== undefined) {
+    const own = openForge(context.env).repository(requireOnForge(context, repository));
+    return (await resolveOtherRepositories(own, await parseOtherRepositories(context, texts))).map(({ id }) => id);
+  }
+  const client = clientOf(context);
+  if (repository.type !== 'github' || !(await client.isPeerRunning())) return [];
+  return (await findWatchJson(client, repository))?.with?.map(({ id }) => id) ?? [];
 }
 
 /**

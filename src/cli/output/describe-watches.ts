@@ -46,15 +46,22 @@ export function describeWatches(
 /**
  * Describes a watch's former repository name and its non-default settings: allowed bots, base branch and auto-merge.
  */
-const settingLines = ({ formerly, bots, base, autoMerge, here }: WatchJson): readonly string[] => [
+const settingLines = ({ formerly, bots, base, autoMerge, here, with: others }: WatchJson): readonly string[] => [
   ...(formerly === undefined ? [] : [`it was called ${formerly} before`]),
   ...(bots.length === 0 ? [] : [`${bots.join(', ')} may start work, too`]),
+  ...(others === undefined ? [] : [`agents and checks may also read ${formatOthers(others)}`]),
   ...(base === undefined ? [] : [`pull requests go to ${sanitizeLine(base)}`]),
   ...(autoMerge === true && here?.mergeProblem === undefined
     ? ['pull requests are merged after an approval, or once the required checks pass']
     : []),
   ...(here?.mergeProblem === undefined ? [] : [`no auto-merge: ${sanitizeLine(here.mergeProblem)}`]),
 ];
+
+export const formatOthers = (others: NonNullable<WatchJson['with']>): string =>
+  others
+    .map(({ id, repository }) => repository ?? `the repository with the id ${id} (this PC cannot read it)`)
+    .map((text) => sanitizeLine(text))
+    .join(', ');
 
 const scheduleLines = ({ repository, schedules = [] }: WatchJson): readonly string[] =>
   schedules.map((schedule) => {

@@ -7,6 +7,7 @@ import type { RouteReply } from '../../peer/control/routes.ts';
 import { type Draft, formatRepository } from '../../protocol/record.ts';
 import { type Context, clientOf } from '../context.ts';
 import { type FollowGuard, follow } from '../follow/follow.ts';
+import { resolveGrant } from '../forge/other-repositories.ts';
 import { printSubmission } from '../output/print-submission.ts';
 import { withProgress } from '../output/progress.ts';
 import type { SubmitFlags } from '../submit-flags.ts';
@@ -50,6 +51,7 @@ export async function answerPull(
   const client = clientOf(context);
   const name = `${formatRepository(request.repository)}#${request.number}`;
   await rememberCloneOrWarn(context, request.repository);
+  const grant = await resolveGrant(context, client, request.repository, flags.with);
   const triedKinds = new Set<string>();
   for (;;) {
     const { head, drafts = [], notes = [] } = (await fetchWaitingWork(context, flags, request)) ?? {};
@@ -61,7 +63,7 @@ export async function answerPull(
     const [draft, ...laterDrafts] = drafts.filter((candidate) => !triedKinds.has(kindOf(candidate)));
     if (draft === undefined) return;
     triedKinds.add(kindOf(draft));
-    const task = printSubmission(context, await submit(client, draft, flags), flags);
+    const task = printSubmission(context, await submit(client, { ...draft, ...grant }, flags), flags);
     if (task === null) continue;
     followedIds.push(task.id);
     await follow(context, client, task.id, flags.json === true, guard);

@@ -4,6 +4,7 @@ import type { Environment } from '../../base/process-context.ts';
 import { findBranchPull } from '../../forge/branch-pull.ts';
 import { ForgeError } from '../../forge/errors.ts';
 import { checkPermissions, checkToken, openForge } from '../../forge/open.ts';
+import { resolveOtherRepositories } from '../../forge/other-repositories.ts';
 import { ControlError } from '../../peer/control/errors.ts';
 import type { Handlers, RouteReply } from '../../peer/control/routes.ts';
 import { fetchIssueWithBlockers } from '../../watch/issue-text/read-issue.ts';
@@ -19,6 +20,10 @@ export const forgeHandlers = (env: Environment): Handlers => ({
     askForge(() => fetchIssueWithBlockers(openForge(env).repository(repository), number, allComments)),
   forgePull: ({ body }) => askForge(() => findBranchPull(openForge(env), body)),
   forgeRights: ({ body }) => askForge(() => checkPermissions(env, body)),
+  forgeOthers: async ({ body: { repository, others } }) => {
+    const found = await askForge(() => resolveOtherRepositories(openForge(env).repository(repository), others));
+    return found.map(({ id, owner, name }) => ({ id, owner, name }));
+  },
   forgeTarget: ({ body }) => askForge(() => checkTarget(env, body, { formatError })),
 });
 

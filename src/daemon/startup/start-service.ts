@@ -20,7 +20,7 @@ import { startPeer } from '../../peer/start.ts';
 import type { Store } from '../../peer/store/store.ts';
 import { mayHaveParts } from '../../protocol/parts/orders.ts';
 import { hostIdSchema } from '../../protocol/values/ids.ts';
-import { watchKeyOf } from '../../protocol/watch.ts';
+import { findWatchOf, watchKeyOf } from '../../protocol/watch.ts';
 import { keepAwake } from '../../sandbox/processes/keep-awake.ts';
 import { setPipesFolder } from '../../sandbox/processes/supervised.ts';
 import type { MeshFileWriter } from '../mesh/mesh-file-writer.ts';
@@ -112,6 +112,7 @@ export async function startService(
           (repository.type === 'github' &&
             getWatches().find(({ key }) => key === watchKeyOf(repository))?.watch.base) ||
           null,
+        watchOf: (repository) => findWatchOf(repository, getWatches()),
         mayHaveParts: (draft) => mayHaveParts(draft, getWatches()),
         retentionStatusOf: getRetentionStatus,
         meshSecret: commitSecretOf(mesh),

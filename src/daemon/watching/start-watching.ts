@@ -2,6 +2,7 @@ import type { SpecialistCatalogue } from '../../agents/specialists/catalogue.ts'
 import type { ProcessContext } from '../../base/process-context.ts';
 import { every, spawnJob } from '../../base/supervisor.ts';
 import { ForgeError, nullIfFailed } from '../../forge/errors.ts';
+import { slugOf } from '../../forge/names.ts';
 import { checkToken, openForge } from '../../forge/open.ts';
 import type { WebhookDelivery } from '../../forge/server.ts';
 import { ControlError } from '../../peer/control/errors.ts';
@@ -12,7 +13,7 @@ import type { Log } from '../../peer/driver.ts';
 import type { PeerService } from '../../peer/service.ts';
 import { endTimeOf } from '../../protocol/state.ts';
 import { type WallMs, wallMs } from '../../protocol/values/ids.ts';
-import { excessBytesOf, type Watch, type WatchKey, watchKeyOf } from '../../protocol/watch.ts';
+import { excessBytesOf, serverHashOf, type Watch, type WatchKey, watchKeyOf } from '../../protocol/watch.ts';
 import { toIsoTime } from '../../view/text/cause-text.ts';
 import type { Clock } from '../../watch/clock.ts';
 import { submitBacklog } from '../../watch/intake/backlog.ts';
@@ -120,6 +121,14 @@ export function startWatching(
     nextRequestAt: () => server.quota?.nextPollAt(clock.now()) ?? clock.now(),
     localStatus: (key) => toLocalStatusJson(watcher?.status(key) ?? null),
     listSchedules: async (watch) => (watcher === null ? {} : schedules.list(watch)),
+    nameOthers: async (watch) => {
+      if (watcher === null || !watch.with?.length || watch.server !== serverHashOf(server.id)) return {};
+      const lookUp = async (id: number) => {
+        const info = await nullIfFailed(server.repository(watch).host.fetchInfo(id));
+        return { id, repository: info && slugOf(info) };
+      };
+      return { with: await Promise.all(watch.with.map(lookUp)) };
+    },
     rateLimit: () => {
       const rateLimit = watcher && (server.quota?.latestRateLimit ?? null);
       return rateLimit && { ...rateLimit, resetAt: toIsoTime(rateLimit.resetAt) };
@@ -131,6 +140,7 @@ export function startWatching(
           throw new ControlError('forge', `this PC has no ${server.name} login: ${fix}`);
         }
         requireAgentInMesh(service);
+        if (watchOptions.with?.length) requireNoOlderPoller(service);
         const [owner = '', name = ''] = repo.split('/');
         return prepareWatch(openForge(context.env), { owner, name, ...watchOptions }, existing);
       }),
@@ -179,6 +189,17 @@ function requireAgentInMesh(service: PeerService): void {
   const peers = service.view().peers();
   if (peers.some(({ advert }) => advert.executor !== null)) return;
   throw new ControlError('conflict', 'no PC of the mesh can run an agent: `peer doctor` says what is missing');
+}
+
+/** @throws ControlError if a PC could poll that does not know `--with`. Its tasks would lack the other repositories. */
+function requireNoOlderPoller(service: PeerService): void {
+  const older = service
+    .view()
+    .peers()
+    .flatMap(({ advert }) => (advert.with || advert.noGitHub?.code === 'no-token' ? [] : advert.name));
+  if (older.length === 0) return;
+  const problem = `--with needs a newer version of issue-mesh on ${older.join(', ')}, which could poll the repository`;
+  throw new ControlError('conflict', `${problem}: update issue-mesh there, or on all PCs with \`peer update --all\``);
 }
 
 /** Rethrows forge errors as control API errors. */

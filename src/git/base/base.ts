@@ -29,6 +29,8 @@ const stateSchema = z.object({
   /** Hash of everything outside the repository that the setup depends on. */
   fingerprint: z.string(),
   commit: commitIdSchema,
+  /** The commits of the other repositories that it was built with: see `copiesKeyOf`. */
+  copies: z.string().default(''),
   /** False if the clone was too large or private. The base then has only the package managers' caches. */
   hasClone: z.boolean(),
   /** The view that the base was last saved from. That view's record describes the base. */
@@ -42,6 +44,7 @@ export type BaseState = z.infer<typeof stateSchema>;
 export interface SaveRequest {
   readonly fingerprint: string;
   readonly commit: CommitId;
+  readonly copies?: string;
   readonly setup: unknown;
   /** The user's private files in the clone. They stay out of the base, and so does a clone that quotes one. */
   readonly lentFiles: readonly { readonly path: string; readonly privateContent: Buffer | null }[];
@@ -58,16 +61,18 @@ export interface SaveRequest {
 }
 
 /** The folders that a view consists of. */
-const parts = ['clone', 'home'] as const;
-type Part = (typeof parts)[number];
+type Part = 'clone' | 'home' | 'others';
+const partsOf = ({ copies }: Pick<BaseState, 'copies'>): readonly Part[] =>
+  copies === '' ? ['clone', 'home'] : ['clone', 'home', 'others'];
 /** `version` is that of the base which the view equalled. */
-type ViewRecord = Readonly<Record<Part, FolderRecord>> & { readonly version: string };
+type ViewRecord = Partial<Record<Part, FolderRecord>> & { readonly version: string };
 
 /**
  * The files of one base, and its views:
  *
  *     base.json, index    its state, and git's index of its clone
  *     clone/, home/       the base. Nothing runs here.
+ *     others/             its copies of other repositories, if it has any
  *     view-N/             a working copy, while no attempt has it
  *     view-N.json         the record of that copy: see `file-sync.ts`
  *
@@ -123,7 +128,7 @@ export class BaseFolder {
       }
       const paths = attemptPaths(root);
       await mkdir(dirname(paths.home), { recursive: true, mode: 0o700 });
-      for (const part of parts) await rename(join(this.#viewDir(view), part), paths[part]);
+      for (const part of partsOf(state)) await rename(join(this.#viewDir(view), part), paths[part]);
       await copyRegularFile(join(this.#dir, 'index'), paths.viewIndex, Infinity);
       await utimes(this.#dir, new Date(), new Date());
       return state;
@@ -134,11 +139,11 @@ export class BaseFolder {
   save(view: number, root: string, taken: BaseState | null, request: SaveRequest): Promise<BaseState | undefined> {
     return this.#runExclusive(async () => {
       if ((await this.readState())?.version !== taken?.version) return;
-      const { fingerprint, commit, lentFiles, hasRunCommands, onlyPaths, signal } = request;
+      const { fingerprint, commit, copies = '', lentFiles, hasRunCommands, onlyPaths, signal } = request;
       const paths = attemptPaths(root);
       const walk = new Walk(signal, !hasRunCommands);
       const previous = taken === null ? undefined : await this.#readRecord(view);
-      if (onlyPaths && !(previous && taken?.hasClone && taken.commit === commit)) return;
+      if (onlyPaths && !(previous && taken?.hasClone && taken.commit === commit && taken.copies === copies)) return;
       const lentPaths = new Set(lentFiles.map(({ path }) => join(paths.clone, path)));
       const isLentCopy = createCopyCheck(request);
       let hasLentCopy = false;
@@ -155,22 +160,28 @@ export class BaseFolder {
       let clone = (onlyPaths && previous?.clone) ?? (await scanFolder(paths.clone, previous?.clone, isShareable, walk));
       for (const path of onlyPaths ?? [])
         clone = await rescanEntry(paths.clone, clone, path.split('/'), isShareable, walk);
-      const hasClone = !hasLentCopy && bytesOf(home) + bytesOf(clone) <= maxBaseBytes;
+      const scanOthers = () =>
+        (onlyPaths && previous?.others) ?? scanFolder(paths.others, previous?.others, isShareable, walk);
+      const others = copies === '' ? undefined : await scanOthers();
+      const hasClone = !hasLentCopy && totalBytesOf([home, clone, others]) <= maxBaseBytes;
       if (onlyPaths && !hasClone) return;
       const version = randomUUID();
-      const record = { version, home, clone: hasClone ? clone : { ...clone, ctimeMs: 0, files: [], folders: [] } };
-      const bytes = bytesOf(record.home) + bytesOf(record.clone);
+      const keep = (folder: FolderRecord) => (hasClone ? folder : { ...folder, ctimeMs: 0, files: [], folders: [] });
+      const record: ViewRecord = { version, home, clone: keep(clone), ...(others && { others: keep(others) }) };
+      const bytes = totalBytesOf([record.home, record.clone, record.others]);
       // Old versions of packages accumulate. The next setup then starts with empty caches.
       if (bytes > maxBaseBytes) await this.#remove(this.#dir);
       if (bytes > maxBaseBytes || !(await this.#hasRoomFor(bytes - (taken?.bytes ?? 0)))) return;
       if (previous === undefined) await this.#remove(this.#dir);
       await rm(join(this.#dir, 'base.json'), { force: true });
-      for (const part of parts)
-        await storeFolder({ view: paths[part], base: join(this.#dir, part) }, record[part], previous?.[part], walk);
+      for (const part of partsOf({ copies })) {
+        const pair = { view: paths[part], base: join(this.#dir, part) };
+        await storeFolder(pair, requirePart(record, part), previous?.[part], walk);
+      }
       if (!onlyPaths) await copyRegularFile(paths.viewIndex, join(this.#dir, 'index'), Infinity);
       await this.#writeRecord(view, record);
       const setup = onlyPaths ? (request.setup ?? taken?.setup) : request.setup;
-      const state: BaseState = { version, fingerprint, commit, hasClone, savedFrom: view, bytes, setup };
+      const state: BaseState = { version, fingerprint, commit, copies, hasClone, savedFrom: view, bytes, setup };
       await writeFileAtomic(join(this.#dir, 'base.json'), JSON.stringify(state));
       return state;
     });
@@ -179,9 +190,10 @@ export class BaseFolder {
   /** Moves a view back from `root`, where no process may be left. Does nothing if there is no base. */
   async giveBack(view: number, root: string): Promise<void> {
     this.#cleanViews.delete(view);
-    if (!(await exists(join(this.#dir, 'base.json')))) return;
+    const state = await this.readState();
+    if (state === null) return;
     await mkdir(this.#viewDir(view), { recursive: true, mode: 0o700 });
-    for (const part of parts) await rename(attemptPaths(root)[part], join(this.#viewDir(view), part));
+    for (const part of partsOf(state)) await rename(attemptPaths(root)[part], join(this.#viewDir(view), part));
   }
 
   /** Resets a view ahead of its next use. */
@@ -219,9 +231,11 @@ export class BaseFolder {
       if (wanted === undefined || !(hasCopy || (await this.#hasRoomFor(state.bytes)))) return false;
       await mkdir(viewDir, { recursive: true, mode: 0o700 });
       const walk = new Walk(signal, isClean);
-      const restore = (part: Part) =>
-        restoreFolder({ view: join(viewDir, part), base: join(this.#dir, part) }, wanted[part], current?.[part], walk);
-      const record = { version: state.version, clone: await restore('clone'), home: await restore('home') };
+      const record: ViewRecord = { version: state.version };
+      for (const part of partsOf(state)) {
+        const pair = { view: join(viewDir, part), base: join(this.#dir, part) };
+        record[part] = await restoreFolder(pair, requirePart(wanted, part), current?.[part], walk);
+      }
       if (walk.hasCheckedFiles) await this.#writeRecord(view, record);
       this.#cleanViews.set(view, state.version);
       return true;
@@ -282,6 +296,15 @@ export class BaseFolder {
     return result;
   }
 }
+
+function requirePart(record: ViewRecord, part: Part): FolderRecord {
+  const folder = record[part];
+  if (folder === undefined) throw new Error(`the record of the view lacks \`${part}\``);
+  return folder;
+}
+
+const totalBytesOf = (folders: readonly (FolderRecord | undefined)[]): number =>
+  folders.reduce((sum, folder) => sum + (folder ? bytesOf(folder) : 0), 0);
 
 const cacheFolders = ecosystems.flatMap(({ homeCaches = [] }) => homeCaches);
 

@@ -23,6 +23,8 @@ export interface BaseKey {
   readonly tip: CommitId;
   /** Everything outside the repository that the setup depends on. If it changes, the base is made again. */
   readonly fingerprint: string;
+  /** The commits of the other repositories: see `copiesKeyOf`. */
+  readonly copies?: string;
 }
 
 /** The right to use one view of a base. */
@@ -53,9 +55,10 @@ export class Bases {
     this.#sandboxRemapsClones = sandboxRemapsClones;
   }
 
-  /** Returns the commit that a view's base was built from, or null if it has no base. The default is the next lease's. */
+  /** Returns the commit that a view's base was built from, or null if it has no base with the key's other repositories. The default is the next lease's. */
   async readCommit(key: BaseKey, view = this.#findFreeView(key)): Promise<CommitId | null> {
-    return (await this.#folderFor(key, view).readState())?.commit ?? null;
+    const state = await this.#folderFor(key, view).readState();
+    return state?.copies === (key.copies ?? '') ? state.commit : null;
   }
 
   /**
@@ -74,8 +77,8 @@ export class Bases {
     return {
       name: `${idOf(key)}-${view}`,
       take: async (root, signal) => {
-        const isOfChange = async ({ fingerprint, commit, hasClone }: BaseState) =>
-          fingerprint === fingerprintAt(root) && commit === change && hasClone;
+        const isOfChange = async ({ fingerprint, commit, copies, hasClone }: BaseState) =>
+          fingerprint === fingerprintAt(root) && commit === change && copies === (key.copies ?? '') && hasClone;
         const ofChange = change && (await changeFolder.take(view, root, isOfChange, signal));
         if (ofChange) {
           owner = changeFolder;

@@ -21,6 +21,12 @@ import { attemptPaths, removeFolder } from '../folders.ts';
 import { type GitRemote, git } from '../git.ts';
 import { fetchById, gitOutput, isAncestor } from '../git-queries.ts';
 import type { Mirrors } from '../mirror.ts';
+import {
+  copiesKeyOf,
+  copyOtherRepositories,
+  linkOtherRepositories,
+  type OtherRepository,
+} from '../other-repositories.ts';
 import { type ClonedSubmodules, cloneSubmodules } from '../submodules.ts';
 import type { BaseState, SaveRequest } from './base.ts';
 import type { BaseLease } from './bases.ts';
@@ -38,6 +44,10 @@ export interface ViewRequest {
   readonly mirrors: Mirrors;
   readonly remote: GitRemote;
   readonly identity: GitIdentity | null;
+  /** The other repositories that get a copy beside the clone. */
+  readonly others?: readonly OtherRepository[] | undefined;
+  /** Whether commands see the clone at its real path. */
+  readonly isInPlace?: boolean;
   /** The name of the clone's branch. */
   readonly branch: string;
   /** A commit that the mirror or `source` has. */
@@ -62,7 +72,7 @@ export interface View {
    * Makes this view the base. Call it after the setup, or with `onlyPaths` after steps of a job. Null unless the view is
    * trusted and at least as new as the base.
    */
-  readonly save: ((request: Omit<SaveRequest, 'fingerprint' | 'commit'>) => Promise<void>) | null;
+  readonly save: ((request: Omit<SaveRequest, 'fingerprint' | 'commit' | 'copies'>) => Promise<void>) | null;
   /** Keeps the setup for the next view of this commit, and no other. Set in the views that check an agent's commit. */
   readonly saveChange?: View['save'];
 }
@@ -72,30 +82,35 @@ export interface View {
  * keep their times. Falls back to a fresh clone if the base's files are in the way. The caller releases the submodules.
  */
 export async function openView(request: ViewRequest): Promise<View & { readonly submodules: ClonedSubmodules }> {
-  const { root, lease, trustedTip, mirrorDir, commit, source, work, signal } = request;
+  const { root, lease, trustedTip, mirrorDir, commit, source, work, others = [], signal } = request;
   const { clone, viewIndex } = attemptPaths(root);
   const options = { gitDir: mirrorDir, signal };
   const base = (await lease?.take(root, signal)) ?? null;
-  const warm = base?.hasClone && !request.isCold ? await checkOutOverBase(request, base).catch(() => null) : null;
+  // Nothing tells which installs and builds depend on another repository, so all are repeated if one has moved.
+  const copies = copiesKeyOf(others);
+  const isReusable = base?.hasClone && base.copies === copies && !request.isCold;
+  const warm = isReusable ? await checkOutOverBase(request, base).catch(() => null) : null;
   if (warm === null) {
     signal.throwIfAborted();
     await removeFolder(clone);
     await cloneMirror(clone, mirrorDir, signal, request.identity);
+    if (others.length > 0) await copyOtherRepositories(root, others, signal);
   }
+  if (request.isInPlace) await linkOtherRepositories(root, others);
   const files = warm?.files ?? (await checkOut(request));
   const isTrusted = !work && !source && trustedTip !== null && (await isAncestor(commit, trustedTip, options));
   const canSave = lease !== null && isTrusted && (base === null || (await isAncestor(base.commit, commit, options)));
   const save: View['save'] = async (saveRequest) => {
     // Otherwise git would read, in every later view, each file that it wrote in the same second as the index.
     if (!saveRequest.onlyPaths) await refreshIndex(withWorkTree(options, clone, viewIndex));
-    await lease?.save(root, { ...saveRequest, commit });
+    await lease?.save(root, { ...saveRequest, commit, copies });
   };
   return {
     files,
     built: warm?.built ?? null,
     isTrusted,
     save: canSave ? save : null,
-    saveChange: lease && source ? (saveRequest) => lease.saveChange(root, { ...saveRequest, commit }) : null,
+    saveChange: lease && source ? (saveRequest) => lease.saveChange(root, { ...saveRequest, commit, copies }) : null,
     // The agent's `.gitmodules` could name any repository that the peer's token can read.
     submodules: await cloneSubmodules({ ...request, clone, gitDir: mirrorDir, commit: source?.base ?? commit }),
   };

@@ -27,6 +27,8 @@ const recordSchema = z.object({
    * conversations.
    */
   session: z.string().max(50).nullable(),
+  /** The ids of the other repositories that the agent could read. */
+  with: z.array(z.int()).optional(),
   /** The folder name of the bare mirror whose git objects the clone shares. */
   mirror: z.string().regex(hexPattern).max(64),
   /** The git tree id of the last checkpoint. Null if no work was saved. */

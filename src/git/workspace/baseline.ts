@@ -4,6 +4,7 @@ import { listTreeFiles } from '../commit/staging/index-files.ts';
 import { attemptPaths } from '../folders.ts';
 import { findMergeBase } from '../git-queries.ts';
 import type { Mirror } from '../mirror.ts';
+import { otherFoldersOf } from '../other-repositories.ts';
 import type { StartPoint } from './start-point.ts';
 
 /** The commit before the agent's change. Its test results show which failures existed already. */
@@ -48,7 +49,11 @@ export async function withPristineClone<T>(
   const { mirrors } = view.submodules;
   try {
     const readableDirs = [mirrorDir, ...mirrors.map(({ dir }) => dir)];
-    return await action({ sandboxPaths: { clone, repositoryName, writableDirs: [], readableDirs, stateDir }, view });
+    const others = otherFoldersOf(root, request.others ?? []);
+    return await action({
+      sandboxPaths: { clone, repositoryName, writableDirs: [], readableDirs, others, stateDir },
+      view,
+    });
   } finally {
     for (const { release } of mirrors) release();
   }

@@ -3,6 +3,7 @@ import { shortTaskId, type TaskId } from '../../protocol/values/ids.ts';
 import type { SavedCheckpoint } from '../bundle.ts';
 import { WorkspaceError } from '../errors.ts';
 import { attemptPaths } from '../folders.ts';
+import { isStillGranted } from '../other-repositories.ts';
 import { readArtifacts, readAttemptRecord } from './attempt-record.ts';
 import { bundleWork } from './bundle-work.ts';
 import { listRetainedWorkspaces } from './retained.ts';
@@ -30,6 +31,8 @@ export async function packRetainedWork(sourceTask: TaskId, request: PackRetained
   const record = path === undefined ? null : await readAttemptRecord(path);
   if (path === undefined || record === null)
     throw new WorkspaceError('bad-checkpoint', `the work of task ${shortTaskId(sourceTask)} is not on this PC`);
+  if (!isStillGranted(record.with, request.others ?? []))
+    throw new WorkspaceError('bad-checkpoint', 'that work was done with a repository that --with no longer allows');
   const { base, remoteBase = base, start = base, merged } = record;
   const { clone, sessionDir, outputDir } = attemptPaths(path);
   const snapshotRequest = {

@@ -8,6 +8,7 @@ import type { GitFileEntry } from '../commit/staging/index-files.ts';
 import type { CommittedWork } from '../commit/work.ts';
 import type { GitRemote } from '../git.ts';
 import type { Mirror } from '../mirror.ts';
+import type { OtherRepository } from '../other-repositories.ts';
 import type { ClonedSubmodules } from '../submodules.ts';
 import type { PristineClone, ViewTarget } from './baseline.ts';
 import type { StartPoint } from './start-point.ts';
@@ -27,6 +28,8 @@ export interface Attempt {
   readonly sessionFormat: string | null;
   /** As in `SnapshotRequest`. */
   readonly trustsCommits?: boolean;
+  /** The other repositories that the attempt may read. */
+  readonly others?: readonly OtherRepository[];
 }
 
 /** An attempt with a default commit title. The title is used for changes that the agent did not commit itself. */

@@ -31,6 +31,7 @@ import { WorkspaceError } from '../errors.ts';
 import { attemptPaths, findSkippableFolders, makeReadableForGit, removeFolder, sizeOnDisk } from '../folders.ts';
 import { hasCommit, isAncestor } from '../git-queries.ts';
 import { type Base, findForcePushedTip, type MirrorHandle, readBranchTip, readDefaultBase } from '../mirror.ts';
+import { type OtherRepository, otherFoldersOf } from '../other-repositories.ts';
 import { writeArtifacts, writeAttemptRecord } from './attempt-record.ts';
 import { type Baseline, findBaseline, type ViewTarget } from './baseline.ts';
 import { bundleWork } from './bundle-work.ts';
@@ -156,6 +157,7 @@ export class Workspace {
       repositoryName: cloneFolderName(this.#context.task.body.repository),
       writableDirs: [this.executorDir, this.sessionDir, this.outputDir],
       readableDirs: mirrors.map(({ dir }) => dir),
+      others: otherFoldersOf(this.#context.root, this.others),
       stateDir: attemptPaths(this.#context.root).sandboxDir,
     };
   }
@@ -177,6 +179,18 @@ export class Workspace {
       () => [],
     );
     return { branch, commit, conflicts, newCommits };
+  }
+
+  get others(): readonly OtherRepository[] {
+    return this.#context.others ?? [];
+  }
+
+  get remoteUrl(): string {
+    return this.#context.remote.url;
+  }
+
+  get missingSubmodules(): WorkspaceContext['submodules']['missing'] {
+    return this.#context.submodules.missing;
   }
 
   get hasLentFiles(): boolean {
@@ -522,7 +536,8 @@ export class Workspace {
   async writeMetadataFile(): Promise<void> {
     const { root, task, point, sessionFormat, mirror } = this.#context;
     const { base, remoteBase } = point;
-    const record = { task: task.id, base, remoteBase, ...this.#pending, session: sessionFormat };
+    const grant = this.others.map(({ id }) => id);
+    const record = { task: task.id, base, remoteBase, ...this.#pending, session: sessionFormat, with: grant };
     await writeAttemptRecord(root, { ...record, mirror: basename(mirror.dir), saved: this.#savedTree });
   }
 

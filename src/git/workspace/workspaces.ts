@@ -13,12 +13,13 @@ import { isAttributesFile, usesLfs } from '../commit/checks/lfs.ts';
 import { readCheckTrailers } from '../commit/commit.ts';
 import { rethrowAsBadResult } from '../commit/import.ts';
 import { readCommitConventions } from '../commit/sign-off.ts';
-import { changedPaths, type GitFileEntry, listTreeFiles } from '../commit/staging/index-files.ts';
+import { changedPaths, type GitFileEntry, isGitlink, listTreeFiles } from '../commit/staging/index-files.ts';
 import { freeBytesOf } from '../disk-space.ts';
 import { attemptPaths, removeFolder, removeFolderInBackground, tryRemoveFolder } from '../folders.ts';
 import { GitError, type GitOptions, type GitRemote } from '../git.ts';
 import { findMergeBase, isAncestor } from '../git-queries.ts';
 import { fetchCommit, type Mirror, type Mirrors, readRemoteBranches } from '../mirror.ts';
+import { copiesKeyOf } from '../other-repositories.ts';
 import { readArtifacts, readAttemptRecord } from './attempt-record.ts';
 import { type Baseline, withPristineClone } from './baseline.ts';
 import { packRetainedWork } from './pack-retained.ts';
@@ -229,14 +230,15 @@ export class Workspaces {
     trusted: BaseKey | null,
     request: OpenWorkspaceRequest,
   ): WorkspaceContext['withView'] {
-    const { task, remote, identity } = request;
+    const { task, remote, identity, others } = request;
     const repositoryName = cloneFolderName(task.body.repository);
-    const source = { mirrorDir: mirror.dir, mirrors: this.#mirrors, remote, identity, repositoryName };
+    const source = { mirrorDir: mirror.dir, mirrors: this.#mirrors, remote, identity, repositoryName, others };
+    const isInPlace = !this.#sandboxRemapsClones;
     const withView: WorkspaceContext['withView'] = async (at, action) => {
       if (trusted && at.source) await this.#catchUpBase(trusted, withView, request);
       const change = at.source ? at.commit : null;
       const { root, lease, close } = await this.#openFolder(`base-${randomUUID()}`, trusted, change);
-      const viewRequest = { ...source, ...at, root, lease, trustedTip: trusted?.tip ?? null };
+      const viewRequest = { ...source, ...at, root, lease, trustedTip: trusted?.tip ?? null, isInPlace };
       return withPristineClone(viewRequest, action).finally(() => close('reuse'));
     };
     return withView;
@@ -303,6 +305,8 @@ export class Workspaces {
       mirrors: this.#mirrors,
       remote,
       identity,
+      others: request.others,
+      isInPlace: !this.#sandboxRemapsClones,
       branch: resultBranchOf(task),
       commit: base,
       files,
@@ -372,13 +376,17 @@ async function findTrustedBranch(
   files: readonly GitFileEntry[],
   request: OpenWorkspaceRequest,
 ): Promise<BaseKey | null> {
-  const { basePolicy, remote } = request;
-  if (!basePolicy?.isNeededFor(files)) return null;
+  const { basePolicy, remote, others = [] } = request;
+  if (basePolicy === undefined || (others.length === 0 && !basePolicy.isNeededFor(files))) return null;
   const branch = basePolicy.watchedBranch ?? remote.defaultBranch ?? (await findDefaultBranch(mirror, request)) ?? '';
   const tip = mirror.branches.get(branch);
   // These names hold an agent's work.
   if (tip === undefined || /^(?:peer|task)\//.test(branch)) return null;
-  return { mirrorDir: mirror.dir, branch, tip, fingerprint: basePolicy.fingerprint };
+  // A base, with its caches, must not outlive the right to read a repository that it was built with.
+  const limitsSubmodules = remote.findSubmoduleProblem && files.some(({ modeAndId }) => isGitlink(modeAndId));
+  const access = [...others.map(({ id }) => `with ${id}`).sort(), ...(limitsSubmodules ? ['public'] : [])];
+  const fingerprint = [basePolicy.fingerprint, ...access].join('\n');
+  return { mirrorDir: mirror.dir, branch, tip, fingerprint, copies: copiesKeyOf(others) };
 }
 
 /** A person's folder may have a contributor's branch checked out, so its `HEAD` is the last resort. */

@@ -14,6 +14,12 @@ export const pullRequestSchema = z.union([
   repositoryNameSchema.extend({ number: z.int().positive() }),
   repositoryNameSchema.extend({ branch: z.string() }),
 ]);
+/** The repositories that `--with` names, for work in `repository`. */
+export const othersRequestSchema = z.strictObject({
+  repository: repositoryNameSchema,
+  others: z.array(repositoryNameSchema).max(100),
+});
+export const otherRepositoriesSchema = z.array(z.object({ id: z.int(), owner: z.string(), name: z.string() }));
 /** A task's target: a repository, a base branch and a subfolder. */
 export const targetRequestSchema = z.strictObject({
   repository: knownRepositorySchema,

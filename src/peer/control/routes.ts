@@ -220,6 +220,10 @@ export const routes = {
     body: { Repository: forge.repositoryNameSchema },
     response: { Permissions: forge.permissionReportSchema },
   }),
+  forgeOthers: post('/api/github/others', {
+    body: { OthersQuery: forge.othersRequestSchema },
+    response: { OtherRepositories: forge.otherRepositoriesSchema },
+  }),
   forgeTarget: post('/api/github/place', {
     body: { Target: forge.targetRequestSchema },
     response: { TargetCheck: forge.targetCheckSchema },

@@ -23,6 +23,8 @@ export const watchJsonSchema = z.object({
   base: z.string().exactOptional(),
   /** Whether GitHub merges the mesh's pull requests once the repository's rules allow it. Defaults to false. */
   autoMerge: z.boolean().exactOptional(),
+  /** The other repositories that tasks may read. `repository` is null if this PC cannot look up the name. */
+  with: z.array(z.object({ id: z.int(), repository: z.string().nullable() })).exactOptional(),
   /**
    * The files in `.peer/schedules`, in the list of watches only. Absent if this PC cannot read them. `next` is a time in
    * `timezone`, such as `2026-12-28 09:00`. `restsFor` is the number of an open pull request, which delays that run.
@@ -88,6 +90,8 @@ export const watchRequestSchema = z.strictObject({
   base: watchBaseSchema.exactOptional(),
   /** Whether GitHub merges the mesh's pull requests once the repository's rules allow it. */
   autoMerge: z.boolean().exactOptional(),
+  /** The other repositories that tasks may read, as `owner/name`. Replaces the list. An empty list allows none. */
+  with: z.array(repoSlugSchema).max(100).exactOptional(),
   /** Whether to also submit the open issues that already have the label. */
   backlog: z.boolean().default(false),
 });

@@ -13,6 +13,8 @@ export interface WatchService {
   localStatus(key: WatchKey): WatchJson['here'];
   /** Returns neither field if this PC has no login. */
   listSchedules(watch: Watch): Promise<Pick<WatchJson, 'schedules' | 'scheduleProblem'>>;
+  /** Looks up the names of the watch's other repositories. Returns no field if there are none, or no login. */
+  nameOthers?(watch: Watch): Promise<Pick<WatchJson, 'with'>>;
   rateLimit(): WatchesJson['rateLimit'];
   /**
    * Validates a user's request and turns it into a watch. `existing` is the repository's current watch, if any.
@@ -74,6 +76,7 @@ const watchJson = ({ key, watch, poller }: Omit<WatchView, 'isOurs'>, watchServi
   ...(watch.formerly !== undefined && { formerly: watch.formerly }),
   ...(watch.base !== undefined && { base: watch.base }),
   ...(watch.autoMerge === true && { autoMerge: true }),
+  ...(watch.with?.length && { with: watch.with.map((id) => ({ id, repository: null })) }),
   poller: poller && { peer: poller.peer, name: poller.name },
   here: watchService.localStatus(key),
 });
@@ -83,7 +86,11 @@ export const watchHandlers = (service: PeerService, watchService: WatchService):
     const watches = service
       .view()
       .watches()
-      .map(async (view) => ({ ...(await watchService.listSchedules(view.watch)), ...watchJson(view, watchService) }));
+      .map(async (view) => ({
+        ...(await watchService.listSchedules(view.watch)),
+        ...watchJson(view, watchService),
+        ...(await watchService.nameOthers?.(view.watch)),
+      }));
     return { watches: await Promise.all(watches), rateLimit: watchService.rateLimit() };
   },
   watch: ({ body }) => addWatch(service, watchService, body),
@@ -119,5 +126,6 @@ async function addWatch(service: PeerService, watchService: WatchService, reques
   await waitUntil(service, () => findWatch(service, repo)?.poller != null, pollerTimeoutMs);
   const backlogResult = request.backlog ? await watchService.submitBacklog(watch) : { backlog: [], notes: [] };
   const view = findWatch(service, repo) ?? { key: watchKeyOf(watch), watch, poller: null };
-  return { watch: watchJson(view, watchService), ...backlogResult, notes: [...notes, ...backlogResult.notes] };
+  const json = { ...watchJson(view, watchService), ...(await watchService.nameOthers?.(view.watch)) };
+  return { watch: json, ...backlogResult, notes: [...notes, ...backlogResult.notes] };
 }

@@ -91,7 +91,7 @@ export function createMachines(config: CoreConfig, stored: StoredState, tasks: r
     bidder,
     pruning,
     taskUpdates,
-    submissions: new Submissions({ config, catalogue, membership, taskUpdates, bidder }, stored),
+    submissions: new Submissions({ config, catalogue, membership, taskUpdates, bidder, watches }, stored),
     requests,
     watches,
     incompatiblePeers,

@@ -59,6 +59,13 @@ export const verdictSchema = z.object({
   reason: z.string().nullable(),
   /** The commit of the base branch that it holds for. */
   base: z.object({ branch: z.string(), commit: commitIdSchema }).optional(),
+  /** The other repositories that the checks could read, as `owner/name`, each at the commit that it holds for. */
+  others: z
+    .array(z.object({ repository: z.string(), commit: commitIdSchema }))
+    .readonly()
+    .optional(),
+  /** The other repositories that the checks seem to lack. */
+  neededRepositories: texts.optional(),
   /** Set if the tests fail without the change too. */
   oldFailures: z
     .object({

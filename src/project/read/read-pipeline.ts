@@ -4,7 +4,7 @@ import { createCommand } from '../../ecosystems/ecosystem.ts';
 import { ecosystems, isTestFile, make } from '../../ecosystems/table.ts';
 import { isInFolder, type Tree } from '../../ecosystems/tree.ts';
 import { checksFile } from '../../git/commit/workflows.ts';
-import { type Cause, isProse, type Job, type Pipeline } from '../pipeline.ts';
+import { type Cause, isChecking, isProse, type Job, type Pipeline } from '../pipeline.ts';
 import type { ProjectSettings } from '../settings.ts';
 import { assignRoles, canRun, isFileTestJob, type PcFacts, type RoledJob, type RoledStep } from './ci-jobs.ts';
 import { findOwnCommands, type OwnCommand, type OwnCommands, withRemovedCommands } from './own-commands.ts';
@@ -15,7 +15,8 @@ import { readCiOnlyWays, readFileWays, readWays, toLintJob, toSubject, type Ways
 import { readWorkflows } from './workflows/read-workflows.ts';
 import type { WorkflowSource } from './workflows/workflow.ts';
 
-export interface PipelineRequest extends Pick<WorkflowSource, 'repository' | 'baseBranch' | 'defaultBranch'> {
+export interface PipelineRequest
+  extends Pick<WorkflowSource, 'repository' | 'otherSlugs' | 'baseBranch' | 'defaultBranch'> {
   /** The workflows and `.peer/checks.yml` come from the starting commit, so a change cannot choose how it is tested. */
   readonly start: Tree;
   /** Projects and version files come from the commit that is checked, so that an upgrade is tested. */
@@ -48,7 +49,11 @@ export async function readPipeline(request: PipelineRequest): Promise<Pipeline> 
     (steps.length + leftOut.length > 0 && started.some((one) => one.id === id));
   const runsCi = isConfined && ciJobs.some(({ steps }) => steps.some(canRun));
   const jobs = [...ways.jobs.filter(isWanted), ...(runsCi ? [] : own.lints.map(toLintJob))];
+  const otherCheckouts = ciJobs
+    .filter(({ steps }) => isConfined && steps.some(isChecking))
+    .flatMap((job) => job.otherCheckouts ?? []);
   return {
+    ...(otherCheckouts.length > 0 && { otherCheckouts }),
     tools: await readTools(request, projects, ciJobs),
     servicesStartedBy,
     suites: ways.suites.map(({ projectIds: _, ...suite }) => suite),

@@ -10,6 +10,7 @@ import type { View } from '../../git/base/view.ts';
 import type { LentFile } from '../../git/commit/checks/leaks.ts';
 import type { GitFileEntry } from '../../git/commit/staging/index-files.ts';
 import type { PristineClone } from '../../git/workspace/baseline.ts';
+import { withOtherRepositories } from '../../sandbox/other-repositories.ts';
 import { noSandbox, type Sandbox } from '../../sandbox/sandbox.ts';
 import { jobsOf, type Pipeline, type Step, usualWayOf } from '../pipeline.ts';
 import { findProjects, findProjectsForFolder, type Project } from '../read/projects.ts';
@@ -21,6 +22,7 @@ import { Services } from './services/services.ts';
 import { Builder } from './setup/builder.ts';
 import { Installer, type Installs, installsSchema, type SetupStep, WarmSetupError } from './setup/installer.ts';
 import { type LendResult, lendFiles, removeLentFiles } from './setup/lend.ts';
+import { listCheckoutCommands } from './setup/other-checkouts.ts';
 import { isEdited, listCleanCaches } from './setup/outputs.ts';
 import { isBuildStep, PreparedOutputs, preparedSchema } from './setup/prepared.ts';
 import { canRun, type Deadline, Shell, type ShellOptions } from './shell/shell.ts';
@@ -132,7 +134,12 @@ export class Checkout {
     this.pipeline = pipeline;
     this.toolchain = toolchain;
     this.#customSetup = customSetup;
-    this.services = new Services({ ...options, pipeline, tree });
+    this.services = new Services({
+      ...options,
+      sandbox: withOtherRepositories(options.sandbox, options.paths),
+      pipeline,
+      tree,
+    });
     this.sandbox = withToolchain(this.services.sandbox, toolchain);
     this.shell = new Shell({ ...options, sandbox: this.sandbox });
     const { files, built } = options.view;
@@ -180,7 +187,12 @@ export class Checkout {
             ({ install, suites }) => install || suites.some((one) => one.prebuild ?? one.build),
           )
         : this.#customSetup !== false;
-    return hasCommands || view.built !== null || Object.keys(settings.lend).length > 0;
+    const hasCheckouts = this.#checkoutCommands.length > 0;
+    return hasCommands || hasCheckouts || view.built !== null || Object.keys(settings.lend).length > 0;
+  }
+
+  get #checkoutCommands(): readonly ProjectCommand[] {
+    return listCheckoutCommands(this.pipeline, this.sandbox, this.#options.paths);
   }
 
   get initialState(): StateBeforeChange {
@@ -221,6 +233,7 @@ export class Checkout {
     await Promise.all(
       testJobs.flatMap((job) => job.services).map((one) => this.services.provide(one, deadline.signal)),
     );
+    for (const command of this.#checkoutCommands) await this.shell.run('prepare', command, deadline);
     const run = () => this.#installAndBuild(deadline, shouldBuild);
     const access = view.isTrusted && settings.setupNetwork === 'public' ? sandbox.publicAccess : undefined;
     const { steps, builds } = await (access?.during(run, (host) => onNotice(`the setup downloads from ${host}`)) ??

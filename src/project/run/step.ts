@@ -1,4 +1,5 @@
 /** Runs the steps of one job in a view, as GitHub's runner does. */
+
 import { randomUUID } from 'node:crypto';
 import { join, posix } from 'node:path';
 import { shellQuote } from '../../base/console-text.ts';
@@ -10,14 +11,13 @@ import type { CommandStage, StepResult } from '../results.ts';
 import { namesService } from '../service-kinds.ts';
 import type { Checkout } from './checkout.ts';
 import { decidesTests, guardLine, restoreLine, watchFiles } from './rewrites.ts';
+import { runnerFolder, runnerTempOf } from './shell/runner-folders.ts';
 import type { CommandResult, Deadline } from './shell/shell.ts';
 import { parseVariables, type TestShell, toActivationScript } from './variables.ts';
 
 /** Exit code that the generated test script uses for "no tests found". No test runner uses this value. */
 export const noTestsExitCode = 93;
 
-/** Holds each step's script and command files. Every sandbox can write there, and no linter looks there. */
-const runnerFolder = '.git/runner';
 /** Linux's limit for one argument is 128 KiB, and all variables of a step are passed in one. */
 const maxCommandFileBytes = 100 * 1024;
 
@@ -66,7 +66,7 @@ export class StepRunner {
     this.#job = job;
     this.#changedPaths = changedPaths;
     const { commandsCloneDir: cloneDir, sandbox } = checkout;
-    const temp = sandbox.isInPlace ? posix.join(cloneDir, runnerFolder, 'temp') : '/tmp/runner';
+    const temp = runnerTempOf(sandbox, cloneDir);
     this.#values = { ...commits, temp, workspace: job.checkoutPath === '.' ? cloneDir : posix.join(temp, 'workspace') };
   }
 

@@ -88,6 +88,8 @@ export const advertSchema = extensible({
   notes: z.literal(true).optional(),
   /** Set if the peer, as a poller, builds issues in parts. */
   parts: z.literal(true).optional(),
+  /** Set if the peer gives tasks the other repositories of their watch. */
+  with: z.literal(true).optional(),
   /** Ids of the watched GitHub repositories that the peer can poll. Absent if there are none. */
   polls: z.array(pollIdSchema).max(Limits.watches).readonly().optional(),
   version: z.string().max(50),

@@ -20,3 +20,6 @@ export const totalCostSchema = z.number().min(0).max(Limits.sumUsd);
 
 /** A cost limit for several attempts together, in US dollars. */
 export const budgetSchema = z.number().positive().max(Limits.sumUsd);
+
+/** The forge's ids of the other repositories that a task may read. Unlike a name, an id never passes to another repository. */
+export const otherRepositoryIdsSchema = z.array(z.int().positive()).max(Limits.otherRepositories).readonly();

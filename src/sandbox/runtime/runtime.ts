@@ -110,10 +110,12 @@ export class RuntimeSandbox implements Sandbox {
     this.#resources ??= this.#openResources();
     const { controlDir, tmpDir, proxyPort } = await this.#resources;
     const setup = await this.#getOrCreateSetup(attemptPaths);
-    this.#allowList = new AllowList([...defaultRegistryHosts, ...allowHosts, ...needs.hosts], setup.userRegistryHosts);
+    const hosts = [...defaultRegistryHosts, ...allowHosts, ...needs.hosts, ...(needs.sharedHosts ?? [])];
+    this.#allowList = new AllowList(hosts, setup.userRegistryHosts);
     const tools = await findTools({ ...process.env, PATH: command.env.PATH }, userHome);
     // Skip paths inside the agent's writable folders: the agent may have replaced them with symlinks.
-    const agentFolders = [attemptPaths.clone, ...attemptPaths.writableDirs];
+    const copies = (attemptPaths.others ?? []).map(({ dir }) => dir);
+    const agentFolders = [attemptPaths.clone, ...copies, ...attemptPaths.writableDirs];
     const isOutsideAgentFolders = (path: string): boolean => !agentFolders.some((folder) => isWithin(path, folder));
     const readOnlyHostPaths = [
       ...setup.readablePaths,

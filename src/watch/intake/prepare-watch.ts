@@ -1,5 +1,6 @@
 import { ForgeError, nullIfRefused } from '../../forge/errors.ts';
 import { type RepositoryName, slugOf } from '../../forge/names.ts';
+import { resolveOtherRepositories } from '../../forge/other-repositories.ts';
 import type { ForgeRepository, ForgeServer } from '../../forge/server.ts';
 import { defaultLabel, excessBytesOf, planLabelOf, serverHashOf, type Watch } from '../../protocol/watch.ts';
 import { requireWriteAccess } from '../commands/writers.ts';
@@ -14,6 +15,8 @@ export interface WatchOptions extends RepositoryName {
   /** Base branch for pull requests. */
   readonly base?: string;
   readonly autoMerge?: boolean;
+  /** The `owner/name` of each other repository that tasks may read. Replaces the list. */
+  readonly with?: readonly string[];
   /** Whether to also submit the issues that already have the label. */
   readonly backlog?: boolean;
 }
@@ -26,7 +29,7 @@ export interface WatchOptions extends RepositoryName {
  */
 export async function prepareWatch(
   server: ForgeServer,
-  { owner, name, label = '', bots, budgetUsd, base, autoMerge, backlog = false }: WatchOptions,
+  { owner, name, label = '', bots, budgetUsd, base, autoMerge, with: otherSlugs, backlog = false }: WatchOptions,
   watchWithSameName: Watch | null,
 ): Promise<{ readonly watch: Watch; readonly notes: string[] }> {
   const info = await server.repository({ owner, name }).host.fetchInfo();
@@ -45,12 +48,14 @@ export async function prepareWatch(
   const isSameLabel = existingWatch !== null && existingWatch.label.toLowerCase() === effectiveLabel.toLowerCase();
   if (base !== undefined && (await forge.host.findBranch(base))?.name !== base)
     throw invalidError(`${slug} has no branch ${base}`, 'check --base');
+  const others = otherSlugs && (await resolveOtherRepositories(forge, otherSlugs.map(parseSlug)));
   const watch = {
     // Preserve unknown fields, which a newer version of issue-mesh may have written.
     ...existingWatch,
     ...(base !== undefined && { base }),
     ...(autoMerge !== undefined && { autoMerge }),
     ...(autoMerge === true && { anyBranch: true }),
+    ...(others && { with: others.length === 0 ? undefined : others.map(({ id }) => id) }),
     ...forge.name,
     id: info.id,
     ...(serverHash && { server: serverHash }),
@@ -67,6 +72,11 @@ export async function prepareWatch(
   const backlogIssues = isSameLabel || backlog ? [] : await listLabelledIssues(forge.tracker, effectiveLabel);
   if (backlogIssues.length > 0) notes.push(formatBacklogNotice(backlogIssues.length));
   return { watch, notes };
+}
+
+function parseSlug(slug: string): RepositoryName {
+  const [owner = '', name = ''] = slug.split('/');
+  return { owner, name };
 }
 
 function requireRoomFor(watch: Watch): void {

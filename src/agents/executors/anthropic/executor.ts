@@ -134,7 +134,7 @@ export class AnthropicExecutor implements Executor {
       prompt,
       followUp,
       cwd: sandboxCwd,
-      extraDirs: [join(context.folder, attachmentsFolderName), context.outputDir ?? []].flat(),
+      extraDirs: [join(context.folder, attachmentsFolderName), context.outputDir ?? [], context.otherDirs ?? []].flat(),
       sessionDir,
       turns: limits.turns,
       commandMs: Math.floor(limits.idleMs * commandTimeoutFraction),

@@ -153,13 +153,13 @@ const noSandboxConfig = { sandbox_mode: 'danger-full-access' } as const;
  * Configures the CLI's built-in sandbox. The agent must be able to write and commit in its clone. Network access is on,
  * because even a test against a local server needs it.
  */
-async function builtInSandboxConfig({ cwd, outputDir }: ExecutorContext) {
+async function builtInSandboxConfig({ cwd, outputDir, otherDirs = [] }: ExecutorContext) {
   const root = await findRepositoryRoot(cwd);
   return {
     sandbox_mode: 'workspace-write',
     sandbox_workspace_write: {
       network_access: true,
-      writable_roots: [root, join(root, '.git'), outputDir ?? []].flat(),
+      writable_roots: [root, join(root, '.git'), outputDir ?? [], otherDirs].flat(),
       // Keep the CLI's sandbox out of the shared /tmp, where it would leave empty folders such as `.git`. The agent has
       // a private TMPDIR instead.
       exclude_slash_tmp: true,

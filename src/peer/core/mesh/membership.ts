@@ -458,6 +458,7 @@ export class Membership {
       ...(status.circle && { circle: status.circle }),
       notes: true,
       parts: true,
+      with: true,
       version,
       sentAt,
       addresses: this.#addresses(),

@@ -15,6 +15,7 @@ import type { Tombstone } from '../../../protocol/tombstone.ts';
 import type { CommandId, PeerId, TaskId, TaskKey, WallMs } from '../../../protocol/values/ids.ts';
 import { Limits } from '../../../protocol/values/limits.ts';
 import { isRecheck } from '../../../protocol/values/task-key.ts';
+import { findWatchOf } from '../../../protocol/watch.ts';
 import type { Membership } from '../mesh/membership.ts';
 import type { CoreConfig } from '../step/io.ts';
 import { randomHex } from '../step/random.ts';
@@ -25,6 +26,7 @@ import { isAbandoned, isTooOldToAccept } from '../tasks/age.ts';
 import { type Catalogue, type CatalogueEntry, endedWithoutResult } from '../tasks/catalogue.ts';
 import { savedWorkOf, shouldKeepWork, unsavedWorkOf } from '../tasks/saved-work.ts';
 import { findSessionFor } from '../tasks/sessions.ts';
+import type { Watches } from '../watches/watches.ts';
 import type { Bidder } from '../worker/bidder.ts';
 import { createRetryDraft, type RetryCommand } from './next-round.ts';
 
@@ -68,6 +70,7 @@ interface SubmissionsDeps {
   readonly membership: Membership;
   readonly taskUpdates: Pick<TaskUpdates, 'onLocalSubmit'>;
   readonly bidder: Pick<Bidder, 'onLocalRequest'>;
+  readonly watches: Pick<Watches, 'all'>;
 }
 
 /**
@@ -87,17 +90,19 @@ export class Submissions {
   readonly #membership: Membership;
   readonly #taskUpdates: SubmissionsDeps['taskUpdates'];
   readonly #bidder: SubmissionsDeps['bidder'];
+  readonly #watches: SubmissionsDeps['watches'];
   readonly #preflights = new Map<string, Preflight>();
   readonly #submissions = new Map<TaskId, Submission>();
 
   constructor(
-    { config, catalogue, membership, taskUpdates, bidder }: SubmissionsDeps,
+    { config, catalogue, membership, taskUpdates, bidder, watches }: SubmissionsDeps,
     stored: Pick<StoredState, 'submissions'>,
   ) {
     this.#config = config;
     this.#catalogue = catalogue;
     this.#membership = membership;
     this.#taskUpdates = taskUpdates;
+    this.#watches = watches;
     this.#bidder = bidder;
     for (const id of stored.submissions) {
       const task = catalogue.get(id)?.task;
@@ -308,14 +313,22 @@ export class Submissions {
     };
   }
 
-  #startPreflight(plannedRound: PlannedRound, requester: Requester, step: Step): void {
+  /** A task in a watched repository records the watch's other repositories, so that no older peer takes the task. */
+  #withGrantOfWatch({ draft, ...round }: PlannedRound): PlannedRound {
+    const watch = findWatchOf(draft.repository, this.#watches.all());
+    const ids = watch === null ? draft.with : (watch.with ?? (draft.with && []));
+    return { ...round, draft: ids === undefined ? draft : { ...draft, with: ids } };
+  }
+
+  #startPreflight(requestedRound: PlannedRound, requester: Requester, step: Step): void {
+    const plannedRound = this.#withGrantOfWatch(requestedRound);
     const nonce = randomHex(this.#config.random);
     const { self } = this.#config;
     // Peers on the first release of issue-mesh discard a task with a new kind of source, such as a handover. Those
     // peers also lack support for notes, so `allSupportNotes` detects them.
-    const canStoreTask = (peer: PeerId): boolean =>
-      (sourceSuffixOf(plannedRound.draft) === null && !isRecheck(plannedRound.draft)) ||
-      this.#membership.allSupportNotes([peer]);
+    const { draft } = plannedRound;
+    const hasNewValue = sourceSuffixOf(draft) !== null || isRecheck(draft) || draft.with !== undefined;
+    const canStoreTask = (peer: PeerId): boolean => !hasNewValue || this.#membership.allSupportNotes([peer]);
     const candidates = rankByHash([...this.#membership.neighbours().filter(canStoreTask), self], nonce).slice(
       0,
       maxPreflightPeers,

@@ -1,8 +1,10 @@
 /** Reads the steps of a job. An expression that needs an earlier step's result stays in its text, for the runner. */
+
 import { posix } from 'node:path';
 import { oneLine } from '../../../base/lines.ts';
 import { checksFile } from '../../../git/commit/workflows.ts';
-import { type Cause, laterRunner, type Service, type Variables } from '../../pipeline.ts';
+import { formatRepository } from '../../../protocol/record.ts';
+import { type Cause, laterRunner, type OtherCheckout, type Service, type Variables } from '../../pipeline.ts';
 import { findPublishingCommand, findRole, guessOutput, preparingActionPattern } from '../commands.ts';
 import { listCommands, toOpaqueCommand, withoutCommands } from '../script.ts';
 import { managesServices, readJobServices, readStartedServices } from './containers.ts';
@@ -28,6 +30,7 @@ interface JobState {
   readonly steps: CiStep[];
   readonly services: Service[];
   readonly setupActions: SetupAction[];
+  readonly otherCheckouts: OtherCheckout[];
   /** The variables of the workflow and of the job, and those that a step may write to `GITHUB_ENV`. */
   readonly env: Record<string, unknown>;
   hasPython: boolean;
@@ -49,8 +52,21 @@ export const isOwnCheckout = (step: Step): boolean =>
   /(?:^|\/)actions\/checkout@/.test(step.uses ?? '') &&
   (step.with.repository === undefined || /\$\{\{ *github\./.test(String(step.with.repository)));
 
+/** Reads a step that checks out another repository into a folder of the workspace. Returns null for any other step. */
+function readOtherCheckout(step: Step, { contexts, source }: Scope): Omit<OtherCheckout, 'ownPath'> | null {
+  if (!/(?:^|\/)actions\/checkout@/.test(step.uses ?? '')) return null;
+  const [slug, ref, rawPath] = ['repository', 'ref', 'path'].map((name) => resolveText(step.with[name], contexts));
+  if (typeof slug !== 'string' || typeof ref !== 'string' || typeof rawPath !== 'string') return null;
+  const path = posix.join(rawPath.replace(laterRunner.workspace, '.'), '.');
+  const isOther =
+    /^[\w-]+\/[\w.-]+$/.test(slug) && slug.toLowerCase() !== formatRepository(source.repository).toLowerCase();
+  const isPlain = !/^(?:\.$|\.\.|\/)|\$\{\{/.test(path) && !/^-|\$\{\{/.test(ref);
+  return isOther && isPlain ? { slug, ref: ref || null, path } : null;
+}
+
 export async function readJob(id: string, job: JobSyntax, workflowEnv: Values, outer: Scope) {
-  const path = resolveText(job.steps.find(isOwnCheckout)?.with.path, outer.contexts);
+  const ownCheckout = job.steps.find((step) => isOwnCheckout(step) && readOtherCheckout(step, outer) === null);
+  const path = resolveText(ownCheckout?.with.path, outer.contexts);
   const checkoutPath = path instanceof Unknown ? '.' : posix.join(path, '.');
   const runnerContexts = withRunner(outer.contexts, laterRunner);
   const inherited = resolveTexts(workflowEnv, runnerContexts);
@@ -60,7 +76,15 @@ export async function readJob(id: string, job: JobSyntax, workflowEnv: Values, o
   };
   const services = [...readJobServices(job, { ...runnerContexts, env }, fileOf(outer))];
   const servicePorts = Object.fromEntries(services.map(({ name, ports }) => [name, { ports, '*': unknown }]));
-  const state: JobState = { checkoutPath, steps: [], services, setupActions: [], env: { ...env }, hasPython: false };
+  const state: JobState = {
+    checkoutPath,
+    steps: [],
+    services,
+    setupActions: [],
+    otherCheckouts: [],
+    env: { ...env },
+    hasPython: false,
+  };
   await readSteps(job.steps, {
     ...outer,
     contexts: { ...runnerContexts, job: { status: 'success', services: servicePorts, '*': unknown } },
@@ -72,7 +96,15 @@ export async function readJob(id: string, job: JobSyntax, workflowEnv: Values, o
     conditions: [],
     isDetached: false,
   });
-  return { steps: state.steps, services, setupActions: state.setupActions, env: knownTexts(env), checkoutPath };
+  const { steps, setupActions, otherCheckouts } = state;
+  return {
+    steps,
+    services,
+    setupActions,
+    env: knownTexts(env),
+    checkoutPath,
+    ...(otherCheckouts.length > 0 && { otherCheckouts }),
+  };
 }
 
 const fileOf = ({ callers }: Scope): string => callers.at(-1) ?? '';
@@ -129,6 +161,10 @@ async function readStep(step: Step, outer: StepScope): Promise<unknown> {
   const [action] = step.uses?.replace(/^https:\/\/[^/]+\//, '').split('@') ?? [];
   const title = resolveText(step.name, contexts);
   const name = title instanceof Unknown ? (step.name ?? '') : title;
+  const other = readOtherCheckout(step, scope);
+  if (other !== null) job.otherCheckouts.push({ ...other, ownPath: job.checkoutPath });
+  if (other !== null && scope.source.otherSlugs?.some((slug) => slug.toLowerCase() === other.slug.toLowerCase()))
+    return notRun;
   if (isOwnCheckout(step)) {
     if (resolveText(step.with.lfs, contexts) === 'true') job.steps.push(ciOnly('git lfs pull', 'action', 'Git LFS'));
     return notRun;

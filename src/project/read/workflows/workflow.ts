@@ -1,5 +1,5 @@
 import type { Repository } from '../../../protocol/record.ts';
-import type { Cause, Job, ScriptStep, Variables } from '../../pipeline.ts';
+import type { Cause, Job, OtherCheckout, ScriptStep, Variables } from '../../pipeline.ts';
 import type { ScriptCommand } from '../script.ts';
 
 /** A commit, as far as its workflows depend on it. */
@@ -8,6 +8,8 @@ export interface WorkflowSource {
   readonly files: readonly string[];
   readFile(path: string): Promise<string | null>;
   readonly repository: Repository;
+  /** The `owner/name` of each other repository that `--with` allows. */
+  readonly otherSlugs?: readonly string[];
   readonly baseBranch: string;
   /** Absent if it is the base branch. */
   readonly defaultBranch?: string | undefined;
@@ -22,6 +24,7 @@ export interface CiJob extends Omit<Job, 'steps' | 'leftOut' | 'projectIds' | 'm
   /** Those of all entries of the matrix that this job stands for. */
   readonly setupActions: readonly SetupAction[];
   readonly steps: readonly CiStep[];
+  readonly otherCheckouts?: readonly OtherCheckout[];
 }
 
 export interface CiStep extends Omit<ScriptStep, 'role' | 'builds'> {

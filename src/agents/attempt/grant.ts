@@ -1,0 +1,55 @@
+/** A grant is the list of other repositories that `--with` lets a task read. Each attempt resolves it anew. */
+import { withRetries } from '../../base/retry.ts';
+import type { Forge } from '../../forge/forge.ts';
+import { WorkspaceError } from '../../git/errors.ts';
+import { fetchOtherRepositories, isStillGranted, type OtherRepository } from '../../git/other-repositories.ts';
+import type { Job } from '../../protocol/agent.ts';
+import type { SavedWork } from '../../protocol/checkpoint.ts';
+import type { Task } from '../../protocol/record.ts';
+import type { JobDeps, StepDeps } from './job-deps.ts';
+
+type GrantDeps = Pick<JobDeps, 'mirrors' | 'backoffMs' | 'watchOf'> &
+  Pick<StepDeps, 'signal' | 'reportProgress'> & { readonly task: Task };
+
+/** In a watched repository, the watch decides, so that `--no-with` also reaches waiting tasks and follow-ups. */
+function grantedIds({ watchOf, task: { body } }: GrantDeps): readonly number[] {
+  const watch = watchOf(body.repository);
+  return (watch === null ? body.with : watch.with) ?? [];
+}
+
+/** Checks the grant, and fetches its repositories. The caller releases them. */
+export async function openGrant(deps: GrantDeps, forge: Forge): Promise<readonly OtherRepository[]> {
+  const { mirrors, backoffMs, signal, reportProgress } = deps;
+  const ids = grantedIds(deps);
+  if (ids.length === 0) return [];
+  const fetch = async () => fetchOtherRepositories((await forge.resolveOthers?.(ids)) ?? [], mirrors, signal);
+  const others = await withRetries(fetch, backoffMs, signal);
+  for (const { slug, folder, commit } of others) reportProgress(`../${folder} is ${slug} at ${commit.slice(0, 10)}`);
+  return others;
+}
+
+/**
+ * Call it before anything of an attempt is published. Meanwhile, a person may have ended the grant, or made the task's
+ * repository public.
+ */
+export async function confirmGrant(deps: GrantDeps, forge: Forge, others: readonly OtherRepository[]): Promise<void> {
+  if (others.length === 0) return;
+  const ended = others.find(({ id }) => !grantedIds(deps).includes(id));
+  if (ended !== undefined) {
+    const message = `the watch no longer allows ${ended.slug}, which the agent could read, so this work is not published`;
+    throw new WorkspaceError('grant-ended', `${message}: the next attempt starts afresh`);
+  }
+  await withRetries(async () => forge.resolveOthers?.(others.map(({ id }) => id)), deps.backoffMs, deps.signal);
+}
+
+/** Returns the job without the work and the session that were saved while a repository was allowed that no longer is. */
+export function withoutEndedGrants(job: Job, others: readonly OtherRepository[]): Job {
+  const mayResume = (work: SavedWork | null | undefined): boolean => isStillGranted(work?.checkpoint.with, others);
+  const { savedSession, ...body } = job.task.body;
+  if (mayResume(job.saved) && mayResume(savedSession)) return job;
+  return {
+    ...job,
+    saved: mayResume(job.saved) ? job.saved : null,
+    task: mayResume(savedSession) ? job.task : { ...job.task, body },
+  };
+}
