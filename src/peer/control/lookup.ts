@@ -28,7 +28,7 @@ const maxCandidates = 10;
  * the task was retried, returns the newest round.
  */
 export const findTask = (view: TaskIndex, text: string): LookupResult =>
-  findTaskWith(view, text, [findRequestsOnPull, createFollowUpFinder(() => true)]);
+  findTaskWith(view, text, [findRequestsOnPull, createFollowUpFinder(() => true), findRecheck]);
 
 /**
  * Like `findTask`, but a pull request number first matches that pull request's newest failed follow-up task, then an
@@ -160,11 +160,11 @@ const findRequestsOnPull: TaskFinder = (view, reference) => {
  * Creates a finder for follow-up tasks. For each pull request with the given number, the finder returns the newest
  * follow-up that matches `predicate`.
  */
-function createFollowUpFinder(predicate: (state: TaskState) => boolean): TaskFinder {
+function createFollowUpFinder(predicate: (state: TaskState) => boolean, findsRechecks = false): TaskFinder {
   return (view, reference) => {
     const newestRoundIds = new Set(newestRoundOfEachKey(listEntries(view)));
     const matches = view.tasks().flatMap(({ task: { id, body }, state }) => {
-      const pull = isRecheck(body) ? null : parsePullKey(body.key);
+      const pull = isRecheck(body) === findsRechecks ? parsePullKey(body.key) : null;
       const isMatch = pull?.number === reference.number && matchesRepository(pull.repository, reference);
       return isMatch && newestRoundIds.has(id) && predicate(state) ? [{ id, createdAt: body.createdAt, pull }] : [];
     });
@@ -174,6 +174,9 @@ function createFollowUpFinder(predicate: (state: TaskState) => boolean): TaskFin
     );
   };
 }
+
+/** Somebody else's pull request may have had nothing but test runs. */
+const findRecheck = createFollowUpFinder(() => true, true);
 
 function newestRoundOfEachKey(tasks: readonly TaskEntry[]): readonly TaskId[] {
   const byKey = Map.groupBy(tasks, ({ key }) => key);

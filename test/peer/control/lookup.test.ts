@@ -139,3 +139,9 @@ const noTasks = ['12345', 'acme/shop#8', 'hop#7', 'acme#7', 'https://github.com/
 it.each([...noTasks, 'f'.repeat(64), 'f'.repeat(65)])('"%s" finds none', (text) => {
   expect(findTask(service, text)).toEqual({ type: 'none' });
 });
+
+it('a pull request that the mesh has only tested is found by its number', () => {
+  const recheck = issue(`acme/shop!101:recheck:${'a'.repeat(40)}-${'b'.repeat(12)}`, 1, { state: done });
+  expect(findTask(new FakeService(recheck).view(), '101')).toEqual({ type: 'found', view: recheck });
+  expect(findTask(new FakeService(followUp, recheck).view(), '101')).toEqual({ type: 'found', view: followUp });
+});

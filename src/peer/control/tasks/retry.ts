@@ -57,6 +57,7 @@ export async function retryTask(service: PeerService, named: TaskView, request: 
   const goesOn = isRecheck(found.task.body)
     ? text !== undefined
     : answer !== undefined || (isDraft && openBranch !== null);
+  if (goesOn && lineage.tasks.length === 0) return { reply: { type: 'refused', reason: onlyTestedReason } };
   const view = goesOn || (text !== undefined && !isTerminal(newest.state)) ? newest : found;
   const { task, state } = view;
   if (!isTerminal(state)) {
@@ -88,6 +89,7 @@ const hasUnmergedWorkOfPerson = ({ tasks, openBranch }: Lineage): boolean =>
   openBranch !== null && (openBranch.adopted === true || tasks.some(({ task }) => handoverOf(task.body) !== null));
 
 const withdrawnReason = 'its approval was withdrawn: comment `/peer` and your words on the issue, to get a new plan';
+const onlyTestedReason = 'no agent has worked on this pull request yet: comment `/peer` and your request on it';
 const noBranchReason = 'its work was merged or closed, or its branch is in a fork: submit a new task';
 
 async function continueBranch(
