@@ -127,9 +127,10 @@ export function planRecheck(input: PlanInput, isInLine: boolean, hasYes: boolean
 
 /** A step that is about to push brings its own verdict, and a merge queue tests the merge itself. */
 function mayRecheck(input: PlanInput): boolean {
-  const { pull, work, baseTip, tasks, queueState, isMeshFull } = input;
+  const { pull, trackedPull, work, baseTip, tasks, queueState, isMeshFull } = input;
   // A fork's code runs only after a person has asked an agent to work on it.
-  if (baseTip === null || (pull.fork !== null && !work?.head)) return false;
+  const mayTestFirst = trackedPull.task === null && pull.fork === null;
+  if (baseTip === null || !(work?.head || mayTestFirst)) return false;
   const isAtWork = tasks.some(({ hasEnded }) => !hasEnded) || findWaitingRequest(input) !== null;
   const hasMerge = pull.isMergeable !== false && !pull.isEmpty && !pull.pushObstacle;
   return hasMerge && isHeadTrusted(input) && !isAtWork && !isMeshFull && queueState.type !== 'queued';
