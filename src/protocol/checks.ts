@@ -112,3 +112,6 @@ export const unpackChecks = (result: {
     const skipped = result.skips?.[index] ?? 0;
     return { ...unpackCheck(packed), ...(tests > 0 && { tests }), ...(skipped > 0 && { skipped }) };
   });
+
+/** The workflow that a repository writes for the mesh. It replaces those of its CI. */
+export const checksFile = '.peer/checks.yml';

@@ -1,10 +1,10 @@
-import { checksFile } from '../../git/commit/workflows.ts';
 import { createVerdict, type Verdict } from '../../project/judge/verdict.ts';
 import type { Target } from '../../project/run/job.ts';
 import { CheckMemory } from '../../project/run/memory.ts';
 import { predict } from '../../project/run/rehearse.ts';
 import type { Deadline } from '../../project/run/shell/shell.ts';
 import { StartingCommit } from '../../project/run/starting-commit.ts';
+import { checksFile } from '../../protocol/checks.ts';
 import { describeChecks, unverifiedReasonOf } from './verdict-text.ts';
 
 export const changesOnlyChecksFile = (paths: readonly string[]): boolean =>

@@ -1,8 +1,8 @@
 import { clipMiddle } from '../../base/lines.ts';
 import type { Check } from '../../daemon/checks/finding.ts';
 import { toCodeBlock } from '../../forge/text/code-block.ts';
-import { checksFile } from '../../git/commit/workflows.ts';
 import type { Verdict } from '../../project/judge/verdict.ts';
+import { checksFile } from '../../protocol/checks.ts';
 
 const maxFindingsLength = 6_000;
 const maxListLength = 8_000;

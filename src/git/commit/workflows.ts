@@ -1,5 +1,6 @@
 import { join } from 'node:path';
 import { sanitizeLineForForge } from '../../base/sanitize-for-forge.ts';
+import { checksFile } from '../../protocol/checks.ts';
 import { type CommitId, shortTaskId, type TaskId } from '../../protocol/values/ids.ts';
 import { WorkspaceError } from '../errors.ts';
 import { type GitOptions, git } from '../git.ts';
@@ -7,9 +8,6 @@ import { independentCommits, readCommitField } from '../git-queries.ts';
 import { commitWithPureMerge } from './merge.ts';
 import { pathsChangedFromAllParents, withWorkTree } from './staging/index-files.ts';
 import type { CommittedWork, SnapshotRequest } from './work.ts';
-
-/** The workflow that a repository writes for the mesh. It replaces those of its CI. */
-export const checksFile = '.peer/checks.yml';
 
 /**
  * Paths of CI configuration. CI runs these files from every pushed branch, with the repository's secrets and before any

@@ -1,6 +1,6 @@
 /** Gives each step of CI its role, and leaves out what cannot run on this PC or what the warm checkout has done. */
 import { make } from '../../ecosystems/table.ts';
-import { checksFile } from '../../git/commit/workflows.ts';
+import { checksFile } from '../../protocol/checks.ts';
 import { type Cause, isChecking, type Job, type Pipeline, type ScriptStep, type StepRole } from '../pipeline.ts';
 import { nameService } from '../results.ts';
 import { findRole, isBuild, isOwnInstall, plainInstallPattern, toolInstallPattern } from './commands.ts';

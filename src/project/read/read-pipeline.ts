@@ -3,7 +3,7 @@ import { oneLine } from '../../base/lines.ts';
 import { createCommand } from '../../ecosystems/ecosystem.ts';
 import { ecosystems, isTestFile, make } from '../../ecosystems/table.ts';
 import { isInFolder, type Tree } from '../../ecosystems/tree.ts';
-import { checksFile } from '../../git/commit/workflows.ts';
+import { checksFile } from '../../protocol/checks.ts';
 import { type Cause, isChecking, isProse, type Job, type Pipeline } from '../pipeline.ts';
 import type { ProjectSettings } from '../settings.ts';
 import { assignRoles, canRun, isFileTestJob, type PcFacts, type RoledJob, type RoledStep } from './ci-jobs.ts';

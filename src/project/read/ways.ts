@@ -7,7 +7,7 @@
  * - The second way is all of CI's test jobs for the project, as written.
  */
 import { make } from '../../ecosystems/table.ts';
-import { checksFile } from '../../git/commit/workflows.ts';
+import { checksFile } from '../../protocol/checks.ts';
 import {
   type CommandStep,
   formatWithFolder,

@@ -7,7 +7,7 @@ import { PullRequestForge } from '../../forge/pull-request-forge.ts';
 import { isSameCheck, type LineComment, type MergeRules, type Pull, type PullCheck } from '../../forge/reviews.ts';
 import type { ForgeRepository } from '../../forge/server.ts';
 import { eventMarkerPrefix, missingChecksMarkerPrefix, silenceMarkerPrefix } from '../../forge/text/marker.ts';
-import { checksFile } from '../../git/commit/workflows.ts';
+import { checksFile } from '../../protocol/checks.ts';
 import type { CommitId, WallMs } from '../../protocol/values/ids.ts';
 import { isRecheck, parsePullKey } from '../../protocol/values/task-key.ts';
 import type { Work } from '../../view/work.ts';

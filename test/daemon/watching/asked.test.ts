@@ -233,11 +233,11 @@ describe('somebody else’s pull request', () => {
     nowMs += 3 * minute;
     const first = watcher();
     await first.poll();
-    expect(pullTasks()).toEqual([]);
+    expect(pullTasks()).toMatchObject([{ why: 'recheck' }]);
     const id = comment('bob', 'Test it.');
     comment('Acme', 'Good idea.', id);
     nowMs += 3 * minute;
     await first.poll();
-    expect(pullTasks()).toMatchObject([{ number: 9, threads: [id], branch: 'update', adopted: true }]);
+    expect(pullTasks()).toMatchObject([{}, { number: 9, threads: [id], branch: 'update', adopted: true }]);
   });
 });

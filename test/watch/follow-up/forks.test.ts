@@ -91,7 +91,7 @@ function followerOf(tasks: (FollowUpTask & FollowUpDraft)[], askedAt: () => Wall
         return 'done';
       },
     },
-    commands: commandsOf(['anna']),
+    commands: commandsOf(['anna'], () => ({ askedAt: askedAt() })),
     listAdoptedPulls: () => [{ number: 1, task: null, issue: null, askedAt: askedAt() }],
   });
 }

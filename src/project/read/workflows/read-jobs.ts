@@ -1,6 +1,6 @@
 import { posix } from 'node:path';
 import { clip } from '../../../base/lines.ts';
-import { checksFile } from '../../../git/commit/workflows.ts';
+import { checksFile } from '../../../protocol/checks.ts';
 import type { Cause } from '../../pipeline.ts';
 import { findMistake } from './checks-file.ts';
 import { findRuns, withForgeValues } from './events.ts';

@@ -1,4 +1,4 @@
-import { checksFile } from '../../../git/commit/workflows.ts';
+import { checksFile } from '../../../protocol/checks.ts';
 import { type CiJob, describeWork, type WorkflowSource } from './workflow.ts';
 
 /**

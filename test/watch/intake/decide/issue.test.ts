@@ -177,7 +177,7 @@ describe('a stop', () => {
       'withdraws an approval',
       [{ ...planned, needsPerson: false, dismissedAt: day(15) }],
       [said(day(14), '/peer approve'), said(day(15), '/peer stop')],
-      'nothing: stopped',
+      'accept: stopped',
     ],
   ]);
 
@@ -403,7 +403,7 @@ describe('a label', () => {
       'that a triager has removed starts nothing once the wait is over',
       [],
       [labeled(day(15)), unlabeled(day(16), eve)],
-      'answer label-removed: no-command',
+      'answer label-removed, ignore: no-command',
     ],
     [
       'on an issue that was closed long before stays refused',
