@@ -32,6 +32,8 @@ export const tombstoneSchema = extensible({
   end: terminalPhaseSchema,
   /** What people did with the result. Absent if nothing is known, or if an older version pruned the task. */
   resolution: z.enum(ResolutionStates).optional().catch(undefined),
+  /** The agent that has run all attempts. Absent if there were several, or if an older version pruned the task. */
+  agent: z.string().max(Limits.tombstoneText).optional().catch(undefined),
 });
 export type Tombstone = Readonly<z.infer<typeof tombstoneSchema>>;
 
@@ -71,7 +73,15 @@ export function buildTombstone(recordFields: TombstoneRecordFields, state: TaskS
   const endedAt = endTimeOf(recordFields, state);
   if (terminalPhase === null || endedAt === null) return null;
   const { attemptsStarted: attempts, spentUsd } = state;
-  return { ...recordFields, endedAt, attempts, spentUsd, stamp, end: truncateReason(terminalPhase) };
+  const agent = findOnlyAgent(state);
+  const end = truncateReason(terminalPhase);
+  return { ...recordFields, endedAt, attempts, spentUsd, stamp, end, ...(agent !== undefined && { agent }) };
+}
+
+/** A PC that was off books the whole cost on this agent, so a reviewing agent counts too. */
+function findOnlyAgent({ attempts }: TaskState): string | undefined {
+  const agents = new Set(attempts.flatMap(({ agent, review }) => [agent ?? [], review?.agent ?? []].flat()));
+  return agents.size === 1 ? [...agents][0] : undefined;
 }
 
 const truncateReason = (phase: TerminalPhase): TerminalPhase =>

@@ -26,10 +26,30 @@ export const costRowSchema = z.object({
 });
 export type CostRow = z.infer<typeof costRowSchema>;
 
+/** The pull requests that one agent has opened in one repository on one day, by their present state. */
+export const outcomeRowSchema = z.object({
+  /** The UTC day on which they were opened. */
+  day: z.iso.date(),
+  repository: z.string(),
+  /** The agent that opened them. Null if unknown. */
+  agent: z.string().nullable(),
+  merged: z.int().nonnegative(),
+  /** Closed without a merge. */
+  closed: z.int().nonnegative(),
+  open: z.int().nonnegative(),
+  /** Still open when the mesh stopped following them, after two weeks. */
+  unknown: z.int().nonnegative(),
+});
+export type OutcomeRow = z.infer<typeof outcomeRowSchema>;
+
 export const costsJsonSchema = z.object({
   costs: z.array(costRowSchema),
   /** The first day for which this PC knows all costs. Absent if it has missed none. */
   knownFrom: z.iso.date().optional(),
+  /** What became of the mesh's pull requests. An older peer omits the field. */
+  outcomes: z.array(outcomeRowSchema).optional(),
+  /** The first day for which this PC knows all pull requests. Absent if it has missed none. */
+  outcomesFrom: z.iso.date().optional(),
   /** PC names by peer id. */
   names: z.record(z.string(), z.string()),
 });

@@ -1,6 +1,7 @@
 import { expect, it } from 'vitest';
 import { widthOf } from '../../src/base/width.ts';
 import { describeCosts } from '../../src/cli/cost/describe-costs.ts';
+import { describeOutcomes } from '../../src/cli/cost/describe-outcomes.ts';
 import { stubControlDeps } from '../../src/peer/control/app.ts';
 import type { PeerId } from '../../src/protocol/values/ids.ts';
 import type { CostRow } from '../../src/view/costs.ts';
@@ -90,4 +91,37 @@ it('`peer cost` names the day from which it knows all costs, if it is asked abou
     expect.stringContaining('2026-02-28'),
     expect.stringContaining('only from 2026-03-01 on'),
   ]);
+});
+
+const outcome = { day: '2026-03-02', repository: 'acme/shop', agent: 'claude-code', open: 0, unknown: 0 };
+const outcomes = [
+  { ...outcome, merged: 1, closed: 1 },
+  { ...outcome, day: '2026-03-04', merged: 1, closed: 0 },
+  { ...outcome, day: '2026-03-04', agent: 'codex', merged: 0, closed: 0, open: 2 },
+];
+
+it('the cost per merged pull request includes failed and closed work, but no work in a local folder', () => {
+  const local = { ...row('2026-03-04', 9, 'claude-code'), repository: '/home/anna/shop' };
+  expect(describeOutcomes({ costs: [...rows, local], outcomes }, '2026-03-01')).toBe(`\
+5 pull requests opened in this period: 2 merged, 1 closed, 2 open
+
+REPOSITORY  MERGED  CLOSED  OPEN  COST PER MERGED
+acme/shop   2       1       2     $2.50
+
+AGENT        MERGED  CLOSED  OPEN  COST PER MERGED
+claude-code  2       1       0     $2.50
+codex        0       0       2     -
+
+The cost per merged pull request includes failed, closed and unfinished work.`);
+  expect(describeOutcomes({ costs: [local], outcomes: [] }, '2026-03-01')).toBeNull();
+});
+
+it('`peer cost` counts outcomes, and their cost, from the first day for which it knows them', async () => {
+  await using world = new World();
+  const readCosts = () => ({ costs: [...rows], outcomes, outcomesFrom: '2026-03-03' });
+  await world.serve(new FakeService(), { ...stubControlDeps, readCosts });
+  await world.run(['cost', '--month', '2026-03']);
+  expect(world.stdout.pop()).toMatch(/^acme\/shop +1 +0 +2 +\$1\.00$.*only from 2026-03-03 on/ms);
+  await world.run(['cost', '--month', '2026-04', '--json']);
+  expect(JSON.parse(world.stdout.pop() ?? '')).toMatchObject({ outcomes: [], outcomesFrom: '2026-03-03' });
 });

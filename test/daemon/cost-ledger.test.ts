@@ -8,7 +8,7 @@ import { openCostLedger } from '../../src/daemon/costs/ledger-file.ts';
 import type { TaskView } from '../../src/peer/core/step/io.ts';
 import { assign, endAttempt, initialState } from '../../src/protocol/state.ts';
 import { tombstoneOf } from '../../src/protocol/tombstone.ts';
-import { type PeerId, type TaskId, wallMs } from '../../src/protocol/values/ids.ts';
+import { type PeerId, type TaskId, type TaskKey, wallMs } from '../../src/protocol/values/ids.ts';
 import { beta, FakeService, makeView } from '../peer/control/fake-service.ts';
 
 const dayMs = 24 * 3_600_000;
@@ -31,7 +31,7 @@ function ended(title: string, day: number, usd: number): TaskView {
 function prune(service: FakeService, view: TaskView): void {
   const { generation } = view;
   const version = { ballot: { number: 1, peer: beta, incarnation: 1 }, seq: 1 };
-  const tombstone = tombstoneOf(view.task, view.state, { ended: 1, generation, version });
+  const tombstone = tombstoneOf(view.task, view.state, { ended: 1, generation, version }, view.resolution);
   service.views.delete(view.task.id);
   if (tombstone !== null) service.pruned.set(view.task.id, tombstone);
 }
@@ -175,4 +175,70 @@ it("an older version's book keeps its rows, and gains what it has missed", async
   for (const day of [5, 6]) expect(await totalOn(day, service)).toBe(31);
   await using book = await bookOf(service, 7);
   expect(book.read().costs).toEqual(expect.arrayContaining(rows));
+});
+
+/** A task that has opened, or added to, pull request `number` on this day. */
+function published(title: string, day: number, number: number, end?: 'merged' | 'closed', branch = 'peer/x'): TaskView {
+  const at = wallMs(start + day * dayMs);
+  const pullRequest = { number, url: 'https://forge.test', state: 'open' } as const;
+  const done = { type: 'done', result: { branch, commit: null, pullRequest } } as const;
+  const state = endAttempt(assign(initialState, beta, at), done, at, 1, 'codex');
+  return makeView(title, { state, resolution: end === undefined ? null : { state: end, at, by: null } }, {}, at);
+}
+
+async function outcomesOn(day: number, service: FakeService) {
+  await using book = await bookOf(service, day);
+  return book.read().outcomes;
+}
+
+it('a pull request counts once, for the day on which it was opened, also after its tasks are forgotten', async () => {
+  const service = new FakeService(published('a', 0, 1), published('b', 0, 2), published('c', 0, 3));
+  const row = { day: '2026-03-01', agent: 'codex' };
+  expect(await outcomesOn(0, service)).toMatchObject([{ ...row, merged: 0, closed: 0, open: 3 }]);
+  for (const view of [
+    published('a', 0, 1, 'merged'),
+    published('more', 2, 1, 'merged'),
+    published('b', 0, 2, 'closed'),
+  ])
+    service.change(view);
+  expect(await outcomesOn(3, service)).toMatchObject([{ ...row, merged: 1, closed: 1, open: 1, unknown: 0 }]);
+  expect(await outcomesOn(90, new FakeService())).toMatchObject([
+    { ...row, merged: 1, closed: 1, open: 0, unknown: 1 },
+  ]);
+});
+
+it('a PC that knows only the tombstones has the same outcomes', async () => {
+  const views = [published('a', 0, 1, 'merged'), published('b', 1, 2, 'closed')];
+  const expected = await outcomesOn(2, new FakeService(...views));
+  await rm(join(folder, 'costs'));
+  const service = new FakeService();
+  for (const view of views) prune(service, view);
+  expect(expected).toHaveLength(2);
+  expect(await outcomesOn(40, service)).toEqual(expected);
+});
+
+it('a closed pull request that is reopened counts as open', async () => {
+  await outcomesOn(0, new FakeService(published('a', 0, 1, 'closed')));
+  expect(await outcomesOn(1, new FakeService(published('a', 0, 1)))).toMatchObject([{ closed: 0, open: 1 }]);
+});
+
+it("other people's pull requests are no outcomes of the mesh", async () => {
+  const recheck = published('recheck', 0, 2, 'merged');
+  const body = { ...recheck.task.body, key: 'github:acme/widgets!2:recheck:a' as TaskKey };
+  const service = new FakeService(published('more', 0, 1, 'merged', 'anna/fix'), {
+    ...recheck,
+    task: { ...recheck.task, body },
+  });
+  expect(await outcomesOn(1, service)).toEqual([]);
+});
+
+it("an older version's book knows the outcomes only as far back as the tombstones go", async () => {
+  const packed = brotliCompressSync(JSON.stringify({ seenAt: start, gaps: [], rows: [], added: {} }));
+  await writeFile(join(folder, 'costs'), packed.toString('base64'));
+  for (const day of [1, 20]) {
+    const service = new FakeService();
+    service.forgottenUntil = () => start + (day - 10) * dayMs;
+    await using book = await bookOf(service, day);
+    expect(book.read()).toEqual({ costs: [], outcomes: [], outcomesFrom: '2026-02-21' });
+  }
 });

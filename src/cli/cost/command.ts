@@ -13,7 +13,7 @@ export interface CostFlags {
 export function addCostCommand(program: Command, context: Context): void {
   program
     .command('cost')
-    .description('show what agents have cost: by day, repository, PC and agent')
+    .description('show what agents have cost: by day, repository, PC and agent, and per merged pull request')
     .option('--days <number>', 'the last days, with today (default: 7)', parseDayCount)
     .option('--month [month]', 'a calendar month, such as 2026-03 (default: this one)', parseMonth)
     .option('--json', 'as JSON')
@@ -29,6 +29,7 @@ Examples:
     )
     .action(async ({ json, ...flags }: CostFlags) => {
       const { dayRangeOf, describeCosts } = await import('./describe-costs.ts');
+      const { describeOutcomes } = await import('./describe-outcomes.ts');
       const { createNameLookup } = await import('../../view/text/task-text.ts');
       const [from, to] = dayRangeOf(flags, Date.now());
       await using connection = await connectToRead(context);
@@ -36,6 +37,8 @@ Examples:
       const nameOf = createNameLookup({ peers: [], names: costs.names });
       if (json === true) return context.out(JSON.stringify(costs));
       context.out(describeCosts(costs.costs, [from, to], nameOf, context.columns));
+      const outcomes = describeOutcomes(costs, from, context.columns);
+      if (outcomes !== null) context.out(`\n${outcomes}`);
       if (costs.knownFrom !== undefined && costs.knownFrom > from)
         context.out(`\nThis PC knows all costs only from ${costs.knownFrom} on. A PC that was running may know more.`);
     });

@@ -43,7 +43,7 @@ export function describeCosts(
 }
 
 /** The label for a run whose agent is unknown. A PC reports which agent it used only when the run ends. */
-const unknownAgentLabel = 'not reported';
+export const unknownAgentLabel = 'not reported';
 const unknownAgentFootnote = `${unknownAgentLabel}: runs that go on, were cancelled, or whose PC was lost, and old ones that this PC has missed`;
 
 const costCells = ({ costUsd, runs }: CostRow): readonly string[] => [costText(costUsd), `${runs}`];

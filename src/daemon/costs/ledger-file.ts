@@ -8,7 +8,15 @@ import { endTimeOf } from '../../protocol/state.ts';
 import { defaultTiming } from '../../protocol/timing.ts';
 import { Limits } from '../../protocol/values/limits.ts';
 import { type Costs, dayText } from '../../view/costs.ts';
-import { emptyLedger, type Ledger, type LedgerView, ledgerSchema, listCosts, updateLedger } from './ledger.ts';
+import {
+  emptyLedger,
+  findLatestDay,
+  type Ledger,
+  type LedgerView,
+  ledgerSchema,
+  listCosts,
+  updateLedger,
+} from './ledger.ts';
 
 const saveIntervalMs = 3_600_000;
 const dayMs = 24 * 3_600_000;
@@ -70,7 +78,9 @@ export async function readCostLedger(service: TaskSource, path: string, isFromMe
     const [view, nowMs] = [service.view(), Date.now()];
     const costs = listCosts(updateLedger(stored, view, nowMs), view, nowMs);
     const prunedUntil = isFromMesh ? findPrunedUntil(view, nowMs) : 0;
-    return prunedUntil > stored.seenAt ? { ...costs, knownFrom: dayText(prunedUntil + dayMs) } : costs;
+    if (prunedUntil <= stored.seenAt) return costs;
+    const knownFrom = dayText(prunedUntil + dayMs);
+    return { ...costs, knownFrom, outcomesFrom: findLatestDay(knownFrom, costs.outcomesFrom) };
   };
 }
 

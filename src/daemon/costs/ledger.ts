@@ -10,6 +10,7 @@ import { isRecheck } from '../../protocol/values/task-key.ts';
 import { allCosts, type CostRow, type Costs, costRowSchema, dayText, sumRows } from '../../view/costs.ts';
 import type { TaskJson } from '../../view/task-json.ts';
 import { isEnded } from '../../view/text/task-text.ts';
+import { countOutcomes, pullRowSchema, updatePulls } from './outcomes.ts';
 
 const dayMs = 24 * 3_600_000;
 const retentionMs = 366 * dayMs;
@@ -24,6 +25,10 @@ export const ledgerSchema = z.object({
   added: z.record(z.string(), z.array(z.string())).optional(),
   /** The first day that is complete, if tasks were forgotten before this PC saw them. */
   knownFrom: z.iso.date().optional(),
+  /** The mesh's pull requests. Older versions omit them. */
+  pulls: z.array(pullRowSchema).optional(),
+  /** The first day for which `pulls` is complete, if tasks were forgotten before this version first ran. */
+  pullsFrom: z.iso.date().optional(),
   /** The time of the last update. */
   seenAt: z.number(),
   /** The times for which an older version has no rows. It read their costs from the tombstones. */
@@ -65,6 +70,8 @@ export function updateLedger(stored: Ledger, view: LedgerView, nowMs: number): L
     rows: rows.filter(({ day }) => day >= firstDay).sort((a, b) => a.day.localeCompare(b.day)),
     added: keepIds(ledger.added ?? {}, known, dayText(forgottenUntil)),
     ...(hasMissedTasks && { knownFrom: dayText(forgottenUntil + dayMs) }),
+    pulls: updatePulls(stored.pulls ?? [], view).filter(({ day }) => day >= firstDay),
+    ...(stored.pulls === undefined && forgottenUntil > 0 && { pullsFrom: dayText(forgottenUntil + dayMs) }),
     // Never move backwards: with a dead hardware clock, the time may be months in the past.
     seenAt: Math.max(ledger.seenAt, nowMs),
   };
@@ -74,7 +81,21 @@ export function updateLedger(stored: Ledger, view: LedgerView, nowMs: number): L
 export function listCosts(ledger: Ledger, view: LedgerView, nowMs: number): Costs {
   const openTasks = tasksJson(view).filter((task) => !isEnded(task));
   const costs = sumRows([...ledger.rows, ...allCosts(withoutImported(ledger, openTasks), nowMs)]);
-  return { costs: [...costs], ...(ledger.knownFrom !== undefined && { knownFrom: ledger.knownFrom }) };
+  const { knownFrom, pullsFrom, pulls = [] } = ledger;
+  const outcomesFrom = findLatestDay(knownFrom, pullsFrom);
+  return {
+    costs: [...costs],
+    ...(knownFrom !== undefined && { knownFrom }),
+    outcomes: countOutcomes(pulls, nowMs),
+    ...(outcomesFrom !== undefined && { outcomesFrom }),
+  };
+}
+
+export function findLatestDay(...days: readonly (string | undefined)[]): string | undefined {
+  return days
+    .filter((day) => day !== undefined)
+    .sort()
+    .at(-1);
 }
 
 /** A task that this PC lacks, as after a crash, may come back from another PC, unless it is older than `firstDay`. */
@@ -90,9 +111,9 @@ function keepIds(
   return Object.fromEntries([...idsByDay].map(([day, ids]) => [day, [...ids].sort()]));
 }
 
-/** A tombstone has only the task's total. */
-function tombstoneCosts({ endedAt, repository, attempts: runs, spentUsd }: Tombstone): readonly CostRow[] {
-  const row = { day: dayText(endedAt), repository, peer: null, agent: null, runs };
+/** A tombstone has only the task's total, and its agent if there was only one. */
+function tombstoneCosts({ endedAt, repository, attempts: runs, spentUsd, agent }: Tombstone): readonly CostRow[] {
+  const row = { day: dayText(endedAt), repository, peer: null, agent: agent ?? null, runs };
   return runs === 0 ? [] : [{ ...row, costUsd: spentUsd || null, unpriced: spentUsd === 0 ? runs : 0 }];
 }
 

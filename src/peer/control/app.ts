@@ -68,9 +68,10 @@ export function createControlApp(service: PeerService, onStop: OnStop, deps: Con
     peers: () => peersJson(service, watchService),
     node: () => nodeJson(service),
     costs: ({ query: { from = '', to = '9' } }) => {
-      const all = readCosts?.() ?? { costs: allCosts(tasksJson(service.view()), Date.now()) };
-      const costs = all.costs.filter(({ day }) => day >= from && day <= to);
-      return { ...all, costs, names: peersJson(service).names };
+      const all: Costs = readCosts?.() ?? { costs: [...allCosts(tasksJson(service.view()), Date.now())] };
+      const isWanted = ({ day }: { readonly day: string }): boolean => day >= from && day <= to;
+      const outcomes = all.outcomes && { outcomes: all.outcomes.filter(isWanted) };
+      return { ...all, costs: all.costs.filter(isWanted), ...outcomes, names: peersJson(service).names };
     },
     events: createEventStreamHandler(service),
     metrics: (_, c) => c.text(formatMetrics(service, new Date()), 200, { 'content-type': metricsContentType }),

@@ -159,6 +159,6 @@ export function dispatchGossip(machines: Machines, from: PeerId, gossip: Receive
     case 'watch':
       return machines.watches.applyRemote([gossip.entry], step);
     case 'pulls':
-      return machines.resolutions.onPulls(gossip.pulls, step);
+      return machines.resolutions.onPulls(from, gossip.pulls, step);
   }
 }

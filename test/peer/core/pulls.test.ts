@@ -92,6 +92,27 @@ describe('the state of a pull request', () => {
   });
 
   it.each([
+    ['merged', 'before'],
+    ['closed', 'before'],
+    ['merged', 'after'],
+  ] as const)(
+    'reaches a peer that was off, although the others have pruned the task (%s, %s it does)',
+    (state, when) => {
+      const { world, task, tell } = opened();
+      world.kill('gamma');
+      tell({ state });
+      world.leap(31 * 24 * 3_600_000);
+      world.runFor(10_000);
+      for (const name of others(world, 'gamma')) world.exit(name);
+      for (const name of when === 'before' ? ['alpha', 'gamma'] : ['gamma', 'alpha']) {
+        world.start(name);
+        world.runFor(10_000);
+      }
+      expect(world.tombstone('gamma', task)?.resolution).toBe(state);
+    },
+  );
+
+  it.each([
     ['kill', 'start'],
     ['sleep', 'wake'],
   ] as const)('is known to a peer as soon as it is back (%s)', (leave, comeBack) => {

@@ -11,6 +11,7 @@ import type { Draft } from '../../../src/protocol/record.ts';
 import { isTerminal } from '../../../src/protocol/state.ts';
 import { type TaskKey, wallMs } from '../../../src/protocol/values/ids.ts';
 import { isRecheck, issueKey, parseIssueKey, pullKey } from '../../../src/protocol/values/task-key.ts';
+import { watchKeyOf } from '../../../src/protocol/watch.ts';
 import { dayText } from '../../../src/view/costs.ts';
 import type { Command } from '../../../src/watch/commands/command.ts';
 import { findHorizon } from '../../../src/watch/commands/horizon.ts';
@@ -30,6 +31,10 @@ type Name = (typeof names)[number];
 const isOn = (name: Name, day: number): boolean =>
   ({ desktop: true, laptop: ![9, 20, 21, 22].includes(day) && (day < 50 || day > 56), late: day >= 80 })[name];
 
+/** Of ten pull requests, seven are merged on the next day, two are closed then, and one stays open. */
+const fateOf = (issue: number) => (issue % 10 < 7 ? 'merged' : issue % 10 < 9 ? 'closed' : 'open');
+const pullOf = (issue: number): number => 100_000 + issue;
+
 class Months {
   /** The number of agents that each issue got, and the true costs by day. */
   readonly agentsByIssue = new Map<number, number>();
@@ -43,7 +48,9 @@ class Months {
     const day = dayText(this.#now());
     if (issue !== undefined) this.agentsByIssue.set(issue, (this.agentsByIssue.get(issue) ?? 0) + 1);
     this.usdByDay.set(day, (this.usdByDay.get(day) ?? 0) + (costUsd ?? 0));
-    const result = { branch: 'peer/x', commit: someCommit, pullRequest: null, nothingToDo: true } as const;
+    const pullRequest = { number: pullOf(issue ?? 0), url: 'https://forge.test', state: 'open' } as const;
+    const pushed = { branch: 'peer/x', commit: someCommit, pullRequest };
+    const result = issue === undefined ? ({ ...pushed, pullRequest: null, nothingToDo: true } as const) : pushed;
     return [[100, { type: 'done', result, costUsd }]];
   };
 
@@ -68,6 +75,7 @@ class Months {
     }
     world.runFor(6_000);
     const issues = Array.from({ length: issuesPerDay }, (_, index) => day * issuesPerDay + index + 1);
+    if (day > 0) this.#endPulls(issues.map((issue) => issue - issuesPerDay));
     const label = { type: 'labeled', label: watch.label, by: person('anna'), at: this.#now() } as const;
     this.#labels.push(...issues.map((issue) => ({ ...label, id: `${issue}`, issue })));
     await this.#poll(restarts ? this.#labels : this.#labels.slice(-issuesPerDay));
@@ -96,9 +104,15 @@ class Months {
     const toDraft = ({ issue, at }: Command): Partial<Draft> => {
       const trigger = { event: 'label', by: 'owner', at } as const;
       const source = { type: 'issue', number: issue, url: 'https://forge.test', author: 'ann', labels: [] } as const;
-      return { key: issueKey(repository, issue), source: { ...source, labels: [], trigger } };
+      return { key: issueKey(repository, issue), repository, source: { ...source, labels: [], trigger } };
     };
     this.#run(started.map(toDraft));
+  }
+
+  #endPulls(issues: readonly number[]): void {
+    const common = { repository: watchKeyOf(watch), checks: null, review: null, isStopped: false, at: this.#now() };
+    const pulls = issues.map((issue) => ({ ...common, number: pullOf(issue), state: fateOf(issue) }) as const);
+    this.#world.command('desktop', { type: 'pulls', pulls });
   }
 
   #work(keys: readonly TaskKey[]): void {
@@ -116,7 +130,7 @@ class Months {
   }
 }
 
-test('in three months no finished issue starts again, and the costs of each PC are right', {
+test('in three months no finished issue starts again, and the costs and outcomes of each PC are right', {
   timeout: 1_800_000,
 }, async ({ skip }) => {
   skip(!isLongRun, leftToLongRun);
@@ -126,15 +140,20 @@ test('in three months no finished issue starts again, and the costs of each PC a
   expect(months.agentsByIssue.size).toBe(days * issuesPerDay);
   expect([...months.agentsByIssue].filter(([, agents]) => agents !== 1)).toEqual([]);
   for (const name of names) {
-    const { costs, knownFrom = '' } = months.costsOf(name);
+    const { costs, knownFrom = '', outcomes = [], outcomesFrom = '' } = months.costsOf(name);
     const knownDays = [...months.usdByDay].filter(([day]) => day >= knownFrom);
     // The mesh remembers about eleven days.
     if (name === 'late') expect(knownDays.length).toBeGreaterThanOrEqual(20);
     else expect(knownFrom, name).toBe('');
+    expect(outcomesFrom, name).toBe(knownFrom);
     for (const [day, usd] of knownDays) {
       const rows = costs.filter((row) => row.day === day);
       const sumOf = (field: 'costUsd' | 'runs'): number => rows.reduce((sum, row) => sum + (row[field] ?? 0), 0);
       expect([sumOf('costUsd'), sumOf('runs')], `${name} on ${day}`).toEqual([usd, 2 * issuesPerDay]);
+      const countOf = (state: 'merged' | 'closed' | 'open' | 'unknown'): number =>
+        outcomes.reduce((sum, row) => sum + (row.day === day ? row[state] : 0), 0);
+      const counts = [countOf('merged'), countOf('closed'), countOf('open') + countOf('unknown')];
+      expect(counts, `${name} on ${day}`).toEqual(day === knownDays.at(-1)?.[0] ? [0, 0, 100] : [70, 20, 10]);
     }
   }
 });

@@ -81,6 +81,15 @@ export class Tombstones {
     return true;
   }
 
+  /** Records what people did with the result after the task was pruned. The stamp stays, and so does `revision`. */
+  setResolution(task: TaskId, resolution: Tombstone['resolution'], step: Step): void {
+    const existing = this.#byTask.get(task);
+    if (existing === undefined) return;
+    const tombstone = { ...existing, resolution };
+    this.#byTask.set(task, tombstone);
+    step.persistLazily({ kind: 'tombstone', tombstone });
+  }
+
   #isFull(): boolean {
     return this.#byTask.size >= Limits.tombstones;
   }

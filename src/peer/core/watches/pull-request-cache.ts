@@ -28,6 +28,10 @@ export class PullRequestCache {
     return [...this.#byId.values()];
   }
 
+  get(pull: Pick<PullRequestStatus, 'repository' | 'number'>): PullRequestStatus | null {
+    return this.#byId.get(pullIdOf(pull)) ?? null;
+  }
+
   /** Stores the states that are newer than the cached ones. Returns the tasks whose pull request changed. */
   applyUpdates(pulls: readonly PullRequestStatus[], step: Step): readonly CatalogueEntry[] {
     const newerPulls = pulls.filter((pull) => isNewer(pull, this.#byId.get(pullIdOf(pull))));
@@ -51,6 +55,14 @@ export class PullRequestCache {
   /** Returns the status of the task's pull request, or null if there is none or no peer has reported it. */
   statusOf(entry: CatalogueEntry): PullRequestStatus | null {
     return this.#byId.get(pullIdForTask(entry) ?? '') ?? null;
+  }
+
+  /** Lists the pull requests of done tasks that this peer does not know to have ended. */
+  listUnresolved(): readonly Pick<PullRequestStatus, 'repository' | 'number'>[] {
+    return this.#catalogue.all().flatMap((entry) => {
+      const isOpen = entry.state.phase.name === 'done' && (this.statusOf(entry)?.state ?? 'open') === 'open';
+      return (isOpen && pullRefOf(entry)) || [];
+    });
   }
 
   /** Whether the task has a pull request that may still get reviews, or is an order about parts that go on. */

@@ -2,9 +2,10 @@ import { decodeResolution, encodeResolution, mergeResolutions, type Resolution }
 import { isTerminal, type TaskState } from '../../../protocol/state.ts';
 import type { CommandId, PeerId, TaskId } from '../../../protocol/values/ids.ts';
 import { Limits } from '../../../protocol/values/limits.ts';
-import type { PullRequestStatus } from '../../../protocol/watch.ts';
+import { type PullRequestStatus, pullIdOf } from '../../../protocol/watch.ts';
 import type { Step } from '../step/step.ts';
 import type { Catalogue, CatalogueEntry } from '../tasks/catalogue.ts';
+import { isEndQuery, PrunedPulls, toEndQuery } from './pruned-pulls.ts';
 import type { PullRequestCache } from './pull-request-cache.ts';
 
 /**
@@ -15,6 +16,7 @@ import type { PullRequestCache } from './pull-request-cache.ts';
 export class Resolutions {
   readonly #catalogue: Catalogue;
   readonly #pullRequests: PullRequestCache;
+  readonly #prunedPulls: PrunedPulls;
   /**
    * Resolutions that wait for their task: a neighbour may send a resolution before sync delivers the ended task. Not
    * persisted. Oldest first.
@@ -24,6 +26,7 @@ export class Resolutions {
   constructor(catalogue: Catalogue, pulls: PullRequestCache) {
     this.#catalogue = catalogue;
     this.#pullRequests = pulls;
+    this.#prunedPulls = new PrunedPulls(catalogue.tombstones);
   }
 
   resolve(commandId: CommandId, task: TaskId, resolution: Resolution, step: Step): void {
@@ -34,13 +37,23 @@ export class Resolutions {
 
   /** Applies the pull request states that this peer has polled, and broadcasts them. */
   broadcastPulls(commandId: CommandId, pulls: readonly PullRequestStatus[], step: Step): void {
-    this.onPulls(pulls, step);
+    this.#apply(pulls, step);
     step.broadcast({ type: 'pulls', pulls: [...pulls] });
     step.reply(commandId, { type: 'pulls-noted' });
   }
 
-  /** Applies the entries of a `pulls` message. Each entry is either a pull request state or an encoded resolution. */
-  onPulls(updates: readonly PullRequestStatus[], step: Step): void {
+  /** Handles a `pulls` message. Each entry is a pull request state, an encoded resolution, or a query. */
+  onPulls(from: PeerId, entries: readonly PullRequestStatus[], step: Step): void {
+    // The neighbour has got the cached statuses already, and they have more details.
+    const queries = entries.filter((entry) => isEndQuery(entry) && this.#pullRequests.get(entry) === null);
+    sendPulls(from, this.#prunedPulls.answer(queries, step), step);
+    this.#apply(
+      entries.filter((entry) => !isEndQuery(entry)),
+      step,
+    );
+  }
+
+  #apply(updates: readonly PullRequestStatus[], step: Step): void {
     const pulls: PullRequestStatus[] = [];
     for (const update of updates) {
       const decoded = decodeResolution(update);
@@ -48,17 +61,21 @@ export class Resolutions {
       else this.#record(decoded.task, decoded.resolution, step);
     }
     for (const entry of this.#pullRequests.applyUpdates(pulls, step)) this.persist(entry, step);
+    this.#prunedPulls.applyUpdates(pulls, step);
   }
 
-  /** Sends the known pull requests and resolutions to a new neighbour, which has missed their broadcasts. */
+  /**
+   * Sends the known pull requests and resolutions to a new neighbour, which has missed their broadcasts. Asks about the
+   * pull requests whose end this peer may have missed.
+   */
   sendToNewPeer(peer: PeerId, step: Step): void {
     const encodedResolutions = this.#catalogue.all().flatMap((entry) => {
       const resolution = this.#pullRequests.statusOf(entry) === null ? this.resolutionOf(entry) : null;
       return resolution === null ? [] : [encodeResolution(entry.task.id, resolution)];
     });
-    const pulls = [...this.#pullRequests.all(), ...encodedResolutions];
-    for (let offset = 0; offset < pulls.length; offset += Limits.pullsPerMessage)
-      step.send(peer, { type: 'pulls', pulls: pulls.slice(offset, offset + Limits.pullsPerMessage) });
+    const unresolved = [...this.#pullRequests.listUnresolved(), ...this.#prunedPulls.listUnresolved()];
+    const queries = new Map(unresolved.map((pull) => [pullIdOf(pull), toEndQuery(pull)]));
+    sendPulls(peer, [...this.#pullRequests.all(), ...encodedResolutions, ...queries.values()], step);
   }
 
   resolutionOf(entry: CatalogueEntry): Resolution | null {
@@ -91,6 +108,11 @@ export class Resolutions {
       this.#pending.delete(id);
     }
   }
+}
+
+function sendPulls(peer: PeerId, pulls: readonly PullRequestStatus[], step: Step): void {
+  for (let offset = 0; offset < pulls.length; offset += Limits.pullsPerMessage)
+    step.send(peer, { type: 'pulls', pulls: pulls.slice(offset, offset + Limits.pullsPerMessage) });
 }
 
 /**

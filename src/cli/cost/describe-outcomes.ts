@@ -1,0 +1,68 @@
+import { pluralize } from '../../base/console-text.ts';
+import { type CostRow, type Costs, type OutcomeRow, sumRows } from '../../view/costs.ts';
+import { costText } from '../../view/text/task-text.ts';
+import { formatTable, joinSections, wrapLines } from '../output/table.ts';
+import { unknownAgentLabel } from './describe-costs.ts';
+
+type Counts = Pick<OutcomeRow, 'merged' | 'closed' | 'open' | 'unknown'>;
+type LabelOf = (row: Pick<CostRow, 'repository' | 'agent'>) => string;
+
+/** Says what the money has bought in the days since `from`. Returns null if no agent has worked on a forge. */
+export function describeOutcomes(
+  { costs: allCosts, outcomes: allOutcomes, outcomesFrom = '' }: Costs,
+  from: string,
+  columns: number | null = null,
+): string | null {
+  // A peer that still runs an older version.
+  if (allOutcomes === undefined) return null;
+  const costs = allCosts.filter(({ day, repository }) => day >= outcomesFrom && isOnForge(repository));
+  const outcomes = allOutcomes.filter(({ day }) => day >= outcomesFrom);
+  const limitNote = outcomesFrom > from && `This PC knows the pull requests only from ${outcomesFrom} on.`;
+  if (costs.length + outcomes.length === 0) return limitNote || null;
+  const total = sumCounts(outcomes);
+  const breakdownBy = (heading: string, labelOf: LabelOf): readonly string[] => {
+    const usdByLabel = new Map(sumRows(costs, labelOf).map((row) => [labelOf(row), row.costUsd]));
+    const rows = [...new Set([...outcomes.map(labelOf), ...usdByLabel.keys()])]
+      .map((label) => ({ label, ...sumCounts(outcomes.filter((row) => labelOf(row) === label)) }))
+      .sort((a, b) => b.merged - a.merged || a.label.localeCompare(b.label));
+    const cells = rows.map(({ label, merged, closed, open, unknown }) => {
+      const usd = usdByLabel.get(label) ?? null;
+      const counts = [merged, closed, open, ...(total.unknown > 0 ? [unknown] : [])].map(String);
+      return [label, ...counts, costText(usd === null || merged === 0 ? null : usd / merged)];
+    });
+    const headings = [
+      heading,
+      'MERGED',
+      'CLOSED',
+      'OPEN',
+      ...(total.unknown > 0 ? ['UNKNOWN'] : []),
+      'COST PER MERGED',
+    ];
+    return [formatTable(headings, cells, { terminalWidth: columns, flexibleColumn: heading })];
+  };
+  const notes = [
+    'The cost per merged pull request includes failed, closed and unfinished work.',
+    total.unknown > 0 && 'Unknown: still open when the mesh stopped following it, after two weeks.',
+    limitNote && `${limitNote} The cost per merged pull request counts from that day too.`,
+  ];
+  return joinSections(
+    [wrapLines(formatHeadline(total), columns)],
+    breakdownBy('REPOSITORY', ({ repository }) => repository),
+    breakdownBy('AGENT', ({ agent }) => agent ?? unknownAgentLabel),
+    notes.flatMap((note) => (note ? wrapLines(note, columns) : [])),
+  );
+}
+
+function formatHeadline({ merged, closed, open, unknown }: Counts): string {
+  const opened = pluralize(merged + closed + open + unknown, 'pull request');
+  const rest = unknown === 0 ? '' : `, ${unknown} unknown`;
+  return `${opened} opened in this period: ${merged} merged, ${closed} closed, ${open} open${rest}`;
+}
+
+/** Work in a local folder or on a plain git server ends in a branch, and never in a pull request. */
+const isOnForge = (repository: string): boolean => /^[\w.-]+\/[\w.-]+$/.test(repository);
+
+function sumCounts(rows: readonly Counts[]): Counts {
+  const sumOf = (state: keyof Counts): number => rows.reduce((sum, row) => sum + row[state], 0);
+  return { merged: sumOf('merged'), closed: sumOf('closed'), open: sumOf('open'), unknown: sumOf('unknown') };
+}
