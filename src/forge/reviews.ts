@@ -1,5 +1,6 @@
 import type { Fork } from '../protocol/record.ts';
 import type { CommitId, WallMs } from '../protocol/values/ids.ts';
+import type { LineCounts } from '../protocol/values/schemas.ts';
 
 export interface Pull {
   readonly number: number;
@@ -27,8 +28,17 @@ export interface Pull {
   /** Whether the branch is behind a base that requires up-to-date branches. */
   readonly isBehind: boolean;
   readonly isEmpty: boolean;
+  /** Absent in a list of pull requests, and before Gitea 1.22. */
+  readonly size?: LineCounts;
   readonly pendingReviewerCount: number;
 }
+
+/** Both forges name the counts alike. */
+export const toSizeField = ({
+  additions,
+  deletions,
+}: Partial<Record<'additions' | 'deletions', number | undefined>>): Pick<Pull, 'size'> =>
+  additions === undefined || deletions === undefined ? {} : { size: [additions, deletions] };
 
 export type NewPull = Pick<Pull, 'branch' | 'base' | 'title' | 'body' | 'isDraft'>;
 

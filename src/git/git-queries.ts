@@ -1,4 +1,5 @@
 import { type CommitId, commitIdSchema } from '../protocol/values/ids.ts';
+import type { LineCounts } from '../protocol/values/schemas.ts';
 import { GitError, type GitOptions, git, quietFetchArgs } from './git.ts';
 
 /** Runs git and returns its trimmed stdout. */
@@ -34,6 +35,14 @@ export async function gitOutputOrNull(args: readonly string[], options: GitOptio
 /** Runs a git predicate such as `merge-base --is-ancestor`. Returns true for exit code 0 and false for exit code 1. */
 export const gitSucceeds = async (args: readonly string[], options: GitOptions): Promise<boolean> =>
   (await gitOutputOrNull(args, options)) !== null;
+
+/** Counts the added and the deleted lines as a forge does: a renamed or a binary file has none. */
+export async function countChangedLines(from: CommitId, to: CommitId, options: GitOptions): Promise<LineCounts> {
+  const lines = (await gitOutput(['diff-tree', '-r', '--numstat', '--find-renames', from, to], options)).split('\n');
+  const sumOf = (column: number): number =>
+    lines.reduce((sum, line) => sum + (Number(line.split('\t')[column]) || 0), 0);
+  return [sumOf(0), sumOf(1)];
+}
 
 /** Whether `commit` contains `ancestor`, or is the same commit. */
 export const isAncestor = async (ancestor: string, commit: string, options: GitOptions): Promise<boolean> =>

@@ -9,7 +9,7 @@ import { joinWords } from '../view/text/cause-text.ts';
 import { mergeWaitLabel } from '../view/text/merge-text.ts';
 import { findEndedPart, parentTexts } from '../view/text/parts-text.ts';
 import { lostPeerText, peerActivity, titlesByWorker } from '../view/text/peer-text.ts';
-import { rowLabel, stateTexts, type Tone } from '../view/text/status-label.ts';
+import { isUpForReview, listRowFacts, rowLabel, stateTexts, type Tone } from '../view/text/status-label.ts';
 import { createNameLookup, failureText, type PeerNameLookup } from '../view/text/task-text.ts';
 import { findMergeWait, removesTests, type Work } from '../view/work.ts';
 import { Line } from './text.tsx';
@@ -42,6 +42,7 @@ function badgeOf(work: Work): readonly [string, Tone] {
   if (waitsFor === 'fix') return [head?.verdict === 'failed' ? 'Checks fail' : 'CI fails', 'act'];
   const wait = waitsFor === 'review' ? findMergeWait(work) : null;
   if (wait !== null) return [mergeWaitLabel(wait), 'warn'];
+  if (waitsFor === 'review' && head?.verdict === 'unverified') return ['Not verified', 'warn'];
   return current.result?.nothingToDo ? ['Nothing to do', 'good'] : badges[status];
 }
 
@@ -69,6 +70,17 @@ export function stateLineOf(work: Work, nameOf: PeerNameLookup): string {
   const progress = waitsFor === 'agent' && current.progress?.text;
   return [pull && `PR #${pull.number}`, ...stateTexts(work, nameOf, Date.now()), progress].filter(Boolean).join(' · ');
 }
+
+/** They wrap, because each of them may be what sets this pull request apart. */
+const ReviewFacts = ({ work, nameOf }: { work: Work; nameOf: PeerNameLookup }) => (
+  <span class="review">
+    {listRowFacts(work, nameOf, Date.now()).map(({ text, tone }) => (
+      <span key={text} class={tone}>
+        <Line text={text} />{' '}
+      </span>
+    ))}
+  </span>
+);
 
 interface PartListProps {
   readonly parent: Work;
@@ -126,9 +138,13 @@ export function WorkList({ status, pieces, news, openId }: WorkListProps) {
         {news.has(work.id) && <span class="new">New</span>}
         <Line text={work.origin.title} />
       </strong>
-      <span class="clipped">
-        <Line text={stateLineOf(work, nameOf)} />
-      </span>
+      {isUpForReview(work) ? (
+        <ReviewFacts work={work} nameOf={nameOf} />
+      ) : (
+        <span class="clipped">
+          <Line text={stateLineOf(work, nameOf)} />
+        </span>
+      )}
       <Facts work={work} />
     </a>
   );

@@ -16,9 +16,9 @@ import {
   proofTexts,
 } from '../view/text/check-text.ts';
 import { describeProposal, findEndedPart, steeringHint } from '../view/text/parts-text.ts';
-import { verdictText } from '../view/text/status-label.ts';
 import { isEnded, type PeerNameLookup, stepStatusWord } from '../view/text/task-text.ts';
 import { testProblemText } from '../view/text/test-problem-text.ts';
+import { verdictText } from '../view/text/verdict-text.ts';
 import { type Head, lastChangeTimeOf, summaryOf, type Work } from '../view/work.ts';
 import { call, canAct } from './api.ts';
 import { TaskActions } from './forms.tsx';

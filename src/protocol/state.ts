@@ -20,7 +20,7 @@ import { Limits } from './values/limits.ts';
 import { addUsd, formatUsd } from './values/money.ts';
 import { openUnion } from './values/newer.ts';
 import { type Note, storedNotesSchema } from './values/notes.ts';
-import { costSchema, nameSchema, totalCostSchema } from './values/schemas.ts';
+import { costSchema, lineCountsSchema, nameSchema, totalCostSchema } from './values/schemas.ts';
 
 const packedChecksSchema = z
   .array(z.tuple([z.string().max(maxCommandLength), z.int().nonnegative(), z.int().nonnegative().optional()]))
@@ -39,6 +39,8 @@ export const resultSchema = extensible({
     /** Set if it was opened as `Part of #N`, and so leaves its issue open. */
     isPartial: z.literal(true).optional(),
   }).nullable(),
+  /** Only for a branch without a pull request. The forge counts the lines of a pull request. */
+  size: lineCountsSchema.optional(),
   /** Set if a schedule had nothing to do. Its branch then does not exist. */
   nothingToDo: z.literal(true).optional(),
   /** Set if the agent has left work in a stash, a branch or a worktree. Only a person can approve the merge. */

@@ -10,7 +10,7 @@ import { encodeCbor } from './values/cbor.ts';
 import { editSchema } from './values/edits.ts';
 import { commitIdSchema, wallMsSchema } from './values/ids.ts';
 import { Limits } from './values/limits.ts';
-import { budgetSchema, otherRepositoryIdsSchema } from './values/schemas.ts';
+import { budgetSchema, lineCountsSchema, otherRepositoryIdsSchema } from './values/schemas.ts';
 
 declare const brand: unique symbol;
 /** Identifies a watched repository: `owner/name` in lower case. */
@@ -140,6 +140,7 @@ export const pullStatusSchema = extensible({
   head: commitIdSchema.optional(),
   /** The first digits of the base branch's tip. It may lag once the head's verdict is about another commit. */
   base: z.string().max(baseDigits).optional(),
+  size: lineCountsSchema.optional().catch(undefined),
   /** What the merge waits for. `waitsFor` may have the details. */
   merge: z.enum(MergeWaits).optional().catch(undefined),
   /** Whether a person has asked for a change, and no task works on it yet. */

@@ -81,6 +81,10 @@ const stallJsonSchema = z.discriminatedUnion('type', [
 
 const namedPeerSchema = z.object({ peer: peerIdSchema, name: z.string(), reachable: z.boolean() });
 
+/** The lines that a change adds and deletes, compared with its base branch. */
+const changeSizeSchema = z.object({ additions: z.int().nonnegative(), deletions: z.int().nonnegative() });
+export type ChangeSize = z.infer<typeof changeSizeSchema>;
+
 const pullJsonSchema = z.object({
   number: z.int(),
   url: z.string(),
@@ -96,6 +100,8 @@ const pullJsonSchema = z.object({
   head: commitIdSchema.exactOptional(),
   /** The first digits of the base branch's tip. A verdict with another `base` is old. */
   base: z.string().exactOptional(),
+  /** The size of the whole pull request at the last poll. Absent if the forge has not told it. */
+  size: changeSizeSchema.exactOptional(),
   /** What the merge waits for. docs/reference/api.md lists the values. */
   merge: z.enum(MergeWaits).exactOptional(),
   /** Set if a person has asked for a change, and no task works on it yet. */
@@ -198,6 +204,8 @@ export const taskJsonSchema = z.object({
        */
       branchState: z.enum(['merged', 'deleted']).exactOptional(),
       pullRequest: pullJsonSchema.nullable(),
+      /** The size of a branch that has no pull request. Absent if unknown. */
+      size: changeSizeSchema.exactOptional(),
       /** Set if a schedule had nothing to do. The branch then does not exist, and the status is `dismissed`. */
       nothingToDo: z.literal(true).exactOptional(),
       /** Whether the repository's checks passed, or null if they prove nothing. */

@@ -199,14 +199,15 @@ export const isBad = (head: Head | null): boolean => holdCauseOf(head?.checkedBy
 
 /**
  * Returns why a merge now is not safe or not possible, or null if the published work is ready. The poller's decision
- * may be missing, as in an unwatched repository, so the facts that every PC has count too.
+ * may be missing, as in an unwatched repository, so the facts that every PC has count too. A base
+ * branch that has moved is no such fact: each merge moves it, and the mesh checks again before it merges.
  */
 export function findMergeWait({ pull, head }: Work): MergeWait | null {
   if (pull === null) return null;
   const { merge, stopped, review, checks, waitsFor, unknownSince } = pull;
   if (stopped) return 'stopped';
   if (merge !== undefined && merge !== 'person' && merge !== 'unprotected') return merge;
-  if (head?.isOld || head?.verdict === 'unchecked') return 'recheck';
+  if (head?.verdict === 'unchecked') return 'recheck';
   if (unknownSince !== undefined) return 'forge';
   if (checks === 'running') return 'ci';
   if (merge !== undefined) return null;

@@ -3,7 +3,7 @@ import { workaroundFor } from '../../forge/git/refusal.ts';
 import type { SnapshotCommit } from '../../git/commit/snapshot.ts';
 import type { StrandedPaths } from '../../git/commit/stranded-work.ts';
 import { createWorkflowsOnlyError } from '../../git/commit/workflows.ts';
-import { findMergeBase } from '../../git/git-queries.ts';
+import { countChangedLines, findMergeBase } from '../../git/git-queries.ts';
 import { readBranchTip } from '../../git/mirror.ts';
 import type { FetchResult, Workspace } from '../../git/workspace/workspace.ts';
 import type { Task } from '../../protocol/record.ts';
@@ -82,11 +82,16 @@ export async function publishWork(
   };
   const [outcome] = await awaitAll([publish(commit, 0), pendingDescription]);
   if (outcome.type !== 'done' || outcome.result.commit === null) return outcome;
+  const { commit: head, pullRequest } = outcome.result;
   // The base of its checkpoint says the same for new work that has neither moved nor merged anything.
-  const isOnItsBase = outcome.result.commit === agentCommit && workspace.describeCommit(commit).parents.length === 1;
-  if (publisher.isNewWork && isOnItsBase) return outcome;
-  const forkPoint = await findForkPoint(workspace, outcome.result.commit, baseBranch, signal).catch(() => null);
-  return forkPoint === null ? outcome : { ...outcome, result: { ...outcome.result, forkPoint } };
+  const isOnItsBase = head === agentCommit && workspace.describeCommit(commit).parents.length === 1;
+  const needsForkPoint = !(publisher.isNewWork && isOnItsBase);
+  if (!needsForkPoint && pullRequest !== null) return outcome;
+  const forkPoint = await findForkPoint(workspace, head, baseBranch, signal).catch(() => null);
+  if (forkPoint === null) return outcome;
+  const options = { gitDir: workspace.publishDir, signal };
+  const size = pullRequest === null && (await countChangedLines(forkPoint, head, options).catch(() => null));
+  return { ...outcome, result: { ...outcome.result, ...(needsForkPoint && { forkPoint }), ...(size && { size }) } };
 }
 
 /** Lets `peer diff` show the whole branch without fetching its history. */

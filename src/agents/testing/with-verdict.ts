@@ -27,7 +27,7 @@ export function withVerdict(attemptResult: AttemptResult, verdict: Verdict): Att
   if (attemptResult.type !== 'done') return attemptResult;
   const { problem, checks, failures, proof, oldTests, base, hasEmptyDatabase } = verdict;
   const oldFailures = oldFailuresOf(verdict);
-  const { forkPoint, ...required } = {
+  const { forkPoint, size, ...required } = {
     ...attemptResult.result,
     ...(problem !== null && { testProblem: problem }),
     ...(base && { base: base.commit.slice(0, baseDigits) }),
@@ -36,6 +36,7 @@ export function withVerdict(attemptResult: AttemptResult, verdict: Verdict): Att
   const complete = {
     ...required,
     ...(forkPoint !== undefined && { forkPoint }),
+    ...(size && { size }),
     ...(hasEmptyDatabase && { emptyDb: hasEmptyDatabase }),
     ...(proof !== undefined && { proof: Proofs.indexOf(proof) }),
   };

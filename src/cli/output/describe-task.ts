@@ -12,7 +12,7 @@ import {
   proofTexts,
 } from '../../view/text/check-text.ts';
 import { mergeWaitLabel } from '../../view/text/merge-text.ts';
-import { rowLabel, stateTexts, verdictText } from '../../view/text/status-label.ts';
+import { rowLabel, stateTexts } from '../../view/text/status-label.ts';
 import { type DetailRow, taskDetails } from '../../view/text/task-details.ts';
 import {
   costText,
@@ -29,6 +29,7 @@ import {
   triggerText,
 } from '../../view/text/task-text.ts';
 import { rowTitle } from '../../view/text/titles.ts';
+import { verdictText } from '../../view/text/verdict-text.ts';
 import { findMergeWait, isBad, piecesOfWork, summaryOf, type Work, withHeadOf, workWithStep } from '../../view/work.ts';
 import { formatTable, joinSections, wrapLines } from './table.ts';
 

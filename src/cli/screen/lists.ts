@@ -2,7 +2,7 @@ import { widthOf } from '../../base/width.ts';
 import { formatUsd } from '../../protocol/values/money.ts';
 import { groupHeadings } from '../../view/groups.ts';
 import { isCostUnknown, lostPeerText, peerActivity, titlesByWorker } from '../../view/text/peer-text.ts';
-import { rowLabel, type StatusLabel, type Tone } from '../../view/text/status-label.ts';
+import { isUpForReview, rowLabel, type StatusLabel, type Tone } from '../../view/text/status-label.ts';
 import { rowTitle } from '../../view/text/titles.ts';
 import { type PeerRow, type TaskRow, taskRows } from './rows.ts';
 import type { ScreenState } from './state.ts';
@@ -130,8 +130,10 @@ const highlightSelected = (
 const titleWidthRatio = 0.55;
 /** Enough to recognize a task. */
 const minTitleWidth = 12;
-/** For a title next to a question or an error, which may be too long for any line. */
+/** For a title next to a question, an error or the facts for a review, which may be too long for any line. */
 const readableTitleWidth = 24;
+/** Enough for `PR #123 · +1,204 −37 · verified · new tests fail without it`. */
+const reviewFactsWidth = 60;
 
 function renderTaskLine(state: ScreenState, row: TaskRow, width: number): Line {
   if (row.id === null)
@@ -143,9 +145,11 @@ function renderTaskLine(state: ScreenState, row: TaskRow, width: number): Line {
   const sharedWidth = width - 4;
   const leftByState = sharedWidth - widthOf(statusSpan(statusLabel).text);
   const hasFreeText = row.work.current.question !== null || row.work.waitsFor === 'retry';
+  // The facts for a review stand below each other, so that they can be compared.
+  const leftByReview = isUpForReview(row.work) && Math.max(sharedWidth - reviewFactsWidth, readableTitleWidth);
   const titleWidth = Math.min(
     Math.floor(sharedWidth * titleWidthRatio),
-    Math.max(leftByState, hasFreeText ? readableTitleWidth : minTitleWidth),
+    leftByReview || Math.max(leftByState, hasFreeText ? readableTitleWidth : minTitleWidth),
   );
   return [span('   '), fitSpan(span(rowTitle(row, state.titleOf)), titleWidth), span(' '), statusSpan(statusLabel)];
 }

@@ -5,8 +5,8 @@ import { followUpGoalOf, taskSubjectOf } from '../../view/follow-ups.ts';
 import type { TaskJson } from '../../view/task-json.ts';
 import { mergeWaitLabel } from '../../view/text/merge-text.ts';
 import { findEndedPart, steeringHint } from '../../view/text/parts-text.ts';
-import { verdictText } from '../../view/text/status-label.ts';
 import { answerHint } from '../../view/text/task-text.ts';
+import { verdictText } from '../../view/text/verdict-text.ts';
 import { explainWait } from '../../view/text/wait-reason.ts';
 import { findMergeWait, holdCauseOf, isBad, isRequested, type Work } from '../../view/work.ts';
 

@@ -12,6 +12,7 @@ import {
   type Reviews,
   type RuleState,
   type ThreadStatus,
+  toSizeField,
   withoutCancelledTwins,
 } from '../reviews.ts';
 import { loginOf } from '../tracker.ts';
@@ -275,6 +276,7 @@ export class GiteaReviews implements Reviews {
       labels: pull.labels.map(({ name }) => name),
       isMergeable: pull.mergeable || null,
       isEmpty: pull.changed_files === 0,
+      ...toSizeField(pull),
       autoMergeBy: null,
       isBehind: false,
       // This serves only to name code owners. A writer cannot read the rule for them.

@@ -70,6 +70,8 @@ export const pullSchema = z.object({
   merge_base: z.string(),
   allow_maintainer_edit: z.boolean(),
   changed_files: z.int().optional(),
+  additions: z.int().nonnegative().optional(),
+  deletions: z.int().nonnegative().optional(),
   created_at: timeSchema,
   updated_at: timeSchema,
   closed_at: timeSchema.nullish(),

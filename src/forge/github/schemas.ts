@@ -2,7 +2,7 @@
 import { z } from 'zod';
 import { commitIdSchema, wallMs } from '../../protocol/values/ids.ts';
 import type { IssueName } from '../names.ts';
-import type { LineComment, Pull, Review } from '../reviews.ts';
+import { type LineComment, type Pull, type Review, toSizeField } from '../reviews.ts';
 import { stepSchema } from '../text/step-log.ts';
 import { type Account, type Comment, type Issue, type IssueEvent, loginOf } from '../tracker.ts';
 
@@ -160,6 +160,8 @@ export const apiPullSchema = z.object({
   mergeable: z.boolean().nullable().default(null),
   mergeable_state: z.string().default('unknown'),
   changed_files: z.int().optional(),
+  additions: z.int().nonnegative().optional(),
+  deletions: z.int().nonnegative().optional(),
   requested_reviewers: z.array(z.unknown()).nullish(),
   requested_teams: z.array(z.object({ slug: z.string() })).nullish(),
 });
@@ -195,6 +197,7 @@ export const pullSchema = apiPullSchema.transform(
     isMergeable: pull.mergeable,
     isBehind: pull.mergeable_state === 'behind',
     isEmpty: pull.changed_files === 0,
+    ...toSizeField(pull),
     pendingReviewerCount: (pull.requested_reviewers?.length ?? 0) + (pull.requested_teams?.length ?? 0),
   }),
 );

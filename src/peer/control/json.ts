@@ -19,10 +19,11 @@ import { type AttemptDetails, pickAttemptDetails } from '../../protocol/values/a
 import { compareStrings, type WallMs } from '../../protocol/values/ids.ts';
 import { addUsd } from '../../protocol/values/money.ts';
 import { knownOrNewer, Priorities, TriggerEvents } from '../../protocol/values/names.ts';
+import type { LineCounts } from '../../protocol/values/schemas.ts';
 import type { PullRequestStatus } from '../../protocol/watch.ts';
 import type { PeerJson } from '../../view/peer-json.ts';
 import { withStatus } from '../../view/status.ts';
-import type { BidJson, PullJson, TaskJson } from '../../view/task-json.ts';
+import type { BidJson, ChangeSize, PullJson, TaskJson } from '../../view/task-json.ts';
 import { causeText, historyEventText, stallText, toIsoTime } from '../../view/text/cause-text.ts';
 import type { PeerView, SpendView, Stall, TaskView } from '../core/step/io.ts';
 import { findRoundLinks, noRoundLinks, type RoundLinks } from '../core/tasks/rounds.ts';
@@ -371,6 +372,7 @@ const resultJson = (
     branch,
     commit,
     pullRequest,
+    size,
     base,
     nothingToDo,
     incomplete,
@@ -394,6 +396,7 @@ const resultJson = (
   branch,
   commit,
   pullRequest: pullRequest && pullJson(pullRequest, pull, commit, endedAt),
+  ...(size && { size: sizeJson(size) }),
   ...(nothingToDo && { nothingToDo }),
   ...(incomplete && { incomplete }),
   verified: verified ?? null,
@@ -427,7 +430,7 @@ function pullJson(
   const seenAt = poll?.at ?? endedAt;
   // A poll from before the push is about another commit.
   const isBeforePush = poll?.head !== undefined && poll.head !== commit && poll.at < (endedAt ?? 0);
-  const { checks = null, head, base, merge, hasRequest } = (!isBeforePush && poll) || {};
+  const { checks = null, head, base, merge, hasRequest, size } = (!isBeforePush && poll) || {};
   return {
     number,
     url,
@@ -440,11 +443,14 @@ function pullJson(
       Date.now() - seenAt > pullStaleAfterMs && { unknownSince: toIsoTime(seenAt) }),
     ...(head !== undefined && { head }),
     ...(base !== undefined && { base }),
+    ...(size && { size: sizeJson(size) }),
     ...(merge !== undefined && { merge }),
     ...(hasRequest && { requestWaiting: true }),
     ...(poll?.isStopped && { stopped: true }),
     ...(isPartial && { partial: true }),
   };
 }
+
+const sizeJson = ([additions, deletions]: LineCounts): ChangeSize => ({ additions, deletions });
 
 const toIsoOrNull = (at: WallMs | null): string | null => (at === null ? null : toIsoTime(at));

@@ -58,6 +58,10 @@ const waitLabels: Readonly<Partial<Record<MergeWait, string>>> = {
   consent: 'On hold',
   expectations: 'Needs approval',
   review: 'Needs approval',
+  ci: 'Checks pending',
+  recheck: 'Checks pending',
+  update: 'Behind base',
+  forge: 'Pending',
   turn: 'Queued',
   queue: 'Queued',
 };

@@ -2,10 +2,12 @@ import { formatElapsed, formatLocalTime } from '../../base/console-text.ts';
 import { followUpGoalOf } from '../follow-ups.ts';
 import { type GroupName, pullTrackingMs, type WorkRow } from '../groups.ts';
 import { isInParts } from '../parts.ts';
-import type { TaskJson } from '../task-json.ts';
-import { type Head, isBad, lastChangeTimeOf, removesTests, type Work } from '../work.ts';
+import type { PullJson, TaskJson } from '../task-json.ts';
+import { isBad, lastChangeTimeOf, type Work } from '../work.ts';
 import { parentTexts, partText } from './parts-text.ts';
+import { listReviewFacts } from './review-text.ts';
 import { nextRoundText, type PeerNameLookup, pullStateOrUnknownText, splitQuestion, statusWord } from './task-text.ts';
+import { verdictText } from './verdict-text.ts';
 import { formatWaitReason } from './wait-reason.ts';
 
 /**
@@ -30,12 +32,26 @@ const groupTones: Readonly<Record<GroupName, Tone>> = {
 
 /** Returns the short status that stands next to the title of a piece of work in the given group. */
 export function workLabel(work: Work, group: GroupName, nameOf: PeerNameLookup, nowMs: number): StatusLabel {
-  const { pull, waitsFor, changedAt } = work;
+  const { waitsFor, changedAt } = work;
   const isPast = group === 'merged' || group === 'ended';
   const parts = isPast
     ? [endText(work), formatLocalTime(changedAt, nowMs)]
-    : [pull && `PR #${pull.number}`, ...stateTexts(work, nameOf, nowMs)];
+    : listRowFacts(work, nameOf, nowMs).map(({ text }) => text);
   return { text: parts.filter(Boolean).join(' · '), tone: waitsFor === 'fix' && !isPast ? 'act' : groupTones[group] };
+}
+
+/** Whether the work is published, and the mesh has nothing left to do for it. */
+export const isUpForReview = ({ current, waitsFor }: Work): boolean =>
+  !isInParts(current) && (waitsFor === 'review' || waitsFor === 'fix');
+
+/** Returns what the row of open work says, most important first. */
+export function listRowFacts(work: Work, nameOf: PeerNameLookup, nowMs: number): readonly StatusLabel[] {
+  const { pull } = work;
+  const toFact = (text: string): StatusLabel => ({ text, tone: 'plain' });
+  const name = pull === null ? [] : [toFact(`PR #${pull.number}`)];
+  if (!isUpForReview(work)) return [...name, ...stateTexts(work, nameOf, nowMs).map(toFact)];
+  const doubt = pull?.unknownSince === undefined ? [] : [toFact(pullText(work, pull, nowMs))];
+  return [...name, ...listReviewFacts(work), ...doubt];
 }
 
 /** Like `workLabel`, for a row that may be that of a part. */
@@ -52,7 +68,7 @@ export function stateTexts(work: Work, nameOf: PeerNameLookup, nowMs: number): r
   const { current, waitsFor, pull, head, published } = work;
   if (isInParts(current)) return parentTexts(work);
   if (waitsFor === null) return [];
-  // A row names only the verdicts that call for a closer look.
+  // Name only the verdicts that call for a closer look.
   const verdictTexts = head && (isBad(head) || head.isOld || head.verdict === 'unchecked') ? [verdictText(head)] : [];
   if (waitsFor === 'request') return ['a request is waiting', ...verdictTexts];
   if (waitsFor !== 'review' && waitsFor !== 'fix') {
@@ -67,27 +83,17 @@ export function stateTexts(work: Work, nameOf: PeerNameLookup, nowMs: number): r
   return [
     pull === null && `branch ${published?.result?.branch}`,
     ...verdictTexts,
-    pull && (isUnfollowed(work, nowMs) ? 'no longer followed after two weeks' : pullStateOrUnknownText(pull)),
+    pull && pullText(work, pull, nowMs),
     agentReview && (agentReview.remarks === null ? 'not reviewed' : `reviewed by ${agentReview.by}`),
   ].flatMap((text) => text || []);
 }
 
+const pullText = (work: Work, pull: PullJson, nowMs: number): string =>
+  isUnfollowed(work, nowMs) ? 'no longer followed after two weeks' : pullStateOrUnknownText(pull);
+
 /** The pull request says how to resume. */
 const isUnfollowed = ({ pull, origin }: Work, nowMs: number): boolean =>
   pull?.unknownSince !== undefined && nowMs - Date.parse(lastChangeTimeOf(origin)) > pullTrackingMs;
-
-export const verdictText = (head: Head): string =>
-  head.isOld && !isBad(head) ? 'checked with an older base' : findingText(head);
-
-function findingText(head: Head): string {
-  const { verdict, checkedBy } = head;
-  const result = checkedBy?.result;
-  if (removesTests(head)) return 'it removes tests';
-  if (verdict !== 'failed')
-    return { passed: 'its checks pass', unverified: 'not verified', unchecked: 'not checked by the mesh' }[verdict];
-  const place = result?.pullRequest?.checks === 'passed' ? ' in the mesh' : '';
-  return `its checks fail${result?.testProblem ? ', with and without the change' : place}`;
-}
 
 function stepText({ current, waitsFor }: Work, nameOf: PeerNameLookup, nowMs: number): string {
   if (current.question !== null && current.parts) return `has a plan in ${current.parts.list.length} parts`;

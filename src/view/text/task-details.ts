@@ -6,7 +6,6 @@ import type { TaskJson } from '../task-json.ts';
 import { isBad, type Work } from '../work.ts';
 import { describeProposal, parentTexts, steeringHint } from './parts-text.ts';
 import { explainPlacement } from './placement-reason.ts';
-import { verdictText } from './status-label.ts';
 import {
   checkpointsText,
   hasLostMajority,
@@ -19,6 +18,7 @@ import {
   resultText,
   statusWord,
 } from './task-text.ts';
+import { verdictText } from './verdict-text.ts';
 import { explainWait } from './wait-reason.ts';
 
 /** One line of a task's details. `text` is null if the detail does not apply to the task. */

@@ -131,7 +131,8 @@ export class PullPoller {
     }
     const { pull, isIdle, ...details } = await handler.onOpen(read, fingerprint);
     const { checks, reviewDecision: review, head } = pull;
-    const status = { ...common, ...details, at: this.#now(), checks: summarizeChecks(checks), review, head };
+    const size = read.size && { size: read.size };
+    const status = { ...common, ...details, ...size, at: this.#now(), checks: summarizeChecks(checks), review, head };
     // The two answers come from different APIs, one of which may lag.
     const isSame = fingerprint?.head === head && fingerprint.baseTip?.startsWith(details.base ?? '') !== false;
     return isIdle && isSame ? { ...status, digest: digest() } : status;

@@ -25,8 +25,12 @@ test.each<[Partial<PullJson>, string, string]>([
   [{ stopped: true }, 'stopped', 'waits for you: the work was stopped'],
   [{ merge: 'draft' }, 'draft', 'a draft'],
   [{ review: 'changes-requested' }, 'changes requested', 'changes requested'],
-  [{ merge: 'update', review: 'approved', checks: 'passed' }, 'not ready', 'waits for the mesh: it updates the branch'],
-  [{ base: 'b' }, 'not ready', 'checked with an older base'],
+  [
+    { merge: 'update', review: 'approved', checks: 'passed' },
+    'behind base',
+    'waits for the mesh: it updates the branch',
+  ],
+  [{ merge: 'rules' }, 'not ready', 'a rule of its base branch'],
 ])('a pull request with %o is not ready, and says why', (pull, heading, row) => {
   const task = step('Fix it', 1, checked({}, pull));
   expect(headingOf(task)).toBe(heading);
@@ -49,6 +53,12 @@ test.each<[Partial<PullJson>, string]>([
 
 test.each(MergeWaits)('the wait %s is one sentence that says who must act', (merge) => {
   expect(pullStateText(pushed(1, true, { merge }).result.pullRequest)).toMatch(/^waits for (you|CI|the mesh): [^.:]+$/);
+});
+
+test.each<Partial<PullJson>>([{}, { merge: 'person' }])('a base branch that has moved leaves it ready: %o', (pull) => {
+  const task = step('Fix it', 1, checked({}, { ...pull, base: 'b' }));
+  expect(headingOf(task)).toBe('done');
+  expect(stateTexts(workOf(task), () => 'pc', 0)).toContain('its checks pass, checked with an older base');
 });
 
 test('a pull request that the mesh no longer follows says so', () => {

@@ -85,6 +85,7 @@ function isNewer(pull: PullRequestStatus, known: PullRequestStatus | undefined):
 
 const hasChanged = (a: PullRequestStatus, b: PullRequestStatus | undefined): boolean =>
   b === undefined ||
+  a.size?.join() !== b.size?.join() ||
   a.parts?.join() !== b.parts?.join() ||
   (
     ['state', 'checks', 'review', 'isStopped', 'waitsFor', 'endedAt', 'head', 'base', 'merge', 'hasRequest'] as const

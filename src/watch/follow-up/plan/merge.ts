@@ -152,7 +152,8 @@ function findPersonWait(input: PlanInput, rules: RuleState | null): MergeDecisio
   if (pull.isBehind) return { type: 'update', needs: `an update from its base branch${orMerge}` };
   if (!isVerdictCurrent(work, baseTip))
     return {
-      type: 'recheck',
+      // If only the base branch has moved, the pull request is as ready for a review as it was.
+      type: work?.head?.checkedBy ? 'person' : 'recheck',
       needs: mayMerge ? 'a `/peer merge`, which checks it again first' : 'a recheck with `/peer retry`',
     };
   if (pull.isMergeable === null) return { type: 'forge' };

@@ -1,0 +1,15 @@
+import { type Head, isBad, removesTests } from '../work.ts';
+
+/** A result stays true when the base branch moves, but only for the two commits that it was about. */
+export const verdictText = (head: Head): string =>
+  head.isOld && !isBad(head) ? `${findingText(head)}, checked with an older base` : findingText(head);
+
+export function findingText(head: Head): string {
+  const { verdict, checkedBy } = head;
+  const result = checkedBy?.result;
+  if (removesTests(head)) return 'it removes tests';
+  if (verdict !== 'failed')
+    return { passed: 'its checks pass', unverified: 'not verified', unchecked: 'not checked by the mesh' }[verdict];
+  const place = result?.pullRequest?.checks === 'passed' ? ' in the mesh' : '';
+  return `its checks fail${result?.testProblem ? ', with and without the change' : place}`;
+}

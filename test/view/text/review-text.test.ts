@@ -1,0 +1,48 @@
+import { expect, test } from 'vitest';
+import type { PullJson, TaskJson } from '../../../src/view/task-json.ts';
+import { workLabel } from '../../../src/view/text/status-label.ts';
+import { piecesOfWork } from '../../../src/view/work.ts';
+import { commit, followUp, pushed, step } from '../steps.ts';
+
+type Findings = Partial<NonNullable<TaskJson['result']>>;
+
+function checked(findings: Findings, pull: Partial<PullJson> = {}) {
+  const { state, result } = pushed(1, true, { merge: 'person', size: { additions: 1_204, deletions: 37 }, ...pull });
+  return { state, result: { ...result, base: 'a', ...findings } };
+}
+
+const rowOf = (...steps: TaskJson[]): string =>
+  workLabel(piecesOfWork(steps)[0] ?? expect.unreachable(), 'review', () => 'pc', 0).text;
+
+test.each<[Findings, Partial<PullJson>, string]>([
+  [{ proof: 'fails-without' }, {}, 'verified · new tests fail without it'],
+  [{ proof: 'passes-without' }, { checks: 'passed' }, 'verified · new tests pass without it · CI passed'],
+  [{ proof: 'no-new-tests' }, { base: 'b', waitsFor: 'a `/peer merge`' }, 'verified · no new tests'],
+  [{ verified: null }, { merge: 'review' }, 'not verified'],
+  [{ verified: false }, { merge: 'draft' }, 'its checks fail'],
+  [{ incomplete: true }, { merge: 'conflict' }, 'conflict · incomplete · verified'],
+  [{}, { checks: 'failed' }, 'CI failed · verified'],
+  [
+    {},
+    { merge: 'rules', review: 'approved', waitsFor: 'a review by @web' },
+    'verified · approved · needs a review by @web',
+  ],
+  [{ proof: 'fails-without' }, { head: commit(2) }, 'not checked by the mesh'],
+])('the row of %o and %o says: %s', (findings, pull, text) => {
+  expect(rowOf(step('Fix it', 1, checked(findings, pull)))).toBe(`PR #2 · +1,204 −37 · ${text}`);
+});
+
+test('a recheck without a proof keeps that of the same commit', () => {
+  const recheck = followUp(`recheck:${commit(1)}-b`, 2, checked({ base: 'b', proof: null }));
+  expect(rowOf(step('Fix it', 1, checked({ proof: 'fails-without' })), recheck)).toContain('new tests fail without it');
+});
+
+test("somebody else's pull request, which has only been tested, says so", () => {
+  const recheck = followUp(`recheck:${commit(1)}-a`, 2, checked({ branch: 'dependabot/zod' }));
+  expect(rowOf(recheck)).toBe('PR #2 · +1,204 −37 · verified · not opened by the mesh');
+});
+
+test('a plain branch has a size too', () => {
+  const task = step('Fix it', 1, checked({ pullRequest: null, size: { additions: 1, deletions: 0 } }));
+  expect(rowOf(task)).toBe('+1 −0 · verified · branch peer/issue-1');
+});
