@@ -9,6 +9,7 @@ import { joinWords } from '../view/text/cause-text.ts';
 import { mergeWaitLabel } from '../view/text/merge-text.ts';
 import { findEndedPart, parentTexts } from '../view/text/parts-text.ts';
 import { lostPeerText, peerActivity, titlesByWorker } from '../view/text/peer-text.ts';
+import { formatWaitingCount } from '../view/text/queue-text.ts';
 import { isUpForReview, listRowFacts, rowLabel, stateTexts, type Tone } from '../view/text/status-label.ts';
 import { createNameLookup, failureText, type PeerNameLookup } from '../view/text/task-text.ts';
 import { findMergeWait, removesTests, type Work } from '../view/work.ts';
@@ -157,6 +158,11 @@ export function WorkList({ status, pieces, news, openId }: WorkListProps) {
       {troublesOf(status).map((text) => (
         <p key={text} class="trouble warn">
           <Line text={text} />
+        </p>
+      ))}
+      {status.queues?.map((queue) => (
+        <p key={queue.repository} class="quiet">
+          {queue.repository}: {formatWaitingCount(queue.waiting)}.
         </p>
       ))}
       {pieces.length === 0 && <p class="quiet">No work yet.</p>}

@@ -152,6 +152,8 @@ export const pullStatusSchema = extensible({
   waitsFor: z.string().max(Limits.mergeBlockerText).optional(),
   /** Set if `number` is not that of a pull request, but of an issue that is built in parts. */
   parts: partsStatusSchema.optional().catch(undefined),
+  /** Set if this is no pull request, but the length of a watch's queue. See `queue.ts`. */
+  queued: z.int().nonnegative().optional().catch(undefined),
   /** When the pull request was merged or closed, according to GitHub. Absent if unknown. */
   endedAt: wallMsSchema.optional(),
   /** The GitHub login of the user who merged or closed the pull request. Absent if unknown. */

@@ -20,6 +20,8 @@ export const reasonSchema = z.discriminatedUnion('type', [
   reason('answered', { ...commandFacts, answer: z.string() }),
   reason('stopped', commandFacts),
   reason('blocked', { ...commandFacts, blockers: z.array(z.string()).readonly() }),
+  /** The label waits, because `taken` slots are in use and the watch has only `maxOpen`. */
+  reason('queued', { ...commandFacts, taken: z.int(), maxOpen: z.int() }),
   reason('mesh-full', commandFacts),
   /** The poller acts on the command at its next poll. */
   reason('due', commandFacts),

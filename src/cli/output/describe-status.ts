@@ -5,6 +5,7 @@ import type { PeerJson } from '../../view/peer-json.ts';
 import type { TaskJson } from '../../view/task-json.ts';
 import { causeText, joinWords, serverOf } from '../../view/text/cause-text.ts';
 import { agentsText, isCostUnknown, lostPeerText, versionsText } from '../../view/text/peer-text.ts';
+import { describeQueue } from '../../view/text/queue-text.ts';
 import { costText, createNameLookup, mayRunTwice } from '../../view/text/task-text.ts';
 import { alertsOf, describeGroups, isAlert } from './describe-groups.ts';
 import { formatRateLimit, formatWatchSummary } from './describe-watches.ts';
@@ -102,8 +103,9 @@ const agentLines = (peers: StatusJson['peers'], nowMs: number): readonly string[
     .filter(({ agents }) => agents.length > 1)
     .map((peer) => `agents of ${sanitizeName(peer.name)}: ${sanitizeLine(agentsText(peer, nowMs))}`);
 
-const watchLines = ({ watches, rateLimit }: StatusJson): readonly string[] => [
+const watchLines = ({ watches, rateLimit, queues = [] }: StatusJson): readonly string[] => [
   ...watches.map((watch) => `watching ${formatWatchSummary(watch)}`),
+  ...queues.map(describeQueue),
   ...(rateLimit === null || watches.length === 0 ? [] : [formatRateLimit(rateLimit)]),
 ];
 

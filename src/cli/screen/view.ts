@@ -1,6 +1,7 @@
 import { formatLocalTime, pluralize } from '../../base/console-text.ts';
 import { shorten, widthOf, wrap } from '../../base/width.ts';
 import { formatUsd } from '../../protocol/values/money.ts';
+import { formatWaitingCount } from '../../view/text/queue-text.ts';
 import { peerDetailLines, taskDetailLines } from './details.ts';
 import { layoutOf } from './layout.ts';
 import { renderPeerTable, renderTaskList, renderTaskScrollIndicator } from './lists.ts';
@@ -63,12 +64,14 @@ function summaryText({ mesh, tasks }: ScreenState): string {
   const cost = meshUsd === 0 && meshDailyBudgetUsd === null ? [] : [`${formatUsd(meshUsd, meshDailyBudgetUsd)} today`];
   const isLocalPeerOff = mesh.peers.every(({ self }) => !self);
   const fix = mesh.problems.some(({ type }) => type === 'disk-full') ? 'its disk is full' : '`peer start`';
+  const waitingCount = (mesh.queues ?? []).reduce((sum, { waiting }) => sum + waiting, 0);
   const localPeerHint = isLocalPeerOff ? [`not running on this PC: ${fix}`] : [];
   return [
     '',
     pluralize(mesh.peers.length, 'PC'),
     ...localPeerHint,
     `${pluralize(activeCount, 'task')} under way`,
+    ...(waitingCount === 0 ? [] : [formatWaitingCount(waitingCount)]),
     ...cost,
   ].join(' · ');
 }

@@ -18,6 +18,7 @@ import type { Note } from '../../protocol/values/notes.ts';
 import { isRecheck, parseIssueKey } from '../../protocol/values/task-key.ts';
 import { type PullRequestStatus, watchKeyOf } from '../../protocol/watch.ts';
 import { piecesOfWork, type Work, workWithStep } from '../../view/work.ts';
+import { listTakenSlots } from '../../watch/blocked/slots.ts';
 import { type Command, toTrigger } from '../../watch/commands/command.ts';
 import type {
   ExpiredPull,
@@ -165,6 +166,10 @@ export class WatchedIssues implements WatcherMesh {
 
   listMeshPulls(repository: RepositoryName): readonly TrackedPull[] {
     return listMeshPulls(this.#lookup(), repository, Date.now());
+  }
+
+  listTakenSlots(repository: RepositoryName): ReadonlySet<TaskKey> {
+    return listTakenSlots(this.#lookup(), repository, Date.now());
   }
 
   listExpiredPulls(repository: RepositoryName): readonly ExpiredPull[] {

@@ -250,6 +250,11 @@ export const spendJson = ({ here: localSpend, meshUsd, budgets }: SpendView): Sp
 /** Returns the mesh status without the tasks. */
 export function peersJson(service: PeerService, watchService: WatchService = stubWatchService): PeersJson {
   const view = service.view();
+  const queues = view
+    .watches()
+    .flatMap(({ watch: { owner, name, maxOpen = 0 }, queued: waiting }) =>
+      waiting ? { repository: `${owner}/${name}`, waiting, maxOpen } : [],
+    );
   return {
     peer: service.self,
     name: service.name,
@@ -265,6 +270,7 @@ export function peersJson(service: PeerService, watchService: WatchService = stu
       ...service.problems().map((problem) => ({ type: problem.type, text: formatProblem(problem) })),
       ...findWatchProblems(service, watchService),
     ],
+    ...(queues.length > 0 && { queues }),
   };
 }
 

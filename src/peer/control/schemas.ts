@@ -42,6 +42,8 @@ export const peersJsonSchema = z.object({
   refused: z.array(z.object({ peer: peerIdSchema, reason: z.string() })),
   /** Problems that a user must fix before the PCs can work together. `text` is a single line that ends with the fix. */
   problems: z.array(z.object({ type: z.string(), text: z.string() })),
+  /** The watched repositories in which labelled issues wait for a slot. Absent if there are none. */
+  queues: z.array(z.object({ repository: z.string(), waiting: z.int(), maxOpen: z.int() })).exactOptional(),
 });
 export type PeersJson = z.infer<typeof peersJsonSchema>;
 

@@ -1,6 +1,7 @@
 import { majorityOf } from '../../election/majority.ts';
 import type { RetentionStatus } from '../../protocol/agent.ts';
 import { generationOf } from '../../protocol/coordination/generation.ts';
+import { queueRefOf } from '../../protocol/queue.ts';
 import { handoverOf } from '../../protocol/record.ts';
 import { isTerminal } from '../../protocol/state.ts';
 import type { Tombstone } from '../../protocol/tombstone.ts';
@@ -115,7 +116,10 @@ export class CoreView {
 
   /** The watched repositories, sorted by key, and who polls them. */
   watches(): readonly WatchView[] {
-    return this.#machines.pollers.views();
+    const { pollers, pulls } = this.#machines;
+    return pollers
+      .views()
+      .map((view) => (view.watch.maxOpen ? { ...view, queued: pulls.get(queueRefOf(view.key))?.queued ?? 0 } : view));
   }
 
   /** Returns the keys of the watches that `peer` added or last edited. */

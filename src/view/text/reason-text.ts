@@ -1,4 +1,5 @@
 import { findClosestWord } from '../../base/closest-word.ts';
+import { pluralize } from '../../base/console-text.ts';
 import { hasLabel, planLabelOf } from '../../protocol/watch.ts';
 import type { Explanation, Reason } from '../reason.ts';
 import { joinWords } from './cause-text.ts';
@@ -50,6 +51,11 @@ export function describeReason(explanation: Explanation, formatTime: TimeFormatt
       return {
         why: `The issue waits until ${joinWords(reason.blockers, 'and')} ${reason.blockers.length === 1 ? 'is' : 'are'} closed.`,
         next: 'The work then starts by itself. To start it now, comment `/peer` on the issue.',
+      };
+    case 'queued':
+      return {
+        why: `The issue waits for a free slot: ${repository} has ${pluralize(reason.taken, 'issue')} in progress or in review, and its limit is ${reason.maxOpen} (\`--max-open\`).`,
+        next: 'When a pull request is merged or closed, the issue with the oldest label starts. To start this issue now, comment `/peer` on it.',
       };
     case 'mesh-full':
       return {

@@ -1,4 +1,5 @@
 /** A waiting issue says so in its progress comment. That comment is also how every PC knows that the issue waits. */
+import { pluralize } from '../../base/console-text.ts';
 import type { MarkedComment } from '../../forge/comments.ts';
 import { blockedMarker, progressMarker } from '../../forge/text/marker.ts';
 
@@ -14,6 +15,12 @@ const toProgressComment = (text: string): MarkedComment => ({
 export const toWaitNotice = (blockers: readonly string[]): MarkedComment =>
   toProgressComment(
     `${blockedMarker}\n**issue-mesh** ${formatBlockers(blockers)}.\n\nTo start now, comment \`/peer\`.`,
+  );
+
+/** An older poller reads it as a notice about blockers, finds none, and starts the issue. */
+export const toQueueNotice = (maxOpen: number): MarkedComment =>
+  toProgressComment(
+    `${blockedMarker}\n**issue-mesh** waits for a free slot, because this repository allows only ${pluralize(maxOpen, 'issue')} in progress or in review at a time. When a pull request is merged or closed, the issue with the oldest label starts.\n\nTo start now, comment \`/peer\`.`,
   );
 
 export const endOfWaitNotice = toProgressComment(

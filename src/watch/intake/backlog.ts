@@ -4,7 +4,7 @@ import { type TaskId, wallMs } from '../../protocol/values/ids.ts';
 import { issueKey } from '../../protocol/values/task-key.ts';
 import type { Watch } from '../../protocol/watch.ts';
 import { formatBlockers } from '../blocked/wait-notice.ts';
-import { listLabelledIssues } from '../labelled-issues.ts';
+import { findLabelTime, listLabelledIssues } from '../labelled-issues.ts';
 import { latestOf } from '../tasks/rounds.ts';
 import type { SubmitOutcome, WatcherMesh } from './mesh.ts';
 import { Performer } from './performer.ts';
@@ -12,7 +12,7 @@ import { listPulls, type Reading, readDecision } from './read-facts.ts';
 import { openSources, type Sources } from './sources.ts';
 
 /**
- * Starts the open issues that have one of the watch's labels, oldest first. The rules are those of a poll, except that
+ * Starts the open issues that have one of the watch's labels, oldest label first. The rules are those of a poll, except that
  * a label counts at any age. So a label from an issue form, or one that a stop has followed, starts nothing.
  *
  * @throws ForgeError
@@ -27,11 +27,17 @@ export async function submitBacklog(forge: ForgeRepository, watch: Watch, mesh: 
     () => watch,
   );
   const performer = new Performer(sources, () => {});
+  // An error about one issue must not keep the others from being submitted.
+  const refuse = (issue: number) => (error: unknown) =>
+    error instanceof ForgeError ? { refused: `#${issue}: ${error.message}` } : Promise.reject(error);
+  const issues: { readonly issue: number; readonly labelledAt: number }[] = [];
   for (const { number: issue } of await listLabelledIssues(forge.tracker, watch.label)) {
-    // An error about one issue must not keep the others from being submitted.
-    const outcome: SubmitOutcome = await startIssue(sources, performer, issue).catch((error) =>
-      error instanceof ForgeError ? { refused: `#${issue}: ${error.message}` } : Promise.reject(error),
-    );
+    const failure = await sources.histories.reread(issue).catch(refuse(issue));
+    if (failure) notes.push(failure.refused);
+    else issues.push({ issue, labelledAt: findLabelTime(sources.histories.get(issue).events, watch.label) ?? 0 });
+  }
+  for (const { issue } of issues.sort((a, b) => a.labelledAt - b.labelledAt || a.issue - b.issue)) {
+    const outcome: SubmitOutcome = await startIssue(sources, performer, issue).catch(refuse(issue));
     if ('task' in outcome) backlog.push({ issue, task: outcome.task });
     else notes.push(outcome.refused);
     if ('isFull' in outcome && outcome.isFull) break;
@@ -41,7 +47,6 @@ export async function submitBacklog(forge: ForgeRepository, watch: Watch, mesh: 
 
 async function startIssue(sources: Sources, performer: Performer, issue: number): Promise<SubmitOutcome> {
   const { histories, families, mesh, watch } = sources;
-  await histories.reread(issue);
   await families.lookForRecord(histories.get(issue).comments);
   const reading = await readDecision(sources, issue, { isPull: false, pulls: listPulls(sources), isBacklog: true });
   const { actions, reason } = reading.decision;
@@ -51,13 +56,13 @@ async function startIssue(sources: Sources, performer: Performer, issue: number)
   };
   if (reason.type === 'mesh-full') return full;
   for (const action of actions) {
-    if (action.type === 'wait') await performer.perform(issue, false, action);
+    if (action.type === 'wait' || action.type === 'queue') await performer.perform(issue, false, action);
     if (action.type !== 'start') continue;
     const outcome = await performer.start(action.command);
     return 'task' in outcome ? outcome : outcome.isFull ? full : { refused: `#${issue}: ${outcome.refused}` };
   }
   const { task } = latestOf(mesh.rounds(issueKey(watch(), issue))) ?? {};
-  const hasTask = task !== undefined && reason.type !== 'blocked' && reason.type !== 'parent';
+  const hasTask = task !== undefined && !['blocked', 'queued', 'parent'].includes(reason.type);
   return hasTask ? { task } : { refused: `#${issue}${describeSkip(sources, reading)}` };
 }
 
@@ -65,6 +70,8 @@ function describeSkip({ forge }: Sources, { decision: { reason }, timeline }: Re
   switch (reason.type) {
     case 'blocked':
       return ` ${formatBlockers(reason.blockers)}`;
+    case 'queued':
+      return ' waits for a free slot';
     case 'parent':
       return ' is built in parts';
     case 'stopped':

@@ -43,5 +43,7 @@ export interface WatcherMesh extends FollowUpMesh {
   cancelTasks(key: TaskKey, command: Command): Promise<void>;
   /** Cancels the open task with this key, because the comment that asked for it is gone. */
   withdrawTask(key: TaskKey): Promise<void>;
+  /** Returns the keys of the work that counts against the watch's `maxOpen`. */
+  listTakenSlots(repository: RepositoryName): ReadonlySet<TaskKey>;
   listExpiredPulls(repository: RepositoryName): readonly ExpiredPull[];
 }

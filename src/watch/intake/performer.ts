@@ -4,7 +4,7 @@ import type { RepositoryName } from '../../forge/names.ts';
 import type { WallMs } from '../../protocol/values/ids.ts';
 import { setBounded } from '../../protocol/values/set-bounded.ts';
 import { issueKey, pullKeyPrefix } from '../../protocol/values/task-key.ts';
-import { endOfWaitNotice, toWaitNotice } from '../blocked/wait-notice.ts';
+import { endOfWaitNotice, toQueueNotice, toWaitNotice } from '../blocked/wait-notice.ts';
 import { toAnswer, toStopRecord } from '../commands/answers.ts';
 import { type Command, keyOf } from '../commands/command.ts';
 import { formatStop } from '../commands/stop-text.ts';
@@ -77,6 +77,10 @@ export class Performer {
       }
       case 'wait':
         await this.#write(number, toWaitNotice(action.blockers));
+        await this.#react(action.command, null);
+        break;
+      case 'queue':
+        await this.#write(number, toQueueNotice(action.maxOpen));
         await this.#react(action.command, null);
         break;
       case 'stop-waiting':
@@ -153,6 +157,6 @@ const nameOf = (command: Command): string => `${command.issue} ${command.type} $
 
 /** Null for an action whose effect the next decision sees. */
 function idOf(action: Action): string | null {
-  const isSeen = action.type === 'start' || action.type === 'stop' || action.type === 'note' || action.type === 'wait';
+  const isSeen = ['start', 'stop', 'note', 'wait', 'queue'].includes(action.type);
   return isSeen || action.type === 'stop-waiting' ? null : `${action.type} ${nameOf(action.command)}`;
 }

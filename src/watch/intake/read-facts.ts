@@ -7,7 +7,7 @@ import type { Timeline } from '../commands/timeline.ts';
 import { findPushObstacle } from '../follow-up/open-pull.ts';
 import type { ExpiredPull, TrackedPull } from '../follow-up/pull-mesh.ts';
 import { findOpenQuestion, type IssueRound, latestOf } from '../tasks/rounds.ts';
-import { type Decision, isQuery, type Lookups, type PullState, type Query } from './decide/facts.ts';
+import { type Decision, isQuery, type Lookups, type PullState, type Query, type Slots } from './decide/facts.ts';
 import { decideIssue } from './decide/issue.ts';
 import { decidePull } from './decide/pull.ts';
 import type { Sources } from './sources.ts';
@@ -46,6 +46,15 @@ export function readMeshFacts({ mesh, watch, families }: Sources, number: number
   return { isPull, rounds, followedPulls, expiredPulls, sharedPull, role: families.roleOf(number) } as const;
 }
 
+/** Returns undefined if no limit applies: the watch has none, or the issue or its parent holds a slot already. */
+export function readSlots({ mesh, watch, families }: Sources, issue?: number): Slots | undefined {
+  const { maxOpen } = watch();
+  if (!maxOpen) return undefined;
+  const taken = mesh.listTakenSlots(watch());
+  const holders = issue === undefined ? [] : [issue, ...families.parentsOf([issue])];
+  return holders.some((holder) => taken.has(issueKey(watch(), holder))) ? undefined : { taken: taken.size, maxOpen };
+}
+
 export interface Reading {
   readonly decision: Decision;
   readonly timeline: Timeline;
@@ -72,7 +81,14 @@ export async function readDecision(sources: Sources, number: number, options: Re
   for (let { lookups = {} } = options; ; ) {
     const decision = known.isPull
       ? decidePull({ ...known, ...common, ...lookups })
-      : decideIssue({ ...known, ...common, ...issueFacts, isMeshFull: sources.mesh.isFull(), ...lookups });
+      : decideIssue({
+          ...known,
+          ...common,
+          ...issueFacts,
+          isMeshFull: sources.mesh.isFull(),
+          slots: readSlots(sources, number),
+          ...lookups,
+        });
     if (!isQuery(decision)) return { decision, timeline, lookups };
     lookups = { ...lookups, ...(await lookUp(sources, number, decision, lookups, pulls)) };
   }

@@ -16,10 +16,10 @@ import { pullKeyPrefix } from '../../protocol/values/task-key.ts';
 import type { Reason } from '../../view/reason.ts';
 import { maxCommandAgeMs } from '../commands/horizon.ts';
 import type { ExpiredPull, TrackedPull } from '../follow-up/pull-mesh.ts';
-import { listLabelledIssues } from '../labelled-issues.ts';
-import type { Action } from './decide/facts.ts';
+import { findLabelTime, listLabelledIssues } from '../labelled-issues.ts';
+import { type Action, hasFreeSlot } from './decide/facts.ts';
 import type { Performer } from './performer.ts';
-import { findExpiry, listPulls, type MeshPulls, readDecision, readMeshFacts } from './read-facts.ts';
+import { findExpiry, listPulls, type MeshPulls, readDecision, readMeshFacts, readSlots } from './read-facts.ts';
 import type { Sources } from './sources.ts';
 
 interface Look {
@@ -28,6 +28,8 @@ interface Look {
   reason?: Reason;
   /** When the request that waits was made. */
   waitsSince?: number;
+  /** Set if the issue may start, once the older labels have had their turn. */
+  wantsSlot?: true;
 }
 
 /** Decides about every issue and pull request with commands, whenever its facts change. Async methods throw ForgeError. */
@@ -74,15 +76,27 @@ export class Reconciler {
     return areAllSettled;
   }
 
-  /** Looks at the issues that wait. Nothing on their own timelines shows when that ends. */
+  /**
+   * Looks at the issues that wait, oldest first. Nothing on their own timelines shows when that ends. Only this method
+   * hands out slots, so a new label never overtakes an older one.
+   */
   async reconcileWaiting(): Promise<void> {
     const waiting = [...this.#looks].filter(
-      ([, { reason }]) => reason?.type === 'blocked' || reason?.type === 'mesh-full',
+      ([, look]) => look.wantsSlot || isHeld(look) || look.reason?.type === 'mesh-full',
     );
     if (waiting.length === 0) return;
     const pulls = listPulls(this.#sources);
-    for (const number of this.#sortByAge(waiting.map(([issue]) => issue)))
-      if (!this.#sources.mesh.isFull()) await this.#tryToLook(number, pulls);
+    let isSlotFree = hasFreeSlot(readSlots(this.#sources));
+    for (const number of this.#sortByAge(waiting.map(([issue]) => issue))) {
+      const look = this.#looks.get(number);
+      if (this.#sources.mesh.isFull() || (!isSlotFree && isHeld(look) && !look?.wantsSlot)) continue;
+      await this.#tryToLook(number, pulls, true);
+      isSlotFree = hasFreeSlot(readSlots(this.#sources));
+    }
+  }
+
+  countQueued(): number {
+    return [...this.#looks.values()].filter(({ reason }) => reason?.type === 'queued').length;
   }
 
   /** Returns other people's pull requests that the mesh follows, including those that a person has since stopped. */
@@ -126,7 +140,8 @@ export class Reconciler {
   #sortByAge(numbers: Iterable<number>): readonly number[] {
     const timeOf = (number: number): number => {
       const { events, comments } = this.#sources.histories.get(number);
-      return this.#looks.get(number)?.waitsSince ?? (events.at(-1) ?? comments.at(-1))?.at ?? 0;
+      const labelledAt = findLabelTime(events, this.#sources.watch().label);
+      return this.#looks.get(number)?.waitsSince ?? labelledAt ?? (events.at(-1) ?? comments.at(-1))?.at ?? 0;
     };
     const timed = [...numbers].map((number) => ({ number, at: timeOf(number) }));
     return timed.sort((a, b) => a.at - b.at || a.number - b.number).map(({ number }) => number);
@@ -136,12 +151,12 @@ export class Reconciler {
     const { histories, watch } = this.#sources;
     const facts = readMeshFacts(this.#sources, number, histories.get(number).isPull, pulls);
     const versions = [number, facts.sharedPull ?? []].flat().map((one) => histories.versionOf(one));
-    return JSON.stringify([facts, versions, watch().bots]);
+    return JSON.stringify([facts, versions, watch().bots, watch().maxOpen]);
   }
 
-  async #tryToLook(number: number, pulls: MeshPulls): Promise<boolean> {
+  async #tryToLook(number: number, pulls: MeshPulls, mayTakeSlot = false): Promise<boolean> {
     try {
-      if (!(await this.#isStillBlocked(number, pulls))) await this.#look(number, pulls);
+      if (!(await this.#isStillBlocked(number, pulls))) await this.#look(number, pulls, mayTakeSlot);
       return true;
     } catch (error) {
       if (!(error instanceof ForgeError) || (error.code !== 'not-found' && !isTransient(error))) throw error;
@@ -158,14 +173,15 @@ export class Reconciler {
     return `${await this.#sources.blockers.list(number)}` === `${reason.blockers}`;
   }
 
-  async #look(number: number, pulls: MeshPulls): Promise<void> {
+  async #look(number: number, pulls: MeshPulls, mayTakeSlot: boolean): Promise<void> {
     const { histories, families } = this.#sources;
     const { isPull } = histories.get(number);
     const isNew = (action: Action): boolean => this.#performer.isNew(action);
     // A task may change while the forge answers, so this is taken first.
     const version = this.#versionOf(number, pulls);
     let reading = await readDecision(this.#sources, number, { isPull, pulls });
-    if (reading.decision.actions.some((action) => isNew(action) && !isReaction(action))) {
+    const mustAwaitTurn = (): boolean => reading.decision.takesSlot === true && !mayTakeSlot;
+    if (!mustAwaitTurn() && reading.decision.actions.some((action) => isNew(action) && !isReaction(action))) {
       if (await this.#hasMovedWhileWaiting(number, reading.decision.reason)) return void this.#looks.delete(number);
       await histories.rereadComments(number);
       await families.lookForRecord(histories.get(number).comments);
@@ -177,14 +193,21 @@ export class Reconciler {
     }
     const { decision, timeline } = reading;
     const { reason, adoptedAt } = decision;
+    const waitsSince = 'at' in reason ? { waitsSince: reason.at } : {};
+    if (mustAwaitTurn())
+      return void this.#looks.set(number, {
+        ...this.#looks.get(number),
+        ...waitsSince,
+        version: null,
+        wantsSlot: true,
+      });
     this.#updateAdoption(number, adoptedAt);
     let isSettled = true;
     for (const action of decision.actions.filter(isNew))
       isSettled = (await this.#performer.perform(number, isPull, action)) && isSettled;
     const hasWork = reason.type === 'working' || reason.type === 'has-pull' || this.#adoptedAt.has(number);
     if (timeline.commands.length === 0 && !hasWork) return void this.#looks.delete(number);
-    const waitsSince = 'at' in reason ? reason.at : undefined;
-    this.#looks.set(number, { version: isSettled ? version : null, reason, ...(waitsSince && { waitsSince }) });
+    this.#looks.set(number, { version: isSettled ? version : null, reason, ...waitsSince });
   }
 
   /** If its command is gone, a pull request is followed until the follower has cancelled its agent. */
@@ -199,9 +222,12 @@ export class Reconciler {
   /** The forge answers for an issue that was transferred, but the new repository's issue is none of this watch. */
   async #hasMovedWhileWaiting(number: number, reason: Reason): Promise<boolean> {
     const { forge } = this.#sources;
-    if (reason.type !== 'due' || this.#looks.get(number)?.reason?.type !== 'blocked') return false;
+    if (reason.type !== 'due' || !isHeld(this.#looks.get(number))) return false;
     return !isSameRepository((await forge.tracker.fetchIssue(number)).repository, forge.name);
   }
 }
+
+/** Whether the mesh has written that the issue waits. */
+const isHeld = (look: Look | undefined): boolean => look?.reason?.type === 'blocked' || look?.reason?.type === 'queued';
 
 const isReaction = ({ type }: Action): boolean => type === 'accept' || type === 'ignore';

@@ -4,6 +4,7 @@ import { type RepositoryName, slugOf } from '../../forge/names.ts';
 import type { ForgeRepository } from '../../forge/server.ts';
 import { isBlockedComment, isMeshComment } from '../../forge/text/marker.ts';
 import { isByMesh } from '../../forge/text/replies.ts';
+import { encodeQueueLength } from '../../protocol/queue.ts';
 import type { WallMs } from '../../protocol/values/ids.ts';
 import { issueKey } from '../../protocol/values/task-key.ts';
 import { serverHashOf, type Watch, watchKeyOf } from '../../protocol/watch.ts';
@@ -20,6 +21,9 @@ import { Performer, type RejectedTrigger, type TriggerListener } from './perform
 import { Reconciler } from './reconciler.ts';
 import { openSources, type Sources } from './sources.ts';
 
+/** Gossip can get lost, and another PC may have polled in the meantime. */
+const retellQueueMs = 5 * 60_000;
+
 /** Polls one repository: the commands on its issues, its pull requests, and its issues in parts. */
 export class RepositoryWatcher {
   readonly #forge: ForgeRepository;
@@ -32,6 +36,7 @@ export class RepositoryWatcher {
   readonly #expiredPulls: ExpiredPulls;
   #listsVersion: string | undefined;
   #commentedAt = 0;
+  #toldQueue: { readonly length: number; readonly at: WallMs } | undefined;
   watch: Watch;
   lastPollAt: WallMs | null = null;
 
@@ -157,7 +162,16 @@ export class RepositoryWatcher {
     await this.#expiredPulls.report(this.#reconciler.listExpiredPulls());
     await families.reconcile();
     await this.#reconciler.reconcileWaiting();
+    await this.#tellQueueLength();
     return currentWatch;
+  }
+
+  async #tellQueueLength(): Promise<void> {
+    const [length, at] = [this.#reconciler.countQueued(), this.#now()];
+    const isKnown = length === this.#toldQueue?.length && Math.abs(at - this.#toldQueue.at) < retellQueueMs;
+    if (!this.watch.maxOpen || isKnown) return;
+    await this.#mesh.broadcastPulls([encodeQueueLength(watchKeyOf(this.watch), length, at)]);
+    this.#toldQueue = { length, at };
   }
 
   /** A poll may take a while. A stop may have come since it began, or another PC may poll by now. */

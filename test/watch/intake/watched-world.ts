@@ -100,6 +100,7 @@ export class WatchedWorld implements AsyncDisposable {
       sendNote: async () => {},
       tellAgent: async () => {},
       withdrawTask: async () => {},
+      listTakenSlots: () => new Set(),
       listExpiredPulls: () => [],
       listMeshPulls: () => [],
       findWork: () => null,

@@ -27,6 +27,8 @@ export interface Settings {
   /** The repository has labels and commands from before the watch. */
   readonly hasPast: boolean;
   readonly hasBlockers: boolean;
+  /** The watch's `--max-open`. Null if it has no limit. */
+  readonly maxOpen: number | null;
   /** A bot and a colleague open pull requests. */
   readonly hasOthersPulls: boolean;
   /** A stranger and a bot give commands. */
@@ -62,6 +64,7 @@ export function drawSettings(random: Random): Settings {
     endedKept: has('pruning', 0.25) ? random.fork('kept').whole(0, 2) : null,
     hasPast: has('past', 0.25),
     hasBlockers: has('blockers', 0.25),
+    maxOpen: has('limit', 0.25) ? random.fork('slots').pick([1, 1, 2]) : null,
     hasOthersPulls: has('pulls', 0.3),
     hasStrangers: has('strangers', 0.3),
     hasEmails: has('e-mails', 0.3),
@@ -93,6 +96,7 @@ export const plainSettings: Settings = {
   endedKept: null,
   hasPast: false,
   hasBlockers: false,
+  maxOpen: null,
   hasOthersPulls: false,
   hasStrangers: false,
   hasEmails: false,

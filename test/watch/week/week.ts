@@ -11,8 +11,12 @@ import { hourMs, inWorld, minuteMs, monday, type Outcome, type Tampering, type W
  */
 export function simulateWeek(seed: number, chosen: Partial<Settings> = {}, tampering?: Tampering): Promise<Outcome> {
   const random = new Random(seed);
-  // In a week with parts, Anna decides by the rows of her issues, and pruning would hide them.
-  const settings = { ...drawSettings(random.fork('settings')), ...(chosen.hasParts && { endedKept: null }), ...chosen };
+  // In a week with parts, Anna decides by the rows of her issues, and pruning or a limit would hide them.
+  const settings = {
+    ...drawSettings(random.fork('settings')),
+    ...(chosen.hasParts && { endedKept: null, maxOpen: null }),
+    ...chosen,
+  };
   return inWorld(settings, random, (world) => live(world, settings, random), tampering);
 }
 

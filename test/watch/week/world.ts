@@ -24,6 +24,7 @@ import { Others } from './people/others.ts';
 import { Person } from './people/person.ts';
 import { Commands } from './rules/commands.ts';
 import { isKnownGap } from './rules/gaps.ts';
+import { Limit } from './rules/limit.ts';
 import { MergeTimes } from './rules/merge-times.ts';
 import { Rechecks } from './rules/rechecks.ts';
 import { findViolations } from './rules/rules.ts';
@@ -94,6 +95,7 @@ export class World {
   readonly #mergeTimes: MergeTimes;
   readonly #commands: Commands;
   readonly #starts: Starts;
+  readonly #limit: Limit;
   readonly #watch: Watch;
   readonly #pcs = new Map<string, Pc>();
   /** A PC that has not heard yet that another one polls. */
@@ -106,7 +108,7 @@ export class World {
     const forge = new MemoryForge(settings, random.fork('forge'), tell, this.#decide);
     const watch = { ...repository, label: 'peer', bots: [], budgetUsd: null, autoMerge, anyBranch, id: 1 };
     this.forge = forge;
-    this.#watch = { ...watch, since: forge.now() };
+    this.#watch = { ...watch, since: forge.now(), ...(settings.maxOpen !== null && { maxOpen: settings.maxOpen }) };
     this.network = new Network(random.fork('network'), settings.hasFaults, tell);
     this.plans = new Plans(forge, random.fork('plans'));
     const propose = ({ body }: Task): string | null =>
@@ -132,6 +134,7 @@ export class World {
     if (settings.hasPast) this.others.makePast(random.fork('past'));
     tell(`the watch begins: ${describeSettings(settings)}`);
     this.#starts = new Starts(forge, this.person, this.mesh, hasParts);
+    this.#limit = new Limit(forge, this.mesh, settings.maxOpen);
     this.#commands = new Commands({
       forge,
       mesh: this.mesh,
@@ -191,6 +194,7 @@ export class World {
   /** The PC that has polled so far goes on running, and keeps what it remembers. */
   async handPollingTo(name: string): Promise<void> {
     this.tell(`${name} ${this.#pcs.has(name) ? 'polls' : 'starts, and polls'}`);
+    if (this.poller !== null && this.poller !== name) this.#limit.noteSecondPoller();
     this.poller = name;
     if (!this.#pcs.has(name)) this.#pcs.set(name, await this.#startPc(name));
     for (const pc of this.#pcs.values()) pc.onPollerChange();
@@ -247,6 +251,7 @@ export class World {
       idleRechecks: this.#rechecks.idle,
       mergeTimes: this.#mergeTimes,
       starts: this.#starts,
+      limit: this.#limit,
       ignoredCommands: this.#commands.listIgnored(),
     });
     const hasDeletions = forge.changes.some(({ type, by }) => type === 'deleted' && by === anna);

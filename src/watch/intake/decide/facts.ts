@@ -40,6 +40,14 @@ export interface Facts extends Lookups {
   readonly rounds: readonly IssueRound[];
 }
 
+/** See `blocked/slots.ts`. */
+export interface Slots {
+  readonly taken: number;
+  readonly maxOpen: number;
+}
+
+export const hasFreeSlot = (slots: Slots | undefined): boolean => slots === undefined || slots.taken < slots.maxOpen;
+
 export interface IssueFacts extends Facts {
   readonly label: string;
   /** The commands on the issue's open pull request. The two share one timeline. */
@@ -49,6 +57,8 @@ export interface IssueFacts extends Facts {
   readonly expiredPulls: readonly ExpiredPull[];
   readonly role: PartsRole | null;
   readonly isMeshFull: boolean;
+  /** Absent if the watch has no limit, or if the issue holds a slot already. */
+  readonly slots?: Slots | undefined;
   /** Set by `peer watch --backlog`, for which a label counts at any age. */
   readonly isBacklog?: boolean;
 }
@@ -86,6 +96,8 @@ export type Action =
   /** Writes a stop or a resume into the record of the parts. */
   | { readonly type: 'steer'; readonly command: Command }
   | { readonly type: 'wait'; readonly command: Command; readonly blockers: readonly string[] }
+  /** Writes that the issue waits for a slot. */
+  | { readonly type: 'queue'; readonly command: Command; readonly maxOpen: number }
   | { readonly type: 'stop-waiting' }
   | { readonly type: 'answer'; readonly command: Command; readonly answer: Answer }
   /** These two only add a reaction. The follower of a pull request carries out an accepted command. */
@@ -96,6 +108,8 @@ export interface Decision {
   /** Each may be repeated, also by a second poller. */
   readonly actions: readonly Action[];
   readonly reason: Reason;
+  /** Set if the start needs a free slot, which an older label may deserve more. */
+  readonly takesSlot?: true;
   /** Set for somebody else's pull request: when a person last asked the mesh to follow or to merge it. */
   readonly adoptedAt?: WallMs;
 }

@@ -7,9 +7,11 @@
  * 3. A request stays open until a task, a running agent or the mesh's answer has it. It goes to the first of these that
  *    exists: the parts, the running agent, the open question or plan, the open pull request, a new task.
  * 4. A command from before the horizon starts nothing. A label for which the mesh waits does not expire.
+ * 5. A label waits for the issues that block it, and then for a free slot.
  */
 import { wallMs } from '../../../protocol/values/ids.ts';
 import type { Reason } from '../../../view/reason.ts';
+import { toQueueNotice } from '../../blocked/wait-notice.ts';
 import type { Command } from '../../commands/command.ts';
 import { findWish, type Wish } from '../../commands/wish.ts';
 import { hasEndedBefore, type IssueRound, latestOf } from '../../tasks/rounds.ts';
@@ -19,6 +21,7 @@ import {
   answer,
   type Decision,
   factsOf,
+  hasFreeSlot,
   type IssueFacts,
   isPending,
   isQuery,
@@ -56,20 +59,33 @@ function decideWork(wish: Wish, given: IssueFacts): Decision | Query {
     return { actions, reason: explainRest(wish, facts) };
   }
   if (facts.isMeshFull) return { actions, reason: { type: 'mesh-full', ...factsOf(last) } };
-  // Only a label waits for other issues. A `/peer` comment starts the work at once.
-  const blockers = routed.open.every(({ source }) => source === 'label') ? facts.blockers : [];
-  if (blockers === undefined) return { topic: 'blockers' };
-  if (blockers.length > 0)
-    return {
-      actions: [...actions, { type: 'wait', command: last, blockers }],
-      reason: { type: 'blocked', ...factsOf(last), blockers },
-    };
+  // Only a label waits. A `/peer` comment starts the work at once.
+  const mayWait = routed.open.every(({ source }) => source === 'label');
+  const wait = mayWait ? findWait(last, facts) : null;
+  if (wait !== null) return isQuery(wait) ? wait : { ...wait, actions: [...actions, ...wait.actions] };
   const command = {
     ...last,
     earlierTexts: routed.open.slice(0, -1).flatMap(({ text }) => text || []),
     isAfterStop: given.rounds.some((round) => !hasEndedBefore(last.at, round)),
   };
-  return { actions: [...actions, { type: 'start', command }], reason: { type: 'due', ...factsOf(last) } };
+  const slot = mayWait && facts.slots !== undefined && ({ takesSlot: true } as const);
+  return { actions: [...actions, { type: 'start', command }], reason: { type: 'due', ...factsOf(last) }, ...slot };
+}
+
+/** Blockers come first, because they may outlast the queue. But an issue in the queue costs no request until its turn. */
+function findWait(command: Command, facts: IssueFacts): Decision | Query | null {
+  const { blockers, timeline } = facts;
+  const full = hasFreeSlot(facts.slots) ? undefined : facts.slots;
+  const queued = full && ({ type: 'queued', ...factsOf(command), ...full } as const);
+  const hasQueueNotice = full && isWaiting(facts) && timeline.waitNotice?.body === toQueueNotice(full.maxOpen).body;
+  if (queued && hasQueueNotice) return { actions: [], reason: queued };
+  if (blockers === undefined) return { topic: 'blockers' };
+  if (blockers.length > 0)
+    return {
+      actions: [{ type: 'wait', command, blockers }],
+      reason: { type: 'blocked', ...factsOf(command), blockers },
+    };
+  return queued ? { actions: [{ type: 'queue', command, maxOpen: queued.maxOpen }], reason: queued } : null;
 }
 
 /** A stop that a start has followed before any poll cancels nothing. One that the mesh has recorded is carried out. */

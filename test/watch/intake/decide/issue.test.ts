@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest';
 import { answerMarker, progressMarker } from '../../../../src/forge/text/marker.ts';
 import type { Account } from '../../../../src/forge/tracker.ts';
 import { type WallMs, wallMs } from '../../../../src/protocol/values/ids.ts';
-import { toWaitNotice } from '../../../../src/watch/blocked/wait-notice.ts';
+import { toQueueNotice, toWaitNotice } from '../../../../src/watch/blocked/wait-notice.ts';
 import { toAnswer, toStopRecord } from '../../../../src/watch/commands/answers.ts';
 import { type Command, withoutText } from '../../../../src/watch/commands/command.ts';
 import type { IssueFacts } from '../../../../src/watch/intake/decide/facts.ts';
@@ -419,4 +419,28 @@ describe('a label', () => {
 
 test('closing an issue that nobody has asked for is no reason', async () => {
   expect(summarize(await onIssue([closed(day(15)), reopened(day(16))]))).toBe('nothing: no-command');
+});
+
+describe('with a limit', () => {
+  const [free, full] = [{ slots: { taken: 1, maxOpen: 2 } }, { slots: { taken: 2, maxOpen: 2 } }];
+  const label = labeled(day(15));
+  const queued = [label, said(day(15.1), toQueueNotice(2).body, mesh)];
+  decides([
+    ['a label starts while a slot is free', [], [label], 'start: due', free],
+    ['a label waits otherwise', [], [label], 'queue: queued', full],
+    ['so does the plan label', [], [labeled(day(15), anna, 'peer:plan')], 'queue: queued', full],
+    ['a blocker is named first', [], [label], 'wait: blocked', { ...full, blockers: ['#2'] }],
+    ['a notice about blockers is replaced', [], [label, waitNotice(day(16))], 'queue: queued', full],
+    ['the wait is written once', [], queued, 'nothing: queued', full],
+    ['and again for a new limit', [], queued, 'queue: queued', { slots: { taken: 2, maxOpen: 1 } }],
+    ['`/peer` starts at once', [], [...queued, said(day(16), '/peer')], 'start: due', full],
+    ['the label does not expire', [], queued, 'start: due', { ...free, now: day(60) }],
+    [
+      'removing the label ends the wait',
+      [],
+      [...queued, unlabeled(day(16))],
+      'record-stop, stop-waiting: stopped',
+      full,
+    ],
+  ]);
 });

@@ -13,6 +13,7 @@ import { type Commit, ciOf, historyOf, type MemoryForge, meshAccount, type Store
 import type { Plans } from '../parts/plans.ts';
 import type { Consent } from '../people/consent.ts';
 import type { Person } from '../people/person.ts';
+import type { Limit } from './limit.ts';
 import type { MergeTimes } from './merge-times.ts';
 import type { Starts } from './starts.ts';
 
@@ -22,6 +23,7 @@ export interface QuietWeek {
   readonly plans: Plans;
   readonly consent: Consent;
   readonly starts: Starts;
+  readonly limit: Limit;
   readonly mergeTimes: MergeTimes;
   readonly ignoredCommands: readonly string[];
   readonly idleRechecks: readonly string[];
@@ -245,6 +247,10 @@ const nothingIsMergedDuringAWorkflowRun: Rule = ({ mergeTimes }) => mergeTimes.e
 
 const greenWorkIsMergedOrExplainedInTime: Rule = ({ mergeTimes }) => mergeTimes.late;
 
+const onePollerKeepsTheLimit: Rule = ({ limit }) => limit.exceeded;
+
+const noLabelWaitsForAFreeSlot: Rule = ({ limit, rows }) => limit.listNeedlessWaits(rows);
+
 /** See `parts/plans.ts`. */
 const rulesForParts = [0, 1, 2].map(
   (index): Rule =>
@@ -272,6 +278,8 @@ const rules = [
   thePlanLabelBuildsNothing,
   nothingIsMergedDuringAWorkflowRun,
   greenWorkIsMergedOrExplainedInTime,
+  onePollerKeepsTheLimit,
+  noLabelWaitsForAFreeSlot,
 ];
 
 export const findViolations = (week: QuietWeek): readonly string[] =>

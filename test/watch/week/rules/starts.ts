@@ -6,6 +6,7 @@ import { numberOf } from '../decisions.ts';
 import { anna, type MemoryForge, mallory, updater } from '../forge.ts';
 import type { Mesh } from '../mesh.ts';
 import type { Person } from '../people/person.ts';
+import { isQueued } from './limit.ts';
 
 const strangers = [mallory.login, updater.login];
 
@@ -65,6 +66,7 @@ export class Starts {
       const comments = [...forge.commentsOn(number), ...forge.changes.filter(({ issue }) => issue === number)];
       const isUntouched =
         forge.events.filter(({ issue }) => issue === number).length === 1 && !comments.some(({ by }) => by === anna);
+      if (isQueued(forge, number)) return false;
       return blockedBy.length > 0 && isFree && isUntouched && !tasks.some(({ task }) => numberOf(task) === number);
     });
     return [...this.#blocked, ...forgotten.map(({ number }) => `#${number} is no longer blocked, and has no task`)];
