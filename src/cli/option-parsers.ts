@@ -2,6 +2,7 @@ import { invalidFolderMessage, parseSubfolder } from '../base/files/subfolder.ts
 import { parseList } from '../base/user-input/list.ts';
 import { cleanPastedText, parseReference } from '../base/user-input/reference.ts';
 import { createParser } from '../peer/home/settings/flag-parsers.ts';
+import { Limits } from '../protocol/values/limits.ts';
 import { modelNameHint, modelPattern } from '../protocol/values/names.ts';
 
 /**
@@ -48,6 +49,10 @@ export const parseAttemptNumber = createParser('expected the number of an attemp
 
 export const parseDayCount = createParser('expected a number of days from 1 to 366', (text) =>
   /^[1-9]\d{0,2}$/.test(text) && Number(text) <= 366 ? Number(text) : null,
+);
+
+export const parseMaxOpen = createParser(`expected a whole number from 0 (no limit) to ${Limits.maxOpen}`, (text) =>
+  /^\d{1,3}$/.test(text) && Number(text) <= Limits.maxOpen ? Number(text) : null,
 );
 
 export const parseMonth = createParser('expected a month such as 2026-03', (text) =>

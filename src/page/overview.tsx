@@ -10,8 +10,9 @@ import { mergeWaitLabel } from '../view/text/merge-text.ts';
 import { findEndedPart, parentTexts } from '../view/text/parts-text.ts';
 import { lostPeerText, peerActivity, titlesByWorker } from '../view/text/peer-text.ts';
 import { formatWaitingCount } from '../view/text/queue-text.ts';
-import { isUpForReview, listRowFacts, rowLabel, stateTexts, type Tone } from '../view/text/status-label.ts';
+import { isUpForReview, listRowFacts, rowLabel, stateTexts } from '../view/text/status-label.ts';
 import { createNameLookup, failureText, type PeerNameLookup } from '../view/text/task-text.ts';
+import type { Tone } from '../view/text/tone.ts';
 import { findMergeWait, removesTests, type Work } from '../view/work.ts';
 import { Line } from './text.tsx';
 

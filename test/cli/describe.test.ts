@@ -275,11 +275,11 @@ it('a pull request that no PC has seen for a while is not said to wait for a rev
     const task = taskJson(makeView('Fix it', { state, pull }, {}, endedAt));
     return describeGroups([{ ...task, attempts: [] }], nameOf, now, null);
   };
-  const unknown = `PR #4 · state not known since ${formatLocalTime(longAgo)}`;
+  const unknown = `PR #4 · verified · state not known since ${formatLocalTime(longAgo)}`;
   expect(shown(longAgo, null)).toContain(unknown);
   expect(shown(longAgo - 3_600_000, longAgo)).toContain(unknown);
-  expect(shown(longAgo, now)).toMatch(/PR #4 · CI passed$/m);
-  expect(shown(now, null)).toMatch(/PR #4$/m);
+  expect(shown(longAgo, now)).toMatch(/PR #4 · verified · CI passed$/m);
+  expect(shown(now, null)).toMatch(/PR #4 · verified$/m);
 });
 
 describe('a task whose work has more steps', () => {

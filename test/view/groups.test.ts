@@ -131,7 +131,7 @@ it('a pull request has one row, named by its issue, whatever its follow-ups do',
   expect(rowsOf(issue, fix({}))).toEqual([{ waiting: ['issue'] }, 'PR #2 · fixing CI · looking for a PC']);
   expect(rowsOf(issue, fix({ state: 'assigned' }))).toEqual([{ working: ['issue'] }, 'PR #2 · fixing CI · desktop']);
   expect(rowsOf(issue, fix(failed))).toEqual([{ person: ['issue'] }, 'PR #2 · fixing CI · failed: the agent gave up']);
-  expect(rowsOf(issue, fix(pushed(2, true)))).toEqual([{ review: ['issue'] }, 'PR #2']);
+  expect(rowsOf(issue, fix(pushed(2, true)))).toEqual([{ review: ['issue'] }, 'PR #2 · verified']);
   const merged = pushed(1, true, { state: 'merged' });
   expect(namesIn(step('issue', 1, merged), fix(merged))).toEqual({ merged: ['issue'] });
 });
@@ -140,7 +140,7 @@ it('a row says what is true of the head', () => {
   const draft = (pull = {}) => step('issue', 1, pushed(1, false, pull));
   const fix = (verified: boolean) => followUp(`conflict:${commit(1)}`, 2, pushed(2, verified, { checks: 'passed' }));
   expect(namesIn(draft())).toEqual({ person: ['issue'] });
-  expect(notesIn(draft(), fix(true))).toEqual(['PR #2 · CI passed']);
+  expect(notesIn(draft(), fix(true))).toEqual(['PR #2 · verified · CI passed']);
   expect(notesIn(draft({ head: commit(7), checks: 'passed' }))).toEqual([
     'PR #2 · not checked by the mesh · CI passed',
   ]);
@@ -176,9 +176,11 @@ it('what waits is in the order in which it starts', () => {
 });
 
 it('says what happened to a pull request on GitHub', () => {
-  expect(notesIn(pulled('a', 1, 7, { checks: 'passed', review: 'approved' }))).toEqual(['PR #7 · approved, CI passed']);
-  expect(notesIn(pulled('a', 1, 7, { checks: 'running' }))).toEqual(['PR #7 · CI running']);
-  expect(notesIn(pulled('a', 1, 7))).toEqual(['PR #7']);
+  expect(notesIn(pulled('a', 1, 7, { checks: 'passed', review: 'approved' }))).toEqual([
+    'PR #7 · verified · approved · CI passed',
+  ]);
+  expect(notesIn(pulled('a', 1, 7, { checks: 'running' }))).toEqual(['PR #7 · verified · CI running']);
+  expect(notesIn(pulled('a', 1, 7))).toEqual(['PR #7 · verified']);
 });
 
 it('names an attempt by the number that `peer logs --attempt` takes', () => {

@@ -8,7 +8,7 @@ import { createTextParser, parseUsdOption } from '../../peer/home/settings/flag-
 import { connectToMesh } from '../connection.ts';
 import { type Context, clientOf } from '../context.ts';
 import { isWatched } from '../forge/is-watched.ts';
-import { parseCommaList, withOption } from '../option-parsers.ts';
+import { parseCommaList, parseMaxOpen, withOption } from '../option-parsers.ts';
 import { describeWatches, describeWatchReply } from '../output/describe-watches.ts';
 import { withProgress } from '../output/progress.ts';
 import { wrapLines } from '../output/table.ts';
@@ -21,6 +21,7 @@ interface WatchFlags {
   readonly budgetUsd?: number;
   readonly base?: string;
   readonly autoMerge?: boolean;
+  readonly maxOpen?: number;
   /** False for `--no-with`. */
   readonly with?: readonly string[] | false;
   readonly json?: boolean;
@@ -35,6 +36,11 @@ export function addWatchCommand(program: Command, context: Context): void {
     .option('--backlog', 'also submit the open issues that have the label now')
     .option('--allow-bot <login>', 'a bot that may start work too, such as renovate; may be repeated', parseCommaList)
     .option('--budget-usd <amount>', 'what each issue may cost, with all work on its pull request', parseUsdOption)
+    .option(
+      '--max-open <number>',
+      'the most issues in progress or in review; other labelled issues wait (default: 0, no limit)',
+      parseMaxOpen,
+    )
     .option('--base <branch>', 'where pull requests go (default: the default branch)')
     .option('--auto-merge', "merge the mesh's pull requests after an approval, or once required checks pass")
     .option('--no-auto-merge', 'merge only after `/peer merge` (default)')
@@ -49,6 +55,7 @@ Without any of these options but --json it lists what is watched.
 Examples:
   peer watch                              # list
   peer watch --repo acme/widgets --budget-usd 2
+  peer watch --repo acme/widgets --max-open 3
   peer watch --label agent --backlog      # in a clone of the repository
 
 Work on an issue starts when somebody with write access puts the label on it, or

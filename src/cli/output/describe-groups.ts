@@ -1,20 +1,23 @@
 import { sanitizeLine } from '../../base/console-text.ts';
-import { shorten } from '../../base/width.ts';
+import { shorten, widthOf } from '../../base/width.ts';
 import type { PeersJson } from '../../peer/control/schemas.ts';
-import { allocateLines, type GroupName, groupHeadings, groupWork } from '../../view/groups.ts';
+import { allocateLines, type GroupName, groupHeadings, groupWork, type WorkRow } from '../../view/groups.ts';
 import type { TaskJson } from '../../view/task-json.ts';
-import { rowLabel } from '../../view/text/status-label.ts';
+import { isUpForReview, rowLabel } from '../../view/text/status-label.ts';
 import { type PeerNameLookup, splitQuestion } from '../../view/text/task-text.ts';
 import { createTitleFormatter, rowTitle } from '../../view/text/titles.ts';
 import { explainWait } from '../../view/text/wait-reason.ts';
 import { piecesOfWork } from '../../view/work.ts';
 import { taskFootnotes } from './describe-tasks.ts';
+import { fitFacts, reviewTitleWidthOf } from './fit-facts.ts';
 import { formatTable, joinSections } from './table.ts';
 
 /** Maximum number of lines for rows and group headings. Further rows are omitted. */
 const maxLines = 40;
 /** Titles take at most this fraction of the terminal's width, to leave room for the status column. */
 const titleWidthRatio = 0.5;
+/** A task's id, and two gaps between the columns. */
+const idAndGapsWidth = 12;
 
 /**
  * Formats the list of `peer status`: one row for each piece of work. `alerts` are mesh problems that the user must fix. They
@@ -34,12 +37,24 @@ export function describeGroups(
   const groups = groupWork(piecesOfWork(tasks), nowMs);
   const rowsPerGroup = allocateLines(groups, maxLines);
   const visibleWork = groups.flatMap((group, index) => group.rows.slice(0, rowsPerGroup[index]));
-  const titleWidth = terminalWidth === null ? Number.POSITIVE_INFINITY : Math.floor(terminalWidth * titleWidthRatio);
-  const rows = visibleWork.map((row) => [
+  const sharedWidth = (terminalWidth ?? Number.POSITIVE_INFINITY) - idAndGapsWidth;
+  const maxTitleWidth = Math.min(
+    Math.floor((terminalWidth ?? Number.POSITIVE_INFINITY) * titleWidthRatio),
+    visibleWork.some(({ work }) => isUpForReview(work)) ? reviewTitleWidthOf(sharedWidth) : Number.POSITIVE_INFINITY,
+  );
+  const titles = visibleWork.map((row) => shorten(sanitizeLine(rowTitle(row, titleOf)), maxTitleWidth));
+  const stateWidth = sharedWidth - Math.max(...titles.map(widthOf));
+  const stateOf = (row: WorkRow): string => {
+    const { text } = rowLabel(row, nameOf, nowMs);
+    if (isUpForReview(row.work)) return fitFacts(text, stateWidth);
+    return (
+      (terminalWidth === null && isBlockedGroup(row.group) ? questionOrWaitReason(row.work.current) : null) ?? text
+    );
+  };
+  const rows = visibleWork.map((row, index) => [
     row.part?.work === null ? '' : row.work.current.id.slice(0, 8),
-    shorten(sanitizeLine(rowTitle(row, titleOf)), titleWidth),
-    (terminalWidth === null && isBlockedGroup(row.group) ? questionOrWaitReason(row.work.current) : null) ??
-      rowLabel(row, nameOf, nowMs).text,
+    titles[index] ?? '',
+    stateOf(row),
   ]);
   // Lay out all rows as one table, so that the columns align across groups.
   const [, ...lines] = formatTable(['', '', ''], rows, { terminalWidth }).split('\n');

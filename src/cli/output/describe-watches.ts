@@ -1,4 +1,4 @@
-import { formatElapsed, formatLocalTime, sanitizeLine, sanitizeName } from '../../base/console-text.ts';
+import { formatElapsed, formatLocalTime, pluralize, sanitizeLine, sanitizeName } from '../../base/console-text.ts';
 import type { WatchesJson, WatchJson, WatchReply } from '../../peer/control/watch-schemas.ts';
 import { formatUsd } from '../../protocol/values/money.ts';
 import { formatTable, joinSections, wrapLines } from './table.ts';
@@ -46,10 +46,21 @@ export function describeWatches(
 /**
  * Describes a watch's former repository name and its non-default settings: allowed bots, base branch and auto-merge.
  */
-const settingLines = ({ formerly, bots, base, autoMerge, here, with: others }: WatchJson): readonly string[] => [
+const settingLines = ({
+  formerly,
+  bots,
+  base,
+  maxOpen,
+  autoMerge,
+  here,
+  with: others,
+}: WatchJson): readonly string[] => [
   ...(formerly === undefined ? [] : [`it was called ${formerly} before`]),
   ...(bots.length === 0 ? [] : [`${bots.join(', ')} may start work, too`]),
   ...(others === undefined ? [] : [`agents and checks may also read ${formatOthers(others)}`]),
+  ...(maxOpen === undefined
+    ? []
+    : [`at most ${pluralize(maxOpen, 'issue is', 'issues are')} in progress or in review at a time`]),
   ...(base === undefined ? [] : [`pull requests go to ${sanitizeLine(base)}`]),
   ...(autoMerge === true && here?.mergeProblem === undefined
     ? ['pull requests are merged after an approval, or once the required checks pass']

@@ -2,8 +2,10 @@ import { widthOf } from '../../base/width.ts';
 import { formatUsd } from '../../protocol/values/money.ts';
 import { groupHeadings } from '../../view/groups.ts';
 import { isCostUnknown, lostPeerText, peerActivity, titlesByWorker } from '../../view/text/peer-text.ts';
-import { isUpForReview, rowLabel, type StatusLabel, type Tone } from '../../view/text/status-label.ts';
+import { isUpForReview, rowLabel } from '../../view/text/status-label.ts';
 import { rowTitle } from '../../view/text/titles.ts';
+import type { StatusLabel, Tone } from '../../view/text/tone.ts';
+import { fitFacts, reviewTitleWidthOf } from '../output/fit-facts.ts';
 import { type PeerRow, type TaskRow, taskRows } from './rows.ts';
 import type { ScreenState } from './state.ts';
 import { fitSpan, highlightLine, type Line, type Span, type Style, span } from './terminal/text.ts';
@@ -130,10 +132,8 @@ const highlightSelected = (
 const titleWidthRatio = 0.55;
 /** Enough to recognize a task. */
 const minTitleWidth = 12;
-/** For a title next to a question, an error or the facts for a review, which may be too long for any line. */
+/** For a title next to a question or an error, which may be too long for any line. */
 const readableTitleWidth = 24;
-/** Enough for `PR #123 · +1,204 −37 · verified · new tests fail without it`. */
-const reviewFactsWidth = 60;
 
 function renderTaskLine(state: ScreenState, row: TaskRow, width: number): Line {
   if (row.id === null)
@@ -145,13 +145,16 @@ function renderTaskLine(state: ScreenState, row: TaskRow, width: number): Line {
   const sharedWidth = width - 4;
   const leftByState = sharedWidth - widthOf(statusSpan(statusLabel).text);
   const hasFreeText = row.work.current.question !== null || row.work.waitsFor === 'retry';
-  // The facts for a review stand below each other, so that they can be compared.
-  const leftByReview = isUpForReview(row.work) && Math.max(sharedWidth - reviewFactsWidth, readableTitleWidth);
+  const isReview = isUpForReview(row.work);
   const titleWidth = Math.min(
     Math.floor(sharedWidth * titleWidthRatio),
-    leftByReview || Math.max(leftByState, hasFreeText ? readableTitleWidth : minTitleWidth),
+    isReview
+      ? reviewTitleWidthOf(sharedWidth)
+      : Math.max(leftByState, hasFreeText ? readableTitleWidth : minTitleWidth),
   );
-  return [span('   '), fitSpan(span(rowTitle(row, state.titleOf)), titleWidth), span(' '), statusSpan(statusLabel)];
+  const text = isReview ? fitFacts(statusLabel.text, sharedWidth - titleWidth) : statusLabel.text;
+  const title = fitSpan(span(rowTitle(row, state.titleOf)), titleWidth);
+  return [span('   '), title, span(' '), statusSpan({ ...statusLabel, text })];
 }
 
 /** Styles for each tone of a status label. `act` means that the user must act. */

@@ -18,7 +18,6 @@ import type { Note } from '../../protocol/values/notes.ts';
 import { isRecheck, parseIssueKey } from '../../protocol/values/task-key.ts';
 import { type PullRequestStatus, watchKeyOf } from '../../protocol/watch.ts';
 import { piecesOfWork, type Work, workWithStep } from '../../view/work.ts';
-import { listTakenSlots } from '../../watch/blocked/slots.ts';
 import { type Command, toTrigger } from '../../watch/commands/command.ts';
 import type {
   ExpiredPull,
@@ -37,6 +36,7 @@ import {
 } from '../../watch/follow-up/pull-tasks.ts';
 import type { StartRequest } from '../../watch/intake/decide/facts.ts';
 import type { SubmitOutcome, WatchedRepository, WatcherMesh } from '../../watch/intake/mesh.ts';
+import { listTakenSlots } from '../../watch/intake/slots.ts';
 import { readNewTask, readTaskAnswer } from '../../watch/intake/start-task.ts';
 import type { PreparedTask } from '../../watch/parts/mesh.ts';
 import { planCancellation } from '../../watch/tasks/cancellation.ts';

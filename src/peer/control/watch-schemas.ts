@@ -2,7 +2,7 @@ import { z } from 'zod';
 import { peerIdSchema, taskIdSchema } from '../../protocol/values/ids.ts';
 import { Limits } from '../../protocol/values/limits.ts';
 import { budgetSchema } from '../../protocol/values/schemas.ts';
-import { watchBaseSchema } from '../../protocol/watch.ts';
+import { maxOpenSchema, watchBaseSchema } from '../../protocol/watch.ts';
 
 const timeSchema = z.iso.datetime();
 
@@ -19,6 +19,8 @@ export const watchJsonSchema = z.object({
   bots: z.array(z.string()),
   /** Budget per issue. Null means no limit. */
   budgetUsd: budgetSchema.nullable(),
+  /** The most issues that may be in progress or in review. Absent if there is no limit. */
+  maxOpen: maxOpenSchema.exactOptional(),
   /** Base branch for pull requests. Defaults to the repository's default branch. */
   base: z.string().exactOptional(),
   /** Whether GitHub merges the mesh's pull requests once the repository's rules allow it. Defaults to false. */
@@ -86,6 +88,8 @@ export const watchRequestSchema = z.strictObject({
   bots: z.array(z.string().min(1).max(100)).max(Limits.botsPerWatch).exactOptional(),
   /** Budget per issue, covering its task and all follow-ups on its pull request. */
   budgetUsd: budgetSchema.exactOptional(),
+  /** The most issues that may be in progress or in review. 0 removes the limit. */
+  maxOpen: maxOpenSchema.exactOptional(),
   /** Base branch for pull requests. */
   base: watchBaseSchema.exactOptional(),
   /** Whether GitHub merges the mesh's pull requests once the repository's rules allow it. */

@@ -74,6 +74,7 @@ const watchJson = ({ key, watch, poller }: Omit<WatchView, 'isOurs'>, watchServi
   bots: watch.bots.map(({ login }) => login),
   budgetUsd: watch.budgetUsd,
   ...(watch.formerly !== undefined && { formerly: watch.formerly }),
+  ...(watch.maxOpen && { maxOpen: watch.maxOpen }),
   ...(watch.base !== undefined && { base: watch.base }),
   ...(watch.autoMerge === true && { autoMerge: true }),
   ...(watch.with?.length && { with: watch.with.map((id) => ({ id, repository: null })) }),

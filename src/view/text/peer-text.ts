@@ -2,9 +2,9 @@ import { formatElapsed, formatLocalTime } from '../../base/console-text.ts';
 import type { PeerJson } from '../peer-json.ts';
 import type { TaskJson } from '../task-json.ts';
 import { causeText, joinWords } from './cause-text.ts';
-import type { StatusLabel } from './status-label.ts';
 import { isEnded } from './task-text.ts';
 import type { TitleFormatter } from './titles.ts';
+import type { StatusLabel } from './tone.ts';
 
 /** A PC that disconnected without a graceful shutdown. */
 interface LostPeer {

@@ -7,19 +7,9 @@ import { isBad, lastChangeTimeOf, type Work } from '../work.ts';
 import { parentTexts, partText } from './parts-text.ts';
 import { listReviewFacts } from './review-text.ts';
 import { nextRoundText, type PeerNameLookup, pullStateOrUnknownText, splitQuestion, statusWord } from './task-text.ts';
+import type { StatusLabel, Tone } from './tone.ts';
 import { verdictText } from './verdict-text.ts';
 import { formatWaitReason } from './wait-reason.ts';
-
-/**
- * How to style a label. `act`: the user must act. `warn`: a problem that may resolve itself. `good`: going well.
- * `quiet`: needs no attention.
- */
-export type Tone = 'act' | 'warn' | 'good' | 'plain' | 'quiet';
-
-export interface StatusLabel {
-  readonly text: string;
-  readonly tone: Tone;
-}
 
 const groupTones: Readonly<Record<GroupName, Tone>> = {
   person: 'act',

@@ -6,6 +6,7 @@ import type { TaskJson } from '../task-json.ts';
 import { isBad, type Work } from '../work.ts';
 import { describeProposal, parentTexts, steeringHint } from './parts-text.ts';
 import { explainPlacement } from './placement-reason.ts';
+import { formatSize, sizeOf } from './review-text.ts';
 import {
   checkpointsText,
   hasLostMajority,
@@ -38,6 +39,7 @@ export function taskDetails(
   // The first task's budget covers its follow-ups.
   const [costUsd, budgetUsd] = [work?.costUsd ?? task.costUsd, (work?.origin ?? task).budgetUsd];
   const head = work?.head;
+  const size = work && sizeOf(work);
   return [
     ['result', result && resultText(task)],
     [
@@ -46,6 +48,7 @@ export function taskDetails(
         ? `${head.commit.slice(0, 10)}: ${verdictText(head)}`
         : null,
     ],
+    ['lines', size ? formatSize(size) : null],
     resolutionRow(task, nowMs),
     ['parts', work?.parts ? parentTexts(work).join(' · ') : proposalText(task)],
     ['part', task.part ? `${task.part.number} of issue #${task.part.parent}` : null],

@@ -2,7 +2,7 @@ import { type Head, isBad, removesTests } from '../work.ts';
 
 /** A result stays true when the base branch moves, but only for the two commits that it was about. */
 export const verdictText = (head: Head): string =>
-  head.isOld && !isBad(head) ? `${findingText(head)}, checked with an older base` : findingText(head);
+  head.isOld && !isBad(head) ? `${findingText(head)} (checked with an older base)` : findingText(head);
 
 export function findingText(head: Head): string {
   const { verdict, checkedBy } = head;

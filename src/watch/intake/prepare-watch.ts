@@ -15,6 +15,8 @@ export interface WatchOptions extends RepositoryName {
   /** Base branch for pull requests. */
   readonly base?: string;
   readonly autoMerge?: boolean;
+  /** 0 removes the limit. */
+  readonly maxOpen?: number;
   /** The `owner/name` of each other repository that tasks may read. Replaces the list. */
   readonly with?: readonly string[];
   /** Whether to also submit the issues that already have the label. */
@@ -29,7 +31,18 @@ export interface WatchOptions extends RepositoryName {
  */
 export async function prepareWatch(
   server: ForgeServer,
-  { owner, name, label = '', bots, budgetUsd, base, autoMerge, with: otherSlugs, backlog = false }: WatchOptions,
+  {
+    owner,
+    name,
+    label = '',
+    bots,
+    budgetUsd,
+    base,
+    autoMerge,
+    maxOpen,
+    with: otherSlugs,
+    backlog = false,
+  }: WatchOptions,
   watchWithSameName: Watch | null,
 ): Promise<{ readonly watch: Watch; readonly notes: string[] }> {
   const info = await server.repository({ owner, name }).host.fetchInfo();
@@ -52,6 +65,7 @@ export async function prepareWatch(
   const watch = {
     // Preserve unknown fields, which a newer version of issue-mesh may have written.
     ...existingWatch,
+    ...(maxOpen !== undefined && { maxOpen }),
     ...(base !== undefined && { base }),
     ...(autoMerge !== undefined && { autoMerge }),
     ...(autoMerge === true && { anyBranch: true }),

@@ -13,6 +13,7 @@ import { type CommitId, type PeerId, wallMs } from '../../../src/protocol/values
 import { withStatus } from '../../../src/view/status.ts';
 import type { TaskJson } from '../../../src/view/task-json.ts';
 import { beta, FakeService, makeView } from '../../peer/control/fake-service.ts';
+import { pushed, step } from '../../view/steps.ts';
 
 const nowMs = Date.parse('2026-03-04T05:06:07Z');
 const hostile = `\x1b[2J\x1b]0;title\x07\u202e\r\n漢字👩‍👩‍👧⚠️e\u0301\t${'很长'.repeat(100)}`;
@@ -349,5 +350,21 @@ it.each([80, 160])('at %i columns the title gives way to the state', (columns) =
     result,
   } as TaskJson);
   const lines = renderScreen(stateOf({ ...statusJson(new FakeService()), tasks: [task] }, columns, 24)).map(plainText);
-  expect(lines.join('\n')).toMatch(/Fix the greeting.*… branch peer\/task-3f9a1b2c · its checks fail/);
+  expect(lines.join('\n')).toMatch(/Fix the greeting.*… +its checks fail · branch peer\/task-3f9a1b2c/);
+});
+
+it.each([
+  [80, 'new tests fail without it'],
+  [70, 'verified …'],
+])('at %i columns a row to review ends after a whole fact, and the waiting issues are counted', (columns, end) => {
+  const { state, result } = pushed(1, true, { size: { additions: 912, deletions: 340 }, checks: 'passed' });
+  const task = step('Rewrite the checkout as a state machine', 1, {
+    state,
+    result: { ...result, proof: 'fails-without' },
+  });
+  const queues = [{ repository: 'acme/widgets', waiting: 5, maxOpen: 1 }];
+  const status = { ...statusJson(new FakeService()), tasks: [task], queues };
+  const lines = renderScreen(stateOf(status, columns, 24)).map(plainText);
+  expect(lines[0]).toContain('5 issues wait for a free slot');
+  expect(lines.find((line) => line.includes('PR #2'))).toMatch(new RegExp(`PR #2 · \\+912 −340 · .*${end}( …)? *$`));
 });

@@ -170,6 +170,35 @@ test('`--backlog` also submits open issues that somebody with write access has l
   ]);
 });
 
+test('`--max-open` takes a whole number from 0 to 100, and stays until it is given again', async () => {
+  for (const text of ['-1', '101', '2.5', '1e1', '0x2', 'two', '']) {
+    expect(await watch(`--max-open=${text}`), text).toBe(2);
+    expect(world.stderr.pop()).toContain('expected a whole number from 0 (no limit) to 100');
+  }
+  for (const flags of ['--max-open 100', '--budget-usd 2']) {
+    expect(await watch(flags)).toBe(0);
+    expect(world.stdout.pop()).toContain('at most 100 issues are in progress or in review');
+  }
+  expect(await watch('--max-open 0')).toBe(0);
+  expect(world.stdout.pop()).not.toContain('at most');
+});
+
+test('`--backlog` starts the oldest label first, and obeys `--max-open`', async () => {
+  for (const number of [10, 7, 8]) {
+    setup.github.label(number, 'peer', 'bob');
+    const labelledAt = Date.now();
+    await waitFor("GitHub's clock to show the next second", () => Date.now() >= labelledAt + 1_000);
+  }
+  const { reply } = service;
+  service.reply = (command) => {
+    if (command.type === 'submit') service.change(makeView(command.draft.title, {}, command.draft));
+    return reply(command);
+  };
+  expect(await watch('--backlog --max-open 2')).toBe(0);
+  expect(submitted().map(([key]) => key)).toEqual(['github:acme/widgets#10', 'github:acme/widgets#7']);
+  expect(world.stdout.pop()).toContain('note: #8 waits for a free slot');
+});
+
 test('`--backlog` submits an issue with the label `peer:plan` once, and with a plan', async () => {
   for (const number of [8, 10]) setup.github.label(number, 'peer', 'bob');
   for (const number of [7, 8, 10]) setup.github.label(number, 'peer:plan', 'bob');

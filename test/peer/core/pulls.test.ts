@@ -1,8 +1,9 @@
 import { describe, expect, it } from 'vitest';
 import { tombstoneJson } from '../../../src/peer/control/json.ts';
+import { encodeQueueLength } from '../../../src/protocol/queue.ts';
 import { type HostId, wallMs } from '../../../src/protocol/values/ids.ts';
 import { Limits } from '../../../src/protocol/values/limits.ts';
-import type { PullRequestStatus, WatchKey } from '../../../src/protocol/watch.ts';
+import { type PullRequestStatus, type WatchKey, watchKeyOf } from '../../../src/protocol/watch.ts';
 import { type PublishScript, someCommit } from '../../sim/pc/script.ts';
 import { World } from '../../sim/world.ts';
 import { five, names, others, submitted, untilPhase } from './support.ts';
@@ -197,4 +198,18 @@ describe('the state of a pull request', () => {
     }
     expect(world.held('alpha')['PullRequestCache.#byId']).toBe(Limits.pulls);
   });
+});
+
+it('every peer knows how many issues wait for a slot, while the watch has a limit', () => {
+  const world = new World(five);
+  world.runFor(100);
+  const watch = { owner: 'acme', name: 'tools', label: 'peer', since: wallMs(0), bots: [], budgetUsd: null };
+  const queuedWith = (maxOpen: number) => {
+    world.command('alpha', { type: 'watch', watch: { ...watch, maxOpen } });
+    world.command('alpha', { type: 'pulls', pulls: [encodeQueueLength(watchKeyOf(watch), 3, wallMs(1_000))] });
+    world.runFor(1_000);
+    return names.map((name) => world.view(name)?.watches()[0]?.queued);
+  };
+  expect(queuedWith(2)).toEqual(names.map(() => 3));
+  expect(queuedWith(0)).toEqual(names.map(() => undefined));
 });

@@ -23,7 +23,7 @@ const first = step('Fix it', 1, checked({}));
 
 test.each<[Partial<PullJson>, string, string]>([
   [{ stopped: true }, 'stopped', 'waits for you: the work was stopped'],
-  [{ merge: 'draft' }, 'draft', 'a draft'],
+  [{ merge: 'draft' }, 'draft', 'the draft'],
   [{ review: 'changes-requested' }, 'changes requested', 'changes requested'],
   [
     { merge: 'update', review: 'approved', checks: 'passed' },
@@ -58,7 +58,7 @@ test.each(MergeWaits)('the wait %s is one sentence that says who must act', (mer
 test.each<Partial<PullJson>>([{}, { merge: 'person' }])('a base branch that has moved leaves it ready: %o', (pull) => {
   const task = step('Fix it', 1, checked({}, { ...pull, base: 'b' }));
   expect(headingOf(task)).toBe('done');
-  expect(stateTexts(workOf(task), () => 'pc', 0)).toContain('its checks pass, checked with an older base');
+  expect(stateTexts(workOf(task), () => 'pc', 0)).toContain('its checks pass (checked with an older base)');
 });
 
 test('a pull request that the mesh no longer follows says so', () => {

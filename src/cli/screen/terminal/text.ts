@@ -55,6 +55,7 @@ export function highlightLine(line: Line, width: number): Line {
 const asciiFallbacks: Readonly<Record<string, string>> = {
   '·': '-',
   '–': '-',
+  '−': '-',
   '─': '-',
   '│': '|',
   '…': '~',

@@ -40,7 +40,7 @@ export interface Facts extends Lookups {
   readonly rounds: readonly IssueRound[];
 }
 
-/** See `blocked/slots.ts`. */
+/** See `intake/slots.ts`. */
 export interface Slots {
   readonly taken: number;
   readonly maxOpen: number;
