@@ -1,6 +1,7 @@
 import { join } from 'node:path';
 import { usageError } from '../base/exit.ts';
 import { DisposeStack } from '../base/files/dispose-stack.ts';
+import { skipIdleCollections } from '../base/garbage-collector.ts';
 import type { ProcessContext } from '../base/process-context.ts';
 import { secrets } from '../base/secrets/secrets.ts';
 import { every } from '../base/supervisor.ts';
@@ -93,6 +94,7 @@ export async function runPeer(context: ProcessContext, flags: StartFlags, host: 
   if (webhooks !== null) log('info', 'webhook', { reason: `listening on ${webhooks.url}${webhookPath}` });
   host.onReady(crash);
   announceStart(peer, apiInfo, isNewMesh);
+  skipIdleCollections();
 
   const shouldRestart = await stopped;
   await resources[Symbol.asyncDispose]();

@@ -129,7 +129,7 @@ export class Dialer {
   /** Returns the user-configured addresses where no mesh peer has answered. */
   unansweredAddresses(): readonly string[] {
     const node = this.nodeAndRelays?.node;
-    if (node === undefined) return [];
+    if (node === undefined || this.unansweredSince.size === 0) return [];
     // Omit addresses with this PC's own host and port, or with its own peer id. They appear when all PCs share one peer
     // list.
     return this.sortedRemoteAddresses(node, [...this.unansweredSince.keys()]).filter((address) => {
