@@ -19,6 +19,10 @@ export class Spares<Item extends Spare> {
     this.#maxCount = maxCount;
   }
 
+  has(key = ''): boolean {
+    return [...this.#waiting].some(([item, { key: its }]) => its === key && item.isOpen);
+  }
+
   /** Returns the one that was used last, so that the others expire. */
   take(key = ''): Item | undefined {
     const [item, entry] = [...this.#waiting].findLast(([one, { key: its }]) => its === key && one.isOpen) ?? [];

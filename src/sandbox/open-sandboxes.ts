@@ -63,10 +63,14 @@ async function openBubblewrap(options: SandboxOptions): Promise<OpenSandboxesRes
   // Import lazily: the module depends on TOML and YAML parsers that are slow to load, and most commands need no
   // sandbox.
   const { Bubblewrap, probeBubblewrap } = await import('./bubblewrap.ts');
+  const { NetworkNamespace } = await import('./network/namespace.ts');
   const deps = { ...commonDeps(options), bwrapPath, nsenter };
   const failure = await probeBubblewrap(deps);
   if (failure !== null) return noSandboxResult(await explainBubblewrapFailure(failure));
-  const open: SandboxFactory['open'] = (onDenied) => new Bubblewrap(deps, onDenied);
+  const open: SandboxFactory['open'] = (onDenied) => {
+    NetworkNamespace.prepare(bwrapPath);
+    return new Bubblewrap(deps, onDenied);
+  };
   return { type: 'sandbox', sandboxes: { name: 'bubblewrap', open } };
 }
 

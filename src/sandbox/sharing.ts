@@ -7,6 +7,7 @@ import { secretsInVariable } from '../base/secrets/values.ts';
 import { isWithin } from './files/visible-files.ts';
 import type { ProcessLimits } from './limits/limits.ts';
 import { certificateVariables } from './processes/environment.ts';
+import { prepareSupervisor } from './processes/supervised.ts';
 import { type SandboxFactory, withConfine } from './sandbox.ts';
 
 /** The settings in config.json for what agents may access and how much of this PC they may use. */
@@ -35,6 +36,7 @@ export async function withSharedAccess(
     passesSecrets: passedEnv.some(([name, value]) => secretsInVariable(name, value).length > 0),
     open: (onDenied) => {
       const sandbox = sandboxes.open(onDenied);
+      prepareSupervisor(settings.limits);
       return withConfine(sandbox, (command, needs, attemptPaths) =>
         sandbox.confine(
           { ...command, env: { ...Object.fromEntries(passedEnv), ...command.env }, limits: settings.limits },

@@ -1,5 +1,5 @@
 import { randomUUID } from 'node:crypto';
-import { closeSync, fsyncSync, openSync, renameSync, writeFileSync } from 'node:fs';
+import { closeSync, existsSync, fsyncSync, openSync, renameSync, writeFileSync } from 'node:fs';
 import { open, rename, rm, writeFile } from 'node:fs/promises';
 import { dirname } from 'node:path';
 
@@ -24,7 +24,7 @@ export async function writeFileAtomic(
     await moveIntoPlace(tempPath, path);
     await syncToDisk(dirname(path));
   } finally {
-    await rm(tempPath, { force: true });
+    if (existsSync(tempPath)) await rm(tempPath, { force: true });
   }
 }
 

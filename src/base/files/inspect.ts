@@ -1,11 +1,33 @@
 import { createHash } from 'node:crypto';
-import { createReadStream, type Dirent, existsSync, readdirSync, readFileSync, realpathSync, statSync } from 'node:fs';
+import {
+  createReadStream,
+  type Dirent,
+  existsSync,
+  lstatSync,
+  readdirSync,
+  readFileSync,
+  realpathSync,
+  type Stats,
+  statSync,
+} from 'node:fs';
 import { lstat, realpath, stat, statfs } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { text } from 'node:stream/consumers';
 
+/**
+ * Does not follow a symlink. Returns null if the path leads nowhere. It looks at once, because the way through the thread
+ * pool costs ten times as much.
+ */
+export function lstatOrNull(path: string): Stats | null {
+  try {
+    return lstatSync(path, { throwIfNoEntry: false }) ?? null;
+  } catch {
+    return null;
+  }
+}
+
 /** True also for a dangling symlink. */
-export const exists = async (path: string): Promise<boolean> => (await lstat(path).catch(() => null)) !== null;
+export const exists = async (path: string): Promise<boolean> => lstatOrNull(path) !== null;
 
 export const isFile = async (path: string): Promise<boolean> => (await stat(path).catch(() => null))?.isFile() === true;
 

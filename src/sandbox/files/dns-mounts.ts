@@ -1,6 +1,7 @@
-import { readFile, realpath, writeFile } from 'node:fs/promises';
+import { writeFileSync } from 'node:fs';
 import { hostname } from 'node:os';
 import { join } from 'node:path';
+import { readFileOrEmpty, realpathOrNull } from '../../base/files/inspect.ts';
 import { type AllowList, isLoopback } from '../network/allow-list.ts';
 import { resolverAddress } from '../network/gateway.ts';
 import type { Mount } from './visible-files.ts';
@@ -14,7 +15,7 @@ export async function createDnsMounts(
   allowList: AllowList,
   serviceNames: readonly string[],
 ): Promise<readonly Mount[]> {
-  const systemHostsFile = await readFile('/etc/hosts', 'utf8').catch(() => '');
+  const systemHostsFile = readFileOrEmpty('/etc/hosts');
   const serviceLines = serviceNames.filter((name) => /^[\w-]+$/.test(name)).map((name) => `127.0.0.1 ${name}\n`);
   const fileContents = {
     'resolv.conf': `nameserver ${resolverAddress}\n`,
@@ -23,9 +24,9 @@ export async function createDnsMounts(
   const mounts: Mount[] = [];
   for (const [name, text] of Object.entries(fileContents)) {
     // With systemd-resolved and on WSL, resolv.conf is a symlink to a file outside /etc.
-    const path = await realpath(join('/etc', name)).catch(() => null);
+    const path = realpathOrNull(join('/etc', name));
     if (path === null) continue;
-    await writeFile(join(folder, name), text);
+    writeFileSync(join(folder, name), text);
     mounts.push({ type: 'read-only', path, source: join(folder, name) });
   }
   return mounts;

@@ -1,4 +1,4 @@
-import { existsSync, globSync } from 'node:fs';
+import { existsSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { listEntries } from '../../base/files/inspect.ts';
 import { isWithin, tryRealpath } from './visible-files.ts';
@@ -65,12 +65,22 @@ const downloadGlobs = [
 ];
 
 async function findAll(folder: string, globs: readonly string[]): Promise<readonly string[]> {
-  // Most of them start with a folder that is not there, and to compile a glob costs more than to look.
-  const names = listEntries(folder).map(({ name }) => name);
-  const mayMatch = (glob: string): boolean => glob.startsWith('{,') || names.some((name) => glob.includes(name));
-  const likely = globs.filter((glob) => /^[^/]*\*/.test(glob) || mayMatch(glob));
-  const paths = likely.length === 0 ? [] : globSync(likely, { cwd: folder });
-  return paths.map((path) => join(folder, path)).filter((path) => existsSync(path));
+  const find = (glob: string): readonly string[] =>
+    glob.split('/').reduce((parents, name) => parents.flatMap((parent) => findEntries(parent, name)), [folder]);
+  return [...new Set(globs.flatMap(expandBraces).flatMap(find))];
+}
+
+function expandBraces(glob: string): readonly string[] {
+  const [, before, choices, after] = /^(.*)\{([^{}]*)\}(.*)$/.exec(glob) ?? [];
+  if (choices === undefined) return [glob];
+  return [...new Set(choices.split(',').flatMap((choice) => expandBraces(`${before}${choice}${after}`)))];
+}
+
+/** Supports only `*` and `[0-9]`. This runs for every command, and Node's `glob` takes five times as long. */
+function findEntries(folder: string, glob: string): readonly string[] {
+  const pattern = /[*[]/.test(glob) && `^(?!\\.)${glob.replaceAll('.', '\\.').replaceAll('*', '.*')}$`;
+  const names = pattern ? listEntries(folder).flatMap(({ name }) => (name.match(pattern) ? name : [])) : [glob];
+  return names.map((name) => join(folder, name)).filter((path) => existsSync(path));
 }
 
 export const findManagedTools = (home: string) => findAll(home, managedGlobs);

@@ -1,6 +1,6 @@
 import { existsSync, lstatSync, readlinkSync, realpathSync } from 'node:fs';
-import { lstat } from 'node:fs/promises';
 import { isAbsolute } from 'node:path';
+import { lstatOrNull } from '../../base/files/inspect.ts';
 import { launch } from '../../base/launcher.ts';
 import { SandboxError } from '../sandbox.ts';
 import type { Mount } from './visible-files.ts';
@@ -90,9 +90,8 @@ export async function mountsMaskingNonPublicFiles(
     );
   }
   const paths = stdout.split('\0').filter((path) => path !== '');
-  const stats = await Promise.all(paths.map((path) => lstat(path).catch(() => null)));
-  return paths.flatMap((path, i): readonly Mount[] => {
-    const isFolder = stats[i]?.isDirectory();
+  return paths.flatMap((path): readonly Mount[] => {
+    const isFolder = lstatOrNull(path)?.isDirectory();
     return isFolder === undefined ? [] : [{ type: isFolder ? 'empty' : 'masked', path }];
   });
 }

@@ -27,6 +27,7 @@ const namespaceFlags = [
 
 /** Each check of a task has a sandbox of its own, and starting Node for each would cost more than a small check. */
 const spares = new Spares<NetworkNamespace>(2);
+let preparing: Promise<void> | null = null;
 
 /**
  * Whether the binder's namespace has no other process, and no socket, not even one that is closing. A command cannot
@@ -68,13 +69,27 @@ export class NetworkNamespace implements Spare {
     this.#pid = pid;
   }
 
+  /** Creates a namespace for a command that will follow soon. If that fails, `open` tries again and reports it. */
+  static prepare(bubblewrapPath: string): void {
+    if (preparing !== null || spares.has(bubblewrapPath)) return;
+    preparing = NetworkNamespace.#create(bubblewrapPath)
+      .then((namespace) => spares.put(namespace, bubblewrapPath))
+      .catch(() => {})
+      .finally(() => {
+        preparing = null;
+      });
+  }
+
   /**
    * Returns a namespace that is empty again, or creates one and starts its binder.
    * @throws SandboxError with bubblewrap's stderr if the binder does not start.
    */
   static async open(bubblewrapPath: string): Promise<NetworkNamespace> {
-    const spare = spares.take(bubblewrapPath);
-    if (spare !== undefined) return spare;
+    await preparing;
+    return spares.take(bubblewrapPath) ?? NetworkNamespace.#create(bubblewrapPath);
+  }
+
+  static async #create(bubblewrapPath: string): Promise<NetworkNamespace> {
     const binder = spawn(
       bubblewrapPath,
       [...namespaceFlags, '--', findNodeExecutable(), resolveInstalledFile(binderPath)],

@@ -23,16 +23,26 @@ export interface ProcessInfo {
 export const listProcesses = (processTag: string): readonly ProcessInfo[] =>
   isLinux ? listFromProc(processTag) : listFromPs(processTag);
 
-function listFromProc(processTag: string): readonly ProcessInfo[] {
+/**
+ * Like `listProcesses`, for a tree that this process has started. On Linux it omits all older processes: they cannot be
+ * members, and reading their environments takes most of a scan's time.
+ */
+export const listNewerProcesses = (processTag: string): readonly ProcessInfo[] =>
+  isLinux ? listFromProc(processTag, Number(readStat('self')?.startTime ?? 0)) : listFromPs(processTag);
+
+function listFromProc(processTag: string, minStartTime = 0): readonly ProcessInfo[] {
   return readdirSync('/proc')
     .filter((name) => /^\d+$/.test(name))
     .flatMap((name) => {
-      const info = parseStat(readOrNull(`/proc/${name}/stat`) ?? '');
-      if (info === null) return [];
+      const info = readStat(name);
+      if (info === null || Number(info.startTime) < minStartTime) return [];
       const environ = readOrNull(`/proc/${name}/environ`) ?? '';
       return [{ ...info, isTagged: `\0${environ}`.includes(`\0${ProcessTagVariable}=${processTag}`) }];
     });
 }
+
+/** Node reads UTF-8 in one native call. Only the process's name may be invalid, and it is skipped. */
+const readStat = (pid: string) => parseStat(readOrNull(`/proc/${pid}/stat`, 'utf8') ?? '');
 
 /**
  * Parses `/proc/<pid>/stat`: pid (name) state ppid group session …, with the start time in field 22. Returns null for a
@@ -40,7 +50,7 @@ function listFromProc(processTag: string): readonly ProcessInfo[] {
  */
 export function parseStat(stat: string): Omit<ProcessInfo, 'isTagged'> | null {
   // A process chooses its own name, which may contain parentheses and spaces.
-  const [state, ppid, group, session, ...laterFields] = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
+  const [state, ppid, group, session, ...laterFields] = stat.slice(stat.lastIndexOf(')') + 2).split(' ', 20);
   if (state === undefined || session === undefined || /^[ZXx]/.test(state)) return null;
   return {
     pid: Number.parseInt(stat, 10),
@@ -79,9 +89,9 @@ export function parsePs(table: string): readonly Omit<ProcessInfo, 'isTagged'>[]
   });
 }
 
-export function readOrNull(path: string): string | null {
+export function readOrNull(path: string, encoding: 'latin1' | 'utf8' = 'latin1'): string | null {
   try {
-    return readFileSync(path, 'latin1');
+    return readFileSync(path, encoding);
   } catch {
     // The process has exited or belongs to another user, or this system has no such file.
     return null;

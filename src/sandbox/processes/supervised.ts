@@ -156,6 +156,12 @@ class Supervisor implements Spare {
   }
 }
 
+/** Starts a supervisor for a command that will follow soon, so that the command does not wait for Node to start. */
+export function prepareSupervisor(limits: ProcessLimits): void {
+  const key = JSON.stringify(limits);
+  if (!spareSupervisors.has(key)) spareSupervisors.put(new Supervisor(), key);
+}
+
 /**
  * Starts a command under a supervisor. `onLine` receives each output line with known secrets redacted.
  * @throws HostFaultError if the executable or Node is missing.

@@ -7,12 +7,13 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { closeSync, constants, fstatSync, openSync, rmSync, writeSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Writable } from 'node:stream';
+import { skipIdleCollections } from '../../base/garbage-collector.ts';
 import { LimitMonitor } from '../limits/limit-monitor.ts';
 import { hardThreadLimit, limitNewThreads, type ProcessLimits } from '../limits/limits.ts';
 import { parseCgroup, readOomCounters } from '../limits/usage.ts';
 import type { CommandExit } from './exit.ts';
 import { ProcessTree } from './process-tree.ts';
-import { ProcessTagVariable, readOrNull } from './processes.ts';
+import { listNewerProcesses, ProcessTagVariable, readOrNull } from './processes.ts';
 
 export type SupervisorRequest =
   | {
@@ -65,7 +66,7 @@ class Run {
   constructor(request: StartRequest) {
     const { cwd, env, mark: processTag, limits } = request;
     const [file = '', ...args] = request.line;
-    const tree = new ProcessTree(processTag);
+    const tree = new ProcessTree(processTag, listNewerProcesses);
     this.#tree = tree;
     const inputFd = openPipe(request.stdin, constants.O_RDONLY);
     const stdoutFd = openPipe(join(request.pipes, 'stdout'), constants.O_WRONLY);
@@ -185,6 +186,7 @@ function shutDown(): void {
   current.end();
 }
 
+skipIdleCollections();
 process.on('message', (request: SupervisorRequest) => (request.type === 'start' ? start(request) : current?.end()));
 process.once('disconnect', shutDown);
 for (const signal of ['SIGTERM', 'SIGINT', 'SIGHUP'] as const) process.on(signal, shutDown);

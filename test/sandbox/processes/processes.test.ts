@@ -1,7 +1,8 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { expect, test } from 'vitest';
-import { listProcesses, parsePs, parseStat } from '../../../src/sandbox/processes/processes.ts';
+import { isLinux } from '../../../src/base/systems/linux.ts';
+import { listNewerProcesses, listProcesses, parsePs, parseStat } from '../../../src/sandbox/processes/processes.ts';
 import { untilSeen } from '../../support/system/own-processes.ts';
 
 const fields = '0 -1 4194304 140 0 0 0 1 2 3 4 20 0 1 0 98765 2473984';
@@ -42,6 +43,9 @@ test('a process is found by the beginning of its mark, but not by a mark inside 
     expect(find('list-test.')).toMatchObject({ ppid: process.pid, isTagged: true });
     expect(find('list-test.1')?.isTagged).toBe(true);
     expect(find('list-test.2')?.isTagged).toBe(false);
+    const newer = listNewerProcesses('list-test.');
+    expect(newer).toContainEqual(find('list-test.'));
+    expect(newer.some(({ pid }) => pid === 1)).toBe(!isLinux);
   } finally {
     child.kill('SIGKILL');
     await once(child, 'exit');

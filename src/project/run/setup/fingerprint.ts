@@ -1,4 +1,4 @@
-import { realpath, stat } from 'node:fs/promises';
+import { realpathSync, statSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { delimiter } from 'node:path';
 import { findExecutable } from '../../../sandbox/processes/search-path.ts';
@@ -24,6 +24,6 @@ export async function fingerprintTools(configFile: string): Promise<string> {
 
 async function describeFile(path: string | null): Promise<string | null> {
   if (path === null) return null;
-  const { size, mtimeMs } = await stat(path);
-  return `${await realpath(path)} ${size} ${mtimeMs}`;
+  const { size, mtimeMs } = statSync(path);
+  return `${realpathSync.native(path)} ${size} ${mtimeMs}`;
 }
