@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto';
-import { existsSync } from 'node:fs';
+import { existsSync, mkdirSync, writeFileSync } from 'node:fs';
 import { lstat, mkdir, readdir, rm, stat, writeFile } from 'node:fs/promises';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { awaitAll } from '../base/await-all.ts';
 import { type CommitId, commitIdSchema } from '../protocol/values/ids.ts';
 import {
@@ -72,7 +72,7 @@ export interface PackedCheckpoint {
  * @throws WorkspaceError `too-large`.
  */
 export async function packCheckpoint(request: PackRequest): Promise<PackedCheckpoint | null> {
-  const { gitDir, base, commit, sessionCommit, outputCommit = null, maxBytes, signal } = request;
+  const { gitDir, base, commit, sessionCommit, outputCommit = null, maxBytes } = request;
   const commitByRef = {
     [workRef]: commit === base ? null : commit,
     [outputRef]: outputCommit,
@@ -80,8 +80,9 @@ export async function packCheckpoint(request: PackRequest): Promise<PackedCheckp
   };
   const refs = Object.entries(commitByRef).flatMap(([ref, id]) => (id === null ? [] : [{ ref, id }]));
   if (refs.length === 0) return null;
-  const input = refs.map(({ ref, id }) => `update ${ref} ${id}\n`).join('');
-  await git(['update-ref', '--stdin'], { gitDir, signal, input });
+  // The peer's repositories keep their refs as files, and no git process is running in this one.
+  mkdirSync(join(gitDir, dirname(workRef)), { recursive: true });
+  for (const { ref, id } of refs) writeFileSync(join(gitDir, ref), `${id}\n`);
   const refNames = refs.map(({ ref }) => ref);
   const [fullBytes, fingerprints] = await awaitAll([
     writeBundle(request, refNames),

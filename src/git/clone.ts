@@ -1,6 +1,7 @@
-import { mkdir, realpath, stat } from 'node:fs/promises';
-import { basename, join, relative, sep } from 'node:path';
-import { awaitAll } from '../base/await-all.ts';
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { realpath, stat } from 'node:fs/promises';
+import { basename, dirname, join, relative, resolve, sep } from 'node:path';
+import { readFileOrEmpty } from '../base/files/inspect.ts';
 import { formatRepository, type Repository } from '../protocol/record.ts';
 import type { CommitId } from '../protocol/values/ids.ts';
 import { lfsDisabledConfig } from './commit/checks/lfs.ts';
@@ -26,8 +27,9 @@ export const cloneFolderName = (repository: Repository): string =>
     .slice(0, 100) || 'repository';
 
 /**
- * Clones a mirror without checking out files. `--shared` reads the mirror's objects in place. A normal local clone
- * would hard-link them, so an agent that overwrote an object would corrupt every later clone.
+ * Clones a mirror without checking out files. The result equals that of `git clone --shared --no-checkout`, which takes
+ * three processes and rewrites its config for each setting. The clone reads the mirror's objects in place. With hard
+ * links, an agent that overwrote an object would corrupt every later clone.
  */
 export async function cloneMirror(
   clone: string,
@@ -35,28 +37,76 @@ export async function cloneMirror(
   signal: AbortSignal,
   identity: GitIdentity | null = null,
 ): Promise<void> {
+  const listArgs = ['for-each-ref', '--format=%(HEAD)%(objectname) %(refname)', 'refs/heads/', 'refs/tags/'];
+  const { stdout } = await git(listArgs, { gitDir: mirrorDir, signal });
+  const [, tip, branch] = /^\*(\w+) refs\/heads\/(.+)$/m.exec(stdout) ?? [];
+  const refs = stdout.replaceAll(/^.(\w+) /gm, '$1 ').replaceAll(' refs/heads/', ' refs/remotes/origin/');
   const settings = {
+    'core.logAllRefUpdates': 'true',
+    'remote.origin.url': mirrorDir,
+    'remote.origin.fetch': '+refs/heads/*:refs/remotes/origin/*',
     // An invalid push URL stops the agent from pushing. Only the peer pushes, with the leader's permission.
     'remote.origin.pushurl': 'pushing-is-done-by-the-peer',
+    ...(branch && { [`branch.${branch}.remote`]: 'origin', [`branch.${branch}.merge`]: `refs/heads/${branch}` }),
     ...lfsDisabledConfig,
     ...(identity && { 'user.name': identity.name, 'user.email': identity.email, 'commit.gpgSign': 'false' }),
   };
-  const options = Object.entries(settings).map(([key, value]) => `--config=${key}=${value}`);
-  await git(['clone', '--quiet', '--shared', '--no-checkout', '--template=', ...options, '--', mirrorDir, clone], {
-    signal,
-  });
-  // git's template would have made this folder, and install scripts copy hooks into it.
-  await mkdir(join(clone, '.git', 'hooks'));
+  // The mirror's config has the hash algorithm, and what `git init` has detected about the file system.
+  const mirrorConfig = readFileSync(join(mirrorDir, 'config'), 'utf8');
+  const shallow = readFileOrEmpty(join(mirrorDir, 'shallow'));
+  const files = {
+    HEAD: `ref: refs/heads/${branch ?? 'master'}\n`,
+    config:
+      mirrorConfig.replace('bare = true', 'bare = false').replace(/^\s*refstorage\b.*\n/im, '') +
+      formatConfig(settings),
+    'objects/info/alternates': `${resolve(mirrorDir, 'objects')}\n`,
+    ...(refs && { 'packed-refs': `${refs}\n` }),
+    ...(shallow && { shallow }),
+    ...(branch && {
+      [`refs/heads/${branch}`]: `${tip}\n`,
+      'refs/remotes/origin/HEAD': `ref: refs/remotes/origin/${branch}\n`,
+    }),
+  };
+  // git's template would have made `hooks`, and install scripts copy hooks into it.
+  const folders = ['hooks', 'objects/pack', 'refs/heads', 'refs/tags', ...Object.keys(files).map(dirname)];
+  for (const folder of new Set(folders)) mkdirSync(join(clone, '.git', folder), { recursive: true });
+  for (const [path, text] of Object.entries(files)) writeFileSync(join(clone, '.git', path), text, { flag: 'wx' });
 }
 
+/** Formats settings such as `remote.origin.url` in the syntax of git's config files. */
+function formatConfig(settings: Readonly<Record<string, string>>): string {
+  const headerOf = (key: string): string => {
+    const [section, ...subsection] = key.split('.').slice(0, -1);
+    return subsection.length === 0 ? `[${section}]` : `[${section} ${quote(subsection.join('.'))}]`;
+  };
+  const sections = Map.groupBy(Object.entries(settings), ([key]) => headerOf(key));
+  const toLine = ([key, value]: [string, string]): string => `\t${key.split('.').at(-1)} = ${formatValue(value)}\n`;
+  return [...sections].map(([header, entries]) => `${header}\n${entries.map(toLine).join('')}`).join('');
+}
+
+const quote = (text: string): string => `"${text.replaceAll(/["\\]/g, '\\$&').replaceAll('\n', '\\n')}"`;
+/** Some tools read the URL without git, and expect no quotes. */
+const formatValue = (value: string): string => (/^[\w@:/.~+*-]*$/.test(value) ? value : quote(value));
+
 /** Checks out a commit on a new branch. */
-export async function checkOutBranch(branch: string, commit: CommitId, remote: GitRemote, gitOptions: GitOptions) {
-  await awaitAll([
-    // Restore the real URL: `git clone` set it to the mirror's path.
-    git(['config', 'remote.origin.url', redactUrlCredentials(remote.url)], gitOptions),
-    // `checkout.workers=0` checks out in parallel on all cores, if there are more than 100 files.
-    git(['-c', 'checkout.workers=0', 'checkout', '--quiet', '--no-track', '-B', branch, commit], gitOptions),
-  ]);
+export async function checkOutBranch(
+  branch: string,
+  commit: CommitId,
+  remote: GitRemote,
+  gitOptions: ReturnType<typeof cloneGitOptions> & GitOptions,
+) {
+  setOriginUrl(gitOptions.gitDir, redactUrlCredentials(remote.url));
+  // `checkout.workers=0` checks out in parallel on all cores, if there are more than 100 files.
+  await git(['-c', 'checkout.workers=0', 'checkout', '--quiet', '--no-track', '-B', branch, commit], gitOptions);
+}
+
+/** Replaces the mirror's path, which is the only `url` in the config that `cloneMirror` has written. */
+function setOriginUrl(gitDir: string, url: string): void {
+  const path = join(gitDir, 'config');
+  writeFileSync(
+    path,
+    readFileSync(path, 'utf8').replace(/^\turl = [^\n]*/m, () => `\turl = ${formatValue(url)}`),
+  );
 }
 
 /**

@@ -1,4 +1,5 @@
 import { randomUUID } from 'node:crypto';
+import { lstatSync, readdirSync, rmdirSync, unlinkSync } from 'node:fs';
 import { mkdir, rename, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { launch } from '../base/launcher.ts';
@@ -85,9 +86,21 @@ export async function sizeOnDisk(paths: readonly string[]): Promise<number> {
   return stdout.split('\n').reduce((sum, line) => sum + 1024 * (Number.parseInt(line, 10) || 0), 0);
 }
 
+/** Removes a folder of a few files without the thread pool, which costs ten times as much. Returns whether it is gone. */
+function removeIfSmall(path: string, budget = { entries: 20 }): boolean {
+  const stats = lstatSync(path, { throwIfNoEntry: false });
+  if (stats === undefined) return true;
+  budget.entries -= 1;
+  if (budget.entries < 0 || stats.size > 1024 ** 2) return false;
+  if (!stats.isDirectory()) unlinkSync(path);
+  else if (readdirSync(path).every((name) => removeIfSmall(join(path, name), budget))) rmdirSync(path);
+  else return false;
+  return true;
+}
+
 export async function removeFolder(path: string): Promise<void> {
   try {
-    await rm(path, { recursive: true, force: true });
+    if (!removeIfSmall(path)) await rm(path, { recursive: true, force: true });
   } catch {
     // Read-only folders, such as Go's module cache, must be made writable first.
     await makeReadableForGit([path]);

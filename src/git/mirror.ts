@@ -1,9 +1,10 @@
 import { createHash } from 'node:crypto';
-import { existsSync } from 'node:fs';
-import { mkdir, readdir, rename, rm, stat, utimes } from 'node:fs/promises';
+import { existsSync, mkdirSync, utimesSync } from 'node:fs';
+import { readdir, rename, rm, stat } from 'node:fs/promises';
 import { isAbsolute, join } from 'node:path';
-import { readFileOrEmpty } from '../base/files/inspect.ts';
+import { listEntries, lstatOrNull, readFileOrEmpty } from '../base/files/inspect.ts';
 import { type CommitId, commitIdSchema } from '../protocol/values/ids.ts';
+import { readRepositoryHead } from './commit/clone-refs.ts';
 import {
   type FreeSpaceReader,
   freeBytesOf,
@@ -172,7 +173,7 @@ export class Mirrors {
    * SHA-1 or SHA-256.
    */
   async #updateOrCreate(dir: string, remote: GitRemote, knownBase: Base | null, signal: AbortSignal): Promise<void> {
-    await mkdir(this.#folder, { recursive: true, mode: 0o700 });
+    mkdirSync(this.#folder, { recursive: true, mode: 0o700 });
     await requireFreeSpace(this.#folder, 0, this.#readFreeBytes);
     try {
       if (!existsSync(dir) || !(await this.#tryUpdate(dir, remote, signal)))
@@ -189,7 +190,7 @@ export class Mirrors {
    * caller then recreates the mirror.
    */
   async #tryUpdate(dir: string, remote: GitRemote, signal: AbortSignal): Promise<boolean> {
-    await utimes(dir, new Date(), new Date());
+    utimesSync(dir, new Date(), new Date());
     await this.#removeStaleFiles(dir);
     if (!this.#isInUse(dir)) await repackIfNeeded(dir, signal);
     const tryFetch = async (): Promise<boolean> => {
@@ -284,11 +285,17 @@ export async function readRemoteBranches(
  * @throws WorkspaceError if there is none.
  */
 export async function readDefaultBase(remote: GitRemote, signal: AbortSignal): Promise<Base> {
+  // In a folder of this PC, two files usually have the answer, for which `ls-remote` starts three processes.
+  const head = isOwnFolder(remote.url) ? await readRepositoryHead(remote.url) : null;
+  if (head?.branch && head.commit) return { branch: head.branch, commit: head.commit };
   const { defaultBranch: branch = '', tips } = await readRemoteBranches(remote, signal);
   const commit = tips.get(branch);
   if (commit === undefined) throw tips.size === 0 ? emptyRepositoryError() : noDefaultBranchError();
   return { branch, commit };
 }
+
+/** Only git knows whether the user trusts another user's repository. */
+const isOwnFolder = (url: string): boolean => isAbsolute(url) && lstatOrNull(url)?.uid === process.geteuid?.();
 
 const noDefaultBranchError = (): WorkspaceError =>
   new WorkspaceError('no-default-branch', 'the repository has no default branch: name one with --base');
@@ -335,18 +342,17 @@ const maxPacks = 50;
  */
 async function repackIfNeeded(gitDir: string, signal: AbortSignal): Promise<void> {
   const objectsDir = join(gitDir, 'objects');
-  const looseObjectSample = await readdirOrEmpty(join(objectsDir, '17'));
-  const packs = await readdirOrEmpty(join(objectsDir, 'pack'));
+  const looseObjectSample = listEntries(join(objectsDir, '17'));
+  const packs = listEntries(join(objectsDir, 'pack'));
   const isWithinLimits =
-    looseObjectSample.length <= maxLoosePerFolder && packs.filter((name) => name.endsWith('.pack')).length <= maxPacks;
+    looseObjectSample.length <= maxLoosePerFolder &&
+    packs.filter(({ name }) => name.endsWith('.pack')).length <= maxPacks;
   if (isWithinLimits) return;
   // Make sure that a pack exists first. Otherwise the second command would skip unreachable objects.
   await git(['repack', '-d', '--quiet'], { gitDir, signal });
   await git(['repack', '-a', '-d', '-k', '--quiet'], { gitDir, signal });
   await git(['pack-refs', '--all'], { gitDir, signal });
 }
-
-const readdirOrEmpty = (folder: string): Promise<readonly string[]> => readdir(folder).catch(() => []);
 
 /** Creates a bare repository with the same hash algorithm as `sampleCommit`: SHA-1 or SHA-256. Null means SHA-1. */
 export async function initBare(dir: string, sampleCommit: CommitId | null): Promise<void> {

@@ -1,4 +1,5 @@
 import { awaitAll } from '../../base/await-all.ts';
+import { isTestFile } from '../../ecosystems/table.ts';
 import { findDeletedTests } from '../../git/commit/checks/deleted-tests.ts';
 import { isUnfinishedCommit } from '../../git/commit/commit.ts';
 import { listCommits } from '../../git/commit/history.ts';
@@ -27,12 +28,17 @@ export async function describeWork(workspace: Workspace, commit: CommitId, task:
     : null;
   const listMergedFiles = async (merged: CommitId): Promise<readonly string[]> =>
     pathsChangedFromAllParents([(await findMergeBase(remoteBase, merged, options)) ?? remoteBase], merged, options);
+  const pendingFiles = pathsChangedFromAllParents([remoteBase, ...mergedCommits], commit, options);
+  const listDeletedTests = async (): Promise<readonly string[]> =>
+    forkPoint !== null || (await pendingFiles).some(isTestFile)
+      ? findDeletedTests(forkPoint ?? remoteBase, commit, options)
+      : [];
   const [agentSubjects, personSubjects, files, mergedFiles, deletedTests, lacksSignOff] = await awaitAll([
     listSubjects(commit, parents),
     base === remoteBase ? [] : listSubjects(base, [remoteBase]),
-    pathsChangedFromAllParents([remoteBase, ...mergedCommits], commit, options),
+    pendingFiles,
     Promise.all(mergedCommits.map(listMergedFiles)),
-    findDeletedTests(forkPoint ?? remoteBase, commit, options),
+    listDeletedTests(),
     commitConventions.usesSignOff && isSignedOff(commit, options).then((hasSignOff) => !hasSignOff),
   ]);
   // An issue's title describes work of several commits better than any one of them. A prompt's first line does not.

@@ -1,4 +1,5 @@
 import { awaitAll } from '../../base/await-all.ts';
+import type { Forge } from '../../forge/forge.ts';
 import { workaroundFor } from '../../forge/git/refusal.ts';
 import type { SnapshotCommit } from '../../git/commit/snapshot.ts';
 import type { StrandedPaths } from '../../git/commit/stranded-work.ts';
@@ -32,6 +33,7 @@ const maxMerges = 3;
 interface PublishWorkDeps {
   readonly task: Task;
   readonly workspace: Workspace;
+  readonly forge: Pick<Forge, 'opensPullRequests'>;
   readonly publisher: Publisher;
   readonly preflight: PreflightResult;
   readonly signal: AbortSignal;
@@ -43,14 +45,17 @@ interface PublishWorkDeps {
  * @throws WorkspaceError if excluding the workflows leaves no changes.
  */
 export async function publishWork(
-  { task, workspace, publisher, preflight, signal, reportProgress }: PublishWorkDeps,
+  { task, workspace, forge, publisher, preflight, signal, reportProgress }: PublishWorkDeps,
   { commit: agentCommit, fetchResult, summary, verdict, review, strandedWork }: FinishedWork,
 ): Promise<PublishOutcome> {
   const { commit, excludedChanges } = await workspace.prepareToPublish(agentCommit, fetchResult, signal);
   if (commit === null) throw createWorkflowsOnlyError(task.id);
   reportProgress(`publishing ${commit.slice(0, 10)}`);
   const baseBranch = await workspace.findTargetBranch(signal);
-  const pendingDescription = describeWork(workspace, commit, task, signal).then((details) => ({
+  // Only a pull request shows the details of a new branch.
+  const needsDetails = forge.opensPullRequests || !publisher.isNewWork;
+  const pendingDetails = needsDetails ? describeWork(workspace, commit, task, signal) : Promise.resolve({});
+  const pendingDescription = pendingDetails.then((details) => ({
     summary,
     verdict,
     review,

@@ -1,6 +1,6 @@
-import { lstat, readdir } from 'node:fs/promises';
+import { readdir } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { exists } from '../../base/files/inspect.ts';
+import { exists, lstatOrNull } from '../../base/files/inspect.ts';
 import { readRegularFile } from '../../base/files/regular-file.ts';
 import { type CommitId, commitIdSchema } from '../../protocol/values/ids.ts';
 
@@ -28,13 +28,19 @@ const noHead: Head = { branch: null, commit: null };
 
 /** Whether `.git` is a real directory, and not a symlink, a file or missing. */
 export async function hasGitFolder(clone: string): Promise<boolean> {
-  return (await lstat(join(clone, '.git')).catch(() => null))?.isDirectory() ?? false;
+  return lstatOrNull(join(clone, '.git'))?.isDirectory() ?? false;
 }
 
 export async function readHead(clone: string): Promise<Head> {
   if (!(await hasGitFolder(clone))) return noHead;
   const gitDir = join(clone, '.git');
   return resolveHead(await readOrEmpty(join(gitDir, 'HEAD')), gitDir);
+}
+
+/** Like `readHead`, but the repository may also be bare. */
+export async function readRepositoryHead(folder: string): Promise<Head> {
+  if (await exists(join(folder, '.git'))) return readHead(folder);
+  return resolveHead(await readOrEmpty(join(folder, 'HEAD')), folder);
 }
 
 async function resolveHead(text: string, gitDir: string): Promise<Head> {

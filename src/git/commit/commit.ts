@@ -76,13 +76,8 @@ export async function commitTree(
   const author = { GIT_AUTHOR_NAME: name, GIT_AUTHOR_EMAIL: email };
   const committer = { GIT_COMMITTER_NAME: name, GIT_COMMITTER_EMAIL: email };
   const env = { ...options.env, ...author, ...committer };
-  // Change the comment character, or git would remove lines that begin with `#`, such as headings.
-  const commentCharArgs = ['-c', 'core.commentChar=\u0001'];
-  const trailerArgs = [...trailers, ...(signsOff ? [formatSignOff(identity)] : [])].map(
-    (trailer) => `--trailer=${trailer}`,
-  );
-  const interpretArgs = [...commentCharArgs, 'interpret-trailers', '--no-divider', ...trailerArgs];
-  const input = (await git(interpretArgs, { ...options, input: `${stripSignOff(message, identity)}\n` })).stdout;
+  const allTrailers = [...trailers, ...(signsOff ? [formatSignOff(identity)] : [])];
+  const input = await addTrailers(stripSignOff(message, identity), allTrailers, options);
   const createCommit = async (
     globalArgs: readonly string[],
     flags: readonly string[],
@@ -98,6 +93,15 @@ export async function commitTree(
     if (!(error instanceof GitError) || options.signal?.aborted) throw error;
   }
   return createCommit([], []);
+}
+
+async function addTrailers(message: string, trailers: readonly string[], options: GitOptions): Promise<string> {
+  // Only a message with a body can already end in trailers, which git has to find.
+  if (/^\S.*$/.test(message)) return `${message}\n\n${trailers.join('\n')}`.trimEnd();
+  // Change the comment character, or git would remove lines that begin with `#`, such as headings.
+  const args = ['-c', 'core.commentChar=\u0001', 'interpret-trailers', '--no-divider'];
+  const trailerArgs = trailers.map((trailer) => `--trailer=${trailer}`);
+  return (await git([...args, ...trailerArgs], { ...options, input: `${message}\n` })).stdout;
 }
 
 /**

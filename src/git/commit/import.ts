@@ -1,4 +1,4 @@
-import { copyFile, mkdir, readFile, writeFile } from 'node:fs/promises';
+import { copyFileSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { CommitId } from '../../protocol/values/ids.ts';
 import { WorkspaceError } from '../errors.ts';
@@ -47,16 +47,16 @@ export async function initPublishRepository({
   mirrorDir,
   publishDir,
 }: Pick<ReadWorkRequest, 'base' | 'mirrorDir' | 'publishDir'>): Promise<void> {
-  const config = await readFile(join(mirrorDir, 'config'), 'utf8');
+  const config = readFileSync(join(mirrorDir, 'config'), 'utf8');
   // A mirror may use reftable storage, the default in git 3. A copy of such a mirror's config would not work without
   // the table files, so run `git init` instead.
   if (/^\s*refstorage\b/im.test(config)) await initBare(publishDir, base);
   else {
-    for (const folder of ['refs', join('objects', 'info')]) await mkdir(join(publishDir, folder), { recursive: true });
-    await copyFile(join(mirrorDir, 'HEAD'), join(publishDir, 'HEAD'));
-    await writeFile(join(publishDir, 'config'), config);
+    for (const folder of ['refs', join('objects', 'info')]) mkdirSync(join(publishDir, folder), { recursive: true });
+    copyFileSync(join(mirrorDir, 'HEAD'), join(publishDir, 'HEAD'));
+    writeFileSync(join(publishDir, 'config'), config);
   }
-  await writeFile(join(publishDir, 'objects', 'info', 'alternates'), `${join(mirrorDir, 'objects')}\n`);
+  writeFileSync(join(publishDir, 'objects', 'info', 'alternates'), `${join(mirrorDir, 'objects')}\n`);
 }
 
 /**
@@ -70,8 +70,8 @@ export async function importObjects(
 ) {
   const { scratch, signal } = request;
   const prefix = join(scratch, 'import');
-  // Prefer speed to size: the push computes deltas anyway.
-  const fastPackArgs = ['-c', 'pack.compression=1', 'pack-objects', '--window=0'];
+  // Prefer speed to size: the push computes deltas anyway. This pack is temporary, so it needs no fsync.
+  const fastPackArgs = ['-c', 'pack.compression=1', '-c', 'core.fsync=none', 'pack-objects', '--window=0'];
   const packHash = await gitOutput([...fastPackArgs, '--revs', '--quiet', '--end-of-options', prefix], {
     ...publishGitOptions(request),
     input: revisions.map((revision) => `${revision}\n`).join(''),

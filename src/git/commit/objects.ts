@@ -1,5 +1,7 @@
-import { link, lstat, mkdir, mkdtemp, readdir } from 'node:fs/promises';
+import { readdirSync } from 'node:fs';
+import { link, mkdir, mkdtemp, readdir } from 'node:fs/promises';
 import { basename, join } from 'node:path';
+import { lstatOrNull } from '../../base/files/inspect.ts';
 import { WorkspaceError } from '../errors.ts';
 
 /** Matches a folder of loose objects, such as `5f`, or the `pack` folder. */
@@ -8,7 +10,7 @@ const objectFilePattern = /^(?:[0-9a-f]{38}|[0-9a-f]{62}|pack-[0-9a-f]+\.(?:pack
 
 /**
  * Returns environment variables that let git read the objects of an untrusted repository, such as an agent's clone.
- * Call this only when no process is running in that repository.
+ * There are none if it has no objects of its own. Call this only when no process is running in that repository.
  *
  * Through `alternates` or a symlink, the agent could point the repository at objects that only the peer may read. To
  * prevent that, git sees only a new folder in `scratch` with hard links to the regular object files. The content of the
@@ -18,19 +20,19 @@ const objectFilePattern = /^(?:[0-9a-f]{38}|[0-9a-f]{62}|pack-[0-9a-f]+\.(?:pack
  */
 export async function borrowObjects(gitDir: string, scratch: string): Promise<Record<string, string>> {
   const objectsDir = join(gitDir, 'objects');
-  if ((await lstat(objectsDir).catch(() => null)) === null) return {};
+  if (lstatOrNull(objectsDir) === null) return {};
+  for (const folder of [gitDir, objectsDir]) assertRealFolder(folder);
+  const names = readdirSync(objectsDir).filter((name) => objectFolderPattern.test(name));
+  for (const name of names) assertRealFolder(join(objectsDir, name));
+  if (names.every((name) => readdirSync(join(objectsDir, name)).length === 0)) return {};
   const safeObjectsDir = await mkdtemp(join(scratch, 'objects-'));
-  for (const folder of [gitDir, objectsDir]) await assertRealFolder(folder);
-  for (const name of await readdir(objectsDir)) {
-    if (objectFolderPattern.test(name)) await linkFiles(join(objectsDir, name), join(safeObjectsDir, name));
-  }
+  for (const name of names) await linkFiles(join(objectsDir, name), join(safeObjectsDir, name));
   // Quote the path: git would otherwise split it at each `:`.
   return { GIT_ALTERNATE_OBJECT_DIRECTORIES: JSON.stringify(safeObjectsDir) };
 }
 
 /** Hard-links the object files. Both folders are inside the attempt's folder, so they are on the same file system. */
 async function linkFiles(from: string, to: string): Promise<void> {
-  await assertRealFolder(from);
   await mkdir(to);
   for (const entry of await readdir(from, { withFileTypes: true })) {
     if (!objectFilePattern.test(entry.name)) continue;
@@ -39,8 +41,8 @@ async function linkFiles(from: string, to: string): Promise<void> {
   }
 }
 
-async function assertRealFolder(path: string): Promise<void> {
-  if (!(await lstat(path).catch(() => null))?.isDirectory()) throw notRegularError('folder', path);
+function assertRealFolder(path: string): void {
+  if (!lstatOrNull(path)?.isDirectory()) throw notRegularError('folder', path);
 }
 
 const notRegularError = (kind: 'file' | 'folder', path: string): WorkspaceError =>

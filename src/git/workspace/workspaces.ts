@@ -1,6 +1,8 @@
 import { randomUUID } from 'node:crypto';
+import { mkdirSync } from 'node:fs';
 import { mkdir, readdir } from 'node:fs/promises';
 import { isAbsolute, join } from 'node:path';
+import { awaitAll } from '../../base/await-all.ts';
 import { exists } from '../../base/files/inspect.ts';
 import type { RetentionStatus } from '../../protocol/agent.ts';
 import { resultBranchOf, startBranchOf } from '../../protocol/record.ts';
@@ -67,7 +69,7 @@ export interface OpenWorkspaceRequest extends Attempt {
   readonly signal: AbortSignal;
 }
 
-interface BaseUse extends Pick<WorkspaceContext, 'withView'> {
+interface BaseUse extends Pick<WorkspaceContext, 'withView' | 'commitConventions'> {
   /** The files of the branch that the attempt starts from. */
   readonly tipFiles: readonly GitFileEntry[];
   readonly trusted: BaseKey | null;
@@ -162,7 +164,10 @@ export class Workspaces {
     let folder: ViewFolder | null = null;
     try {
       await request.onFetched?.(mirror);
-      const tipFiles = await listTreeFiles(mirror.base.commit, { gitDir: mirror.dir, signal });
+      const [tipFiles, commitConventions] = await awaitAll([
+        listTreeFiles(mirror.base.commit, { gitDir: mirror.dir, signal }),
+        readCommitConventions(mirror.base.commit, { gitDir: mirror.dir, signal }),
+      ]);
       const trusted = await findTrustedBranch(mirror, tipFiles, request);
       const withView = this.#createWithView(mirror, trusted, request);
       // New work on the trusted branch saves its own view. Other work needs the base where it left that branch.
@@ -174,7 +179,12 @@ export class Workspaces {
         await this.#advanceBase(await forkPoint, trusted, withView, request);
       }
       folder = await this.#openFolder(`${shortTaskId(task.id)}-${attempt}`, trusted);
-      const workspace = await this.#populate(folder, mirror, request, { tipFiles, trusted, withView });
+      const workspace = await this.#populate(folder, mirror, request, {
+        tipFiles,
+        commitConventions,
+        trusted,
+        withView,
+      });
       await workspace.writeMetadataFile();
       return workspace;
     } catch (error) {
@@ -268,13 +278,12 @@ export class Workspaces {
     folder: ViewFolder,
     mirror: Mirror,
     request: OpenWorkspaceRequest,
-    { tipFiles, trusted, withView }: BaseUse,
+    { tipFiles, commitConventions, trusted, withView }: BaseUse,
   ): Promise<Workspace> {
     const { task, identity, remote, signal } = request;
     const { root, lease } = folder;
     const { clone, executorDir, sessionDir, outputDir, savedWorkDir } = attemptPaths(root);
-    for (const dir of [executorDir, sessionDir, outputDir]) await mkdir(dir);
-    const commitConventions = await readCommitConventions(mirror.base.commit, { gitDir: mirror.dir, signal });
+    for (const dir of [executorDir, sessionDir, outputDir]) mkdirSync(dir);
     const title = request.formatSubject(commitConventions.recentSubjects);
     const retainedScratch = join(root, 'kept');
     const savedWork = await this.#findEarlierWork(retainedScratch, mirror, title, request);

@@ -36,13 +36,12 @@ test('a small change costs no more git commands and questions than before', asyn
       all,
     };
   };
-  // The settings of the clone name the server, too.
-  const remote = ['fetch', 'config', 'fetch', 'push'];
+  const remote = ['fetch', 'fetch', 'push'];
   // The rules of the task's branch and of its base, asked together, so that no agent works for a push that is refused.
   const rules = ['repos/get-branch-rules', 'repos/get-branch-rules'];
   const api = ['graphql', 'pulls/create', 'pulls/list', 'pulls/list', 'repos/get', 'repos/get', ...rules];
   const [first, next] = [await costOf(7), await costOf(8)];
   for (const { all, ...cost } of [first, next]) expect(cost, all.join('\n')).toMatchObject({ remote, api });
-  expect(first.commands, first.all.join('\n')).toBe(33);
-  expect(next.commands, next.all.join('\n')).toBe(32);
+  expect(first.commands, first.all.join('\n')).toBe(29);
+  expect(next.commands, next.all.join('\n')).toBe(28);
 });

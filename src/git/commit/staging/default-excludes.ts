@@ -1,4 +1,4 @@
-import { mkdir, writeFile } from 'node:fs/promises';
+import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { ecosystems } from '../../../ecosystems/table.ts';
 
@@ -39,11 +39,11 @@ export async function writeDefaultExcludes(
 ): Promise<void> {
   const trackedLines = trackedFiles.map(({ path }) => path).join('\n');
   const patterns = defaultExcludes.filter((pattern) => !patternToRegExp(pattern).test(trackedLines));
-  await mkdir(join(gitDir, 'info'), { recursive: true });
+  mkdirSync(join(gitDir, 'info'), { recursive: true });
   // git matches a pattern that contains a slash only at the root. Add a wildcard prefix so that it matches at any
   // depth.
   const lines = patterns.map((pattern) => (pattern.includes('/') ? `**/${pattern}` : pattern));
-  await writeFile(join(gitDir, 'info', 'exclude'), `${lines.join('\n')}\n${extraRules}`);
+  writeFileSync(join(gitDir, 'info', 'exclude'), `${lines.join('\n')}\n${extraRules}`);
 }
 
 /** Returns a regex that finds a matching file or folder in a newline-separated list of paths. */
