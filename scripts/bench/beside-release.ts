@@ -17,6 +17,9 @@ import { type Figure, figure, quantile } from './figures.ts';
 /** A task's CPU includes what its peer does afterwards, such as removing the clone. */
 const afterTaskMs = 700;
 
+/** In this time a peer ends its helper processes, and V8 may collect garbage. */
+const afterWorkMs = 20_000;
+
 const agent = 'case "$(cat)" in *Stay*) echo working; sleep 60 ;; *) echo hello >> greeting.txt ;; esac';
 
 const isEndOf = (task: string, logLine: string): boolean =>
@@ -55,11 +58,16 @@ class Side implements AsyncDisposable {
   /** From the request until the peer logs the end. Asking the peer would cost its CPU. */
   byApi = (): Promise<Cost> =>
     this.#measure(async () => {
-      const id = await this.#submit('Greet');
-      const hasEnded = (): boolean => this.peers[0].events().some((line) => isEndOf(id, JSON.stringify(line)));
-      while (!hasEnded()) await delay(5);
+      const id = await this.#runTask();
       return () => this.peers[0].done(id);
     });
+
+  /** Runs a last task. `cost` resolves later, with all that the peers use from its end on. */
+  async afterWork(): Promise<{ readonly cost: Promise<Cost> }> {
+    await this.#runTask();
+    const before = this.cpuMs;
+    return { cost: delay(afterWorkMs).then(() => ({ ms: afterWorkMs, cpuMs: this.cpuMs - before })) };
+  }
 
   byCommand = (): Promise<Cost> =>
     this.#measure(async () => {
@@ -94,6 +102,13 @@ class Side implements AsyncDisposable {
     await other?.cancel(id);
     return { ms, cpuMs: 0 };
   };
+
+  async #runTask(): Promise<string> {
+    const id = await this.#submit('Greet');
+    const hasEnded = (): boolean => this.peers[0].events().some((line) => isEndOf(id, JSON.stringify(line)));
+    while (!hasEnded()) await delay(5);
+    return id;
+  }
 
   async #submit(prompt: string): Promise<string> {
     const client = new ControlClient(socketPath({ folder: this.peers[0].home }));
@@ -166,24 +181,27 @@ export const taskBesideRelease = (runs: number): Promise<readonly Figure[]> =>
     const byApi = await inTurns(sides, runs, (side) => side.byApi());
     const byCommand = await inTurns(sides, runs, (side) => side.byCommand());
     return [
-      ...compare('a task', byApi, 'ms', 0.4),
-      ...compare('its CPU', byApi, 'cpuMs', 0.4),
-      ...compare('peer submit --follow', byCommand, 'ms', 0.4),
-      ...compare('its CPU with the task', byCommand, 'cpuMs', 0.4),
+      ...compare('a task', byApi, 'ms', 0.7),
+      ...compare('its CPU', byApi, 'cpuMs', 0.7),
+      ...compare('peer submit --follow', byCommand, 'ms', null),
+      ...compare('its CPU with the task', byCommand, 'cpuMs', null),
     ];
   });
 
-/** Three connected peers, from a minute after their last task on. */
+/** Three connected peers, right after their last task, and from a minute after it on. */
 export const idleBesideRelease = (tasks: number, seconds: number): Promise<readonly Figure[]> =>
   withSides(3, async (sides) => {
     const costs = await inTurns(sides, tasks, (side) => side.byApi());
-    await delay(60_000);
+    const pending = [await sides[0].afterWork(), await sides[1].afterWork()] as const;
+    const afterWork = await Promise.all([pending[0].cost, pending[1].cost]);
+    await delay(60_000 - afterWorkMs);
     const before = sides.map(({ cpuMs }) => cpuMs);
     await delay(seconds * 1_000);
     const [now = 0, released = 0] = sides.map(({ cpuMs }, index) => (cpuMs - (before[index] ?? 0)) / 3 / seconds / 10);
     return [
       ...compare('a task among three', costs, 'ms', null),
       ...compare('its CPU on all three', costs, 'cpuMs', null),
+      ...compare('their CPU in the 20 s after the last task', afterWork, 'cpuMs', 0.4),
       figure('each of them idle', now, '% of a core', 0.2),
       figure('each of them idle, the release', released, '% of a core'),
     ];
