@@ -13,7 +13,7 @@ import { alpha } from '../../peer/control/fake-service.ts';
 import { Random } from '../../sim/random.ts';
 import { type Fate, sleep } from './agents.ts';
 import { type Decide, type Decision, numberOf, observeTasks } from './decisions.ts';
-import { anna, MemoryForge, repository } from './forge.ts';
+import { MemoryForge, repository } from './forge.ts';
 import { openMemoryForge } from './forge-client.ts';
 import { Mesh } from './mesh.ts';
 import { maxDelayMs, Network, type Wire } from './network.ts';
@@ -254,8 +254,7 @@ export class World {
       limit: this.#limit,
       ignoredCommands: this.#commands.listIgnored(),
     });
-    const hasDeletions = forge.changes.some(({ type, by }) => type === 'deleted' && by === anna);
-    const gaps = violations.filter((violation) => isKnownGap(violation, { ...this.#settings, hasDeletions }));
+    const gaps = violations.filter((violation) => isKnownGap(violation, this.#settings));
     return {
       violations: [...this.#bugs, ...violations.filter((one) => !gaps.includes(one))],
       gaps,

@@ -78,7 +78,9 @@ const noRequestIsLost: Rule = ({ forge, person, heard, tasks }) =>
   person.wishes.map(({ word, issue, reference, isWithdrawn }) => {
     if (heard.has(word) || isWithdrawn || tasks.flatMap(answeredBy).includes(word)) return false;
     const places = [issue, ...pullsOf(forge, issue).map(({ number }) => number)];
-    const isAnswered = places.flatMap((place) => saidOn(forge, place)).some((body) => reference.test(body));
+    // Anna may not know that the work is stopped, if the merge of another pull request has closed the issue.
+    const isAnswer = (body: string): boolean => reference.test(body) || body.includes('does not act on comments here');
+    const isAnswered = places.flatMap((place) => saidOn(forge, place)).some(isAnswer);
     return (
       !isAnswered &&
       `${word} on ${forge.pulls.has(issue) ? 'the pull request ' : ''}#${issue} reached no agent, and got no answer`
