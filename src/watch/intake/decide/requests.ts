@@ -3,9 +3,6 @@ import type { Command } from '../../commands/command.ts';
 import { findPullFor, hasEndedBefore, hasNote, isInstructionDuring, wasMissed } from '../../tasks/rounds.ts';
 import { type Action, answer, type IssueFacts, isPending, isQuery, isRecent, type Query, wasOpenAt } from './facts.ts';
 
-/** A person who labels an issue and then reopens it does both within this time. */
-const reopeningDelayMs = 5 * 60_000;
-
 export const isRequest = ({ type }: Command): boolean => type === 'start' || type === 'plan';
 
 /** Whether the mesh has written that the issue waits, and has had no task for it since. */
@@ -69,8 +66,9 @@ function planForAgent(request: Command, facts: IssueFacts): readonly Action[] {
   if (running.some((round) => isInstructionDuring(request, round) && !hasNote(round, request)))
     return [{ type: 'note', command: request }];
   const isRepeat = !request.hasInstructions && running.some(({ requestedAt }) => requestedAt < request.at);
-  if (!isRepeat || !isRecent(request, facts)) return [];
-  return [request.source === 'comment' ? answer(request, { type: 'at-work' }) : { type: 'accept', command: request }];
+  if (!isRepeat) return [];
+  const getsAnswer = request.source === 'comment' && isRecent(request, facts);
+  return [getsAnswer ? answer(request, { type: 'at-work' }) : { type: 'accept', command: request }];
 }
 
 /** The follower of the pull request reads the request from the issue. */
@@ -88,6 +86,5 @@ function planForPull(request: Command, pull: number, { role, expiredPulls }: Iss
 /** Reopening an issue resumes nothing. Older versions have refused such a label without a comment. */
 function wasGivenWhileClosed({ source, at }: Command, { timeline }: IssueFacts): boolean {
   // The closing may be older than the feeds. One after the label would have been a stop.
-  const reopenedAt = timeline.reopenings.find((time) => time >= at) ?? at;
-  return source === 'label' && reopenedAt - at > reopeningDelayMs;
+  return source === 'label' && timeline.reopenings.some((time) => time > at);
 }

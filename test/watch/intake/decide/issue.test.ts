@@ -122,7 +122,7 @@ describe('the last command decides', () => {
   decides([
     ['a label that was removed again', [], [labeled(day(15)), unlabeled(day(16))], 'nothing: stopped'],
     ['a label that was put back', [], [unlabeled(day(14)), labeled(day(15))], 'start: due'],
-    ['a label that was put back before any poll', [open], [unlabeled(day(13)), labeled(day(14))], 'nothing: working'],
+    ['a label that was put back before any poll', [open], [unlabeled(day(13)), labeled(day(14))], 'accept: working'],
     ['a label and its removal in one second', [], [labeled(day(15)), unlabeled(day(15))], 'nothing: stopped'],
     [
       'a comment that closes the issue',
@@ -130,7 +130,7 @@ describe('the last command decides', () => {
       [said(day(15), 'Never mind.'), closed(day(15))],
       'stop, record-stop: stopped',
     ],
-    ['a label after the closing', [], [closed(day(15)), labeled(day(16)), reopened(after(day(16)))], 'start: due'],
+    ['a label after the reopening', [], [closed(day(15)), reopened(day(16)), labeled(after(day(16)))], 'start: due'],
     [
       'a stop from before the watch',
       [{ ...open, requestedAt: day(1) }],

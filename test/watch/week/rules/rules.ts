@@ -122,7 +122,8 @@ const allAgreeWithTheHead: Rule = ({ forge, rows, prunedNumbers }) =>
       (progress.includes(`#${number}`) &&
         /but (its checks fail|CI fails)/.test(progress) === fails &&
         progress.includes('not checked by the mesh') === (head.verdict === 'unchecked') &&
-        !/waits(?! for you)|working|publishing|looking for/.test(progress));
+        (ciOf(head) === 'running' || !progress.includes('waits for CI')) &&
+        !/waits(?! for you| for CI)|working|publishing|looking for/.test(progress));
     return [
       (claims.join() !== head.verdict || !body.includes(head.id.slice(0, 7))) && wrong('the description'),
       !isRowTrue && wrong(`the row (${row?.waitsFor}, ${row?.head?.verdict})`),
