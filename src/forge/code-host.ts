@@ -8,6 +8,8 @@ export interface RepositoryInfo extends RepositoryName {
   readonly id: number;
   readonly defaultBranch: string;
   readonly isPrivate: boolean;
+  /** Set if it is not private, but only users who are signed in can see it. */
+  readonly needsSignIn?: boolean;
   readonly isArchived: boolean;
   readonly hasIssues: boolean;
   readonly hasPulls: boolean;

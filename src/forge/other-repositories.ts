@@ -57,11 +57,14 @@ async function lookUp({ server, host }: ForgeRepository, wanted: RepositoryName 
 export const folderNameOf = ({ owner, name }: RepositoryName): string =>
   cloneFolderName({ type: 'github', owner, name });
 
+/** The higher it is, the fewer people can read the repository. */
+const privacyOf = ({ isPrivate, needsSignIn }: RepositoryInfo): number => (isPrivate ? 2 : needsSignIn ? 1 : 0);
+
 function checkPair(own: RepositoryInfo, other: RepositoryInfo, earlier: readonly RepositoryInfo[]): void {
   const slug = slugOf(other);
   if (other.id === own.id)
     throw new GrantError(`--with names ${slug}, which is the repository that the agent works in`, 'leave it out');
-  if (other.isPrivate && !own.isPrivate) {
+  if (privacyOf(other) > privacyOf(own)) {
     throw new GrantError(
       `${slug} is private and ${slugOf(own)} is public, so the agent could publish private code`,
       `leave ${slug} out of --with`,

@@ -2,15 +2,17 @@
  * The other repositories that a task may read. Each view has a writable copy of each, which commands find beside the
  * clone. The peer runs git in a copy only to create it, and never reads it afterwards.
  */
+
 import { mkdir, symlink } from 'node:fs/promises';
 import { basename, join } from 'node:path';
 import { awaitAll } from '../base/await-all.ts';
+import { readFileOrEmpty } from '../base/files/inspect.ts';
 import type { CommitId } from '../protocol/values/ids.ts';
 import type { OtherFolder } from '../sandbox/sandbox.ts';
 import { checkOutBranch, cloneGitOptions, cloneMirror } from './clone.ts';
 import { WorkspaceError } from './errors.ts';
 import { attemptPaths, removeFolder } from './folders.ts';
-import { GitError, type GitRemote } from './git.ts';
+import { GitError, type GitRemote, git } from './git.ts';
 import type { Mirrors } from './mirror.ts';
 
 export interface OtherRemote {
@@ -46,12 +48,25 @@ export async function fetchOtherRepositories(
     const { dir, base, release } = await mirrors
       .refresh(remote, null, signal)
       .catch((error: unknown) => Promise.reject(nameRepositoryIn(error, other.slug)));
+    await pointHeadAt(dir, base.branch, signal).catch((error: unknown) => {
+      release();
+      throw error;
+    });
     return { ...other, url: remote.url, mirrorDir: dir, ...base, release };
   });
   return awaitAll(fetches).catch(async (error: unknown) => {
     for (const fetch of fetches) (await fetch.catch(() => null))?.release();
     throw error;
   });
+}
+
+/** npm and Cargo ask a remote for its `HEAD`, even if a lock file pins a commit. A new mirror has none. */
+async function pointHeadAt(gitDir: string, branch: string, signal: AbortSignal): Promise<void> {
+  const ref = `refs/heads/${branch}`;
+  const isSet = (): boolean => readFileOrEmpty(join(gitDir, 'HEAD')) === `ref: ${ref}\n`;
+  if (isSet()) return;
+  // Another attempt may hold the lock, to do the same.
+  await git(['symbolic-ref', 'HEAD', ref], { gitDir, signal }).catch((error) => isSet() || Promise.reject(error));
 }
 
 /** Without the name, a lasting error would seem to be about the task's own repository. */

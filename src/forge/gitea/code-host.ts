@@ -9,6 +9,7 @@ import { encodePath, type GiteaApi, pageSize } from './api.ts';
 import { branchSchema, listOf, repositorySchema } from './schemas.ts';
 
 const infoSchema = repositorySchema.extend({
+  owner: z.object({ login: z.string(), visibility: z.string().optional() }),
   default_branch: z.string(),
   private: z.boolean(),
   /** Only users who are logged in can see the repository. */
@@ -55,6 +56,7 @@ export class GiteaCodeHost implements CodeHost {
       id: info.id,
       defaultBranch: info.default_branch,
       isPrivate: info.private || info.internal,
+      ...(info.owner.visibility === 'limited' && { needsSignIn: true }),
       isArchived: info.archived,
       hasIssues: info.has_issues,
       hasPulls: info.has_pull_requests,
