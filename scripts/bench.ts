@@ -12,6 +12,7 @@ import { commandTimes, installedSize } from './bench/commands.ts';
 import { commentToAgent } from './bench/comment.ts';
 import { baseline, type Figure, failover, idleTraffic, latencies, throughput } from './bench/figures.ts';
 import { peersIdle, screenIdle } from './bench/idle.ts';
+import { taskWithOtherRepository } from './bench/other-repository.ts';
 import { partsAtOnce } from './bench/parts.ts';
 import { measureQueue, whyNotMeasured } from './bench/queues/measure.ts';
 import { realTask } from './bench/real-task.ts';
@@ -50,6 +51,7 @@ const parts: readonly (readonly [string, () => Promise<readonly Figure[]>])[] = 
   ['an application', () => applicationTasks(quick ? 2 : 5)],
   ['work that is not repeated', () => repeatedWork(quick ? 5 : 20, quick ? 5 : 30)],
   ['a comment on Gitea', () => commentToAgent(quick ? 3 : 10)],
+  ['another repository, on Gitea', () => taskWithOtherRepository(quick ? 3 : 9)],
   ['an issue in parts, on Gitea', () => partsAtOnce(quick ? 20 : 60)],
   ...queues.map((name) => [`the same tasks given to ${name}`, () => measured(name)] as const),
   ['a worker killed', () => failover('SIGKILL', quick ? 2 : 30)],
