@@ -48,7 +48,13 @@ describe('a job', () => {
     agents.publish(job.run, 'push', validMs);
     expect(await reports.wait('done')).toEqual({
       type: 'done',
-      result: { branch: resultBranchOf(job.task), commit: ready.commit, pullRequest: null, base: expect.any(String) },
+      result: {
+        branch: resultBranchOf(job.task),
+        commit: ready.commit,
+        pullRequest: null,
+        size: [1, 0],
+        base: expect.any(String),
+      },
       costUsd: null,
       summary: 'working',
     });

@@ -134,14 +134,14 @@ describe('a recheck', () => {
     await using mesh = await start({}, false);
     mesh.push('main');
     await mesh.clock.pass(24 * 3_600_000);
-    expect([await mesh.settle(), mesh.openStep()]).toEqual(['recheck', undefined]);
+    expect([await mesh.settle(), mesh.openStep()]).toEqual(['person', undefined]);
     mesh.approve();
     await mesh.settle();
     const key = expect.stringContaining(`:recheck:${mesh.head()}-${mesh.tip()}`);
     expect(mesh.openStep()).toMatchObject({ key, limits: { budgetUsd: null } });
     mesh.endStep();
     mesh.push('main');
-    expect([await mesh.settle(), mesh.openStep()]).toEqual(['recheck', undefined]);
+    expect([await mesh.settle(), mesh.openStep()]).toEqual(['person', undefined]);
   });
 
   test('that could not run the tests allows no merge, and is tried three times', async () => {
