@@ -24,7 +24,7 @@ done
 ! grep -r '^<<<<' packages\n`,
 };
 const agent = `cat > /dev/null; mkdir -p adapters
-for file in $(grep -rl '^<<<<' packages); do echo 2 > $file; done
+for file in $(grep -rl '^<<<<' packages); do echo 2 > $file; git add $file; done
 name=$(sh test.sh | sed -n 's/^not ok //p'); [ -z "$name" ] || echo adapted > adapters/$name; echo Done.`;
 
 describe.skipIf(lacksGitea)(onGitea('ten updates of a bot, with the label and `/peer merge`'), () => {
