@@ -53,7 +53,7 @@ function wordingOf(answer: Answer, label: string): Wording {
     case 'merge-own-checks':
       return { refusal: 'it never merges a change to its own checks. Merge this one yourself' };
     case 'was-closed':
-      return { refusal: 'the issue was closed when the label was added. To start now, comment `/peer`' };
+      return { refusal: 'the issue was closed at that time. To start now, comment `/peer`' };
     case 'label-removed':
       return { refusal: 'somebody has removed the label again. To start now, comment `/peer`' };
     case 'parts-run':

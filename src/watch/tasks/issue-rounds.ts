@@ -43,7 +43,9 @@ export function listRounds(lookup: TaskLookup, key: TaskKey): readonly (IssueRou
   return rounds.map((round) => {
     const known = lookup.task(round.task);
     const earlier = rounds.filter((other) => other.round < round.round);
-    const request = requestOf(known, wallMs(Math.max(0, ...earlier.map(({ endedAt }) => endedAt ?? 0))));
+    const previousEnd = wallMs(Math.max(0, ...earlier.map(({ endedAt }) => endedAt ?? 0)));
+    const earlierTriggers = earlier.flatMap(({ task }) => triggerOf(lookup.task(task))?.at ?? []);
+    const request = requestOf(known, previousEnd, earlierTriggers);
     const { prompt, answers: given = [] } = known?.task.body ?? {};
     const continued = request.isRetry && inherited?.prompt === prompt ? inherited : null;
     const answers = [...(continued?.answers ?? []), ...given.map(({ answer }) => answer)];
@@ -70,11 +72,17 @@ export function listRounds(lookup: TaskLookup, key: TaskKey): readonly (IssueRou
   });
 }
 
+function triggerOf(known: KnownTask | null) {
+  const { source } = known?.task.body ?? {};
+  return source?.type === 'issue' ? source.trigger : undefined;
+}
+
 /** A retry inherits the trigger of the first round, so it counts from its creation. An older stop must not cancel it. */
-function requestOf(known: KnownTask | null, previousEnd: WallMs) {
-  const { source, createdAt = previousEnd } = known?.task.body ?? {};
-  const trigger = source?.type === 'issue' ? source.trigger : undefined;
-  const isRetry = trigger === undefined || trigger.at <= previousEnd;
+function requestOf(known: KnownTask | null, previousEnd: WallMs, earlierTriggers: readonly WallMs[]) {
+  const { createdAt = previousEnd } = known?.task.body ?? {};
+  const trigger = triggerOf(known);
+  // If the forge's clock is ahead, a short task may end before the time of its own trigger.
+  const isRetry = trigger === undefined || trigger.at <= previousEnd || earlierTriggers.includes(trigger.at);
   const facts = {
     requestedAt: wallMs(Math.max(previousEnd, isRetry ? createdAt : trigger.at)),
     createdAt,
@@ -101,8 +109,7 @@ function endOf({ end, endedAt }: KnownRound, known: KnownTask | null, requestedA
 
 function failureOf({ end }: KnownRound, known: KnownTask | null, isRetried: boolean) {
   const hasAsked = end?.name === 'failed' && end.question !== undefined;
-  const { source } = known?.task.body ?? {};
-  const askedLogin = hasAsked && source?.type === 'issue' ? source.trigger?.by : undefined;
+  const askedLogin = hasAsked ? triggerOf(known)?.by : undefined;
   const facts = { hasAsked, ...(askedLogin !== undefined && { askedLogin }) };
   // A failure needs no person if the task was pruned or retried.
   if (end?.name !== 'failed' || known === null || isRetried) return facts;

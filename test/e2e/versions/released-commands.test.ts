@@ -70,10 +70,13 @@ it.skipIf(whyNotReleased !== null)(
     github.change('closed', 8, 'acme');
     await untilPolled();
     await until('both merges are refused', () => hasSaid(update, 'yourself') && hasSaid(stoppedPull, 'was stopped'));
+    await delay(3_000);
     for (const issue of [closed, 8]) github.change('reopened', issue, 'acme');
     await until('all tasks have ended', async () => (await tasks()).every(isEnded));
     const listWork = async () =>
-      (await tasks()).filter((task) => task.title !== 'Hopeless probe' && !isRecheck(task)).map(({ id }) => id);
+      (await tasks())
+        .filter((task) => task.title !== 'Hopeless probe' && !isRecheck(task))
+        .map(({ id, title }) => `${title} ${id}`);
     const before = await listWork();
 
     for (const program of [undefined, older, undefined]) {

@@ -100,7 +100,9 @@ export function planRecheck(input: PlanInput, isInLine: boolean, hasYes: boolean
   if (!mayRecheck(input)) return null;
   const isAsked = !isMergeOnly && (askedAt ?? 0) > endOf(work?.steps.at(-1));
   const waitsForBase = pull.isDraft && holdCauseOf(work?.head?.checkedBy) === 'base';
-  const isUntested = !isMergeOnly && !work?.head?.checkedBy;
+  // Only a result can end the mesh's own draft.
+  const isOwnDraft = pull.isDraft && trackedPull.task !== null;
+  const isUntested = (!isMergeOnly || isOwnDraft) && !work?.head?.checkedBy;
   const isAwaited = isInLine || waitsForBase || isUntested || (!hasYes && isJustApproved(input));
   const open = findOpenRecheck(work);
   if (open !== undefined) {

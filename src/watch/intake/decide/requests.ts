@@ -83,8 +83,11 @@ function planForPull(request: Command, pull: number, { role, expiredPulls }: Iss
   return isBare ? [accept, answer(request, { type: 'pull-is-open', pull })] : [accept];
 }
 
-/** Reopening an issue resumes nothing. Older versions have refused such a label without a comment. */
-function wasGivenWhileClosed({ source, at }: Command, { timeline }: IssueFacts): boolean {
-  // The closing may be older than the feeds. One after the label would have been a stop.
-  return source === 'label' && timeline.reopenings.some((time) => time > at);
+/** The button "Reopen with comment" posts the comment a moment before it reopens the issue. */
+const reopeningDelayMs = 2_000;
+
+/** Reopening an issue resumes nothing. Older versions have refused such a request, not always with a comment. */
+function wasGivenWhileClosed({ at }: Command, { timeline }: IssueFacts): boolean {
+  // The closing may be older than the feeds. One after the request would have been a stop.
+  return timeline.reopenings.some((time) => time > at + reopeningDelayMs);
 }

@@ -444,3 +444,9 @@ describe('with a limit', () => {
     ],
   ]);
 });
+
+test('a `/peer` on a closed issue counts only if it comes with the reopening', async () => {
+  const decide = async (delayMs: number) =>
+    summarize(await onIssue([closed(day(14)), said(day(15), '/peer'), reopened(wallMs(day(15) + delayMs))]));
+  expect([await decide(1_000), await decide(60_000)]).toEqual(['start: due', 'answer was-closed: no-command']);
+});
