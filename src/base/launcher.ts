@@ -3,7 +3,7 @@
  * twice as much as a git command itself. A launcher is a small shell that stays, and starts one program after another.
  */
 import { type ChildProcessWithoutNullStreams, spawn } from 'node:child_process';
-import { randomBytes } from 'node:crypto';
+import { randomUUID } from 'node:crypto';
 import type { Socket } from 'node:net';
 import type { Readable } from 'node:stream';
 import { shellQuote } from './console-text.ts';
@@ -70,7 +70,7 @@ class Launcher implements Spare {
   launch(file: string, args: readonly string[], options: RunOptions): Process {
     const shell = this.#shell;
     // The program does not know this mark, so no output can pass for its end.
-    const mark = randomBytes(16).toString('hex');
+    const mark = randomUUID();
     shell.stdin.write(buildScript(file, args, options, mark));
     return {
       pid: shell.pid,

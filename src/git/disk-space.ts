@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto';
-import { readdir, rm, stat, writeFile } from 'node:fs/promises';
+import { rm, stat, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { freeDiskBytes } from '../base/files/inspect.ts';
+import { freeDiskBytes, listEntries } from '../base/files/inspect.ts';
 import { spawnJob } from '../base/supervisor.ts';
 import { systemDrive } from '../base/systems/wsl.ts';
 import { WorkspaceError } from './errors.ts';
@@ -117,7 +117,7 @@ export const hasFilledDisk = (folderBytes: number): boolean => folderBytes > min
 /** Returns the size of a bare repository's packfiles in bytes. The other files are negligible. */
 export async function readPackfileBytes(gitDir: string): Promise<number> {
   const packs = join(gitDir, 'objects', 'pack');
-  const names = await readdir(packs).catch(() => []);
-  const sizes = await Promise.all(names.map(async (name) => (await stat(join(packs, name))).size));
+  const names = listEntries(packs);
+  const sizes = await Promise.all(names.map(async ({ name }) => (await stat(join(packs, name))).size));
   return sizes.reduce((sum, size) => sum + size, 0);
 }

@@ -3,6 +3,7 @@ import { isAbsolute } from 'node:path';
 import { CodedError } from '../base/exit.ts';
 import { launch } from '../base/launcher.ts';
 import { run } from '../base/run.ts';
+import { setBounded } from '../protocol/values/set-bounded.ts';
 import { ProcessTagVariable } from '../sandbox/processes/processes.ts';
 import {
   classifyRemoteFailure,
@@ -44,6 +45,11 @@ export interface GitOptions {
   readonly onOutput?: ((bytes: Buffer) => void) | undefined;
   /** Additional variables for git, e.g. GIT_INDEX_FILE. */
   readonly env?: Readonly<Record<string, string>> | undefined;
+  /**
+   * Lets the output be reused. Set this only to ask a mirror about commits that are named by their ids: in an agent's
+   * objects, an id may stand for other content.
+   */
+  readonly isImmutable?: boolean | undefined;
   readonly signal?: AbortSignal | undefined;
   readonly timeoutMs?: number | undefined;
 }
@@ -89,6 +95,11 @@ const defaultTimeoutMs = 15 * 60_000;
 const minGitVersion = [2, 31] as const;
 let versionCheck: Promise<string | null> | null = null;
 
+/** Tasks and checkpoints that start from the same commit ask the same questions about it. */
+const immutableOutputs = new Map<string, string>();
+const maxCachedOutputs = 12;
+const maxCachedLength = 256 * 1024;
+
 /** Returns the installed git version if it is too old, otherwise null. */
 async function findUnsupportedVersion(): Promise<string | null> {
   const { stdout } = await launch('git', ['--version'], { timeoutMs: defaultTimeoutMs });
@@ -109,6 +120,9 @@ async function findUnsupportedVersion(): Promise<string | null> {
 export async function git(args: readonly string[], options: GitOptions = {}): Promise<{ readonly stdout: string }> {
   const { cwd, input, inputFile, onOutput, signal, timeoutMs = defaultTimeoutMs } = options;
   if (signal?.aborted) throw new GitError('aborted', `git ${subcommandOf(args)}: stopped before it began`, '', null);
+  const cacheKey = options.isImmutable ? JSON.stringify([options.gitDir, args]) : '';
+  const cachedOutput = immutableOutputs.get(cacheKey);
+  if (cachedOutput !== undefined) return { stdout: cachedOutput };
   versionCheck ??= findUnsupportedVersion();
   const unsupportedVersion = await versionCheck;
   if (unsupportedVersion !== null) {
@@ -133,7 +147,11 @@ export async function git(args: readonly string[], options: GitOptions = {}): Pr
       signal,
       timeoutMs,
     });
-    if (!result.failed) return { stdout: result.stdout };
+    if (!result.failed) {
+      if (options.isImmutable && result.stdout.length <= maxCachedLength)
+        setBounded(immutableOutputs, cacheKey, result.stdout, maxCachedOutputs);
+      return { stdout: result.stdout };
+    }
     const code = signal?.aborted
       ? 'aborted'
       : result.timedOut

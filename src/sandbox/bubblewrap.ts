@@ -1,7 +1,9 @@
-import { mkdir, readFile, realpath, writeFile } from 'node:fs/promises';
+import { mkdirSync } from 'node:fs';
+import { readFile, realpath, writeFile } from 'node:fs/promises';
 import { userInfo } from 'node:os';
 import { basename, dirname, join, relative } from 'node:path';
 import { setImmediate as nextTurn } from 'node:timers/promises';
+import { awaitAll } from '../base/await-all.ts';
 import { messageOf } from '../base/exit.ts';
 import { findNodeExecutable } from '../base/node-executable.ts';
 import { run } from '../base/run.ts';
@@ -103,10 +105,12 @@ export class Bubblewrap implements Sandbox {
     const { bwrapPath, nsenter, userHome, peerHome } = this.#deps;
     assertExecutableExists(basename(bwrapPath), bwrapPath);
     this.#denials.clearBlockedHosts();
-    const setup = await this.#getOrCreateSetup(paths, needs);
+    const [setup, tools] = await awaitAll([
+      this.#getOrCreateSetup(paths, needs),
+      findTools({ ...process.env, PATH: command.env.PATH }, userHome),
+    ]);
     const gateway = await this.#openGateway(setup.createAllowList);
     const { commandProxyEnv, childProxyEnv } = await configureProxies(needs, gateway);
-    const tools = await findTools({ ...process.env, PATH: command.env.PATH }, userHome);
     // Skip paths inside the agent's writable folders: they are already mounted, and the agent may have replaced them
     // with symlinks.
     const isOutsideWritableFolders = (path: string): boolean =>
@@ -184,7 +188,7 @@ export class Bubblewrap implements Sandbox {
   async #createSetup(paths: AttemptPaths, { services = [], sharedHosts = [] }: SandboxNeeds): Promise<AttemptSetup> {
     const { userHome } = this.#deps;
     const [tmp, aboveClone] = [join(paths.stateDir, 'tmp'), join(paths.stateDir, 'code')];
-    for (const folder of [tmp, aboveClone]) await mkdir(folder, { recursive: true, mode: 0o700 });
+    for (const folder of [tmp, aboveClone]) mkdirSync(folder, { recursive: true, mode: 0o700 });
     const settings = await readRegistrySettings(userHome, process.env);
     await populateHome(sandboxHomeOf(paths), userHome, settings);
     const isService = (entry: string): boolean =>

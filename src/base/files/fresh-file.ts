@@ -1,10 +1,12 @@
-import { rm, writeFile } from 'node:fs/promises';
+import { writeFileSync } from 'node:fs';
+import { rm } from 'node:fs/promises';
+import { lstatOrNull } from './inspect.ts';
 
 /**
  * Writes a file in a folder that an untrusted agent could write to. Deletes any existing entry first, because it could
  * be a symlink to a user's file. Call this only while no agent process is running.
  */
 export async function writeFreshFile(path: string, text: string): Promise<void> {
-  await rm(path, { recursive: true, force: true });
-  await writeFile(path, text, { flag: 'wx' });
+  if (lstatOrNull(path) !== null) await rm(path, { recursive: true, force: true });
+  writeFileSync(path, text, { flag: 'wx' });
 }

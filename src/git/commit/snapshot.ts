@@ -243,7 +243,10 @@ async function readHeadAndHistory(request: ReadWorkRequest, env: Record<string, 
   const head = await readHead(clone);
   const commit = head.commit ?? base;
   const options = { ...publishGitOptions(request), env };
-  const trees = await gitOutput(['rev-parse', `${base}^{tree}`, `${commit}^{tree}`], options).catch(rethrowAsBadResult);
+  const args = ['rev-parse', `${base}^{tree}`, `${commit}^{tree}`];
+  // Without objects from the clone, the new publish repository has only those of the mirror.
+  const mirrorOptions = Object.keys(env).length === 0 && { ...options, gitDir: request.mirrorDir, isImmutable: true };
+  const trees = await gitOutput(args, mirrorOptions || options).catch(rethrowAsBadResult);
   const [baseTree = '', tree = ''] = trees.split('\n');
   if (commit === base) return { ...head, baseTree, tree, isAfterBase: true, history: emptyHistory(request) };
   await git(['cat-file', '-e', tree], options).catch(rethrowAsBadResult);

@@ -164,9 +164,10 @@ export class Workspaces {
     let folder: ViewFolder | null = null;
     try {
       await request.onFetched?.(mirror);
+      const tipOptions = { gitDir: mirror.dir, isImmutable: true, signal };
       const [tipFiles, commitConventions] = await awaitAll([
-        listTreeFiles(mirror.base.commit, { gitDir: mirror.dir, signal }),
-        readCommitConventions(mirror.base.commit, { gitDir: mirror.dir, signal }),
+        listTreeFiles(mirror.base.commit, tipOptions),
+        readCommitConventions(mirror.base.commit, tipOptions),
       ]);
       const trusted = await findTrustedBranch(mirror, tipFiles, request);
       const withView = this.#createWithView(mirror, trusted, request);

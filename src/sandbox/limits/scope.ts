@@ -1,5 +1,5 @@
-import { readFile } from 'node:fs/promises';
 import { dirname } from 'node:path';
+import { readFileOrEmpty } from '../../base/files/inspect.ts';
 import { run } from '../../base/run.ts';
 import { hardThreadLimit, type ProcessLimits } from './limits.ts';
 import { parseCgroup } from './usage.ts';
@@ -39,7 +39,7 @@ export async function prepareSystemdScope(
   commandEnv: Readonly<Record<string, string>>,
   cgroupFile = '/proc/self/cgroup',
 ): Promise<SystemdScope | null> {
-  const cgroups = await readFile(cgroupFile, 'utf8').catch(() => '');
+  const cgroups = readFileOrEmpty(cgroupFile);
   if (!/\/user@\d+\.service\//.test(cgroups)) return null;
   const runtimeDir = process.env[runtimeDirVariable] || `/run/user/${process.getuid?.()}`;
   const { memoryBytes } = limits;

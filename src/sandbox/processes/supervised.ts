@@ -1,6 +1,6 @@
 import { type ChildProcess, fork } from 'node:child_process';
-import { closeSync, constants, existsSync, openSync } from 'node:fs';
-import { mkdir, mkdtemp, rm } from 'node:fs/promises';
+import { closeSync, constants, existsSync, mkdirSync, mkdtempSync, openSync } from 'node:fs';
+import { rm } from 'node:fs/promises';
 import { Socket } from 'node:net';
 import { tmpdir } from 'node:os';
 import { basename, isAbsolute, join, resolve as resolvePath } from 'node:path';
@@ -233,8 +233,8 @@ const drainTimeoutMs = 500;
  */
 async function makePipes(): Promise<string> {
   const parentDir = pipesFolder ?? tmpdir();
-  await mkdir(parentDir, { recursive: true, mode: 0o700 });
-  const folder = resolvePath(await mkdtemp(join(parentDir, 'output-')));
+  mkdirSync(parentDir, { recursive: true, mode: 0o700 });
+  const folder = resolvePath(mkdtempSync(join(parentDir, 'output-')));
   const { failed, stderr, reason } = await launch('mkfifo', ['-m', '600', 'stdout', 'stderr'], { cwd: folder });
   if (!failed) return folder;
   await rm(folder, { recursive: true, force: true });
