@@ -2,12 +2,12 @@ import { setFlagsFromString } from 'node:v8';
 
 /**
  * Turns off V8's memory reducer. It marks the whole heap twice a few seconds after each burst of work, which costs a peer
- * as much CPU as a small task, and frees a few MB. A lower growth limit keeps the heap small instead.
+ * as much CPU as a small task, and frees a few MB. Instead, V8 collects once the heap has doubled.
  *
  * These are no command-line options, because Node refuses to start with one that its V8 no longer has. Call this once the
  * process has loaded its modules: a changed flag invalidates V8's code caches.
  */
 export function skipIdleCollections(): void {
   setFlagsFromString('--memory-reducer-gc-count=0');
-  setFlagsFromString('--heap-growing-percent=30');
+  setFlagsFromString('--heap-growing-percent=100');
 }
