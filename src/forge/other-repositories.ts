@@ -78,10 +78,11 @@ function checkPair(own: RepositoryInfo, other: RepositoryInfo, earlier: readonly
 }
 
 /** Returns why a public repository must not get the submodule at this URL, or null if it may. */
-export async function findSubmoduleProblem({ server }: ForgeRepository, url: string): Promise<string | null> {
+export async function findSubmoduleProblem({ server, host }: ForgeRepository, url: string): Promise<string | null> {
   const [, owner, name] = /^\/([\w.-]+)\/([\w.-]+?)(?:\.git)?\/?$/.exec(url.slice(server.url.length)) ?? [];
   const isOnForge = url.toLowerCase().startsWith(server.url.toLowerCase()) && owner !== undefined && name !== undefined;
   const info = isOnForge ? await nullIfInaccessible(server.repository({ owner, name }).host.fetchInfo()) : null;
   if (info === null) return `${server.name} does not show that it is public, and this repository is public`;
-  return info.isPrivate ? 'it is private, and this repository is public' : null;
+  const isHidden = info.isPrivate || (info.needsSignIn === true && privacyOf(await host.fetchInfo()) === 0);
+  return isHidden ? 'it is private, and this repository is public' : null;
 }

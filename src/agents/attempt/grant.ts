@@ -1,11 +1,13 @@
 /** A grant is the list of other repositories that `--with` lets a task read. Each attempt resolves it anew. */
 import { withRetries } from '../../base/retry.ts';
 import type { Forge } from '../../forge/forge.ts';
+import { GrantError } from '../../forge/other-repositories.ts';
 import { WorkspaceError } from '../../git/errors.ts';
 import { fetchOtherRepositories, isStillGranted, type OtherRepository } from '../../git/other-repositories.ts';
 import type { Job } from '../../protocol/agent.ts';
 import type { SavedWork } from '../../protocol/checkpoint.ts';
-import type { Task } from '../../protocol/record.ts';
+import { handoverOf, type Task } from '../../protocol/record.ts';
+import { watchKeyOf } from '../../protocol/watch.ts';
 import type { JobDeps, StepDeps } from './job-deps.ts';
 
 type GrantDeps = Pick<JobDeps, 'mirrors' | 'backoffMs' | 'watchOf'> &
@@ -14,7 +16,10 @@ type GrantDeps = Pick<JobDeps, 'mirrors' | 'backoffMs' | 'watchOf'> &
 /** In a watched repository, the watch decides, so that `--no-with` also reaches waiting tasks and follow-ups. */
 function grantedIds({ watchOf, task: { body } }: GrantDeps): readonly number[] {
   const watch = watchOf(body.repository);
-  return (watch === null ? body.with : watch.with) ?? [];
+  if (watch === null) return body.with ?? [];
+  // Another repository may have taken the watch's former name.
+  const hasFormerName = body.repository.type === 'github' && watchKeyOf(body.repository) !== watchKeyOf(watch);
+  return (watch.with ?? []).filter((id) => !hasFormerName || body.with?.includes(id));
 }
 
 /** Checks the grant, and fetches its repositories. The caller releases them. */
@@ -47,6 +52,13 @@ export function withoutEndedGrants(job: Job, others: readonly OtherRepository[])
   const mayResume = (work: SavedWork | null | undefined): boolean => isStillGranted(work?.checkpoint.with, others);
   const { savedSession, ...body } = job.task.body;
   if (mayResume(job.saved) && mayResume(savedSession)) return job;
+  // A fresh start would publish without the person's own commits.
+  if (!mayResume(job.saved) && handoverOf(job.task.body) !== null) {
+    throw new GrantError(
+      'the saved work used a repository that --with no longer allows',
+      'hand your work over again with `peer submit --here`',
+    );
+  }
   return {
     ...job,
     saved: mayResume(job.saved) ? job.saved : null,

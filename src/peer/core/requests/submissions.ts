@@ -15,7 +15,7 @@ import type { Tombstone } from '../../../protocol/tombstone.ts';
 import type { CommandId, PeerId, TaskId, TaskKey, WallMs } from '../../../protocol/values/ids.ts';
 import { Limits } from '../../../protocol/values/limits.ts';
 import { isRecheck } from '../../../protocol/values/task-key.ts';
-import { findWatchOf } from '../../../protocol/watch.ts';
+import { findWatchOf, watchKeyOf } from '../../../protocol/watch.ts';
 import type { Membership } from '../mesh/membership.ts';
 import type { CoreConfig } from '../step/io.ts';
 import { randomHex } from '../step/random.ts';
@@ -316,7 +316,13 @@ export class Submissions {
   /** A task in a watched repository records the watch's other repositories, so that no older peer takes the task. */
   #withGrantOfWatch({ draft, ...round }: PlannedRound): PlannedRound {
     const watch = findWatchOf(draft.repository, this.#watches.all());
-    const ids = watch === null ? draft.with : (watch.with ?? (draft.with && []));
+    const { repository } = draft;
+    // Another repository may have taken the watch's former name.
+    const isWatched = watch !== null && repository.type === 'github' && watchKeyOf(watch) === watchKeyOf(repository);
+    // An older peer would resume what was saved under a grant that has ended.
+    const { savedWork, savedSession } = round.earlierWork;
+    const earlierGrant = draft.with ?? savedWork?.checkpoint.with ?? savedSession?.checkpoint.with;
+    const ids = (isWatched ? watch.with : draft.with) ?? (earlierGrant && []);
     return { ...round, draft: ids === undefined ? draft : { ...draft, with: ids } };
   }
 

@@ -44,13 +44,14 @@ export class Resolutions {
 
   /** Handles a `pulls` message. Each entry is a pull request state, an encoded resolution, or a query. */
   onPulls(from: PeerId, entries: readonly PullRequestStatus[], step: Step): void {
-    // The neighbour has got the cached statuses already, and they have more details.
-    const queries = entries.filter((entry) => isEndQuery(entry) && this.#pullRequests.get(entry) === null);
-    sendPulls(from, this.#prunedPulls.answer(queries, step), step);
+    // The states come first, because one of them may say that a pull request was reopened.
     this.#apply(
       entries.filter((entry) => !isEndQuery(entry)),
       step,
     );
+    // The neighbour has got the cached statuses already, and they have more details.
+    const queries = entries.filter((entry) => isEndQuery(entry) && this.#pullRequests.get(entry) === null);
+    sendPulls(from, this.#prunedPulls.answer(queries, step), step);
   }
 
   #apply(updates: readonly PullRequestStatus[], step: Step): void {
