@@ -229,8 +229,8 @@ describe('peer doctor', () => {
     const needs = /cannot push \(it needs write access .*label and comment on issues \(it needs write access/;
     const told = world.stdout.join('\n').split('\n');
     expect(told.filter((line) => line.includes('GitHub rights'))).toEqual([
-      expect.stringMatching(new RegExp(`^! +GitHub rights +acme/widgets: the login ${needs.source}`)),
-      expect.stringMatching(new RegExp(`^BAD +GitHub rights +acme/tools: the login ${needs.source}.*no PC watches it`)),
+      expect.stringMatching(new RegExp(`^! +GitHub rights +acme/widgets: the token ${needs.source}`)),
+      expect.stringMatching(new RegExp(`^BAD +GitHub rights +acme/tools: the token ${needs.source}.*no PC watches it`)),
       expect.stringMatching(/^! +GitHub rights +acme\/gone: GitHub shows no acme\/gone/),
     ]);
   });

@@ -80,7 +80,7 @@ async function fetchPermissions(
   }
 }
 
-/** Formats a login's permissions, such as `acme/widgets: the login cannot push (it needs contents: write)`. */
+/** Formats a login's permissions, such as `acme/widgets: the token cannot push (it needs contents: write)`. */
 export function formatPermissionReport(repository: string, { missing, unknown }: PermissionReport): string {
   if (missing.length > 0) {
     const descriptions = missing.map(({ what, permission }) => `${what} (it needs ${permission})`);

@@ -105,7 +105,7 @@ it('a blocked issue becomes a merged pull request, and its agent hears the corre
 
   const commit = scene.branches()[branch] ?? '';
   const lint = { name: 'lint', attempt: 1, log: 'outdated' };
-  const test = { name: 'test', run: 3, step: 'npm test', log: 'no network' };
+  const test = { name: 'test', workflow: 2, run: 3, step: 'npm test', log: 'no network' };
   const superseded = [
     { ...lint, run: 1, conclusion: 'failure' },
     { ...lint, run: 2, conclusion: 'success' },

@@ -85,6 +85,8 @@ export interface CheckState {
   readonly says?: readonly [string, string];
   /** Comments on lines. */
   readonly annotations?: readonly { readonly path: string; readonly line: number; readonly message: string }[];
+  /** Default: 1. */
+  readonly workflow?: number;
   /** The run of its workflow. Default: 1. */
   readonly run?: number;
   /** Default: 2, because the mesh lets GitHub repeat a failed job before an agent works on it. */
@@ -161,9 +163,10 @@ export class Discussion {
     const jobs = (this.checks.get(commit) ?? []).filter(({ log }) => log !== null);
     const implied = [...Map.groupBy(jobs, ({ run = 1 }) => run)].map(([id, ofRun]): [number, WorkflowRunState] => {
       const [conclusions, at] = [ofRun.map(({ conclusion }) => conclusion), ofRun[0]?.at ?? ''];
-      if (conclusions.includes(null)) return [id, { id, at, status: 'in_progress' }];
+      const run = { id, at, workflow: ofRun[0]?.workflow ?? 1 };
+      if (conclusions.includes(null)) return [id, { ...run, status: 'in_progress' }];
       const conclusion = (['failure', 'cancelled'] as const).find((one) => conclusions.includes(one)) ?? 'success';
-      return [id, { id, at, status: 'completed', conclusion }];
+      return [id, { ...run, status: 'completed', conclusion }];
     });
     return [...new Map([...implied, ...(this.#runs.get(commit) ?? [])]).values()].sort((a, b) => b.id - a.id);
   }
