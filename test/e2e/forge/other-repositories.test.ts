@@ -28,7 +28,8 @@ const webFiles = (api: GiteaRepository) => ({
  * text comes in two halves, so that the command itself is no match.
  */
 const search = (text: string): string => {
-  const print = `printf %s%s '${text.slice(0, 6)}' '${text.slice(6)}'`;
+  const middle = Math.floor(text.length / 2);
+  const print = `printf %s%s '${text.slice(0, middle)}' '${text.slice(middle)}'`;
   const inFiles = `${print} | grep -rlsF -f - /code /tmp /etc "$HOME" "$PEER_SESSION_DIR"`;
   return `{ ${inFiles}; case "$(env)" in *"$(${print})"*) echo 1 ;; *) echo 0 ;; esac; }`;
 };
