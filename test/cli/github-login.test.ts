@@ -67,7 +67,7 @@ describe('the login of the running peer', () => {
     await servePeer({});
     await run('doctor', { GITHUB_TOKEN: 't' });
     expect(gitHubLine()).toMatch(
-      /^! .*the running peer: no login, .*`gh auth login`, then run `peer stop` and `peer start`$/,
+      /^! .*the running peer: no credentials, .*`gh auth login`, then run `peer stop` and `peer start`$/,
     );
     world.stdout.length = 0;
     await servePeer({ GITHUB_TOKEN: 'expired' });

@@ -158,7 +158,8 @@ it('a blocked issue becomes a merged pull request, and its agent hears the corre
   const [answer, ...more] = said(number).filter((text) => !text.includes('/peer merge'));
   expect(answer).toContain(`About ${link}:`);
   expect(answer).toContain('In French now.');
-  expect(more).toEqual([]);
+  // What the agent has written before its reply gets a comment of its own.
+  expect(more).toEqual([expect.stringContaining('answers the review.\n\nworking')]);
   expect(discussion.comments.map(({ author, body }) => `${author}: ${body.split('\n')[0]}`)).toEqual([
     'style[bot]: Too short.',
     'acme: please fix',

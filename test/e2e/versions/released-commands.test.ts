@@ -86,6 +86,8 @@ it.skipIf(whyNotReleased !== null)(
       expect(github.pulls().map(({ number, state }) => [number, state])).toEqual(
         [update, stoppedPull, closedPull].map((number) => [number, 'open']),
       );
+      // After any restart, the older version itself forgets that it has refused the label.
+      if (hasSaid(closed, 'was closed at that time')) github.change('closed', closed, 'acme');
     }
     expect([(await tasks()).filter(isRecheck), github.violations()]).toEqual([[], []]);
   },
