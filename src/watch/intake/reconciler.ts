@@ -89,7 +89,9 @@ export class Reconciler {
     let isSlotFree = hasFreeSlot(readSlots(this.#sources));
     for (const number of this.#sortByAge(waiting.map(([issue]) => issue))) {
       const look = this.#looks.get(number);
-      if (this.#sources.mesh.isFull() || (!isSlotFree && isHeld(look) && !look?.wantsSlot)) continue;
+      // A blocked issue is read in any case, so that its comment does not name a blocker that is closed.
+      const staysQueued = !isSlotFree && look?.reason?.type === 'queued' && !look.wantsSlot;
+      if (this.#sources.mesh.isFull() || staysQueued) continue;
       await this.#tryToLook(number, pulls, true);
       isSlotFree = hasFreeSlot(readSlots(this.#sources));
     }

@@ -36,7 +36,9 @@ export const hasReceived = ({ commentIds = [], notes = [] }: FollowUpTask, id: n
 /** Whether the task has an earlier text of the post. An edit after the task's reply does not count. */
 export function hasOldText(task: FollowUpTask, post: Post): boolean {
   const { id, body, at, editedAt, thread = 0 } = post;
-  if (editedAt === at || (task.isDone && editedAt > (task.endedAt ?? 0))) return false;
+  // A thread has the reply itself, whose time is on the same clock as the edit: see `moveReplyBeforeUnread`.
+  const isAfterReply = task.isDone && post.place !== 'line' && editedAt > (task.endedAt ?? 0);
+  if (editedAt === at || isAfterReply) return false;
   const note = isComment(post) && task.notes?.find((one) => one.id === id);
   if (note) return note.text !== toNoteText(body);
   const isInPrompt = isComment(post) ? task.commentIds?.includes(id) : task.threadIds?.includes(thread);
