@@ -249,5 +249,5 @@ test('after two weeks the mesh says once that it no longer follows a pull reques
   mesh.endStep();
   await mesh.clock.pass(twoWeeksMs);
   for (const poll of [mesh.poll, mesh.start('gamma')]) await poll();
-  expect(mesh.notices()).toEqual([notice, notice]);
+  expect(mesh.notices()).toEqual([notice, expect.stringContaining('tests this pull request'), notice]);
 });
