@@ -186,6 +186,7 @@ describe('the proof', () => {
 test('a pull request says at its top that the old test command fails with the change', async () => {
   const first = "sed -i 's/+/*/' lib.sh; echo true > test/new.sh";
   const done = await work({ first, later: "sed -i 's|test/[*]|test/new.sh|' Makefile" });
-  expect(done).toMatchObject({ verified: true, reruns: 1 });
+  // The new command counts no tests, so nothing shows that it runs any.
+  expect(done).toMatchObject({ verified: null, reruns: 1 });
   expect(done.body).toMatch(/^<!--.*-->\n\n> \[!WARNING\]\n> The old tests fail on the new code.*`Makefile`/);
 });

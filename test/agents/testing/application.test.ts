@@ -154,7 +154,7 @@ describe.skipIf(whyNoPostgres !== null)(whyNoPostgres ?? 'an application', () =>
     pc.personPushes({ ...suite, ...workflow({ slow: job([`[ -e seen.txt ] || cat < /dev/tcp/127.0.0.1/${port}`]) }) });
     const { log } = await work('echo a', {}, [`localhost:${port}`]);
     isDone = true;
-    expect(log).toContain('the test run was stopped');
+    expect(log).toContain('the baseline run was stopped');
     const readMemory = () =>
       globSync(join(pc.home, 'checks', '*.json'))
         .map((file) => readFileSync(file, 'utf8'))
