@@ -89,7 +89,11 @@ test('neither a label nor /peer starts a part before its blockers, and its agent
   world.github.label(4, 'peer', 'anna');
   await world.poll();
   await world.say(4, '/peer skip empty lists');
-  expect([world.working, world.said(4)]).toEqual([[2, 3], [expect.stringContaining('this part waits for part 1')]]);
+  const refusal = expect.stringContaining('this part waits for part 1');
+  expect([world.working, world.said(4)]).toEqual([
+    [2, 3],
+    [refusal, refusal],
+  ]);
   await world.completes(2);
   expect(world.jobOf(4).task.body.prompt).toContain('skip empty lists');
 });
