@@ -159,7 +159,7 @@ export class Checkout {
     this.#baseSetup = baseSetupSchema.safeParse(built?.setup).data;
     const { built: ids = [], outputs = {}, prepared = {} } = this.#baseSetup ?? {};
     const save = this.canBecomeBase ? (paths: readonly string[]) => this.#keepPrepared(paths) : null;
-    this.prepared = new PreparedOutputs({ tree, projects, known: prepared, save });
+    this.prepared = new PreparedOutputs({ tree, projects, known: prepared, save, onNotice: options.onNotice });
     this.#builder = new Builder(this.shell, canRunHere, this.#baseTree && { tree: this.#baseTree, ids, outputs });
   }
 

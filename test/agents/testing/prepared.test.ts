@@ -57,6 +57,12 @@ describe.skipIf((await whyNoSandbox()) !== null)('what a preparing step builds o
     expect((await work('rm src/b')).verified).toBe(false);
   });
 
+  test('is built again if the step skips its work because the output exists', async () => {
+    pc.personPushes(project('[ -d out ] || sh build.sh'));
+    expect([(await work('echo Notes > NOTES.md')).verified, coldBuildCount]).toEqual([true, 1]);
+    expect((await work('echo bad > src/a')).verified).toBe(false);
+  });
+
   test('is removed for a step that fails on top of it, and never has the data of a seed', async () => {
     const files = project('mkdir out && sh build.sh', 'echo row >> seeds.txt');
     pc.personPushes({ ...files, Makefile: 'test:\n\t@test -e out/a && test $$(wc -l < seeds.txt) = 1 && echo ok 1\n' });

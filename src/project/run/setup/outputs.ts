@@ -1,7 +1,7 @@
 import { lstatSync } from 'node:fs';
 import { readdir } from 'node:fs/promises';
 import { dirname, join, posix } from 'node:path';
-import { isInsideClone } from '../../../base/files/inspect.ts';
+import { isInsideClone, lstatOrNull } from '../../../base/files/inspect.ts';
 import type { Ecosystem } from '../../../ecosystems/ecosystem.ts';
 import type { Tree } from '../../../ecosystems/tree.ts';
 import { parentFoldersOf } from '../../../git/commit/staging/artifacts.ts';
@@ -40,6 +40,20 @@ export async function removeOutputs(project: OutputScope, outputs: readonly stri
 /** Whether a tracked file was written or removed after `sinceMs`. `path` is relative to `tree`. */
 export const isEdited = (tree: Tree, path: string, sinceMs: number): boolean =>
   (lstatSync(join(tree.clone, tree.folder, path), { throwIfNoEntry: false })?.ctimeMs ?? Infinity) > sinceMs;
+
+/** Whether one of these files, or anything in one of these folders, was written after `sinceMs`. */
+export async function isAnyWritten(tree: Tree, paths: readonly string[], sinceMs: number): Promise<boolean> {
+  for (const path of paths) {
+    const file = join(tree.clone, tree.folder, path);
+    const stats = lstatOrNull(file);
+    if (stats === null) continue;
+    if (stats.ctimeMs > sinceMs) return true;
+    const names = stats.isDirectory() ? await readdir(file).catch(() => []) : [];
+    const children = names.map((name) => posix.join(path, name));
+    if (await isAnyWritten(tree, children, sinceMs)) return true;
+  }
+  return false;
+}
 
 /** Returns the cache folders of the projects whose sources nothing has edited after `sinceMs`. */
 export const listCleanCaches = (projects: readonly Project[], sinceMs: number): readonly string[] =>

@@ -8,14 +8,17 @@ import type { Tree } from '../../../ecosystems/tree.ts';
 import { isChecking, type Job, type ScriptStep, type Step } from '../../pipeline.ts';
 import type { Project } from '../../read/projects.ts';
 import type { StepResult } from '../../results.ts';
-import { hasLostFiles, type OutputScope, recordOutputs, removeOutputs } from './outputs.ts';
+import { hasLostFiles, isAnyWritten, type OutputScope, recordOutputs, removeOutputs } from './outputs.ts';
 
-/** By the folder and script of a step: the untracked paths that it has made, and the hash of the files it last ran on. */
+/** By the folder and script of a step: the untracked paths that it has made, and the hash of the sources it last ran on. */
 export const preparedSchema = z.record(z.string(), z.object({ paths: z.array(z.string()), treeHash: z.string() }));
 export type Prepared = z.infer<typeof preparedSchema>;
 
 /** A step that does not look like a build is worth keeping only if it takes this long. */
 const minDurationMs = 5_000;
+
+/** Any file but a document may be the input of a build. */
+const hashSources = (tree: Tree): string => tree.hash({ test: (path) => !/\.(?:md|rst|adoc)$/i.test(path) });
 
 const keyOf = ({ folder, script }: ScriptStep): string => `${folder} ${script}`;
 
@@ -31,6 +34,7 @@ export interface PreparedOptions {
   readonly known: Prepared;
   /** Adds these paths to the warm checkout. Null if this view cannot become the warm checkout. */
   readonly save: ((paths: readonly string[]) => Promise<void>) | null;
+  readonly onNotice: (text: string) => void;
 }
 
 export class PreparedOutputs {
@@ -80,23 +84,36 @@ export class PreparedOutputs {
   /** `action` runs the step. It may be called twice. */
   async run(step: Step, action: () => Promise<StepResult>): Promise<StepResult> {
     if (!mayBuild(step)) return action();
-    const { tree, save } = this.#options;
+    const { tree, save, onNotice } = this.#options;
     const known = this.record[keyOf(step)];
+    const treeHash = hashSources(tree);
     const runStep = async () => {
       const startedAt = performance.now();
-      const isSaved = save === null || known?.treeHash === tree.hash();
+      const isSaved = save === null || known?.treeHash === treeHash;
       const made = isSaved ? { result: await action(), outputs: null } : await recordOutputs(this.#scope, action);
       return { ...made, durationMs: performance.now() - startedAt };
     };
+    const startedAtMs = Date.now();
     let { result, outputs, durationMs } = await runStep();
-    if (known !== undefined && known.paths.length > 0 && mayFailOnItsOutputs(result)) {
-      await removeOutputs(this.#scope, known.paths);
-      ({ result, outputs, durationMs } = await runStep());
+    if (known !== undefined && known.paths.length > 0) {
+      // `[ -d dist ] || build` would leave the tests with the build of another commit.
+      const mayHaveSkipped =
+        result.type === 'passed' &&
+        known.treeHash !== treeHash &&
+        !(await isAnyWritten(tree, known.paths, startedAtMs));
+      if (mayHaveSkipped)
+        onNotice(
+          `\`${step.name}\` did not update its output for the changed files, so it runs again without that output`,
+        );
+      if (mayHaveSkipped || mayFailOnItsOutputs(result)) {
+        await removeOutputs(this.#scope, known.paths);
+        ({ result, outputs, durationMs } = await runStep());
+      }
     }
     const isWorthKeeping = known !== undefined || step.makes === 'build' || durationMs >= minDurationMs;
     if (outputs === null || result.type !== 'passed' || !isWorthKeeping) return result;
     const paths = [...new Set([...(known?.paths ?? []), ...outputs])];
-    this.record[keyOf(step)] = { paths, treeHash: tree.hash() };
+    this.record[keyOf(step)] = { paths, treeHash };
     await save?.(paths);
     return result;
   }
