@@ -221,9 +221,20 @@ describe('a submission on a PC without a running peer', () => {
     expect(submit.stdout).toBe('');
     // A person who pipes the output into a program would think that it hangs.
     expect(submit.stderr.trim().split('\n')).toEqual([
-      'no peer is running on this PC: looking for the others of the mesh …',
-      expect.stringMatching(/^peer: no peer of the mesh \S+ was found in 15 s: start one with `peer start`$/),
+      'no peer is running on this PC; searching for other PCs for up to 15 s …',
+      expect.stringMatching(/^peer: found no running peer of the mesh \S+\. To start one, run `peer start`\.$/),
     ]);
+  });
+
+  it('searches only briefly if the peer on this PC has never met another PC', async () => {
+    const withoutKey = { PEER_MESH_KEY: '' };
+    const one = start([], withoutKey);
+    await one.ready();
+    await one.end();
+    writeFileSync(join(home, 'config.json'), '{"mdns":false}');
+    const status = run(['status'], home, withoutKey);
+    expect(await status.ended()).toBe(4);
+    expect(status.stderr).toContain('no peer is running on this PC; searching for other PCs for up to 2 s …');
   });
 });
 

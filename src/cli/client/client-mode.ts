@@ -27,10 +27,8 @@ import { createVoucher } from '../../protocol/mesh/member.ts';
 import { hostIdSchema } from '../../protocol/values/ids.ts';
 import type { Context } from '../context.ts';
 import { findFullDisk } from '../full-disk.ts';
-import { withProgress } from '../output/progress.ts';
-
-/** Timeout for finding the first peer. On a busy PC, the handshake alone can take 10 s. */
-export const discoveryTimeoutMs = 15_000;
+import { chooseDiscoveryTimeoutMs } from './discovery.ts';
+import { readStoredState } from './stored-tasks.ts';
 
 /** The task sync is considered complete after this long without an update. */
 const quietPeriodMs = 500;
@@ -47,48 +45,48 @@ type TaskOrigin = { readonly mesh: MeshCredentials } | { readonly state: Restore
 
 /**
  * Joins the mesh as a temporary client. With `needsTasks`, waits until the mesh's tasks have synced.
- * @throws CliError with exit code 4 if no peer is found within 15 s.
+ * @throws CliError with exit code 4 if no peer is found.
  */
 export async function joinAsClient(
   context: Context,
   mesh: MeshCredentials,
   needsTasks: boolean,
 ): Promise<TemporaryClient> {
-  const connection = await findMesh(context, mesh, { needsTasks, timeoutMs: discoveryTimeoutMs });
+  // A damaged store must not keep a command from reaching the other PCs.
+  const readState = () => readStoredState(locateHome(context.env)).catch(() => null);
+  const timeoutMs = await chooseDiscoveryTimeoutMs(context.env, mesh, readState);
+  const connection = await findMesh(context, mesh, { needsTasks, timeoutMs });
   if (connection !== null) return connection;
   throw new CliError(
     ExitCodes.noPeer,
-    `no peer of the mesh ${sanitizeName(mesh.name)} was found in ${discoveryTimeoutMs / 1_000} s: start one with \`peer start\``,
+    `found no running peer of the mesh ${sanitizeName(mesh.name)}. To start one, run \`peer start\`.`,
   );
 }
 
 /** Like `joinAsClient`, but returns null if no peer is found. */
-export function findMesh(
+export async function findMesh(
   context: Context,
   mesh: MeshCredentials,
   { needsTasks, timeoutMs }: { readonly needsTasks: boolean; readonly timeoutMs: number },
 ): Promise<TemporaryClient | null> {
-  const find = async (): Promise<TemporaryClient | null> => {
-    const connection = await openClient(context, { mesh });
-    const { service } = connection;
-    const listPeers = () => service.view().peers();
-    if (!(await waitUntil(service, () => listPeers().length > 0, timeoutMs))) {
-      await connection[Symbol.asyncDispose]();
-      return null;
-    }
-    if (!needsTasks) return connection;
-    // Older versions recorded merged and dismissed pull requests only in a file on this PC. Import that file, because
-    // other peers may not know about those pull requests.
-    await importLegacyEndedPulls(service, locateHome(context.env).legacyPulls);
-    await waitForTaskSync(service);
-    // By now, the first connected peer has sent its list of peers. Wait until all listed peers are connected, or the
-    // output would show them as unreachable.
-    await waitUntil(service, () => listPeers().every(({ connected }) => connected), maxSyncWaitMs);
-    return connection;
-  };
-  // Show progress even if the output is piped, so that the command does not appear to hang.
-  const progressText = 'no peer is running on this PC: looking for the others of the mesh';
-  return withProgress({ ...context, isTerminal: true }, progressText, find());
+  // Say so even if the output is piped, so that the command does not appear to hang.
+  context.err(`no peer is running on this PC; searching for other PCs for up to ${timeoutMs / 1_000} s …`);
+  const connection = await openClient(context, { mesh });
+  const { service } = connection;
+  const listPeers = () => service.view().peers();
+  if (!(await waitUntil(service, () => listPeers().length > 0, timeoutMs))) {
+    await connection[Symbol.asyncDispose]();
+    return null;
+  }
+  if (!needsTasks) return connection;
+  // Older versions recorded merged and dismissed pull requests only in a file on this PC. Import that file, because
+  // other peers may not know about those pull requests.
+  await importLegacyEndedPulls(service, locateHome(context.env).legacyPulls);
+  await waitForTaskSync(service);
+  // By now, the first connected peer has sent its list of peers. Wait until all listed peers are connected, or the
+  // output would show them as unreachable.
+  await waitUntil(service, () => listPeers().every(({ connected }) => connected), maxSyncWaitMs);
+  return connection;
 }
 
 export async function openClient(context: Context, origin: TaskOrigin): Promise<TemporaryClient> {

@@ -1,14 +1,11 @@
 import { messageOf } from '../../base/exit.ts';
-import { loadConfig } from '../../peer/home/config.ts';
 import { locateHome } from '../../peer/home/home.ts';
 import { readIdentity } from '../../peer/home/identity.ts';
 import { loadMesh } from '../../peer/home/mesh.ts';
 import type { Context } from '../context.ts';
-import { discoveryTimeoutMs, findMesh, openClient, type TemporaryClient } from './client-mode.ts';
-import { addOwnFiles, addOwnTasks, isStoredOnlyBy, readStoredTasks } from './stored-tasks.ts';
-
-/** How long to look for other PCs if they probably have nothing to add. */
-const briefDiscoveryMs = 2_000;
+import { findMesh, openClient, type TemporaryClient } from './client-mode.ts';
+import { briefDiscoveryMs, chooseDiscoveryTimeoutMs } from './discovery.ts';
+import { addOwnFiles, addOwnTasks, isStoredOnlyBy, readStoredState } from './stored-tasks.ts';
 
 /**
  * Opens a client for a command that only reads, while the peer on this PC is off. It shows the mesh together with this
@@ -23,11 +20,11 @@ export async function openReader(
   const mesh = await loadMesh(home, env);
   const self = (await readIdentity(home))?.peer;
   if (self === undefined) return null;
-  const state = await readStoredTasks(home).catch((error: unknown) => {
+  const state = await readStoredState(home).catch((error: unknown) => {
     context.err(`note: the tasks of this PC cannot be read: ${messageOf(error)}`);
     return null;
   });
-  if (state === null) return null;
+  if (state === null || state.stored.tasks.length + state.stored.tombstones.length === 0) return null;
   const offline = await openClient(context, { state });
   const stored = offline.service.view();
   const prepare = (reader: TemporaryClient) => {
@@ -36,15 +33,11 @@ export async function openReader(
   };
   if (mesh === null) return prepare(offline);
 
-  const knowsOthers =
-    Boolean(env.PEER_MESH_KEY) ||
-    [...mesh.addresses, ...((await loadConfig(home)).peers ?? [])].length > 0 ||
-    state.stored.peers.some(({ peer }) => peer !== self);
   const isOwnTask =
     taskArgument !== undefined &&
     taskArgument.length >= 8 &&
     stored.tasks().some((view) => view.task.id.startsWith(taskArgument) && isStoredOnlyBy(self, view));
-  const timeoutMs = knowsOthers && !isOwnTask ? discoveryTimeoutMs : briefDiscoveryMs;
+  const timeoutMs = isOwnTask ? briefDiscoveryMs : await chooseDiscoveryTimeoutMs(env, mesh, async () => state);
   const online = await findMesh(context, mesh, { needsTasks: true, timeoutMs }).catch(async (error: unknown) => {
     await offline[Symbol.asyncDispose]();
     throw error;

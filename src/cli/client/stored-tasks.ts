@@ -18,8 +18,8 @@ import { createLevelStore } from '../../peer/store/level-store.ts';
 import { compareStamps, stampOf } from '../../protocol/summary.ts';
 import { type PeerId, wallMs } from '../../protocol/values/ids.ts';
 
-/** Returns what this PC knows about tasks and peers, without its votes. Returns null if it knows no task. */
-export async function readStoredTasks(home: Home): Promise<RestoredState | null> {
+/** Returns what this PC knows about tasks and peers, without its votes. Returns null if it has no store. */
+export async function readStoredState(home: Home): Promise<RestoredState | null> {
   if (!existsSync(home.store)) return null;
   await using folder = await createTempFolder('peer-store-');
   const copy = join(folder.path, 'store');
@@ -29,7 +29,6 @@ export async function readStoredTasks(home: Home): Promise<RestoredState | null>
   const restored = await restoreState(store, () => true);
   await store.close();
   const { tasks, tombstones, peers } = restored.stored;
-  if (tasks.length + tombstones.length === 0) return null;
   const knowledge = latestStates(restored.stored);
   return { ...restored, stored: { ...emptyStoredState(), tasks, knowledge, tombstones, peers } };
 }
