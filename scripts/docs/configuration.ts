@@ -48,7 +48,7 @@ export const environmentVariables: Readonly<Record<string, string>> = {
 };
 
 const exitCodes: Readonly<Record<keyof typeof ExitCodes, string>> = {
-  done: 'Success. With `--follow`, this includes a draft pull request whose checks fail. In that case, `--json` prints `"verified": false`.',
+  done: 'Success. With `peer run` or `--follow`, this includes a draft pull request whose checks fail. In that case, `--json` prints `"verified": false`.',
   failed:
     'The task failed or is waiting for your answer, or the command could not do what you asked. If a submission or a cancellation is pending, the peer keeps trying.',
   usage: 'Invalid arguments or configuration. Nothing was changed.',

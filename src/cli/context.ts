@@ -13,6 +13,8 @@ export interface Context extends ProcessContext {
   readonly writeBytes: (bytes: Uint8Array) => void;
   /** Prompts the user. Null if stdin is not a terminal. */
   readonly ask: ((question: string) => Promise<string>) | null;
+  /** Set by `peer run` if its peer stops with the command, so that `peer answer` and `peer retry` will find none. */
+  readonly isPeerTemporary?: boolean;
   /** Sets the exit code without stopping the command. */
   readonly setExitCode: (code: ExitCode) => void;
 }

@@ -75,6 +75,29 @@ export async function runDoctorChecks(
   return checks.flat().filter(({ name }) => hasSandbox || name !== 'your home');
 }
 
+/** Returns the doctor's last line, or null. A missing agent or token is only a warning, and would look like a pass. */
+export async function describeWhatIsMissing(
+  env: Environment,
+  client: ControlClient,
+  checks: readonly Check[],
+): Promise<string | null> {
+  const badCount = checks.filter(({ state }) => state === 'bad').length;
+  if (badCount > 0) return `Fix the ${badCount === 1 ? 'row' : 'rows'} marked BAD, then run \`peer doctor\` again.`;
+  const hasPassed = (name: string): boolean => checks.some((check) => check.name === name && check.state === 'good');
+  const runningPeer = (await client.isPeerRunning()) ? (await client.peers()).peers.find(({ self }) => self) : null;
+  const hasAgent = runningPeer ? runningPeer.executor !== null : hasPassed('executor');
+  const { name, loginAdvice } = forgeAddress(env);
+  const restartHint = runningPeer ? ' Then run `peer stop` and `peer start`.' : '';
+  if (!hasAgent) {
+    const credentialsHint = hasPassed(name)
+      ? ''
+      : ` To work on issues, you also need ${name} credentials: ${loginAdvice}.`;
+    return `This PC cannot work on tasks yet, because it has no agent. Log in to \`claude\` or \`codex\`, set ANTHROPIC_API_KEY, or pass your own agent with --command.${credentialsHint}${restartHint}`;
+  }
+  if (hasPassed(name)) return null;
+  return `This PC cannot work on ${name} issues yet, because it has no ${name} credentials. To add them, ${loginAdvice}.${restartHint} To work without ${name}, run \`peer run --prompt "…" --repo .\``;
+}
+
 /**
  * Runs the startup checks of `peer start`, which predict the mesh, sandbox and agents that a new peer would use. If a
  * peer is running, reports that peer's actual values instead.

@@ -134,7 +134,8 @@ export function withHeadOf(work: Work | null, step: TaskJson): TaskJson {
 const costOf = ({ costUsd }: TaskJson): readonly number[] => (costUsd === null ? [] : [costUsd]);
 
 /** Whether the task adds to a branch that existed before it. A peer of an older version sets no `continues`. */
-const addsToBranch = ({ continues, key }: TaskJson): boolean => continues !== undefined || parsePullKey(key) !== null;
+export const addsToBranch = ({ continues, key }: TaskJson): boolean =>
+  continues !== undefined || parsePullKey(key) !== null;
 
 /** The clocks of the PCs may differ, so a time decides only what the tasks themselves do not say. */
 const byAge = (a: TaskJson, b: TaskJson): number =>

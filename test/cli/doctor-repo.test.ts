@@ -33,6 +33,14 @@ it('installs and tests as a task would, shows each command with its time, and le
   expect([code, readdirSync(join(world.home, 'tmp'))]).toEqual([0, []]);
 });
 
+it.each([
+  [{}, /^ok +tool +Node [\d.]+$/m],
+  [{ engines: { node: '>=20' } }, /^ok +tool +Node [\d.]+, from package\.json$/m],
+])('names package.json as the source of the Node version only if it asks for one: %j', async (fields, row) => {
+  const manifest = JSON.stringify({ ...fields, scripts: { test: 'true' } });
+  expect((await rehearse(repositoryWith({ 'package.json': manifest }))).stdout).toMatch(row);
+});
+
 it('shows the output of what fails, and names one way out', async () => {
   const repo = repositoryWith({ Makefile: 'test:\n\t@echo no calendar; false\n' });
   const { code, stdout, stderr } = await rehearse(repo);

@@ -123,7 +123,7 @@ describe('peer doctor', () => {
   it('says in a short line that a PC without an agent takes no work', async () => {
     using world = new World();
     expect(await world.run(['doctor'])).toBe(0);
-    const line = world.stdout.join('\n').match(/^! +executor +(.*)$/m)?.[1];
+    const line = world.stdout.join('\n').match(/^! +agent +(.*)$/m)?.[1];
     expect(line).toMatch(
       /^this PC takes no work: no agent to run: give `peer start` a --command CMD, or .*API_KEY, or install Codex$/,
     );
@@ -131,7 +131,29 @@ describe('peer doctor', () => {
     mkdirSync(world.home);
     writeFileSync(join(world.home, 'config.json'), '{"executor":"anthropic"}');
     expect(await world.run(['doctor'])).toBe(1);
-    expect(world.stdout.join('\n')).toMatch(/^BAD +executor +\S+config\.json:1: anthropic: no key: set ANTHROPIC/m);
+    expect(world.stdout.join('\n')).toMatch(/^BAD +agent +\S+config\.json:1: anthropic: no key: set ANTHROPIC/m);
+  });
+
+  it('ends with what this PC lacks for tasks, and keeps the name `executor` in JSON', async () => {
+    using world = new World();
+    const lastLine = async (): Promise<string | undefined> => {
+      await world.run(['doctor']);
+      return world.stdout.at(-1)?.split('\n').at(-1);
+    };
+    expect(await lastLine()).toMatch(
+      /^This PC cannot work on tasks yet, because it has no agent\. .*ANTHROPIC_API_KEY.*--command.* GitHub credentials: .*gh auth login/,
+    );
+    await world.run(['doctor', '--json']);
+    expect(JSON.parse(world.stdout.at(-1) ?? '')).toMatchObject({
+      ok: true,
+      checks: expect.arrayContaining([expect.objectContaining({ name: 'executor', state: 'warning' })]),
+    });
+    mkdirSync(world.home);
+    writeFileSync(join(world.home, 'config.json'), '{"command":"true"}');
+    expect(await lastLine()).toMatch(/^This PC cannot work on GitHub issues yet, .*gh auth login.*--prompt/);
+    writeFileSync(join(world.home, 'config.json'), '{"executor":"command"}');
+    expect(await lastLine()).toBe('Fix the row marked BAD, then run `peer doctor` again.');
+    expect(world.stdout.at(-1)).toMatch(/^! +sandbox +see agent$/m);
   });
 
   it('reports each invalid file of a specialist in its own line', async () => {
@@ -252,9 +274,9 @@ describe('peer doctor', () => {
     expect(await world.run(['doctor'])).toBe(0);
     writeFileSync(join(world.home, 'config.json'), '{"command":"no-such-program"}');
     expect(await world.run(['doctor'])).toBe(0);
-    expect(world.stdout.join('\n')).toMatch(/^ok +executor +command \(the running peer\)$/m);
+    expect(world.stdout.join('\n')).toMatch(/^ok +agent +command \(the running peer\)$/m);
     expect(world.stdout.join('\n')).toMatch(
-      /^! +executor +\S+config\.json:1: "command": .*no-such-program.*; command \(the running peer\)$/m,
+      /^! +agent +\S+config\.json:1: "command": .*no-such-program.*; command \(the running peer\)$/m,
     );
     expect(world.stdout.join('\n')).toMatch(/^ok +peer +alpha is running and sees 1 other$/m);
     expect(world.stdout.join('\n')).toMatch(/^ok +mesh +home$/m);

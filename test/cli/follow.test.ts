@@ -170,7 +170,7 @@ describe('following a task', () => {
       endAttempt(assigned.state, { type: 'done', result: { ...result, verified: false } }, wallMs(2)),
       0,
       expect.stringMatching(
-        /^done: branch peer\/task-1, not ready: its checks fail \(`peer logs [0-9a-f]{8}`\); see it/,
+        /^needs attention: branch peer\/task-1, not ready: its checks fail \(`peer logs [0-9a-f]{8}`\); see it/,
       ),
     ],
     ['was cancelled', cancel(initialState, 'enough', null, wallMs(2)), 3, 'cancelled: enough'],

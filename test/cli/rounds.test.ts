@@ -162,7 +162,7 @@ describe('a question that was answered', () => {
 
   beforeEach(() => service.change({ ...first, state: endAttempt(assigned, asking, wallMs(2)) }));
 
-  it('`peer answer` says that the work goes on', async () => {
+  it('`peer answer` explains the new id and the branch name', async () => {
     service.views.delete(second.task.id);
     service.reply = () => {
       service.change(second);
@@ -170,7 +170,11 @@ describe('a question that was answered', () => {
     };
     expect(await world.run(['answer', old, 'Yes.'])).toBe(0);
     expect(service.commands).toMatchObject([{ type: 'retry', answer: 'Yes.' }]);
-    expect(world.stderr[0]).toMatch(/^answered, the work goes on: Fix the greeting/);
+    expect(world.stdout).toEqual([next]);
+    expect(world.stderr[0]).toMatch(/^answered: Fix the greeting/);
+    expect(world.stderr.at(-1)).toBe(
+      `note: an answer starts a new task with its own ID, and the new task continues the work of task ${old}. This is round 2 of the work, so the branch name will end in -2.`,
+    );
   });
 
   it('a second answer reaches the agent that works with the first', async () => {

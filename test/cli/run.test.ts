@@ -1,3 +1,4 @@
+import { execFileSync } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { type AddressInfo, createServer } from 'node:net';
@@ -11,6 +12,11 @@ import { branchesOf, makeBareRepository } from '../support/git/repository.ts';
 import { waitFor } from '../support/wait.ts';
 
 const idIn = (stdout: string): string => /submitted (\w+)/.exec(stdout)?.[1] ?? '';
+
+const splitLikeShell = (line: string): string[] =>
+  execFileSync('sh', ['-c', `printf '%s\\n' ${line}`], { encoding: 'utf8' })
+    .trimEnd()
+    .split('\n');
 
 describe('peer run', () => {
   let folder = '';
@@ -78,17 +84,35 @@ describe('peer run', () => {
     const before = branchesOf(repository);
     const { code, stdout, stderr } = await runCli([...work('echo early > greeting; seq -f Step%g 3'), '--plan'], env);
     expect(stdout).toContain('| Step1\n| Step2\n| Step3\n');
-    expect(stdout).toMatch(/`peer answer \w+ --approve`/);
-    expect(stderr).toContain('to answer, first start a peer');
+    expect(stderr).toContain('To approve the plan, run these commands in this order:\n');
+    expect(stderr).toContain(`\n  peer answer ${idIn(stdout)} --approve --follow\nTo correct the plan instead, `);
     expect(code).toBe(1);
     expect(branchesOf(repository)).toEqual(before);
   });
 
-  it('says that an answer needs a running peer', async () => {
-    const { code, stdout, stderr } = await runCli(work('echo Which greeting?; exit 10'), env);
-    expect(stdout).toMatch(/\nasks: Which greeting\?\n`peer answer \w+ TEXT` answers\n/);
-    expect(stderr).toContain('to answer, first start a peer: `peer init`, then `peer start --background`');
+  it('prints the commands that answer a question, which work in their order', async () => {
+    const home = { PEER_HOME: join(folder, 'home-with-question') };
+    mkdirSync(home.PEER_HOME);
+    writeFileSync(join(home.PEER_HOME, 'config.json'), JSON.stringify({ mdns: false, listen: ['127.0.0.1:0'] }));
+    const asked = join(folder, 'asked');
+    const agent = `[ -e '${asked}' ] || { touch '${asked}'; echo Which greeting?; exit 10; }; echo hi > greeting`;
+    const { code, stdout, stderr } = await runCli(work(agent), home);
     expect(code).toBe(1);
+    expect(stdout).toMatch(/\nasks: Which greeting\?\n$/);
+    expect((await runCli(['task', idIn(stdout)], home)).stdout).toContain(
+      '`peer start --background --executor command --command CMD`',
+    );
+    const commands = (stderr.match(/(?<=^ {2}peer ).*/gm) ?? []).map(splitLikeShell);
+    expect(commands.map(([name]) => name)).toEqual(['init', 'start', 'answer']);
+    try {
+      const results = [];
+      for (const command of commands) results.push(await runCli(command, home));
+      expect(results).toMatchObject([{ code: 0 }, { code: 0 }, { code: 0 }]);
+      expect(results[2]?.stdout).toMatch(/\ndone: branch peer\/task-\w+-2, /);
+      expect(results[2]?.stderr).toContain(`the new task continues the work of task ${idIn(stdout)}`);
+    } finally {
+      await runCli(['stop'], home);
+    }
   });
 
   it('prints the description of a branch, and so does `peer task`', async () => {

@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { createPromptRequest } from '../../src/daemon/requests/draft.ts';
+import { createIssueRequest, createPromptRequest } from '../../src/daemon/requests/draft.ts';
 import type { Advert } from '../../src/protocol/mesh/hello.ts';
 import type { Draft } from '../../src/protocol/record.ts';
 import { cancel, initialState } from '../../src/protocol/state.ts';
@@ -142,6 +142,23 @@ describe('several tasks at once', () => {
     expect(world.stderr).toEqual([expect.stringMatching(/^peer: acme\/widgets has no issue 77: /)]);
     expect(service.commands).toEqual([]);
   });
+});
+
+it.each([
+  ['no remote', null],
+  ['a remote on another server', 'https://git.example.test/acme/widgets.git'],
+])('for an issue in a repository with %s, the error suggests a prompt', async (_, remote) => {
+  git(world.folder, 'init', '--quiet');
+  if (remote !== null) git(world.folder, 'remote', 'add', 'origin', remote);
+  const wanted = createIssueRequest(world.context(), '7', { priority: 'normal' });
+  await expect(wanted).rejects.toThrow('To work without GitHub, run `peer run --prompt "…" --repo .`');
+});
+
+it.each(['run', 'submit', 'retry', 'answer'])('the help of `peer %s` says what exit code 0 means', async (command) => {
+  await world.run([command, '--help']);
+  const help = world.stdout.join(' ').replaceAll(/\s+/g, ' ');
+  expect(help).toContain('exit code 0 means that the task has a result, even if its checks fail');
+  expect(help).toContain('--json | tail -n 1 | jq -e .result.verified');
 });
 
 it('an issue needs a repository on the GitHub server in use, which the error names', async () => {

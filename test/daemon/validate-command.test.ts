@@ -95,6 +95,6 @@ it('`peer doctor` reports a missing program that config.json names', async () =>
   writeFileSync(join(world.home, 'config.json'), '{"command":"no-such-program"}');
   expect(await world.run(['doctor'])).toBe(1);
   expect(world.stdout.join('\n')).toMatch(
-    /^BAD +executor +\S+config\.json:1: "command": program no-such-program not found/m,
+    /^BAD +agent +\S+config\.json:1: "command": program no-such-program not found/m,
   );
 });

@@ -189,7 +189,7 @@ export class WorkLoop {
   /** Reruns the agent until its work is publishable and the tests pass, or until a limit is reached. */
   async #fixUntilDone(firstSummary: string | null): Promise<WorkOutcome> {
     let summary = firstSummary;
-    const { notes } = this.#deps;
+    const { notes, reportProgress } = this.#deps;
     for (;;) {
       const result: CheckedWork | UnclearWork = await this.#commitAndTest(summary);
       const noteCount = notes.acknowledgedKeys.length;
@@ -201,8 +201,12 @@ export class WorkLoop {
         continue;
       }
       if (result.type === 'finished') this.#lastFinished = { work: result, noteCount };
-      if (this.#shouldGiveUp(result))
+      if (this.#shouldGiveUp(result)) {
+        const hasRequestsLeft = this.#fixCount < this.#deps.verify.maxFixes;
+        if (hasRequestsLeft)
+          reportProgress('not asking the agent for another fix, because its last run changed nothing');
         return this.#toFinalOutcome(result, { hasIgnoredFixRequests: this.#fixCount > 0 });
+      }
       const feedback = await this.#collectFeedback(result);
       if (feedback === null) return this.#toFinalOutcome(result, { hasIgnoredFixRequests: false });
       const next = await this.#runWithFeedback(feedback);
@@ -242,9 +246,10 @@ export class WorkLoop {
    * left.
    */
   async #collectFeedback(result: CheckedWork): Promise<Feedback | null> {
-    const { notes } = this.#deps;
+    const { notes, reportProgress } = this.#deps;
     const review = !needsFix(result) && !notes.hasPending ? await this.#reviewIfNeeded(result) : null;
     if (!this.#runs.canContinue) {
+      if (needsFix(result)) reportProgress('not asking the agent for a fix, because its time or budget is used up');
       if (review !== null) this.#saveReview({ ...review, isAnswered: false });
       return null;
     }
@@ -261,7 +266,7 @@ export class WorkLoop {
         return this.#runAgent('');
       case 'fix':
         this.#fixCount += 1;
-        reportProgress(`the agent is told what is wrong (${this.#fixCount} of ${verify.maxFixes})`);
+        reportProgress(`asking the agent for a fix (request ${this.#fixCount} of at most ${verify.maxFixes})`);
         return this.#runAgent(await this.#prepareFix(feedback.work));
       case 'review': {
         const outcome = await this.#runAgent(buildRemarksPrompt(feedback.review.details ?? ''));

@@ -1,14 +1,13 @@
-import { Command } from 'commander';
+import type { Command } from 'commander';
 import { ExitCodes, usageError } from '../../base/exit.ts';
 import { stripControlCharacters } from '../../base/lines.ts';
-import type { Check } from '../../daemon/checks/finding.ts';
-import type { StartFlags } from '../../daemon/startup/start-options.ts';
+import { type Check, skippedFinding } from '../../daemon/checks/finding.ts';
 import { type Context, clientOf } from '../context.ts';
 import { withOption } from '../option-parsers.ts';
 import { print } from '../output/print.ts';
 import { withProgress } from '../output/progress.ts';
-import { formatTable } from '../output/table.ts';
-import { mergeWithSavedOptions } from '../start/last-options.ts';
+import { formatTable, wrapLines } from '../output/table.ts';
+import { loadSavedStartFlags } from '../start/saved-flags.ts';
 
 interface DoctorFlags {
   readonly json?: boolean;
@@ -36,7 +35,7 @@ export function addDoctorCommand(program: Command, context: Context): void {
         throw usageError('--with needs --repo, such as `peer doctor --repo acme/web --with acme/api`');
       const { checks, settings, advice, fixPrompt, checksFile } = await runChecks(context, repo, others, fix);
       const isHealthy = checks.every(({ state }) => state !== 'bad');
-      const rows = checks.map(({ state, name, detail }) => [stateLabels[state], name, detail]);
+      const rows = checks.map(toRow);
       const layout = { terminalWidth: context.columns, overflow: 'wrap' } as const;
       const startsTask = fix && repo !== undefined && fixPrompt !== null;
       // Pass `columns: null` to skip wrapping: the table already fits the terminal.
@@ -67,9 +66,11 @@ export function addDoctorCommand(program: Command, context: Context): void {
 async function runChecks(context: Context, repo: string | undefined, others: DoctorFlags['with'], fix: boolean) {
   const flags = await loadSavedStartFlags(context);
   if (repo === undefined) {
-    const { runDoctorChecks } = await import('../doctor.ts');
+    const { describeWhatIsMissing, runDoctorChecks } = await import('../doctor.ts');
     const checks = await withProgress(context, 'checking', runDoctorChecks(context, clientOf(context), flags));
-    return { checks, settings: null, advice: '', fixPrompt: null, checksFile: null };
+    const summary = await describeWhatIsMissing(context.env, clientOf(context), checks);
+    const advice = summary === null ? '' : `\n\n${wrapLines(summary, context.columns)}`;
+    return { checks, settings: null, advice, fixPrompt: null, checksFile: null };
   }
   const { dryRunRepository } = await import('../dry-run/dry-run-repository.ts');
   const {
@@ -102,18 +103,10 @@ async function runChecks(context: Context, repo: string | undefined, others: Doc
   };
 }
 
-/** Loads the flags that the last `peer start` saved. A `peer start` without arguments reuses them. */
-async function loadSavedStartFlags(context: Context): Promise<StartFlags> {
-  const { locateHome } = await import('../../peer/home/home.ts');
-  const { addStartCommand } = await import('./start.ts');
-  const program = new Command();
-  addStartCommand(program, context);
-  const [startCommand = program] = program.commands;
-  const home = locateHome(context.env);
-  // Fall back to the defaults if the saved flags are invalid. One of the doctor's checks reports that problem.
-  return mergeWithSavedOptions(home, startCommand, []).catch(() =>
-    mergeWithSavedOptions(home, startCommand, [['--defaults']]),
-  );
-}
-
 const stateLabels: Readonly<Record<Check['state'], string>> = { good: 'ok', warning: '!', bad: 'BAD' };
+
+/** The check `executor` keeps that name in JSON. People know it as the agent. */
+function toRow({ state, name, detail }: Check): readonly string[] {
+  const shownDetail = detail === skippedFinding('executor').detail ? skippedFinding('agent').detail : detail;
+  return [stateLabels[state], name === 'executor' ? 'agent' : name, shownDetail];
+}

@@ -10,9 +10,10 @@ import { isRecheck } from '../../protocol/values/task-key.ts';
 import { recheckHint, warnAboutRepeating } from '../../view/follow-ups.ts';
 import type { TaskJson } from '../../view/task-json.ts';
 import { isEnded } from '../../view/text/task-text.ts';
-import { placeOf } from '../../view/work.ts';
+import { addsToBranch, placeOf } from '../../view/work.ts';
 import { connectToMesh } from '../connection.ts';
 import type { Context } from '../context.ts';
+import { exitCodeHelp, followOption } from '../follow/help.ts';
 import { resolveTaskArgument } from '../forge/resolve-task-argument.ts';
 import { parseModelName, parseTaskReference, taskArgumentHelp } from '../option-parsers.ts';
 import { printSubmission } from '../output/print-submission.ts';
@@ -39,7 +40,7 @@ export function addRetryCommand(program: Command, context: Context): void {
     .option('--model <name>', 'continue with another model, such as opus', parseModelName)
     .option('--budget-usd <amount>', 'what it may cost from now on (default: its budget again)', parseUsdOption)
     .option('--timeout <duration>', "the agent's time in each attempt from now on", parseDurationOption)
-    .option('--follow', 'show its progress until it ends: exit 0 if done, 1 on a failure or question, 3 if cancelled')
+    .option(...followOption)
     .option('--json', 'as JSON')
     .addHelpText(
       'after',
@@ -56,7 +57,9 @@ To run only the checks again, comment /peer retry on a watched pull request.
 Examples:
   peer retry 3f9a --follow
   peer retry 3f9a --budget-usd 10 --timeout 2h --model opus
-  peer retry 16 'Look in index.html.'`,
+  peer retry 16 'Look in index.html.'
+
+${exitCodeHelp('peer retry 7 --follow')}`,
     )
     .action(
       async (id: string, args: readonly string[], { follow = false, json = false, timeout, ...otherFlags }: Flags) => {
@@ -78,7 +81,7 @@ export function addAnswerCommand(program: Command, context: Context): void {
     .argument('<id>', taskArgumentHelp, parseTaskReference)
     .argument('[text...]', 'what to tell the agent, or - for standard input')
     .option('--approve', "approve the agent's plan; without this flag, any text but `approve` corrects it")
-    .option('--follow', 'show its progress until it ends: exit 0 if done, 1 on a failure or question, 3 if cancelled')
+    .option(...followOption)
     .option('--json', 'as JSON')
     .addHelpText(
       'after',
@@ -89,7 +92,9 @@ same branch and pull request. The conversation goes on too, on any PC. On GitHub
 a comment that starts with /peer does the same.
 
 Example:
-  peer answer 7 'Use the new client.'`,
+  peer answer 7 'Use the new client.'
+
+${exitCodeHelp('peer answer 7 TEXT --follow')}`,
     )
     .action(
       async (
@@ -139,12 +144,23 @@ async function startNextRound(
     client.call('retry', { id: taskRef, body: request }),
   );
   if (reply.type === 'refused') throw failedError(reply.reason);
-  // With --follow, the text ends in "as", because the new task's id is printed right after it.
-  const answeredText = `${request?.approve ? 'approved' : 'answered'}, the work goes on${flags.follow === true ? ' as' : ''}`;
-  const task = printSubmission(context, reply, flags, isAnswer ? answeredText : undefined);
+  const answeredText = request?.approve ? 'approved' : 'answered';
+  // With --follow, the new task's id is printed right after this text.
+  const actionText = flags.follow === true ? `${answeredText}, continuing as task` : answeredText;
+  const task = printSubmission(context, reply, flags, isAnswer ? actionText : undefined);
+  if (isAnswer && reply.type === 'submitted' && reply.view !== undefined && flags.json !== true)
+    context.err(`note: ${explainNextRound(reply.view)}`);
   if (task === null) return;
   const { follow } = await import('../follow/follow.ts');
   await follow(context, client, task.id, flags.json === true);
+}
+
+/** Explains why an answer leads to another id, and to a branch name with a suffix (see `resultBranchOf`). */
+function explainNextRound(task: TaskJson): string {
+  const earlierTask = task.retryOf === null ? 'the earlier task' : `task ${task.retryOf.slice(0, 8)}`;
+  const text = `an answer starts a new task with its own ID, and the new task continues the work of ${earlierTask}.`;
+  if (addsToBranch(task)) return `${text} The agent adds to the same branch.`;
+  return `${text} This is round ${task.round} of the work, so the branch name will end in -${task.round}.`;
 }
 
 /** The number of a pull request means a failed or open follow-up on it, if there is one. Retrying that opens nothing. */

@@ -2,6 +2,7 @@ import type { Command } from 'commander';
 import { locateHome } from '../../peer/home/home.ts';
 import { settings } from '../../peer/home/settings/table.ts';
 import type { Context } from '../context.ts';
+import { exitCodeHelp } from '../follow/help.ts';
 import type { RunFlags } from '../run/run.ts';
 import { addSettingFlags, collectRawOptions, mergeWithSavedOptions } from '../start/last-options.ts';
 import { addTaskOptions, mergePositionalArguments } from './submit.ts';
@@ -23,7 +24,9 @@ Examples:
 
 If a peer is running on this PC, the task goes to its mesh. After Ctrl-C, the
 same command continues the work on an issue or pull request. A prompt is
-cancelled. Afterwards, task, tasks, logs, diff and cost need no running peer.`,
+cancelled. Afterwards, task, tasks, logs, diff and cost need no running peer.
+
+${exitCodeHelp('peer run 7')}`,
     );
   const explicitOptions = collectRawOptions(command);
   command.action(async (issues: readonly string[], flags: RunFlags) => {

@@ -8,6 +8,7 @@ import {
 } from '../../peer/home/settings/flag-parsers.ts';
 import { Priorities } from '../../protocol/values/names.ts';
 import type { Context } from '../context.ts';
+import { exitCodeHelp, followOption } from '../follow/help.ts';
 import {
   collectRepeated,
   parseCommaList,
@@ -60,7 +61,7 @@ export function addSubmitCommand(program: Command, context: Context): void {
     .option('--here', 'continue the work in this clone: send its unpushed commits, changes and new files')
     .option('--session [id]', 'with --here, also send a Claude Code or Codex conversation (default: the last one here)')
     .option('--requires <list>', 'only PCs with all these specialties may work on it', parseSpecialties)
-    .option('--follow', 'show its progress until it ends: exit 0 if done, 1 on a failure or question, 3 if cancelled')
+    .option(...followOption)
     .option('--json', 'as JSON; with --follow, one event a line and the task last')
     .addHelpText(
       'after',
@@ -81,7 +82,9 @@ each attempt may cost up to $5; --budget-usd limits all of them together. An
 agent that prints nothing for 10 minutes is stopped.
 
 To open a pull request, the peer that does the work needs a GitHub login:
-GITHUB_TOKEN or GH_TOKEN when it starts, or \`gh auth login\`.`,
+GITHUB_TOKEN or GH_TOKEN when it starts, or \`gh auth login\`.
+
+${exitCodeHelp('peer submit 7 --follow')}`,
     )
     .action(async (issues: readonly string[], flags: SubmitFlags) => {
       const { submit } = await import('../submit.ts');

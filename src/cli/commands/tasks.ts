@@ -38,7 +38,7 @@ export function addTasksCommand(program: Command, context: Context): void {
       if (wanted !== undefined && tasks.length === 0) return context.out(`no task is ${joinWords(wanted, 'or')}`);
       context.out(describeTasks(tasks, createNameLookup(status), Date.now(), context.columns));
       if (connection.isOffline && tasks.some(({ question }) => question !== null))
-        context.err(`to answer, ${await startPeerHint(context)}`);
+        context.err(`to answer, ${await startPeerHint(context, tasks)}`);
     });
 }
 
@@ -65,7 +65,7 @@ export function addTaskCommand(program: Command, context: Context): void {
       if (json === true) return context.out(JSON.stringify(task));
       const [peers, allTasks] = await Promise.all([client.peers(), client.tasks()]);
       const { describeTask } = await import('../output/describe-task.ts');
-      const firstStep = connection.isOffline ? await startPeerHint(context) : null;
+      const firstStep = connection.isOffline ? await startPeerHint(context, [task]) : null;
       context.out(describeTask(task, createNameLookup(peers), context.columns, allTasks, verbose, firstStep));
       const { explanation, note } = await explainReference(context, connection, id, task);
       if (explanation !== undefined) context.out(`\n${explanation}`);

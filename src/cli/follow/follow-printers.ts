@@ -23,6 +23,8 @@ import { explainWait } from '../../view/text/wait-reason.ts';
 import type { Context } from '../context.ts';
 import { planLines } from '../output/describe-task.ts';
 import type { JsonOutput } from '../output/json-output.ts';
+import { hasCheckProblem, needsAttentionWord } from '../output/print-submission.ts';
+import { canBeContinued } from '../output/start-hint.ts';
 import { wrapLines } from '../output/table.ts';
 import { formatTaskEvent } from './event-text.ts';
 
@@ -115,21 +117,23 @@ export function createTextPrinter(context: Context): TaskPrinter {
     if (!isFinal(task)) return;
     const agentText = task.plan ?? task.summary;
     if (agentText !== undefined) context.out(planLines(agentText, context.columns).join('\n'));
-    for (const line of formatResultLines(task, nameOf)) print(context, line, 2);
+    for (const line of formatResultLines(task)) print(context, line, 2);
+    // `peer run` prints this step itself, after the commands that start a peer.
+    if (context.isPeerTemporary && canBeContinued(task)) return;
+    const nextStepHint = task.question === null ? savedWorkText(task, nameOf) : answerHint(task);
+    if (nextStepHint !== null) print(context, nextStepHint, 2);
   };
 }
 
-function formatResultLines(task: TaskJson, nameOf: PeerNameLookup): readonly string[] {
+function formatResultLines(task: TaskJson): readonly string[] {
   const reason = failureText(task);
-  const nextStepHint = task.question === null ? savedWorkText(task, nameOf) : answerHint(task);
   const { introLines: agentMessageLines } = splitQuestion(task.summary === undefined ? (task.question ?? '') : '');
   return [
     ...agentMessageLines.map((line) => `said: ${line}`),
     ...formatEvidence(task),
     // The next line of progress often replaces the verdict before it is sent.
     ...(task.result?.verified === true ? ['verified: its checks pass'] : []),
-    `${statusWord(task)}: ${reason === null ? resultText(task) : truncateWithHint(reason, task)}`,
-    ...(nextStepHint === null ? [] : [nextStepHint]),
+    `${hasCheckProblem(task) ? needsAttentionWord : statusWord(task)}: ${reason === null ? resultText(task) : truncateWithHint(reason, task)}`,
   ];
 }
 

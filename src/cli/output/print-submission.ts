@@ -75,6 +75,12 @@ function printActiveTask(
 const taskLabel = (task: TaskJson): string =>
   sanitizeTitle(task.title) + (task.key.startsWith('prompt:') ? '' : ` (${taskSubjectOf(task)})`);
 
+/** Replaces `done` for a result whose checks fail or could not run, which must not read as a success. The exit code is still 0. */
+export const needsAttentionWord = 'needs attention';
+
+export const hasCheckProblem = ({ result }: TaskJson): boolean =>
+  result !== null && (result.verified === false || (result.verified === null && result.testProblem !== undefined));
+
 function printEndedTask(context: Context, task: TaskJson, { follow, json }: OutputFlags): null {
   const outcome = task.reason ?? resultText(task);
   if (json !== true) {

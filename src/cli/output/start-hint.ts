@@ -1,12 +1,77 @@
+import { quoteIfNeeded } from '../../base/console-text.ts';
+import type { StartFlags } from '../../daemon/startup/start-options.ts';
 import { locateHome } from '../../peer/home/home.ts';
+import type { TaskJson } from '../../view/task-json.ts';
 import type { Context } from '../context.ts';
 
-/** Says what must come before `peer answer` or `peer retry` while no peer runs. */
-export async function startPeerHint({ env }: Context): Promise<string> {
+export const agentFlagNames = ['executor', 'command', 'sandbox'] as const;
+export type AgentFlags = Pick<StartFlags, (typeof agentFlagNames)[number]>;
+
+const fullDiskHint = "first free some space on this PC's disk, which is full";
+
+async function isDiskFull({ env }: Context): Promise<boolean> {
   const { findFullDisk } = await import('../full-disk.ts');
-  if ((await findFullDisk(env)) !== null) return "first free some space on this PC's disk, which is full";
+  return (await findFullDisk(env)) !== null;
+}
+
+async function listStartCommands({ env }: Context, agentFlags: AgentFlags): Promise<readonly string[]> {
   const { loadMesh } = await import('../../peer/home/mesh.ts');
+  const options = agentFlagNames.flatMap((name) =>
+    agentFlags[name] === undefined ? [] : [`--${name}`, quoteIfNeeded(`${agentFlags[name]}`)],
+  );
   // `peer start` refuses to make a mesh if it finds another one nearby.
-  const init = (await loadMesh(locateHome(env), env)) === null ? '`peer init`, then ' : '';
-  return `first start a peer: ${init}\`peer start --background\``;
+  const init = (await loadMesh(locateHome(env), env)) === null ? ['peer init'] : [];
+  return [...init, ['peer start --background', ...options].join(' ')];
+}
+
+/** `peer run` does not save its `--command`, so a peer that is started later would have no agent, or another one. */
+async function findUnsavedAgentFlags(context: Context, tasks: readonly TaskJson[]): Promise<AgentFlags> {
+  const executor = tasks
+    .map(({ attempts }) => attempts.at(-1)?.agent)
+    .find((agent) => agent === 'command' || agent === 'acp');
+  if (executor === undefined) return {};
+  const { loadConfig } = await import('../../peer/home/config.ts');
+  const { loadSavedStartFlags } = await import('../start/saved-flags.ts');
+  const config = await loadConfig(locateHome(context.env)).catch(() => null);
+  const command = config?.command ?? (await loadSavedStartFlags(context)).command;
+  return command === undefined ? { executor: [executor], command: 'CMD' } : {};
+}
+
+/** Says what must come before `peer answer` or `peer retry` for these tasks while no peer runs. */
+export async function startPeerHint(context: Context, tasks: readonly TaskJson[]): Promise<string> {
+  if (await isDiskFull(context)) return fullDiskHint;
+  const commands = await listStartCommands(context, await findUnsavedAgentFlags(context, tasks));
+  return `first start a peer: ${commands.map((command) => `\`${command}\``).join(', then ')}`;
+}
+
+/** Whether the user can continue the task with `peer answer` or `peer retry`. */
+export const canBeContinued = ({ question, keptWork, attempts, state }: TaskJson): boolean =>
+  question !== null || (state === 'failed' && (keptWork !== null || attempts.some(({ keptIn }) => keptIn !== null)));
+
+function nextStepOf({ id, question, plan }: TaskJson) {
+  const shortId = id.slice(0, 8);
+  const answer = `peer answer ${shortId} 'YOUR ANSWER' --follow`;
+  if (question === null) {
+    const note = `To see where and for how long the work is saved, run \`peer task ${shortId}\`.`;
+    return { goal: 'continue from the saved work', command: `peer retry ${shortId} --follow`, notes: [note] };
+  }
+  if (plan === undefined) return { goal: 'answer the question', command: answer, notes: [] };
+  const note = `To correct the plan instead, replace --approve with your correction in quotes.`;
+  return { goal: 'approve the plan', command: `peer answer ${shortId} --approve --follow`, notes: [note] };
+}
+
+/** Lists the commands that continue the tasks after `peer run` has stopped its peer. Each can be copied as it is. */
+export async function formatContinueSteps(
+  context: Context,
+  tasks: readonly TaskJson[],
+  agentFlags: AgentFlags,
+): Promise<string> {
+  const steps = tasks.map(nextStepOf);
+  const goals = [...new Set(steps.map(({ goal }) => goal))].join(' and ');
+  const commands = [...(await listStartCommands(context, agentFlags)), ...steps.map(({ command }) => command)];
+  return [
+    `To ${goals}, ${(await isDiskFull(context)) ? `${fullDiskHint}. Then ` : ''}run these commands in this order:`,
+    ...commands.map((command) => `  ${command}`),
+    ...new Set(steps.flatMap(({ notes }) => notes)),
+  ].join('\n');
 }

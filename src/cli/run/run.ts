@@ -20,7 +20,7 @@ import { type Context, clientOf } from '../context.ts';
 import type { FollowGuard } from '../follow/follow.ts';
 import { rejectOnInterrupt } from '../follow/interrupt.ts';
 import { withProgress } from '../output/progress.ts';
-import { startPeerHint } from '../output/start-hint.ts';
+import { type AgentFlags, agentFlagNames, canBeContinued, formatContinueSteps } from '../output/start-hint.ts';
 import { submitRequests } from '../submit.ts';
 import { parseSubmitFlags, type SubmitFlags } from '../submit-flags.ts';
 import { answerPull, fetchWaitingWork, type NumberedRequest } from './answer-pull.ts';
@@ -30,7 +30,7 @@ const pollIntervalMs = 500;
 /** A peer that stops hands over its work within 10 s. One that starts on a busy PC may take longer. */
 const lockTimeoutMs = 60_000;
 
-export type RunFlags = SubmitFlags & Pick<StartFlags, 'executor' | 'command' | 'sandbox'>;
+export type RunFlags = SubmitFlags & AgentFlags;
 
 /**
  * `peer run`: submits tasks and follows them. If no peer is running, starts a temporary standalone peer for the
@@ -43,7 +43,7 @@ export async function run(context: Context, flags: RunFlags, loadStartFlags: () 
   for (;;) {
     await using guest = await joinAsGuest(clientOf(context), context.env);
     if (guest !== null) {
-      const ignoredFlags = (['executor', 'command', 'sandbox'] as const).filter((name) => flags[name] !== undefined);
+      const ignoredFlags = agentFlagNames.filter((name) => flags[name] !== undefined);
       const explanation = 'a peer is running here, and uses its own agent: `peer stop` first, or leave the option out';
       for (const name of ignoredFlags) context.err(`note: --${name} has no effect: ${explanation}`);
       return await carryOut(context, submitFlags, requests);
@@ -81,7 +81,7 @@ async function carryOut(
 
 async function runAlone(
   context: Context,
-  submitFlags: SubmitFlags,
+  submitFlags: RunFlags,
   requests: readonly SubmitRequest[],
   loadStartFlags: () => Promise<StartFlags>,
 ): Promise<void> {
@@ -122,7 +122,8 @@ async function runAlone(
       followedTasks.set(task.id, task);
       return assertNotBlocked(client, task);
     };
-    await carryOut({ ...context, setExitCode: recordExitCode }, submitFlags, requests, onTaskUpdate, submittedTaskIds);
+    const taskContext: Context = { ...context, setExitCode: recordExitCode, isPeerTemporary: true };
+    await carryOut(taskContext, submitFlags, requests, onTaskUpdate, submittedTaskIds);
   } catch (error) {
     if (!(error instanceof CliError) || error.exitCode === ExitCodes.noPeer) throw error;
     const wasAnyCancelled = await cancelPromptTasks(
@@ -148,13 +149,10 @@ async function runAlone(
   }
   const tasks = [...followedTasks.values()];
   if (context.isTerminal) for (const hint of tasks.slice(-1).flatMap(readingHints)) context.err(hint);
-  if (tasks.some(({ question }) => question !== null)) context.err(`to answer, ${await startPeerHint(context)}`);
-  else if (tasks.some(hasWorkToRetry)) context.err(`to continue the saved work, ${await startPeerHint(context)}`);
+  const unfinishedTasks = tasks.filter(canBeContinued);
+  if (unfinishedTasks.length > 0) context.err(await formatContinueSteps(context, unfinishedTasks, submitFlags));
   else if (context.isTerminal) context.err(await nextStepHint(context, finalExitCode));
 }
-
-const hasWorkToRetry = ({ keptWork, attempts, state }: TaskJson): boolean =>
-  state === 'failed' && (keptWork !== null || attempts.some(({ keptIn }) => keptIn !== null));
 
 function readingHints({ id, repository, result }: TaskJson): readonly string[] {
   const shortId = id.slice(0, 8);

@@ -12,3 +12,5 @@ export interface Check extends Finding {
 export const goodFinding = (detail: string): Finding => ({ state: 'good', detail });
 export const warningFinding = (detail: string): Finding => ({ state: 'warning', detail });
 export const badFinding = (detail: string): Finding => ({ state: 'bad', detail });
+/** The finding of a check that did not run, because the check `failedName` had failed. */
+export const skippedFinding = (failedName: string): Finding => warningFinding(`see ${failedName}`);

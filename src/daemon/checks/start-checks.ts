@@ -41,7 +41,7 @@ import type { Offer } from '../startup/offer.ts';
 import { resolveStartOptions, type StartFlags, type StartOptions } from '../startup/start-options.ts';
 import { findCommandProblem } from '../startup/validate-command.ts';
 import { requireWebhookSecret } from '../watching/webhooks.ts';
-import { badFinding, type Check, type Finding, goodFinding, warningFinding } from './finding.ts';
+import { badFinding, type Check, type Finding, goodFinding, skippedFinding, warningFinding } from './finding.ts';
 import { lostSandboxFailure } from './lost-sandbox.ts';
 
 export interface StartReport {
@@ -85,9 +85,9 @@ export async function checkStart(checkContext: CheckContext): Promise<StartRepor
   const resolvedContext = await resolveOptions(checkContext, runCheck);
   const offer = resolvedContext && (await checkOffer(resolvedContext, runCheck));
   if (resolvedContext === null) {
-    const skippedFinding = warningFinding(`see ${checks.find(({ state }) => state === 'bad')?.name}`);
+    const finding = skippedFinding(`${checks.find(({ state }) => state === 'bad')?.name}`);
     const skippedChecks = ['executor', 'sandbox'].filter((name) => checks.every((check) => check.name !== name));
-    checks.push(...skippedChecks.map((name) => ({ name, ...skippedFinding })));
+    checks.push(...skippedChecks.map((name) => ({ name, ...finding })));
   }
   // Run these checks even if the options are invalid, so the user sees all problems at once.
   const catalogue = await runCheck('specialists', () =>

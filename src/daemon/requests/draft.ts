@@ -108,19 +108,21 @@ export async function createIssueRequest(
   const { number, repository: issueRepository } = parseIssue(text, context.env, flags.allowsPull);
   if (issueRepository !== null && flags.repo === undefined)
     return { type: 'issue', number, repository: issueRepository };
-  const { url: serverUrl } = forgeAddress(context.env);
+  const { url: serverUrl, name: forgeName } = forgeAddress(context.env);
   const problemText = `issue ${number} needs a repository on ${serverUrl}`;
-  const noCloneText: OptionText = (formatOption) =>
-    `${problemText}: go to your clone, or add ${formatOption('repo')} OWNER/NAME`;
+  // Only a command in a terminal can omit `repo`: the HTTP API requires it.
+  const promptHint =
+    flags.repo === undefined ? `. To work without ${forgeName}, run \`peer run --prompt "…" --repo .\`` : '';
   const repository = await resolveRepository(context, flags, {
-    'not-a-repository': noCloneText,
-    'no-origin': noCloneText,
+    'not-a-repository': (formatOption) => `${problemText}: go to your clone, or add ${formatOption('repo')} OWNER/NAME`,
+    'no-origin': (formatOption) =>
+      `${problemText}, but this repository has no remote named origin. If the issue is on ${forgeName}, add ${formatOption('repo')} OWNER/NAME${promptHint}`,
   });
   if (repository.type !== 'github')
     throw new RepositoryError(
       'not-an-issue',
       (formatOption) =>
-        `${problemText}, and ${formatRepository(repository)} is not there: give ${formatOption('repo')} OWNER/NAME, or ${formatOption('prompt')} instead of the issue${formatOtherForgeHint(context.env)}`,
+        `${problemText}, and ${formatRepository(repository)} is not there: give ${formatOption('repo')} OWNER/NAME, or ${formatOption('prompt')} instead of the issue${formatOtherForgeHint(context.env)}${promptHint}`,
     );
   if (issueRepository !== null && !isSameRepository(issueRepository, repository)) {
     const mismatch = `the issue is in ${slugOf(issueRepository)}`;

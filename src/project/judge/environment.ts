@@ -15,7 +15,9 @@ export function describeTool({ request, version, fits, problem }: ProvidedTool):
   const row = { kind: 'tool', declaredIn: request.declaredIn } as const;
   const wanted = request.version === null ? title : `${title} ${code(request.version)}`;
   const nearest = fits ? '' : ` (the nearest to ${code(request.version ?? '')})`;
-  if (problem === null) return { ...row, state: 'works', text: `${title} ${version}${nearest}` };
+  // A package.json without `engines` asks for Node, but is not the source of its version.
+  const declaredIn = request.version === null && request.range === null ? '' : request.declaredIn;
+  if (problem === null) return { ...row, declaredIn, state: 'works', text: `${title} ${version}${nearest}` };
   const text = `${wanted} (${problem.message}${version === null ? '' : `; ${version} runs instead`})`;
   return { ...row, state: 'broken', text, tail: problem.tail };
 }

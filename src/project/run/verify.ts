@@ -273,7 +273,7 @@ class Verification {
     if (ids.every((id) => this.#repeatedIds.has(id))) return false;
     for (const id of ids) this.#repeatedIds.add(id);
     await this.#queue.stop();
-    onNotice(`${job.name} has failed, and runs once more`);
+    onNotice(`${job.name} failed; running ${job.name} again, to rule out a flaky failure`);
     const isOpen = (id: string) => ids.includes(id) || !steps.some((step) => step.id === id);
     await this.#runOnChange(job, deadline.signal, keepCommands(job, isOpen));
     return true;

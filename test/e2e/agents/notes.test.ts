@@ -49,6 +49,6 @@ it('a comment and a command reach the agent that works, once, although several P
   expect(replies).toEqual([expect.stringMatching(new RegExp(`issues/12#issuecomment-${id}\\):\\n\\nIt says so now.`))]);
   expect(pull?.body).not.toContain('REPLY');
   const late = await alpha.cli(['answer', '12', 'Say', 'ciao.']);
-  expect(late).toMatchObject({ code: 0, stderr: expect.stringContaining('the work goes on') });
+  expect(late).toMatchObject({ code: 0, stderr: expect.stringContaining('the new task continues the work') });
   expect(scene.github.violations()).toEqual([]);
 });
