@@ -6,7 +6,8 @@ import { findMarkers } from '../prompt/markers.ts';
  * there was one for this issue.
  */
 export function takePartOf(text: string, issue: number): { readonly text: string; readonly isPartial: boolean } {
-  const lines = findMarkers(text, new RegExp(`Part of #${issue}\\.?`, 'i'));
+  const reference = String.raw`(?:#${issue}|\[#${issue}\]\([^)\s]*\))`;
+  const lines = findMarkers(text, new RegExp(String.raw`Part of[*_:]{0,4} ${reference}\.?`, 'i'));
   if (lines.every(({ marker }) => marker === null)) return { text, isPartial: false };
   const rest = lines.flatMap(({ source, marker }) => {
     if (marker === null) return source;

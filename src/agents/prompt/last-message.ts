@@ -12,7 +12,7 @@ export const planPrefix = 'PLAN:';
 export interface LastMessage extends AgentText {
   /** The text after the last `QUESTION`, up to the next marker. */
   readonly question: string | null;
-  /** Whether the message begins with `NOTHING TO DO`, or has that marker on a later line. */
+  /** Whether the message begins with `NOTHING TO DO`, or has that marker on a later line or about one point. */
   readonly nothingToDo: 'first' | 'later' | null;
   /** `text` is everything after the first `PLAN`, and `intro` everything before it. */
   readonly plan: { readonly intro: string; readonly text: string } | null;
@@ -25,11 +25,13 @@ interface MessageLine {
   readonly type: MarkerType | null;
   /** The line without its marker. */
   readonly text: string;
+  readonly isPhrase: boolean;
   /** The id of the comment whose reply the line belongs to. */
   readonly replyTo: number | null;
 }
 
-const keywords = /QUESTION(?: \d\d?)?|NOTHING TO DO|PLAN|REPLY[ \t]+#?\d+/;
+/** Models number and qualify their questions: `QUESTION #1`, `QUESTION (blocking)`, `QUESTIONS for you`. */
+const keywords = /QUESTIONS?(?: #?\d\d?| \([\w -]{1,20}\)| for (?:you|the \w+))?|NOTHING TO DO|PLAN|REPLY[ \t]+#?\d+/;
 
 /** This function is pure. */
 export function readLastMessage(message: string | null): LastMessage {
@@ -51,7 +53,7 @@ export function readLastMessage(message: string | null): LastMessage {
     summary: toText(ownLines) || null,
     replies,
     question: (questionAt >= 0 && toText(sectionAt(lines, questionAt, ({ type }) => type !== null))) || null,
-    nothingToDo: nothingAt < 0 ? null : nothingAt === firstAt ? 'first' : 'later',
+    nothingToDo: nothingAt < 0 ? null : nothingAt === firstAt && !lines[firstAt]?.isPhrase ? 'first' : 'later',
     plan: planAt < 0 ? null : { intro: toText(lines.slice(0, planAt)), text: toPlan(lines.slice(planAt)) },
   };
 }
@@ -61,12 +63,20 @@ function readLines(message: string): readonly MessageLine[] {
   return findMarkers(message, keywords).map(({ source, marker }) => {
     const type = marker && typeOf(marker);
     if (type === 'REPLY') replyTo = Number(marker?.keyword.replace(/\D+/, ''));
-    return { source, type, replyTo, text: marker !== null && type !== null ? marker.text : source };
+    return {
+      source,
+      type,
+      replyTo,
+      isPhrase: marker?.isPhrase === true,
+      text: marker !== null && type !== null ? marker.text : source,
+    };
   });
 }
 
-function typeOf({ keyword, isLabel }: Marker): MarkerType | null {
+function typeOf({ keyword, isLabel, isListItem }: Marker): MarkerType | null {
   if (keyword.startsWith('REPLY')) return 'REPLY';
+  // As in `- QUESTIONS: now 12`, about a constant with that name.
+  if (keyword === 'QUESTIONS' && isListItem) return null;
   return (isLabel && (['QUESTION', 'NOTHING TO DO', 'PLAN'] as const).find((type) => keyword.startsWith(type))) || null;
 }
 

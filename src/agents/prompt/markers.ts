@@ -14,8 +14,11 @@ export interface Line {
 export interface Marker {
   /** The words that the keyword pattern has matched, such as `REPLY 5`. */
   readonly keyword: string;
-  /** Whether a colon or a heading sets the keyword off as a label. False in "PLAN B is cheaper". */
+  /** Whether punctuation, a heading or bold type sets the keyword off as a label. False in "PLAN B is cheaper". */
   readonly isLabel: boolean;
+  /** Whether the keyword is only the start of a longer phrase, as in "## NOTHING TO DO for the docs". */
+  readonly isPhrase: boolean;
+  readonly isListItem: boolean;
   /** The rest of the line, without the marker's markup. */
   readonly text: string;
 }
@@ -53,27 +56,35 @@ function readMarker(match: RegExpExecArray, isUnderlined: boolean): Marker {
   const { list = '', hashes, opener = '', keyword = '' } = match.groups ?? {};
   const afterKeyword = match.input.slice(match[0].length).trimEnd();
   let rest = hashes === undefined ? afterKeyword : afterKeyword.replace(/\s#+$/, '');
-  let open = opener;
+  // In `**Part of** #7`, the emphasis ends within the keyword.
+  let open = keyword.includes(closerOf(opener)) ? '' : opener;
   const takeClosers = (): void => {
     while (open !== '' && rest[0] === open.at(-1)) [open, rest] = [open.slice(0, -1), rest.slice(1)];
   };
   takeClosers();
-  // Models use a line that is all bold as a heading.
-  const isBoldHeading = list === '' && /^(?:\*\*|__)/.test(opener) && open === '' && /^(?:$|\s*[–—]|\s-\s)/.test(rest);
-  const [separator = '', colon] = /^(?:\s*([:：])|\s*[–—]|\s-(?=\s))/.exec(rest) ?? [];
+  // Models use bold type as a heading. A sentence about the word continues in lower case.
+  const isBoldHeading = /^(?:\*\*|__)/.test(opener) && open === '' && /^\s+\p{Lu}/u.test(rest);
+  const [separator = '', colon] = /^(?:\s*([:：])|\s*[–—]|\s-(?=\s)|[.!](?=[\s*_`]|$))/.exec(rest) ?? [];
+  const isSetOff = separator !== '' || rest === '' || isBoldHeading;
   rest = rest.slice(separator.length);
   takeClosers();
+  const isListItem = list !== '';
   return {
     keyword,
-    isLabel: colon !== undefined || hashes !== undefined || isUnderlined || isBoldHeading,
+    // A list of changes may begin an item with such a word.
+    isLabel: colon !== undefined || hashes !== undefined || isUnderlined || (isSetOff && !isListItem),
+    isPhrase: !isSetOff,
+    isListItem,
     text: withoutEmphasis(open, rest.trim()),
   };
 }
 
+const closerOf = (opener: string): string => [...opener].reverse().join('');
+
 /** Ends emphasis that has begun before the keyword, as in `**QUESTION: Which one?**`. */
 function withoutEmphasis(open: string, text: string): string {
   if (open === '' || text === '') return text;
-  const closer = escapeRegExp([...open].reverse().join(''));
+  const closer = escapeRegExp(closerOf(open));
   const unwrapped = text.replace(new RegExp(String.raw`(?<![\s${open}])${closer}(?![\w${open}])`), '');
   // If the emphasis ends on a later line, its start must stay.
   return unwrapped === text ? open + text : unwrapped;
