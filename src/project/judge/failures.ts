@@ -18,6 +18,16 @@ export const failureLinesOf = ({ summary }: CommandFailure): readonly string[] =
   ...new Set([...summary.failureLines.values()].flat()),
 ];
 
+/**
+ * Whether a test has run and failed, even if the output has no count. Go's `FAIL pkg [setup failed]` means that no test
+ * of the package has run.
+ */
+export function namesFailedTest(failure: CommandFailure): boolean {
+  const lines = failureLinesOf(failure);
+  const isPlainFailure = (line: string): boolean => /^FAIL(?:ED)?:? \S/.test(line) && !/\[\w+ failed\]$/.test(line);
+  return failure.stage === 'test' && (findTestName(lines) !== undefined || lines.some(isPlainFailure));
+}
+
 const maxEarlierLines = 20;
 
 /** A table of coverage can push the failing test out of the end of the output. */

@@ -1,8 +1,8 @@
 /** A new test that the test command never reads passes like one that works. Only the counts show the difference. */
 import { posix } from 'node:path';
 import { ecosystems, isTestFile } from '../../ecosystems/table.ts';
-import { listSteps, runsTests } from '../results.ts';
-import { countBefore, countOf, type SuiteInput, type SuiteJudgement, stepsOf } from './suite.ts';
+import { listSteps, runsTests, type TestCount } from '../results.ts';
+import { listCountsBefore, type SuiteInput, type SuiteJudgement, stepsOf, sumCounts } from './suite.ts';
 import type { CheckReport } from './verdict.ts';
 
 export interface NewTestsInput extends SuiteInput {
@@ -17,6 +17,10 @@ const isNamedAsTest = (path: string): boolean => isTestFile(posix.basename(path)
 const isSource = (path: string): boolean =>
   /\.(?:sh|bats)$/.test(path) || ecosystems.some(({ sources }) => sources.test(path));
 
+/** A file that has reported no test is no passed test. An unknown count gives NaN, which shows nothing. */
+const countReported = (counts: readonly (TestCount | null | undefined)[]): number =>
+  (sumCounts(counts, 'passed') ?? Number.NaN) - counts.flatMap((count) => count?.silentFiles ?? []).length;
+
 /**
  * Returns the new test files that the count of passed tests does not account for, or null. They get `rows` only if it is
  * certain that no test in them has passed.
@@ -27,11 +31,10 @@ export function findUncountedTestFiles(
 ): { readonly paths: readonly string[]; readonly rows: readonly CheckReport[] } | null {
   const { addedTestFiles, deletedTestFiles, changedPaths, change } = input;
   const ways = suites.filter(({ hasPassed }) => hasPassed).map(({ way }) => way);
-  // An unknown count gives NaN, which shows nothing.
   const gain = ways
     .map(
       (way) =>
-        (countOf(stepsOf(way, change), 'passed') ?? Number.NaN) - (countBefore(way, input, 'passed') ?? Number.NaN),
+        countReported(stepsOf(way, change).map(({ tests }) => tests)) - countReported(listCountsBefore(way, input)),
     )
     .reduce((sum, one) => sum + one, 0);
   const paths = addedTestFiles.filter((path) => isSource(path) && (gain === 0 || isNamedAsTest(path)));

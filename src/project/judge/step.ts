@@ -11,7 +11,7 @@ import {
   type Results,
   type StepResult,
 } from '../results.ts';
-import { compareFailures, failureLinesOf, findTestName, toFailureReport } from './failures.ts';
+import { compareFailures, failureLinesOf, findTestName, namesFailedTest, toFailureReport } from './failures.ts';
 import { type FailureReport, toProblemSubject } from './verdict.ts';
 
 /** The same jobs on two commits. */
@@ -36,9 +36,14 @@ export const lacksProgram = ({ exitCode, tail }: CommandFailure): boolean =>
   exitCode === commandNotFoundCode ||
   /(?:\] Error 127|: command not found|executable file not found in \$PATH)(?: .*)?$/.test(tail);
 
+const hasRunTests = ({ tests, failure }: FailedStep): boolean => tests !== null || namesFailedTest(failure);
+
 /** Tests may print such lines too, and so may a linter that has found something. */
-export const isFailedDownload = ({ failure: { summary, stage }, tests }: FailedStep): boolean =>
-  summary.hasFailedDownload && !summary.hasLocation && (stage === 'test' ? tests === null : !tests?.passed);
+export function isFailedDownload(step: FailedStep): boolean {
+  const { summary, stage } = step.failure;
+  const hasRunNone = stage === 'test' ? !hasRunTests(step) : !step.tests?.passed;
+  return summary.hasFailedDownload && !summary.hasLocation && hasRunNone;
+}
 
 const jobOf = (results: Results, step: StepResult): JobResult | undefined =>
   Object.values(results).find(({ steps }) => steps.includes(step));
@@ -91,7 +96,7 @@ function judgeFailure(step: FailedStep, before: StepResult | undefined, comparis
   const difference = compareFailures(step, before);
   // Output that names neither a test nor a line of the sources comes from a tool that does not work here.
   const isFirstWay = comparison.pipeline.suites.some(({ firstWay }) => stepIdsOf(firstWay).includes(step.id));
-  const namesNothing = !isFirstWay && tests === null && !failure.summary.hasLocation;
+  const namesNothing = !isFirstWay && !hasRunTests(step) && !failure.summary.hasLocation;
   // `gofmt -l` only lists files.
   const isNewlyNamed = (path: string) => failure.tail.includes(path) && !before.failure.tail.includes(path);
   if (namesNothing && comparison.pipeline.sources.some(({ path }) => isNewlyNamed(path)))
@@ -106,7 +111,7 @@ function judgeFailure(step: FailedStep, before: StepResult | undefined, comparis
     before.failure.obstacle ??
     (isProgramMissing ? { code: 'missing-program', subject: toProblemSubject(name) } : null);
   // A test command without a count may have run its tests all the same, and one of them may need the blocked host.
-  const mayHaveRunTests = tests !== null || (isFirstWay && failure.stage === 'test' && !isProgramMissing);
+  const mayHaveRunTests = hasRunTests(step) || (isFirstWay && failure.stage === 'test' && !isProgramMissing);
   if (!mayHaveRunTests && (obstacle !== null || namesNothing))
     return notRun(obstacle ?? { code: 'fails-on-base', subject: name });
   return {

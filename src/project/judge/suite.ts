@@ -11,7 +11,7 @@ import {
   type StepResult,
   type TestCount,
 } from '../results.ts';
-import { failureLinesOf, findTestName } from './failures.ts';
+import { failureLinesOf, findTestName, namesFailedTest } from './failures.ts';
 import { type Comparison, findFailedService, isBlamed, type Judgement, judgeStep } from './step.ts';
 import { type CheckReport, toProblemSubject, type Verdict } from './verdict.ts';
 
@@ -52,7 +52,7 @@ export const countOf = (steps: readonly StepResult[], key: 'passed' | 'skipped')
     key,
   );
 
-const listCountsBefore = (way: readonly TestRun[], { start, counts }: SuiteInput) =>
+export const listCountsBefore = (way: readonly TestRun[], { start, counts }: SuiteInput) =>
   stepIdsOf(way).map((id) => {
     const step = findStep(start, id);
     return step === undefined ? counts[id] : step.tests;
@@ -112,7 +112,8 @@ export function isLeftToCi(run: TestRun, { start }: Pick<SuiteInput, 'start'>): 
   const hasRunNone = (step: StepResult): boolean =>
     !(step.tests?.passed || step.tests?.failed) &&
     step.type === 'failed' &&
-    findTestName(failureLinesOf(step.failure)) === undefined;
+    findTestName(failureLinesOf(step.failure)) === undefined &&
+    !namesFailedTest(step.failure);
   return run.obstacle !== null || (steps.length > 0 && steps.every(hasRunNone));
 }
 
@@ -217,7 +218,7 @@ function explain(
 ): SuiteJudgement['hold'] {
   const isPcAtFault = cause !== undefined && !['no-route', 'ci-service', 'fails-on-base'].includes(cause.code);
   const isNewHost = cause?.code === 'blocked-host' && findStep(input.start, step.id)?.type !== 'failed';
-  if (!isRequired && (isPcAtFault || result === 'not-run') && !isNewHost) return undefined;
+  if (!isRequired && result === 'not-run' && !isNewHost) return undefined;
   const haveTestsFailed = result !== 'not-run' && step.tests !== null;
   const type = isRequired && (haveTestsFailed || !isPcAtFault) ? 'failed' : 'not-run';
   const { steps = [] } = Object.values(input.change).find((job) => job.steps.includes(step)) ?? {};
