@@ -65,6 +65,7 @@ export function runJob(target: Target, job: Job, request: JobRequest): Promise<J
     const { steps: installs } = await checkout.setUp(deadline, { shouldBuild: checkout.canBecomeBase });
     const rewrittenPaths = await findRewrittenPaths();
     request.onSetUp?.();
+    await checkout.prepared.removeOthers(job);
     const runner = await openJob(checkout, job, target.changedPaths, { head: target.commit, base }, deadline);
     const whole = target.pipeline.jobs.find(({ id }) => id === job.id)?.steps ?? [];
     const throughTests = whole.slice(0, whole.findLastIndex(({ role }) => role === 'test') + 1);

@@ -63,6 +63,19 @@ describe.skipIf((await whyNoSandbox()) !== null)('what a preparing step builds o
     expect((await work('echo bad > src/a')).verified).toBe(false);
   });
 
+  test('is not left to the tests if the step fails at a download', async () => {
+    const { 'build.sh': build, ...files } = project('sh build.sh');
+    const download = 'curl -s https://blocked.test/; echo "curl: (6) Could not resolve host: blocked.test"';
+    pc.personPushes({ ...files, 'build.sh': `grep -q bad src/a && { ${download}; exit 6; }; ${build}` });
+    expect((await work('echo bad > src/a')).verified).not.toBe(true);
+  });
+
+  test('is not left to a job that does not run the step', async () => {
+    const jobs = { build: job(['sh build.sh', 'make test']), check: job(['sh check.sh']) };
+    pc.personPushes({ ...project(), ...workflow(jobs), 'check.sh': `[ ! -e out ] || curl -s http://${host}/` });
+    expect([(await work('echo c > src/c')).verified, coldBuildCount]).toEqual([true, 1]);
+  });
+
   test('is removed for a step that fails on top of it, and never has the data of a seed', async () => {
     const files = project('mkdir out && sh build.sh', 'echo row >> seeds.txt');
     pc.personPushes({ ...files, Makefile: 'test:\n\t@test -e out/a && test $$(wc -l < seeds.txt) = 1 && echo ok 1\n' });

@@ -81,6 +81,16 @@ export class PreparedOutputs {
       );
   }
 
+  /** Nothing in this job would bring the outputs of other steps up to date. */
+  async removeOthers({ steps }: Job): Promise<void> {
+    const keys = steps.filter(mayBuild).map(keyOf);
+    const ownPaths = keys.flatMap((key) => this.record[key]?.paths ?? []);
+    const otherPaths = Object.values(this.record).flatMap(({ paths }) =>
+      paths.filter((path) => !ownPaths.includes(path)),
+    );
+    if (otherPaths.length > 0) await removeOutputs(this.#scope, otherPaths);
+  }
+
   /** `action` runs the step. It may be called twice. */
   async run(step: Step, action: () => Promise<StepResult>): Promise<StepResult> {
     if (!mayBuild(step)) return action();
@@ -108,7 +118,7 @@ export class PreparedOutputs {
       if (mayHaveSkipped || mayFailOnItsOutputs(result)) {
         await removeOutputs(this.#scope, known.paths);
         ({ result, outputs, durationMs } = await runStep());
-      }
+      } else if (result.type !== 'passed') await removeOutputs(this.#scope, known.paths);
     }
     const isWorthKeeping = known !== undefined || step.makes === 'build' || durationMs >= minDurationMs;
     if (outputs === null || result.type !== 'passed' || !isWorthKeeping) return result;
