@@ -61,6 +61,8 @@ export interface CodeHost {
   findBranch(name: string): Promise<{ readonly name: string; readonly commit: CommitId } | null>;
   /** Returns the newest commit that `commit` shares with the branch `base`. Null if there is none, or if either is gone. */
   findMergeBase(base: string, commit: CommitId): Promise<CommitId | null>;
+  /** Returns the first parent. Null for a root commit, or if the commit is gone. */
+  findParent(commit: CommitId): Promise<CommitId | null>;
   deleteBranch(name: string): Promise<void>;
   /** `link` is a symlink or a submodule. A null `branch` means the default branch. */
   findEntryType(path: string, branch: string | null): Promise<'folder' | 'file' | 'link' | null>;

@@ -105,14 +105,29 @@ export interface PullCheck {
   readonly isCancelled?: true;
   /** Set for a job or a run of a workflow, on a forge that lists its unfinished runs as checks. */
   readonly workflowId?: number;
-  /** Set for a workflow run that waits for a person's `approval`, or that could not start its jobs (`startup`). */
-  readonly obstacle?: 'approval' | 'startup';
+  /** Set for a workflow run that waits for an `approval`, could not start its jobs, or was `cancelled` before any. */
+  readonly obstacle?: 'approval' | 'startup' | 'cancelled';
 }
 
 /** Gitea names a job after its event too, which on the base branch is another one: `CI / test (push)`. */
 export function isSameCheck(a: PullCheck, b: PullCheck): boolean {
   const [first, second] = [a, b].map(({ name }) => name.replace(/ \((?:push|pull_request)\)$/, ''));
-  return first === second;
+  const isOtherWorkflow = a.workflowId !== undefined && b.workflowId !== undefined && a.workflowId !== b.workflowId;
+  return first === second && !isOtherWorkflow;
+}
+
+/** A cancelled check, or one that waits for approval, says nothing about the commit. */
+export const hasFailed = ({ state, isCancelled, obstacle = 'startup' }: PullCheck): boolean =>
+  state === 'failed' || (state === 'stopped' && !isCancelled && obstacle === 'startup');
+
+/**
+ * Whether the commit that has `checks` fails `failure` in the same way. It does not if the check has also passed there,
+ * for example on a push, and has failed only in a nightly run.
+ */
+export function failsAlike(checks: readonly PullCheck[], failure: PullCheck): boolean {
+  const same = checks.filter((check) => isSameCheck(check, failure) && !check.isSkipped);
+  const isAlike = (check: PullCheck): boolean => hasFailed(check) && check.state === failure.state;
+  return hasFailed(failure) && same.some(isAlike) && !same.some(({ state }) => state === 'passed');
 }
 
 /**
@@ -208,7 +223,7 @@ export interface Reviews {
   countMergesInto(branch: string): Promise<number>;
   listCommitMessages(pull: number): Promise<readonly string[]>;
   /** Lists the last pushes to a pull request's branch, oldest first. It may lag. Null if the forge does not say. */
-  listPushes(pull: Pick<Pull, 'number' | 'branch'>): Promise<readonly Push[] | null>;
+  listPushes(pull: Pick<Pull, 'number' | 'branch' | 'openedAt'>): Promise<readonly Push[] | null>;
   /** Lists submitted reviews, oldest first. A pending review and its line comments are never listed. */
   listReviews(pull: number): Promise<readonly Review[]>;
   /** Oldest first. */

@@ -30,6 +30,10 @@ const comparisonSchema = z.object({
   commits: listOf(z.object({ sha: commitIdSchema, parents: listOf(z.object({ sha: commitIdSchema })) })),
 });
 
+const firstParentSchema = z
+  .object({ parents: listOf(z.object({ sha: commitIdSchema })) })
+  .transform(({ parents }) => parents[0]?.sha ?? null);
+
 const attachmentSchema = z.object({ browser_download_url: z.url() });
 
 const templatePaths = ['', '.forgejo/', '.gitea/', '.github/'].flatMap((folder) => [
@@ -111,6 +115,11 @@ export class GiteaCodeHost implements CodeHost {
       current = parents.findLast((parent) => !parentsByCommit.has(parent)) ?? parents[0];
     }
     return current ?? null;
+  }
+
+  findParent(commit: CommitId): Promise<CommitId | null> {
+    const query = { stat: 'false', files: 'false', verification: 'false' };
+    return nullIfNotFound(this.#api.get(firstParentSchema, `${this.#path}/git/commits/${commit}`, query));
   }
 
   async deleteBranch(name: string): Promise<void> {

@@ -81,10 +81,11 @@ function keepLatestSuites(runs: readonly CheckRun[]): readonly CheckRun[] {
 export function toChecks(checkRuns: readonly CheckRun[], workflowRuns: readonly WorkflowRun[]): readonly PullCheck[] {
   const belongsTo = (job: CheckRun, { check_suite_id: id }: WorkflowRun): boolean =>
     id !== undefined && suiteOf(job) === id;
-  const ofWorkflows = keepNewestRuns(workflowRuns).flatMap((run, _, newestRuns) => {
-    const jobs = checkRuns.filter((job) => belongsTo(job, run)).map((job) => fromCheckRun(job, run.workflow_id));
-    return jobs.concat(toRunCheck(run, jobs, newestRuns) ?? []);
-  });
+  const runs = keepNewestRuns(workflowRuns).map((run) => ({
+    run,
+    jobs: checkRuns.filter((job) => belongsTo(job, run)).map((job) => fromCheckRun(job, run.workflow_id)),
+  }));
+  const ofWorkflows = runs.flatMap((one) => one.jobs.concat(toRunCheck(one, runs) ?? []));
   const others = checkRuns.filter((job) => !workflowRuns.some((run) => belongsTo(job, run)));
   return [...ofWorkflows, ...keepLatestSuites(others).map((run) => fromCheckRun(run))];
 }

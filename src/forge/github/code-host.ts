@@ -8,7 +8,7 @@ import type { RepositoryClient } from './client.ts';
 import { checkPermissions, findMissingPublishPermission, gitAuthorization } from './permissions.ts';
 import { templatesQuery } from './queries.ts';
 import { fetchCommitRules, findAlternativeBranch } from './rulesets.ts';
-import { branchSchema, mergeBaseSchema, repositorySchema } from './schemas.ts';
+import { branchSchema, firstParentSchema, mergeBaseSchema, repositorySchema } from './schemas.ts';
 
 /** GitHub returns an array for a folder, and an object for a file, symlink or submodule. */
 const entryTypeSchema = z.union([
@@ -39,6 +39,7 @@ export function createCodeHost(client: RepositoryClient): CodeHost {
     },
     findMergeBase: (base, commit) =>
       nullIfNotFound(client.get(mergeBaseSchema, `/compare/${encodeURIComponent(base)}...${commit}`, { per_page: 1 })),
+    findParent: (commit) => nullIfNotFound(client.get(firstParentSchema, `/git/commits/${commit}`)),
     async deleteBranch(branch) {
       await client.write('DELETE', `/git/refs/${encodeURIComponent(`heads/${branch}`)}`);
     },

@@ -50,10 +50,14 @@ export function createReviews(client: RepositoryClient): Reviews {
     },
     listCommitMessages: async (pull) =>
       (await nullIfNotFound(client.list(messageSchema, `/pulls/${pull}/commits`))) ?? [],
-    async listPushes({ branch }) {
+    async listPushes({ branch, openedAt }) {
       const query = { ref: `refs/heads/${branch}`, per_page: pageSize };
       const activities = await nullIfInaccessible(client.get(z.array(activitySchema), '/activity', query));
-      const pushes = activities?.filter(({ activity_type: type }) => type !== 'branch_deletion');
+      // A bot uses one branch name for many pull requests.
+      const createdAt =
+        activities?.find(({ activity_type: type, timestamp }) => type === 'branch_creation' && timestamp <= openedAt)
+          ?.timestamp ?? 0;
+      const pushes = activities?.filter((one) => one.activity_type !== 'branch_deletion' && one.timestamp >= createdAt);
       return pushes?.map(({ after: commit, timestamp: at }) => ({ commit, at })).reverse() ?? null;
     },
     listReviews: async (pull) =>

@@ -304,6 +304,10 @@ export const workflowRunSchema = z.object({
 });
 export type WorkflowRun = z.infer<typeof workflowRunSchema>;
 
+export const firstParentSchema = z
+  .object({ parents: z.array(z.object({ sha: commitIdSchema })) })
+  .transform(({ parents }) => parents[0]?.sha ?? null);
+
 export const mergeBaseSchema = z
   .object({ merge_base_commit: z.object({ sha: commitIdSchema }) })
   .transform(({ merge_base_commit: commit }) => commit.sha);

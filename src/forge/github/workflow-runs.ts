@@ -6,10 +6,15 @@
 import type { PullCheck } from '../reviews.ts';
 import type { WorkflowRun } from './schemas.ts';
 
-/** Keeps each workflow's newest run for each event, as GitHub's website does. The API lists all runs. */
-export const keepNewestRuns = (runs: readonly WorkflowRun[]): readonly WorkflowRun[] => [
-  ...new Map(runs.toSorted((a, b) => a.id - b.id).map((run) => [`${run.workflow_id} ${run.event}`, run])).values(),
-];
+/**
+ * Keeps each workflow's newest run for each event, as GitHub's website does. The API lists all runs. A run that has
+ * skipped all its jobs, as after a label that the workflow ignores, replaces no run that has tested the commit.
+ */
+export function keepNewestRuns(runs: readonly WorkflowRun[]): readonly WorkflowRun[] {
+  const rankOf = ({ conclusion }: WorkflowRun): number => (conclusion === 'skipped' ? 0 : 1);
+  const sorted = runs.toSorted((a, b) => rankOf(a) - rankOf(b) || a.id - b.id);
+  return [...new Map(sorted.map((run) => [`${run.workflow_id} ${run.event}`, run])).values()];
+}
 
 type Outcome = Pick<PullCheck, 'state' | 'obstacle'>;
 
@@ -22,21 +27,27 @@ function outcomeOf({ status, conclusion }: WorkflowRun, jobs: readonly PullCheck
   if (status === 'waiting') return { state: 'waiting', obstacle: 'approval' };
   if (status !== 'completed') return hasJob('running', 'waiting') ? null : { state: 'running' };
   if (['success', 'neutral', 'skipped'].includes(conclusion) || hasJob('failed', 'stopped')) return null;
-  return conclusion === 'cancelled' ? { state: 'stopped' } : { state: 'stopped', obstacle: 'startup' };
+  return { state: 'stopped', obstacle: conclusion === 'cancelled' ? 'cancelled' : 'startup' };
 }
 
-/** Returns a check that stands for the run itself, or null if none is needed. `runs` are all that count. */
-export function toRunCheck(
-  run: WorkflowRun,
-  jobs: readonly PullCheck[],
-  runs: readonly WorkflowRun[],
-): PullCheck | null {
+export interface RunWithJobs {
+  readonly run: WorkflowRun;
+  readonly jobs: readonly PullCheck[];
+}
+
+/**
+ * If `push` and `pull_request` share a concurrency group, GitHub cancels one of the two runs. A job that the run for
+ * `push` has skipped may be one that runs only for pull requests.
+ */
+const replaces = (twin: RunWithJobs, cancelled: WorkflowRun): boolean =>
+  twin.run.workflow_id === cancelled.workflow_id &&
+  !['cancelled', 'skipped'].includes(twin.run.conclusion) &&
+  !(cancelled.event === 'pull_request' && twin.run.event === 'push' && twin.jobs.some((job) => job.isSkipped));
+
+/** Returns a check that stands for the run itself, or null if none is needed. `all` are the runs that count. */
+export function toRunCheck({ run, jobs }: RunWithJobs, all: readonly RunWithJobs[]): PullCheck | null {
   const outcome = outcomeOf(run, jobs);
-  // If `push` and `pull_request` share a concurrency group, GitHub cancels one of the two runs.
-  const hasTwin =
-    run.conclusion === 'cancelled' &&
-    runs.some((other) => other.workflow_id === run.workflow_id && !['cancelled', 'skipped'].includes(other.conclusion));
-  if (outcome === null || hasTwin) return null;
+  if (outcome === null || (run.conclusion === 'cancelled' && all.some((twin) => replaces(twin, run)))) return null;
   return {
     ...outcome,
     name: run.name || run.path,

@@ -4,7 +4,14 @@ import type { MeshComments } from '../../forge/comments.ts';
 import { nullIfInaccessible, nullIfRefused } from '../../forge/errors.ts';
 import { findHolds } from '../../forge/hold.ts';
 import { PullRequestForge } from '../../forge/pull-request-forge.ts';
-import { isSameCheck, type LineComment, type MergeRules, type Pull, type PullCheck } from '../../forge/reviews.ts';
+import {
+  failsAlike,
+  hasFailed,
+  type LineComment,
+  type MergeRules,
+  type Pull,
+  type PullCheck,
+} from '../../forge/reviews.ts';
 import type { ForgeRepository } from '../../forge/server.ts';
 import { eventMarkerPrefix, missingChecksMarkerPrefix, silenceMarkerPrefix } from '../../forge/text/marker.ts';
 import { checksFile } from '../../protocol/checks.ts';
@@ -41,6 +48,8 @@ type ForgeFacts =
 export const rulesTtlMs = 5 * 60_000;
 /** For this long after a push, a forge may still show the conflict that the push has resolved. */
 const conflictLagMs = 2 * 60_000;
+/** A release adds a commit or two with `[skip ci]` to the base branch. */
+const maxUncheckedCommits = 2;
 
 /** Reads from the forge what the planner needs to know about a pull request. All methods throw ForgeError. */
 export class PullReader {
@@ -127,6 +136,8 @@ export class PullReader {
         return this.#checksOf(await this.#tipOf(base));
       case 'mergeBaseChecks':
         return this.#mergeBaseChecksOf(base, pull.head);
+      case 'recentBaseChecks':
+        return this.#listRecentBaseChecks(base, pull.head);
       case 'earlierFailures':
         return this.#listOwnFailures(base, commits);
       case 'earlierChecks':
@@ -159,6 +170,17 @@ export class PullReader {
     return this.#checksOf(await nullIfRefused(this.#deps.forge.host.findMergeBase(base, commit)));
   }
 
+  async #listRecentBaseChecks(base: string, head: CommitId): Promise<readonly PullCheck[]> {
+    const { host } = this.#deps.forge;
+    let commit = await nullIfRefused(host.findMergeBase(base, head));
+    for (let skipped = 0; commit !== null; skipped += 1) {
+      const checks = await this.#checksOf(commit);
+      if (checks.some(({ isSkipped }) => !isSkipped)) return checks;
+      commit = skipped < maxUncheckedCommits ? await nullIfRefused(host.findParent(commit)) : null;
+    }
+    return [];
+  }
+
   async #editsChecksFile({ base, head }: OpenPull): Promise<boolean> {
     const { host } = this.#deps.forge;
     const start = (await host.findMergeBase(base, head)) ?? (await this.#tipOf(base));
@@ -166,13 +188,12 @@ export class PullReader {
   }
 
   async #listOwnFailures(base: string, commits: readonly CommitId[]): Promise<readonly PullCheck[]> {
-    const isFailed = ({ state }: PullCheck): boolean => state === 'failed';
     const own: PullCheck[] = [];
     for (const commit of commits) {
       // A force push may have removed the commit.
-      const failed = (await nullIfRefused(this.#checksOf(commit)))?.filter(isFailed) ?? [];
-      const inherited = failed.length === 0 ? [] : (await this.#mergeBaseChecksOf(base, commit)).filter(isFailed);
-      own.push(...failed.filter((check) => !inherited.some((one) => isSameCheck(one, check))));
+      const failed = (await nullIfRefused(this.#checksOf(commit)))?.filter(hasFailed) ?? [];
+      const inherited = failed.length === 0 ? [] : await this.#mergeBaseChecksOf(base, commit);
+      own.push(...failed.filter((check) => !failsAlike(inherited, check)));
     }
     return own;
   }

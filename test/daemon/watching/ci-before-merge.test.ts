@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import type { CheckState } from '../../support/fake-github/discussion.ts';
 import { git } from '../../support/git/repository.ts';
-import { branch, startWithPull } from './open-pull.ts';
+import { branch, startWithOthersPull, startWithPull } from './open-pull.ts';
 
 const minute = 60_000;
 /** No `--auto-merge`, and no rule that requires a check. */
@@ -69,6 +69,16 @@ describe('a workflow run', () => {
     expect(await mesh.settle()).toBe('merged');
   });
 
+  test('still counts if the newer run has skipped all its jobs, as after a new label', async () => {
+    await using mesh = await start();
+    report(mesh, job('test', null), job('test', 'skipped', 2));
+    setRun(mesh, { id: 2, status: 'completed', conclusion: 'skipped' });
+    await mesh.say('/peer merge');
+    expect(await mesh.settle()).toBe('ci');
+    report(mesh, job('test', 'success'), job('test', 'skipped', 2));
+    expect(await mesh.settle()).toBe('merged');
+  });
+
   test('that is queued for an hour is reported, and a later `/peer merge` overrides it', async () => {
     await using mesh = await start();
     setRun(mesh, { id: 1, status: 'queued' });
@@ -97,6 +107,15 @@ describe('a cancelled run', () => {
     report(mesh, ...jobs);
     await mesh.say('/peer merge');
     expect([await mesh.settle(), mesh.submitted()]).toEqual([outcome, []]);
+  });
+
+  test('without jobs is explained, and is not replaced by a run for `push` that has skipped a job', async () => {
+    await using mesh = await startWithPull({ requiredChecks: [] }, 'any-branch');
+    setRun(mesh, { id: 1, event: 'pull_request', status: 'completed', conclusion: 'cancelled' });
+    setRun(mesh, { id: 2, event: 'push', status: 'completed', conclusion: 'success' });
+    report(mesh, job('lint', 'success', 2), job('e2e', 'skipped', 2));
+    mesh.approve();
+    expect([await mesh.settle(), mesh.notices()]).toEqual(['ci', [expect.stringContaining('`CI` was cancelled')]]);
   });
 
   test('is not reported as a failure while its twin is queued', async () => {
@@ -166,6 +185,34 @@ describe('a check of the base branch', () => {
     expect([await mesh.settle(), mesh.notices()]).toEqual(['merged', []]);
   });
 
+  test.each([
+    ['no checks, as after `[skip ci]`', []],
+    ['only a skipped job', [job('reply', 'skipped')]],
+  ])('is taken from an earlier commit if the merge base has %s', async (_, jobs) => {
+    await using mesh = await start();
+    mesh.github.discussion().check(mainOf(mesh), [{ name: 'jenkins', log: null, conclusion: 'success' }]);
+    mesh.push('main');
+    reportOnMain(mesh, ...jobs);
+    mesh.github.updatePull(mesh.number);
+    await mesh.settle();
+    mesh.endStep();
+    await mesh.say('/peer merge');
+    expect(await mesh.settle()).toBe('ci');
+    await mesh.clock.pass(5 * minute);
+    expect(await mesh.settle()).toBe('merged');
+  });
+
+  test('is expected for five minutes after the opening of a pull request whose branch is older', async () => {
+    await using mesh = await startWithOthersPull();
+    const [push] = mesh.pull().pushes;
+    Object.assign(push ?? {}, { at: new Date(mesh.clock.now() - 30 * minute).toISOString() });
+    reportOnMain(mesh, job('test', 'success'));
+    await mesh.say('/peer merge');
+    expect([await mesh.settle(), mesh.submitted()]).toEqual(['ci', []]);
+    await mesh.clock.pass(5 * minute);
+    expect(await mesh.settle()).toBe('recheck');
+  });
+
   test('is not expected once its workflow has passed on the pull request', async () => {
     await using mesh = await start();
     reportOnMain(mesh, job('test', 'success'), job('deploy', 'success'));
@@ -201,6 +248,26 @@ describe('a check that fails on the tip of the base branch too', () => {
     expect(await mesh.settle()).toBe('merged');
   });
 
+  const inDocs = { ...job('test', 'failure', 2), workflow: 2 };
+  const nightlyRun = { id: 3, event: 'schedule', status: 'completed', conclusion: 'failure' } as const;
+  test.each([
+    ['belongs to another workflow there', [inDocs], 'failure', null],
+    [
+      'has also passed there, for another event',
+      [job('test', 'success'), job('test', 'failure', 3)],
+      'failure',
+      nightlyRun,
+    ],
+    ['was only cancelled on both commits', [job('test', 'cancelled')], 'cancelled', null],
+  ] as const)('is not excused if it %s', async (_, onMain, conclusion, nightly) => {
+    await using mesh = await start();
+    reportOnMain(mesh, ...onMain);
+    if (nightly) mesh.github.discussion().workflowRun(mainOf(mesh), nightly);
+    report(mesh, job('test', conclusion));
+    await mesh.say('/peer merge');
+    expect(await mesh.settle()).toMatch(/^(ci|step)$/);
+  });
+
   test('is not excused if it passed on the merge base, not even after an update of the branch', async () => {
     await using mesh = await start();
     await failOnBoth(mesh, 'success');
@@ -210,6 +277,17 @@ describe('a check that fails on the tip of the base branch too', () => {
     await mesh.say('/peer merge');
     expect(await mesh.settle()).toBe('ci');
   });
+});
+
+test('a failure that can never be excused does not wait for the same check on the tip of the base branch', async () => {
+  await using mesh = await start();
+  reportOnMain(mesh, job('DCO', 'success'));
+  report(mesh, job('DCO', 'failure'));
+  mesh.push('main');
+  reportOnMain(mesh, job('DCO', null));
+  await mesh.say('/peer merge');
+  await mesh.settle();
+  expect(mesh.notices()).toEqual([expect.stringContaining('has not merged')]);
 });
 
 test.each([

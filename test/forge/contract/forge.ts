@@ -306,6 +306,7 @@ function reviewsContract(start: () => Promise<ForgeWorld>): void {
     await world.commit('main');
     expect(await host.findMergeBase('main', head)).toBe(forkPoint);
     expect(await host.findMergeBase('gone', head)).toBeNull();
+    expect(await host.findParent(head)).toBe(forkPoint);
     await host.deleteBranch('peer/topic');
     expect(await host.findBranch('peer/topic')).toBeNull();
   });

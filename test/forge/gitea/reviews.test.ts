@@ -2,7 +2,7 @@ import { describe, expect, test, vi } from 'vitest';
 import { messageOf } from '../../../src/base/exit.ts';
 import { PullRequestForge } from '../../../src/forge/pull-request-forge.ts';
 import { withoutCancelledTwins } from '../../../src/forge/reviews.ts';
-import type { CommitId } from '../../../src/protocol/values/ids.ts';
+import { type CommitId, wallMs } from '../../../src/protocol/values/ids.ts';
 import { git } from '../../support/git/repository.ts';
 import { GiteaRepository, workflow } from '../../support/gitea/repository.ts';
 import { lacksGitea, onGitea, useGitea } from '../../support/gitea/server.ts';
@@ -242,7 +242,7 @@ describe.skipIf(lacksGitea)(onGitea('pull requests on Gitea'), () => {
     const tryMerge = () => reviews.merge(number, head).then((isMerged) => isMerged && 'merged', messageOf);
     await waitFor(
       'the push',
-      async () => (await reviews.listPushes({ number, branch: 'topic' }))?.at(-1)?.commit === head,
+      async () => (await reviews.listPushes({ number, branch: 'topic', openedAt: wallMs(0) }))?.at(-1)?.commit === head,
     );
     await untilMergeable();
     expect(await waitFor('Gitea is ready', tryMerge)).toContain(outcome);

@@ -2,11 +2,14 @@ import { expect, test } from 'vitest';
 import { GitHubApi } from '../../../src/forge/github/api/api.ts';
 import { Checks } from '../../../src/forge/github/checks.ts';
 import { RepositoryClient } from '../../../src/forge/github/client.ts';
+import { createReviews } from '../../../src/forge/github/reviews.ts';
 import { gitHubSettings } from '../../../src/forge/github/settings.ts';
 import type { Fetch } from '../../../src/forge/http.ts';
+import { wallMs } from '../../../src/protocol/values/ids.ts';
 
-const checksOf = (fetch: Fetch, now = () => 0): Checks =>
-  new Checks(new RepositoryClient(new GitHubApi({ ...gitHubSettings({}), fetch }, { now }), { owner: 'a', name: 'b' }));
+const clientOf = (fetch: Fetch, now = () => 0): RepositoryClient =>
+  new RepositoryClient(new GitHubApi({ ...gitHubSettings({}), fetch }, { now }), { owner: 'a', name: 'b' });
+const checksOf = (fetch: Fetch, now?: () => number): Checks => new Checks(clientOf(fetch, now));
 
 test.each([
   ['neutral', 'passed'],
@@ -37,4 +40,16 @@ test('the lines of an annotation stay apart', async () => {
   const client = checksOf(fetch);
   const check = { name: 'ci', url: null, state: 'failed', jobId: null, annotatedRunId: 1, outputText: '' } as const;
   expect((await client.fetchFailureDetails(check)).annotations).toEqual(['a.ts:3: expected 1 received 2']);
+});
+
+test('the pushes of an earlier pull request with the same branch name do not count', async () => {
+  const types = ['branch_creation', 'push', 'branch_deletion', 'branch_creation', 'force_push'];
+  const activities = types.map((type, index) => ({
+    activity_type: type,
+    after: `${index}`.repeat(40),
+    timestamp: new Date(index * 60_000).toISOString(),
+  }));
+  const reviews = createReviews(clientOf(async () => Response.json(activities.toReversed())));
+  const pushes = await reviews.listPushes({ number: 2, branch: 'updates', openedAt: wallMs(3.5 * 60_000) });
+  expect(pushes?.map(({ commit }) => commit[0])).toEqual(['3', '4']);
 });

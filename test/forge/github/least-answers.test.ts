@@ -108,6 +108,7 @@ const argumentsOf: Readonly<Record<string, readonly unknown[]>> = {
   fetchInfo: [],
   findBranch: ['main'],
   findMergeBase: ['main', commit],
+  findParent: [commit],
   deleteBranch: ['topic'],
   findEntryType: ['docs', null],
   findBlobId: ['docs/a.txt', commit],

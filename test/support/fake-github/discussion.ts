@@ -103,9 +103,9 @@ export interface WorkflowRunState {
   readonly workflow?: number;
   readonly name?: string;
   /** Default: `pull_request`. */
-  readonly event?: 'push' | 'pull_request';
+  readonly event?: 'push' | 'pull_request' | 'schedule';
   readonly status: 'queued' | 'in_progress' | 'waiting' | 'completed';
-  readonly conclusion?: 'success' | 'failure' | 'cancelled' | 'action_required' | 'startup_failure';
+  readonly conclusion?: 'success' | 'failure' | 'cancelled' | 'skipped' | 'action_required' | 'startup_failure';
   readonly at: string;
 }
 

@@ -89,6 +89,7 @@ const hostOf = (forge: MemoryForge, seen: Seen): CodeHost => ({
   },
   // CI never fails on main, so any of its commits will do.
   findMergeBase: async () => forge.main.id,
+  findParent: async () => null,
   deleteBranch: async (name) => {
     forge.branches.delete(name);
     forge.noteWrite(`deletes the branch ${name}`);

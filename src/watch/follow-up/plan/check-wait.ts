@@ -1,5 +1,5 @@
 /** Decides whether a failing, unfinished or missing check blocks the merge. Every check counts, required or not. */
-import { isSameCheck, type PullCheck } from '../../../forge/reviews.ts';
+import { failsAlike, hasFailed, isSameCheck, type PullCheck } from '../../../forge/reviews.ts';
 import { findMergeComment } from './consent.ts';
 import { findHeadAt, listHeads, planPushesQuery } from './heads.ts';
 import { type PlanInput, type PullQuery, queryIfStale } from './state.ts';
@@ -44,7 +44,9 @@ const listObstacles = (checks: readonly PullCheck[]): readonly BlockingCheck[] =
 /** Says what a person must do for a workflow run that cannot continue. Returns undefined if there is no such run. */
 export function describeWorkflowNeed(causes: readonly BlockingCheck[]): string | undefined {
   const run = causes.find(({ cause }) => cause !== 'not-excused');
-  return run && `${run.cause === 'approval' ? 'your approval to run' : 'a fix for'} the workflow ${run.name}`;
+  const need =
+    run?.cause === 'approval' ? 'your approval to run' : run?.cause === 'cancelled' ? 'a new run of' : 'a fix for';
+  return run && `${need} the workflow ${run.name}`;
 }
 
 const planBaseQuery = (input: PlanInput) => queryIfStale(input, 'baseChecks', input.pull.base, 0);
@@ -59,27 +61,33 @@ function findRedWait(input: PlanInput): CheckWait | PullQuery | null {
   const red = input.pull.checks.filter(isRed);
   if (red.length === 0) return null;
   const { baseChecks, mergeBaseChecks, earlierFailures } = input.cache.queryResults;
-  const isIn = (results: typeof baseChecks, check: PullCheck, ...states: readonly PullCheck['state'][]): boolean =>
-    results?.value.some((one) => isSameCheck(one, check) && states.includes(one.state)) === true;
-  const failsOnTip = (check: PullCheck): boolean =>
-    check.obstacle !== 'approval' && isIn(baseChecks, check, check.state);
+  const hasState = (results: typeof baseChecks, check: PullCheck, state: PullCheck['state']): boolean =>
+    results?.value.some((one) => isSameCheck(one, check) && one.state === state) === true;
+  const failsOnTip = (check: PullCheck): boolean => failsAlike(baseChecks?.value ?? [], check);
+  const failsOnMergeBase = (check: PullCheck): boolean => failsAlike(mergeBaseChecks?.value ?? [], check);
+  const mayFailOnTip = (check: PullCheck): boolean =>
+    failsOnTip(check) || (hasFailed(check) && hasState(baseChecks, check, 'running'));
   const commits = listHeads(input)
     .slice(0, -1)
     .map(({ commit }) => commit);
   const query =
     planBaseQuery(input) ??
-    (red.some(failsOnTip)
+    (red.some(mayFailOnTip)
       ? (planMergeBaseQuery(input) ??
         queryIfStale(input, 'earlierFailures', commits.join(), earlierFailuresTtlMs, { commits }))
       : null);
   if (query !== null) return query;
-  const isExcused = (check: PullCheck): boolean =>
-    failsOnTip(check) && isIn(mergeBaseChecks, check, check.state) && !isIn(earlierFailures, check, 'failed');
-  const own = red.filter((check) => !isExcused(check));
+  const hasFailedEarlier = (check: PullCheck): boolean =>
+    earlierFailures?.value.some((one) => isSameCheck(one, check)) === true;
+  const own = red.filter((check) => !failsOnTip(check) || !failsOnMergeBase(check) || hasFailedEarlier(check));
   if (own.length === 0) return null;
   const mayBeExcusedSoon = (check: PullCheck): boolean =>
-    check.obstacle === undefined && isIn(baseChecks, check, 'running');
-  if (own.every(mayBeExcusedSoon)) return { type: 'running', causes: [] };
+    check.obstacle === undefined &&
+    hasState(baseChecks, check, 'running') &&
+    mayFailOnTip(check) &&
+    (failsOnMergeBase(check) || hasState(mergeBaseChecks, check, 'running')) &&
+    !hasFailedEarlier(check);
+  if (own.every(mayBeExcusedSoon) && !isHeadSilent(input)) return { type: 'running', causes: [] };
   const notExcused = own.filter((check) => check.obstacle === undefined && failsOnTip(check));
   return {
     type: 'red',
@@ -113,7 +121,8 @@ function findUnfinishedWait(input: PlanInput): CheckWait | PullQuery | null {
     const isNamed = runningNotices.some(({ at }) => at > lastHeardAt);
     return { type: 'silent', names: namesOf([...running, ...missing]), isOnlyMissing: false, isNamed };
   }
-  const isPushNew = now - pushedAt < missingCheckTimeoutMs;
+  // Some CI services build only pull requests, and a branch may be pushed long before its pull request is opened.
+  const isPushNew = now - Math.max(pushedAt, pull.openedAt) < missingCheckTimeoutMs;
   if (missing.length > 0 && !isPushNew) {
     const isNamed = silenceNotices.some(({ at }) => at > pushedAt);
     return { type: 'silent', names: namesOf(missing), isOnlyMissing: true, isNamed };
@@ -150,14 +159,16 @@ function listMissingChecks(input: PlanInput): readonly PullCheck[] | PullQuery {
 
 /** CI may not have noticed a new head yet. The checks of the base branch show whether there is any CI to wait for. */
 function findBaseCheckWait(input: PlanInput): CheckWait | PullQuery | null {
-  const { baseChecks, mergeBaseChecks } = input.cache.queryResults;
-  // The tip itself may be too new to have checks.
-  const isTipUnchecked = baseChecks?.value.length === 0;
-  const query = planBaseQuery(input) ?? (isTipUnchecked ? planMergeBaseQuery(input) : null);
+  const { baseChecks, recentBaseChecks } = input.cache.queryResults;
+  // The tip itself may be too new to have checks, or may have skipped them.
+  const isTipUnchecked = baseChecks?.value.every(({ isSkipped }) => isSkipped) === true;
+  const query =
+    planBaseQuery(input) ??
+    (isTipUnchecked ? queryIfStale(input, 'recentBaseChecks', input.pull.head, Infinity) : null);
   if (query !== null) return query;
   const isAwaited = (expected: PullCheck): boolean =>
     isExpected(expected, input) && !input.pull.checks.some((check) => isSameCheck(check, expected));
-  return (isTipUnchecked ? mergeBaseChecks : baseChecks)?.value.some(isAwaited)
+  return (isTipUnchecked ? recentBaseChecks : baseChecks)?.value.some(isAwaited)
     ? { type: 'running', causes: [] }
     : null;
 }

@@ -1,4 +1,4 @@
-import { isSameCheck, type PullCheck } from '../../../forge/reviews.ts';
+import { failsAlike, type PullCheck } from '../../../forge/reviews.ts';
 import { toConventionalTitle } from '../../../forge/text/conventional-commits.ts';
 import type { FailedCheck } from '../open-pull.ts';
 import { type ChecksNeed, type FollowUpContext, findMergeChecksNeed } from '../pull-to-task.ts';
@@ -37,10 +37,7 @@ export function triageFailedChecks(input: PlanInput, need: ChecksNeed): PullStep
   const { pull, cache } = input;
   const baseChecksQuery = queryIfStale(input, 'baseChecks', pull.base, 0);
   if (baseChecksQuery !== null) return baseChecksQuery;
-  const failsOnBase = (check: PullCheck): boolean =>
-    cache.queryResults.baseChecks?.value.some(
-      (baseCheck) => isSameCheck(baseCheck, check) && baseCheck.state === 'failed',
-    ) === true;
+  const failsOnBase = (check: PullCheck): boolean => failsAlike(cache.queryResults.baseChecks?.value ?? [], check);
   const failedChecks = need.failedChecks.filter((check) => !failsOnBase(check));
   const baseFailureNames = need.failedChecks.filter(failsOnBase).map(({ name }) => name);
   // Every failed check also fails on the base. Wait instead of going idle: a fix on the base does not change the pull

@@ -88,6 +88,7 @@ function planCheckComment(input: PlanInput, yesId: number, { name, url, cause }:
   const explanations = {
     approval: `The workflow ${check} is waiting for approval. Approve ${run}, and the mesh merges once the workflow has passed.`,
     startup: `The workflow ${check} failed without a failing job, which usually means that its file has an error. Open ${run} to see the error, then fix the workflow or run it again.`,
+    cancelled: `The workflow ${check} was cancelled before its jobs started. Open ${run} and run it again.`,
     'not-excused': `${check} also fails on ${branch}, but it did not fail on the commit that this pull request started from, so the change may be at fault. Fix the check and run it again, or merge the pull request yourself.`,
   };
   const text = `**issue-mesh** has not merged this pull request. ${explanations[cause]}`;

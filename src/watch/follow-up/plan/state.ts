@@ -68,6 +68,8 @@ export interface PullQueryResults {
   readonly baseChecks: readonly PullCheck[];
   /** The checks on the merge base of the head and the base branch. */
   readonly mergeBaseChecks: readonly PullCheck[];
+  /** The checks of the merge base, or of its nearest ancestor on which any has run. */
+  readonly recentBaseChecks: readonly PullCheck[];
   /** The checks that have failed on one of `PullQuery.commits`, but not on that commit's merge base. */
   readonly earlierFailures: readonly PullCheck[];
   /** The checks of the first of `PullQuery.commits` that has any. */

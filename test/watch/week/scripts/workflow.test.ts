@@ -27,7 +27,11 @@ test('a pull request that is approved at once is merged when its workflow has pa
 
 test.each<readonly [rule: number, fault: string, faulty: typeof toRunCheck]>([
   [20, 'only jobs count', () => null],
-  [21, 'a run never seems to finish', (run, _, runs) => toRunCheck({ ...run, status: 'queued' }, [], runs)],
+  [
+    21,
+    'a run never seems to finish',
+    ({ run }, all) => toRunCheck({ run: { ...run, status: 'queued' }, jobs: [] }, all),
+  ],
 ])('a planted fault breaks rule %i: %s', async (rule, _fault, faulty) => {
   vi.spyOn(workflowRuns, 'toRunCheck').mockImplementation(faulty);
   const { violations } = await runScript(approveAtOnce, settings);
