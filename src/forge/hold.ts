@@ -45,7 +45,7 @@ export async function holdPull(
   const isFinal = earlier !== undefined && !wasCutShort;
   // A locked conversation must not keep the work from being published.
   const record = (switches: readonly string[], effect: string) => {
-    const text = `${[marker, ...switches].join(' ')} -->\n**issue-mesh** advises against merging ${commit.slice(0, 7)}: ${reason}${effect}`;
+    const text = `${[marker, ...switches].join(' ')} -->\n**issue-mesh** advises against merging commit ${commit.slice(0, 7)}: ${reason}${effect}`;
     return nullIfRefused(comments.ensure(number, { marker, body: text, isFinal }));
   };
   // If an earlier head had the same cause and this is no draft, somebody has called it ready all the same.
@@ -57,10 +57,11 @@ export async function holdPull(
   if (autoMergeBy !== null && !isDisabled && !isDraft && !isDrafted)
     throw new ForgeError('invalid', `auto-merge would take a bad commit into #${number}`, 'turn it off', null);
   // These words must stay true after the hold has ended.
-  const steps = [isDisabled && 'turned auto-merge off', isDrafted && 'made this a draft, until its checks pass'].filter(
-    Boolean,
-  );
-  await record(isDrafted ? ['draft'] : [], steps.length === 0 ? '' : `\n\nIt ${steps.join(' and ')}.`);
+  const steps = [
+    isDisabled && 'turned off auto-merge',
+    isDrafted && 'converted this pull request to a draft until the checks pass',
+  ].filter(Boolean);
+  await record(isDrafted ? ['draft'] : [], steps.length === 0 ? '' : `\n\nissue-mesh ${steps.join(' and ')}.`);
 }
 
 function parseRecord({ body, editedAt }: Comment) {

@@ -346,7 +346,7 @@ async function createPull(current: CurrentRepository, pull: NewPull): Promise<Pu
     if (base !== undefined) return createPull(current, { ...pull, base });
     // The base branch was deleted, probably after a merge. If the base was not merged, this pull request now includes
     // the base's commits. Open a draft, so that a user checks it first.
-    const note = `**\`${pull.base}\` was deleted during the work,** so this goes to \`${defaultBranch}\`. Check its commits before you merge it.`;
+    const note = `**The base branch \`${pull.base}\` was deleted while the agent was working,** so this pull request targets \`${defaultBranch}\` instead. Check the list of commits before you merge.`;
     return createPull(current, { ...pull, base: defaultBranch, isDraft: true, body: `${note}\n\n${pull.body}` });
   }
 }

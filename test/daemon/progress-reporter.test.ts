@@ -125,7 +125,7 @@ test('the comment says what failed on the open pull request', async () => {
     await waitFor('it says what failed', () => text().includes('could not resolve the conflicts of #12'));
     const id = conflict.task.id.slice(0, 8);
     expect(text()).toContain(
-      `**issue-mesh** could not resolve the conflicts of #12: the agent left conflicts in \`a.txt\`\n\nTo try again, run \`peer retry ${id}\`. Or push your own commit.`,
+      `**issue-mesh** could not resolve the conflicts of #12: the agent left conflicts in \`a.txt\`\n\nTo try again, run \`peer retry ${id}\`. You can also push your own commit.`,
     );
   } finally {
     stop();
@@ -168,6 +168,6 @@ test('a question that was dismissed stays a question on the issue', () => {
   const view = makeView('Shorten it', { state, resolution }, { key: issueKey(repository, 4) });
   const notice = listWantedComments(repository, [toReportedTask(view)], String, 4_000).at(-1);
   expect(notice?.formatBody({ isPrivate: true, defaultBranch: 'main' })).toMatch(
-    /no longer needs you.*Earlier: \*\*issue-mesh\*\* asks:\n\n> How long\?$/s,
+    /No action is needed anymore.*Original message: \*\*issue-mesh\*\* asks:\n\n> How long\?$/s,
   );
 });

@@ -30,7 +30,7 @@ export interface AgentOutput {
 export const noOutput: AgentOutput = { title: null, body: '', pictures: new Map(), notices: [] };
 
 export const formatLeftOut = (name: string, reason: string): string =>
-  `${inlineCode(name, 80)} is left out: ${reason}.`;
+  `${inlineCode(name, 80)} was left out: ${reason}.`;
 
 /** Without the file, the agent's `lastMessage` is the text if it links to pictures. */
 export async function readOutput(folder: string, lastMessage: string | null = null): Promise<AgentOutput> {
@@ -66,7 +66,7 @@ export async function readLinkedPictures(
     // An absolute path may be that of an earlier attempt.
     const name = decodePercent(target).replace(/^(?:\$\{?PEER_OUTPUT_DIR\}?|\/.*\/output)\//, '');
     try {
-      if (pictures.size === maxPictures) throw new Error(`a text has at most ${maxPictures} pictures`);
+      if (pictures.size === maxPictures) throw new Error(`at most ${maxPictures} images can be attached`);
       pictures.set(target, await readPicture(folder, name));
     } catch (error) {
       notices.push(formatLeftOut(name, messageOf(error)));
@@ -80,7 +80,7 @@ export async function readPicture(folder: string, path: string): Promise<Picture
   const bytes = await readInside(folder, path, maxPictureBytes);
   const content = bytes.toString('latin1');
   const isPng = content.startsWith('\x89PNG\r\n\x1a\n');
-  if (!isPng && !content.startsWith('\xff\xd8\xff')) throw new Error('it is not a PNG or JPEG picture');
+  if (!isPng && !content.startsWith('\xff\xd8\xff')) throw new Error('it is not a PNG or JPEG image');
   if (secrets.findInFileChunk(content).length > 0) throw new Error('it contains a secret');
   const stem = basename(path)
     .replace(/\.\w*$/, '')
@@ -93,8 +93,8 @@ export async function readPicture(folder: string, path: string): Promise<Picture
 async function readInside(folder: string, name: string, maxBytes: number): Promise<Buffer> {
   const path = join(await realpath(dirname(folder)), basename(folder), name);
   const stats = /^(?:\.\.)?\//.test(normalize(name)) ? null : await lstat(path).catch(() => null);
-  if (stats === null) throw new Error('it is not in the output folder');
-  if ((await realpath(path).catch(() => null)) !== path) throw new Error('it is a link');
+  if (stats === null) throw new Error('it is not in the agent’s output folder');
+  if ((await realpath(path).catch(() => null)) !== path) throw new Error('it is a symbolic link');
   if (stats.size > maxBytes) throw new Error(`it is larger than ${maxBytes / 1024 ** 2} MB`);
   const bytes = await readRegularBytes(path, maxBytes);
   if (bytes === null) throw new Error('it is not a regular file');

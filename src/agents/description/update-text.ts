@@ -50,21 +50,21 @@ export async function updateText(
   isRequested: boolean,
 ): Promise<string | null> {
   const { forge } = deps;
-  const stays = (reason: string): string => `The title and the description stay as they are: ${reason}.`;
+  const stays = (reason: string): string => `The title and the description were not updated: ${reason}.`;
   const fetchSection = async () => {
     const text = await tryRequest(deps, async () => forge.fetchPullText?.(pull));
     return text ? parseAgentSection(text) : null;
   };
   const first = await fetchSection();
   if (first === null) return stays('they could not be read');
-  if (first.isEdited && !isRequested) return stays('a person has edited them');
+  if (first.isEdited && !isRequested) return stays('someone has edited them');
   const uploaded =
     change.body === '' || versionOf(first) !== change.version ? null : await uploadPictures(deps, pull, change, first);
   // Uploads take time.
   const present = uploaded?.uploads.size ? await fetchSection() : first;
   if (present === null) return stays('they could not be read');
   if (versionOf(present) !== change.version)
-    return present.isEdited ? stays('a person edited them while the agent worked') : null;
+    return present.isEdited ? stays('someone edited them while the agent was working') : null;
   const { before, after, isMarked, isEdited } = present;
   const room = Math.min(maxTextLength, maxDescriptionLength - markerRoom - before.length - after.length);
   const title = change.title === null ? present.title : toPullTitle(change.title);
@@ -80,7 +80,7 @@ export async function updateText(
     : restoreLines(text, present.text);
   const body = [top, section, after].filter(Boolean).join('\n\n');
   const update = async () => forge.updatePullText?.(pull, { body, ...(title !== present.title && { title }) });
-  if ((await tryRequest(deps, update)) === null) return stays('the server refused the change');
+  if ((await tryRequest(deps, update)) === null) return stays('the server rejected the change');
   for (const url of present.uploads.values())
     if (!body.includes(url)) await tryRequest(deps, async () => forge.removePicture?.(pull, url));
   return null;
@@ -131,7 +131,7 @@ async function uploadPictures(
   const notices = [...output.notices];
   const mayUpload = !deps.hadSecrets() || (await tryRequest(deps, async () => forge.isPrivate?.())) === true;
   const reason = mayUpload
-    ? 'the server refused the upload'
+    ? 'the server rejected the upload'
     : 'the agent had access to secrets, and this repository is public';
   for (const [target, picture] of output.pictures) {
     const hash = hashOf(picture.bytes);

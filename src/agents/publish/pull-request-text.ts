@@ -102,8 +102,9 @@ export function formatPullRequest(
 /** The worker does not know the watches. But a label or a comment starts work only in a watched repository. */
 function formatMergeHint({ body: { source, writesChecks } }: Task): string | null {
   if (writesChecks) return null;
-  const condition = source.type === 'issue' && source.trigger ? '' : ', if it watches this repository';
-  return `Comment \`/peer merge\`, and the mesh merges this once its checks pass${condition}.`;
+  const condition =
+    source.type === 'issue' && source.trigger ? '' : ' This command works only if issue-mesh watches this repository.';
+  return `To have issue-mesh merge this pull request once its checks pass, comment \`/peer merge\`.${condition}`;
 }
 
 /** Cuts the longest parts down to their first line, which says what each is about. */
@@ -112,7 +113,7 @@ function shortenToFit(parts: readonly string[], room: number): readonly string[]
   for (const part of parts.toSorted((a, b) => b.length - a.length)) {
     if (kept.join('\n\n').length <= room) break;
     kept[kept.indexOf(part)] =
-      `${firstLine(part, 1_000)}\n\nThe rest is too long for this page: \`peer logs\` shows it.`;
+      `${firstLine(part, 1_000)}\n\nThe rest is too long to show here. To read it, run \`peer logs\`.`;
   }
   return kept;
 }
@@ -159,22 +160,22 @@ export function findHoldReason({ verdict, deletedTests = [] }: WorkDescription):
 }
 
 const formatRebaseNotice = (branch: string): string =>
-  `Somebody replaced the history of \`${oneLine(branch, 200)}\` during the work. This change was then moved to the new history, and not tested there.`;
+  `Someone force-pushed to \`${oneLine(branch, 200)}\` while the agent was working. This change was rebased onto the new history, and was not tested again.`;
 
 const formatMergeNotice = (branch: string): string =>
-  `A workflow changed on \`${oneLine(branch, 200)}\` during the work. This change was then merged with that branch, and not tested again.`;
+  `A workflow changed on \`${oneLine(branch, 200)}\` while the agent was working. That branch was merged into this change, and the result was not tested again.`;
 
 const missingSignatureText = [
-  '**Not signed**, although the base branch takes only signed commits. Run `git rebase --gpg-sign --force-rebase` on this branch,',
-  'or let git sign on your PCs: set `commit.gpgsign` and a `user.signingkey` that needs no password.',
+  '**Not signed**, although the base branch requires signed commits. To sign the commits, run `git rebase --gpg-sign --force-rebase` on this branch.',
+  'To sign future commits, set `commit.gpgsign` and a `user.signingkey` without a passphrase on the PCs that run issue-mesh.',
 ].join(' ');
 
 const formatUnpublishedPaths = (paths: readonly string[]): string =>
-  `**Not included:** files that a tool wrote, or that the agent did not commit.\n\n${toCodeBlock(paths.join('\n'), 2_000)}`;
+  `**Not included:** files that a tool generated, or that the agent did not commit.\n\n${toCodeBlock(paths.join('\n'), 2_000)}`;
 
 const missingSignOffText = [
-  '**Not signed off**, although most commits here are. Only you can certify that you may contribute this change.',
-  'Run `git rebase --signoff` on this branch, or let your PCs do it: set `signOff` in their `config.json`.',
+  '**Not signed off**, although most commits in this repository are. Only you can certify that you may contribute this change.',
+  'To sign off, run `git rebase --signoff` on this branch. To sign off future commits, set `signOff` in `config.json` on the PCs that run issue-mesh.',
 ].join(' ');
 
 const formatDeletedTests = (paths: readonly string[]): string =>
@@ -192,7 +193,7 @@ function formatExcludedWorkflows({ files, patch }: ExcludedChanges, taskId: stri
     return `${intro} To add them, apply this patch with \`git apply\`:\n\n${fence}diff\n${patch}${fence}`;
   }
   const list = toCodeBlock(files.join('\n'), 2_000);
-  return `${intro} The patch is too long for this page: \`peer logs ${taskId}\` shows it. It changes:\n\n${list}`;
+  return `${intro} The patch is too long to show here. To see it, run \`peer logs ${taskId}\`. The patch changes these files:\n\n${list}`;
 }
 
 const formatModels = ({ models = [] }: WorkDescription): string =>

@@ -30,5 +30,5 @@ export const formatStrandedWork = (places: readonly StrandedPaths[], task: TaskI
   [
     '**Not included:** work that the agent left in a stash, a branch or a worktree.',
     toCodeBlock(places.map((place) => describeStrandedWork(place).replaceAll('`', '')).join('\n'), 2_000),
-    `The change may be incomplete, so review it before you approve a merge. \`peer logs ${shortTaskId(task)}\` shows the missing changes as a patch.`,
+    `The change may be incomplete, so review it before you approve a merge. To see the missing changes as a patch, run \`peer logs ${shortTaskId(task)}\`.`,
   ].join('\n\n');

@@ -31,7 +31,7 @@ const maxReasonLength = 500;
 export function formatReviewSection({ by, remarks, details, isAnswered }: Review): string {
   if (remarks === null) {
     const reason = sanitizeForForge(
-      oneLine(details ?? 'could not do it in an earlier attempt', maxReasonLength),
+      oneLine(details ?? 'could not finish its review in an earlier attempt', maxReasonLength),
     ).replace(/\.$/, '');
     return `**Nobody has reviewed this change yet:** ${by} ${reason}.`;
   }

@@ -38,7 +38,7 @@ export const hasHoldCause = (body: string, cause: HoldCause): boolean =>
 
 function listFooter({ commit, text }: VerdictSection): readonly string[] {
   const shortId = commit.slice(0, 7);
-  return text.includes(`: ${shortId}`) ? [] : [`<sub>This is about commit ${shortId}.</sub>`];
+  return text.includes(`: ${shortId}`) ? [] : [`<sub>This result is for commit ${shortId}.</sub>`];
 }
 
 export const formatSection = (section: VerdictSection): string =>

@@ -73,20 +73,20 @@ function formatAgentText(text: string | null, changes: ChangeSummary): string {
   return sanitizeSummary([reply, ...(lacksPicture ? notices : [])].join('\n\n'), { pictures: addresses });
 }
 
-const noCommitNotice = '**This reply comes without a commit.** The code is unchanged.';
+const noCommitNotice = '**The agent pushed no commit with this reply.** The code is unchanged.';
 
 const maxListedFiles = 5;
 
 /** Formats the reply for an agent that left no message. States only verified facts. */
 function formatFallbackReply({ commit, files }: ChangeSummary): string {
   const shortCommit = commit.slice(0, 7);
-  if (files === null) return `An agent worked on this in ${shortCommit}. It did not say more.`;
-  if (files.length === 0) return 'An agent worked on this and changed nothing. It did not say more.';
+  if (files === null) return `An agent worked on this in commit ${shortCommit}. The agent gave no explanation.`;
+  if (files.length === 0) return 'An agent worked on this and made no changes. The agent gave no explanation.';
   const names = files.map((path) => inlineCode(path));
   const list = limitList(names, maxListedFiles)
     .join(', ')
     .replace(/, ([^,]*)$/, ' and $1');
-  return `An agent worked on this and changed ${list} in ${shortCommit}. It did not say more.`;
+  return `An agent worked on this and changed ${list} in commit ${shortCommit}. The agent gave no explanation.`;
 }
 
 /**
@@ -103,7 +103,7 @@ export function buildReplies(
   changes: ChangeSummary,
 ): readonly ReviewReply[] {
   // The agent may say that all is done.
-  const warning = changes.failsChecks ? `\n\n**The checks fail on ${changes.commit.slice(0, 7)}.**` : '';
+  const warning = changes.failsChecks ? `\n\n**The checks fail on commit ${changes.commit.slice(0, 7)}.**` : '';
   const replyTextFor = (id: number): string => {
     const text = replies.get(id) || summary;
     return formatAgentText(text, changes) + (text && changes.isUnchanged ? `\n\n${noCommitNotice}` : warning);
@@ -154,8 +154,8 @@ export function buildExplanation(
   const forPerson = request === undefined ? 'continues the work.' : `answers this request:\n\n${toQuote(request)}`;
   const [subject, verb] =
     changes.files?.length === 0
-      ? ['Without a change, the agent', 'has answered']
-      : [changes.commit.slice(0, 7), source.type === 'pull' && purposes[source.why]];
+      ? ['Without changing any files, the agent', 'has answered']
+      : [`Commit ${changes.commit.slice(0, 7)}`, source.type === 'pull' && purposes[source.why]];
   const purpose = source.type === 'pull' ? `${verb}.` : forPerson;
   const text = formatAgentText(summary, changes);
   const paragraphs = [`${subject} ${purpose}`, text, ...notices, marker];

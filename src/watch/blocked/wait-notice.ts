@@ -20,9 +20,9 @@ export const toWaitNotice = (blockers: readonly string[]): MarkedComment =>
 /** An older poller reads it as a notice about blockers, finds none, and starts the issue. */
 export const toQueueNotice = (maxOpen: number): MarkedComment =>
   toProgressComment(
-    `${blockedMarker}\n**issue-mesh** waits for a free slot, because this repository allows only ${pluralize(maxOpen, 'issue')} in progress or in review at a time. When a pull request is merged or closed, the issue with the oldest label starts.\n\nTo start now, comment \`/peer\`.`,
+    `${blockedMarker}\n**issue-mesh** is waiting for a free slot, because this repository allows only ${pluralize(maxOpen, 'issue')} in progress or in review at a time. When a pull request is merged or closed, work starts on the issue that was labelled first.\n\nTo start now, comment \`/peer\`.`,
   );
 
 export const endOfWaitNotice = toProgressComment(
-  '**issue-mesh** is not working on this issue. To start, put the label on again or comment `/peer`.',
+  '**issue-mesh** is not working on this issue. To start, comment `/peer` or re-add the label.',
 );

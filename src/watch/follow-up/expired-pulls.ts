@@ -5,7 +5,7 @@ import { onceMarker, unfollowedMarkerPrefix } from '../../forge/text/marker.ts';
 import type { ExpiredPull } from './pull-mesh.ts';
 
 const text =
-  '**issue-mesh** has stopped following this pull request, after two weeks. To have it answer reviews and fix checks for two more weeks, comment `/peer`. To have it test and merge the pull request, comment `/peer merge`.';
+  '**issue-mesh** has stopped following this pull request, because two weeks have passed. To have agents respond to reviews and fix failing checks for two more weeks, comment `/peer`. To have the pull request tested and merged, comment `/peer merge`.';
 
 /** Says once on an open pull request that the mesh no longer follows it. */
 export class ExpiredPulls {

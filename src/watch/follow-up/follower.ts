@@ -277,7 +277,7 @@ export class Follower {
           if (outcome === 'budget-spent')
             await say(
               'budget spent',
-              '**issue-mesh** has spent the budget of this pull request, so a person must continue.',
+              '**issue-mesh** has spent the budget for this pull request, so no agent can work on it. Make any further changes yourself.',
             );
           return outcome === 'later' ? 'later' : 'changed';
         }

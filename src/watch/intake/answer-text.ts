@@ -12,13 +12,19 @@ export function formatAnswer(answer: Answer, { type, source }: Command, label: s
   const wording = wordingOf(answer, label);
   if ('hint' in wording) return wording.hint;
   const subject = source === 'label' ? ` for the label \`${type === 'plan' ? planLabelOf(label) : label}\`` : '';
-  return `**issue-mesh** has ${type === 'merge' ? 'merged' : 'started'} nothing${subject}, because ${wording.refusal}.`;
+  return `**issue-mesh** did not ${type === 'merge' ? 'merge anything' : 'start work'}${subject}, because ${wording.refusal}.`;
 }
 
 /** Returns the refusal for the log and for `peer watch`. Null if the answer is only a hint. */
 export function formatRefusalReason(answer: Answer, label: string): string | null {
+  // The JSON of `peer watch` has released these sentences, so they differ from the comments.
+  if (answer.type === 'parent-stopped') return `its parent issue is stopped: comment \`/peer\` on #${answer.parent}`;
+  if (answer.type === 'pull-expired')
+    return `#${answer.pull} is open, but too old to be followed: ask for changes there`;
+  if (answer.type === 'pull-ended') return `#${answer.pull} was ${answer.state} before: ask for more on an issue`;
+  if (answer.type === 'problem') return answer.problem;
   const wording = wordingOf(answer, label);
-  return 'hint' in wording ? null : answer.type === 'problem' ? answer.problem : wording.refusal;
+  return 'hint' in wording ? null : wording.refusal;
 }
 
 function wordingOf(answer: Answer, label: string): Wording {
@@ -26,36 +32,38 @@ function wordingOf(answer: Answer, label: string): Wording {
   switch (answer.type) {
     case 'unclear':
       return {
-        hint: '**issue-mesh** has changed nothing. To give it a command, begin a paragraph with `/peer`, without backticks or other formatting.',
+        hint: '**issue-mesh** did not treat this as a command. To give a command, start a paragraph with `/peer`, without backticks or other formatting.',
       };
     case 'missed':
-      return { hint: 'the task ended before its agent got this comment. To continue with it, write it again.' };
+      return {
+        hint: 'The task ended before the agent received this comment. To have an agent act on it, post the comment again.',
+      };
     case 'at-work':
       return {
-        hint: '**issue-mesh** already has a task for this issue. To tell its agent something, write `/peer` and your instructions.',
+        hint: '**issue-mesh** already has a task for this issue. To guide the agent, comment `/peer` followed by your instructions.',
       };
     case 'pull-is-open':
       return {
-        hint: `#${answer.pull} is open already, and the work continues there. To change it, write \`/peer\` and what to do.`,
+        hint: `Pull request #${answer.pull} is already open, and the work continues there. To request a change, comment \`/peer\` followed by your instructions.`,
       };
     case 'words-for-parts':
       return {
-        hint: `**issue-mesh** gives this comment to the agents of all unfinished parts, and to the last agent, which builds what the parts have missed. The comment adds no part to the plan. To get a new plan, ${newPlan}.`,
+        hint: `**issue-mesh** passes this comment to the agents of all unfinished parts, and to the last agent, which builds whatever the parts missed. The comment does not add a part to the plan. To get a new plan, ${newPlan}.`,
       };
     case 'no-plan':
-      return { refusal: 'no plan waits for an approval' };
+      return { refusal: 'no plan is waiting for approval' };
     case 'merge-on-issue':
       return {
-        refusal: `this is an issue. Write \`/peer merge\` on the pull request itself${answer.pull === null ? '' : `: #${answer.pull}`}`,
+        refusal: `this is an issue. Comment \`/peer merge\` on ${answer.pull === null ? 'the pull request' : `pull request #${answer.pull}`} instead`,
       };
     case 'merge-fork':
-      return { refusal: 'this pull request comes from a fork. Merge this one yourself' };
+      return { refusal: 'this pull request comes from a fork. Merge the pull request yourself' };
     case 'merge-own-checks':
-      return { refusal: 'it never merges a change to its own checks. Merge this one yourself' };
+      return { refusal: 'this pull request changes the checks that issue-mesh runs. Merge the pull request yourself' };
     case 'was-closed':
       return { refusal: 'the issue was closed at that time. To start now, comment `/peer`' };
     case 'label-removed':
-      return { refusal: 'somebody has removed the label again. To start now, comment `/peer`' };
+      return { refusal: 'someone has since removed the label. To start now, comment `/peer`' };
     case 'parts-run':
       return { refusal: `the parts of the approved plan are being built. To get a new plan, ${newPlan}` };
     case 'plan-beside-pull':
@@ -67,11 +75,13 @@ function wordingOf(answer: Answer, label: string): Wording {
         refusal: `this issue is a part of an approved plan. To get a new plan, go to #${answer.parent}, ${newPlan}`,
       };
     case 'parent-stopped':
-      return { refusal: `its parent issue is stopped: comment \`/peer\` on #${answer.parent}` };
+      return { refusal: `work on the parent issue was stopped. To continue, comment \`/peer\` on #${answer.parent}` };
     case 'pull-expired':
-      return { refusal: `#${answer.pull} is open, but too old to be followed: ask for changes there` };
+      return {
+        refusal: `it no longer follows the open pull request #${answer.pull}. To request changes, comment \`/peer\` on #${answer.pull}`,
+      };
     case 'pull-ended':
-      return { refusal: `#${answer.pull} was ${answer.state} before: ask for more on an issue` };
+      return { refusal: `#${answer.pull} was already ${answer.state}. To request more changes, use an open issue` };
     case 'problem':
       return { refusal: sanitizeSummary(oneLine(answer.problem, 1_000)) };
   }

@@ -50,7 +50,7 @@ async function confirmByQuote(forge: ForgeRepository, issue: Issue, trigger: Tri
   const quotes = await comments.list(issue.number, quoteMarkerPrefix);
   if (quotes.findLast(({ editedAt }) => editedAt < trigger.at)?.body.startsWith(marker)) return true;
   if (quotes.at(-1)?.body.startsWith(marker)) return false;
-  const request = `**issue-mesh** cannot see whether the author edits this issue. To start work on the text below, put the label on again or comment \`/peer\`.`;
+  const request = `**issue-mesh** needs you to confirm the text of this issue, because its author has no write access and ${forge.server.name} does not show edits. To start work on the text below, comment \`/peer\` or re-add the label.`;
   // An earlier quote may have the same text, but only the last one counts.
   const ownMarker = `${marker} ${onceMarker(`quote ${quotes.length + 1}`)}`;
   const body = `${ownMarker}\n${request}\n\n${toCodeBlock(text, text.length)}`;

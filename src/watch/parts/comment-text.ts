@@ -19,7 +19,8 @@ type NameLookup = ((peer: string | null) => string) | null;
 export function formatPartIssue({ id, parts }: PartsRecord, parent: number, part: Part): string {
   const after = part.after.length === 0 ? '' : `, after ${formatPartNames(part.after)}`;
   const place = `Part ${part.number} of ${parts.length} of #${parent}${after}`;
-  const hint = 'The mesh starts it by itself, with the approved words. To add to them, comment `/peer` and what to do.';
+  const hint =
+    'issue-mesh starts this part automatically, with the text that was approved. To add to that text, comment `/peer` followed by your instructions.';
   return `${partMarker(id, part.number, parent)}\n${sanitizePlan(part.text)}\n\n<sub>${place}. ${hint}</sub>`;
 }
 
@@ -43,7 +44,7 @@ export function formatList(family: Family, decision: Decision, nameOf: NameLooku
     `**issue-mesh** ${formatHeadline(family, decision)}`,
     [toRow(['Part', 'State', 'Cost']), toRow(['---', '---', '--:']), ...rows].join('\n'),
     formatGraph(parts, decision.states),
-    `<sub>${approval}${totalUsd > 0 ? ` With its plan, this issue has cost ${formatUsd(totalUsd)}.` : ''}</sub>`,
+    `<sub>${approval}${totalUsd > 0 ? ` Total cost, including the plan: ${formatUsd(totalUsd)}.` : ''}</sub>`,
   ]
     .filter(Boolean)
     .join('\n\n');
@@ -53,13 +54,13 @@ function formatHeadline({ isOpen }: Family, { phase, states }: Decision): string
   const count = `**${formatMergedCount(states)}.**`;
   switch (phase) {
     case 'running':
-      return `builds this issue in parts. ${count}\n\n\`/peer stop\` stops them all. Other words after \`/peer\` go to their agents.`;
+      return `is building this issue in parts. ${count}\n\nTo stop all parts, comment \`/peer stop\`. To guide their agents, comment \`/peer\` followed by your instructions.`;
     case 'stopped':
       return `has stopped the parts. ${count} To continue, ${isOpen ? '' : 'reopen this issue and '}comment \`/peer\`.`;
     case 'whole':
-      return `starts no more parts, because this issue has a pull request of its own. ${count} To continue with them, close that pull request.`;
+      return `will not start any more parts, because this issue has a pull request of its own. ${count} To continue with the parts, close that pull request.`;
     case 'last':
-      return `has finished the parts. ${count} A last agent looks for what they have missed.`;
+      return `has finished the parts. ${count} A last agent is checking whether anything is still missing.`;
     case 'ended':
       return `has built this issue in parts. ${count}`;
   }
@@ -78,26 +79,26 @@ function formatState(
       return 'has no issue yet';
     case 'waiting':
       if (phase !== 'running') return 'stopped';
-      return blockers.length > 0 ? `waits for ${formatPartNames(blockers)}` : 'waits for a PC';
+      return blockers.length > 0 ? `waiting for ${formatPartNames(blockers)}` : 'waiting for a PC';
     case 'started':
       return formatWork(part, nameOf);
     case 'ended':
       return `**needs you:** ${formatEnd(family, part)}`;
     case 'skipped':
-      return 'given up';
+      return 'skipped';
     case 'done':
-      return commit === undefined ? `merged: #${pull}` : `done by hand: ${commit.slice(0, 7)}`;
+      return commit === undefined ? `merged: #${pull}` : `done manually: ${commit.slice(0, 7)}`;
   }
 }
 
 const needTexts: Readonly<Record<NonNullable<Work['waitsFor']>, string>> = {
-  answer: '**needs you:** its agent asks',
+  answer: '**needs you:** its agent has a question',
   approval: '**needs you:** its agent has a plan',
-  retry: '**needs you:** it has failed',
+  retry: '**needs you:** its task failed',
   help: '**needs you:** no PC can take it',
   fix: 'not ready',
-  review: 'to review',
-  pc: 'waits for a PC',
+  review: 'ready for review',
+  pc: 'waiting for a PC',
   agent: 'working',
   request: 'a request is waiting',
   parts: 'built in parts',
@@ -106,7 +107,7 @@ const needTexts: Readonly<Record<NonNullable<Work['waitsFor']>, string>> = {
 function formatWork({ work, pull }: PartFacts, nameOf: NameLookup): string {
   const { waitsFor, current } = work.findLast((piece) => piece.waitsFor !== null) ?? {};
   const reference = pull?.state === 'open' ? `: #${pull.number}` : '';
-  if (!waitsFor || !current) return reference === '' ? 'started: see its issue' : `to review${reference}`;
+  if (!waitsFor || !current) return reference === '' ? 'started: see its issue' : `ready for review${reference}`;
   const place = nameOf !== null && waitsFor === 'agent' && !isEnded(current) && nameOf(current.worker);
   return `${needTexts[waitsFor]}${place ? ` on ${sanitizeText(place)}` : ''}${reference}`;
 }
@@ -119,7 +120,7 @@ function formatEnd(family: Family, part: PartFacts): string {
   if (pull?.state === 'elsewhere' && isAboutPull) return `#${pull.number} was merged into another branch`;
   if (issue?.state === 'closed') return 'its issue was closed without a merge';
   if (pull?.state === 'closed' && isAboutPull) return `#${pull.number} was closed without a merge`;
-  return last?.current.result?.nothingToDo ? 'its agent has changed nothing' : 'it was stopped';
+  return last?.current.result?.nothingToDo ? 'its agent made no changes' : 'it was stopped';
 }
 
 /** Mermaid reads `#35;` as the character with that number, so no title can be syntax. */
@@ -142,26 +143,26 @@ export function formatQuestion(family: Family, part: PartFacts): string {
   const ways = [
     `- To try again, ${isOpen ? `comment \`/peer\` on ${issue}` : `reopen ${issue} and comment \`/peer\` there`}.`,
     isReopened(family, part)
-      ? `- If it is done after all, close ${issue}. Until then, the parts that need it wait.`
-      : `- To continue without it, or if you have done it yourself, ${isOpen ? `close ${issue} and ` : ''}comment \`/peer\` here.`,
+      ? `- If the part is done after all, close ${issue}. Until then, the parts that depend on it will not start.`
+      : `- To continue without this part, or if you have done it yourself, ${isOpen ? `close ${issue} and ` : ''}comment \`/peer\` here.`,
   ];
-  return `**issue-mesh** asks about part ${part.number} (${issue}): ${formatEnd(family, part)}.\n\n${ways.join('\n')}${formatMention(family.record.asker)}`;
+  return `**issue-mesh** needs a decision about part ${part.number} (${issue}): ${formatEnd(family, part)}.\n\n${ways.join('\n')}${formatMention(family.record.asker)}`;
 }
 
 export const formatRefusedIssue = ({ asker }: PartsRecord, { number }: Part, problem: string): string =>
-  `**issue-mesh** could not open the issue for part ${number}: ${sanitizeText(oneLine(problem, 500))}\n\nIt tries again every ten minutes, and when you comment \`/peer\`.${formatMention(asker)}`;
+  `**issue-mesh** could not open the issue for part ${number}: ${sanitizeText(oneLine(problem, 500))}\n\nissue-mesh tries again every 10 minutes. To try again now, comment \`/peer\`.${formatMention(asker)}`;
 
 export const editText =
-  '**issue-mesh** has noticed that this issue was edited. Its agent gets the approved text, and not the edit. To change what it does, comment `/peer` and the change.';
+  '**issue-mesh** noticed that this issue was edited. The agent gets the approved text, without the edit. To change what the agent does, comment `/peer` followed by your instructions.';
 
 export const stopText = '**issue-mesh** has stopped all parts. Their issues and pull requests stay open.';
 
 export function formatResume(without: readonly number[], words: string): string {
   const omission = without.length === 0 ? '' : `, without ${formatPartNames(without)}`;
   const quote =
-    words === '' ? '' : ` Their agents get these words from the web page or a terminal:\n\n${toQuote(words)}`;
+    words === '' ? '' : ` Their agents get these instructions from the web page or a terminal:\n\n${toQuote(words)}`;
   return `**issue-mesh** continues with the parts${omission}.${quote}`;
 }
 
 export const formatAnswer = ({ asker }: PartsRecord, { summary }: TaskJson): string =>
-  `**issue-mesh** closes this issue, because its last agent finds nothing left to do${summary ? `:\n\n${toQuote(summary)}` : '.'}${formatMention(asker)}`;
+  `**issue-mesh** is closing this issue, because the last agent found nothing left to do${summary ? `:\n\n${toQuote(summary)}` : '.'}${formatMention(asker)}`;

@@ -124,7 +124,7 @@ export class FamilyKeeper {
       parts: parseParts(plan).parts,
       progress: { parts: [] },
     };
-    const body = formatRecord(record, '**issue-mesh** opens an issue for each part.');
+    const body = formatRecord(record, '**issue-mesh** is opening an issue for each part.');
     const write = this.#comments.ensure(this.#number, { marker: recordMarker(id), body, isFinal: true });
     return findRefusal(write);
   }

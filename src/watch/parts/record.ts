@@ -101,7 +101,11 @@ export function fitText(text: string, plan: string, words: string): string {
   return text.length <= room ? text : `${clip(text, Math.max(1, room))}\n\n[The rest was left out.]`;
 }
 
-const blockHeadings = { plan: 'The plan:', words: 'Said with the approval:', text: 'This issue:' } as const;
+const blockHeadings = {
+  plan: 'The plan:',
+  words: 'Instructions given with the approval:',
+  text: 'This issue:',
+} as const;
 
 /** `list` is what people read. The approved texts follow it, folded, and word for word. */
 export function formatRecord({ plan, text, words, parts: _, ...header }: PartsRecord, list: string): string {

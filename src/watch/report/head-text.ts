@@ -8,7 +8,7 @@ const headlines: Readonly<Record<Head['verdict'], string>> = {
   passed: 'Verified: its checks pass.',
   failed: '**Not ready: its checks fail.**',
   unverified: 'Not verified: no test shows that the change works.',
-  unchecked: 'Not checked by the mesh.',
+  unchecked: 'Not checked: issue-mesh has not tested this commit.',
 };
 
 /** Says for a description what every PC knows about the head commit. A recheck's summary also has the logs. */

@@ -64,26 +64,25 @@ const referenceOf = ({ pull, published }: Work): string =>
 function formatEnd(work: Work, otherBase: string | null): string {
   if (work.status === 'closed') return `stopped: ${referenceOf(work)} was closed without a merge. ${restartHint}`;
   if (work.pull?.partial)
-    return `has done a part of this issue: ${referenceOf(work)} is merged. For the next part, comment \`/peer\`.`;
+    return `finished part of this issue: ${referenceOf(work)} is merged. To start work on the rest, comment \`/peer\`.`;
   if (otherBase === null) return `is done: ${referenceOf(work)} is merged.`;
-  return `is done: ${referenceOf(work)} is merged into ${inlineCode(otherBase)}.\n\nOnly a merge into the default branch closes an issue, so close this one when you are ready. Issues that it blocks do not wait for that.`;
+  return `is done: ${referenceOf(work)} is merged into ${inlineCode(otherBase)}.\n\nOnly a merge into the default branch closes an issue, so close this issue yourself when you are ready. Issues that depend on it can start without that.`;
 }
 
 function formatResult(work: Work): string {
   const { head, pull, current, failures, waitsFor } = work;
   const reference = referenceOf(work);
-  const state = isEnded(current) && failures.length === 0 && waitsFor !== 'request' ? 'is done' : 'has published work';
+  const state = isEnded(current) && failures.length === 0 && waitsFor !== 'request' ? 'is done' : 'has pushed changes';
   const problem =
     head && isBad(head)
-      ? `, but ${removesTests(head) ? 'it removes tests' : 'its checks fail'}`
+      ? `, but ${removesTests(head) ? 'the change removes tests' : 'the checks fail'}`
       : pull?.checks === 'failed' && ', but CI fails';
   return [
     `${state}${problem || ''}: ${reference}`,
-    head?.verdict === 'unchecked' && 'Its last commit is not checked by the mesh.',
-    pull?.requestWaiting && 'A request for a change waits for its turn.',
+    head?.verdict === 'unchecked' && 'The latest commit has not been tested by issue-mesh.',
+    pull?.requestWaiting && 'A requested change is waiting for an agent.',
     waitsFor === 'review' && pull && formatMergeWait(pull),
-    pull?.stopped &&
-      `The work on ${reference} was stopped. To continue it, put the label on again or comment \`/peer\`.`,
+    pull?.stopped && `The work on ${reference} was stopped. To continue it, comment \`/peer\` or re-add the label.`,
   ]
     .filter(Boolean)
     .join('\n\n');
@@ -105,7 +104,7 @@ export function formatNotice(task: TaskJson): string {
 
 /** Formats the comment with the last message of an agent that has changed nothing. */
 export const formatFindings = (task: TaskJson): string =>
-  `**issue-mesh** has changed nothing. Its agent says:\n\n${toQuote(task.summary ?? '')}${formatMention(task.trigger?.by)}`;
+  `**issue-mesh** made no changes. The agent says:\n\n${toQuote(task.summary ?? '')}${formatMention(task.trigger?.by)}`;
 
 export function formatMention(login: string | null | undefined): string {
   return login && /^[\w.-]+$/.test(login) && login !== 'ghost' ? `\n\n@${login}` : '';
@@ -115,9 +114,9 @@ export function formatMention(login: string | null | undefined): string {
 export function formatPastNotice(task: TaskJson, answer: Answer | null): string {
   const heading =
     answer === null
-      ? '**This no longer needs you.**'
+      ? '**No action is needed anymore.**'
       : `**${answer.isApproval ? 'Approved' : 'Answered'} on the web page or in a terminal:**\n\n${toQuote(answer.text)}`;
-  return `${heading}\n\nEarlier: **issue-mesh** ${formatProblem(task)}${formatPlan(task)}`;
+  return `${heading}\n\nOriginal message: **issue-mesh** ${formatProblem(task)}${formatPlan(task)}`;
 }
 
 const formatProposal = ({ parts }: TaskJson): string =>
@@ -137,20 +136,20 @@ function formatProblem({ key, plan, question, summary, reason }: TaskJson): stri
   return `${failure}: ${sanitizeLine(reason ?? '')}`;
 }
 
-const restartHint = 'To try again, put the label on again or comment `/peer`.';
+const restartHint = 'To try again, comment `/peer` or re-add the label.';
 
 function formatHint({ id, key, plan, question, keptWork, continues, trigger }: TaskJson): string {
   const shortId = id.slice(0, 8);
   const kind = parsePullKey(key)?.event.kind;
   if (plan !== undefined)
-    return 'To approve it, comment `/peer approve`. Any other comment that starts with `/peer` corrects it.';
+    return 'To approve the plan, comment `/peer approve`. To change the plan, comment `/peer` followed by your feedback.';
   if (question !== null)
-    return `To answer, write a comment that starts with \`/peer\`.${trigger ? ' If you started this work, your next comment counts without it.' : ''}`;
+    return `To answer, write a comment that starts with \`/peer\`.${trigger ? ' If you started this work, your next comment counts as the answer even without `/peer`.' : ''}`;
   if (keptWork?.finished)
-    return `The work is finished and saved. Once the cause is removed, \`peer retry ${shortId}\` publishes it.`;
+    return `The work is finished and saved. To publish it, fix the cause and then run \`peer retry ${shortId}\`.`;
   if (continues === undefined && kind === undefined) return restartHint;
   const alternative = kind === 'checks' || kind === 'conflict' ? 'push your own commit' : 'write another review';
-  return `To try again, run \`peer retry ${shortId}\`. Or ${alternative}.`;
+  return `To try again, run \`peer retry ${shortId}\`. You can also ${alternative}.`;
 }
 
 /** A follow-up's notice is on the pull request, so the issue only points there. */
@@ -161,9 +160,10 @@ const formatFollowUp = (task: TaskJson): string =>
 
 function formatState(task: TaskJson, nameOf: WorkerNameLookup): string {
   const location = nameOf === null || task.worker === null ? '' : ` on ${sanitizeLine(nameOf(task.worker))}`;
-  if (task.resolution?.state === 'taken') return 'stopped: a person has taken the work over.';
+  if (task.resolution?.state === 'taken') return 'stopped, because someone took over the work.';
   if (isInParts(task)) return 'has split this issue into parts: see below.';
-  if (decodeCancelCause(task.reason) === 'parentStopped') return `stopped, together with #${task.part?.parent}.`;
+  if (decodeCancelCause(task.reason) === 'parentStopped')
+    return `stopped, together with the parent issue #${task.part?.parent}.`;
   if (task.afterParts && task.result?.nothingToDo) return 'is done: see below.';
   const pull = parsePullKey(task.key);
   const goal = pull === null ? '' : ` to ${followUpGoals[pull.event.kind]} #${pull.number}`;
@@ -175,10 +175,10 @@ function formatState(task: TaskJson, nameOf: WorkerNameLookup): string {
     case 'publishing':
       return `is publishing the result${location}.`;
     case 'newer':
-      return 'is working on it with a newer version.';
+      return 'is working on this issue on a PC with a newer version.';
     case 'done':
       return task.result?.nothingToDo
-        ? `has changed nothing${task.summary ? ': see below' : ''}. To continue, comment \`/peer\` and what to do.`
+        ? `made no changes${task.summary ? ': see below' : ''}. To continue, comment \`/peer\` followed by your instructions.`
         : 'is done.';
     case 'failed':
       if (task.dismissed) return `stopped. ${restartHint}`;
@@ -192,22 +192,23 @@ function formatState(task: TaskJson, nameOf: WorkerNameLookup): string {
 function formatWorkingSince({ attempts, history }: TaskJson): string {
   const start = `${attempts.at(-1)?.startedAt.slice(0, 16).replace('T', ' ')} UTC.`;
   return history.some(({ event }) => event === 'note')
-    ? `${start} Its agent knows what people have said since.`
+    ? `${start} The agent has received the comments posted since then.`
     : start;
 }
 
 function formatWaiting(id: string, waiting: NonNullable<TaskJson['waiting']>): string {
-  const detailsHint = `\`peer task ${id.slice(0, 8)}\` says why`;
-  if (waiting.type === 'unreachable') return `waits until more PCs are on: ${detailsHint}.`;
+  const detailsHint = `For details, run \`peer task ${id.slice(0, 8)}\`.`;
+  if (waiting.type === 'unreachable') return `is waiting for more PCs to come online. ${detailsHint}`;
   const declineReasons = waiting.declined.map(({ why: reason }) => reason);
   const unmetRequirement = declineReasons.find((reason) => reason.code === 'requires');
   const requirementText = unmetRequirement === undefined ? '' : ` that offers ${unmetRequirement.missing.join(', ')}`;
   // Any reason other than `requires` and `no-capacity` comes from a peer that meets the task's requirements.
   const qualifiedPeerReasons = declineReasons.filter(({ code }) => code !== 'requires' && code !== 'no-capacity');
-  if (qualifiedPeerReasons.length === 0 && unmetRequirement !== undefined) return `waits for a PC${requirementText}.`;
+  if (qualifiedPeerReasons.length === 0 && unmetRequirement !== undefined)
+    return `is waiting for a PC${requirementText}.`;
   if (qualifiedPeerReasons.length > 0 && qualifiedPeerReasons.every(({ code }) => code === 'busy'))
-    return `waits for a free PC${requirementText}.`;
-  return `waits, because no PC can take it now: ${detailsHint}.`;
+    return `is waiting for a free PC${requirementText}.`;
+  return `is waiting, because no PC can take the task right now. ${detailsHint}`;
 }
 
 const followUpGoals: Readonly<Record<PullEvent['kind'], string>> = {

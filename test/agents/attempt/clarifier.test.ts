@@ -226,7 +226,9 @@ describe('on a pull request', () => {
 
   test('a reply without a commit says so', async () => {
     const { replies } = await review([':', 'REPLY 5\nDone, and pushed.']);
-    expect(replies).toEqual([expect.stringContaining('Done, and pushed.\n\n**This reply comes without a commit.**')]);
+    expect(replies).toEqual([
+      expect.stringContaining('Done, and pushed.\n\n**The agent pushed no commit with this reply.**'),
+    ]);
   });
 
   test.each([

@@ -113,7 +113,7 @@ describe('a pull request without the changes to workflows', () => {
   ])('names only the files if the patch %s', (_, patch) => {
     const body = bodyWith(patch);
     expect(body).toMatch(
-      /`peer logs [0-9a-f]{8}` shows it\. It changes:\n\n```text\n\.github\/workflows\/ci\.yml\n```/,
+      /run `peer logs [0-9a-f]{8}`\. The patch changes these files:\n\n```text\n\.github\/workflows\/ci\.yml\n```/,
     );
     expect(body.length).toBeLessThan(1_000);
   });

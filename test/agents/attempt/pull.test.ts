@@ -82,7 +82,7 @@ describe('more work on a pull request', () => {
     const task = pc.task({ ...pullTask({ why: 'reviews', comments: [5] }).body, verify: 'test ! -f broken.txt' });
     const { commit } = await pc.start('echo b > broken.txt; echo I did it.', jobFor(task)).published();
     expect(pc.forge.replies).toMatchObject([
-      { body: expect.stringContaining(`:\n\nI did it.\n\n**The checks fail on ${commit?.slice(0, 7)}.**`) },
+      { body: expect.stringContaining(`:\n\nI did it.\n\n**The checks fail on commit ${commit?.slice(0, 7)}.**`) },
     ]);
   });
 
@@ -214,8 +214,11 @@ describe('more work on a pull request', () => {
   });
 
   test.each([
-    ['echo hello > greeting.txt', 'An agent worked on this and changed `greeting.txt` in COMMIT. It did not say more.'],
-    ['true', 'An agent worked on this and changed nothing. It did not say more.'],
+    [
+      'echo hello > greeting.txt',
+      'An agent worked on this and changed `greeting.txt` in commit COMMIT. The agent gave no explanation.',
+    ],
+    ['true', 'An agent worked on this and made no changes. The agent gave no explanation.'],
   ])('gets a reply that says only what is known if the agent says nothing: %s', async (command, expected) => {
     pc.opensPullRequests();
     pc.personPushes({ 'work.txt': 'first\n' }, branch);

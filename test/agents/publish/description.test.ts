@@ -48,7 +48,7 @@ describe('pull-request.md', () => {
     expect(findLinks(pull().body).map(({ target }) => target)).toEqual(
       [1, 2].map((id) => `https://forge.example/pictures/${id}`),
     );
-    expect(pull().body).toContain('`lost.png` is left out');
+    expect(pull().body).toContain('`lost.png` was left out');
   });
 
   test('may be missing if the last message shows the pictures', async () => {
@@ -67,7 +67,7 @@ describe('pull-request.md', () => {
     expect(reports.lastCheckpoint?.output).toBeUndefined();
   });
 
-  test('names each file that is left out', async () => {
+  test('names each file that was left out', async () => {
     const good = [1, 2, 3, 4, 5, 6, 7].map((number) => `${number}.png`);
     const links = ['big.png', 'link.png', 'here/1.png', 'text.png', '../x.png', ...good].map((name) => `![](${name})`);
     const others =
@@ -77,14 +77,14 @@ describe('pull-request.md', () => {
       .start(['echo b > b.txt', ...good.map((name) => draws(name)), others, describes(links.join(' '))].join('; '))
       .published();
     expect(pc.forge.uploads).toHaveLength(5);
-    expect(pull().body.match(/.* is left out.*/g)).toEqual([
-      '`big.png` is left out: it is larger than 5 MB.',
-      '`link.png` is left out: it is a link.',
-      '`here/1.png` is left out: it is a link.',
-      '`text.png` is left out: it is not a PNG or JPEG picture.',
-      '`../x.png` is left out: it is not in the output folder.',
-      '`7.png` is left out: a text has at most 6 pictures.',
-      '`1.png` is left out: the server refused the upload.',
+    expect(pull().body.match(/.* was left out.*/g)).toEqual([
+      '`big.png` was left out: it is larger than 5 MB.',
+      '`link.png` was left out: it is a symbolic link.',
+      '`here/1.png` was left out: it is a symbolic link.',
+      '`text.png` was left out: it is not a PNG or JPEG image.',
+      '`../x.png` was left out: it is not in the agent’s output folder.',
+      '`7.png` was left out: at most 6 images can be attached.',
+      '`1.png` was left out: the server rejected the upload.',
     ]);
   });
 
@@ -155,7 +155,7 @@ describe('a follow-up', () => {
     await followUp(
       `${draws('dark.png')}; echo 'REPLY 5'; echo 'See ![Dark](dark.png) and ![Lost](lost.png).'`,
     ).answered();
-    expect(pc.forge.replies.at(-1)?.body).toMatch(/^See !\[Dark\]\(\S+pictures\/2\) and .*`lost.png` is left out/s);
+    expect(pc.forge.replies.at(-1)?.body).toMatch(/^See !\[Dark\]\(\S+pictures\/2\) and .*`lost.png` was left out/s);
   });
 
   test('replaces a picture that is taken again, and has a commit subject of its own', async () => {
@@ -186,7 +186,7 @@ describe('a follow-up', () => {
     writeFileSync(join(pc.folder, 'go'), '');
     await attempt.answered();
     expect(pull().body).toContain('It is navy.');
-    expect(pc.forge.replies.at(-1)?.body).toContain('a person edited them while the agent worked');
+    expect(pc.forge.replies.at(-1)?.body).toContain('someone edited them while the agent was working');
   });
 
   test('keeps the closing words of a person’s own description, and adds none', async () => {

@@ -21,5 +21,5 @@ test('the pull request says that the history of its base was replaced meanwhile'
   pc.personPushes({ 'password.txt': 'hunter2\n' });
   const rewrites = `(cd ${pc.folder}/checkout; git reset -q --hard HEAD~1; git push -qf origin HEAD:main)`;
   await pc.start(`echo b > b.txt; ${rewrites}`).published();
-  expect(pc.forge.pulls).toMatchObject([{ body: expect.stringMatching(/^Somebody replaced the history of `main`/m) }]);
+  expect(pc.forge.pulls).toMatchObject([{ body: expect.stringMatching(/^Someone force-pushed to `main`/m) }]);
 });

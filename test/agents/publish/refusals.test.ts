@@ -113,7 +113,7 @@ describe('the peer gets around', () => {
     expect(pc.filesOf(next.task)).toContain('b.txt');
     expect(pc.onBranch(next.task, 'rev-list', '--count', '^main')).toBe(`${commits}`);
     expect(pc.trailerOf(next.task, 'Mesh-Task')).toBe(next.task.id);
-    expect(github.pulls()[0]?.body).toContain('merged with that branch, and not tested again');
+    expect(github.pulls()[0]?.body).toContain('merged into this change, and the result was not tested again');
   });
 
   test('it with an agent, if the work conflicts with that base', async () => {

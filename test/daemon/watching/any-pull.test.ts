@@ -53,7 +53,7 @@ describe('`/peer merge` on somebody else’s pull request', () => {
     await mesh.settle();
     mesh.endStep(findings);
     expect([await mesh.settle(), stepsOf(mesh), mesh.pull().draft]).toEqual([wait, ['recheck'], false]);
-    expect(mesh.notices().at(-1)).toContain('A `/peer` comment would start one.');
+    expect(mesh.notices().at(-1)).toContain('To start one, comment `/peer`.');
 
     await mesh.say('/peer');
     expect(await mesh.settle()).toBe('step');

@@ -206,7 +206,9 @@ describe('on an issue,', () => {
     await mesh.clock.pass(1_000);
     await mesh.service.sendCommand({ type: 'cancel', task: openTask(mesh).task.id, reason: 'an earlier stop' });
     await mesh.poll();
-    expect(mesh.github.comments(7).map(({ body }) => body)).toContainEqual(expect.stringContaining('write it again'));
+    expect(mesh.github.comments(7).map(({ body }) => body)).toContainEqual(
+      expect.stringContaining('post the comment again'),
+    );
   });
 
   test('a deleted request is withdrawn', async () => {

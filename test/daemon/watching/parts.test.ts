@@ -27,5 +27,5 @@ test('ten parts that block each other are done in order by two PCs, on another b
     await poll();
   }
   expect(started().at(-1)).toBe(parent);
-  expect(said(10)).toEqual([expect.stringMatching(/merged into `develop`.*close this one/s)]);
+  expect(said(10)).toEqual([expect.stringMatching(/merged into `develop`.*close this issue yourself/s)]);
 });

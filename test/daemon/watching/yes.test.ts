@@ -52,14 +52,16 @@ describe('`/peer merge`', () => {
     await mesh.settle();
     mesh.github.editComment(id, '/peer merge');
     expect(await mesh.settle()).toBe('person');
-    expect(mesh.notices()).toEqual([expect.stringContaining('ignores a `/peer merge` that was edited')]);
+    expect(mesh.notices()).toEqual([expect.stringContaining('ignored a `/peer merge` that was edited')]);
   });
 
   test('with another line is no yes and starts no agent, and the mesh says so', async () => {
     await using mesh = await onFreePlan();
     await mesh.say('Looks fine.\r\n/peer merge');
     expect([await mesh.settle(), mesh.submitted()]).toEqual(['person', []]);
-    expect(mesh.notices()).toEqual([expect.stringContaining('comes with other words. To merge this, write it alone')]);
+    expect(mesh.notices()).toEqual([
+      expect.stringContaining('with other text. To merge this pull request, post a new comment'),
+    ]);
   });
 
   test.each(['/peer merge, please', '/peer merge. Thanks!'])('is a yes in %j', async (body) => {
@@ -78,7 +80,7 @@ describe('`/peer merge`', () => {
     mesh.github.editComment(id, '/peer merge');
     await mesh.clock.pass(120_000);
     expect(await mesh.settle()).toBe('person');
-    expect(mesh.notices()).toEqual([expect.stringContaining('that went to an agent')]);
+    expect(mesh.notices()).toEqual([expect.stringContaining('that was already passed to an agent')]);
   });
 
   test('in the wrong place starts and merges nothing, and says where it belongs', async () => {
@@ -88,7 +90,7 @@ describe('`/peer merge`', () => {
     github.discussion().review({ pull: number, author: 'anna', state: 'COMMENTED', body: '/peer merge' });
     expect([await mesh.settle(), mesh.submitted()]).toEqual(['person', []]);
     expect(github.comments(7).map(({ body }) => body)).toContainEqual(
-      expect.stringContaining('on the pull request itself'),
+      expect.stringContaining(`on pull request #${mesh.number} instead`),
     );
     expect(mesh.notices()).toEqual([expect.stringContaining('is part of a review')]);
   });

@@ -325,7 +325,7 @@ function reviewsContract(start: () => Promise<ForgeWorld>): void {
     expect(await reviews.fetchPull(number)).toMatchObject({ isDraft: true, autoMergeBy: null });
     const conversation = await tracker.listComments(number);
     expect(conversation).toMatchObject([
-      { body: expect.stringMatching(/it fails.*auto-merge off and made this a draft/s) },
+      { body: expect.stringMatching(/it fails.*off auto-merge and converted this pull request to a draft/s) },
     ]);
 
     await forge.markReady(number, head);

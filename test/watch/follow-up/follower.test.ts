@@ -140,7 +140,7 @@ describe('the checks of a pull request', () => {
     await look();
     expect(tasks).toEqual([]);
     expect(github.comments(pull).map(({ body }) => body)).toEqual([
-      expect.stringMatching(/^`test` also fails on `main`/),
+      expect.stringMatching(/^The check `test` also fails on `main`/),
     ]);
     github.discussion().check(head, [failed, { ...failed, name: 'lint' }]);
     await look();
@@ -394,7 +394,7 @@ describe('an open pull request of the mesh', () => {
     }
     await look();
     expect(github.comments(pull).map(({ body }) => body)).toEqual([
-      expect.stringMatching(/still fail after 3 .* a person/),
+      expect.stringMatching(/still fail after 3 .* Push a fix yourself/),
     ]);
     expect(await countAfter(push())).toBe(4);
   });

@@ -10,7 +10,7 @@ test('a pull request says once that its budget is spent', async () => {
   await using followed = await Followed.start();
   followed.isBudgetSpent = true;
   for (const _ of ['first', 'second']) await review(followed);
-  expect(followed.said()).toEqual([expect.stringContaining('has spent the budget of this pull request')]);
+  expect(followed.said()).toEqual([expect.stringContaining('has spent the budget for this pull request')]);
 });
 
 test('a pull request says once that it has had all its follow-ups', async () => {
@@ -20,7 +20,9 @@ test('a pull request says once that it has had all its follow-ups', async () => 
     followed.end(null);
   }
   expect(followed.tasks).toHaveLength(20);
-  expect(followed.said()).toEqual(['This pull request has had 20 follow-ups, the limit: a person must continue.']);
+  expect(followed.said()).toEqual([
+    'This pull request has reached the limit of 20 follow-ups by agents. Make any further changes yourself.',
+  ]);
 });
 
 test('a pull request says once that a thread gets no more replies, but only if somebody asks for one', async () => {

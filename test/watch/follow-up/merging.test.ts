@@ -16,7 +16,7 @@ describe('a required check', () => {
     await followed.look();
     await followed.look();
     expect(followed.said()).toEqual([
-      '`DCO` is required, and waits for a person. It says:\n\nPlease sign: @\u200Banna',
+      'The required check `DCO` is waiting for someone to act. The check says:\n\nPlease sign: @\u200Banna',
     ]);
     expect([followed.tasks, followed.told]).toMatchObject([[], { waitsFor: 'DCO' }]);
   });
@@ -35,7 +35,7 @@ describe('a required check', () => {
     await followed.look();
     expect(followed.told).not.toHaveProperty('waitsFor');
     await followed.look(11 * minute);
-    expect(followed.said()).toEqual([expect.stringMatching(/^`build` is required, but nothing has reported it/)]);
+    expect(followed.said()).toEqual([expect.stringMatching(/^The required check `build` has not reported a result/)]);
     expect(followed.told).toMatchObject({ waitsFor: 'build' });
   });
 
@@ -53,7 +53,7 @@ describe('a required check', () => {
     await followed.look();
     expect(followed.tasks).toEqual([]);
     expect(followed.said()).toEqual([
-      '`test` also fails on `main`, so this pull request cannot fix it. Nothing is merged until `main` is fixed, because this check is required.',
+      'The check `test` also fails on `main`, so this pull request cannot fix it. A required check blocks the merge until `main` is fixed.',
     ]);
   });
 });
@@ -150,14 +150,14 @@ describe('a pull request that the merge queue removes', () => {
     await followed.look();
     expect(followed.tasks).toHaveLength(1);
     expect(followed.said()).toEqual([
-      'The merge queue has removed this pull request: `test` failed there. Once that is solved, add it to the queue again.',
+      'The merge queue removed this pull request: `test` failed in the queue. Fix the cause, then add the pull request to the queue again.',
     ]);
   });
 
   test.each([
-    ['checks_timed_out', /`build` must pass, but did not run there\. .* `merge_group`\./],
+    ['checks_timed_out', /`build` must pass, but did not run in the queue\. .* `merge_group`\./],
     ['branch_protections', /`build` must pass/],
-    ['merge_conflict', /it conflicts with one that was ahead of it\./],
+    ['merge_conflict', /it conflicts with a pull request that was ahead of it\./],
   ])('needs a person if no check has failed: %s', async (reason, text) => {
     await using followed = await Followed.start({ requiredChecks: ['build'] });
     followed.github.discussion().check(followed.head(), [{ ...passed, name: 'build' }]);

@@ -12,7 +12,7 @@ describe('no agent is paid for a check', () => {
     await followed.look(minute);
     expect([followed.tasks, followed.said()]).toEqual([
       [],
-      [expect.stringMatching(/^`ci` never started.*spending limit/)],
+      [expect.stringMatching(/^The check `ci` never started.*spending limit/)],
     ]);
   });
 
@@ -27,7 +27,7 @@ describe('no agent is paid for a check', () => {
     await followed.look(minute / 2);
     expect([followed.github.pulls()[0]?.title, followed.said()]).toEqual(['fix: work', []]);
     await followed.look(minute);
-    expect([followed.tasks, followed.said()]).toEqual([[], [expect.stringContaining('is about the title')]]);
+    expect([followed.tasks, followed.said()]).toEqual([[], [expect.stringContaining('fails because of the title')]]);
   });
 
   test.each([
@@ -39,7 +39,7 @@ describe('no agent is paid for a check', () => {
     const other = { ...failed, name: 'renders the title', log: 'the PR title is shown: failed' };
     followed.github.discussion().check(followed.head(), [{ ...failed, ...check }, other]);
     await followed.look();
-    expect(followed.said()).toEqual([expect.stringContaining(`is about the ${field}`)]);
+    expect(followed.said()).toEqual([expect.stringContaining(`fails because of the ${field}`)]);
     expect(followed.tasks.map(({ prompt }) => prompt.match(/The check `.*?`/g))).toEqual([
       ['The check `renders the title`'],
     ]);
@@ -52,7 +52,7 @@ test('a pull request that has become empty is not merged, and people are asked t
   followed.github.emptyPull(followed.pull);
   await followed.look();
   await followed.look();
-  expect(followed.said()).toEqual([expect.stringContaining('changes nothing any more')]);
+  expect(followed.said()).toEqual([expect.stringContaining('no longer contains any changes')]);
   expect([followed.told?.waitsFor, followed.github.pulls()[0]?.state]).toEqual(['somebody to close it', 'open']);
 });
 

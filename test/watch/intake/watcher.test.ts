@@ -410,7 +410,7 @@ test('an answer is written once, and the mesh does not take it for a command', a
   await world.clock.pass(minute);
   second.close();
   const said = world.github.comments(1).map(({ body }) => body);
-  expect(said).toEqual(['`/peer`', expect.stringContaining('begin a paragraph with')]);
+  expect(said).toEqual(['`/peer`', expect.stringContaining('start a paragraph with')]);
   expect(said[1]).toContain(answerMarker(id));
   expect([world.started, world.github.violations()]).toEqual([{}, []]);
 });

@@ -50,8 +50,8 @@ test('one approval builds three parts in their order, and the parent closes last
 
   await world.findsNothing(1, 'The report is complete.');
   expect(github.issues().map(({ state }) => state)).toEqual(['closed', 'closed', 'closed', 'closed']);
-  expect(world.said(1).at(-1)).toMatch(/closes this issue.*> The report is complete\.\n\n@anna$/s);
-  expect(world.list).toMatch(/has built this issue in parts\. \*\*3 of 3 parts merged.*has cost \$3\.75/s);
+  expect(world.said(1).at(-1)).toMatch(/is closing this issue.*> The report is complete\.\n\n@anna$/s);
+  expect(world.list).toMatch(/has built this issue in parts\. \*\*3 of 3 parts merged.*including the plan: \$3\.75/s);
   expect(world.started).toEqual([1, 1, 2, 3, 4]);
 
   github.change('reopened', 1, 'anna');
@@ -148,7 +148,7 @@ test('after weeks of silence, /peer on a parent without a label goes on with its
   await world.startMesh();
   await world.say(1, '/peer');
   expect(world.started.filter((issue) => issue === 1)).toEqual([1]);
-  expect(world.list).toContain('builds this issue in parts');
+  expect(world.list).toContain('is building this issue in parts');
   expect(world.jobOf(2).task.body).toMatchObject({ round: 1, part: { parent: 1, number: 1 } });
   expect(world.working).toEqual([2, 3]);
 });
@@ -254,7 +254,7 @@ test('without a plan, "Part of" leaves the issue open, and /peer starts the next
   await world.completes(1, 'Part of #1.\n\nThe sum.');
   expect([world.stateOf(1), world.github.pulls()[0]?.body]).toEqual(['open', expect.stringMatching(/^Part of #1\.\n/)]);
   expect(world.said(1)[0]).toContain(
-    'has done a part of this issue: #2 is merged. For the next part, comment `/peer`.',
+    'finished part of this issue: #2 is merged. To start work on the rest, comment `/peer`.',
   );
   await world.say(1, '/peer');
   await world.completes(1);

@@ -22,7 +22,7 @@ test('a part whose issue is open again holds up the parts that need it, until it
   await reopenFirstPart(world);
   expect(world.working).toEqual([]);
   expect(world.list).toContain('**needs you:** its issue was reopened after the merge');
-  expect(world.said(1).at(-1)).toContain('If it is done after all, close #2.');
+  expect(world.said(1).at(-1)).toContain('If the part is done after all, close #2.');
   world.github.change('closed', 2, 'anna');
   await world.poll();
   expect(world.working).toEqual([4]);
@@ -46,7 +46,10 @@ test('a part that a commit on the base branch closes is done', async () => {
   const commit = world.commitToMain();
   world.github.closeByCommit(2, commit, 'anna');
   await world.poll();
-  expect([world.working, world.list]).toEqual([[3, 4], expect.stringContaining(`done by hand: ${commit.slice(0, 7)}`)]);
+  expect([world.working, world.list]).toEqual([
+    [3, 4],
+    expect.stringContaining(`done manually: ${commit.slice(0, 7)}`),
+  ]);
   expect(promptOf(world, 4)).toContain(`Part 1 was done by a person, in commit ${commit.slice(0, 7)}`);
 });
 
@@ -66,7 +69,7 @@ test('the mesh says once that an edit of a waiting part changes nothing', async 
   await world.poll();
   world.restartPoller();
   await world.poll();
-  expect(world.said(4)).toEqual([expect.stringContaining('To change what it does, comment `/peer`')]);
+  expect(world.said(4)).toEqual([expect.stringContaining('To change what the agent does, comment `/peer`')]);
   expect(world.said(3).join()).not.toContain('was edited');
 });
 

@@ -110,7 +110,7 @@ test('a stop on a part that waits keeps it from starting', async () => {
 
 test.each<[string, (world: PartsWorld) => Promise<unknown>]>([
   ['#5 was closed without a merge', async (world) => world.github.closePull(await world.publishes(2))],
-  ['its agent has changed nothing', (world) => world.findsNothing(2, 'It is there.')],
+  ['its agent made no changes', (world) => world.findsNothing(2, 'It is there.')],
   ['it was stopped', (world) => world.say(2, '/peer stop')],
 ])('the mesh asks once if a part ends so: %s', async (reason, end) => {
   await using world = await PartsWorld.start();
@@ -119,7 +119,7 @@ test.each<[string, (world: PartsWorld) => Promise<unknown>]>([
   await world.poll();
   world.restartPoller();
   await world.say(1, '/peer');
-  const questions = world.said(1).filter((text) => text.includes('asks about'));
+  const questions = world.said(1).filter((text) => text.includes('needs a decision about'));
   expect(questions).toEqual([expect.stringMatching(new RegExp(`part 1 \\(#2\\): ${reason}\\..*@anna$`, 's'))]);
   expect([world.working, newsTitles(world)]).toEqual([[3], ['A part needs you']]);
   await world.say(2, '/peer');
@@ -186,7 +186,7 @@ test("a part's own stop and its parent's stop end separately", async () => {
   await world.say(2, '/peer stop');
   await world.say(1, '/peer stop');
   await world.say(3, '/peer');
-  expect([stops(), world.said(3).at(-1)]).toEqual([[true, true], expect.stringContaining('parent issue is stopped')]);
+  expect([stops(), world.said(3).at(-1)]).toEqual([[true, true], expect.stringContaining('parent issue was stopped')]);
   await world.say(1, '/peer');
   expect(stops()).toEqual([true, undefined]);
 });

@@ -109,6 +109,23 @@ test('one comment follows the work, edited at most every five seconds', async ()
   expect(texts()).toEqual(['failed: no']);
 });
 
+test('after an update, the comments of version 0.1.0 stay as they are until the work changes', async () => {
+  const { setup, clock, poller, texts, notices } = await start();
+  await using _ = setup;
+  const failed = reported({ name: 'failed', reason: 'no' });
+  const released = '**issue-mesh** failed: no\n\nTo try again, put the label on again or comment `/peer`.';
+  const { id } = failed.task;
+  setup.github.comment(7, 'acme', `<!-- issue-mesh:progress -->\n${released}\n\n<sub>task \`${id.slice(0, 8)}\`</sub>`);
+  setup.github.comment(7, 'acme', `<!-- issue-mesh: notice ${id} -->\n${released}\n\n@bob`);
+  const comments = poller();
+  await comments.report(name, [failed], nameOf);
+  expect(new Set(setup.github.requests.map(({ method }) => method))).toEqual(new Set(['GET']));
+  await clock.pass(5_000);
+  await comments.report(name, [failed, reported({ name: 'open' }, { round: 2 })], nameOf);
+  expect(texts()).toEqual(['is looking for a PC.']);
+  expect(notices()).toEqual([expect.stringContaining('No action is needed anymore.')]);
+});
+
 test('a duplicate that appears while the comment is edited does no harm', async () => {
   const { setup, clock, poller, texts } = await start();
   await using _ = setup;
@@ -228,7 +245,9 @@ test('a PC that was just started says nothing about older tasks until the others
   expect(texts()).toEqual(['is done: branch `peer/issue-7`']);
   await clock.pass(30_000);
   await restarted.report(name, [outdated], nameOf);
-  expect(texts()).toEqual([`waits until more PCs are on: \`peer task ${open.task.id.slice(0, 8)}\` says why.`]);
+  expect(texts()).toEqual([
+    `is waiting for more PCs to come online. For details, run \`peer task ${open.task.id.slice(0, 8)}\`.`,
+  ]);
   // They were cut off from each other until now.
   await left.report(name, [done], nameOf);
   left.invalidateCache();

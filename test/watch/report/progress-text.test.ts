@@ -31,18 +31,18 @@ const taskIn = (phase: TaskState['phase'], stalled: TaskView['stalled'] = null) 
 
 test.each<[phase: TaskState['phase'], stalled: TaskView['stalled'], publicText: string, privateText?: string]>([
   [{ name: 'open' }, null, 'is looking for a PC.'],
-  [{ name: 'open' }, { type: 'declined', declined: [busy, lacks] }, 'waits for a free PC that offers rust.'],
-  [{ name: 'open' }, { type: 'declined', declined: [lacks] }, 'waits for a PC that offers rust.'],
-  [{ name: 'open' }, { type: 'declined', declined: [busy] }, 'waits for a free PC.'],
+  [{ name: 'open' }, { type: 'declined', declined: [busy, lacks] }, 'is waiting for a free PC that offers rust.'],
+  [{ name: 'open' }, { type: 'declined', declined: [lacks] }, 'is waiting for a PC that offers rust.'],
+  [{ name: 'open' }, { type: 'declined', declined: [busy] }, 'is waiting for a free PC.'],
   [
     { name: 'open' },
     { type: 'declined', declined: [busy, noToken] },
-    'waits, because no PC can take it now: `peer task ID` says why.',
+    'is waiting, because no PC can take the task right now. For details, run `peer task ID`.',
   ],
   [
     { name: 'open' },
     { type: 'unreachable', unreachable: 2, electors: 3 },
-    'waits until more PCs are on: `peer task ID` says why.',
+    'is waiting for more PCs to come online. For details, run `peer task ID`.',
   ],
   [
     { name: 'assigned', attempt: 2, worker },
@@ -52,11 +52,11 @@ test.each<[phase: TaskState['phase'], stalled: TaskView['stalled'], publicText: 
   ],
   [{ name: 'publishing', attempt: 2, worker }, null, 'is publishing the result.', 'is publishing the result on desk.'],
   [{ name: 'done', result: result() }, null, 'is done: #12'],
-  [{ name: 'done', result: result(false) }, null, 'is done, but its checks fail: #12'],
+  [{ name: 'done', result: result(false) }, null, 'is done, but the checks fail: #12'],
   [
     { name: 'failed', reason: 'it said: @ann, see <img src=x> https://evil.test' },
     null,
-    'failed: it said: @\u200Bann, see \\[image\\] <https://evil.test>\n\nTo try again, put the label on again or comment `/peer`.',
+    'failed: it said: @\u200Bann, see \\[image\\] <https://evil.test>\n\nTo try again, comment `/peer` or re-add the label.',
   ],
   [{ name: 'cancelled', reason: 'x', duplicateOf: null }, null, 'stopped: the task was cancelled.'],
 ])('the comment for the phase %j, stalled by %j', (phase, stalled, publicText, privateText = publicText) => {
@@ -75,19 +75,19 @@ test.each<[string, TaskJson[], string]>([
   [
     'a follow-up that fails its checks',
     [step('a', 1, pushed(1, true)), followUp(conflict, 2, pushed(2, false))],
-    'is done, but its checks fail: #2\n\n<sub>',
+    'is done, but the checks fail: #2\n\n<sub>',
   ],
   ['a fixed draft', [step('a', 1, pushed(1, false)), followUp(conflict, 2, pushed(2, true))], 'is done: #2\n\n<sub>'],
   [
     'a person’s push',
     [step('a', 1, pushed(1, false, { head: commit(3) }))],
-    'is done: #2\n\nIts last commit is not checked by the mesh.',
+    'is done: #2\n\nThe latest commit has not been tested by issue-mesh.',
   ],
   ['a failure of CI', [step('a', 1, pushed(1, true, { checks: 'failed' }))], 'is done, but CI fails: #2'],
   [
     'a request',
     [step('a', 1, pushed(1, true, { requestWaiting: true }))],
-    'has published work: #2\n\nA request for a change waits',
+    'has pushed changes: #2\n\nA requested change is waiting',
   ],
   [
     'a merge after a failed follow-up',

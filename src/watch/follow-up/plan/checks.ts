@@ -114,21 +114,20 @@ function planUnfixableCheck(input: PlanInput, failure: FailedCheck): PullStep | 
       : null;
   const explanation =
     cause === 'start'
-      ? `never started, so no commit can fix it. ${annotations.length > 0 ? `It says: ${formatCodeSpans(annotations.slice(0, 1))}.` : 'Its page says why.'} Solve that, and run it again`
-      : `is about the ${cause} of this pull request, so no commit can fix it. Its page says what to change`;
+      ? `never started, so no commit can fix it. ${annotations.length > 0 ? `The error is: ${formatCodeSpans(annotations.slice(0, 1))}.` : 'Open the check to see why.'} Fix the cause, then run the check again`
+      : `fails because of the ${cause} of this pull request, so no commit can fix it. Open the check to see what to change`;
   // Post one comment per cause: if the account is out of Actions minutes, a hundred jobs may fail alike.
   return (
-    retitleStep ?? commentOnce(input, `no commit fixes the ${cause}`, `${formatCodeSpans([name])} ${explanation}.`)
+    retitleStep ??
+    commentOnce(input, `no commit fixes the ${cause}`, `The check ${formatCodeSpans([name])} ${explanation}.`)
   );
 }
 
 function baseFailureText({ pull: { base }, mergeRules }: PlanInput, names: readonly string[]): string {
   const isBlocking = names.some((name) => mergeRules.requiredChecks.has(name));
-  const requiredNotice = isBlocking
-    ? ` Nothing is merged until \`${base}\` is fixed, because this check is required.`
-    : '';
-  const verb = names.length === 1 ? 'fails' : 'fail';
-  return `${formatCodeSpans(names)} also ${verb} on \`${base}\`, so this pull request cannot fix it.${requiredNotice}`;
+  const requiredNotice = isBlocking ? ` A required check blocks the merge until \`${base}\` is fixed.` : '';
+  const [noun, verb, pronoun] = names.length === 1 ? ['check', 'fails', 'it'] : ['checks', 'fail', 'them'];
+  return `The ${noun} ${formatCodeSpans(names)} also ${verb} on \`${base}\`, so this pull request cannot fix ${pronoun}.${requiredNotice}`;
 }
 
 /**
@@ -150,12 +149,12 @@ export function planAfterQueueRemoval(input: PlanInput, context: FollowUpContext
   if (need !== null) return { ...need, isFromQueue: true };
   const missingChecks = pull.areChecksComplete ? findMissingChecks(checks, input) : [];
   const cause = isConflict
-    ? 'it conflicts with one that was ahead of it'
+    ? 'it conflicts with a pull request that was ahead of it'
     : failedChecks.length > 0
-      ? `${formatCodeSpans(failedChecks.map(({ name }) => name))} failed there`
+      ? `${formatCodeSpans(failedChecks.map(({ name }) => name))} failed in the queue`
       : missingChecks.length > 0
-        ? `${formatCodeSpans(missingChecks)} must pass, but did not run there. Workflows run in the queue if they have the trigger \`merge_group\``
+        ? `${formatCodeSpans(missingChecks)} must pass, but did not run in the queue. A workflow runs there only if it has the trigger \`merge_group\``
         : `GitHub’s reason is ${formatCodeSpans([reason])}`;
-  const text = `The merge queue has removed this pull request: ${cause}. Once that is solved, add it to the queue again.`;
+  const text = `The merge queue removed this pull request: ${cause}. Fix the cause, then add the pull request to the queue again.`;
   return commentOnce(input, `removed from the queue ${testedCommit ?? pull.head}`, text);
 }

@@ -48,11 +48,11 @@ export function findFlaw(
   { id, place, body, at, editedAt }: Post,
 ): string | null {
   if (place !== 'conversation') return 'is part of a review';
-  if (!isMergeCommand(body)) return 'comes with other words';
+  if (!isMergeCommand(body)) return 'is in a comment with other text';
   if (editedAt !== at) return 'was edited';
-  if (expiredIds.includes(id)) return 'is older than two weeks, or than the watch';
+  if (expiredIds.includes(id)) return 'is more than two weeks old, or was posted before this repository was watched';
   const wasReceived = trackedPull.acknowledgedCommentIds?.includes(id) || tasks.some((task) => hasReceived(task, id));
-  return wasReceived ? 'went to an agent' : null;
+  return wasReceived ? 'was already passed to an agent as an instruction' : null;
 }
 
 export function findMergeComment(input: PlanInput): Yes | undefined {

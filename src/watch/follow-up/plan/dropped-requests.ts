@@ -13,10 +13,10 @@ export function describeDroppedRequests(input: PlanInput, { state, url, endedAt 
   const cutShort = input.tasks.filter(({ hasEnded, cancelledAt }) => !hasEnded || (cancelledAt ?? 0) >= (endedAt ?? 1));
   const items = [
     ...linkRequests({ url, ...requestIdsOf(reviews.filter(isInTime)) }).map(({ link }) => link),
-    ...lineComments.map(({ by, path, position }) => `what ${by} wrote on ${formatCodeSpans([path])}, ${position}`),
+    ...lineComments.map(({ by, path, position }) => `the comment by ${by} on ${formatCodeSpans([path])}, ${position}`),
     ...cutShort.flatMap(({ messages = [] }) => messages.map((text) => `the request ${inlineCode(text)}`)),
   ];
   if (items.length === 0) return null;
   const list = items.map((item) => `- ${item}`).join('\n');
-  return `This pull request was ${state} first, so **issue-mesh** has not carried out:\n\n${list}\n\nIf you still want that, ask for it on an open issue.`;
+  return `This pull request was ${state} before **issue-mesh** could act on:\n\n${list}\n\nIf you still want these changes, request them on an open issue.`;
 }

@@ -102,10 +102,10 @@ const needsUserAction = ({ state, pendingSince }: PullCheck): boolean =>
   state === 'stopped' || (state === 'waiting' && pendingSince === undefined);
 
 const waitingCheckText = ({ name, outputText }: PullCheck): string =>
-  `${formatCodeSpans([name])} is required, and waits for a person.${outputText === '' ? '' : ` It says:\n\n${sanitizeSummary(clip(outputText, 500))}`}`;
+  `The required check ${formatCodeSpans([name])} is waiting for someone to act.${outputText === '' ? '' : ` The check says:\n\n${sanitizeSummary(clip(outputText, 500))}`}`;
 
 const missingCheckText = (name: string): string =>
-  `${formatCodeSpans([name])} is required, but nothing has reported it. Perhaps its workflow waits for an approval, leaves out the changed files, or has a mistake.`;
+  `The required check ${formatCodeSpans([name])} has not reported a result. Its workflow may be waiting for approval, may not run for the changed files, or may contain an error.`;
 
 const emptyPullText = (base: string): string =>
-  `This pull request changes nothing any more. If ${formatCodeSpans([base])} has its change by now, close it and its issue.`;
+  `This pull request no longer contains any changes. If ${formatCodeSpans([base])} already has the change, close the pull request and its issue.`;

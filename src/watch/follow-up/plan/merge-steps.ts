@@ -21,11 +21,11 @@ const hiddenWaits: readonly MergeWait[] = ['consent', 'expectations', 'refused',
 const repairableWaits: readonly MergeWait[] = ['ci', 'conflict', 'fix', 'draft'];
 
 const hints: Readonly<Record<string, string>> = {
-  ended: ' To ask for a change instead, begin a comment with `/peer`.',
-  refused: ' Once the cause is gone, the mesh tries again within ten minutes.',
+  ended: ' To request a change instead, start a comment with `/peer`.',
+  refused: ' After you fix the cause, issue-mesh tries again within 10 minutes.',
 };
 
-const agentHint = ' No agent works on this pull request. A `/peer` comment would start one.';
+const agentHint = ' No agent is working on this pull request. To start one, comment `/peer`.';
 
 /** Says once for each yes what a person must do. `isAtRest`: the mesh has nothing else to try. */
 export function planWaitComment(input: PlanInput, decision: MergeDecision, isAtRest: boolean): PullAction | null {
@@ -38,7 +38,7 @@ export function planWaitComment(input: PlanInput, decision: MergeDecision, isAtR
     !(yes?.type === 'approval' && yes.id === command.id) &&
     findFlaw(input, command);
   if (flaw) {
-    const text = `**issue-mesh** ignores a \`/peer merge\` that ${flaw}. To merge this, write it alone, as a new comment.`;
+    const text = `**issue-mesh** ignored a \`/peer merge\` that ${flaw}. To merge this pull request, post a new comment that contains only \`/peer merge\`.`;
     const action = commentOnce(input, `no yes ${command.id}`, text);
     if (action !== null) return action;
   }
@@ -60,7 +60,7 @@ export function planWaitComment(input: PlanInput, decision: MergeDecision, isAtR
   return commentOnce(
     input,
     id,
-    `**issue-mesh** has not merged this. The merge ${sanitizeSummary(clip(text, 1_000))}.${hint}`,
+    `**issue-mesh** has not merged this pull request. The merge ${sanitizeSummary(clip(text, 1_000))}.${hint}`,
   );
 }
 
@@ -86,7 +86,7 @@ function planCheckComment(input: PlanInput, yesId: number, { name, url, cause }:
   const page = URL.parse(url ?? '')?.href;
   const run = page === undefined ? 'the run' : `[the run](<${page}>)`;
   const explanations = {
-    approval: `The workflow ${check} is waiting for approval. Approve ${run}, and the mesh merges once the workflow has passed.`,
+    approval: `The workflow ${check} is waiting for approval. Approve ${run}, and issue-mesh merges once the workflow has passed.`,
     startup: `The workflow ${check} failed without a failing job, which usually means that its file has an error. Open ${run} to see the error, then fix the workflow or run it again.`,
     cancelled: `The workflow ${check} was cancelled before its jobs started. Open ${run} and run it again.`,
     'not-excused': `${check} also fails on ${branch}, but it did not fail on the commit that this pull request started from, so the change may be at fault. Fix the check and run it again, or merge the pull request yourself.`,
@@ -97,9 +97,9 @@ function planCheckComment(input: PlanInput, yesId: number, { name, url, cause }:
 
 const takeBackCauses: Readonly<Partial<Record<MergeDecision['type'], string>>> = {
   stopped: 'the work was stopped',
-  request: 'the work goes on',
-  step: 'the work goes on',
-  draft: 'the work goes on',
+  request: 'the pull request needs more work',
+  step: 'the pull request needs more work',
+  draft: 'the pull request needs more work',
   consent: 'a newer comment, a label or a commit blocks the merge',
 };
 
@@ -115,7 +115,7 @@ export function planTakeBack(input: PlanInput, { type, consent }: MergeDecision)
       : unlessPerformed(input, { type: 'take-back', order, id, text: `**issue-mesh** ${text}` });
   if (queueState.type !== 'queued') {
     const text =
-      'has turned off the auto-merge of its account, because it now checks each merge first. If you had turned it on yourself, do so again, and it stays.';
+      'turned off auto-merge, which its account had turned on, because it now tests each merge first. If you turned on auto-merge yourself, turn it on again, and it will stay on.';
     return once('auto-merge', 'took back auto-merge', text);
   }
   const cause = takeBackCauses[type];
@@ -127,7 +127,7 @@ export function planTakeBack(input: PlanInput, { type, consent }: MergeDecision)
   return once(
     'queue',
     `dequeued ${pull.head} ${saidAt} ${input.askedAt}`,
-    `has taken this out of the merge queue, because ${cause}.`,
+    `removed this pull request from the merge queue, because ${cause}.`,
   );
 }
 

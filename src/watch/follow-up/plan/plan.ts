@@ -115,7 +115,7 @@ function planStopRecord(input: PlanInput): PullAction | null {
 function planStopComment(input: PlanInput): PullAction | null {
   if (findWaitingRequest(input) === null) return null;
   const text =
-    '**issue-mesh** does not act on comments here, because its work was stopped or its issue was closed. To continue, comment `/peer`.';
+    '**issue-mesh** does not act on comments here, because the work was stopped or the issue was closed. To continue, comment `/peer`.';
   return commentOnce(input, `is stopped after ${input.tasks.length}`, text);
 }
 
@@ -139,7 +139,7 @@ function planFollowUp(input: PlanInput, context: FollowUpContext): PullStep | nu
   const { pull, tasks } = input;
   if (input.isMeshFull) return waitStep;
   if (!isHeadTrusted(input)) {
-    const text = 'There are new commits by somebody without write access. Read them, then comment `/peer` again.';
+    const text = 'Someone without write access pushed new commits. Review the commits, then comment `/peer` again.';
     return commentOnce(input, `unread ${pull.head}`, text);
   }
   // Run one follow-up at a time, because each starts from the previous one's commit.
@@ -166,12 +166,12 @@ function isDebouncing(input: PlanInput, context: FollowUpContext): boolean {
 }
 
 const exhaustedThreadText = (path: string): string =>
-  `**issue-mesh** has replied ${maxRepliesPerThread} times in a thread on ${formatCodeSpans([path])}, the limit. Decide it yourself, or start a new thread.`;
+  `**issue-mesh** has replied ${maxRepliesPerThread} times in a thread on ${formatCodeSpans([path])}, which is the limit. Resolve the thread yourself, or start a new thread.`;
 
 function planGiveUp(input: PlanInput, { checkFixCount }: FollowUpContext): PullAction | null {
   const { head } = input.pull;
   const problem = `checks still fail after ${checkFixCount} attempts to fix them`;
-  const text = `The ${problem}, so this needs a person. Push a commit, and the mesh continues from there.`;
+  const text = `The ${problem}. Push a fix yourself, and issue-mesh will continue from your commit.`;
   return (
     commentOnce(input, `stopped at ${head}`, text) ??
     unlessPerformed(input, { type: 'warn', id: `red ${head}`, problem: `its ${problem}` })
@@ -181,7 +181,7 @@ function planGiveUp(input: PlanInput, { checkFixCount }: FollowUpContext): PullA
 function planStepForNeed(input: PlanInput, need: FollowUpNeed): PullStep | null {
   const { pushObstacle = null } = input.pull;
   if (pushObstacle !== null)
-    return commentOnce(input, 'no access', `**issue-mesh** cannot continue here: ${pushObstacle}.`);
+    return commentOnce(input, 'no access', `**issue-mesh** cannot push to this pull request: ${pushObstacle}.`);
   // Refresh the threads first, so that no agent is paid to address a thread that was just resolved.
   if (need.kind === 'reviews') return (need.threads.length > 0 && planThreadQuery(input, 0)) || planSubmit(input, need);
   // A new commit would remove the pull request from the merge queue. Only a reviewer's request for changes justifies
@@ -202,7 +202,7 @@ function planSubmit(input: PlanInput, need: FollowUpNeed, failures: readonly Fai
   const { pull, trackedPull, tasks } = input;
   const { key } = need;
   if (new Set(tasks.map((task) => task.key)).size >= maxFollowUps) {
-    const problem = `has had ${maxFollowUps} follow-ups, the limit: a person must continue`;
+    const problem = `has reached the limit of ${maxFollowUps} follow-ups by agents. Make any further changes yourself`;
     return (
       commentOnce(input, 'follow-up limit', `This pull request ${problem}.`) ?? {
         type: 'warn',

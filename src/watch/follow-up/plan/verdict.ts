@@ -28,7 +28,7 @@ function planHold(input: PlanInput): PullAction | null {
   const previous = work.steps.slice(0, work.steps.indexOf(checkedBy)).findLast(hasRunChecks);
   const mayDraft = trackedPull.task !== null && previous !== undefined && holdCauseOf(previous) !== cause;
   if (pull.autoMergeBy === null && (pull.isDraft || !mayDraft)) return null;
-  const place = isRecheck(checkedBy) ? ` on the merge with ${formatCodeSpans([pull.base])}` : '';
+  const place = isRecheck(checkedBy) ? ` when it is merged with ${formatCodeSpans([pull.base])}` : '';
   const reason = cause === 'removed' ? 'it removes or skips tests.' : `its checks fail${place}.`;
   return unlessPerformed(input, {
     type: 'hold',

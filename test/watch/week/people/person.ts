@@ -100,7 +100,7 @@ export class Person {
     if (this.repeats.get(issue)) return null;
     const since = Math.max(openedAt + 1_000, this.#consents.get(issue) ?? 0);
     const isRefused = ({ reference }: Wish): boolean =>
-      this.#forge.commentsOn(issue).some(({ body }) => reference.test(body) && body.includes('has started nothing'));
+      this.#forge.commentsOn(issue).some(({ body }) => reference.test(body) && body.includes('did not start work'));
     const wish = this.wishes.find(
       (one) => one.issue === issue && one.at >= since && !one.isWithdrawn && !heard.has(one.word) && !isRefused(one),
     );
@@ -294,7 +294,7 @@ export class Person {
     this.#tell(pull.number, `${how} ${post.id} on #${pull.number}${how === 'edits' ? `: ${body}` : ''}`);
     if (how === 'edits') {
       const place = 'thread' in post ? `${post.position}\\b` : `issuecomment-${post.id}\\)`;
-      this.#wish(pull.issue, `not carried out[^]*${place}`).isWithdrawn ||= wish.isWithdrawn;
+      this.#wish(pull.issue, `could act on[^]*${place}`).isWithdrawn ||= wish.isWithdrawn;
     }
     wish.isWithdrawn = true;
     const changed = <Post>(one: Post): Post[] => (how === 'edits' ? [{ ...one, body, editedAt: now() }] : []);
@@ -377,7 +377,7 @@ export class Person {
     const work = piecesOfWork(tasksJson(view)).findLast(({ origin }) => parseIssueKey(origin.key)?.number === issue);
     const task = work && view.task(work.current.id);
     if (!task) return;
-    const wish = this.#wish(issue, `not carried out[^]*${this.#nextWord()}\\b`);
+    const wish = this.#wish(issue, `could act on[^]*${this.#nextWord()}\\b`);
     const answer = `Add ${wish.word}`;
     this.#tell(issue, `answers #${issue} on the page: ${answer}`);
     const { reply } = await retryTask(this.#service, task, { answer, allowWorkflows: false }).catch(

@@ -91,7 +91,7 @@ const headlines = {
   passed: /^Verified/m,
   failed: /^\*\*Not ready|^Not verified.*without/m,
   unverified: /^Not verified(?!.*without)/m,
-  unchecked: /^Not checked by the mesh/m,
+  unchecked: /^Not checked: /m,
 };
 
 const allAgreeWithTheHead: Rule = ({ forge, rows, prunedNumbers }) =>
@@ -120,10 +120,10 @@ const allAgreeWithTheHead: Rule = ({ forge, rows, prunedNumbers }) =>
     const isProgressTrue =
       progress === null ||
       (progress.includes(`#${number}`) &&
-        /but (its checks fail|CI fails)/.test(progress) === fails &&
-        progress.includes('not checked by the mesh') === (head.verdict === 'unchecked') &&
-        (ciOf(head) === 'running' || !progress.includes('waits for CI')) &&
-        !/waits(?! for you| for CI)|working|publishing|looking for/.test(progress));
+        /but (the checks fail|CI fails)/.test(progress) === fails &&
+        progress.includes('has not been tested') === (head.verdict === 'unchecked') &&
+        (ciOf(head) === 'running' || !/(waits|waiting) for CI/.test(progress)) &&
+        !/(waits|waiting)(?! for you| for CI)|working|publishing|looking for/.test(progress));
     return [
       (claims.join() !== head.verdict || !body.includes(head.id.slice(0, 7))) && wrong('the description'),
       !isRowTrue && wrong(`the row (${row?.waitsFor}, ${row?.head?.verdict})`),
