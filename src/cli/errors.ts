@@ -37,7 +37,7 @@ export function toExitReport(thrown: unknown, command: string): ExitReport {
   if (hasErrorName(error, 'GitError')) return { exitCode: ExitCodes.failed, message: joinLines(messageOf(error)) };
   return {
     exitCode: ExitCodes.failed,
-    message: `unexpected: ${joinLines(messageOf(error))}; run it again with LOG_LEVEL=debug for details`,
+    message: `unexpected error: ${joinLines(messageOf(error))}. For details, run the command again with LOG_LEVEL=debug.`,
   };
 }
 
@@ -98,7 +98,7 @@ function formatUsageError({ code, message }: CommanderError, command: string): s
       return `${subject} is missing: ${help}`;
     default:
       if (command === 'watch' && value.includes('/'))
-        return `name the repository with --repo: \`peer watch --repo ${clip(sanitizeLine(value), 60)}\``;
+        return `pass the repository with --repo: \`peer watch --repo ${clip(sanitizeLine(value), 60)}\``;
       if (command === 'pause' && /^\d\w*$/.test(value))
         return `give the duration with --for: \`peer pause --for ${clip(value, 60)}\``;
       return `too many arguments (${clip(sanitizeLine(value), 60)}), expected ${expected === '0' ? 'none' : expected}: ${help}`;

@@ -313,11 +313,15 @@ Examples:
   peer start --specialties backend --command ~/agent.sh
   peer submit 7 --repo acme/widgets --follow
 
-Exit codes: 0 done (including a draft pull request with failing tests); 1 the
-work failed; 2 wrong usage or configuration; 3 cancelled; 4 no peer found;
-130 Ctrl-C while following a task (the task continues).
+Exit codes:
+  0    success, which includes a result whose checks fail
+  1    the task failed, or needs your answer
+  2    invalid arguments or configuration
+  3    the task was cancelled
+  4    no peer was found
+  130  you pressed Ctrl-C while following a task (the task continues)
 
-PEER_HOME names the state folder (default: ~/.issue-mesh).`;
+To use another state folder than ~/.issue-mesh, set PEER_HOME.`;
 
 function readPackageVersion(): string {
   const { version } = JSON.parse(readFileSync(findPackageJSON(import.meta.url) ?? '', 'utf8'));

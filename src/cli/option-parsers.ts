@@ -68,7 +68,7 @@ export const parseModelName = createParser(`expected ${modelNameHint}`, (text) =
 
 export const withOption = [
   '--with <repository>',
-  'another repository that the agent and the checks may read, at ../NAME; up to four times',
+  'let the agent and the checks read another repository, at ../NAME; can be given up to four times',
   // After `--no-with`, the earlier value is false.
   (text: string, previous?: readonly string[] | false) => parseCommaList(text, previous || []),
 ] as const;

@@ -38,7 +38,7 @@ export interface SubmitFlags extends TaskOptions {
 export async function parseSubmitFlags(context: Context, flags: SubmitFlags): Promise<readonly SubmitRequest[]> {
   const { issue: issues = [], file: files = [], here, session } = flags;
   if (session !== undefined && here !== true)
-    throw usageError('--session needs --here: a conversation goes with its work');
+    throw usageError('--session needs --here, because a conversation is sent together with the work in this clone');
   const hasOnlySession = session !== undefined && issues.length + files.length === 0;
   const prompts = flags.prompt ?? (hasOnlySession ? ['Finish the work of this conversation'] : []);
   const nonEmptySources = [issues, prompts, files].filter(({ length }) => length > 0);

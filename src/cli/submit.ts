@@ -103,7 +103,7 @@ async function* submitDrafts(
     );
     if (reply.type === 'refused' && drafts.length > 1) {
       const summary = `${drafts.length - index} of ${drafts.length} tasks were not submitted`;
-      throw failedError(`${summary}, from ${sanitizeTitle(draft.title)} on: ${reply.reason}`);
+      throw failedError(`${summary}, starting with "${sanitizeTitle(draft.title)}": ${reply.reason}`);
     }
     yield reply;
   }

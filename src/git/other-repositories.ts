@@ -76,7 +76,10 @@ function nameRepositoryIn(error: unknown, slug: string): unknown {
     (error instanceof WorkspaceError && ['empty-repository', 'no-default-branch'].includes(error.code));
   if (!isLasting) return error;
   const fix = "check that it has a commit, and that this PC's token may read its contents";
-  return new WorkspaceError('other-repository', `cannot fetch ${slug}, which --with names (${error.message}): ${fix}`);
+  return new WorkspaceError(
+    'other-repository',
+    `cannot fetch ${slug}, which was passed to --with (${error.message}): ${fix}`,
+  );
 }
 
 /** Equal for two attempts exactly if they get the same copies. Empty if there are none. */

@@ -114,7 +114,7 @@ it.skipIf((await whyNoSandbox()) !== null)('advises no host if an earlier step h
 
 it('starts no task for --fix if the tests work, and needs a repository for it', async () => {
   const { code, stdout } = await rehearse(repositoryWith({ Makefile: 'test:\n\t@echo ok 1\n' }), '--fix');
-  expect([code, stdout]).toEqual([0, expect.stringContaining('No task was started: the tests work already')]);
+  expect([code, stdout]).toEqual([0, expect.stringContaining('No task was started: the tests already work')]);
   expect(await world.run(['doctor', '--fix'])).toBe(2);
 });
 

@@ -15,7 +15,11 @@ it.each([
     1,
     'no route',
   ],
-  [new Error('x is undefined'), 1, 'unexpected: x is undefined; run it again with LOG_LEVEL=debug for details'],
+  [
+    new Error('x is undefined'),
+    1,
+    'unexpected error: x is undefined. For details, run the command again with LOG_LEVEL=debug.',
+  ],
 ])('%s ends a command with %i', (error, exitCode, message) => {
   expect(toExitReport(error, 'submit')).toEqual({ exitCode, message });
 });

@@ -184,7 +184,7 @@ describe('following a task', () => {
     const state = endAttempt(assigned.state, { type: 'done', result: { ...result, verified: true } }, wallMs(2));
     service.change({ ...view, state });
     await follow(world.context(), client, view.task.id, false);
-    expect(world.stdout.slice(-2)).toEqual(['verified: its checks pass', expect.stringMatching(/^done: /)]);
+    expect(world.stdout.slice(-2)).toEqual(['verified: the checks pass', expect.stringMatching(/^done: /)]);
   });
 
   it('continues with the original of a duplicate task, once that is known here', async () => {
@@ -195,7 +195,7 @@ describe('following a task', () => {
     await waitFor('it is looked for', () => lookups.mock.calls.some(([id]) => id === winner.task.id));
     service.change(winner);
     await followed;
-    expect(world.stdout.join('\n')).toContain(`this is a duplicate of task ${winner.task.id.slice(0, 8)}`);
+    expect(world.stdout.join('\n')).toContain(`this task is a duplicate of task ${winner.task.id.slice(0, 8)}`);
     expect(world.code).toBe(0);
   });
 
@@ -253,9 +253,9 @@ describe('following a task', () => {
     service.change({ ...done, story: [saved, late] });
     await followed;
     expect(world.stdout.slice(0, -1)).toEqual([
-      '10:00:03  the work so far is saved',
+      "10:00:03  saved the agent's progress",
       '10:00:04  beta: working',
-      '10:00:04  the result is being published',
+      '10:00:04  publishing the result',
     ]);
   });
 
@@ -267,7 +267,7 @@ describe('following a task', () => {
     const short = view.task.id.slice(0, 8);
     const [told, last = ''] = world.stdout;
     expect(told).toMatch(/ {2}attempt 1 on beta failed after 1 s$/);
-    expect(last).toMatch(new RegExp(`^failed: the command.*x… \\(\`peer task ${short}\` shows the rest\\)$`));
+    expect(last).toMatch(new RegExp(`^failed: the command.*x… \\(for the full text, run \`peer task ${short}\`\\)$`));
     expect(last.length).toBeLessThan(280);
   });
 
@@ -296,7 +296,9 @@ describe('following a task', () => {
     const failing = expect(followed).rejects.toMatchObject({
       exitCode: 4,
       message: expect.stringMatching(
-        count === 1 ? /has stopped, and task \w+ waits until `peer start`$/ : /has stopped; other peers.*`peer start`/,
+        count === 1
+          ? /has stopped\. To continue task \w+, run `peer start`\.$/
+          : /has stopped, but other peers.*`peer start`/,
       ),
     });
     await world.stopPeer();
@@ -323,7 +325,7 @@ describe('the outcome of `peer submit`', () => {
     expect(printSubmission(world.context(), reply, {})).toBeNull();
     const short = open.id.slice(0, 8);
     expect(world.stdout).toEqual([short]);
-    expect(world.stderr).toEqual([`submitted: Fix the greeting; \`peer task ${short}\` shows its state`]);
+    expect(world.stderr).toEqual([`submitted: Fix the greeting\nTo see its state, run \`peer task ${short}\`.`]);
     expect(printSubmission(world.context(), reply, { follow: true })).toBe(open);
   });
 
@@ -359,7 +361,7 @@ describe('the outcome of `peer submit`', () => {
     const reply = { type: 'existing', ended: true, task: view.task.id, view: ended } as const;
     expect(printSubmission(world.context(), reply, { follow: true })).toBeNull();
     expect(world.stdout).toEqual([
-      `${ended.id.slice(0, 8)} has ended, done: branch peer/task-1, not tested; see it with \`git -C /repos/greeting show peer/task-1\` (submit it again with --again)`,
+      `task ${ended.id.slice(0, 8)} has already ended. To start a new task, add --again.\ndone: branch peer/task-1, not tested; see it with \`git -C /repos/greeting show peer/task-1\``,
     ]);
     expect([world.code, world.stderr]).toEqual([0, []]);
   });
@@ -370,6 +372,6 @@ describe('the outcome of `peer submit`', () => {
       new RegExp(`^not submitted: ${reason}$`),
     );
     const unknown = { type: 'submitted', task: 'f'.repeat(64) as TaskId } as const;
-    expect(() => printSubmission(world.context(), unknown, {})).toThrow('not known here yet');
+    expect(() => printSubmission(world.context(), unknown, {})).toThrow('has not reached this PC yet');
   });
 });

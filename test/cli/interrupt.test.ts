@@ -14,7 +14,7 @@ const old = makeView('Fix the greeting', { state: failed });
 const running = makeView('Fix the greeting', { state: assigned }, { round: 2 });
 const short = running.task.id.slice(0, 8);
 const goesOn = (id: string) =>
-  `peer: task ${id} continues: \`peer task ${id}\` shows its state, \`peer cancel ${id}\` ends it\n`;
+  `peer: task ${id} continues in the background. To see its state, run \`peer task ${id}\`. To cancel it, run \`peer cancel ${id}\`.\n`;
 
 let world: World;
 let service: FakeService;
@@ -58,7 +58,7 @@ it('Ctrl-C names the original if the followed task is a duplicate', async () => 
   service.change({ ...running, state: cancel(initialState, 'duplicate', winner.task.id, wallMs(2)) });
   service.change(winner);
   start(['retry', old.task.id, '--follow']);
-  const carriedOver = `this is a duplicate of task ${winner.task.id.slice(0, 8)}`;
+  const carriedOver = `this task is a duplicate of task ${winner.task.id.slice(0, 8)}`;
   await waitFor('the winner is followed', () => child.stdout.includes(carriedOver));
   expect(await interrupted()).toEqual([130, goesOn(winner.task.id.slice(0, 8))]);
 });

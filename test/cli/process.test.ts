@@ -81,7 +81,7 @@ describe('a peer', () => {
     const second = start(['--name', 'beta', '--http', new URL((api as { url: string }).url).host]);
     expect(await second.ended()).toBe(2);
     expect(second.stderr).toMatch(
-      /another peer is running with the state folder .*: end it with `peer stop`, or set another PEER_HOME/,
+      /another peer is running with the state folder .*: stop it with `peer stop`, or set PEER_HOME to another folder/,
     );
     expect(readFileSync(join(home, 'name'), 'utf8')).toBe('alpha\n');
     // A peer without a terminal ignores the hang-up at the end of a session, as after `nohup`.

@@ -185,7 +185,7 @@ describe('peer run', () => {
     await waitFor('the second task is there', () => second.stdout.includes('submitted'));
     if (code === 130) first.child.kill('SIGINT');
     else ends.let('helo');
-    await waitFor('the first one goes on', () => first.stderr.includes('another command uses the peer of this one'));
+    await waitFor('the first one goes on', () => first.stderr.includes('another command that uses the same peer'));
     ends.let('hello');
     expect(await second.ended(), second.stderr).toBe(0);
     expect(await first.ended(), first.stderr).toBe(code);
@@ -207,7 +207,7 @@ describe('peer run', () => {
     writeFileSync(answers, '');
     await waitFor('the first one follows its task', () => /submitted.*\n.*waiting/.test(first.stdout));
     first.child.kill('SIGINT');
-    await waitFor('the first one goes on', () => first.stderr.includes('another command uses the peer of this one'));
+    await waitFor('the first one goes on', () => first.stderr.includes('another command that uses the same peer'));
     ends.let('hello');
     expect(await second.ended(), second.stderr).toBe(0);
     expect(await first.ended(), first.stderr).toBe(130);
@@ -217,7 +217,7 @@ describe('peer run', () => {
     const slow = makeBareRepository(join(folder, 'slow.git'), { greeting: 'helo' });
     writeFileSync(join(slow, 'hooks', 'pre-receive'), '#!/bin/sh\nsleep 2\n', { mode: 0o755 });
     const run = new CliRun([...work('echo hello > greeting'), '--repo', slow], env);
-    await waitFor('it publishes', () => run.stdout.includes('being published'));
+    await waitFor('it publishes', () => run.stdout.includes('publishing the result'));
     run.child.kill('SIGINT');
     expect(await run.ended()).toBe(130);
     expect(Object.keys(branchesOf(slow)).some((branch) => branch.startsWith('peer/task-'))).toBe(true);

@@ -134,7 +134,9 @@ describe('several tasks at once', () => {
     service.reply = () => (service.commands.length === 1 ? { type: 'submitted', task: known.task.id } : full);
     expect(await submit('7 8 10 --repo acme/widgets')).toBe(1);
     expect(world.stdout).toEqual([known.task.id.slice(0, 8)]);
-    expect(world.stderr.at(-1)).toMatch(/^peer: 2 of 3 tasks were not submitted, from .+ on: 500 tasks are open$/);
+    expect(world.stderr.at(-1)).toMatch(
+      /^peer: 2 of 3 tasks were not submitted, starting with ".+": 500 tasks are open$/,
+    );
   });
 
   it('are not submitted at all if one of them is invalid', async () => {
@@ -233,7 +235,7 @@ describe('standard input', () => {
     const line = ['run', '--prompt', '-', '--repo', './r.git', '--command', './agent.sh'];
     expect(await world.run(line), world.stderr.join('\n')).toBe(3);
     expect(submitted()).toMatchObject([{ prompt: 'Fix the greeting' }]);
-    expect(world.stderr[0]).toMatch(/^note: --command has no effect: a peer is running here/);
+    expect(world.stderr[0]).toMatch(/^note: --command has no effect, because the running peer uses its own settings/);
   });
 
   it('that is empty is rejected', async () => {
@@ -312,7 +314,7 @@ describe('a task is submitted', () => {
       expect(await submit('7 --repo acme/widgets')).toBe(0);
       expect(world.stderr).toEqual([
         expect.stringMatching(/^submitted: /),
-        'note: the task waits: alpha and beta have no GitHub token (start the peer there with a GITHUB_TOKEN)',
+        'note: the task is waiting: alpha and beta have no GitHub token (start the peer there with a GITHUB_TOKEN)',
       ]);
       expect(await submit('7 --repo acme/widgets --json')).toBe(0);
       expect(JSON.parse(world.stdout.at(-1) ?? '')).toMatchObject({
@@ -325,7 +327,7 @@ describe('a task is submitted', () => {
       replyWith({ requires: { specialties: ['rust'], explicit: true, reason: '' } });
       expect(await submit('--prompt x --repo ./r.git --requires rust')).toBe(0);
       expect(world.stderr[1]).toMatch(
-        /^note: the task waits: alpha and beta do not offer rust: start a PC that does, or `peer start --spec/,
+        /^note: the task is waiting: alpha and beta do not offer rust: start a PC that does, or `peer start --spec/,
       );
     });
 

@@ -31,7 +31,7 @@ it('`peer update --all` names each PC with its state', () => {
   expect(formatRolloutResult(rollout('updated', null), { version: '9.0.0', hash: '' }).split('\n')).toEqual([
     '1 PC updated to version 9.0.0',
     '  desk: updated',
-    '  office: takes no updates from other PCs; update it there',
-    '  laptop: off; it gets the order when it is back',
+    '  office: does not accept remote updates; run `peer update` on that PC',
+    '  laptop: offline; it updates when it comes back',
   ]);
 });

@@ -60,7 +60,7 @@ describe('a usage error is one line with the fix, and exit code 2', () => {
     ],
     [
       'run 7 --repo acme/widgets',
-      /^peer: work on acme\/widgets needs a GitHub login: set GITHUB_TOKEN or run `gh auth login`$/,
+      /^peer: work on acme\/widgets needs GitHub credentials: set GITHUB_TOKEN or run `gh auth login`$/,
     ],
     [
       'run --prompt x --repo https://git.test/x.git',
@@ -126,7 +126,7 @@ describe('a usage error is one line with the fix, and exit code 2', () => {
     ['join', /^peer: the join code is missing: run `peer invite` on a PC of the mesh, and copy what it prints$/],
     ['answer 7', /^peer: the answer is missing: see `peer answer --help`$/],
     ['pause 2h', /^peer: give the duration with --for: `peer pause --for 2h`$/],
-    ['watch acme/widgets', /^peer: name the repository with --repo: `peer watch --repo acme\/widgets`$/],
+    ['watch acme/widgets', /^peer: pass the repository with --repo: `peer watch --repo acme\/widgets`$/],
     ['join im1-abc', /mistyped or cut short/],
     ['join hello', /begins with im2-/],
     ['invite', /`peer init`/],
@@ -273,7 +273,7 @@ describe('help', () => {
     const [, inHelp = ''] = world.stdout.join('\n').split('Exit codes:');
     const [, inDocument = ''] = readFileSync('docs/reference/configuration.md', 'utf8').split('## Exit codes');
     for (const code of Object.values(ExitCodes)) {
-      expect(inHelp).toMatch(new RegExp(`\\b${code} \\w`));
+      expect(inHelp).toMatch(new RegExp(`^  ${code} +\\w`, 'm'));
       expect(inDocument).toContain(`\n| ${code} | `);
     }
   });

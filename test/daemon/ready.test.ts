@@ -32,7 +32,7 @@ it('the first start prints the agent and the login that it found, the next comma
     '  GitHub    logged in as octocat',
     '  stop      Ctrl-C; to run it without this terminal: peer start --background',
     '  next      in another terminal: peer submit 7 --repo OWNER/NAME',
-    '  more PCs  install `peer` there, and run:',
+    '  more PCs  install issue-mesh on the other PC, and run:',
     `  peer join ${joinCode}`,
     '  peer start',
   ]);
@@ -62,7 +62,7 @@ it('a later start prints only the agent and the login, or why GitHub cannot be u
   expect(text(valid)).toBe(
     '  agent     claude-code: Claude Code 2.1.356, with ANTHROPIC_API_KEY\n  GitHub    logged in as octocat',
   );
-  expect(text(null)).toMatch(/GitHub +does not answer yet$/);
+  expect(text(null)).toMatch(/GitHub +has not responded yet$/);
   const error = new ForgeError('network', 'GitHub cannot be reached', 'check the network', null);
   expect(text({ type: 'refused', error })).toMatch(/GitHub +GitHub cannot be reached: check the network$/);
 });
@@ -82,10 +82,10 @@ it('several agents are listed in the order in which they are used, and those tha
 it('a rejected token is reported with what this PC cannot do, and the fix', () => {
   const error = new ForgeError('unauthorized', 'GitHub refused the token (401)', 'renew GITHUB_TOKEN', 401);
   const text = overviewText({ agents, login: { type: 'refused', error }, forge, api: null, firstStart: null }, 200);
-  expect(text).toContain('opens no pull requests, because GitHub refused the token (401): renew GITHUB_TOKEN');
+  expect(text).toContain('cannot open pull requests, because GitHub refused the token (401): renew GITHUB_TOKEN');
 });
 
 it('the join code is not written into a log file', () => {
   const text = overviewText({ agents, login: valid, forge, api: null, firstStart: { joinCode: null } }, null);
-  expect(text).toMatch(/more PCs +`peer invite` here prints the code for `peer join CODE` there$/);
+  expect(text).toMatch(/more PCs +run `peer invite` here, then `peer join CODE` on the other PC$/);
 });

@@ -4,16 +4,17 @@ import type { Context } from '../context.ts';
 
 const helpText = `
 A task goes to the specialist for the first specialty that it needs, or to
-\`general\` if there is none. If names clash, the repository's file wins over
-yours, and yours over the built-in one. A peer reads your files when it starts.
+\`general\` if there is none. If two specialists have the same name, the
+repository's file overrides yours, and yours overrides the built-in one. A peer
+reads your files when it starts.
 
 Examples:
   peer agents
   peer agents --repo ~/src/widgets     # with its .claude/agents/*.md
   peer agents --json | jq '.agents[].name'
 
-The exit code is 0 if all files are valid, else 2. An unknown tool or model, or
-an empty text, is only a warning.`;
+The exit code is 0 if all files are valid, and 2 otherwise. An unknown tool, an
+unknown model or an empty prompt causes only a warning.`;
 
 export function addAgentsCommand(program: Command, context: Context): void {
   program

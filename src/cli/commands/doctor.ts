@@ -20,13 +20,13 @@ export function addDoctorCommand(program: Command, context: Context): void {
   program
     .command('doctor')
     .description('check the setup of this PC and say how to fix problems')
-    .option('--repo <repository>', 'clone, install and test it as a task would, without an agent')
+    .option('--repo <repository>', 'clone, install and test this repository as a task would, but without an agent')
     .option(...withOption)
-    .option('--fix', 'if its tests do not work, let an agent write .peer/checks.yml')
+    .option('--fix', 'with --repo: if the tests do not work, let an agent write .peer/checks.yml')
     .option('--json', 'as JSON')
     .addHelpText(
       'after',
-      '\nExamples:\n  peer doctor\n  peer doctor --repo acme/widgets\n  peer doctor --repo acme/widgets --fix\n\nThe exit code is 1 if a check is BAD, else 0. If --fix starts a task, it goes\non as `peer run` does, with its output and exit codes.',
+      '\nExamples:\n  peer doctor\n  peer doctor --repo acme/widgets\n  peer doctor --repo acme/widgets --fix\n\nThe exit code is 1 if a row is marked BAD, and 0 otherwise, even with warnings.\nIf --fix starts a task, the output and the exit code are those of `peer run`.',
     )
     .action(async ({ json, repo, with: others, fix = false }: DoctorFlags) => {
       if (fix && repo === undefined)
@@ -85,14 +85,14 @@ async function runChecks(context: Context, repo: string | undefined, others: Doc
   const settingsText = settings.map((line) => `\n  ${line}`).join(',');
   const advice = [
     checksFile &&
-      `As .peer/checks.yml, this is:\n\n${checksFile.trimEnd().split('\n').map(stripControlCharacters).join('\n')}`,
-    settingsText && `To fix this, add to ${configPath}, then restart the peer:${settingsText}`,
+      `To change these steps, save this as .peer/checks.yml and edit it:\n\n${checksFile.trimEnd().split('\n').map(stripControlCharacters).join('\n')}`,
+    settingsText && `To fix this, add the following to ${configPath}, then restart the peer:${settingsText}`,
     !fix &&
       fixPrompt !== null &&
-      'If the tests lack a service, a variable or a step, add --fix: an agent then writes .peer/checks.yml.',
+      'If the tests need a service, a variable or a setup step, add --fix to let an agent write .peer/checks.yml.',
     fix &&
       fixPrompt === null &&
-      `No task was started: ${isVerified ? 'the tests work already' : lacksRepository ? 'no file can allow another repository' : 'the cause is on this PC'}.`,
+      `No task was started: ${isVerified ? 'the tests already work' : lacksRepository ? 'the tests need another repository, which only --with can allow' : 'the cause is on this PC, not in the repository'}.`,
   ];
   return {
     checks,

@@ -13,12 +13,12 @@ import type { JsonOutput } from '../output/json-output.ts';
 import { print } from '../output/print.ts';
 
 const remoteUpdatesNotice =
-  'members of the mesh can update the program on this PC; to refuse that, set "takeUpdates": false in config.json';
+  'Other PCs of the mesh can update issue-mesh on this PC. To prevent that, set "takeUpdates": false in config.json.';
 
 export function addInitCommand(program: Command, context: Context): void {
   program
     .command('init')
-    .description('make a new mesh with this PC as its first member')
+    .description('create a new mesh with this PC as its first member')
     .option('--name <name>', "the mesh's display name (default: this PC's name)", parseDisplayName)
     .option('--json', 'as JSON')
     .addHelpText('after', '\nExamples:\n  peer init\n  peer init --name home')
@@ -28,7 +28,7 @@ export function addInitCommand(program: Command, context: Context): void {
       const home = await openHome(context.env);
       const { peer } = await loadIdentity(home);
       const mesh = await initMesh(home, { name });
-      const text = `made the mesh ${sanitizeName(mesh.name)}; \`peer invite\` prints the code for your other PCs`;
+      const text = `created the mesh ${sanitizeName(mesh.name)}. To add another PC, run \`peer start\`, then \`peer invite\`.`;
       print<'init'>(context, json, { mesh: mesh.name, peer }, text);
       if (json !== true) context.err(remoteUpdatesNotice);
     });
@@ -44,8 +44,8 @@ export function addInviteCommand(program: Command, context: Context): void {
   program
     .command('invite')
     .description('print a join code for another PC; it works once, within 15 minutes')
-    .option('--with-key', "print the mesh's key as a code for any number of PCs, such as containers")
-    .option('--addresses', "include this peer's addresses in a code with the key, for PCs that mDNS does not reach")
+    .option('--with-key', "print a reusable code that contains the mesh's key, for example for containers")
+    .option('--addresses', "include this peer's addresses in the reusable code, for PCs that mDNS does not reach")
     .option('--json', 'as JSON')
     .addHelpText(
       'after',
@@ -54,15 +54,15 @@ Examples:
   peer invite                            # while the peer runs
   peer invite --with-key --addresses
 
-A code with the key works until you remove a PC from the mesh. Without a running
-peer, a program (--json, or a pipe) gets such a code too.`,
+A reusable code works until you remove a PC from the mesh. If no peer is running
+and you use --json or a pipe, the command also prints a reusable code.`,
     )
     .action(async ({ withKey = false, addresses = false, json }: InviteFlags) => {
       const singleUseInvite = withKey ? null : await requestInvitation(context);
       if (singleUseInvite === null && !withKey && json !== true && context.isTerminal) {
         const fix =
-          'run `peer start` and wait until it is ready, or print the lasting key with `peer invite --with-key`';
-        throw new CliError(ExitCodes.noPeer, `only a running peer can make a code that works once: ${fix}`);
+          'Run `peer start` and wait until the peer is ready. For a reusable code, run `peer invite --with-key`.';
+        throw new CliError(ExitCodes.noPeer, `a one-time code needs a running peer. ${fix}`);
       }
       const { mesh, code, until } = singleUseInvite ?? (await createReusableJoinCode(context, addresses));
       if (json === true)
@@ -71,13 +71,13 @@ peer, a program (--json, or a pipe) gets such a code too.`,
       const validityText =
         until === null
           ? `Keep the code secret: it lets any PC into the mesh, at any time.${withKey ? '' : singleUseHint}`
-          : `It works once, until ${formatLocalTime(until)}.`;
-      context.err(`run on the other PC: peer join CODE. ${validityText}`);
+          : `The code works once, until ${formatLocalTime(until)}.`;
+      context.err(`On the other PC, run \`peer join CODE\`. ${validityText}`);
       if (await isBehindWslNat(context.env)) context.err(wslNatWarning);
     });
 }
 
-const singleUseHint = ' While a peer runs here, `peer invite` prints one that works only once.';
+const singleUseHint = ' For a one-time code, run `peer invite` while a peer is running.';
 
 /**
  * Asks the local peer for a single-use invitation. Returns null if no peer is running, or if it is too old to support
@@ -101,11 +101,11 @@ async function createReusableJoinCode(context: Context, includeAddresses: boolea
   const { loadMesh } = await import('../../peer/home/mesh.ts');
   const mesh = await loadMesh(await openHome(context.env), context.env);
   if (mesh === null) {
-    throw usageError('this PC is not in a mesh yet: make one with `peer init`, or join one with `peer join CODE`');
+    throw usageError('this PC is not in a mesh yet: create one with `peer init`, or join one with `peer join CODE`');
   }
   if (mesh.change) {
     throw usageError(
-      'since a PC was removed, this mesh takes only PCs that are invited one by one: run `peer start`, then `peer invite`',
+      'this mesh accepts only one-time codes, because a PC was removed from it. Run `peer start`, then `peer invite`.',
     );
   }
   const code = encodeKeyJoinCode(mesh, includeAddresses ? await localPeerAddresses(clientOf(context)) : undefined);
@@ -122,7 +122,10 @@ export function addJoinCommand(program: Command, context: Context): void {
     .command('join')
     .description('join a mesh')
     .argument('[code]', 'the code that `peer invite` prints on a PC of the mesh (default: ask for it)')
-    .option('--address <address>', 'where to reach the PC that invites, such as a port that Windows forwards to WSL')
+    .option(
+      '--address <address>',
+      'the address of the PC that created the code, such as a port that Windows forwards to WSL',
+    )
     .option('--json', 'as JSON')
     .addHelpText(
       'after',

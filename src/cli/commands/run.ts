@@ -9,22 +9,25 @@ import { addTaskOptions, mergePositionalArguments } from './submit.ts';
 
 export function addRunCommand(program: Command, context: Context): void {
   const command = addTaskOptions(
-    program.command('run').description('do the whole job on this PC, and leave nothing running'),
+    program.command('run').description('work on an issue or a prompt now, and wait for the result'),
   );
   addSettingFlags(command, [settings.executor, settings.command, settings.sandbox])
-    .option('--json', 'as JSON: one event a line and the task last')
+    .option('--json', 'print JSON: one event per line, and the task on the last line')
     .addHelpText(
       'after',
       `
 Examples:
   peer run 7                           # in a clone of the repository
   peer run acme/widgets#7
-  peer run 9                           # a pull request: answer what waits there
+  peer run 9                           # pull request 9: handle reviews and CI
   peer run --prompt 'Fix the typo in the README' --repo ./my-repository
 
-If a peer is running on this PC, the task goes to its mesh. After Ctrl-C, the
-same command continues the work on an issue or pull request. A prompt is
-cancelled. Afterwards, task, tasks, logs, diff and cost need no running peer.
+This command needs no running peer, and leaves nothing running. If a peer is
+running on this PC, the task goes to that peer's mesh instead. \`peer task\`,
+\`peer logs\`, \`peer diff\` and \`peer cost\` also work without a running peer.
+
+If you press Ctrl-C, run the same command again to continue the work on an issue
+or a pull request. Ctrl-C cancels a task that was started with --prompt.
 
 ${exitCodeHelp('peer run 7')}`,
     );

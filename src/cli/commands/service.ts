@@ -13,12 +13,12 @@ interface Flags {
 export function addServiceCommand(program: Command, context: Context): void {
   const service = program
     .command('service')
-    .description('run the peer in the background, and start it with this PC')
+    .description('run the peer as a service that starts when this PC boots')
     .configureOutput({ writeErr: (text) => context.err(text.trimEnd()), outputError: () => {} })
     .addHelpText('after', examples);
   service
     .command('install')
-    .description('start the peer now, and whenever this PC starts; run it again to change the options')
+    .description('start the peer now and at every boot; to change the options, run this command again')
     .argument('[start-options...]', 'the options of `peer start`')
     .allowUnknownOption()
     .option('--json', 'as JSON')
@@ -37,26 +37,26 @@ export function addServiceCommand(program: Command, context: Context): void {
       const { uninstallService } = await import('../service/install.ts');
       const home = locateHome(context.env);
       const removed = await withProgress(context, 'handing over the work of this PC', uninstallService(context, home));
-      const outcome = removed ? 'removed the service' : 'no peer runs as a service here';
-      const text = `${outcome}; ${home.folder} stays, with the identity, the mesh and the settings of this PC`;
+      const outcome = removed ? 'removed the service' : 'the service is not installed';
+      const text = `${outcome}. This PC's identity, mesh and settings remain in ${home.folder}`;
       print<'service uninstall'>(context, json, { removed, stateFolder: home.folder }, text);
     });
   service
     .command('restart')
-    .description('start the peer again, with the keys and programs that it finds now; it hands over its work first')
+    .description('hand over the running tasks and restart the peer, which reloads its keys and PATH')
     .option('--json', 'as JSON')
     .addHelpText('after', '\nExample:\n  peer service restart')
     .action(async (flags: Flags) => {
       const { restartService, findInstalledService } = await import('../service/install.ts');
       const installedService = await findInstalledService(locateHome(context.env), context.env);
       if (installedService === null)
-        throw usageError('no peer runs as a service here: install it with `peer service install`');
-      await withProgress(context, 'starting the service again', restartService(context, installedService));
+        throw usageError('the service is not installed. To install it, run `peer service install`');
+      await withProgress(context, 'restarting the service', restartService(context, installedService));
       await showStatus(context, flags);
     });
   service
     .command('status')
-    .description('say whether the peer runs as a service, and where its log is')
+    .description('show whether the peer runs as a service, and where its log is')
     .option('--json', 'as JSON')
     .addHelpText('after', '\nExamples:\n  peer service status\n  peer service status --json | jq .running')
     .action((flags: Flags) => showStatus(context, flags));
@@ -85,4 +85,4 @@ Examples:
 
 GITHUB_TOKEN, ANTHROPIC_API_KEY and the other variables that a peer reads are
 copied from this terminal to a file that only you can read. The peer finds
-programs such as claude, node and git where your login shell does.`;
+programs such as claude, node and git on the PATH of your login shell.`;

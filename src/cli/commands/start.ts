@@ -14,8 +14,8 @@ interface Flags extends StartFlags {
 export function addStartCommand(program: Command, context: Context): void {
   const startCommand = program
     .command('start')
-    .description('run a peer, with the options of its last start and those given now')
-    .option('--background', 'run it without this terminal, and return when it is ready');
+    .description('start a peer on this PC, reusing the options of the last start')
+    .option('--background', 'run the peer in the background, and return when it is ready');
   addSettingFlags(startCommand, Object.values(settings))
     .option(
       '--log-format <format>',
@@ -24,7 +24,7 @@ export function addStartCommand(program: Command, context: Context): void {
       'text',
     )
     .option('--defaults', 'forget the options of earlier starts')
-    .option('--check', 'check the options, say which agent would run, and end')
+    .option('--check', 'check the options, show which agent would run, and exit')
     .addHelpText(
       'after',
       `
@@ -33,18 +33,19 @@ Examples:
   peer start --specialties frontend,testing --capacity 2
   peer start --peer 192.168.1.10:4001 --background
 
-Each start keeps its options for the next one, so you need to give them only
-once. --defaults forgets them. What you write to config.json in the state folder
-wins over kept options, such as "capacity": 2 (--peer is "peers" there, and
---no-mdns is "mdns": false). "allowHosts" lists what agents in a sandbox may
-reach besides package registries, and "verify" each repository's test command.
+The peer remembers your options for the next start. To clear them, use
+--defaults. Settings in config.json in the state folder, such as "capacity": 2,
+override remembered options. In that file, --peer is "peers", and --no-mdns is
+"mdns": false. "allowHosts" lists the hosts that sandboxed agents can reach
+besides package registries. "verify" sets each repository's test command.
 
-SIGTERM or Ctrl-C hands over running work and stops the peer within 10 s. A
-second one stops it at once.
+After SIGTERM or Ctrl-C, the peer hands over its running tasks and stops within
+10 seconds. A second signal stops the peer immediately.
 
 When the daily budget is spent, running work moves to another peer. Each running
-attempt may exceed the budget by one model call. "meshDailyBudgetUsd", in
-config.json only, limits all peers together; it takes effect some seconds late.`,
+attempt can exceed the budget by one model call. To limit all peers together,
+set "meshDailyBudgetUsd" in config.json. That limit applies with a delay of a
+few seconds.`,
     )
     .action(async ({ background }: Flags) => {
       if (background === true) {
@@ -58,7 +59,7 @@ config.json only, limits all peers together; it takes effect some seconds late.`
       // the --http port. This check misses a suspended peer, which the lock on the state folder catches later.
       const client = clientOf(context);
       if (flags.check !== true && (await client.isPeerRunning(2_000).catch(() => false))) {
-        const fix = 'end it with `peer stop`, or set another PEER_HOME';
+        const fix = 'stop it with `peer stop`, or set PEER_HOME to another folder';
         throw usageError(`another peer is running with the state folder ${home.folder}: ${fix}`);
       }
       const { runPeerWithRestarts } = await import('../start/keep-running.ts');

@@ -34,12 +34,12 @@ export const addTaskOptions = (command: Command): Command =>
     )
     .option(
       '--verify <cmd>',
-      "command that tests the result, which is a draft if it fails (default: the repository's tests)",
+      "the test command; if it fails, the pull request is a draft (default: the repository's tests)",
       createTextParser(2_000),
     )
     .option(...withOption)
-    .option('--plan', 'first present a plan, and change nothing until `peer answer --approve`')
-    .option('--allow-workflows', 'publish changes to CI workflows too, which run before anybody has reviewed them')
+    .option('--plan', 'let the agent write a plan first; the work starts after `peer answer --approve`')
+    .option('--allow-workflows', 'also publish changes to CI workflows; CI runs them before anyone reviews them')
     .option('--all-comments', 'let the agent read comments by people without write access, too')
     .option('--label <name>', 'labels for the pull request, separated by commas; may be repeated', parseCommaList)
     .option('--path <dir>', 'the folder to work in, for monorepos; --verify runs there too', parseSubfolderOption)
@@ -48,21 +48,21 @@ export const addTaskOptions = (command: Command): Command =>
       "the agent's model, such as opus (default: chosen by the PC that does the work)",
       parseModelName,
     )
-    .option('--budget-usd <amount>', 'what all attempts together may cost before the task fails', parseUsdOption)
+    .option('--budget-usd <amount>', 'the cost limit in US dollars for all attempts together', parseUsdOption)
     .option(
       '--timeout <duration>',
-      "the agent's time in each attempt, without the checks (default: 60m)",
+      "the agent's time limit for each attempt, not counting the checks (default: 60m)",
       parseDurationOption,
     )
-    .option('--again', 'submit an issue again whose task has ended, or a closed issue');
+    .option('--again', 'start a new task even if the issue is closed or its task has ended');
 
 export function addSubmitCommand(program: Command, context: Context): void {
   addTaskOptions(program.command('submit').description('submit issues or a prompt, and print the ids of the tasks'))
     .option('--here', 'continue the work in this clone: send its unpushed commits, changes and new files')
     .option('--session [id]', 'with --here, also send a Claude Code or Codex conversation (default: the last one here)')
-    .option('--requires <list>', 'only PCs with all these specialties may work on it', parseSpecialties)
+    .option('--requires <list>', 'run the task only on a PC that has all these specialties', parseSpecialties)
     .option(...followOption)
-    .option('--json', 'as JSON; with --follow, one event a line and the task last')
+    .option('--json', 'print JSON; with --follow, one event per line, and the task on the last line')
     .addHelpText(
       'after',
       `
@@ -76,13 +76,13 @@ Examples:
   peer submit 7 --here --session
   git log -1 | peer submit --prompt -
 
-A task gets up to three attempts, each on another PC if one is free. Making no
-change or running out of time also counts as a failed attempt. With an API key
-each attempt may cost up to $5; --budget-usd limits all of them together. An
-agent that prints nothing for 10 minutes is stopped.
+A task gets up to three attempts, each on a different PC if one is free. An
+attempt also fails if the agent changes nothing or runs out of time. With an API
+key, each attempt can cost up to $5. To limit the total, use --budget-usd. The
+peer stops an agent that prints nothing for 10 minutes.
 
-To open a pull request, the peer that does the work needs a GitHub login:
-GITHUB_TOKEN or GH_TOKEN when it starts, or \`gh auth login\`.
+To open a pull request, the peer that does the work needs GitHub credentials.
+Set GITHUB_TOKEN or GH_TOKEN before you start the peer, or run \`gh auth login\`.
 
 ${exitCodeHelp('peer submit 7 --follow')}`,
     )

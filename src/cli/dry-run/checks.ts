@@ -27,7 +27,7 @@ export function describePipeline(pipeline: Pipeline): readonly string[] {
     .flatMap(({ id, name, declaredIn, services, steps }) => {
       const roles = [
         isIn(id, 'firstWay') && 'tests',
-        isIn(id, 'secondWay') && !isIn(id, 'firstWay') && 'tests in the second way',
+        isIn(id, 'secondWay') && !isIn(id, 'firstWay') && 'fallback tests',
         services.length > 0 && `with ${services.map((service) => service.image || service.name).join(', ')}`,
         declaredIn !== '' && `from ${declaredIn}`,
       ].filter(Boolean);

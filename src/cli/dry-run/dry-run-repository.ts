@@ -57,7 +57,7 @@ export async function dryRunRepository(
     throw usageError(`no sandbox: ${sandboxSupport.reason}`);
   const forge = createForgeResolver(env)(withServer({ repository }, env).repository);
   const { name, loginAdvice } = forgeAddress(env);
-  if ('noAccess' in forge) throw usageError(`no login for ${name}: ${loginAdvice}`);
+  if ('noAccess' in forge) throw usageError(`no ${name} credentials: ${loginAdvice}`);
   const otherIds = await findOtherIds(context, repository, otherTexts);
   const otherRemotes = (await forge.resolveOthers?.(otherIds)) ?? [];
 
@@ -93,7 +93,7 @@ export async function dryRunRepository(
       signal: abortController.signal,
       onCloned: (branch, tookMs) =>
         checks.push({ name: 'clone', ...goodFinding(`${sanitizeLine(branch)} (${formatElapsed(tookMs)})`) }),
-      onRead: (pipeline) => err(describePipeline(pipeline).join('\n') || 'the pipeline has no job'),
+      onRead: (pipeline) => err(describePipeline(pipeline).join('\n') || 'found no tests or other checks to run'),
       onEvent: createCommandListener(context, checks),
       onNotice: (text) => err(`  ${sanitizeLine(text)}`),
     });

@@ -25,13 +25,13 @@ export function formatTaskEvent(
       return `attempt ${attemptNumber ?? task.attempt} on ${(isLatestAssignment ? explainPlacement(task, nameOf) : null) ?? nameOf(attempt?.worker ?? null)}`;
     }
     case 'checkpoint':
-      return 'the work so far is saved';
+      return "saved the agent's progress";
     case 'publishing':
-      return 'the result is being published';
+      return 'publishing the result';
     case 'note':
-      return `the agent is told: ${detail}`;
+      return `message for the agent: ${detail}`;
     case 'note-late':
-      return `too late for the agent: ${detail}`;
+      return `this message came too late for the agent: ${detail}`;
     case 'stalled':
       return `waiting: ${detail}`;
     case 'lapsed':

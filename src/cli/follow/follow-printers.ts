@@ -97,7 +97,8 @@ export function createTextPrinter(context: Context): TaskPrinter {
 
   return (task, nameOf) => {
     if (followedId !== task.id) {
-      if (followedId !== '') context.out(`this is a duplicate of task ${task.id.slice(0, 8)}, which continues`);
+      if (followedId !== '')
+        context.out(`this task is a duplicate of task ${task.id.slice(0, 8)}; following that task instead`);
       followedId = task.id;
       lastPrintedMs = 0;
     }
@@ -132,7 +133,7 @@ function formatResultLines(task: TaskJson): readonly string[] {
     ...agentMessageLines.map((line) => `said: ${line}`),
     ...formatEvidence(task),
     // The next line of progress often replaces the verdict before it is sent.
-    ...(task.result?.verified === true ? ['verified: its checks pass'] : []),
+    ...(task.result?.verified === true ? ['verified: the checks pass'] : []),
     `${hasCheckProblem(task) ? needsAttentionWord : statusWord(task)}: ${reason === null ? resultText(task) : truncateWithHint(reason, task)}`,
   ];
 }
@@ -162,4 +163,6 @@ const isCurrentStall = (entry: HistoryEntry, { history, waiting }: TaskJson): bo
   waiting !== null && entry.event === 'stalled' && entry === history.at(-1);
 
 const truncateWithHint = (text: string, { id }: TaskJson): string =>
-  text.length <= maxTextLength ? text : `${clip(text, maxTextLength)} (\`peer task ${id.slice(0, 8)}\` shows the rest)`;
+  text.length <= maxTextLength
+    ? text
+    : `${clip(text, maxTextLength)} (for the full text, run \`peer task ${id.slice(0, 8)}\`)`;

@@ -102,20 +102,20 @@ const isTransient = (error: unknown): error is ControlError =>
 
 function followInterruptedError(id: string): CliError {
   const shortId = id.slice(0, 8);
-  const fix = `\`peer task ${shortId}\` shows its state, \`peer cancel ${shortId}\` ends it`;
-  return new CliError(ExitCodes.interrupted, `task ${shortId} continues: ${fix}`);
+  const fix = `To see its state, run \`peer task ${shortId}\`. To cancel it, run \`peer cancel ${shortId}\`.`;
+  return new CliError(ExitCodes.interrupted, `task ${shortId} continues in the background. ${fix}`);
 }
 
 function peerStoppedError(id: string, isOnlyPeer: boolean): CliError {
   const shortId = id.slice(0, 8);
   const consequence = isOnlyPeer
-    ? `, and task ${shortId} waits until \`peer start\``
-    : `; other peers continue task ${shortId}: run \`peer start\`, then \`peer task ${shortId}\``;
+    ? `. To continue task ${shortId}, run \`peer start\`.`
+    : `, but other peers continue task ${shortId}. To see its state, run \`peer start\`, then \`peer task ${shortId}\`.`;
   return new CliError(ExitCodes.noPeer, `the peer on this PC has stopped${consequence}`);
 }
 
 const unknownTaskError = (id: string): CliError =>
   new CliError(
     ExitCodes.noPeer,
-    `the peer on this PC does not know task ${id.slice(0, 8)}: \`peer tasks\` lists the tasks it knows`,
+    `the peer on this PC does not know task ${id.slice(0, 8)}. To list the known tasks, run \`peer tasks\`.`,
   );

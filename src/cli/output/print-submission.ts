@@ -28,7 +28,7 @@ export function printSubmission(
   const { view: task } = reply;
   if (reply.type === 'refused') throw failedError(`not submitted: ${reply.reason}`);
   if (task === undefined) {
-    const message = `task ${reply.task} is not known here yet: try \`peer task ${reply.task.slice(0, 8)}\` later`;
+    const message = `task ${reply.task} has not reached this PC yet. Run \`peer task ${reply.task.slice(0, 8)}\` in a moment.`;
     throw failedError(message);
   }
   if (flags.json === true) context.out(submissionJson(task, reply));
@@ -42,8 +42,8 @@ export function printSubmission(
     case 'noted':
       return printActiveTask(context, task, 'passed on to the agent', flags);
     case 'note-pending': {
-      const explanation = 'the PC that leads the task has not answered, perhaps because it runs an older version';
-      throw failedError(`${explanation}: the words are passed on once it does, if this peer is running then`);
+      const explanation = 'the PC that coordinates the task did not respond, perhaps because it runs an older version';
+      throw failedError(`${explanation}. Keep this peer running: it delivers your message when that PC responds.`);
     }
     case 'pending':
       if (flags.json !== true)
@@ -64,9 +64,9 @@ function printActiveTask(
   if (json !== true && follow !== true) {
     // Only the id goes to stdout, for scripts. Every command accepts the short id.
     context.out(shortId);
-    context.err(`${actionText}: ${taskLabel(task)}; \`peer task ${shortId}\` shows its state`);
+    context.err(`${actionText}: ${taskLabel(task)}\nTo see its state, run \`peer task ${shortId}\`.`);
     const waitReason = explainWait(task);
-    if (waitReason !== null) context.err(`note: the task waits: ${waitReason}`);
+    if (waitReason !== null) context.err(`note: the task is waiting: ${waitReason}`);
   }
   return follow === true ? task : null;
 }
@@ -84,7 +84,7 @@ export const hasCheckProblem = ({ result }: TaskJson): boolean =>
 function printEndedTask(context: Context, task: TaskJson, { follow, json }: OutputFlags): null {
   const outcome = task.reason ?? resultText(task);
   if (json !== true) {
-    const text = `${task.id.slice(0, 8)} has ended, ${task.state}: ${outcome} (submit it again with --again)`;
+    const text = `task ${task.id.slice(0, 8)} has already ended. To start a new task, add --again.\n${hasCheckProblem(task) ? needsAttentionWord : task.state}: ${outcome}`;
     context.out(wrapLines(text, context.columns));
   } else if (follow === true) {
     context.out(JSON.stringify(task));

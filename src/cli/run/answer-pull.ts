@@ -58,7 +58,9 @@ export async function answerPull(
     if (triedKinds.size === 0) {
       for (const note of notes) context.err(`note: ${sanitizeLine(note)}`);
       if (drafts.length === 0)
-        (flags.json === true ? context.err : context.out)(`nothing waits for an agent on ${name}`);
+        (flags.json === true ? context.err : context.out)(
+          `${name} has no review, conflict or CI failure for an agent to handle`,
+        );
     }
     const [draft, ...laterDrafts] = drafts.filter((candidate) => !triedKinds.has(kindOf(candidate)));
     if (draft === undefined) return;

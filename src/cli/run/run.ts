@@ -44,8 +44,8 @@ export async function run(context: Context, flags: RunFlags, loadStartFlags: () 
     await using guest = await joinAsGuest(clientOf(context), context.env);
     if (guest !== null) {
       const ignoredFlags = agentFlagNames.filter((name) => flags[name] !== undefined);
-      const explanation = 'a peer is running here, and uses its own agent: `peer stop` first, or leave the option out';
-      for (const name of ignoredFlags) context.err(`note: --${name} has no effect: ${explanation}`);
+      const explanation = 'the running peer uses its own settings. To use this option, run `peer stop` first.';
+      for (const name of ignoredFlags) context.err(`note: --${name} has no effect, because ${explanation}`);
       return await carryOut(context, submitFlags, requests);
     }
     try {
@@ -86,7 +86,11 @@ async function runAlone(
   loadStartFlags: () => Promise<StartFlags>,
 ): Promise<void> {
   const client = clientOf(context);
-  await withProgress(context, `checking the ${forgeAddress(context.env).name} login`, checkLogin(context, requests));
+  await withProgress(
+    context,
+    `checking the ${forgeAddress(context.env).name} credentials`,
+    checkLogin(context, requests),
+  );
   const peerReady = Promise.withResolvers<void>();
   const quietContext: Context = {
     ...context,
@@ -136,7 +140,7 @@ async function runAlone(
     const cancelText = wasAnyCancelled ? 'the task is cancelled' : 'it was too late to cancel the task';
     throw new CliError(
       ExitCodes.interrupted,
-      `interrupted: ${hasOpenIssueTask ? 'the same command continues the work' : cancelText}`,
+      `interrupted: ${hasOpenIssueTask ? 'to continue the work, run the same command again' : cancelText}`,
     );
   } finally {
     await waitForOtherCommands(
@@ -158,8 +162,10 @@ function readingHints({ id, repository, result }: TaskJson): readonly string[] {
   const shortId = id.slice(0, 8);
   const pull = result?.pullRequest;
   return [
-    `to see more: \`peer task ${shortId}\`, \`peer logs ${shortId}\`, \`peer diff ${shortId}\``,
-    ...(pull ? [`after a review, or if CI fails: \`peer run ${repository}#${pull.number}\``] : []),
+    `For details, run \`peer task ${shortId}\`, \`peer logs ${shortId}\` or \`peer diff ${shortId}\`.`,
+    ...(pull
+      ? [`To let the agent handle a review or a CI failure, run \`peer run ${repository}#${pull.number}\`.`]
+      : []),
   ];
 }
 
@@ -168,10 +174,10 @@ function readingHints({ id, repository, result }: TaskJson): readonly string[] {
  * by now.
  */
 async function nextStepHint({ env }: Context, finalExitCode: ExitCode): Promise<string> {
-  if (finalExitCode === ExitCodes.failed) return 'to try again without a running peer: the same command with --again';
+  if (finalExitCode === ExitCodes.failed) return 'To try again, run the same command with --again.';
   return (await loadMesh(locateHome(env), env)) === null
-    ? 'to work on several PCs: `peer start` here, `peer invite`, and `peer join CODE` on the others'
-    : 'to share the work with your other PCs: `peer start`';
+    ? 'To use several PCs, run `peer start` and `peer invite` here, then `peer join CODE` on another PC.'
+    : 'To share the work with your other PCs, run `peer start`.';
 }
 
 /** Fails fast on a missing or rejected GitHub login. Otherwise the task would wait forever for another PC. */
@@ -181,7 +187,7 @@ async function checkLogin({ env }: Context, requests: readonly SubmitRequest[]):
   const tokenCheck = await checkToken(env);
   if (tokenCheck.type === 'none') {
     const { name, loginAdvice } = forgeAddress(env);
-    throw usageError(`work on ${formatRepository(repository)} needs a ${name} login: ${loginAdvice}`);
+    throw usageError(`work on ${formatRepository(repository)} needs ${name} credentials: ${loginAdvice}`);
   }
   if (tokenCheck.type === 'refused' && tokenCheck.error.code === 'unauthorized') throw tokenCheck.error;
 }
@@ -274,7 +280,7 @@ async function cancelPromptTasks(client: ControlClient, submittedTasks: readonly
  */
 async function waitForOtherCommands(context: Context, hasOtherTasks: () => Promise<boolean>): Promise<void> {
   if (!(await hasOtherTasks())) return;
-  context.err('another command uses the peer of this one, which goes on until that has ended; Ctrl-C ends it now');
+  context.err('waiting for another command that uses the same peer. To stop the peer now, press Ctrl-C.');
   const wait = async (): Promise<void> => {
     while (await hasOtherTasks()) await delay(pollIntervalMs);
   };

@@ -17,7 +17,7 @@ export async function detectServiceManager(env: Context['env']): Promise<Service
   const folders = (env.PATH ?? '').split(delimiter);
   if ((await findExecutable(folders, 'launchctl')) !== null) return createLaunchdManager(env);
   if ((await findExecutable(folders, 'systemctl')) !== null) return createSystemdManager(env);
-  throw usageError('this PC has neither systemd nor launchd: let its own init system run `peer start`');
+  throw usageError('this PC has neither systemd nor launchd: configure your init system to run `peer start`');
 }
 
 /**

@@ -56,7 +56,7 @@ export function mergeEnvironmentFile(
   const registryVariables = Object.keys(env).filter((name) => registryVariablePattern.test(name));
   const currentEntries = [...new Set([...SavedVariables, ...registryVariables, ...passEnv])].flatMap((name) => {
     const value = env[name]?.trim() ?? '';
-    if (/[\r\n\0]/.test(value)) throw usageError(`${name} has several lines: set it to one`);
+    if (/[\r\n\0]/.test(value)) throw usageError(`${name} has several lines: set it to a single line`);
     return value === '' ? [] : [{ name, line: `${name}=${shellQuote(value)}` }];
   });
   const preservedLines = previousText

@@ -33,7 +33,7 @@ export async function installService(context: Context, startArgs: readonly strin
   const home = await openHome(env);
   assertServiceBelongsToHome(manager, home);
   if ((await loadMesh(home, env)) === null) {
-    throw usageError('this PC is not in a mesh yet: make one with `peer init`, or join one with `peer join CODE`');
+    throw usageError('this PC is not in a mesh yet: create one with `peer init`, or join one with `peer join CODE`');
   }
   await assertNoManualPeer(context, manager, 'install the service');
   await writeServiceFiles(context, home, startArgs);
@@ -49,7 +49,7 @@ function assertServiceBelongsToHome(manager: ServiceManager, home: Home): void {
 /** Throws if a manually started peer is running, because the service cannot start next to it. */
 async function assertNoManualPeer(context: Context, manager: ServiceManager, nextStep: string): Promise<void> {
   if ((await clientOf(context).isPeerRunning()) && !(await manager.isActive()))
-    throw usageError(`a peer is running here already: stop it with \`peer stop\`, then ${nextStep}`);
+    throw usageError(`a peer is already running on this PC: stop it with \`peer stop\`, then ${nextStep}`);
 }
 
 /**
@@ -143,7 +143,9 @@ async function waitUntilRunning(context: Context, manager: ServiceManager): Prom
   const deadline = performance.now() + defaultCommandTimeoutMs;
   while (!(await client.isPeerRunning())) {
     if (performance.now() > deadline || !(await manager.isActive())) {
-      throw failedError(`the service is installed, but its peer does not start: \`${manager.logCommand}\` says why`);
+      throw failedError(
+        `the service is installed, but its peer did not start. To see why, run \`${manager.logCommand}\`.`,
+      );
     }
     await delay(100);
   }

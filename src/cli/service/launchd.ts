@@ -36,7 +36,7 @@ export function createLaunchdManager(env: Context['env']): ServiceManager {
     await pollUntil(async () => (await readServiceInfo()) === null, stopTimeoutMs);
   };
   const start = async (): Promise<void> => {
-    const hint = `\`${logCommand}\` may say why`;
+    const hint = `for details, run \`${logCommand}\``;
     const command = ['launchctl', 'bootstrap', domain, plistPath] as const;
     await runManagerCommand(env, ['launchctl', 'enable', serviceTarget], hint);
     const isStarted = await pollUntil(
@@ -55,7 +55,11 @@ export function createLaunchdManager(env: Context['env']): ServiceManager {
     scriptPath: () => parsePlistScript(readFileSync(plistPath, 'utf8')),
     autoStartTrigger: async () => 'login',
     assertUsable: () =>
-      runManagerCommand(env, ['launchctl', 'print', domain], 'log in on the screen of this Mac, and without sudo'),
+      runManagerCommand(
+        env,
+        ['launchctl', 'print', domain],
+        'log in to the desktop of this Mac, and run the command without sudo',
+      ),
     install: async (script) => {
       await stop();
       await writeServiceDefinition(plistPath, generatePlist(script, logPath));

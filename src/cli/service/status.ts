@@ -19,11 +19,11 @@ export async function fetchServiceStatus(context: Context, manager: ServiceManag
 
 export function describeService(status: ServiceStatus, manager: ServiceManager): string {
   const { logCommand, startCommand, enableAtBootCommand } = manager;
-  if (!status.installed) return 'no peer runs as a service here: install it with `peer service install`';
+  if (!status.installed) return 'the service is not installed. To install it, run `peer service install`';
   if (!status.running) {
-    return `the service is installed, but its peer does not answer: \`${logCommand}\` says why, \`${startCommand}\` starts it`;
+    return `the service is installed, but its peer does not respond. To see why, run \`${logCommand}\`. To start the service, run \`${startCommand}\`.`;
   }
-  const hint = enableAtBootCommand === null ? '' : `; to start it with this PC, run \`${enableAtBootCommand}\``;
-  const startTimeText = status.startsAt === 'boot' ? 'with this PC' : `when you log in${hint}`;
-  return `the peer runs as a service (process ${status.pid}) and starts ${startTimeText}\nits log: ${logCommand}`;
+  const hint = enableAtBootCommand === null ? '' : `; to start it at boot, run \`${enableAtBootCommand}\``;
+  const startTimeText = status.startsAt === 'boot' ? 'at boot' : `when you log in${hint}`;
+  return `the peer runs as a service (process ${status.pid}) and starts ${startTimeText}\nto read its log: ${logCommand}`;
 }

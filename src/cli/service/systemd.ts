@@ -16,7 +16,7 @@ export function createSystemdManager(baseEnv: Context['env']): ServiceManager {
   const env = { ...baseEnv, XDG_RUNTIME_DIR: baseEnv.XDG_RUNTIME_DIR || `/run/user/${uid}` };
   const logCommand = 'journalctl --user -u issue-mesh';
   const systemctl = (...args: readonly string[]): Promise<void> =>
-    runManagerCommand(env, ['systemctl', '--user', ...args], `\`${logCommand}\` may say why`);
+    runManagerCommand(env, ['systemctl', '--user', ...args], `for details, run \`${logCommand}\``);
   const isLingerEnabled = async (): Promise<boolean> =>
     (await tryRunManagerCommand(env, ['loginctl', 'show-user', username, '--property=Linger', '--value'])) === 'yes';
   const restart = (): Promise<void> => systemctl('restart', unitName);
@@ -30,7 +30,7 @@ export function createSystemdManager(baseEnv: Context['env']): ServiceManager {
     isActive: async () => (await tryRunManagerCommand(env, ['systemctl', '--user', 'is-active', unitName])) !== null,
     autoStartTrigger: async () => ((await isLingerEnabled()) ? 'boot' : 'login'),
     assertUsable: () => {
-      const hint = `log in as ${username} without su or sudo; if this PC does not run systemd, let its own init system run \`peer start\``;
+      const hint = `log in as ${username} without su or sudo; if this PC does not run systemd, configure your init system to run \`peer start\``;
       return runManagerCommand(env, ['systemctl', '--user', 'show', '--property=Version'], hint);
     },
     install: async (script) => {

@@ -38,16 +38,17 @@ export async function startInBackground(context: Context, startArgs: readonly st
   if (!isReady) throw createStartError(child, output, home);
   context.err(output);
   context.out(
-    `the peer runs in the background (process ${child.pid})\nits log: tail -F ${shellQuote(home.log)}\nto stop it: peer stop`,
+    `the peer is running in the background (process ${child.pid})\nto read its log: tail -F ${shellQuote(home.log)}\nto stop it: peer stop`,
   );
 }
 
 async function assertNoOtherPeer(context: Context, home: Home): Promise<void> {
   if (await clientOf(context).isPeerRunning()) {
-    throw usageError('a peer is running here already: to start it with other options, first run `peer stop`');
+    throw usageError('a peer is already running on this PC. To use other options, run `peer stop` first.');
   }
   const service = await findInstalledService(home, context.env);
-  if (service !== null) throw usageError('the peer is a service here: start it with `peer restart`');
+  if (service !== null)
+    throw usageError('the peer is installed as a service on this PC. To start it, run `peer restart`.');
 }
 
 async function openLog({ log }: Home): Promise<FileHandle> {
@@ -76,10 +77,11 @@ async function waitUntilReady(context: Context, child: ChildProcess): Promise<bo
 /** Builds the error for a failed start. A peer that cannot start prints the reason as its last line. */
 function createStartError({ exitCode, signalCode, pid }: ChildProcess, output: string, { log }: Home): CliError {
   if (exitCode === null && signalCode === null) {
-    const hint = `${log} may say why, and \`kill ${pid}\` ends it`;
-    return failedError(`the peer is not ready after ${defaultCommandTimeoutMs / 1_000} s: ${hint}`);
+    const hint = `Look for the reason in ${log}. To stop the peer, run \`kill ${pid}\`.`;
+    return failedError(`the peer is not ready after ${defaultCommandTimeoutMs / 1_000} s. ${hint}`);
   }
-  const reason = lastLine(output).replace(/^peer: /, '') || `the peer ended by ${signalCode ?? exitCode}`;
+  const reason =
+    lastLine(output).replace(/^peer: /, '') || `the peer exited with ${signalCode ?? `exit code ${exitCode}`}`;
   const isKnownExitCode = Object.values(ExitCodes).some((code) => code !== ExitCodes.done && code === exitCode);
   return new CliError(isKnownExitCode ? (exitCode as ExitCode) : ExitCodes.failed, reason);
 }

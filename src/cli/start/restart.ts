@@ -31,8 +31,8 @@ export async function restart(context: Context): Promise<NodeJson> {
   const { pid } = await requestRestart(client);
   const peerStatus = await waitForNewPeer(client, startedAt, pid);
   if (peerStatus !== null) return peerStatus;
-  const hint = `its terminal or ${home.log} says why`;
-  throw failedError(`the peer stopped and did not start again: ${hint}`);
+  const hint = `Look for the reason in its terminal or in ${home.log}`;
+  throw failedError(`the peer stopped and did not start again. ${hint}`);
 }
 
 /**

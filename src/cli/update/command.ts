@@ -12,10 +12,10 @@ interface UpdateFlags {
 export function addUpdateCommand(program: Command, context: Context): void {
   program
     .command('update')
-    .description('change this program to another version; a running peer hands over its work and starts again')
+    .description('update issue-mesh; a running peer hands over its tasks and restarts')
     .argument('<source>', 'a package file, a checkout, an unpacked package, or a version in the npm registry')
-    .option('--all', 'change all PCs of the mesh, one after the other; those that are off follow when they are back')
-    .option('--yes', 'with --all: confirm the package without a question')
+    .option('--all', 'update all PCs of the mesh, one at a time; offline PCs update when they come back')
+    .option('--yes', 'with --all: do not ask for confirmation')
     .option('--json', 'as JSON')
     .addHelpText(
       'after',
@@ -25,9 +25,10 @@ Examples:
   peer update issue-mesh@0.2.0
   peer update --all ./issue-mesh-0.2.0.tgz
 
-The new version is kept in the state folder, beside the installed one. If it
-ends, crashes or hangs on its first day, the peer goes back to the one before. A
-version that you install with npm later replaces both.`,
+The new version is stored in the state folder, and the installed version stays.
+If the new version exits, crashes or hangs on its first day, the peer rolls back
+to the previous version. A version that you install with npm later replaces
+both.`,
     )
     .action(async (source: string, { all, yes, json }: UpdateFlags) => {
       const { installPackage, activateVersion } = await import('./update-local.ts');
@@ -37,9 +38,9 @@ version that you install with npm later replaces both.`,
         const installedPackage = await installPackage(context, source, async (packageInfo) => {
           if (yes === true) return;
           if (packageInfo === null)
-            return confirmUpdate(context, 'packing this folder runs its scripts on this PC: go on?');
+            return confirmUpdate(context, 'packing this folder runs its npm scripts on this PC. Continue?');
           context.err(`version ${sanitizeLine(packageInfo.version)}, SHA-256 ${packageInfo.hash}`);
-          await confirmUpdate(context, `run it on ${pcCountPhrase} of the mesh?`);
+          await confirmUpdate(context, `install this version on ${pcCountPhrase} of the mesh?`);
         });
         const result = await updateAll(context, installedPackage);
         return print<'update --all'>(
@@ -57,7 +58,7 @@ version that you install with npm later replaces both.`,
 
 /** The message for each outcome of a local update. `current` means that the version was already in use. */
 const resultMessages = {
-  current: (version: string) => `this PC has version ${version} already`,
+  current: (version: string) => `this PC already has version ${version}`,
   updated: (version: string) => `updated: the peer runs version ${version}`,
   'at-next-start': (version: string) => `version ${version} is ready: the next \`peer start\` uses it`,
 };

@@ -17,9 +17,10 @@ export async function resolveTarball(context: Context, source: string, outputFol
   const path = resolve(context.cwd, source);
   if (/^(?:@[\w.-]+\/)?[\w.-]+@[\w.^~-]+$/.test(source) && !existsSync(path))
     return npmPack(context, [source], outputFolder);
-  if (!existsSync(path)) throw usageError(`there is no file or folder ${path}: name a package of issue-mesh`);
+  if (!existsSync(path)) throw usageError(`there is no file or folder ${path}: pass the path of an issue-mesh package`);
   if (statSync(path).isFile()) return path;
-  if (!statSync(path).isDirectory()) throw usageError(`${path} is not a regular file: name a package of issue-mesh`);
+  if (!statSync(path).isDirectory())
+    throw usageError(`${path} is not a regular file: pass the path of an issue-mesh package`);
   // Run npm's scripts only for a source checkout, which must be built. An unpacked package is already built and has no
   // sources.
   return npmPack(context, existsSync(join(path, 'src', 'cli.ts')) ? [path] : ['--ignore-scripts', path], outputFolder);
@@ -33,5 +34,5 @@ async function npmPack({ env, cwd }: Context, args: readonly string[], outputFol
   const file = (await readdir(outputFolder)).find((name) => name.endsWith('.tgz'));
   if (!failed && file !== undefined) return join(outputFolder, file);
   const npmError = /^npm error (?!(?:code|errno|syscall) )(?:notarget |network )?(.+)/m.exec(stderr)?.[1] ?? reason;
-  throw failedError(`npm cannot get ${args.at(-1)} (${npmError}): name the file of a package instead`);
+  throw failedError(`npm cannot get ${args.at(-1)} (${npmError}): pass the path of a package file instead`);
 }

@@ -36,7 +36,7 @@ export async function countPcs(context: Context): Promise<number> {
   } catch (error) {
     if (!(error instanceof ControlError) || error.code !== 'not-found') throw error;
     const reason = 'the peer here has an older version, or "takeUpdates": false in config.json';
-    throw usageError(`${reason}: run this on another PC, or \`peer update\` without --all`);
+    throw usageError(`${reason}. Run this command on another PC, or run \`peer update\` without --all.`);
   }
 }
 
@@ -54,10 +54,11 @@ export async function updateAll(context: Context, packageInfo: PackageVersion): 
   const reason =
     failedNames.length > 0
       ? `version ${packageInfo.version} does not run on ${failedNames.join(', ')}`
-      : `no PC has got further for ${defaultRolloutTiming.stallTimeoutMs / 60_000} minutes`;
+      : `no PC has made progress for ${defaultRolloutTiming.stallTimeoutMs / 60_000} minutes`;
   context.err(formatPcStates(finalState));
-  const hint = 'the log there says why; PCs that have changed keep the new version';
-  throw failedError(`\`peer update --all\` stopped, because ${reason}: ${hint}`);
+  const hint =
+    "For the reason, see the peer's log on the affected PC. PCs that were already updated keep the new version.";
+  throw failedError(`\`peer update --all\` stopped, because ${reason}. ${hint}`);
 }
 
 const isPending = ({ state }: RolloutPc): boolean => state === 'waiting' || state === 'updating';
@@ -97,9 +98,10 @@ export async function followRollout(
 const formatPcStates = ({ pcs, off }: RolloutJson): string =>
   [
     ...pcs.map(
-      ({ name, state }) => `  ${sanitizeName(name)}: ${state ?? 'takes no updates from other PCs; update it there'}`,
+      ({ name, state }) =>
+        `  ${sanitizeName(name)}: ${state ?? 'does not accept remote updates; run `peer update` on that PC'}`,
     ),
-    ...off.map((name) => `  ${sanitizeName(name)}: off; it gets the order when it is back`),
+    ...off.map((name) => `  ${sanitizeName(name)}: offline; it updates when it comes back`),
   ].join('\n');
 
 export function formatRolloutResult(result: RolloutJson, { version }: PackageVersion): string {

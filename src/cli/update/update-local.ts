@@ -27,7 +27,8 @@ export async function installPackage(
   source: string,
   confirm: ConfirmPackage,
 ): Promise<PackageVersion> {
-  if (cliPath.endsWith('.ts')) throw usageError('this program runs from its sources: update them instead');
+  if (cliPath.endsWith('.ts'))
+    throw usageError('issue-mesh is running from its source code: update that checkout instead');
   const home = await openHome(context.env);
   // Use the system's temp folder. Nothing would delete an interrupted update's files from the state folder.
   await using tempFolder = await createTempFolder('peer-update-');
@@ -62,8 +63,8 @@ export async function activateVersion(context: Context, { hash, version }: Packa
   if (!isPeerRunning) return 'at-next-start';
   const { advert } = await withProgress(context, 'handing over the work of this PC', restart(context));
   if (await waitForTrialResult(home, hash)) return 'updated';
-  const rollbackText = `the peer runs version ${advert?.version} again`;
-  throw failedError(`version ${version} did not get ready: ${rollbackText}, and its log says why`);
+  const rollbackText = `the peer rolled back to version ${advert?.version}`;
+  throw failedError(`version ${version} did not start, so ${rollbackText}. For the reason, see the peer's log.`);
 }
 
 /**

@@ -21,18 +21,18 @@ export async function createFirstMesh(
   saveOptions: () => Promise<void>,
 ): Promise<MeshCredentials> {
   if (useMdns) {
-    context.err('this PC is not in a mesh yet; looking for one nearby …');
+    context.err('this PC is not in a mesh yet; looking for one on the local network …');
     const nearbyMeshes = await listenForMeshes(discoveryTimeoutMs);
     if (nearbyMeshes.length > 0) {
       await saveOptions();
       const meshesText = `${nearbyMeshes.length === 1 ? 'the mesh' : 'the meshes'} ${formatMeshNames(nearbyMeshes)}`;
       throw usageError(
-        `found ${meshesText} nearby: run \`peer invite\` on one of its PCs and \`peer join CODE\` here, or make a separate mesh with \`peer init\``,
+        `found ${meshesText} on the local network. To join, run \`peer invite\` on a PC of that mesh, then \`peer join CODE\` here. To create a separate mesh, run \`peer init\`.`,
       );
     }
   }
   const mesh = await initMesh(home);
-  context.err(`made the mesh ${sanitizeName(mesh.name)}`);
+  context.err(`created the mesh ${sanitizeName(mesh.name)}`);
   return mesh;
 }
 

@@ -88,8 +88,8 @@ const exampleCommand = (login: TokenCheckResult | null): string =>
 const morePcsRow = (joinCode: string | null): Row => [
   'more PCs',
   joinCode === null
-    ? '`peer invite` here prints the code for `peer join CODE` there'
-    : 'install `peer` there, and run:',
+    ? 'run `peer invite` here, then `peer join CODE` on the other PC'
+    : 'install issue-mesh on the other PC, and run:',
 ];
 
 function agentRows(agentChoice: ChosenAgents | ExecutorChoiceFailure): readonly Row[] {
@@ -104,14 +104,14 @@ function agentRows(agentChoice: ChosenAgents | ExecutorChoiceFailure): readonly 
 function loginText(login: TokenCheckResult | null, { loginAdvice }: ForgeAddress): string {
   switch (login?.type) {
     case undefined:
-      return 'does not answer yet';
+      return 'has not responded yet';
     case 'valid':
       return `logged in as ${login.login}`;
     case 'none':
-      return `no credentials, so this PC cannot open pull requests: ${loginAdvice}, then start again`;
+      return `no credentials, so this PC cannot open pull requests: ${loginAdvice}, then start the peer again`;
     case 'refused':
       return login.error.code === 'unauthorized'
-        ? `this PC opens no pull requests, because ${login.error.message}`
+        ? `this PC cannot open pull requests, because ${login.error.message}`
         : login.error.message;
   }
 }

@@ -194,7 +194,7 @@ async function toOpenError(folder: string, error: unknown): Promise<StoreError> 
   // LevelDB uses the same error code for missing lock support and for a lock held by another process.
   const lacksLocks = messageOf(cause).endsWith('No locks available');
   if (codeOf(cause) === 'LEVEL_LOCKED' && !lacksLocks) {
-    const message = `another peer is running with the state folder ${dirname(folder)}: end it with \`peer stop\`, or set another PEER_HOME`;
+    const message = `another peer is running with the state folder ${dirname(folder)}: stop it with \`peer stop\`, or set PEER_HOME to another folder`;
     return new StoreError('locked', folder, message, { cause });
   }
   // Opening a folder also writes to it, so the cause may be an unwritable disk.

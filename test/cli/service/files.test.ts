@@ -148,7 +148,7 @@ describe('the environment of the service', () => {
 
   it('refuses a value of several lines', () => {
     expect(() => mergeEnvironmentFile('', { GITHUB_TOKEN: 'a\nb' })).toThrow(
-      'GITHUB_TOKEN has several lines: set it to one',
+      'GITHUB_TOKEN has several lines: set it to a single line',
     );
   });
 });

@@ -60,7 +60,7 @@ describe.concurrent('a peer as a service', () => {
     const updated = await pc.peer(['update', await packAs(pc.folder, '9.0.0')]);
     expect(updated, updated.stderr).toMatchObject({ code: 0, stdout: 'updated: the peer runs version 9.0.0\n' });
     const failed = await pc.peer(['update', await packAs(pc.folder, '9.0.1', 'process.exit(1)')]);
-    expect(failed).toMatchObject({ code: 1, stderr: expect.stringContaining('the peer runs version 9.0.0 again') });
+    expect(failed).toMatchObject({ code: 1, stderr: expect.stringContaining('the peer rolled back to version 9.0.0') });
     expect(await pc.status()).toMatchObject({ running: true });
   });
 
@@ -92,12 +92,12 @@ describe.concurrent('a peer as a service', () => {
   });
 
   it.each<readonly [string, Env, RegExp]>([
-    ['there is no service manager', { PATH: '/nowhere' }, /neither systemd nor launchd: let its own init/],
+    ['there is no service manager', { PATH: '/nowhere' }, /neither systemd nor launchd: configure your init/],
     ['systemd does not answer', { BROKEN: '1' }, /show --property=Version` fails \(no bus\): log in as \S+ without su/],
     [
       'the PC is in no mesh',
       { PEER_MESH_KEY: '' },
-      /not in a mesh yet: make one with `peer init`, or join one with `peer join CODE`$/m,
+      /not in a mesh yet: create one with `peer init`, or join one with `peer join CODE`$/m,
     ],
     ...(process.getuid?.() === 0 ? [['it is run by sudo', { SUDO_USER: 'me' }, /without sudo$/m] as const] : []),
   ])('is not installed if %s, and one line says what to do', async (_, env, message) => {
@@ -110,7 +110,7 @@ describe.concurrent('a peer as a service', () => {
     const folder = pc.path('.issue-mesh');
     mkdirSync(folder);
     const control = await serveControl(new FakeService(makeView('Fix it')), socketPath({ folder }), () => {});
-    expect(await refusal(pc)).toMatch(/a peer is running here already: stop it with `peer stop`, then install/);
+    expect(await refusal(pc)).toMatch(/a peer is already running on this PC: stop it with `peer stop`, then install/);
     await control.close();
   });
 
@@ -122,7 +122,7 @@ describe.concurrent('a peer as a service', () => {
     await run.ready();
     expect(await pc.peer(['service', 'restart'])).toMatchObject({
       code: 2,
-      stderr: expect.stringMatching(/a peer is running here already: stop it with `peer stop`/),
+      stderr: expect.stringMatching(/a peer is already running on this PC: stop it with `peer stop`/),
     });
     const restarted = await pc.peer(['restart', '--json']);
     expect(JSON.parse(restarted.stdout), restarted.stderr).toMatchObject({ pid: run.child.pid });
@@ -134,7 +134,7 @@ describe.concurrent('a peer as a service', () => {
     await using pc = new Pc('systemd');
     const { code, stderr } = await pc.peer(install, { DEAD: '1' });
     expect(code).toBe(1);
-    expect(stderr).toMatch(/^peer: .*does not start: `journalctl --user -u issue-mesh` says why$/m);
+    expect(stderr).toMatch(/^peer: .*did not start\. To see why, run `journalctl --user -u issue-mesh`\.$/m);
   });
 });
 

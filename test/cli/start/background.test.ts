@@ -30,14 +30,14 @@ it('a peer in the background is ready when the command returns, and `peer stop` 
   const started = await peer(['start', '--background', '--name', 'alpha', '--specialties', 'backend', ...local]);
   expect(started, started.stderr).toMatchObject({ code: 0 });
   expect(started.stderr).toMatch(/^ready: alpha in the mesh/m);
-  expect(started.stdout).toMatch(/\(process \d+\)\nits log: tail -F \S+\nto stop it: peer stop$/m);
+  expect(started.stdout).toMatch(/\(process \d+\)\nto read its log: tail -F \S+\nto stop it: peer stop$/m);
   expect(readFileSync(join(home, 'peer.log'), 'utf8')).toContain('ready: alpha');
   expect((await peer(['status', '--check'])).stdout).toBe('alpha is running\n');
 
   const second = await peer(['start', '--background']);
   expect(second).toMatchObject({
     code: 2,
-    stderr: expect.stringMatching(/^peer: a peer is running here already: .+\n$/),
+    stderr: expect.stringMatching(/^peer: a peer is already running on this PC\. .+\n$/),
   });
   expect((await peer(['stop'])).code).toBe(0);
   expect((await peer(['status', '--check'])).code).toBe(4);
@@ -158,6 +158,6 @@ it('no second peer starts beside a service', async () => {
   standIn(join(folder, 'bin'), 'systemctl', 'exit 3');
   const env = { XDG_CONFIG_HOME: folder, PATH: `${folder}/bin:${process.env.PATH}` };
   const { code, stderr } = await peer(['start', '--background', ...local], env);
-  expect(stderr).toBe('peer: the peer is a service here: start it with `peer restart`\n');
+  expect(stderr).toBe('peer: the peer is installed as a service on this PC. To start it, run `peer restart`.\n');
   expect(code).toBe(2);
 });

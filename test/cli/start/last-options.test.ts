@@ -89,7 +89,10 @@ it('keeps the options of a first start that is refused because of a mesh nearby'
   answerMeshQueries(beacon, { name, key: new Uint8Array(32) });
   const env = { PEER_HOME: world.home };
   const first = await runCli(['start', '--command', 'true', '--name', 'attic'], env);
-  expect(first).toMatchObject({ code: 2, stderr: expect.stringMatching(/found the mesh.* nearby: run `peer invite`/) });
+  expect(first).toMatchObject({
+    code: 2,
+    stderr: expect.stringMatching(/found the mesh.* on the local network\. To join, run `peer invite`/),
+  });
   const { stdout, stderr } = await runCli(['start', '--check'], env);
   expect([stdout, stderr]).toEqual(['agent: command\n', expect.stringContaining('--command true, as last time')]);
   expect(readFileSync(locateHome(env).name, 'utf8')).toContain('attic');

@@ -65,7 +65,7 @@ it('work that is taken from an issue still closes it when it is handed back', as
   await peer('checkout', asked);
   expect(git(clone, 'status', '--short', '--branch')).toBe(`## task/${asked.slice(0, 8)}...origin/${result?.branch}`);
   expect(git(clone, 'rev-parse', 'HEAD')).toBe(result?.commit);
-  expect((await peer('submit', '7', '--here')).stdout).toContain('submit it again with --again');
+  expect((await peer('submit', '7', '--here')).stdout).toContain('To start a new task, add --again.');
 });
 
 it('work on a branch that pull requests are merged into gets a pull request of its own', async () => {

@@ -100,5 +100,5 @@ it('a changed key makes codes with the old one useless, and takes nobody out', a
     return key(gamma) === key(alpha) && key(alpha) !== mesh.key;
   });
   for (const peer of [alpha, beta, gamma]) await sees(peer, ['alpha', 'beta', 'gamma']);
-  expect((await alpha.cli(['invite', '--with-key'])).stderr).toContain('invited one by one');
+  expect((await alpha.cli(['invite', '--with-key'])).stderr).toContain('accepts only one-time codes');
 });

@@ -131,7 +131,9 @@ describe.skipIf(lacksGitea)(onGitea('peer run on a pull request'), () => {
     expect(prompt).not.toContain('backdoor');
     expect((await repository.lineComments(number)).at(-1)?.body).toContain('Added it.');
     for (const next of [pc, createPc('other', gitea.envOf())])
-      expect(await next.output(...run)).toBe(`nothing waits for an agent on ${repository.slug}#${number}\n`);
+      expect(await next.output(...run)).toBe(
+        `${repository.slug}#${number} has no review, conflict or CI failure for an agent to handle\n`,
+      );
     expect(await pc.cli(...run, '--plan')).toMatchObject({
       code: 2,
       stderr: expect.stringContaining('--plan does not'),

@@ -41,7 +41,7 @@ describe.concurrent('peer update', () => {
     expect(await versionOf(peer)).toBe('9.0.0');
     expect(peer.pid).toBe(pid);
     expect((await peer.status()).peers).toMatchObject([{ version: '9.0.0', specialties: ['backend'] }]);
-    expect((await peer.cli(['update', next])).stdout).toBe('this PC has version 9.0.0 already\n');
+    expect((await peer.cli(['update', next])).stdout).toBe('this PC already has version 9.0.0\n');
     writeFileSync(gate, '');
     const { result } = await peer.done(id);
     expect(filesAt(bare, result?.commit ?? '')).toEqual(['a', 'done', 'half']);
@@ -64,7 +64,7 @@ describe.concurrent('peer update', () => {
     const { code, stderr } = await peer.cli(['update', bad]);
     expect({ what, code, stderr }).toMatchObject({
       code: 1,
-      stderr: expect.stringMatching(/9\.0\.1 did not get ready/),
+      stderr: expect.stringMatching(/9\.0\.1 did not start, so the peer rolled back/),
     });
     expect(peer.log).toMatch(message);
     expect(await runs(peer)).toBe(before);

@@ -188,7 +188,7 @@ describe('the store on disk', () => {
   test('reports another process that uses the folder in one line that names PEER_HOME', async () => {
     const child = writer(folder);
     await once(child, 'message');
-    const message = `another peer is running with the state folder ${home}: end it with \`peer stop\`, or set another PEER_HOME`;
+    const message = `another peer is running with the state folder ${home}: stop it with \`peer stop\`, or set PEER_HOME to another folder`;
     await expect(createLevelStore(folder).open()).rejects.toMatchObject({ code: 'locked', message });
     await killed(child);
   });

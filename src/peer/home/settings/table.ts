@@ -23,12 +23,12 @@ export interface Setting {
 
 const executorFlag: Flag = {
   usage: '--executor <which>',
-  help: `what runs the agent: ${Executors.join(', ')}; several, such as claude-code,anthropic, take turns when one reaches its usage limit`,
+  help: `the kind of agent: ${Executors.join(', ')}; with a list such as claude-code,anthropic, the next agent takes over when one reaches its usage limit`,
   parse: parseExecutorList,
 };
 const noNotifyFlag: Flag = {
   usage: '--no-notify',
-  help: 'send no notifications, neither on the desktop nor by "notify" in config.json',
+  help: 'turn off desktop notifications and those of "notify" in config.json',
 };
 const lowerCaseWords = { asText: 'words', normalizeItem: (text: string) => text.toLowerCase() } as const;
 
@@ -83,7 +83,7 @@ export const settings = {
     type: t.text('a command line', 10_000),
     flag: {
       usage: '--command <cmd>',
-      help: 'the command line that runs your agent, instead of one that is found here',
+      help: 'the shell command that runs your own agent, instead of an automatically detected agent',
     },
     description: 'The command line of your own agent.',
   },
@@ -114,7 +114,10 @@ export const settings = {
   dailyBudgetUsd: {
     type: t.usd,
     ifUnset: 'no limit',
-    flag: { usage: '--daily-budget-usd <amount>', help: 'what agents may cost on this PC per UTC day' },
+    flag: {
+      usage: '--daily-budget-usd <amount>',
+      help: 'the cost limit in US dollars for agents on this PC, per day (UTC)',
+    },
     description: 'The most that agents on this PC can cost in one day (UTC).',
   },
   meshDailyBudgetUsd: {
@@ -194,7 +197,10 @@ export const settings = {
   sandbox: {
     type: t.oneOf(SandboxModes),
     default: 'auto',
-    flag: { usage: '--sandbox <mode>', help: 'confine agents: auto (if possible), require (or do not start) or off' },
+    flag: {
+      usage: '--sandbox <mode>',
+      help: 'run agents in a sandbox: auto (if available), require (do not start without one) or off',
+    },
     description: 'Whether agents run in a sandbox. `require` refuses to start without one.',
   },
   allowHosts: {
@@ -273,7 +279,7 @@ export const settings = {
   http: {
     type: t.httpAddress(8080),
     ifUnset: 'off',
-    flag: { usage: '--http <address>', help: 'serve the HTTP API there, such as 127.0.0.1:8080 or 8080' },
+    flag: { usage: '--http <address>', help: 'serve the HTTP API at this address, such as 127.0.0.1:8080 or 8080' },
     description: 'Where to serve the [HTTP API](api.md).',
   },
   pageUrl: {
@@ -285,7 +291,7 @@ export const settings = {
   webhook: {
     type: t.httpAddress(8081),
     ifUnset: 'off',
-    flag: { usage: '--webhook <address>', help: "listen for GitHub's webhooks there, at /webhook/github" },
+    flag: { usage: '--webhook <address>', help: "receive GitHub's webhooks at this address, under /webhook/github" },
     description: "Where to listen for [GitHub's webhooks](../guides/github.md#react-faster-with-webhooks).",
   },
 } as const satisfies Record<string, Setting>;
