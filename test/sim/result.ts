@@ -39,7 +39,7 @@ export interface RunOptions {
   readonly onProgress?: (done: number, tasksEnded: number) => void;
 }
 
-/** `invariant` is one of I1 to I24. */
+/** `invariant` is one of I1 to I26. */
 export interface Violation {
   readonly invariant: string;
   readonly atMs: number;

@@ -256,7 +256,7 @@ class Run {
     const everybody = this.#replacement?.present ?? this.#world.names;
     const absent = everybody.filter((name) => !this.#living.includes(name));
     this.#living = everybody;
-    new Holiday(this.#world, this.#random.fork('holiday'), this.#people).pass(absent);
+    new Holiday(this.#world, this.#random.fork('holiday'), this.#people, this.#observers).pass(absent);
     this.#untilAllEnded();
     this.#look();
   }

@@ -28,6 +28,8 @@ export const Invariants = [
   'I22',
   'I23',
   'I24',
+  'I25',
+  'I26',
 ] as const;
 export type Invariant = (typeof Invariants)[number];
 

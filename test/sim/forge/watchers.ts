@@ -12,6 +12,7 @@ import type { FollowUps } from './follow-ups.ts';
 const repositories = ['shop', 'site'] as const;
 /** The share of PCs that can read a repository. */
 const readerShare = 0.7;
+const otherRepositoryIds = [7, 8];
 const edits = 8;
 const removalShare = 0.3;
 /** The numbers of the labelled issues. Nobody else submits these. */
@@ -123,7 +124,9 @@ export class Watchers {
 
   #watchOf(name: string): Watch {
     this.#edits += 1;
-    return { owner: 'Acme', name, label: `peer-${this.#edits}`, since: wallMs(0), bots: [], budgetUsd: null };
+    const watch = { owner: 'Acme', name, label: `peer-${this.#edits}`, since: wallMs(0), bots: [], budgetUsd: null };
+    // Older peers take no task with other repositories, and may be the only ones left.
+    return name === repositories[0] && !this.#world.isMixed ? { ...watch, with: otherRepositoryIds } : watch;
   }
 
   #at(afterMs: number, names: readonly string[], act: (name: string) => void): void {

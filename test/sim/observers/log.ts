@@ -160,6 +160,8 @@ function lineOf(observation: Observation): Omit<Line, 'at'> | null {
       };
     case 'shows':
       return { about: observation.task, text: `${observation.peer} shows ${observation.phase ?? 'nothing'}` };
+    case 'shows-merged-task':
+      return { about: observation.task, text: `${observation.peer} shows it as ${observation.resolution ?? 'open'}` };
     case 'told': {
       const { peer, run, report } = observation;
       const cost = 'costUsd' in report ? `, ${report.costUsd}` : '';

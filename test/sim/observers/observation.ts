@@ -85,6 +85,8 @@ type PeerObservation =
   | { readonly type: 'granted'; readonly run: RunId; readonly step: PublishStep; readonly untilMs: number }
   /** At the end of the run: the phase in which this peer knows the task, or null if it does not know it. */
   | { readonly type: 'shows'; readonly task: TaskId; readonly phase: string | null }
+  /** After a holiday: what this peer knows about a task whose pull request was merged before. */
+  | { readonly type: 'shows-merged-task'; readonly task: TaskId; readonly resolution: string | null }
   /** At the end of the run: from now on, a stolen PC must get nothing. `members`: what each living peer knows. */
   | { readonly type: 'shut-out'; readonly members: Readonly<Record<string, string>> }
   /** The thief gets a message. */

@@ -15,6 +15,7 @@ import { DuplicatesEnd } from './results/duplicates.ts';
 import { EndsAreFinal } from './results/ends.ts';
 import { ForgeFence } from './results/forge.ts';
 import { OneGrant } from './results/grants.ts';
+import { KnownMerges } from './results/pull-ends.ts';
 import { RoundsGoOn } from './results/rounds.ts';
 import { OneOfTwins } from './results/twins.ts';
 import { QuorateAttempts, WithinCapacity } from './scheduling/attempts.ts';
@@ -25,13 +26,14 @@ import { PromptStarts } from './scheduling/prompt.ts';
 import { AgreedWatches } from './watches.ts';
 import { NewestCheckpoint } from './work/checkpoints.ts';
 import { HeardNotes } from './work/notes.ts';
+import { RecordedGrants } from './work/other-repositories.ts';
 import { AnsweredQuestions } from './work/questions.ts';
 import { KeptForRetries } from './work/retries.ts';
 
 /** After the first violation many others follow, but the first ones show the cause. */
 const mostFindings = 20;
 
-/** All oracles together, I1 to I22 and I24. I18 and I19 need a run without faults. */
+/** All oracles together, I1 to I22 and I24 to I26. I18 and I19 need a run without faults. */
 export class Judge implements Observer {
   readonly findings: Finding[] = [];
   readonly registers: GrowingRegisters;
@@ -58,6 +60,8 @@ export class Judge implements Observer {
       new EndsAreFinal(report, this.#electorates),
       new RoundsGoOn(report),
       new OneGrant(report),
+      new KnownMerges(report),
+      new RecordedGrants(report),
       new NewestCheckpoint(report, this.registers, this.#electorates),
       new KeptForRetries(report, this.#electorates, idOf),
       new AnsweredQuestions(report, idOf),

@@ -11,6 +11,12 @@ export const pruningMutants: readonly Mutant[] = [
     edits: [pruning('    if (tombstone !== null) this.#deps.catalogue.tombstones.add(tombstone, step);\n', '')],
   },
   {
+    id: 'merge-not-asked-for',
+    mistake: 'Pruning: a peer that was off does not ask its neighbours whether its open pull requests were merged',
+    breaks: ['I25'],
+    edits: [{ file: 'src/peer/core/watches/resolutions.ts', find: ', ...queries.values()]', replace: ']' }],
+  },
+  {
     id: 'continuable-pruned',
     mistake: 'Pruning: of many ended tasks, those that somebody may retry are pruned like all others',
     breaks: ['I13'],

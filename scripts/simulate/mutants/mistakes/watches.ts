@@ -27,6 +27,18 @@ export const watchMutants: readonly Mutant[] = [
     ],
   },
   {
+    id: 'grant-not-recorded',
+    mistake: "Watches: a task does not record the watch's other repositories, so an older peer would take it",
+    breaks: ['I26'],
+    edits: [
+      {
+        file: 'src/peer/core/requests/submissions.ts',
+        find: '(isWatched ? watch.with : draft.with)',
+        replace: 'draft.with',
+      },
+    ],
+  },
+  {
     id: 'poller-cannot-read',
     mistake: 'Watches: the first peer polls a repository, whether or not it can read it',
     breaks: ['I15'],
