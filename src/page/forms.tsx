@@ -42,19 +42,19 @@ function useDraft(name: string, initial = '') {
 function follow(reply: SubmitReplyJson): string {
   if (reply.type === 'refused') throw new Error(reply.reason);
   location.hash = `/tasks/${reply.task}`;
-  if (reply.type === 'noted') return 'The agent has your note.';
+  if (reply.type === 'noted') return 'The agent received your note.';
   return reply.type === 'note-pending' ? 'The agent will get your note.' : '';
 }
 
 const awaitsApproval = ({ status, plan }: TaskJson): boolean => status === 'needs-answer' && plan !== undefined;
 
 function replyWords(task: TaskJson): readonly [label: string, button: string] | null {
-  if (task.parts?.state === 'stopped') return ['Words for the agents of all parts, if you have any', 'Resume parts'];
-  if (isInParts(task)) return task.parts?.state === 'running' ? ['Words for the agents of all parts', 'Send'] : null;
+  if (task.parts?.state === 'stopped') return ['Message for the agents of all parts (optional)', 'Resume parts'];
+  if (isInParts(task)) return task.parts?.state === 'running' ? ['Message for the agents of all parts', 'Send'] : null;
   if (awaitsApproval(task)) return ['Or correct the plan', 'Send correction'];
   if (task.status === 'needs-answer') return ['Your answer', 'Send answer'];
-  if (task.status === 'in-review') return ['Ask for more on this branch', 'Send request'];
-  if (task.status === 'failed' && !task.pruned) return ['Advice for the agent, if you have any', 'Retry'];
+  if (task.status === 'in-review') return ['Request more changes on this branch', 'Send request'];
+  if (task.status === 'failed' && !task.pruned) return ['Advice for the agent (optional)', 'Retry'];
   return isEnded(task) ? null : ['A note for the agent', 'Send note'];
 }
 
@@ -77,14 +77,18 @@ export function TaskActions({ task, workId }: { task: TaskJson; workId: string }
     if (
       !confirm(
         hasParts
-          ? 'Stop all parts? Their unpublished work is deleted.'
-          : 'Cancel this task? Its saved work is deleted.',
+          ? 'Stop all parts? Their unpublished work will be deleted.'
+          : 'Cancel this task? Its saved work will be deleted.',
       )
     )
       return '';
     const { type } = await call('cancel', { id });
-    if (type === 'cancel-pending') return 'It will be cancelled when most of the PCs that store it are back.';
-    return type !== 'cancelled' ? 'It is too late to cancel.' : hasParts ? 'The parts stop in a moment.' : 'Cancelled.';
+    if (type === 'cancel-pending') return 'The task will be cancelled when most of the PCs that store it are online.';
+    return type !== 'cancelled'
+      ? 'It is too late to cancel.'
+      : hasParts
+        ? 'The parts will stop shortly.'
+        : 'Cancelled.';
   });
   const remark = draft.text === '' ? null : { answer: draft.text };
   const isMainAction = needsNoText || (status === 'needs-answer' && !awaitsApproval(task));
@@ -133,7 +137,8 @@ export function NewTask({ status: { tasks, watches } }: { status: StatusJson }) 
   const [plan, setPlan] = useState(false);
   const repositories = new Set([...watches, ...tasks].map(({ repository }) => repository));
   const submit = run(async () => {
-    if ((prompt.text === '') === (issue.text === '')) throw new Error('Either describe the task, or name an issue.');
+    if ((prompt.text === '') === (issue.text === ''))
+      throw new Error('Enter either a description of the task or an issue number.');
     const subject = issue.text === '' ? { prompt: prompt.text } : { issue: issue.text };
     follow(await call('submit', { body: { repo: repo.text, ...subject, ...(plan && { plan }) } }));
     for (const draft of [prompt, issue]) draft.clear();

@@ -71,7 +71,7 @@ function App() {
         ) : (
           <span class="badge quiet">Read-only</span>
         )}
-        {connection === 'lost' && <p role="alert">No connection to the PC. This is how it was.</p>}
+        {connection === 'lost' && <p role="alert">No connection to the PC. Showing the last known state.</p>}
       </header>
       <div class={path === '/' ? 'panes' : 'panes opened'}>
         <WorkList status={status} pieces={pieces} news={news} openId={work?.id} />

@@ -66,7 +66,7 @@ export function Facts({ work }: { work: Work }) {
 
 export function stateLineOf(work: Work, nameOf: PeerNameLookup): string {
   const { waitsFor, status, current, pull } = work;
-  if (waitsFor === 'approval') return 'The plan waits for your approval.';
+  if (waitsFor === 'approval') return 'The plan is waiting for your approval.';
   if (work.parts && (isInParts(current) || current.result?.nothingToDo)) return parentTexts(work).join(' · ');
   if (waitsFor === null && status === 'cancelled') return failureText(current) ?? '';
   const progress = waitsFor === 'agent' && current.progress?.text;

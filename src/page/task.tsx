@@ -54,7 +54,7 @@ export function WorkPage({ work, parent, nameOf }: { work: Work; parent: Work | 
         <WebLink url={origin.issueUrl === pull?.url ? null : origin.issueUrl}>Issue</WebLink>
       </p>
       {work.parts && <PartList parent={work} nameOf={nameOf} />}
-      {findEndedPart(work) && <p>{steeringHint(work)}.</p>}
+      {findEndedPart(work) && <p>{steeringHint(work)}</p>}
       {question && current.parts && (
         <AgentText
           title="If you approve"
@@ -205,7 +205,7 @@ function Diff({ id, commit, summary }: { id: string; commit: string; summary: st
   });
   useEffect(() => {
     call('diff', { id }).then(
-      (reply) => setState({ ...reply, note: reply.truncated ? 'The rest is too large for this page.' : '' }),
+      (reply) => setState({ ...reply, note: reply.truncated ? 'The diff is too large to show in full.' : '' }),
       (error) => setState({ diff: '', note: messageOf(error) }),
     );
   }, [id, commit]);
@@ -239,7 +239,7 @@ function FileDiff({ file: { from, to, additions, deletions, chunks } }: { file: 
   return (
     <Fold title={title} isOpen={lines.length < 400}>
       <pre class="diff">
-        {lines.length === 0 && 'No text has changed: the file is binary, empty or moved, or has a new mode.'}
+        {lines.length === 0 && 'No lines changed. The file is binary or empty, or only its name or mode changed.'}
         {lines.map(({ type, content }, index) => (
           <span key={index} class={type}>
             {content}

@@ -47,7 +47,9 @@ test("a person's Claude Code loads the skill and hands its own conversation over
     ]);
   };
   await run(claudePath, ['-p', 'Hand this over.', '--permission-mode', 'acceptEdits', '--allowedTools', 'Bash,Skill']);
-  expect(JSON.stringify(api.calls.map(({ messages }) => messages))).toMatch(/Split a large job.*you can close this PC/);
+  expect(JSON.stringify(api.calls.map(({ messages }) => messages))).toMatch(
+    /Split a large job.*you can switch this PC off/,
+  );
 
   const latest = async () => (await laptop.status()).tasks.at(-1)?.id ?? '';
   await laptop.taskWhere(await latest(), 'it asks', ({ status }) => status === 'needs-answer');

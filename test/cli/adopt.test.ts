@@ -23,7 +23,9 @@ describe('peer adopt', () => {
   it('lists the electors that will be removed, and changes nothing without a yes', async () => {
     world.answer = '';
     expect(await world.run(['adopt', short])).toBe(1);
-    expect(world.stderr[0]).toContain('1 of the 2 PCs that store it is unreachable, and will no longer do so: beta');
+    expect(world.stderr[0]).toContain(
+      '1 of the 2 PCs that store it is unreachable. The task will continue without beta',
+    );
     expect(world.stderr.at(-1)).toBe('peer: nothing was changed');
     expect(service.commands).toEqual([]);
   });
@@ -38,9 +40,11 @@ describe('peer adopt', () => {
   it('says that it withdraws a pending cancel', async () => {
     service.views.set(id, { ...stranded, cancelPending: true });
     expect(await world.run(['adopt', short])).toBe(2);
-    expect(world.stderr.at(-1)).toContain('The pending cancel of this task is withdrawn.');
+    expect(world.stderr.at(-1)).toContain('The pending cancellation of this task will be withdrawn.');
     expect(await world.run(['adopt', short, '--yes'])).toBe(0);
-    expect(world.stdout).toEqual([`adopted ${named} and withdrew its pending cancel: see \`peer task ${short}\``]);
+    expect(world.stdout).toEqual([
+      `adopted ${named} and withdrew its pending cancellation: see \`peer task ${short}\``,
+    ]);
   });
 
   it('without a terminal, ends with 2 and names --yes as the fix', async () => {
@@ -62,7 +66,7 @@ describe('peer adopt', () => {
     expect(world.stderr.at(-1)).toContain('does not need to be adopted');
     service.views.set(id, { ...stranded, state: cancel(initialState, 'enough', null, wallMs(2)) });
     expect(await world.run(['adopt', short, '--yes'])).toBe(1);
-    expect(world.stderr.at(-1)).toContain('has ended already');
+    expect(world.stderr.at(-1)).toContain('has already ended');
     expect(service.commands).toEqual([]);
   });
 });
@@ -97,7 +101,7 @@ describe('peer cancel', () => {
   it('without a majority of the electors, leaves the cancel pending and names the next steps', async () => {
     service.reply = () => ({ type: 'cancel-pending' });
     expect(await world.run(['cancel', short])).toBe(1);
-    expect(world.stderr.at(-1)).toMatch(/ is cancelled once most .*`peer adopt .*`peer cancel /);
+    expect(world.stderr.at(-1)).toMatch(/ will be cancelled when most .*`peer adopt .*`peer cancel /);
   });
 
   describe('of several tasks', () => {

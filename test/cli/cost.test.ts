@@ -26,7 +26,7 @@ const text = (columns: number | null = null, days: readonly [string, string] = [
   describeCosts(rows, days, () => 'desktop', columns);
 
 it('the costs are shown by day, repository, PC and agent', () => {
-  expect(text()).toBe(`$5.00 for 6 runs of agents: 2026-03-01 to 2026-03-04 (UTC)
+  expect(text()).toBe(`$5.00 for 6 agent runs: 2026-03-01 to 2026-03-04 (UTC)
 
 DAY             COST   RUNS
 Sun 2026-03-01  -      -
@@ -44,19 +44,19 @@ AGENT        COST   RUNS
 claude-code  $5.00  4
 codex        -      2
 
-2 runs have no price: a subscription, a model of your own, or a program that does not tell what it costs`);
+2 runs have no known cost: the agent used a subscription or a local model, or does not report costs`);
 });
 
 it('runs without a price have no known cost', () => {
   const unpriced = describeCosts([row('2026-03-04', null, 'command')], ['2026-03-04', '2026-03-04'], () => 'desktop');
-  expect(unpriced).toMatch(/^no known cost for 1 run of agents: 2026-03-04 \(UTC\)\n/);
+  expect(unpriced).toMatch(/^no known cost for 1 agent run: 2026-03-04 \(UTC\)\n/);
 });
 
 it('runs whose agent is not known are explained, and not shown as an agent', () => {
   const lost = { ...row('2026-03-04', null, ''), agent: null, unpriced: 0 };
   const all = describeCosts([...rows, lost], ['2026-03-04', '2026-03-04'], () => 'desktop');
   expect(all).toMatch(
-    /^not reported +- +1\n\nnot reported: runs that go on, were cancelled, or whose PC was lost, and old ones that this PC has missed\n/m,
+    /^not reported +- +1\n\nnot reported: the agent is unknown if a run is still in progress, was cancelled, lost its PC, or ended long ago while this PC was offline\n/m,
   );
 });
 
@@ -75,7 +75,7 @@ it('`peer cost` asks the peer for the days that are wanted, and refuses others',
   expect(await costs('--month', '2026-03')).toMatchObject({ costs: rows });
   expect(await costs('--month', '2026-02')).toMatchObject({ costs: [] });
   expect(await world.run(['cost', '--month', '2026-02'])).toBe(0);
-  expect(world.stdout.pop()).toBe('no agent has run: 2026-02-01 to 2026-02-28 (UTC)');
+  expect(world.stdout.pop()).toBe('no agent runs: 2026-02-01 to 2026-02-28 (UTC)');
   expect(await world.run(['cost', '--days', '0'])).toBe(2);
   expect(await world.run(['cost', '--month', '2026-13'])).toBe(2);
 });
@@ -89,7 +89,7 @@ it('`peer cost` names the day from which it knows all costs, if it is asked abou
   for (const month of ['2026-03', '2026-02']) await world.run(['cost', '--month', month]);
   expect(world.stdout.slice(1)).toEqual([
     expect.stringContaining('2026-02-28'),
-    expect.stringContaining('only from 2026-03-01 on'),
+    expect.stringContaining('Costs before 2026-03-01 may be incomplete'),
   ]);
 });
 
@@ -121,7 +121,7 @@ it('`peer cost` counts outcomes, and their cost, from the first day for which it
   const readCosts = () => ({ costs: [...rows], outcomes, outcomesFrom: '2026-03-03' });
   await world.serve(new FakeService(), { ...stubControlDeps, readCosts });
   await world.run(['cost', '--month', '2026-03']);
-  expect(world.stdout.pop()).toMatch(/^acme\/shop +1 +0 +2 +\$1\.00$.*only from 2026-03-03 on/ms);
+  expect(world.stdout.pop()).toMatch(/^acme\/shop +1 +0 +2 +\$1\.00$.*no data on pull requests before 2026-03-03/ms);
   await world.run(['cost', '--month', '2026-04', '--json']);
   expect(JSON.parse(world.stdout.pop() ?? '')).toMatchObject({ outcomes: [], outcomesFrom: '2026-03-03' });
 });

@@ -17,17 +17,17 @@ describe('the status of a mesh', () => {
     expect(describeStatus(within('bubblewrap'), 0)).not.toContain('no sandbox');
   });
 
-  it('names several PCs that cannot do tasks from GitHub for the same reason in one line', () => {
+  it('names several PCs that cannot work on tasks from GitHub for the same reason in one line', () => {
     const service = new FakeService();
     const peers = service.peers();
     service.peers = () =>
       peers.map((peer) => ({ ...peer, advert: { ...peer.advert, noGitHub: { code: 'no-token' } as const } }));
     expect(describeStatus(statusJson(service), 0)).toContain(
-      '\nalpha and beta cannot do tasks from GitHub: they have no GitHub token (start the peer there with a GITHUB_TOKEN)\n',
+      '\nalpha and beta cannot work on tasks from GitHub: they have no GitHub token (start the peer there with a GITHUB_TOKEN)\n',
     );
   });
 
-  it('names the PCs that cannot do tasks from GitHub, and the fix', () => {
+  it('names the PCs that cannot work on tasks from GitHub, and the fix', () => {
     const service = new FakeService();
     const peers = service.peers().map((peer) => ({
       ...peer,
@@ -35,7 +35,7 @@ describe('the status of a mesh', () => {
     }));
     service.peers = () => peers;
     expect(describeStatus(statusJson(service), 0)).toContain(
-      '\nalpha cannot do tasks from GitHub: its GitHub token was rejected (start the peer there with a valid GITHUB_TOKEN)\n',
+      '\nalpha cannot work on tasks from GitHub: its GitHub token was rejected (start the peer there with a valid GITHUB_TOKEN)\n',
     );
     expect(describeStatus(statusJson(new FakeService()), 0)).not.toContain('from GitHub');
     const [alone] = statusJson(service).peers;
@@ -54,21 +54,21 @@ describe('the status of a mesh', () => {
   it('names a PC that was lost', () => {
     const service = new FakeService();
     service.vanished = [{ peer: 'gamma' as PeerId, name: 'gamma', lostAt: wallMs(0) }];
-    expect(describeStatus(statusJson(service), 90_000)).toContain('\ngamma was lost 90 s ago, without a goodbye\n');
+    expect(describeStatus(statusJson(service), 90_000)).toContain('\ngamma unexpectedly disconnected 90 s ago\n');
   });
 
   it('explains why there are no other PCs, and if the peer of this PC is not running', () => {
     const { peers, ...rest } = statusJson(new FakeService());
     const others = peers.filter(({ self }) => !self);
     const alone = { ...rest, peers: peers.filter(({ self }) => self) };
-    const invite = 'no other peer found: `peer invite` prints the code that lets another PC join';
+    const invite = 'No other PC was found. To add a PC, run `peer invite`.';
     expect(describeStatus(alone, 0)).toContain(invite);
     const lost = [{ peer: beta, name: 'beta', lostAt: '1970-01-01T00:00:00.000Z' }];
     expect(describeStatus({ ...alone, lost }, 0)).not.toContain('peer invite');
     expect(describeStatus({ ...alone, names: { [beta]: 'beta' } }, 0)).toContain(
-      'no other PC of this mesh is connected: `peer start` starts the peer there, and `peer invite` adds a new PC',
+      'No other PC is connected. Run `peer start` on your other PCs, or add a PC with `peer invite`.',
     );
-    const isOff = 'the peer of this PC is not running: `peer start` starts it';
+    const isOff = 'No peer is running on this PC. To start one, run `peer start`.';
     expect(describeStatus({ ...rest, peers: others }, 0)).toContain(isOff);
     expect(describeStatus({ ...rest, peers: others }, 0)).not.toContain('peer invite');
     expect(describeStatus({ ...rest, peers }, 0)).not.toContain(isOff);

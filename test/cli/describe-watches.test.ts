@@ -34,7 +34,7 @@ test('the list of watches shows who polls, what was refused, and what is left of
   ];
   const rateLimit = { limit: 5_000, remaining: 4_990, resetAt: at };
   expect(describeWatches({ watches, rateLimit }, alpha, now).split('\n')).toEqual([
-    'REPOSITORY    LABEL  BUDGET  POLLED BY     LAST LOOK',
+    'REPOSITORY    LABEL  BUDGET  POLLED BY     LAST POLL',
     'acme/widgets  peer   $2.00   attic (here)  30 s ago',
     'acme/other    agent  -       desk          run `peer watch` on desk',
     'acme/old      peer   -       nobody        -',
@@ -52,5 +52,5 @@ test('the list of watches shows who polls, what was refused, and what is left of
 
 test('an empty list of watches says how to start one', () => {
   const empty = describeWatches({ watches: [], rateLimit: null }, alpha, now);
-  expect(empty).toBe('no repository is watched: start with `peer watch --repo owner/name`');
+  expect(empty).toBe('No repository is watched. To watch one, run `peer watch --repo owner/name`.');
 });

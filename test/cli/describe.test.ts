@@ -40,7 +40,7 @@ describe('a task that waits', () => {
     );
     expect(describeTask(task, nameOf)).toMatch(/^[0-9a-f]{16} {2}stalled$/m);
     expect(describeTask(task, nameOf)).toContain(
-      `stalled    2 of the 3 PCs that store it are unreachable: start the peer on pc1 or pc2, or if they are gone for good: \`peer adopt ${task.id.slice(0, 8)}\``,
+      `stalled    2 of the 3 PCs that store it are unreachable. Start the peer on pc1 or pc2. If those PCs are permanently gone, run \`peer adopt ${task.id.slice(0, 8)}\`.`,
     );
   });
 
@@ -48,7 +48,7 @@ describe('a task that waits', () => {
     const stalled = { type: 'unreachable', unreachable: 1, electors: 1 } as const;
     const task = taskJson(makeView('Fix it', { electors: electors(false), stalled }));
     expect(describeTask(task, nameOf)).toContain(
-      `the only PC that stores it is unreachable: start the peer on pc0, or if it is gone for good: \`peer adopt ${task.id.slice(0, 8)}\``,
+      `the only PC that stores it is unreachable. Start the peer on pc0. If that PC is permanently gone, run \`peer adopt ${task.id.slice(0, 8)}\`.`,
     );
   });
 
@@ -56,16 +56,16 @@ describe('a task that waits', () => {
     const stalled = { type: 'unreachable', unreachable: 1, electors: 2 } as const;
     const task = taskJson(makeView('Fix it', { electors: electors(true, false), stalled }));
     expect(describeTask(task, nameOf)).toContain(
-      '1 of the 2 PCs that store it is unreachable; the other continues alone soon',
+      '1 of the 2 PCs that store it is unreachable. The other PC will soon continue alone.',
     );
   });
 });
 
 it('a pending cancel is shown, with the command that withdraws it', () => {
   const view = makeView('Fix it', { cancelPending: true });
-  const mend = `\`peer adopt ${view.task.id.slice(0, 8)}\` withdraws it`;
+  const mend = `To withdraw the cancellation, run \`peer adopt ${view.task.id.slice(0, 8)}\`.`;
   expect(describeTask(taskJson(view), nameOf)).toContain(
-    `cancel     pending until most of the PCs that store it are back; ${mend}`,
+    `cancel     pending until most of the PCs that store the task are online. ${mend}`,
   );
 });
 
@@ -115,19 +115,19 @@ describe('the work of a failed task', () => {
 
   it('is shown with the PCs that keep it, until when, and what a retry does with it', () => {
     expect(workLine({ finished: true, until, peers })).toBe(
-      `kept on alpha, beta (unreachable) until ${at}: \`peer retry ID\` publishes it without running an agent`,
+      `The work is saved on alpha, beta (unreachable) until ${at}. To publish it without running an agent, run \`peer retry ID\`.`,
     );
-    expect(workLine({ finished: false, until, peers })).toContain('`peer retry ID` continues from it');
+    expect(workLine({ finished: false, until, peers })).toContain('To continue from it, run `peer retry ID`.');
   });
 
   it('is shown with its folder if it could not be saved', () => {
     expect(workLine(null, failed({ keptIn: '/home/ann/kept-1' }))).toBe(
-      'kept in /home/ann/kept-1 on beta: `peer retry ID` continues there',
+      'The work is saved in /home/ann/kept-1 on beta. To continue from there, run `peer retry ID`.',
     );
   });
 
   it('is not shown once it is removed', () => {
-    expect(workLine(null)).toBe('`peer retry ID` tries it again; `peer dismiss ID` gives it up');
+    expect(workLine(null)).toBe('To try again, run `peer retry ID`. To give up on the task, run `peer dismiss ID`.');
     expect(workLine({ finished: true, until: wallMs(Date.now() - 1), peers })).toBe(workLine(null));
   });
 });
@@ -149,9 +149,9 @@ it('a task whose work went on is shown with its result, too', () => {
   };
   const retriedAs = '4dbe5269'.padEnd(64, '0') as TaskJson['id'];
   const task = { ...taskJson(makeView('Fix it')), state: 'done', result, retriedAs } as const;
-  expect(describeTasks([task], nameOf, 0)).toMatch(/ Fix it +PR #4 merged, goes on as 4dbe5269$/);
+  expect(describeTasks([task], nameOf, 0)).toMatch(/ Fix it +PR #4 merged, continued as 4dbe5269$/);
   const onBranch = { ...task, result: { ...result, pullRequest: null } };
-  expect(describeTasks([onBranch], nameOf, 0)).toMatch(/ Fix it +peer\/x, goes on as 4dbe5269$/);
+  expect(describeTasks([onBranch], nameOf, 0)).toMatch(/ Fix it +peer\/x, continued as 4dbe5269$/);
 });
 
 it('a task that ended with a question says so, with the command that answers it', () => {
@@ -160,7 +160,10 @@ it('a task that ended with a question says so, with the command that answers it'
   const task = taskJson(makeView('Paint it', { state: endedAs(asks) }));
   const id = task.id.slice(0, 8);
   expect(describeTasks([task], nameOf, Date.parse(task.createdAt))).toMatch(
-    new RegExp(`^${id} +asks .* Paint it\n\n${id} asks: Which green\\?\n  \`peer answer ${id} TEXT\` answers$`, 'm'),
+    new RegExp(
+      `^${id} +asks .* Paint it\n\n${id} asks: Which green\\?\n  To answer, run \`peer answer ${id} TEXT\`\\.$`,
+      'm',
+    ),
   );
   const detail = `attempt 1 failed: ${asks.reason}`;
   const history = [{ at: task.createdAt, event: 'ended', detail, by: task.submitter, attempt: 1 }];
@@ -168,7 +171,7 @@ it('a task that ended with a question says so, with the command that answers it'
   expect(lines[0]).toBe(`${task.id.slice(0, 16)}  asks: Which green?`);
   expect(lines.at(-1)).toMatch(/ ended {6}attempt 1 asked: Which green\?$/);
   expect(lines).toContain(
-    `next       \`peer answer ${id} TEXT\` answers, and the work continues; or \`peer dismiss ${id}\` if nothing is left to do`,
+    `next       To answer, run \`peer answer ${id} TEXT\`. To give up on the task, run \`peer dismiss ${id}\`.`,
   );
 });
 
@@ -179,13 +182,13 @@ it('what an agent said before its question stands beside it', () => {
   );
   const asked = 'asks: Which one? / 1. the dark one / 2. the light one';
   expect(describeTask(task, nameOf)).toContain(`  ${asked}\nPaint it\n\nsaid       The page has two greens.\nnext `);
-  expect(describeTasks([task], nameOf, 0)).toContain(`${asked}\n  \`peer answer `);
+  expect(describeTasks([task], nameOf, 0)).toContain(`${asked}\n  To answer, run \`peer answer `);
 });
 
 describe('a result', () => {
   it.each([
     [true, /^result {5}branch peer\/x; see it with `git -C \/repos\/greeting show peer\/x`$/m],
-    [false, /^result {5}branch peer\/x, not ready: its checks fail \(`peer logs [0-9a-f]{8}`\); see it /m],
+    [false, /^result {5}branch peer\/x, not ready: its checks fail \(see `peer logs [0-9a-f]{8}`\); see it /m],
   ])('says if its checks fail (verified: %s)', (verified, line) => {
     const result = { branch: 'peer/x', commit: 'a'.repeat(40) as CommitId, pullRequest: null, verified };
     const task = taskJson(makeView('Fix it', { state: endedAs({ type: 'done', result }) }));
@@ -207,7 +210,7 @@ describe('costs', () => {
 
   it('are shown for the mesh, its peers and their budgets', () => {
     const text = describeStatus(statusJson(new FakeService()), 0);
-    expect(text).toContain('spent today (UTC): $2.25 in the mesh, $1.50 of $5.00 here');
+    expect(text).toContain('spent today (UTC): $2.25 in the mesh, $1.50 of $5.00 on this PC');
     expect(text).toMatch(/^PC .* TODAY +SEEN$/m);
     expect(text).toMatch(/^alpha \(here\) .* command .* \$1\.50 +now$/m);
     expect(text).toMatch(new RegExp(`^beta .* unavailable until ${formatLocalTime(5_000)} +- `, 'm'));
@@ -327,7 +330,9 @@ describe('a task whose work has more steps', () => {
   });
 
   it('says how to go on with a draft that fails, until a later step takes over', () => {
-    expect(shown(draft())).toMatch(new RegExp(`^next +\`peer answer ${draft().id.slice(0, 8)} TEXT\``, 'm'));
+    expect(shown(draft())).toMatch(
+      new RegExp(`^next +To ask the agent for a fix, run \`peer answer ${draft().id.slice(0, 8)} TEXT\``, 'm'),
+    );
     expect(shown(draft(), followUp('review:9', 2))).not.toMatch(/^next/m);
     expect(shown(step('Fix it', 1, pushed(1, true, { checks: 'failed' })))).not.toMatch(/^next/m);
   });
@@ -335,7 +340,7 @@ describe('a task whose work has more steps', () => {
   it('asks for a comment on a person’s pull request, because `peer answer` cannot reach a fork', () => {
     const continues = { branch: 'pull/2/head', pullRequest: 2 };
     const next = /^next +(.*)/m.exec(shown(followUp('review:9', 2, { continues, ...pushed(2, false) })))?.[1];
-    expect(next).toMatch(/^comment `\/peer TEXT` on the pull request/);
+    expect(next).toMatch(/^To ask an agent for a fix, comment `\/peer TEXT` on the pull request/);
   });
 
   it('points to the step that the work is at', () => {

@@ -35,7 +35,7 @@ const idOf = ({ task }: typeof failed): string => task.id.slice(0, 8);
 it('a task with a question that needs no answer can be dismissed', async () => {
   const id = idOf(failed);
   expect(await world.run(['task', id])).toBe(0);
-  expect(world.stdout.pop()).toContain(`\`peer dismiss ${id}\` if nothing is left to do`);
+  expect(world.stdout.pop()).toContain(`To give up on the task, run \`peer dismiss ${id}\`.`);
   expect(await world.run(['dismiss', id])).toBe(0);
   expect(world.stdout.pop()).toBe(`dismissed ${id} (Nothing to do)`);
   expect(service.commands).toMatchObject([
@@ -68,7 +68,7 @@ it.each([
 it('`peer cancel` of a failed task names the command', async () => {
   service.reply = () => ({ type: 'ended' });
   expect(await world.run(['cancel', idOf(failed)])).toBe(1);
-  expect(world.stderr.pop()).toContain(`\`peer dismiss ${idOf(failed)}\` takes it off the list of what needs you`);
+  expect(world.stderr.pop()).toContain(`To remove it from "Needs you", run \`peer dismiss ${idOf(failed)}\`.`);
 });
 
 it('is said in JSON, too', async () => {

@@ -66,7 +66,7 @@ describe('following a task', () => {
     service.change(done);
     await followed;
     expect(world.stdout.map((line) => line.replace(/^\d\d:\d\d:\d\d/, 'TIME'))).toEqual([
-      'TIME  attempt 1 on beta: no other PC bid in time; alpha is busy',
+      'TIME  attempt 1 on beta: no other PC offered to take the task; alpha is busy',
       'TIME  beta: working',
       'done: branch peer/task-1, not tested; see it with `git -C /repos/greeting show peer/task-1`',
     ]);
@@ -170,7 +170,7 @@ describe('following a task', () => {
       endAttempt(assigned.state, { type: 'done', result: { ...result, verified: false } }, wallMs(2)),
       0,
       expect.stringMatching(
-        /^needs attention: branch peer\/task-1, not ready: its checks fail \(`peer logs [0-9a-f]{8}`\); see it/,
+        /^needs attention: branch peer\/task-1, not ready: its checks fail \(see `peer logs [0-9a-f]{8}`\); see it/,
       ),
     ],
     ['was cancelled', cancel(initialState, 'enough', null, wallMs(2)), 3, 'cancelled: enough'],
@@ -215,7 +215,7 @@ describe('following a task', () => {
       ...waits,
       stalled: { type: 'unreachable', unreachable: 2, electors: 3 },
     });
-    const fix = `if they are gone for good: \`peer adopt ${view.task.id.slice(0, 8)}\``;
+    const fix = `If those PCs are permanently gone, run \`peer adopt ${view.task.id.slice(0, 8)}\`.`;
     service.emit({ type: 'peer-down', peer: beta, name: 'beta' });
     await waitFor('it stalls', () =>
       world.stdout.some((line) => line.includes('2 of the 3 PCs that store it are unreachable') && line.endsWith(fix)),
@@ -234,9 +234,7 @@ describe('following a task', () => {
     service.change({ ...view, electors, story: [{ ...story('stalled', ''), declined: stalled.declined }], stalled });
     const followed = follow(world.context(), client, view.task.id, false);
     await waitFor('the fix', () =>
-      world.stdout.some((line) =>
-        line.includes(`${why}: start a PC that does, or \`peer start --specialties backend\``),
-      ),
+      world.stdout.some((line) => line.includes(`${why}. Start a peer with \`peer start --specialties backend\``)),
     );
     service.change(done);
     await followed;

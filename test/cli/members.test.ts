@@ -36,6 +36,6 @@ it('two PCs of one name are told apart by their ids', () => {
 it('`peer remove` names what the PC leaves behind', () => {
   const left = { watches: ['acme/widgets'], program: '0.2.0' };
   const text = describeRemoval({ removed: 'laptop', outdated: [], members: [], unsaved: null, ...left });
-  expect(text).toContain('`peer unwatch --repo acme/widgets` ends it');
-  expect(text).toContain('laptop chose the program that runs here, version 0.2.0');
+  expect(text).toContain('To stop, run `peer unwatch --repo acme/widgets`.');
+  expect(text).toContain('laptop installed the version of issue-mesh that runs on this PC (0.2.0)');
 });

@@ -198,8 +198,8 @@ describe('a question that was answered', () => {
 
   it.each([
     ['status', `\n\nWorking 1\n${next} .*$`],
-    ['tasks', `${old} +answered .*Fix the greeting  goes on as ${next}\n`],
-    ['task', `^${old}\\S+  answered: Which greeting\\?\n[\\s\\S]*\ngoes on +as ${next}\n[\\s\\S]*\n1 +alpha +asked `],
+    ['tasks', `${old} +answered .*Fix the greeting  continued as ${next}\n`],
+    ['task', `^${old}\\S+  answered: Which greeting\\?\n[\\s\\S]*\ncontinued +as ${next}\n[\\s\\S]*\n1 +alpha +asked `],
   ])('is no failure in `peer %s`', async (command, lines) => {
     await world.run(command === 'task' ? [command, old] : [command]);
     const text = world.stdout.pop();
@@ -216,7 +216,7 @@ describe('`peer cancel` of a task that has ended', () => {
   it('names the retry that is running', async () => {
     expect(await world.run(['cancel', old])).toBe(1);
     expect(world.stderr).toEqual([
-      `peer: ${old} (Fix the greeting) has ended already: it goes on as ${next}; \`peer cancel ${next}\` cancels that`,
+      `peer: ${old} (Fix the greeting) has already ended. The work continues as task ${next}. To cancel that task, run \`peer cancel ${next}\`.`,
     ]);
   });
 
@@ -224,13 +224,15 @@ describe('`peer cancel` of a task that has ended', () => {
     service.views.delete(second.task.id);
     expect(await world.run(['cancel', old])).toBe(1);
     expect(world.stderr).toEqual([
-      `peer: ${old} (Fix the greeting) has ended already: \`peer dismiss ${old}\` takes it off the list of what needs you, and \`peer retry ${old}\` tries it again`,
+      `peer: ${old} (Fix the greeting) has already ended. To remove it from "Needs you", run \`peer dismiss ${old}\`. To try again, run \`peer retry ${old}\`.`,
     ]);
   });
 
   it('names the task itself if no retry is running', async () => {
     service.change({ ...second, state: cancel(initialState, 'enough', null, wallMs(3)) });
     expect(await world.run(['cancel', old])).toBe(1);
-    expect(world.stderr).toEqual([`peer: ${old} (Fix the greeting) has ended already: see \`peer task ${old}\``]);
+    expect(world.stderr).toEqual([
+      `peer: ${old} (Fix the greeting) has already ended. For details, run \`peer task ${old}\`.`,
+    ]);
   });
 });

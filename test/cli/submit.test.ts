@@ -327,7 +327,7 @@ describe('a task is submitted', () => {
       replyWith({ requires: { specialties: ['rust'], explicit: true, reason: '' } });
       expect(await submit('--prompt x --repo ./r.git --requires rust')).toBe(0);
       expect(world.stderr[1]).toMatch(
-        /^note: the task is waiting: alpha and beta do not offer rust: start a PC that does, or `peer start --spec/,
+        /^note: the task is waiting: alpha and beta do not offer rust\. Start a peer with `peer start --spec/,
       );
     });
 

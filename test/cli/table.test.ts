@@ -54,7 +54,7 @@ describe('the list of tasks', () => {
     const tasks = [done(true), done(undefined, 'acme/app#7')].map((view) => taskJson(view));
     const [first, ...others] = tasks.map((task) => ({ ...task, retriedAs: null }));
     const text = describeTasks([{ ...first, retriedAs: first?.id } as TaskJson, ...others], () => 'desktop', 5_000, 80);
-    expect(text).toMatch(/ done +desktop .* shop#7 The checkout.*\n +PR #101, goes on as [0-9a-f]{8}$/m);
+    expect(text).toMatch(/ done +desktop .* shop#7 The checkout.*\n +PR #101, continued as\n +[0-9a-f]{8}$/m);
     expect(text).toMatch(/ done, not tested +desktop .* app#7 The checkout.*\n +PR #101$/m);
   });
 
@@ -156,7 +156,7 @@ describe('`peer status | cat`', () => {
     const text = describeStatus(statusJson(new FakeService(...old, makeView('the one that matters'))), 5_000);
     expect(text.split('\n').length).toBeLessThan(80);
     expect(text).toMatch(/^Waiting 1\n[0-9a-f]{8} {2}the one that matters/m);
-    expect(text).toMatch(/`peer tasks` lists all 301 tasks$/);
+    expect(text).toMatch(/To list all 301 tasks, run `peer tasks`\.$/);
   });
 });
 

@@ -25,7 +25,7 @@ it.each([
 
 it('it says so if no task has the status', async () => {
   await world.run(['tasks', '--status', 'merged,closed']);
-  expect(world.stdout).toEqual(['no task is merged or closed']);
+  expect(world.stdout).toEqual(['no task has the status merged or closed']);
 });
 
 it('it names the statuses after an unknown one', async () => {

@@ -353,5 +353,5 @@ describe('a mesh', () => {
 it('a list of labels to watch is one label, with a note', async () => {
   using world = new World();
   await world.run(['watch', '--repo', 'acme/widgets', '--label', 'peer, agent']);
-  expect(world.stderr[0]).toBe('note: a repository is watched for one label: this one is called "peer, agent"');
+  expect(world.stderr[0]).toBe('note: --label takes a single label, so "peer, agent" is used as one name');
 });

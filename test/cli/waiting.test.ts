@@ -39,8 +39,8 @@ it('a waiting task shows what each PC lacks, and the command by which one PC can
   ];
   const view = waiting(peers, ['rust', 'backend']);
   expect(lineOf(view)).toBe(
-    'desktop does not offer backend; laptop does not offer rust: start a PC that does, or ' +
-      `\`peer start --specialties rust,backend\` on one of them; \`peer cancel ${view.task.id.slice(0, 8)}\` gives the task up`,
+    'desktop does not offer backend; laptop does not offer rust. Start a peer with ' +
+      `\`peer start --specialties rust,backend\`, or cancel the task with \`peer cancel ${view.task.id.slice(0, 8)}\`.`,
   );
 });
 

@@ -63,7 +63,7 @@ export function testHandover({ executor, api: kind, tools, env }: ModelSetup, ow
     writeFileSync(join(first.clone, 'notes.txt'), 'by hand\n');
     const sent = await first.peer('submit', '--here', '--session', '--prompt', 'Finish the parser');
     expect(sent.stderr).toMatch(
-      /2 uncommitted files: laptop.txt, notes.txt\n.* conversation .*\n.*you can close this PC/,
+      /2 uncommitted files: laptop.txt, notes.txt\n.* conversation .*\n.*you can switch this PC off/,
     );
     await laptop.end('SIGKILL');
     const id = sent.stdout.trim();

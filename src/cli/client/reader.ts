@@ -43,7 +43,7 @@ export async function openReader(
     throw error;
   });
   if (online === null) {
-    context.err('note: no other PC has answered, so this is what this PC knew when its peer last ran');
+    context.err('note: no other PC responded. Showing the state from the last time that the peer on this PC ran.');
     return prepare(offline);
   }
   addOwnTasks(online.service, stored, self);

@@ -19,9 +19,9 @@ interface Flags {
 export function addAdoptCommand(program: Command, context: Context): void {
   program
     .command('adopt')
-    .description('continue a task after most of the PCs that store it are gone for good')
+    .description('continue a task after most of the PCs that store it are permanently gone')
     .argument('<id>', taskArgumentHelp, parseTaskReference)
-    .option('--yes', 'do not ask')
+    .option('--yes', 'do not ask for confirmation')
     .option('--json', 'as JSON')
     .addHelpText('after', '\nExamples:\n  peer adopt 3f9a\n  peer adopt 3f9a --yes')
     .action(async (id: string, flags: Flags) => {
@@ -40,7 +40,7 @@ export function addAdoptCommand(program: Command, context: Context): void {
       switch (reply.type) {
         case 'adopted': {
           const { id, title, cancelPending } = task;
-          const text = `adopted ${taskName(task)}${cancelPending ? ' and withdrew its pending cancel' : ''}: see \`peer task ${shortId}\``;
+          const text = `adopted ${taskName(task)}${cancelPending ? ' and withdrew its pending cancellation' : ''}: see \`peer task ${shortId}\``;
           return print<'adopt'>(context, flags.json, { id, title, result: 'adopted', givenUp: reply.givenUp }, text);
         }
         case 'refused':
@@ -66,9 +66,9 @@ function adoptionWarning(task: TaskJson): string | null {
   const stall = { type: 'unreachable', unreachable: unreachableElectors.length, electors: electors.length } as const;
   const names = unreachableElectors.map(({ name }) => sanitizeLine(name)).join(', ');
   return (
-    `${stallText(stall, null)}, and will no longer do so: ${names}.\n` +
-    'If they are still running, both sides may work on the task until they reconnect, but only one pull request results.' +
-    (cancelPending ? '\nThe pending cancel of this task is withdrawn.' : '')
+    `${stallText(stall, null)}. The task will continue without ${names}.\n` +
+    'If an unreachable PC is still running, it may also work on the task until it reconnects. Only one pull request will be opened.' +
+    (cancelPending ? '\nThe pending cancellation of this task will be withdrawn.' : '')
   );
 }
 
@@ -80,8 +80,8 @@ async function confirmOrThrow(context: Context, warning: string): Promise<void> 
 }
 
 const alreadyEndedError = (shortId: string): CliError =>
-  failedError(`${shortId} has ended already: see \`peer task ${shortId}\``);
+  failedError(`${shortId} has already ended. For details, run \`peer task ${shortId}\`.`);
 const adoptionNotNeededError = (shortId: string): CliError =>
   failedError(
-    `${shortId} does not need to be adopted: most of the PCs that store it are reachable, and it continues by itself`,
+    `${shortId} does not need to be adopted: most of the PCs that store it are reachable, so the task continues automatically`,
   );

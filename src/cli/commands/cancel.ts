@@ -29,7 +29,7 @@ export function addCancelCommand(program: Command, context: Context): void {
 export function addDismissCommand(program: Command, context: Context): void {
   program
     .command('dismiss')
-    .description('take tasks off the list of what needs you: they failed or ask, and nothing more is to be done')
+    .description('give up on tasks that failed or asked a question, and remove them from "Needs you"')
     .argument('<id...>', taskArgumentHelp, collectTaskReferences)
     .option('--json', 'as JSON, one line for each task')
     .addHelpText('after', '\nExamples:\n  peer dismiss 3f9a\n  peer dismiss 12 14')
@@ -95,8 +95,8 @@ async function cancel(context: Context, client: ControlClient, id: string, { jso
       return;
     case 'cancel-pending':
       throw failedError(
-        `${name} is cancelled once most of the PCs that store it are back, if this peer is running then; ` +
-          `if they are gone for good: \`peer adopt ${shortId}\`, then \`peer cancel ${shortId}\` again`,
+        `${name} will be cancelled when most of the PCs that store it are online. Keep this peer running until then. ` +
+          `If those PCs are permanently gone, run \`peer adopt ${shortId}\` and then \`peer cancel ${shortId}\`.`,
       );
     case 'publishing':
       throw failedError(`${name} was not cancelled: its result is already being published`);
@@ -114,14 +114,14 @@ async function alreadyEndedError(client: ControlClient, task: TaskJson): Promise
   const { id, status, retriedAs } = task;
   const shortId = id.slice(0, 8);
   const retryTask = retriedAs === null ? null : await client.task(retriedAs);
-  const errorWithHint = (hint: string): CliError => failedError(`${taskName(task)} has ended already: ${hint}`);
+  const errorWithHint = (hint: string): CliError => failedError(`${taskName(task)} has already ended. ${hint}`);
   if (retryTask !== null && !isEnded(retryTask)) {
     const retryId = retryTask.id.slice(0, 8);
-    return errorWithHint(`it goes on as ${retryId}; \`peer cancel ${retryId}\` cancels that`);
+    return errorWithHint(`The work continues as task ${retryId}. To cancel that task, run \`peer cancel ${retryId}\`.`);
   }
   if (status === 'failed' || status === 'needs-answer') {
-    const dismissHint = `\`peer dismiss ${shortId}\` takes it off the list of what needs you`;
-    return errorWithHint(`${dismissHint}, and \`peer retry ${shortId}\` tries it again`);
+    const dismissHint = `To remove it from "Needs you", run \`peer dismiss ${shortId}\`.`;
+    return errorWithHint(`${dismissHint} To try again, run \`peer retry ${shortId}\`.`);
   }
-  return errorWithHint(`see \`peer task ${shortId}\``);
+  return errorWithHint(`For details, run \`peer task ${shortId}\`.`);
 }

@@ -13,7 +13,7 @@ export function addPauseCommand(program: Command, context: Context): void {
   program
     .command('pause')
     .description('take no new tasks on this PC until `peer resume`; running attempts continue')
-    .option('--for <duration>', 'resume by itself after this time, such as 2h', parseDurationOption)
+    .option('--for <duration>', 'resume automatically after this time, such as 2h', parseDurationOption)
     .option('--json', 'as JSON')
     .addHelpText('after', '\nExamples:\n  peer pause\n  peer pause --for 2h')
     .action(async ({ json, for: durationMs }: { readonly json?: boolean; readonly for?: number }) => {
@@ -30,7 +30,7 @@ export function addPauseCommand(program: Command, context: Context): void {
 export function addResumeCommand(program: Command, context: Context): void {
   program
     .command('resume')
-    .description('take tasks again, also after a usage limit or a rejected login')
+    .description('take tasks again, also after a usage limit or rejected credentials')
     .option('--json', 'as JSON')
     .addHelpText('after', '\nExample:\n  peer resume')
     .action(async ({ json }: { readonly json?: boolean }) => {
@@ -57,7 +57,7 @@ export function addStopCommand(program: Command, context: Context): void {
       const { pid } = await client.call('stop');
       const pendingStop = pollUntil(async () => !(await client.isPeerRunning()), stopTimeoutMs);
       if (!(await withProgress(context, 'handing over the work of this PC', pendingStop))) {
-        const message = `the peer (process ${pid}) has not stopped after ${stopTimeoutMs / 1_000} s: end it with \`kill ${pid}\``;
+        const message = `the peer (process ${pid}) did not stop within ${stopTimeoutMs / 1_000} s. To end it, run \`kill ${pid}\`.`;
         throw failedError(message);
       }
       // Wait only briefly for the process to exit: a zombie process would look alive forever.
@@ -79,15 +79,15 @@ Example:
   peer restart
 
 A peer in a terminal or in the background keeps its environment variables. A
-service reads its file with them again: see \`peer service install --help\`.
+service reads them from its file again. See \`peer service install --help\`.
 
-To change an option, stop the peer and start it with the new one. It keeps the
-others: peer stop; peer start --background --capacity 2`,
+To change an option, stop the peer and start it with the new option. The peer
+keeps its other options: peer stop; peer start --background --capacity 2`,
     )
     .action(async ({ json }: { readonly json?: boolean }) => {
       const { restart } = await import('../start/restart.ts');
       const { pid, advert } = await withProgress(context, 'handing over the work of this PC', restart(context));
       const version = advert?.version ?? context.version;
-      print<'restart'>(context, json, { pid, version }, `the peer runs again (process ${pid}, version ${version})`);
+      print<'restart'>(context, json, { pid, version }, `restarted the peer (process ${pid}, version ${version})`);
     });
 }

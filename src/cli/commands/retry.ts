@@ -33,24 +33,25 @@ interface Flags {
 export function addRetryCommand(program: Command, context: Context): void {
   program
     .command('retry')
-    .description('continue a task that has failed, or repeat one that has ended')
+    .description('continue a failed task, or repeat a finished one')
     .argument('<id>', taskArgumentHelp, parseTaskReference)
-    .argument('[words...]', 'what the agent should know, or - for standard input')
-    .option('--allow-workflows', 'publish changes to CI workflows too, which run before anybody has reviewed them')
+    .argument('[words...]', 'a hint for the agent, or - for standard input')
+    .option('--allow-workflows', 'also publish changes to CI workflows, which then run before anyone reviews them')
     .option('--model <name>', 'continue with another model, such as opus', parseModelName)
-    .option('--budget-usd <amount>', 'what it may cost from now on (default: its budget again)', parseUsdOption)
-    .option('--timeout <duration>', "the agent's time in each attempt from now on", parseDurationOption)
+    .option('--budget-usd <amount>', 'the budget for the retry (default: the same as before)', parseUsdOption)
+    .option('--timeout <duration>', 'the time limit for each further attempt', parseDurationOption)
     .option(...followOption)
     .option('--json', 'as JSON')
     .addHelpText(
       'after',
       `
 A task that failed continues from its saved work. If only publishing failed, no
-agent runs again. A draft goes on in the same pull request. Other finished work
-is repeated on a new branch: to add to it instead, use \`peer answer\`.
+agent runs again. Work on a draft continues in the same pull request. Other
+finished work is repeated on a new branch. To add to the existing branch
+instead, use \`peer answer\`.
 
-The number of a pull request means the newest follow-up on it that failed, if
-there is one. A follow-up stays on the branch of its pull request.
+If you pass the number of a pull request, its latest failed follow-up is
+retried, if there is one. A follow-up stays on the branch of its pull request.
 
 To run only the checks again, comment /peer retry on a watched pull request.
 
@@ -63,7 +64,7 @@ ${exitCodeHelp('peer retry 7 --follow')}`,
     )
     .action(
       async (id: string, args: readonly string[], { follow = false, json = false, timeout, ...otherFlags }: Flags) => {
-        const words = args.length === 0 ? undefined : await readTextArgument(context, args, 'words are');
+        const words = args.length === 0 ? undefined : await readTextArgument(context, args, 'hint is');
         await startNextRound(
           context,
           id,
@@ -77,19 +78,20 @@ ${exitCodeHelp('peer retry 7 --follow')}`,
 export function addAnswerCommand(program: Command, context: Context): void {
   program
     .command('answer')
-    .description("tell a task's agent something: while it works, when it asks, or afterwards")
+    .description("answer an agent's question, or send it a message during or after its work")
     .argument('<id>', taskArgumentHelp, parseTaskReference)
     .argument('[text...]', 'what to tell the agent, or - for standard input')
-    .option('--approve', "approve the agent's plan; without this flag, any text but `approve` corrects it")
+    .option('--approve', "approve the agent's plan (without this flag, any text except `approve` is a correction)")
     .option(...followOption)
     .option('--json', 'as JSON')
     .addHelpText(
       'after',
       `
-It works in every state. A working agent hears it. After a question or a failure,
-the work goes on from where it was saved. After a result, the agent adds to the
-same branch and pull request. The conversation goes on too, on any PC. On GitHub,
-a comment that starts with /peer does the same.
+You can use this command at any time. A running agent receives your message.
+After a question or a failure, the agent continues from its saved work. After a
+result, the agent adds to the same branch and pull request. The agent keeps its
+conversation, on any PC. On GitHub, a comment that starts with /peer does the
+same.
 
 Example:
   peer answer 7 'Use the new client.'
@@ -174,7 +176,7 @@ async function findRepeatWarning(client: ControlClient, taskRef: string): Promis
     other.retriedAs === null &&
     (other.state === 'failed' || !isEnded(other));
   if (task.status === 'in-review' && task.result?.verified === false && task.result.pullRequest && !isRecheck(task))
-    return `an agent continues pull request #${task.result.pullRequest.number}. ${recheckHint}`;
+    return `an agent will continue the work on pull request #${task.result.pullRequest.number}. ${recheckHint}`;
   const warning = warnAboutRepeating(task);
   if (warning === null || (isNamedByPull && (await client.tasks()).some(isRetriedInstead))) return null;
   // The peer refuses to repeat work that builds on a person's.

@@ -17,19 +17,21 @@ import { print } from '../output/print.ts';
 export function addStatusCommand(program: Command, context: Context): void {
   program
     .command('status')
-    .description('show the peers of the mesh and its tasks: live on a terminal, otherwise one snapshot')
+    .description('show the PCs and tasks of the mesh: live in a terminal, otherwise as one snapshot')
     .option('--json', 'one snapshot as JSON')
     .option(
       '--check',
-      'only check that the peer on this PC is running: exit code 0; 4 if not; 1 if its mesh has locked it out',
+      'only check the peer on this PC: exit code 0 if it is running, 4 if not, 1 if it is locked out of its mesh',
     )
-    .addOption(new Option('--link', 'print a link to the same as a web page, for a phone').conflicts('check'))
+    .addOption(new Option('--link', 'print a sign-in link to the web page, such as for a phone').conflicts('check'))
     .addOption(
-      new Option('--write', 'with --link: the page may also answer, cancel and start tasks')
+      new Option('--write', 'with --link: also allow answering, cancelling and starting tasks')
         .implies({ link: true })
         .conflicts('check'),
     )
-    .addOption(new Option('--sign-out', "end all sign-ins to this PC's page").conflicts(['check', 'link', 'write']))
+    .addOption(
+      new Option('--sign-out', "sign all devices out of this PC's web page").conflicts(['check', 'link', 'write']),
+    )
     .addHelpText('after', '\nExamples:\n  peer status\n  peer status | cat\n  peer status --json | jq .peers')
     .action(async ({ json, check, link, write = false, signOut }: Flags) => {
       if (check === true) return await checkPeer(context, json);
@@ -62,7 +64,7 @@ async function signOutAll(context: Context, json?: boolean): Promise<void> {
         ? writeAtomically(locateHome(context.env).signInSalt, randomUUID())
         : rethrowAsOutdatedPeer(error),
     );
-  print<'status --sign-out'>(context, json, { signedOut: true }, "all devices are signed out of this PC's page");
+  print<'status --sign-out'>(context, json, { signedOut: true }, "all devices are signed out of this PC's web page");
 }
 
 async function showLink(context: Context, write: boolean, json?: boolean): Promise<void> {
@@ -76,14 +78,14 @@ async function showLink(context: Context, write: boolean, json?: boolean): Promi
     context.printUnredacted(lines.map((line) => `\x1b[97;40m${line}\x1b[0m`).join('\n'));
   }
   context.printUnredacted(json === true ? JSON.stringify({ url } satisfies JsonOutput['status --link']) : url);
-  context.err('This link opens the page on one device, within 10 minutes.');
+  context.err('This link signs one device in to the web page. It expires in 10 minutes.');
   const remoteFix = write
-    ? 'run Tailscale on both and the peer with --http 0.0.0.0:8080, or set "pageUrl" to a TLS proxy'
+    ? 'run Tailscale on both devices and start the peer with --http 0.0.0.0:8080, or set "pageUrl" to a TLS proxy'
     : 'start the peer with --http 0.0.0.0:8080';
-  if (isLocal) context.err(`Only this PC can open it: to use a phone, ${remoteFix}.`);
-  if (write) context.err('That device can run agents on your PCs, until `peer status --sign-out`.');
+  if (isLocal) context.err(`The link works only on this PC. To use a phone, ${remoteFix}.`);
+  if (write) context.err('That device can run agents on your PCs until you run `peer status --sign-out`.');
   else if (!isPrivateHost(new URL(url).hostname) && url.startsWith('http:'))
-    context.err('Anyone on the way can read the page, because it has no TLS.');
+    context.err('The connection is not encrypted, so others on the network can read the web page.');
 }
 
 /**

@@ -35,7 +35,8 @@ export function addTasksCommand(program: Command, context: Context): void {
         (task) => wanted?.some((word) => [task.status, statusWord(task)].includes(word)) ?? true,
       );
       if (json === true) return context.out(JSON.stringify(tasks));
-      if (wanted !== undefined && tasks.length === 0) return context.out(`no task is ${joinWords(wanted, 'or')}`);
+      if (wanted !== undefined && tasks.length === 0)
+        return context.out(`no task has the status ${joinWords(wanted, 'or')}`);
       context.out(describeTasks(tasks, createNameLookup(status), Date.now(), context.columns));
       if (connection.isOffline && tasks.some(({ question }) => question !== null))
         context.err(`to answer, ${await startPeerHint(context, tasks)}`);
@@ -47,7 +48,7 @@ export function addTaskCommand(program: Command, context: Context): void {
     .command('task')
     .description('show what happened to a task, an issue or a pull request, why, and what you can do')
     .argument('<id>', taskArgumentHelp, parseTaskReference)
-    .option('--verbose', 'also its key, its bids, its checkpoints, and the PCs that store it')
+    .option('--verbose', 'also show its key, its bids, its checkpoints, and the PCs that store it')
     .option('--json', 'as JSON')
     .addHelpText('after', '\nExamples:\n  peer task 7\n  peer task acme/shop#7\n  peer task 3f9a --json')
     .action(async (id: string, { json, verbose = false }: { json?: boolean; verbose?: boolean }) => {
@@ -78,8 +79,8 @@ export function addOpenCommand(program: Command, context: Context): void {
     .command('open')
     .description("open a task's pull request in the browser, or its issue if it has none yet")
     .argument('<id>', taskArgumentHelp, parseTaskReference)
-    .option('--print', 'print the address instead')
-    .option('--json', 'print the address as JSON')
+    .option('--print', 'print the URL instead')
+    .option('--json', 'print the URL as JSON')
     .addHelpText('after', '\nExamples:\n  peer open 7\n  peer open 7 --print')
     .action(async (id: string, { print: shouldOnlyPrint, json }: { print?: boolean; json?: boolean }) => {
       await using connection = await connectToRead(context, id);

@@ -35,13 +35,17 @@ export function addWatchCommand(program: Command, context: Context): void {
     .option('--label <name>', 'the label that starts work (default: peer)', createTextParser(50))
     .option('--backlog', 'also submit the open issues that have the label now')
     .option('--allow-bot <login>', 'a bot that may start work too, such as renovate; may be repeated', parseCommaList)
-    .option('--budget-usd <amount>', 'what each issue may cost, with all work on its pull request', parseUsdOption)
+    .option(
+      '--budget-usd <amount>',
+      'the budget for each issue, including all work on its pull request',
+      parseUsdOption,
+    )
     .option(
       '--max-open <number>',
-      'the most issues in progress or in review; other labelled issues wait (default: 0, no limit)',
+      'the maximum number of issues in progress or in review; other labelled issues wait (default: 0, no limit)',
       parseMaxOpen,
     )
-    .option('--base <branch>', 'where pull requests go (default: the default branch)')
+    .option('--base <branch>', 'the base branch of pull requests (default: the default branch)')
     .option('--auto-merge', "merge the mesh's pull requests after an approval, or once required checks pass")
     .option('--no-auto-merge', 'merge only after `/peer merge` (default)')
     .option(...withOption)
@@ -50,7 +54,7 @@ export function addWatchCommand(program: Command, context: Context): void {
     .addHelpText(
       'after',
       `
-Without any of these options but --json it lists what is watched.
+Without options (except --json), the command lists the watched repositories.
 
 Examples:
   peer watch                              # list
@@ -63,7 +67,7 @@ writes a comment with a line such as:
   /peer
   /peer backend: use the new client       # only on PCs with this specialty
   /peer stop                              # cancels it
-One PC of the mesh asks GitHub every 30 s. If it goes, another one continues.`,
+One PC polls GitHub every 30 s. If that PC goes offline, another PC takes over.`,
     )
     .action(async (flags: WatchFlags) => {
       const { json, ...changes } = flags;
@@ -83,7 +87,8 @@ export function addUnwatchCommand(program: Command, context: Context): void {
       await using connection = await connectToMesh(context, { needsTasks: true });
       const reply = await connection.client.call('unwatch', { body: { repo: name } });
       if (json === true) return context.out(JSON.stringify(reply));
-      if (reply.type === 'not-watched') throw usageError(`${name} is not watched: \`peer watch\` lists what is`);
+      if (reply.type === 'not-watched')
+        throw usageError(`${name} is not watched. To list the watched repositories, run \`peer watch\`.`);
       context.out(`${reply.repository ?? name} is no longer watched`);
     });
 }
@@ -96,7 +101,9 @@ async function listWatches(context: Context, json: boolean): Promise<void> {
   context.out(describeWatches(watches, peer, Date.now(), context.columns));
   const currentRepository = await resolveHostedRepository(context, undefined).catch(() => null);
   if (currentRepository !== null && !isWatched(currentRepository, watches.watches))
-    context.err(`note: ${currentRepository} is not watched: start with \`peer watch --repo ${currentRepository}\``);
+    context.err(
+      `note: ${currentRepository} is not watched. To watch it, run \`peer watch --repo ${currentRepository}\`.`,
+    );
 }
 
 /**
@@ -119,7 +126,7 @@ async function saveWatch(
   // Other commands accept a list for --label, but this one takes a single label. Warn if the value looks like a list,
   // because a label named `a,b` may be created on GitHub.
   if (parseList(watchOptions.label ?? '').length > 1)
-    context.err(`note: a repository is watched for one label: this one is called "${watchOptions.label}"`);
+    context.err(`note: --label takes a single label, so "${watchOptions.label}" is used as one name`);
   if (watchOptions.budgetUsd !== undefined) await (await import('../submit.ts')).warnIfCostUnknown(context, client);
   const [owner = '', name = ''] = request.repo.split('/');
   await (await import('../work/local-work.ts')).rememberCloneOrWarn(context, { type: 'github', owner, name });
@@ -138,7 +145,7 @@ async function parseWithFlag(context: Context, texts: readonly string[]): Promis
 async function resolveHostedRepository(context: Context, repo: string | undefined): Promise<string> {
   const { resolveRepository } = await import('../../daemon/requests/draft.ts');
   const fix = 'go to your clone, or add --repo OWNER/NAME';
-  const noCloneMessage = (): string => `name the repository to watch: ${fix}`;
+  const noCloneMessage = (): string => `no repository was given: ${fix}`;
   const noOriginMessage = (path: string): string =>
     `${path} was not cloned from GitHub, so it cannot be watched: ${fix}`;
   const resolved = await resolveRepository(

@@ -14,13 +14,13 @@ export function addCostCommand(program: Command, context: Context): void {
   program
     .command('cost')
     .description('show what agents have cost: by day, repository, PC and agent, and per merged pull request')
-    .option('--days <number>', 'the last days, with today (default: 7)', parseDayCount)
+    .option('--days <number>', 'the number of days to show, including today (default: 7)', parseDayCount)
     .option('--month [month]', 'a calendar month, such as 2026-03 (default: this one)', parseMonth)
     .option('--json', 'as JSON')
     .addHelpText(
       'after',
       `
-Days are in UTC, as on most bills. Each PC remembers a year.
+Days are in UTC, as on most bills. Each PC keeps the costs of one year.
 
 Examples:
   peer cost                               # this week
@@ -40,6 +40,8 @@ Examples:
       const outcomes = describeOutcomes(costs, from, context.columns);
       if (outcomes !== null) context.out(`\n${outcomes}`);
       if (costs.knownFrom !== undefined && costs.knownFrom > from)
-        context.out(`\nThis PC knows all costs only from ${costs.knownFrom} on. A PC that was running may know more.`);
+        context.out(
+          `\nCosts before ${costs.knownFrom} may be incomplete on this PC. A PC that was online then may have more data.`,
+        );
     });
 }

@@ -17,7 +17,7 @@ export function describeCosts(
 ): string {
   const dateRangeText = from === to ? from : `${from} to ${to}`;
   const [total] = sumRows(rows, () => '');
-  if (total === undefined) return `no agent has run: ${dateRangeText} (UTC)`;
+  if (total === undefined) return `no agent runs: ${dateRangeText} (UTC)`;
   const cost = total.costUsd === null ? 'no known cost' : costText(total.costUsd);
   const breakdownBy = (heading: string, labelOf: (row: CostRow) => string): readonly string[] => {
     const totals = sumRows(rows, labelOf).toSorted((a, b) => (b.costUsd ?? 0) - (a.costUsd ?? 0) || b.runs - a.runs);
@@ -30,7 +30,7 @@ export function describeCosts(
     ];
   };
   return joinSections(
-    [`${cost} for ${pluralize(total.runs, 'run')} of agents: ${dateRangeText} (UTC)`],
+    [`${cost} for ${pluralize(total.runs, 'agent run')}: ${dateRangeText} (UTC)`],
     [formatChart(rows, from, to, columns)],
     breakdownBy('REPOSITORY', ({ repository }) => repository),
     breakdownBy('PC', ({ peer }) => nameOf(peer)),
@@ -44,12 +44,12 @@ export function describeCosts(
 
 /** The label for a run whose agent is unknown. A PC reports which agent it used only when the run ends. */
 export const unknownAgentLabel = 'not reported';
-const unknownAgentFootnote = `${unknownAgentLabel}: runs that go on, were cancelled, or whose PC was lost, and old ones that this PC has missed`;
+const unknownAgentFootnote = `${unknownAgentLabel}: the agent is unknown if a run is still in progress, was cancelled, lost its PC, or ended long ago while this PC was offline`;
 
 const costCells = ({ costUsd, runs }: CostRow): readonly string[] => [costText(costUsd), `${runs}`];
 
 const unpricedRunsFootnote = (runs: number): string =>
-  `${pluralize(runs, 'run has', 'runs have')} no price: a subscription, a model of your own, or a program that does not tell what it costs`;
+  `${pluralize(runs, 'run has', 'runs have')} no known cost: the agent used a subscription or a local model, or does not report costs`;
 
 /** Draws a bar for each day or month. If no run has a price, the bars show the number of runs. */
 function formatChart(rows: readonly CostRow[], from: string, to: string, columns: number | null): string {

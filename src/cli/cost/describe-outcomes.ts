@@ -17,7 +17,7 @@ export function describeOutcomes(
   if (allOutcomes === undefined) return null;
   const costs = allCosts.filter(({ day, repository }) => day >= outcomesFrom && isOnForge(repository));
   const outcomes = allOutcomes.filter(({ day }) => day >= outcomesFrom);
-  const limitNote = outcomesFrom > from && `This PC knows the pull requests only from ${outcomesFrom} on.`;
+  const limitNote = outcomesFrom > from && `This PC has no data on pull requests before ${outcomesFrom}.`;
   if (costs.length + outcomes.length === 0) return limitNote || null;
   const total = sumCounts(outcomes);
   const breakdownBy = (heading: string, labelOf: LabelOf): readonly string[] => {
@@ -42,7 +42,7 @@ export function describeOutcomes(
   };
   const notes = [
     'The cost per merged pull request includes failed, closed and unfinished work.',
-    total.unknown > 0 && 'Unknown: still open when the mesh stopped following it, after two weeks.',
+    total.unknown > 0 && 'Unknown: the pull request was still open when the mesh stopped tracking it after two weeks.',
     limitNote && `${limitNote} The cost per merged pull request counts from that day too.`,
   ];
   return joinSections(

@@ -47,7 +47,7 @@ export async function explainReference(
   if (task !== null) return {};
   if (reply.type === 'not-found') return { note: `${reply.repository} has no issue or pull request ${number}` };
   if (reply.type === 'several')
-    return { note: `to see why, name the repository, as in \`peer task ${reply.repositories[0]}#${number}\`` };
+    return { note: `to see why, specify the repository, as in \`peer task ${reply.repositories[0]}#${number}\`` };
   const repository = owner && name ? `${owner}/${name}` : null;
   const fix = `run \`peer watch --repo ${repository ?? 'OWNER/NAME'}\``;
   return {

@@ -52,7 +52,7 @@ export async function resolveGrant(
   const slugs = new Set([...(watch.with ?? []).flatMap((one) => one.repository ?? []), ...others.map(slugOf)]);
   const command = ['peer watch --repo', watch.repository, ...[...slugs].map((slug) => `--with ${slug}`)].join(' ');
   throw usageError(
-    `${watch.repository} is watched, so the watch decides what its tasks may read: to allow ${slugOf(missing)}, run \`${command}\``,
+    `${watch.repository} is watched, so its tasks can read only the repositories that \`peer watch --with\` allows. To allow ${slugOf(missing)}, run \`${command}\`.`,
   );
 }
 

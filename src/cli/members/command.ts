@@ -8,7 +8,7 @@ import { fetchMembers } from './fetch-members.ts';
 export function addMembersCommand(program: Command, context: Context): void {
   program
     .command('members')
-    .description('list the PCs that belong to the mesh, also those that are off')
+    .description('list the PCs that belong to the mesh, including those that are offline')
     .option('--json', 'as JSON')
     .addHelpText('after', '\nExamples:\n  peer members')
     .action(async ({ json }: { readonly json?: boolean }) => {
@@ -26,23 +26,23 @@ interface RemoveFlags {
 export function addRemoveCommand(program: Command, context: Context): void {
   program
     .command('remove')
-    .description('shut a lost, stolen or sold PC out of the mesh, and change its key')
+    .description('remove a lost, stolen or sold PC from the mesh, and change the mesh key')
     .argument('[pc]', 'its name or id, as `peer members` shows it')
-    .option('--codes', 'remove no PC, but make all join codes and copies of the key useless')
+    .option('--codes', 'invalidate all join codes and copies of the key, without removing a PC')
     .option('--json', 'as JSON')
     .addHelpText(
       'after',
       `
 Examples:
   peer remove old-laptop
-  peer remove --codes        # after a code or a backup got into other hands
+  peer remove --codes        # after a join code or a backup has leaked
 
-The other PCs get the new key by themselves, also those that are off, once they
-are back. What the removed PC worked on continues elsewhere. To let it in again,
-use \`peer invite\`.`,
+The other PCs get the new key automatically. Offline PCs get it when they
+reconnect. The tasks of the removed PC continue on other PCs. To add the removed
+PC again, use \`peer invite\`.`,
     )
     .action(async (pc: string | undefined, { codes = false, json }: RemoveFlags) => {
-      if (codes === (pc !== undefined)) throw usageError('name one PC to remove, as in `peer members`, or use --codes');
+      if (codes === (pc !== undefined)) throw usageError('specify either one PC from `peer members` or --codes');
       // Fail early if the local peer is too old for member commands. Its `not-found` reply to the removal would look
       // like an unknown PC name.
       await fetchMembers(context);

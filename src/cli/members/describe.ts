@@ -19,7 +19,7 @@ export function describeMembers({ mesh, isOpen, members }: MembersJson, columns:
     formatMembershipChange(member),
   ]);
   const openMeshNotice = isOpen
-    ? ['', 'Whoever has the key of this mesh can join it, until you remove a PC or use `peer remove --codes`.']
+    ? ['', 'Anyone with the mesh key can join, until you remove a PC or run `peer remove --codes`.']
     : [];
   return [
     `the mesh ${sanitizeName(mesh)}`,
@@ -49,27 +49,32 @@ export function describeRemoval({
   );
   return [
     name === null
-      ? 'the mesh has a new key: earlier join codes open nothing'
-      : `removed ${name}: it gets nothing any more, and the mesh has a new key`,
-    ...(saveError === null ? [] : [`this PC could not save that (${saveError}): when it can, run the command again`]),
-    ...outdatedPcs.map((entry) => `${sanitizeName(entry)} has an older version and is out until you update it`),
+      ? 'the mesh has a new key: earlier join codes no longer work'
+      : `removed ${name}: it can no longer connect, and the mesh has a new key`,
+    ...(saveError === null
+      ? []
+      : [`this PC could not save the change (${saveError}). Fix the problem, and run the command again.`]),
+    ...outdatedPcs.map(
+      (entry) => `${sanitizeName(entry)} runs an older version, and cannot connect until you update it`,
+    ),
     remainingMembers.length === 0
       ? 'no other PC belongs to the mesh now'
-      : `these still belong to it: ${remainingMembers.join(', ')}. If you do not know one of them, remove it too.`,
+      : `remaining members: ${remainingMembers.join(', ')}. If you do not recognize one of them, remove it too.`,
     ...watches.map(
-      (entry) => `${name} has set up the watch of ${entry}, which goes on: \`peer unwatch --repo ${entry}\` ends it`,
+      (entry) =>
+        `${name} started watching ${entry}, which is still watched. To stop, run \`peer unwatch --repo ${entry}\`.`,
     ),
     ...(rolledOutVersion === null
       ? []
       : [
-          `${name} chose the program that runs here, version ${sanitizeName(rolledOutVersion)}: if you do not trust it, install issue-mesh again on each PC, and delete "programs" in its state folder`,
+          `${name} installed the version of issue-mesh that runs on this PC (${sanitizeName(rolledOutVersion)}). If you do not trust that version, reinstall issue-mesh on each PC, and delete "programs" in each state folder.`,
         ]),
-    ...(name === null ? [] : ['', `If ${name} is lost or stolen, revoke now what it had:`, ...revocationChecklist]),
+    ...(name === null ? [] : ['', `If ${name} is lost or stolen, revoke its credentials now:`, ...revocationChecklist]),
   ].join('\n');
 }
 
 const revocationChecklist = [
-  '  - its login at GitHub: https://github.com/settings/tokens and https://github.com/settings/applications',
-  '  - the login or API key of its agents, at their vendor',
-  '  - each key that its config.json names in "passEnv"',
+  '  - its GitHub token: https://github.com/settings/tokens and https://github.com/settings/applications',
+  '  - the API keys or subscription sessions of its agents',
+  '  - each key that is listed under "passEnv" in its config.json',
 ];

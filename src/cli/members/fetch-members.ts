@@ -14,6 +14,6 @@ export async function fetchMembers(context: Context): Promise<MembersJson> {
     return await clientOf(context).call('members');
   } catch (error) {
     if (!isFromOlderPeer(error)) throw error;
-    throw usageError('the peer here still runs an older version: run `peer restart`');
+    throw usageError('the peer on this PC still runs an older version: run `peer restart`');
   }
 }

@@ -32,7 +32,7 @@ export function describeGroups(
 ): string {
   const alertLines = alerts.map((text) => `  ${text}`);
   const alertsOnlySection = alerts.length === 0 ? [] : [`${groupHeadings.person} ${alerts.length}`, ...alertLines];
-  if (tasks.length === 0) return joinSections(alertsOnlySection, ['no tasks yet: submit one with `peer submit`']);
+  if (tasks.length === 0) return joinSections(alertsOnlySection, ['No tasks yet. To create one, run `peer submit`.']);
   const titleOf = createTitleFormatter(tasks);
   const groups = groupWork(piecesOfWork(tasks), nowMs);
   const rowsPerGroup = allocateLines(groups, maxLines);
@@ -67,7 +67,7 @@ export function describeGroups(
   const blockedTasks = visibleWork.flatMap(({ group, work }) => (isBlockedGroup(group) ? [work.current] : []));
   const footnotes = terminalWidth === null ? [] : taskFootnotes(blockedTasks);
   const truncationHint = groups.some((group, index) => group.rows.length > (rowsPerGroup[index] ?? 0))
-    ? [`\`peer tasks\` lists all ${tasks.length} tasks`]
+    ? [`To list all ${tasks.length} tasks, run \`peer tasks\`.`]
     : [];
   return joinSections(groups.some(({ name }) => name === 'person') ? [] : alertsOnlySection, ...sections, [
     ...footnotes,
@@ -88,10 +88,10 @@ function actionHints(tasks: readonly TaskJson[], terminalWidth: number | null): 
   const showsAnswerHint = terminalWidth === null && tasks.some(({ status }) => status === 'needs-answer');
   const hasFailed = tasks.some(({ status }) => status === 'failed');
   const hints = [
-    ...(showsAnswerHint ? ['`peer answer TASK TEXT` answers a question'] : []),
-    ...(hasFailed ? ['`peer retry TASK` tries a failed one again'] : []),
+    ...(showsAnswerHint ? ['To answer a question, run `peer answer TASK TEXT`.'] : []),
+    ...(hasFailed ? ['To retry a failed task, run `peer retry TASK`.'] : []),
   ];
-  return hints.length === 0 ? [] : [[...hints, '`peer task TASK` says more'].join('; ')];
+  return hints.length === 0 ? [] : [[...hints, 'For details, run `peer task TASK`.'].join(' ')];
 }
 
 /** Whether a problem blocks work until the user acts. These problems are listed under "Needs you". */

@@ -26,7 +26,7 @@ export function describeStatus(status: StatusJson, nowMs: number, columns: numbe
     { terminalWidth: columns, flexibleColumn: 'SPECIALTIES', optionalColumns: ['TODAY', 'SPECIALTIES'] },
   );
   const lostPeerLines = status.lost.map(
-    (peer) => `${sanitizeName(peer.name)} was ${lostPeerText(peer, nowMs)}, without a goodbye`,
+    (peer) => `${sanitizeName(peer.name)} unexpectedly ${lostPeerText(peer, nowMs)}`,
   );
   const refusedPeerLines = status.refused.map(
     ({ peer, reason }) => `refused ${peer.slice(-8)}: ${sanitizeLine(reason)}`,
@@ -55,14 +55,14 @@ export function describeStatus(status: StatusJson, nowMs: number, columns: numbe
 function problemLines({ problems, peer, peers, names, lost }: StatusJson): readonly string[] {
   const whyOff = problems.find(({ type }) => type === 'disk-full')?.text;
   if (peers.every(({ self }) => !self))
-    return [sanitizeLine(whyOff ?? 'the peer of this PC is not running: `peer start` starts it')];
+    return [sanitizeLine(whyOff ?? 'No peer is running on this PC. To start one, run `peer start`.')];
   const otherProblems = problems.filter((problem) => !isAlert(problem));
   if (otherProblems.length > 0) return otherProblems.map(({ text }) => `problem: ${sanitizeLine(text)}`);
   if (peers.length > 1 || lost.length > 0) return [];
   const hasKnownOtherPeers = Object.keys(names).some((peerId) => peerId !== peer);
   return hasKnownOtherPeers
-    ? ['no other PC of this mesh is connected: `peer start` starts the peer there, and `peer invite` adds a new PC']
-    : ['no other peer found: `peer invite` prints the code that lets another PC join'];
+    ? ['No other PC is connected. Run `peer start` on your other PCs, or add a PC with `peer invite`.']
+    : ['No other PC was found. To add a PC, run `peer invite`.'];
 }
 
 function versionLines({ versions, names }: StatusJson): readonly string[] {
@@ -93,7 +93,7 @@ function missingLoginLines(peers: StatusJson['peers']): readonly string[] {
     );
     const forge = serverOf(cause) ?? 'GitHub';
     return [
-      `${names} cannot do tasks from ${sanitizeLine(forge)}: ${sanitizeLine(causeText(cause, null, null, group.length === 1))}`,
+      `${names} cannot work on tasks from ${sanitizeLine(forge)}: ${sanitizeLine(causeText(cause, null, null, group.length === 1))}`,
     ];
   });
 }
@@ -118,7 +118,7 @@ function spendingLines({
 }: StatusJson['spend']): readonly string[] {
   if (meshUsd === 0 && dailyBudgetUsd === null && meshDailyBudgetUsd === null) return [];
   const mesh = formatUsd(meshUsd, meshDailyBudgetUsd);
-  return [`spent today (UTC): ${mesh} in the mesh, ${formatUsd(hereUsd, dailyBudgetUsd)} here`];
+  return [`spent today (UTC): ${mesh} in the mesh, ${formatUsd(hereUsd, dailyBudgetUsd)} on this PC`];
 }
 
 function missingSandboxLines(peers: StatusJson['peers']): readonly string[] {
@@ -127,7 +127,7 @@ function missingSandboxLines(peers: StatusJson['peers']): readonly string[] {
     .map(({ name }) => name);
   if (unsandboxedNames.length === 0) return [];
   return [
-    `no sandbox on ${unsandboxedNames.join(', ')}: agents there can read all your files; run \`peer doctor\` there for the fix`,
+    `no sandbox on ${unsandboxedNames.join(', ')}: agents there can read all your files. To see how to fix this, run \`peer doctor\` there.`,
   ];
 }
 

@@ -89,7 +89,9 @@ export function describeTask(
 
 const withFirstStep = ([label, text]: DetailRow, firstStep: string | null): DetailRow => [
   label,
-  label === 'next' && text !== null && firstStep !== null ? `${firstStep}; ${text}` : text,
+  label === 'next' && text !== null && firstStep !== null
+    ? `${firstStep.charAt(0).toUpperCase()}${firstStep.slice(1)}. ${text}`
+    : text,
 ];
 
 /** Once something is published, the heading is about the piece of work as it is now, whichever step was named. */
@@ -152,7 +154,7 @@ function latestStepRow({ id }: TaskJson, work: Work | null, nameOf: PeerNameLook
 function savedWorkRow({ id, status, attempts, keptWork }: TaskJson): DetailRow {
   const isWorkingWithCheckpoint = status === 'working' && attempts.some(({ checkpoints }) => checkpoints.length > 0);
   const shortId = id.slice(0, 8);
-  const hint = `\`peer diff ${shortId}\` shows it; \`peer checkout ${shortId}\` brings it into your clone`;
+  const hint = `To see the changes, run \`peer diff ${shortId}\`. To get them into your clone, run \`peer checkout ${shortId}\`.`;
   return ['work', isWorkingWithCheckpoint || keptWork !== null || status === 'in-review' ? hint : null];
 }
 

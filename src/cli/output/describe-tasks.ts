@@ -22,7 +22,7 @@ export function describeTasks(
   nowMs: number,
   terminalWidth: number | null = null,
 ): string {
-  if (tasks.length === 0) return 'no tasks yet: submit one with `peer submit`';
+  if (tasks.length === 0) return 'No tasks yet. To create one, run `peer submit`.';
   const titleOf = createTitleFormatter(tasks);
   const hasTriggers = tasks.some(({ trigger }) => trigger !== null);
   const workByStep = new Map(piecesOfWork(tasks).flatMap((work) => work.steps.map(({ id }) => [id, work])));

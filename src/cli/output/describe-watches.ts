@@ -12,7 +12,7 @@ export function describeWatches(
   nowMs: number,
   columns: number | null = null,
 ): string {
-  if (watches.length === 0) return 'no repository is watched: start with `peer watch --repo owner/name`';
+  if (watches.length === 0) return 'No repository is watched. To watch one, run `peer watch --repo owner/name`.';
   const rows = watches.map((watch) => [
     watch.repository,
     sanitizeLine(watch.label),
@@ -20,7 +20,7 @@ export function describeWatches(
     pollerText(watch, localPeerId),
     lastPollText(watch, localPeerId, nowMs),
   ]);
-  const table = formatTable(['REPOSITORY', 'LABEL', 'BUDGET', 'POLLED BY', 'LAST LOOK'], rows, {
+  const table = formatTable(['REPOSITORY', 'LABEL', 'BUDGET', 'POLLED BY', 'LAST POLL'], rows, {
     terminalWidth: columns,
     flexibleColumn: 'REPOSITORY',
   });
@@ -55,8 +55,8 @@ const settingLines = ({
   here,
   with: others,
 }: WatchJson): readonly string[] => [
-  ...(formerly === undefined ? [] : [`it was called ${formerly} before`]),
-  ...(bots.length === 0 ? [] : [`${bots.join(', ')} may start work, too`]),
+  ...(formerly === undefined ? [] : [`renamed from ${formerly}`]),
+  ...(bots.length === 0 ? [] : [`${bots.join(', ')} can also start work`]),
   ...(others === undefined ? [] : [`agents and checks may also read ${formatOthers(others)}`]),
   ...(maxOpen === undefined
     ? []
@@ -87,7 +87,7 @@ export const formatRateLimit = ({ remaining, limit, resetAt }: NonNullable<Watch
 
 /** Summarizes a watch: `acme/widgets for the label peer, polled by alpha`. */
 export const formatWatchSummary = ({ repository, label, poller }: WatchJson): string =>
-  `${repository} for the label ${sanitizeLine(label)}, ${poller === null ? 'polled by no PC yet' : `polled by ${sanitizeName(poller.name)}`}`;
+  `${repository} for the label ${sanitizeLine(label)}, ${poller === null ? 'not polled by any PC yet' : `polled by ${sanitizeName(poller.name)}`}`;
 
 const pollerText = ({ poller }: WatchJson, localPeerId: string): string =>
   poller === null ? 'nobody' : `${sanitizeName(poller.name)}${poller.peer === localPeerId ? ' (here)' : ''}`;
@@ -115,7 +115,7 @@ export function describeWatchReply({ watch, backlog, notes }: WatchReply): strin
   const backlogLines = backlog.map(({ issue, task }) => `#${issue} is task ${task.slice(0, 8)}`);
   const { budgetUsd } = watch;
   const settings = [
-    ...(budgetUsd === null ? [] : [`each issue may cost ${formatUsd(budgetUsd)}`]),
+    ...(budgetUsd === null ? [] : [`the budget for each issue is ${formatUsd(budgetUsd)}`]),
     ...settingLines(watch),
   ];
   return [
@@ -123,6 +123,6 @@ export function describeWatchReply({ watch, backlog, notes }: WatchReply): strin
     ...settings,
     ...notes.map((note) => `note: ${sanitizeLine(note)}`),
     ...backlogLines,
-    `on each PC, \`peer doctor --repo ${sanitizeLine(watch.repository)}\` tries its install and tests for free`,
+    `To check that the repository's setup and tests work, run \`peer doctor --repo ${sanitizeLine(watch.repository)}\` on each PC. This starts no agent.`,
   ].join('\n');
 }

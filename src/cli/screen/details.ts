@@ -109,8 +109,8 @@ export function peerDetailLines(
   if ('peer' in row) return fieldLines(peerFields(state, row.peer), width, maxLinesPerField);
   if ('refused' in row) return [[span(row.refused)]];
   const fields: readonly DetailRow[] = [
-    ['now', `${lostPeerText(row.lost, state.nowMs)} without a goodbye`],
-    ['why', 'it was switched off, fell asleep, crashed or lost its network'],
+    ['now', `unexpectedly ${lostPeerText(row.lost, state.nowMs)}`],
+    ['why', 'the PC was switched off, went to sleep, crashed or lost its network'],
     ['next', 'other PCs continue its tasks'],
   ];
   return fieldLines(fields, width, maxLinesPerField);
@@ -124,7 +124,7 @@ function peerFields({ nowMs, tasks, titleOf }: ScreenState, peer: PeerJson): rea
     ...activeTasks.map((task, index): DetailRow => [index === 0 ? 'works on' : '', titleOf(task)]),
     ['agent', agentsText(peer, nowMs)],
     ['sandbox', peer.executor === null ? null : (peer.sandbox ?? 'none: agents there can read all your files')],
-    ['best at', peer.specialties.join(', ') || 'nothing in particular'],
+    ['best at', peer.specialties.join(', ') || null],
     ['today', isCostUnknown(peer) ? null : formatUsd(peer.spentTodayUsd ?? 0)],
     ['seen', peer.connected ? 'now' : `${formatElapsed(peer.lastSeenMs)} ago`],
     ['version', `${peer.version}, ${peer.peer}`],

@@ -34,7 +34,8 @@ export class DiffFeed {
     this.#load(task).then(
       ({ ageText, text }) => {
         const lines = secrets.redact(text || 'no file has changed').split('\n');
-        const truncationHint = lines.length > maxLines ? [`… \`peer diff ${task.id.slice(0, 8)}\` shows the rest`] : [];
+        const truncationHint =
+          lines.length > maxLines ? [`… to see the rest, run \`peer diff ${task.id.slice(0, 8)}\``] : [];
         dispatchLines([ageText, ...lines.slice(0, maxLines), ...truncationHint]);
       },
       (error: unknown) => dispatchLines([toExitReport(error, 'diff').message ?? '']),

@@ -38,7 +38,7 @@ export function applyKey(state: ScreenState, key: string): ScreenState {
     case 'o':
       // Only reached if the task has no URL. Otherwise `effectOf` handles the key.
       return state.focusedPane === 'tasks'
-        ? { ...state, notice: 'it has neither a pull request nor an issue yet' }
+        ? { ...state, notice: 'this task has no pull request or issue to open' }
         : state;
     case 'enter':
       return state.view === 'overview' && state.cursors[state.focusedPane].id !== null

@@ -108,7 +108,9 @@ export function renderTaskList(state: ScreenState, width: number, height: number
   const { taskRows: rows, cursors, focusedPane, filters } = state;
   const visibleRows = visibleTaskRows(state, height);
   if (rows.length === 0)
-    return [[span(filters.tasks === '' ? ' no tasks yet: submit one with `peer submit`' : ' no task matches', 'dim')]];
+    return [
+      [span(filters.tasks === '' ? ' No tasks yet. To create one, run `peer submit`.' : ' no task matches', 'dim')],
+    ];
   return highlightSelected(
     visibleRows.map((row) => renderTaskLine(state, row, width)),
     visibleRows,

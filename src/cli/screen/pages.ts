@@ -17,7 +17,7 @@ export function renderPageLines(state: ScreenState): readonly Line[] {
   const history = historyLines(task, state.columns);
   return [
     ...taskDetailLines(state, task, state.columns, maxLinesPerField),
-    ...(history.length === 0 ? [] : [[], [span(' What happened, the latest first', 'bold')], ...history]),
+    ...(history.length === 0 ? [] : [[], [span(' History, newest first', 'bold')], ...history]),
   ];
 }
 
@@ -43,20 +43,20 @@ function diffStyles(line: string): readonly Style[] {
 const keyHelp: readonly (readonly [keys: string, what: string])[] = [
   ['↑ ↓  j k', 'move'],
   ['PgUp PgDn', 'move by a page'],
-  ['g G', 'to the first, to the last'],
-  ['Tab', 'between the tasks and the PCs'],
-  ['Enter', 'everything about the selected task or PC'],
-  ['l', "the log of the task's agent; ← → other attempts"],
-  ['d', 'what its agent has changed'],
-  ['o', 'open its pull request or issue in the browser'],
-  ['/', 'show only what matches'],
-  ['Esc', 'back; show everything again; follow the work'],
+  ['g G', 'go to the top, go to the bottom'],
+  ['Tab', 'switch between tasks and PCs'],
+  ['Enter', 'show details of the selected task or PC'],
+  ['l', "show the agent's log (← → for other attempts)"],
+  ['d', "show the agent's changes"],
+  ['o', 'open the pull request or issue in the browser'],
+  ['/', 'filter the list'],
+  ['Esc', 'go back, clear the filter, or auto-select'],
   ['q', 'quit'],
 ];
 
 const helpNotes = [
-  'This screen changes nothing. To act on a task, run `peer answer`, `peer retry`, `peer cancel` or `peer adopt` in another terminal, with the number of its issue or the first 8 characters of its id.',
-  '`peer status | cat` prints the screen once, and `peer status --json` is for programs.',
+  'This screen is read-only. To act on a task, run `peer answer`, `peer retry`, `peer cancel` or `peer adopt` in another terminal, with the issue number or the task ID.',
+  'To print the status once, run `peer status | cat`. For scripts, use `peer status --json`.',
 ];
 
 const helpLines = (width: number): readonly Line[] => [

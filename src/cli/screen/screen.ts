@@ -103,5 +103,5 @@ async function runScreenLoop(
 
 async function openUrl(url: string, env: Context['env'], showNotice: (text: string) => void): Promise<void> {
   showNotice(`opening ${url}`);
-  if (!(await openInBrowser(url, env))) showNotice(`no browser here; the URL is\n${url}`);
+  if (!(await openInBrowser(url, env))) showNotice(`no browser was found; open this URL:\n${url}`);
 }

@@ -26,8 +26,8 @@ const logIntervalMs = { min: 500, max: 4_000 };
 /** Delay before loading the selected log, so that scrolling through the tasks does not fetch every log. */
 const logDebounceMs = 150;
 
-const stoppedMessage = 'the peer here has stopped; waiting for it';
-const unresponsiveMessage = 'the peer here does not answer; waiting for it';
+const stoppedMessage = 'the peer on this PC stopped; reconnecting';
+const unresponsiveMessage = 'the peer on this PC is not responding';
 
 /** Events that trigger a status refresh, because they change which peers are reachable. */
 const reachabilityEvents: readonly string[] = ['peer-up', 'peer-down'];

@@ -63,14 +63,14 @@ function summaryText({ mesh, tasks }: ScreenState): string {
   const activeCount = [...tasks.values()].filter(({ state }) => state === 'assigned' || state === 'publishing').length;
   const cost = meshUsd === 0 && meshDailyBudgetUsd === null ? [] : [`${formatUsd(meshUsd, meshDailyBudgetUsd)} today`];
   const isLocalPeerOff = mesh.peers.every(({ self }) => !self);
-  const fix = mesh.problems.some(({ type }) => type === 'disk-full') ? 'its disk is full' : '`peer start`';
+  const fix = mesh.problems.some(({ type }) => type === 'disk-full') ? 'its disk is full' : 'run `peer start`';
   const waitingCount = (mesh.queues ?? []).reduce((sum, { waiting }) => sum + waiting, 0);
-  const localPeerHint = isLocalPeerOff ? [`not running on this PC: ${fix}`] : [];
+  const localPeerHint = isLocalPeerOff ? [`no peer on this PC: ${fix}`] : [];
   return [
     '',
     pluralize(mesh.peers.length, 'PC'),
     ...localPeerHint,
-    `${pluralize(activeCount, 'task')} under way`,
+    `${pluralize(activeCount, 'task')} running`,
     ...(waitingCount === 0 ? [] : [formatWaitingCount(waitingCount)]),
     ...cost,
   ].join(' · ');
@@ -87,7 +87,7 @@ const keyHintsByView: Readonly<Record<Exclude<ScreenView, 'overview'> | Pane, re
 };
 
 /** Extra key hint, shown while the selection does not automatically follow the active task. */
-const followHint = 'Esc follow the work';
+const followHint = 'Esc auto-select';
 
 /** Key hints for a PC's details view. Unlike a task, a PC has no log, diff or web page. */
 const peerDetailsHints = ['Esc back', 'q quit', '↑↓ scroll'] as const;
@@ -114,10 +114,10 @@ function renderFooter(state: ScreenState): readonly Line[] {
 function renderFooterLine({ columns, view, focusedPane, isEditingFilter, isFollowing, filters }: ScreenState): Line {
   const filter = filters[focusedPane];
   if (isEditingFilter)
-    return [span(' /', 'bold'), span(filter), span(' ', 'inverse'), span('  Enter keeps it, Esc clears it', 'dim')];
+    return [span(' /', 'bold'), span(filter), span(' ', 'inverse'), span('  Enter to apply, Esc to clear', 'dim')];
   if (view === 'story' && focusedPane === 'peers') return renderHints(peerDetailsHints, columns);
   if (view !== 'overview') return renderHints(keyHintsByView[view], columns);
-  if (filter !== '') return [span(` /${filter}`, 'bold'), span('  Esc shows all again', 'dim')];
+  if (filter !== '') return [span(` /${filter}`, 'bold'), span('  Esc to clear', 'dim')];
   return renderHints(
     isFollowing ? keyHintsByView[focusedPane] : keyHintsByView[focusedPane].toSpliced(2, 0, followHint),
     columns,

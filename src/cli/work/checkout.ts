@@ -75,8 +75,8 @@ export async function checkout(
   };
   const lines = [
     work === null
-      ? `${taskName(task)} had saved nothing`
-      : `${branch === null ? 'fetched' : `${jsonOutput.switched ? 'switched to' : 'made the'} branch ${branch}:`} ${taskName(task)}, ${formatWorkAge(work)}`,
+      ? `${taskName(task)} has no saved work`
+      : `${branch === null ? 'fetched' : `${jsonOutput.switched ? 'switched to' : 'created'} branch ${branch}:`} ${taskName(task)}, ${formatWorkAge(work)}`,
     ...(checkoutResult?.hints ?? []).map(sanitizeLine),
     ...formatTakeOverResult(await client.task(task.id), takeOverResult),
     ...(jsonOutput.resume === null ? [] : [`to continue the conversation: ${jsonOutput.resume}`]),
@@ -84,12 +84,14 @@ export async function checkout(
   print<'checkout'>(context, flags.json, jsonOutput, lines.join('\n'));
   if (checkoutResult?.switchError != null) {
     // `git switch` would overwrite an ignored file, which `git stash` does not save.
-    const hint = `commit that or move it away, then run \`peer checkout ${task.id.slice(0, 8)}${flags.take ? ' --take' : ''}\` again`;
-    throw failedError(`did not switch, because ${sanitizeLine(checkoutResult.switchError)}: ${hint}`);
+    const hint = `Commit that work or move it away, and then run \`peer checkout ${task.id.slice(0, 8)}${flags.take ? ' --take' : ''}\` again.`;
+    throw failedError(`did not switch branches, because ${sanitizeLine(checkoutResult.switchError)}. ${hint}`);
   }
   if (takeOverResult === 'unanswered') {
-    const hint = `try again, or end the task with \`peer cancel ${task.id.slice(0, 8)}\``;
-    throw failedError(`the task was not taken, because its PCs are off or run an older version: ${hint}`);
+    const hint = `Try again, or cancel the task with \`peer cancel ${task.id.slice(0, 8)}\`.`;
+    throw failedError(
+      `could not take over the task, because the PCs that store it are offline or run an older version. ${hint}`,
+    );
   }
 }
 
@@ -110,11 +112,13 @@ function createTakeOverRequester(context: Context, { client, isTemporaryClient }
 function formatTakeOverResult(task: TaskJson, takeOverResult: TakeOverReply['type'] | null): readonly string[] {
   const shortId = task.id.slice(0, 8);
   if (takeOverResult === 'taken')
-    return ['the task is yours: the mesh has stopped, and `peer submit --here --prompt …` hands the work back'];
+    return [
+      'the task is yours: the mesh stopped working on it. To hand the work back, run `peer submit --here --prompt …`.',
+    ];
   if (takeOverResult === 'finished') return ['the agent had finished, so its work is published as usual'];
   return takeOverResult === null && !isEnded(task)
     ? [
-        `the mesh is still working, and will replace this state: before you commit, stop it with \`peer checkout ${shortId} --take\``,
+        `the mesh is still working on this task, and will replace these changes. Before you commit, stop the agent with \`peer checkout ${shortId} --take\`.`,
       ]
     : [];
 }
@@ -157,12 +161,14 @@ async function importAndCheckOut(
     const commit = work.branch === null ? null : work.commit;
     await setUpstream(clone, result.branch, { remote: remoteName, name: publishedBranch, commit });
     if (result.branch !== publishedBranch)
-      hints.push(`\`git push ${remoteName} HEAD:${publishedBranch}\` adds to the published branch`);
+      hints.push(`to add commits to the published branch, run \`git push ${remoteName} HEAD:${publishedBranch}\``);
   }
   const leftBehind = result.switchError === null ? await findCommitsLeftBehind(clone, result.branch, request) : null;
   if (leftBehind !== null) {
     const command = `git cherry-pick ${leftBehind.since.slice(0, 10)}..${leftBehind.branch}`;
-    hints.push(`your branch ${leftBehind.branch} has commits that this one lacks: \`${command}\` brings them over`);
+    hints.push(
+      `your branch ${leftBehind.branch} has commits that this branch lacks. To copy them, run \`${command}\`.`,
+    );
   }
   const checkedOut = { ...result, hints };
   await warnAboutToolConfig(context, clone, work);
@@ -186,7 +192,7 @@ async function warnAboutToolConfig({ err }: Context, clone: LocalClone, { base, 
   );
   const list = (names: readonly string[]): string => sanitizeLine([...new Set(names)].join(', '));
   if (configPaths.length > 0)
-    err(`note: the work changes ${list(configPaths)}, which can start programs: read that first`);
+    err(`note: the work changes ${list(configPaths)}, which can start programs. Review those changes first.`);
   if (skippedFilters.length === 0) return;
   const filters = await readAttribute('filter', paths, options);
   const unfiltered = paths.filter((path) => skippedFilters.includes(filters.get(path) ?? ''));

@@ -76,15 +76,15 @@ async function fetchWork<T>(context: Context, id: string, read: (client: Control
 export function addCheckoutCommand(program: Command, context: Context): void {
   program
     .command('checkout')
-    .description("make a task's work a branch of this clone, and switch to it")
+    .description("check out a task's work as a branch in this clone")
     .argument('<id>', taskArgumentHelp, parseTaskReference)
-    .option('--take', 'the agent saves its work and stops, and the mesh leaves the task to you')
+    .option('--take', 'take over the task: the agent saves its work and stops')
     .option('--json', 'as JSON')
     .addHelpText(
       'after',
       `
-It never overwrites your changes or commits. If the conversation of Claude Code
-or Codex was saved, it prints the command that continues it.
+This command never overwrites your changes or commits. If a Claude Code or Codex
+conversation was saved, it also prints the command to resume the conversation.
 
 Examples:
   peer checkout 7

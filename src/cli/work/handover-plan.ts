@@ -49,7 +49,7 @@ export async function planHandover(
   const remote = clone && (await findRemoteFor(repository, clone, context));
   if (clone === null || remote === null)
     throw usageError(
-      `--here sends the work in a clone of ${sanitizeLine(formatRepository(repository))}, and this folder is not one: go there`,
+      `--here sends the work in a clone of ${sanitizeLine(formatRepository(repository))}, but this folder is not such a clone. Run the command in your clone.`,
     );
   const prefix = remote.name === null ? 'refs/heads/' : `refs/remotes/${remote.name}/`;
   const branch = await readCurrentBranch(clone);
@@ -61,7 +61,7 @@ export async function planHandover(
     (await gitOutputOrNull(['symbolic-ref', '--quiet', `${prefix}HEAD`], clone.options))?.slice(prefix.length) ??
     flags.base;
   if (defaultBranch === undefined)
-    throw usageError("cannot find out the repository's default branch: name it with --base");
+    throw usageError("cannot determine the repository's default branch: specify it with --base");
   const exists = (name: string): boolean => remoteBranches?.tips.has(name) ?? true;
 
   const ownBranch = branch?.name === defaultBranch ? null : branch;

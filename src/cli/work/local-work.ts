@@ -19,7 +19,9 @@ export async function warnAboutLocalWork(context: Context, repository: Repositor
     ...(fileCount === 0 ? [] : [pluralize(fileCount, 'uncommitted file')]),
   ];
   if (counts.length > 0)
-    context.err(`note: your local work stays behind (${counts.join(', ')}): \`peer submit --here\` takes it along`);
+    context.err(
+      `note: the agent will not see your local work (${counts.join(', ')}). To include it, use \`peer submit --here\`.`,
+    );
 }
 
 export const rememberCloneOrWarn = (context: Context, repository: Repository): Promise<void> =>

@@ -5,7 +5,7 @@ import type { JsonOutput } from '../output/json-output.ts';
 export function addSkillCommand(program: Command, context: Context): void {
   program
     .command('skill')
-    .description('print a skill with which your own agent hands work to the mesh')
+    .description('print a skill that lets your own agent hand work to the mesh')
     .option('--json', 'as JSON')
     .addHelpText(
       'after',

@@ -50,7 +50,7 @@ export async function submitHere(
   if (continues !== null) await client.call('handoverSupport').catch(rethrowAsOutdatedPeer);
   else if (plan.earlierTask !== null && !isEnded(plan.earlierTask))
     throw notSentError(
-      `the mesh still works on this: stop it with \`peer checkout ${plan.earlierTask.id.slice(0, 8)} --take\``,
+      `the mesh is still working on this task: stop the agent with \`peer checkout ${plan.earlierTask.id.slice(0, 8)} --take\``,
     );
   const { draft, again } = await draftHandover(plan, flags, buildDraft);
   const { session = null } = flags;
@@ -81,7 +81,7 @@ export async function submitHere(
   const packed = await withProgress(context, 'packing your work', packPromise);
   context.err(describeDestination(plan));
   if (changes.excludedPaths.length > 0)
-    context.err(`not sent, as possible secrets or other repositories: ${formatPaths(changes.excludedPaths)}`);
+    context.err(`not sent, because they may be secrets or other repositories: ${formatPaths(changes.excludedPaths)}`);
   if (packed === null) {
     context.err(`note: this clone has no work beyond ${sanitizeLine(branch)}, so the task starts from there`);
     // Without new work or a new prompt, a finished issue runs again only with --again.
@@ -111,8 +111,8 @@ export async function submitHere(
   if (reply.type === 'existing') {
     const hint = reply.ended
       ? 'add --again'
-      : `end that with \`peer cancel ${reply.task.slice(0, 8)}\`, and add --again`;
-    throw failedError(`your work was not sent, because the issue has a task already: ${hint}`);
+      : `cancel that task with \`peer cancel ${reply.task.slice(0, 8)}\`, and add --again`;
+    throw failedError(`your work was not sent, because the issue already has a task: ${hint}`);
   }
   if (reply.type === 'refused') return reply;
   context.err(describeCopies(holders, draft.repository));
@@ -127,7 +127,7 @@ function describeCopies(holders: readonly string[], { type }: Repository): strin
   const holdersText = `your work is on ${joinWords(holders.map(sanitizeName), 'and')}`;
   return type === 'path'
     ? `${holdersText}, but the repository is a folder of this PC: keep this PC on`
-    : `${holdersText}: you can close this PC`;
+    : `${holdersText}: you can switch this PC off`;
 }
 
 /**
@@ -156,7 +156,9 @@ async function draftHandover(
 
 function describeDestination({ continues, target, isDefaultTarget }: HandoverPlan): string {
   if (continues === null)
-    return sanitizeLine(`the result will aim at ${target}${isDefaultTarget ? '' : ': --base names another branch'}`);
+    return sanitizeLine(
+      `the base branch will be ${target}${isDefaultTarget ? '' : ' (to choose another, use --base)'}`,
+    );
   const pull = continues.pull === null ? '' : `pull request #${continues.pull.number}, on `;
   return sanitizeLine(`this continues ${pull}the branch ${continues.branch}`);
 }
@@ -191,7 +193,7 @@ async function findRange(context: Context, plan: HandoverPlan, scratchDir: strin
     const isShallow = (await gitOutput(['rev-parse', '--is-shallow-repository'], clone.options)) === 'true';
     const fetchCommand = `git fetch ${isShallow ? '--unshallow ' : ''}${remoteName} ${branch}:${prefix}${branch}`;
     throw notSentError(
-      `this clone has no commit in common with ${branch}: run \`${fetchCommand}\`, or name another branch with --base`,
+      `this clone has no commit in common with ${branch}: run \`${fetchCommand}\`, or choose another branch with --base`,
     );
   }
   if (continues !== null && base !== tip && base !== head)

@@ -4,10 +4,9 @@ import { isRecheck } from '../../protocol/values/task-key.ts';
 import { followUpGoalOf, taskSubjectOf } from '../../view/follow-ups.ts';
 import type { TaskJson } from '../../view/task-json.ts';
 import { mergeWaitLabel } from '../../view/text/merge-text.ts';
-import { findEndedPart, steeringHint } from '../../view/text/parts-text.ts';
-import { answerHint } from '../../view/text/task-text.ts';
+import { findEndedPart } from '../../view/text/parts-text.ts';
 import { verdictText } from '../../view/text/verdict-text.ts';
-import { explainWait } from '../../view/text/wait-reason.ts';
+import { formatWaitReason } from '../../view/text/wait-reason.ts';
 import { findMergeWait, holdCauseOf, isBad, isRequested, type Work } from '../../view/work.ts';
 
 /**
@@ -19,7 +18,8 @@ export type NoticeEvent = (typeof NoticeEvents)[number];
 
 /**
  * A notification about a piece of work. Its strings contain no control characters. No string begins with untrusted text, because
- * a command could parse such text as an option.
+ * a command could parse such text as an option. Webhooks and commands receive `title` and `text` as released fields, so
+ * their wording does not follow that of the terminal.
  */
 export interface Notice {
   readonly event: NoticeEvent;
@@ -67,13 +67,13 @@ export function newsOf(work: Work): News | null {
   switch (waitsFor) {
     case 'answer':
     case 'approval':
-      return failure('An agent asks a question', answerHint(current));
+      return failure('An agent asks a question', formatAnswerHint(current));
     case 'parts': {
       const part = findEndedPart(work);
       if (part === undefined) return null;
       const topic = `${work.id} part ${part.number} ${part.work?.origin.id ?? ''}`;
       const task = part.work === null ? '' : ` (task ${part.work.current.id.slice(0, 8)})`;
-      const detail = `part ${part.number}${task} has ended without a merge; ${steeringHint(work)}`;
+      const detail = `part ${part.number}${task} has ended without a merge; the issue asks whether to try part ${part.number} again, or to continue without it`;
       return { step: current, topic, detail, event: 'failed', title: 'A part needs you', mayPass: true };
     }
     case 'retry':
@@ -82,7 +82,10 @@ export function newsOf(work: Work): News | null {
       const { waiting } = current;
       // A user has paused a PC on purpose, or has switched PCs off.
       if (waiting?.type !== 'declined' || waiting.declined.some(({ why }) => why.code === 'paused')) return null;
-      const detail = clip(explainWait(current) ?? '', maxReasonLength);
+      const detail = clip(
+        formatWaitReason(waiting) + formatSpecialtyHint(current, waiting.declined[0]?.why.code),
+        maxReasonLength,
+      );
       return { ...about(current), event: 'waiting', title: 'No PC can take a task', detail, mayPass: true };
     }
     case 'fix':
@@ -115,6 +118,19 @@ export function newsOf(work: Work): News | null {
       return { ...about(current), event: status, title: `A pull request was ${status}` };
   }
 }
+
+function formatAnswerHint({ id, plan }: TaskJson): string {
+  const shortId = id.slice(0, 8);
+  return plan === undefined
+    ? `\`peer answer ${shortId} TEXT\` answers`
+    : `\`peer task ${shortId}\` shows the plan; \`peer answer ${shortId} TEXT\` corrects it; \`peer answer ${shortId} --approve\` approves it`;
+}
+
+/** If even the first group of declining PCs lacks a specialty, no PC offers all that the task requires. */
+const formatSpecialtyHint = ({ id, requires }: TaskJson, firstCause: string | undefined): string =>
+  firstCause === 'requires'
+    ? `: start a PC that does, or \`peer start --specialties ${requires.join(',')}\` on one of them; \`peer cancel ${id.slice(0, 8)}\` gives the task up`
+    : '';
 
 /** A notification is sent once, so it leaves out the waits that end by themselves. */
 function readinessOf(work: Work): string {

@@ -14,14 +14,14 @@ export const formatMergedCount = (states: readonly PartJson['state'][]): string 
 /** Says in three sentences or more what the approval of a plan with parts starts, and what that may cost. */
 export function describeProposal({ list, budgetUsd = null }: PartsJson): readonly string[] {
   const [first = [], ...later] = turnsOf(list);
-  const starts = first.length === 1 ? 'starts first' : 'run at once';
+  const starts = first.length === 1 ? 'starts first' : 'start at the same time';
   const sentences = [
-    `each of its ${list.length} parts becomes an issue, with a pull request of its own`,
+    `each of the ${list.length} parts gets its own issue and pull request`,
     `${formatPartNames(first.map(({ number }) => number))} ${starts}`,
     ...later.flat().map(({ number, after }) => `part ${number} starts after the merge of ${formatPartNames(after)}`),
     budgetUsd === null
-      ? 'the watch has no budget, so there is no limit on what they cost together'
-      : `together they may cost ${formatUsd(budgetUsd * (list.length + 1))}: ${formatUsd(budgetUsd)} for each part, and for a last agent that looks for gaps`,
+      ? 'no budget is set for this repository, so the total cost has no limit'
+      : `the total budget is ${formatUsd(budgetUsd * (list.length + 1))}: ${formatUsd(budgetUsd)} for each part, and the same for a final check that nothing is missing`,
   ];
   return sentences.map((sentence) => `${sentence.charAt(0).toUpperCase()}${sentence.slice(1)}.`);
 }
@@ -49,22 +49,23 @@ export function partText(part: NonNullable<Work['parts']>[number], parent: Work)
   const { state, after, work } = part;
   const isOver = (number: number): boolean => ['done', 'skipped'].includes(parent.parts?.[number - 1]?.state ?? '');
   const blockers = after.filter((number) => !isOver(number));
-  if (state === 'skipped') return 'given up';
+  if (state === 'skipped') return 'skipped';
   if (state === 'done') return work?.status === 'merged' ? null : 'merged';
   if (state === 'ended') return 'ended without a merge';
   if (state === 'started') return work === null ? 'started' : null;
   if (parent.waitsFor !== 'parts') return 'stopped';
   if (state === 'unmade') return 'has no issue yet';
-  return blockers.length > 0 ? `waits for ${formatPartNames(blockers)}` : 'starts soon';
+  return blockers.length > 0 ? `waiting for ${formatPartNames(blockers)}` : 'starts soon';
 }
 
 /** Tells a person how to steer the parts. Null for other work. */
 export function steeringHint(work: Work): string | null {
   const shortId = work.current.id.slice(0, 8);
   const ended = findEndedPart(work);
-  if (ended !== undefined) return `the issue asks whether to try part ${ended.number} again, or to continue without it`;
-  if (work.current.parts?.state === 'stopped') return `\`peer retry ${shortId}\` resumes the parts`;
+  if (ended !== undefined)
+    return `A comment on the issue explains how to retry part ${ended.number} or continue without it.`;
+  if (work.current.parts?.state === 'stopped') return `To resume the parts, run \`peer retry ${shortId}\`.`;
   return work.waitsFor === 'parts'
-    ? `\`peer answer ${shortId} TEXT\` tells all their agents; \`peer cancel ${shortId}\` stops them`
+    ? `To send a message to the agents of all parts, run \`peer answer ${shortId} TEXT\`. To stop all parts, run \`peer cancel ${shortId}\`.`
     : null;
 }

@@ -19,7 +19,7 @@ export const isCostUnknown = ({ executor, spentTodayUsd }: PeerJson): boolean =>
   spentTodayUsd === null || ((executor === 'command' || executor === 'acp') && spentTodayUsd === 0);
 
 export const lostPeerText = ({ lostAt }: LostPeer, nowMs: number): string =>
-  `lost ${formatElapsed(nowMs - Date.parse(lostAt))} ago`;
+  `disconnected ${formatElapsed(nowMs - Date.parse(lostAt))} ago`;
 
 /**
  * Explains why a PC takes no work, or returns null. The end time ("until …"), if any, comes first, so that truncating
@@ -85,8 +85,8 @@ export function peerActivity(peer: PeerJson, title: string | undefined, nowMs: n
   if (unavailableReason !== null && peer.unavailable !== null) return { text: unavailableReason, tone: 'act' };
   if (title !== undefined) return { text: title, tone: 'plain' };
   // The PC can report that it is busy before this peer learns which task it runs.
-  if (running > 0) return { text: 'at work', tone: 'plain' };
+  if (running > 0) return { text: 'working', tone: 'plain' };
   // Keep the quiet style even without GitHub access, because not every user needs GitHub.
-  const idleText = `idle, best at ${specialties.join(', ') || 'nothing in particular'}`;
+  const idleText = specialties.length === 0 ? 'idle' : `idle, best at ${specialties.join(', ')}`;
   return { text: unavailableReason === null ? idleText : `${idleText}; ${unavailableReason}`, tone: 'quiet' };
 }

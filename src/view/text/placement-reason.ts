@@ -9,9 +9,9 @@ import { formatWaitReason } from './wait-reason.ts';
  * the repository.
  */
 const advantageTexts: readonly (readonly [part: string, words: string])[] = [
-  ['specialty', 'it is better at this kind of task'],
-  ['freeSlots', 'it has more room'],
-  ['warm', 'it has a clone of the repository'],
+  ['specialty', 'its specialties match best'],
+  ['freeSlots', 'it has more free slots'],
+  ['warm', 'it already has a clone of the repository'],
   ['success', 'its agents have succeeded more often'],
 ];
 
@@ -31,7 +31,7 @@ export function explainPlacement({ worker, bids, attempts }: TaskJson, nameOf: P
   );
   const reason =
     competingBid === undefined
-      ? 'no other PC bid in time'
+      ? 'no other PC offered to take the task'
       : explainWinningBid(winningBid, competingBid, attempts, nameOf);
   return `${nameOf(worker)}: ${reason}${declineGroups.length === 0 ? '' : `; ${formatWaitReason({ type: 'declined', declined: declineGroups })}`}`;
 }
@@ -45,12 +45,12 @@ function explainWinningBid(
   const competitorName = nameOf(competingBid.peer);
   if (competingBid.score > winningBid.score) {
     const hasTried = attempts.some(({ worker, outcome }) => worker === competingBid.peer && outcome !== null);
-    return hasTried ? `${competitorName} has tried it already` : `it answered before ${competitorName}`;
+    return hasTried ? `${competitorName} already tried this task` : `it answered before ${competitorName}`;
   }
   const winningAdvantages = advantageTexts.filter(
     ([component]) => (winningBid.parts[component] ?? 0) > (competingBid.parts[component] ?? 0),
   );
   return winningAdvantages.length === 0
-    ? `as good a choice as ${competitorName}`
+    ? `tied with ${competitorName}`
     : `${winningAdvantages.map(([, text]) => text).join(', ')}`;
 }

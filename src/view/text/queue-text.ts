@@ -6,9 +6,8 @@ interface Queue {
   readonly maxOpen: number;
 }
 
-/** As in `3 issues wait for a free slot`. */
-export const formatWaitingCount = (count: number): string =>
-  `${pluralize(count, 'issue waits', 'issues wait')} for a free slot`;
+/** As in `3 issues waiting for a free slot`. */
+export const formatWaitingCount = (count: number): string => `${pluralize(count, 'issue')} waiting for a free slot`;
 
 export const describeQueue = ({ repository, waiting, maxOpen }: Queue): string =>
   `${repository}: ${formatWaitingCount(waiting)} (--max-open ${maxOpen})`;

@@ -22,7 +22,7 @@ export function describeReason(explanation: Explanation, formatTime: TimeFormatt
   const subject = isPull ? 'pull request' : 'issue';
   const reopen = isOpen ? '' : `reopen the ${subject}, and `;
   const start = isPull
-    ? `To have it tested and merged, ${reopen}comment \`/peer merge\` on it. To let an agent repair it too, comment \`/peer\`.`
+    ? `To have the pull request tested and merged, ${reopen}comment \`/peer merge\` on it. To also let an agent fix it, comment \`/peer\`.`
     : `To start work, ${reopen}comment \`/peer\` on the issue.`;
   switch (reason.type) {
     case 'no-command':
@@ -32,7 +32,7 @@ export function describeReason(explanation: Explanation, formatTime: TimeFormatt
       };
     case 'not-allowed':
       return {
-        why: 'The only requests come from accounts that may not start work.',
+        why: 'All requests came from accounts that are not allowed to start work.',
         next: `${start} You need write access to ${repository}.`,
       };
     case 'too-old': {
@@ -42,25 +42,25 @@ export function describeReason(explanation: Explanation, formatTime: TimeFormatt
     }
     case 'answered':
       return {
-        why: `The mesh has answered ${formatCommand(reason, formatTime)}: ${toPlainText(reason.answer)}`,
+        why: `The mesh replied to ${formatCommand(reason, formatTime)}: ${toPlainText(reason.answer)}`,
         next: null,
       };
     case 'stopped':
       return { why: formatStop(reason, formatTime), next: start };
     case 'blocked':
       return {
-        why: `The issue waits until ${joinWords(reason.blockers, 'and')} ${reason.blockers.length === 1 ? 'is' : 'are'} closed.`,
-        next: 'The work then starts by itself. To start it now, comment `/peer` on the issue.',
+        why: `The issue is blocked until ${joinWords(reason.blockers, 'and')} ${reason.blockers.length === 1 ? 'is' : 'are'} closed.`,
+        next: 'The work will then start automatically. To start it now, comment `/peer` on the issue.',
       };
     case 'queued':
       return {
-        why: `The issue waits for a free slot: ${repository} has ${pluralize(reason.taken, 'issue')} in progress or in review, and its limit is ${reason.maxOpen} (\`--max-open\`).`,
-        next: 'When a pull request is merged or closed, the issue with the oldest label starts. To start this issue now, comment `/peer` on it.',
+        why: `The issue is waiting for a free slot: ${repository} has ${pluralize(reason.taken, 'issue')} in progress or in review, and its limit is ${reason.maxOpen} (\`--max-open\`).`,
+        next: 'When a pull request is merged or closed, the issue that was labelled first starts. To start this issue now, comment `/peer` on it.',
       };
     case 'mesh-full':
       return {
         why: 'The mesh has reached its limit of open tasks.',
-        next: 'The work starts when other tasks have ended. `peer tasks` lists them.',
+        next: 'The work starts when other tasks end. To list them, run `peer tasks`.',
       };
     case 'due':
       return isPolled
@@ -69,7 +69,7 @@ export function describeReason(explanation: Explanation, formatTime: TimeFormatt
             next: 'Wait for the next poll, which usually comes within 30 seconds.',
           }
         : {
-            why: `No PC polls ${repository}, so nobody has read ${formatCommand(reason, formatTime)}.`,
+            why: `No PC is polling ${repository}, so the mesh has not seen ${formatCommand(reason, formatTime)}.`,
             next: 'Run `peer watch` to see why.',
           };
     case 'working':
@@ -78,18 +78,18 @@ export function describeReason(explanation: Explanation, formatTime: TimeFormatt
       return needs[reason.need];
     case 'has-pull':
       return {
-        why: `The work continues in the pull request #${reason.pull}.`,
+        why: `The work continues in pull request #${reason.pull}.`,
         next: `Run \`peer task ${repository}#${reason.pull}\`.`,
       };
     case 'finished':
-      return { why: 'The last task has ended, and nobody has asked for more since.', next: start };
+      return { why: 'The last task ended, and nobody has requested more work since then.', next: start };
     case 'parent':
       return reason.isStopped
         ? {
-            why: 'The issue is built in parts, and they are stopped.',
+            why: 'The issue is split into parts, and the work on them is stopped.',
             next: `To continue, ${reopen}comment \`/peer\` on the issue.`,
           }
-        : { why: 'The issue is built in parts.', next: null };
+        : { why: 'The issue is split into parts.', next: null };
     case 'part':
       return reason.isParentStopped
         ? {
@@ -103,23 +103,26 @@ export function describeReason(explanation: Explanation, formatTime: TimeFormatt
     case 'followed':
       return isPolled
         ? describeFollowing(reason)
-        : { why: `No PC polls ${repository}, so nothing happens on #${number}.`, next: 'Run `peer watch` to see why.' };
+        : {
+            why: `No PC is polling ${repository}, so nothing happens on #${number}.`,
+            next: 'Run `peer watch` to see why.',
+          };
     case 'pull-ended':
       return {
         why: `The pull request is ${reason.state}.`,
-        next: 'To ask for more, comment `/peer` on an open issue.',
+        next: 'To request more work, comment `/peer` on an open issue.',
       };
   }
 }
 
 function describeFollowing({ isMergeOnly, merge }: Extract<Reason, { type: 'followed' }>): ReasonText {
   const why = isMergeOnly
-    ? 'Somebody has commented `/peer merge`. No agent works on the pull request.'
-    : 'The mesh follows the pull request, and an agent repairs its failures and conflicts.';
+    ? 'Someone commented `/peer merge`. No agent works on the pull request.'
+    : 'The mesh is tracking the pull request. An agent fixes failed checks and merge conflicts.';
   const next = {
     requested:
-      'The mesh merges it when its tests and CI pass, unless somebody has commented or pushed since `/peer merge`. If the merge needs you, the mesh says so on the pull request.',
-    possible: 'To have it merged, comment `/peer merge` on it.',
+      'The mesh merges the pull request when its tests and CI pass. A newer comment or commit cancels the `/peer merge`. If you need to act, the mesh comments on the pull request.',
+    possible: 'To merge the pull request, comment `/peer merge` on it.',
     'by-hand': 'The mesh does not merge this pull request. Merge it yourself.',
   };
   return { why, next: next[merge] };
@@ -128,34 +131,34 @@ function describeFollowing({ isMergeOnly, merge }: Extract<Reason, { type: 'foll
 const ageLimits = {
   watch: 'it is from before the repository was watched',
   age: 'it is more than 14 days old',
-  expired: 'the mesh has since stopped following the pull request, two weeks after it opened it',
-  pruned: 'the mesh has pruned the tasks from that time, and may already have done the work',
+  expired: 'the mesh stops tracking a pull request two weeks after opening it',
+  pruned: 'the mesh has deleted its records of tasks from that time, and may already have done the work',
 } as const;
 
 const needs = {
   answer: {
-    why: 'The agent has asked a question.',
+    why: 'The agent asked a question.',
     next: 'Answer it on the issue, in a comment that starts with `/peer`.',
   },
-  approval: { why: 'The agent has a plan that waits for an approval.', next: 'Comment `/peer approve` on the issue.' },
-  retry: { why: 'The last task has failed.', next: 'To try again, comment `/peer` on the issue.' },
+  approval: { why: "The agent's plan is waiting for approval.", next: 'Comment `/peer approve` on the issue.' },
+  retry: { why: 'The last task failed.', next: 'To try again, comment `/peer` on the issue.' },
 } as const;
 
 function formatStop({ by, at, source }: CommandFacts, formatTime: TimeFormatter): string {
   const deeds = {
     closed: 'closed the issue',
     label: 'removed the label',
-    comment: 'wrote `/peer stop`',
-    review: 'wrote `/peer stop`',
+    comment: 'commented `/peer stop`',
+    review: 'commented `/peer stop`',
   };
-  return `The work is stopped, because ${by ?? 'somebody'} ${deeds[source]} (${formatTime(at)}).`;
+  return `The work is stopped, because ${by ?? 'someone'} ${deeds[source]} (${formatTime(at)}).`;
 }
 
 function hintAtLabel({ labels, watchLabel, isPull }: Explanation): string {
   const planLabel = planLabelOf(watchLabel);
   if (isPull && hasLabel(labels, planLabel)) return ` The label \`${planLabel}\` has no effect on a pull request.`;
   // A label that was renamed, or that came with an imported issue, has no event under this name.
-  if (hasLabel(labels, watchLabel)) return ' It has that label, but its history does not say who added it.';
+  if (hasLabel(labels, watchLabel)) return ' The label is present, but the history does not show who added it.';
   const similar = labels.find((label) => findClosestWord(label, [watchLabel, planLabel]) !== null);
   return similar === undefined ? '' : ` The label \`${similar}\` looks similar, but starts nothing.`;
 }

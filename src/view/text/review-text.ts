@@ -18,7 +18,7 @@ const obstacles: Readonly<Partial<Record<MergeWait, string>>> = {
   draft: 'draft',
   conflict: 'conflict',
   changes: 'changes requested',
-  expectations: 'changes old tests',
+  expectations: 'edits existing tests',
   outrun: 'base moves too fast',
   refused: 'merge refused',
   dequeued: 'left the merge queue',
@@ -26,12 +26,12 @@ const obstacles: Readonly<Partial<Record<MergeWait, string>>> = {
 
 const mergeSteps: Readonly<Partial<Record<MergeWait, string>>> = {
   request: 'a request is waiting',
-  step: 'an agent is at work',
+  step: 'an agent is working',
   consent: 'needs a new `/peer merge`',
-  rules: 'blocked by a branch rule',
-  turn: 'waits for its turn to merge',
+  rules: 'blocked by branch protection',
+  turn: 'waiting for its turn to merge',
   update: 'behind its base branch',
-  recheck: 'waits for a recheck',
+  recheck: 'waiting for a recheck',
   queue: 'in the merge queue',
 };
 

@@ -79,7 +79,7 @@ export function stateTexts(work: Work, nameOf: PeerNameLookup, nowMs: number): r
 }
 
 const pullText = (work: Work, pull: PullJson, nowMs: number): string =>
-  isUnfollowed(work, nowMs) ? 'no longer followed after two weeks' : pullStateOrUnknownText(pull);
+  isUnfollowed(work, nowMs) ? 'no longer tracked (older than two weeks)' : pullStateOrUnknownText(pull);
 
 /** The pull request says how to resume. */
 const isUnfollowed = ({ pull, origin }: Work, nowMs: number): boolean =>

@@ -57,7 +57,7 @@ export function taskDetails(
     [
       'cancel',
       cancelPending
-        ? `pending until most of the PCs that store it are back; \`peer adopt ${id.slice(0, 8)}\` withdraws it`
+        ? `pending until most of the PCs that store the task are online. To withdraw the cancellation, run \`peer adopt ${id.slice(0, 8)}\`.`
         : null,
     ],
     [nextRoundWord(task), retriedAs && `as ${retriedAs.slice(0, 8)}`],
@@ -76,7 +76,10 @@ export function taskDetails(
           : formatUsd(costUsd ?? 0, budgetUsd),
     ],
     ['model', modelsText(task)],
-    ['twice?', mayRunTwice(task) && !hasLostMajority(task) ? 'a disconnected PC may also be working on it' : null],
+    [
+      'warning',
+      mayRunTwice(task) && !hasLostMajority(task) ? 'a disconnected PC may also be working on this task' : null,
+    ],
     ['follows', retryOf?.slice(0, 8) ?? null],
     ['duplicate', duplicateOf && `of ${duplicateOf.slice(0, 8)}`],
   ];
@@ -84,7 +87,7 @@ export function taskDetails(
 
 function totalCostText(work: Work): string | null {
   const usd = totalCostOf(work);
-  return usd === null ? null : `${formatUsd(usd)}, with the plan and the parts`;
+  return usd === null ? null : `${formatUsd(usd)}, including the plan and all parts`;
 }
 
 const proposalText = ({ parts, status }: TaskJson): string | null =>
@@ -94,8 +97,9 @@ const proposalText = ({ parts, status }: TaskJson): string | null =>
 function fixHint({ id }: TaskJson, work: Work | null): string | null {
   if (work?.current.id !== id || work.waitsFor !== 'fix' || !isBad(work.head)) return null;
   // A person's pull request may come from a fork, which only a follow-up can push to.
-  if (parsePullKey(work.origin.key) !== null) return 'comment `/peer TEXT` on the pull request; or fix it yourself';
-  return `\`peer answer ${id.slice(0, 8)} TEXT\` tells the agent what to change on this branch; or fix it yourself`;
+  if (parsePullKey(work.origin.key) !== null)
+    return 'To ask an agent for a fix, comment `/peer TEXT` on the pull request. You can also fix the branch yourself.';
+  return `To ask the agent for a fix, run \`peer answer ${id.slice(0, 8)} TEXT\`. You can also fix the branch yourself.`;
 }
 
 function resolutionRow({ resolution }: TaskJson, nowMs: number): DetailRow {

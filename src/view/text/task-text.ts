@@ -32,7 +32,7 @@ export function createNameLookup(meshNames: MeshNames): PeerNameLookup {
  * id, and `nameOf` finds no name.
  */
 export const submitterText = ({ submitter }: Pick<TaskJson, 'submitter'>, nameOf: PeerNameLookup): string =>
-  nameOf(submitter) === submitter.slice(-8) ? 'a PC whose peer was off' : nameOf(submitter);
+  nameOf(submitter) === submitter.slice(-8) ? 'a PC without a running peer' : nameOf(submitter);
 
 export const isEnded = ({ state }: Pick<TaskJson, 'state'>): boolean =>
   state === 'done' || state === 'failed' || state === 'cancelled';
@@ -95,9 +95,9 @@ export function failureText(task: TaskJson): string | null {
   return finalQuestion == null ? reason : splitQuestion(finalQuestion).questionText;
 }
 
-/** Only work that failed or was cancelled is `retried`. After an answer, a result or a takeover, it `goes on`. */
+/** Only work that failed or was cancelled is `retried`. After an answer, a result or a takeover, it is `continued`. */
 export const nextRoundWord = ({ result, answered, resolution, order }: TaskJson): string =>
-  result === null && (answered ?? order) === undefined && resolution?.state !== 'taken' ? 'retried' : 'goes on';
+  result === null && (answered ?? order) === undefined && resolution?.state !== 'taken' ? 'retried' : 'continued';
 
 /** Points to the next round, such as `retried as 3f9a01c2`. Returns null if there is none. */
 export const nextRoundText = (task: TaskJson): string | null =>
@@ -129,20 +129,18 @@ export function splitQuestion(message: string): {
 /** Tells the user how to answer the agent's question. */
 export function answerHint({ id, plan }: Pick<TaskJson, 'id' | 'plan'>, isPlanShown = false): string {
   const shortId = id.slice(0, 8);
-  if (plan === undefined) return `\`peer answer ${shortId} TEXT\` answers`;
-  const intro = isPlanShown ? '' : `\`peer task ${shortId}\` shows the plan; `;
-  return `${intro}\`peer answer ${shortId} TEXT\` corrects ${isPlanShown ? 'the plan' : 'it'}; \`peer answer ${shortId} --approve\` approves it`;
+  if (plan === undefined) return `To answer, run \`peer answer ${shortId} TEXT\`.`;
+  const intro = isPlanShown ? '' : `To read the plan, run \`peer task ${shortId}\`. `;
+  return `${intro}To approve the plan, run \`peer answer ${shortId} --approve\`. To correct it, run \`peer answer ${shortId} TEXT\`.`;
 }
 
 /** Suggests the user's next step, in the details of a task that failed or asked a question. */
 export function nextStepText(task: TaskJson, nameOf: PeerNameLookup): string | null {
   const shortId = task.id.slice(0, 8);
-  if (task.status === 'needs-answer')
-    return `${answerHint(task, true)}, and the work continues; or \`peer dismiss ${shortId}\` if nothing is left to do`;
+  const dismissHint = `To give up on the task, run \`peer dismiss ${shortId}\`.`;
+  if (task.status === 'needs-answer') return `${answerHint(task, true)} ${dismissHint}`;
   if (task.status !== 'failed' || task.pruned === true) return null;
-  return (
-    savedWorkText(task, nameOf) ?? `\`peer retry ${shortId}\` tries it again; \`peer dismiss ${shortId}\` gives it up`
-  );
+  return savedWorkText(task, nameOf) ?? `To try again, run \`peer retry ${shortId}\`. ${dismissHint}`;
 }
 
 /** Says where a failed task's work is saved and how to use it. Returns null if no work is left. */
@@ -154,11 +152,12 @@ export function savedWorkText({ id, keptWork, attempts, retriedAs }: TaskJson, n
     attemptWithLocalWork === undefined
       ? null
       : `in ${attemptWithLocalWork.keptIn} on ${nameOf(attemptWithLocalWork.worker)}`;
-  if (keptWork === null) return locationText && `kept ${locationText}: ${retryCommand} continues there`;
+  if (keptWork === null)
+    return locationText && `The work is saved ${locationText}. To continue from there, run ${retryCommand}.`;
   const { finished, until, peers } = keptWork;
-  const retryEffect = finished ? 'publishes it without running an agent' : 'continues from it';
-  const localWorkSuffix = locationText === null || finished ? '' : `; other changes are ${locationText}`;
-  return `kept on ${peersText(peers)} until ${formatLocalTime(until)}: ${retryCommand} ${retryEffect}${localWorkSuffix}`;
+  const retryGoal = finished ? 'publish it without running an agent' : 'continue from it';
+  const localWorkSuffix = locationText === null || finished ? '' : ` Other changes are ${locationText}.`;
+  return `The work is saved on ${peersText(peers)} until ${formatLocalTime(until)}. To ${retryGoal}, run ${retryCommand}.${localWorkSuffix}`;
 }
 
 /** Lists peers, such as `alpha, beta (unreachable)`. */
@@ -168,15 +167,15 @@ export const peersText = (peers: TaskJson['electors']): string =>
 /** Describes the result: the pull request, or else the branch and a command that shows it. */
 export function resultText(task: TaskJson): string {
   const { id, repository, result, attempts } = task;
-  if (isInParts(task)) return `\`peer task ${id.slice(0, 8)}\` shows them`;
+  if (isInParts(task)) return `to list the parts, run \`peer task ${id.slice(0, 8)}\``;
   if (result === null) return '-';
   if (result.nothingToDo)
     return task.afterParts ? 'done: its parts are merged, and the last agent found nothing missing' : 'nothing to do';
   const { pullRequest, branch, branchState, verified, testProblem, secondLook } = result;
   if (branchState !== undefined) return `branch ${branch} (${branchState})`;
-  const checksFailText = `not ready: its checks fail (\`peer logs ${id.slice(0, 8)}\`)`;
+  const checksFailText = `not ready: its checks fail (see \`peer logs ${id.slice(0, 8)}\`)`;
   const notPassedText = verified === null ? 'not tested' : checksFailText;
-  const wayOut = testProblem && hasWayOut(testProblem) ? `; ${wayOutText(repository)}` : '';
+  const wayOut = testProblem && hasWayOut(testProblem) ? `; to get the tests running, ${wayOutText(repository)}` : '';
   const testsSuffix =
     verified === true
       ? ''
@@ -272,7 +271,7 @@ export const eventWord = (event: string): string => eventWords[event] ?? event;
 const outcomeWords: Readonly<Record<string, string>> = {
   lapsed: 'was lost',
   refused: 'was refused',
-  quota: 'met a limit',
+  quota: 'reached a limit',
   drained: 'was interrupted',
   stopped: 'was stopped',
 };

@@ -44,17 +44,17 @@ export function explainWait({ id, requires, waiting, electors }: TaskJson): stri
   if (waiting.type === 'unreachable') {
     // With only two electors, the remaining one takes over automatically.
     const isOneOfTwoUnreachable = waiting.electors === 2 && waiting.unreachable === 1;
-    if (isOneOfTwoUnreachable) return `${reason}; the other continues alone soon`;
+    if (isOneOfTwoUnreachable) return `${reason}. The other PC will soon continue alone.`;
     const unreachableNames = electors.filter(({ reachable }) => !reachable).map(({ name }) => sanitizeName(name));
-    const adoptHint = `if ${waiting.unreachable === 1 ? 'it is' : 'they are'} gone for good: \`peer adopt ${shortId}\``;
+    const adoptHint = `If ${waiting.unreachable === 1 ? 'that PC is' : 'those PCs are'} permanently gone, run \`peer adopt ${shortId}\`.`;
     return unreachableNames.length === 0
-      ? `${reason}; ${adoptHint}`
-      : `${reason}: start the peer on ${joinWords(unreachableNames, 'or')}, or ${adoptHint}`;
+      ? `${reason}. ${adoptHint}`
+      : `${reason}. Start the peer on ${joinWords(unreachableNames, 'or')}. ${adoptHint}`;
   }
   // The groups of declining PCs are sorted by the number of missing specialties, in ascending order. If even the first
   // group lacks a specialty, no PC offers all that the task requires.
   const allPcsLackSpecialty = waiting.declined[0]?.why.code === 'requires';
   if (!allPcsLackSpecialty) return reason;
-  const specialtiesHint = `\`peer start --specialties ${requires.join(',')}\` on one of them`;
-  return `${reason}: start a PC that does, or ${specialtiesHint}; \`peer cancel ${shortId}\` gives the task up`;
+  const specialtiesHint = `Start a peer with \`peer start --specialties ${requires.join(',')}\``;
+  return `${reason}. ${specialtiesHint}, or cancel the task with \`peer cancel ${shortId}\`.`;
 }

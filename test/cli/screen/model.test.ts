@@ -145,7 +145,7 @@ describe('a key', () => {
     expect(effectOf(issue, 'o')).toEqual({ type: 'open', url: 'https://github.com/acme/widgets/issues/7' });
     expect(effectOf(press(issue, '/'), 'o')).toBeNull();
     expect(effectOf(press(issue, '/'), 'q')).toBeNull();
-    expect(text(press(state, 'o'))).toContain('neither a pull request nor an issue');
+    expect(text(press(state, 'o'))).toContain('no pull request or issue to open');
   });
 
   it('turns to another view, and Esc turns back', () => {

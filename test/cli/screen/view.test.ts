@@ -79,7 +79,7 @@ it('a PC is not idle while its task has not been heard of', () => {
   const text = renderScreen(stateOf({ ...rest, peers: busy, tasks: [] }, 80, 24))
     .map(plainText)
     .join('\n');
-  expect(text).toMatch(/alpha \(here\) .* at work/);
+  expect(text).toMatch(/alpha \(here\) .* working/);
   expect(text).not.toContain('idle');
 });
 
@@ -87,11 +87,13 @@ it('an address that is longer than the line is shown whole, from the start of a 
   const url = `https://github.com/acme/${'widgets'.repeat(6)}/pull/7`;
   const state = reduceScreen(stateOf(crowded(), 60, 20), {
     type: 'notice',
-    text: `no browser here; the URL is\n${url}`,
+    text: `no browser was found; open this URL:\n${url}`,
   });
   const lines = renderScreen(state).map(plainText);
   expect(lines).toHaveLength(20);
-  expect(lines.slice(-3).join('\n')).toBe(` no browser here; the URL is\n ${url.slice(0, 59)}\n${url.slice(59)}`);
+  expect(lines.slice(-3).join('\n')).toBe(
+    ` no browser was found; open this URL:\n ${url.slice(0, 59)}\n${url.slice(59)}`,
+  );
 });
 
 it('a PC that was lost stays in the list, and its page says since when', () => {
@@ -99,9 +101,9 @@ it('a PC that was lost stays in the list, and its page says since when', () => {
   service.vanished = [{ peer: 'gamma' as PeerId, name: 'gamma', lostAt: wallMs(nowMs - 90_000) }];
   let state = stateOf({ ...statusJson(service), tasks: [] }, 80, 24);
   const shown = (): string => renderScreen(state).map(plainText).join('\n');
-  expect(shown()).toMatch(/gamma +lost 90 s ago/);
+  expect(shown()).toMatch(/gamma +disconnected 90 s ago/);
   for (const key of ['tab', 'g', 'enter']) state = reduceScreen(state, { type: 'key', key });
-  expect(shown()).toMatch(/gamma\n now +lost 90 s ago without a goodbye/);
+  expect(shown()).toMatch(/gamma\n now +unexpectedly disconnected 90 s ago/);
 });
 
 it('with more PCs than fit, one that was lost is in sight', () => {
@@ -113,7 +115,7 @@ it('with more PCs than fit, one that was lost is in sight', () => {
     renderScreen(stateOf(status, 80, 24))
       .map(plainText)
       .join('\n'),
-  ).toMatch(/1–6 of 11\n {3}gamma +lost 90 s ago/);
+  ).toMatch(/1–6 of 11\n {3}gamma +disconnected 90 s ago/);
 });
 
 it('a log that cannot be shown names the whole command that helps', () => {
@@ -160,7 +162,7 @@ it('says that the peer of this PC is not running', () => {
   const status = statusJson(new FakeService());
   const peers = status.peers.filter(({ self }) => !self);
   const head = (shown: StatusJson): string => renderScreen(stateOf(shown, 80, 24)).map(plainText)[0] ?? '';
-  expect(head({ ...status, peers })).toContain(' · not running on this PC: `peer start`');
+  expect(head({ ...status, peers })).toContain(' · no peer on this PC: run `peer start`');
   expect(head(status)).not.toContain('peer start');
 });
 
@@ -179,7 +181,7 @@ it('the help has a line for each key at 60 columns, and can be scrolled', () => 
   const text = renderScreen(help).map(plainText).join('\n');
   expect(text).not.toContain('…');
   const end = reduceScreen(help, { type: 'key', key: 'G' });
-  expect(renderScreen(end).map(plainText).join('\n')).toContain('for programs.');
+  expect(renderScreen(end).map(plainText).join('\n')).toContain('`peer status --json`.');
 });
 
 it('text is cut and broken between characters, by the columns that they take', () => {
@@ -272,9 +274,9 @@ it('the last line says how to follow the work again, until the screen does', () 
     const state = keys.reduce((before, key) => reduceScreen(before, { type: 'key', key }), stateOf(crowded(), 60, 24));
     return plainText(renderScreen(state).at(-1) ?? []).trimEnd();
   };
-  expect(last()).not.toContain('follow');
-  expect(last('j')).toBe(' ? help  q quit  Esc follow the work  Enter details  l log');
-  expect(last('j', 'tab')).toBe(' ? help  q quit  Esc follow the work  Enter details');
+  expect(last()).not.toContain('auto-select');
+  expect(last('j')).toBe(' ? help  q quit  Esc auto-select  Enter details  l log');
+  expect(last('j', 'tab')).toBe(' ? help  q quit  Esc auto-select  Enter details  / filter');
   expect(last('j', 'escape')).toBe(last());
 });
 
@@ -365,6 +367,6 @@ it.each([
   const queues = [{ repository: 'acme/widgets', waiting: 5, maxOpen: 1 }];
   const status = { ...statusJson(new FakeService()), tasks: [task], queues };
   const lines = renderScreen(stateOf(status, columns, 24)).map(plainText);
-  expect(lines[0]).toContain('5 issues wait for a free slot');
+  expect(lines[0]).toContain('5 issues waiting for a free slot');
   expect(lines.find((line) => line.includes('PR #2'))).toMatch(new RegExp(`PR #2 · \\+912 −340 · .*${end}( …)? *$`));
 });

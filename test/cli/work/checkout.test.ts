@@ -159,7 +159,8 @@ describe('in the clone where the work began', () => {
     git(laptop, 'stash', '--quiet', '--include-untracked');
     commit(laptop, { 'later.ts': 'later\n' });
     const { stdout } = await desk.peer(laptop, ['checkout', id]);
-    const [, range = ''] = /lexer has commits that this one lacks: `git cherry-pick (\S+)`/.exec(stdout) ?? [];
+    const [, range = ''] =
+      /lexer has commits that this branch lacks\. To copy them, run `git cherry-pick (\S+)`/.exec(stdout) ?? [];
     git(laptop, 'cherry-pick', range);
     expect([branchIn(laptop), text(laptop, 'later.ts'), text(laptop, 'parser.ts')]).toEqual([
       `task/${id}`,
@@ -222,7 +223,9 @@ describe('in the clone where the work began', () => {
       'three\n',
     ]);
     expect(stderr).toMatch(
-      new RegExp(`overwrite your parser.ts: commit that or move it away, then run .peer checkout ${id}. again$`),
+      new RegExp(
+        `overwrite your parser.ts. Commit that work or move it away, and then run .peer checkout ${id}. again.$`,
+      ),
     );
     expect(git(laptop, 'branch', '--format=%(refname:short)')).toBe('lexer\nmain');
   });

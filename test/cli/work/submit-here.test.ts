@@ -48,8 +48,8 @@ it('sends commits, staged and unstaged changes, deletions and binary files, but 
   const { code, id, stderr } = await desk.handOver(laptop);
   expect(code).toBe(0);
   expect(stderr.split('\n').slice(0, 6)).toEqual([
-    'the result will aim at main',
-    'not sent, as possible secrets or other repositories: deploy.pem, nested/',
+    'the base branch will be main',
+    'not sent, because they may be secrets or other repositories: deploy.pem, nested/',
     'sending your work, which will be published with the result:',
     '  1 commit that main does not have',
     '  3 uncommitted files: parser.ts, a bïld.png, old.ts',
@@ -107,7 +107,7 @@ it.each<[string, string, string | null]>([
   const prelude =
     'git config user.name Ann; git config user.email ann@x; git fetch -q; work() { echo a > a; git add a; git commit -qm a; }';
   runAgent(laptop, `${prelude}; ${script}; echo b > b`);
-  expect((await desk.handOver(laptop)).stderr).toContain(`the result will aim at ${base ?? 'main'}`);
+  expect((await desk.handOver(laptop)).stderr).toContain(`the base branch will be ${base ?? 'main'}`);
   expect(desk.service.commands).toMatchObject([{ draft: { base } }]);
 });
 
@@ -284,7 +284,7 @@ it('refuses in a clone of another repository', async () => {
   git(laptop, 'remote', 'set-url', 'origin', join(desk.folder, 'elsewhere'));
   expect(await desk.handOver(laptop, '--repo', desk.origin)).toMatchObject({
     code: 2,
-    stderr: expect.stringContaining('this folder is not one'),
+    stderr: expect.stringContaining('this folder is not such a clone'),
   });
 });
 
@@ -316,7 +316,7 @@ it('without --here, says that local work stays behind', async () => {
   expect(await submit()).not.toContain('stays behind');
   commit(laptop, { 'lexer.ts': 'lexer\n' });
   write(laptop, { 'new.ts': 'new\n' });
-  expect(await submit()).toContain('your local work stays behind (1 unpushed commit, 1 uncommitted file)');
+  expect(await submit()).toContain('the agent will not see your local work (1 unpushed commit, 1 uncommitted file)');
 });
 
 it('sends a conversation without its secrets, and never overwrites it when it comes back', async () => {

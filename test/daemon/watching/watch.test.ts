@@ -46,7 +46,7 @@ afterEach(async () => {
 
 test('outside of a clone, `peer watch` asks for the repository', async () => {
   expect(await world.run(['watch', '--backlog'])).toBe(2);
-  expect(world.stderr).toEqual(['peer: name the repository to watch: go to your clone, or add --repo OWNER/NAME']);
+  expect(world.stderr).toEqual(['peer: no repository was given: go to your clone, or add --repo OWNER/NAME']);
 });
 
 const watch = (line: string): Promise<number> => world.run(['watch', '--repo', 'acme/widgets', ...line.split(' ')]);
@@ -59,7 +59,7 @@ const submitted = (): readonly (readonly [string, number | null])[] =>
 
 test('the budget applies to the tasks that labels start, and stays when something else is changed', async () => {
   expect(await watch('--budget-usd 2')).toBe(0);
-  expect(world.stdout.join('\n')).toContain('each issue may cost $2.00');
+  expect(world.stdout.join('\n')).toContain('the budget for each issue is $2.00');
   expect(await watch('--label agent')).toBe(0);
   expect(service.watched).toMatchObject([{ watch: { label: 'agent', budgetUsd: 2 } }]);
   setup.github.label(8, 'agent', 'bob');
@@ -91,7 +91,7 @@ test('after a renaming, the settings stay, and `peer unwatch` understands the ol
   expect(await watch('--label agent')).toBe(0);
   expect(service.watched).toMatchObject([{ key: 'acme/gadgets', watch: { label: 'agent', budgetUsd: 2 } }]);
   expect(await world.run(['watch'])).toBe(0);
-  expect(world.stdout.join('\n')).toContain('acme/gadgets: it was called acme/widgets before');
+  expect(world.stdout.join('\n')).toContain('acme/gadgets: renamed from acme/widgets');
   service.reply = () => ({ type: 'unwatched' });
   expect(await world.run(['unwatch', '--repo', 'acme/widgets'])).toBe(0);
   expect(service.commands.at(-1)).toEqual({ type: 'unwatch', key: 'acme/gadgets' });
@@ -136,7 +136,7 @@ test.each([
 ])('`--allow-bot %s` means %s', async (typed, login) => {
   expect(await watch(`--allow-bot ${typed}`)).toBe(0);
   expect(service.watched).toMatchObject([{ watch: { bots: [{ login }] } }]);
-  expect(world.stdout.join('\n')).toContain(`${login} may start work, too`);
+  expect(world.stdout.join('\n')).toContain(`${login} can also start work`);
 });
 
 test('`--allow-bot` refuses a person', async () => {

@@ -131,7 +131,7 @@ describe('`/peer merge`', () => {
     await using mesh = await startWithPull({ requiredChecks: [], rules }, false);
     await mesh.say('/peer merge');
     expect(await mesh.settle()).toBe('review');
-    expect(mesh.notices()).toEqual([expect.stringContaining('its base branch requires an approval')]);
+    expect(mesh.notices()).toEqual([expect.stringContaining('the base branch requires an approving review')]);
   });
 });
 
@@ -178,7 +178,9 @@ describe('after a yes,', () => {
         'consent',
         'a `/peer merge` after what anna has written',
       ]);
-      expect(mesh.notices()).toEqual([expect.stringContaining('it needs a `/peer merge` after what anna has written')]);
+      expect(mesh.notices()).toEqual([
+        expect.stringContaining('the pull request needs a `/peer merge` after what anna has written'),
+      ]);
       await mesh.say('/peer merge');
       expect(await mesh.settle()).toBe('merged');
     },
@@ -352,7 +354,10 @@ describe('a check that is not required', () => {
     report(mesh, job('lint', 'failure'));
     expect(await mesh.settle()).toBe('step');
     mesh.endStep({ verified: null, base: undefined });
-    expect([await mesh.settle(), mesh.notices()]).toEqual(['ci', [expect.stringContaining('waits for you: CI fails')]]);
+    expect([await mesh.settle(), mesh.notices()]).toEqual([
+      'ci',
+      [expect.stringContaining('waits for you: CI failed')],
+    ]);
     await mesh.say('/peer merge');
     expect(await mesh.settle()).toBe('ci');
     mesh.github.discussion().check(git(mesh.bare, 'rev-parse', 'main'), [job('lint (push)', 'failure')]);

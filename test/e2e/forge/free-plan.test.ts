@@ -30,7 +30,9 @@ it('one person with their own token gets from a label to the merge, in a private
   const { number, commit, body, author } = await waitFor('the pull request', () => github.pulls()[0], tasks);
   expect([author, body]).toEqual(['acme', expect.stringContaining('once its checks pass, comment `/peer merge`')]);
   await waitsFor('person');
-  expect((await scene.peer('alpha').cli(['task', '7'])).stdout).toContain('waits for you: merge it, or comment');
+  expect((await scene.peer('alpha').cli(['task', '7'])).stdout).toContain(
+    'waits for you: merge the pull request, or comment',
+  );
 
   const ci = { name: 'test', step: 'Run', log: '' };
   github.discussion().check(commit, [{ ...ci, conclusion: null }]);
@@ -47,7 +49,7 @@ it('one person with their own token gets from a label to the merge, in a private
   expect(github.comments(number).map(({ body }) => body)).toEqual([
     '/peer merge',
     'Wait, do not merge yet.',
-    expect.stringContaining('it needs a `/peer merge` after what acme has written'),
+    expect.stringContaining('the pull request needs a `/peer merge` after what acme has written'),
     '/peer merge',
   ]);
   const steps = (await tasks()).map(({ key }) => key).sort();

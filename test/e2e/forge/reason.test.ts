@@ -31,8 +31,8 @@ it('`peer task` says why an issue or a pull request has no task, and what to do 
   expect(await explain(7)).toMatch(/labels backend, peer .*before the repository was watched.*--backlog/);
   expect(await explain(8)).toMatch(/The label `peers` looks similar.*comment `\/peer`/);
   expect(await explain(20)).toMatch(/refused the label from mallory.*write access/);
-  expect(await explain(21)).toContain('The work is stopped, because acme wrote `/peer stop`');
-  expect(await explain(22)).toMatch(/waits until #8 is closed.*To start it now/);
-  expect(await explain(pull)).toContain('To have it tested and merged, comment `/peer merge`');
+  expect(await explain(21)).toContain('The work is stopped, because acme commented `/peer stop`');
+  expect(await explain(22)).toMatch(/is blocked until #8 is closed.*To start it now/);
+  expect(await explain(pull)).toContain('To have the pull request tested and merged, comment `/peer merge`');
   expect(await explain(99)).toContain(`${slug} has no issue or pull request 99`);
 });

@@ -41,7 +41,7 @@ it('work that the git server refuses is kept, and a retry on another PC publishe
   const id = task?.id ?? '';
   const told = await mesh.peer('beta').cli(['task', id]);
   expect(told.stdout).toMatch(
-    /^next +kept on (?:alpha, beta|beta, alpha) until .*: `peer retry [0-9a-f]{8}` publishes it without running an agent$/m,
+    /^next +The work is saved on (?:alpha, beta|beta, alpha) until .*\. To publish it without running an agent, run `peer retry [0-9a-f]{8}`\.$/m,
   );
 
   rmSync(hook);

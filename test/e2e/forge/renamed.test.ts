@@ -34,7 +34,7 @@ it('two PCs go on with a repository that gets another name and owner', async () 
   expect((await tasks()).filter((task) => task.endsWith('done')).toSorted()).toEqual(all);
   expect(github.pulls(renamed)).toHaveLength(2);
   const list = async () => (await beta?.cli(['watch']))?.stdout;
-  await waitFor('the other PC knows it', async () => (await list())?.includes(`it was called ${slug} before`), list);
+  await waitFor('the other PC knows it', async () => (await list())?.includes(`renamed from ${slug}`), list);
 
   const ended = { code: 0, stdout: `${renamed} is no longer watched\n` };
   expect(await beta?.cli(['unwatch', '--repo', slug])).toMatchObject(ended);

@@ -15,7 +15,7 @@ it('work goes to the mesh from a PC whose peer is off, and comes back when the a
   const laptop = inClone(desktop, clone, { PEER_HOME: join(scene.mesh.folder, 'laptop') });
   writeFileSync(join(clone, 'parser.txt'), 'begun\n');
   const sent = await laptop('submit', '7', '--here');
-  expect(sent.stderr).toContain('your work is on desktop: you can close this PC');
+  expect(sent.stderr).toContain('your work is on desktop: you can switch this PC off');
   const id = sent.stdout.trim();
   await desktop.taskWhere(id, 'it asks', ({ status }) => status === 'needs-answer');
   expect((await laptop('diff', '7')).stdout).toContain(' begun\n+half');

@@ -92,7 +92,7 @@ describe('without a running peer', () => {
     expect(await laptop.cli('logs', id)).toMatchObject({
       code: 0,
       stdout: expect.stringContaining('Fixed the typo.'),
-      stderr: expect.stringContaining('no other PC has answered'),
+      stderr: expect.stringContaining('no other PC responded'),
     });
     const peer = new CliRun(
       ['start', '--listen', '127.0.0.1:0', '--log-format', 'json', ...agentArgs(fix)],

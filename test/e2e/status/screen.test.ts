@@ -59,9 +59,9 @@ it('has every PC and every task at 60, 80 and 160 columns', async () => {
     [160, 26],
   ] as const) {
     run.resize(columns, rows);
-    await run.shows(/\n \? help {2}q quit {2}Esc follow the work {2}Enter details .*$/);
+    await run.shows(/\n \? help {2}q quit {2}Esc auto-select {2}Enter details .*$/);
     for (const line of [
-      / mesh-\w+ · 5 PCs · 2 tasks under way$/m,
+      / mesh-\w+ · 5 PCs · 2 tasks running$/m,
       /^ {3}alpha \(here\) +0\/1 .*idle, best at general/m,
       /^ {3}beta +1\/1 .*#22 Index the library/m,
       /^ Needs you 1\b.*\n {3}#20 Paint the door +asks: Which green\?/m,
@@ -84,7 +84,7 @@ it('shows a PC that is killed as lost, and its task on another one', async () =>
   const lost = scene.peer(worker ?? '');
   const next = lost.name === 'gamma' ? 'delta' : 'gamma';
   await lost.end('SIGKILL');
-  await run.shows(new RegExp(`^ {3}${lost.name} +lost \\d+ (?:s|min) ago$`, 'm'));
+  await run.shows(new RegExp(`^ {3}${lost.name} +disconnected \\d+ (?:s|min) ago$`, 'm'));
   await run.shows(new RegExp(`^ {3}#21 Draw the map +${next} · \\d+ (?:s|min) · attempt \\d+$`, 'm'));
 });
 
@@ -98,12 +98,12 @@ it('says that it is stale while the peer of this PC is away, and stays on its ro
   await run.shows(/^── #21 Draw the map ─/m);
   const onMap = [expect.stringContaining('#21 Draw the map')];
   await scene.peer('alpha').end('SIGKILL');
-  await run.shows(/^ the peer here has stopped; waiting for it · as of \d\d:\d\d$/m);
+  await run.shows(/^ the peer on this PC stopped; reconnecting · as of \d\d:\d\d$/m);
   expect(run.selected.slice(1)).toEqual(onMap);
   // Then it shows what the others know.
-  await run.shows(/^ mesh-\w+ · 3 PCs · not running on this PC: `peer start` · 2 tasks under way$/m);
+  await run.shows(/^ mesh-\w+ · 3 PCs · no peer on this PC: run `peer start` · 2 tasks running$/m);
   await scene.peer('alpha').start();
-  await run.shows(/^ mesh-\w+ · 4 PCs · 2 tasks under way$/m);
+  await run.shows(/^ mesh-\w+ · 4 PCs · 2 tasks running$/m);
   await run.shows(/^── #21 Draw the map ─/m);
   expect(run.selected).toEqual(onMap);
 });
@@ -111,7 +111,7 @@ it('says that it is stale while the peer of this PC is away, and stays on its ro
 it('shows the peer of this PC as soon as it has started', async () => {
   await scene.peer('alpha').end('SIGTERM');
   await using run = screenOf();
-  await run.shows(/^ .* · not running on this PC: `peer start` · /m);
+  await run.shows(/^ .* · no peer on this PC: run `peer start` · /m);
   await scene.peer('alpha').start();
   await run.shows(/^ {3}alpha \(here\) +0\/1 .*idle, best at general/m);
 });
@@ -153,7 +153,7 @@ it('every key of the help does what the help says', async () => {
       await select('\t', '#20 Paint the door');
     },
     Enter: async () => {
-      await show('\r', /^ #20 Paint the door\n[\s\S]*^ What happened, the latest first$/m);
+      await show('\r', /^ #20 Paint the door\n[\s\S]*^ History, newest first$/m);
       await select('\x1b', '#20 Paint the door');
     },
     l: async () => {
@@ -177,7 +177,7 @@ it('every key of the help does what the help says', async () => {
       await run.shows(new RegExp(`^ opening ${url}$`, 'm'));
     },
     '/': async () => {
-      await show('/the books\r', /^ Waiting 1\n {3}#23 Count the books [\s\S]*\n \/the books {2}Esc shows all again$/m);
+      await show('/the books\r', /^ Waiting 1\n {3}#23 Count the books [\s\S]*\n \/the books {2}Esc to clear$/m);
       expect(run.lines.join('\n')).not.toContain('Needs you');
     },
     Esc: async () => show('\x1b', /^ Needs you 1/m),

@@ -22,15 +22,15 @@ const headingOf = (task: TaskJson, ...others: TaskJson[]) =>
 const first = step('Fix it', 1, checked({}));
 
 test.each<[Partial<PullJson>, string, string]>([
-  [{ stopped: true }, 'stopped', 'waits for you: the work was stopped'],
+  [{ stopped: true }, 'stopped', 'waits for you: comment `/peer` to resume the stopped work'],
   [{ merge: 'draft' }, 'draft', 'the draft'],
   [{ review: 'changes-requested' }, 'changes requested', 'changes requested'],
   [
     { merge: 'update', review: 'approved', checks: 'passed' },
     'behind base',
-    'waits for the mesh: it updates the branch',
+    'waits for the mesh: the branch is being updated',
   ],
-  [{ merge: 'rules' }, 'not ready', 'a rule of its base branch'],
+  [{ merge: 'rules' }, 'not ready', 'a branch protection rule'],
 ])('a pull request with %o is not ready, and says why', (pull, heading, row) => {
   const task = step('Fix it', 1, checked({}, pull));
   expect(headingOf(task)).toBe(heading);
@@ -40,12 +40,15 @@ test.each<[Partial<PullJson>, string, string]>([
 test.each<[Partial<PullJson>, string]>([
   [
     { merge: 'expectations', review: 'approved', checks: 'passed' },
-    'waits for you: read its changes to old tests, then merge it or comment `/peer merge`',
+    'waits for you: review the edits to existing tests, then merge the pull request or comment `/peer merge`',
   ],
   [{ merge: 'person', checks: 'running' }, 'waits for CI: not all checks have finished'],
-  [{ merge: 'ci', checks: 'failed' }, 'waits for you: CI fails, so fix it or run it again'],
-  [{ merge: 'rules', waitsFor: 'a review by @acme/web' }, 'waits for you: it needs a review by @acme/web'],
-  [{ merge: 'step', waitsFor: 'a review by @acme/web' }, 'waits for the mesh: an agent is at work'],
+  [{ merge: 'ci', checks: 'failed' }, 'waits for you: CI failed, so fix the failure or rerun the job'],
+  [
+    { merge: 'rules', waitsFor: 'a review by @acme/web' },
+    'waits for you: the pull request needs a review by @acme/web',
+  ],
+  [{ merge: 'step', waitsFor: 'a review by @acme/web' }, 'waits for the mesh: an agent is working on the pull request'],
   [{ review: 'approved', checks: 'passed' }, 'approved, CI passed'],
 ])('%o reads: %s', (pull, text) => {
   expect(pullStateText(pushed(1, true, pull).result.pullRequest)).toBe(text);
@@ -66,7 +69,7 @@ test('a pull request that the mesh no longer follows says so', () => {
   const rowAfter = (days: number) => stateTexts(work, () => 'pc', Date.parse(at(2)) + days * 24 * 3_600_000).join();
   expect([rowAfter(13), rowAfter(15)]).toEqual([
     expect.stringContaining('not known'),
-    'no longer followed after two weeks',
+    'no longer tracked (older than two weeks)',
   ]);
 });
 

@@ -19,10 +19,10 @@ test('one approval builds three parts in their order, and the parent closes last
   await world.propose();
   expect(world.said(1).at(-1)).toContain(`**issue-mesh** has a plan.
 
-- Each of its 3 parts becomes an issue, with a pull request of its own.
-- Parts 1 and 2 run at once.
+- Each of the 3 parts gets its own issue and pull request.
+- Parts 1 and 2 start at the same time.
 - Part 3 starts after the merge of part 1.
-- Together they may cost \\$20.00: \\$5.00 for each part, and for a last agent that looks for gaps.`);
+- The total budget is \\$20.00: \\$5.00 for each part, and the same for a final check that nothing is missing.`);
   expect(github.issues()).toHaveLength(1);
 
   await world.say(1, '/peer approve');
@@ -63,7 +63,7 @@ test('one approval builds three parts in their order, and the parent closes last
 test('the last agent plans no more, and its pull request closes the parent', async () => {
   await using world = await PartsWorld.start();
   await world.propose(plan, 'peer:plan');
-  expect(world.said(1).at(-1)).toContain('there is no limit on what they cost together');
+  expect(world.said(1).at(-1)).toContain('the total cost has no limit');
   await world.say(1, '/peer approve');
   for (const issue of [2, 3, 4]) await world.completes(issue);
   await world.ends(1, { type: 'failed', reason: 'no way', final: true, costUsd: null });

@@ -86,8 +86,8 @@ test('the last agent gets what was said on the parent and on the parts', async (
 test('`peer task` is right about a plan that it shows, and about a finished parent', async () => {
   await using world = await PartsWorld.start();
   await world.propose();
-  expect(describeParent(world)).toContain('corrects the plan');
-  expect(describeParent(world)).not.toContain('shows the plan');
+  expect(describeParent(world)).toContain('To correct it, run `peer answer');
+  expect(describeParent(world)).not.toContain('To read the plan');
   await world.say(1, '/peer approve');
   for (const issue of [2, 3, 4]) await world.completes(issue);
   await world.findsNothing(1, 'The report is complete.');

@@ -159,7 +159,7 @@ test('the parts stand below their parent, and one notification comes at the end'
   #1 Make a report  0 of 3 parts merged
   ├ 1. Add the sum #2  laptop
   ├ 2. Add the page #3  laptop
-  └ 3. Add the mean #4  waits for part 1`);
+  └ 3. Add the mean #4  waiting for part 1`);
   await world.completes(2);
   await world.publishes(3);
   expect(statusOf(world)).toMatch(

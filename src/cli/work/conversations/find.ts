@@ -51,7 +51,7 @@ export async function findConversation(
   if (conversation !== null) return conversation;
   const description = id === undefined ? 'in this clone' : sanitizeLine(id).slice(0, 60);
   throw usageError(
-    `Claude Code and Codex have no conversation ${description} on this PC: their /status shows the id for --session`,
+    `Claude Code and Codex have no conversation ${description} on this PC. To find the ID for --session, run /status in Claude Code or Codex.`,
   );
 }
 
