@@ -174,7 +174,9 @@ describe('in the clone where the work began', () => {
     git(laptop, 'push', '--quiet', '--set-upstream', 'origin', 'lexer');
     await desk.peer(laptop, ['checkout', id]);
     publish(laptop);
-    expect((await desk.peer(laptop, ['checkout', id])).stdout).toContain('`git push origin HEAD:peer/x` adds to');
+    expect((await desk.peer(laptop, ['checkout', id])).stdout).toContain(
+      'to add commits to the published branch, run `git push origin HEAD:peer/x`',
+    );
     expect(git(laptop, 'rev-parse', '--abbrev-ref', '@{upstream}')).toBe('origin/lexer');
   });
 
@@ -199,7 +201,7 @@ describe('in the clone where the work began', () => {
   it('hands nothing back while the mesh still works on it', async () => {
     const id = await handOverFrom('lexer');
     await desk.peer(laptop, ['checkout', id]);
-    expect((await desk.handOver(laptop)).stderr).toContain(`stop it with \`peer checkout ${id} --take\``);
+    expect((await desk.handOver(laptop)).stderr).toContain(`stop the agent with \`peer checkout ${id} --take\``);
   });
 
   it('leaves the branch that the work aims at where it is', async () => {
