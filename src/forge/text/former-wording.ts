@@ -22,6 +22,22 @@ const rewordings: readonly (readonly [former: string | RegExp, present: string])
   ['** has changed nothing', '** made no changes'],
   ['To go on, ', 'To continue, '],
   ['`/peer` and what to do.', '`/peer` followed by your instructions.'],
+  ['** waits for a ', '** is waiting for a '],
+  ['** waits until more PCs are on: ', '** is waiting for more PCs to come online. '],
+  ['** waits, because no PC can take it now: ', '** is waiting, because no PC can take the task right now. '],
+  [/(`peer task \w+`) says why\./g, 'For details, run $1.'],
+  ['Its agent knows what people have said since.', 'The agent has received the comments posted since then.'],
+  // Its sentence about the merge, from `view/text/merge-text.ts`.
+  ['you: it needs ', 'you: the pull request needs '],
+  ['you: merge it, or', 'you: merge the pull request, or'],
+  ['read its changes to old tests, then merge it', 'review the edits to existing tests, then merge the pull request'],
+  [
+    'its base branch moves faster than the checks, so pause the pushes or merge it',
+    'the base branch changes before the checks can finish, so pause pushes to that branch or merge the pull request',
+  ],
+  ['you: the forge refuses', 'you: the server refused the merge'],
+  [', so merge it yourself.', ', so merge the pull request yourself.'],
+  ['CI fails, so fix it or run it again', 'CI failed, so fix the failure or rerun the job'],
   // Notices and findings.
   ['. Its agent says:', '. The agent says:'],
   ['**This no longer needs you.**', '**No action is needed anymore.**'],
@@ -34,6 +50,18 @@ const rewordings: readonly (readonly [former: string | RegExp, present: string])
   ['your next comment counts without it.', 'your next comment counts as the answer even without `/peer`.'],
   [/Once the cause is removed, (`peer retry \w+`) publishes it\./g, 'To publish it, fix the cause and then run $1.'],
   [/`\. Or (push your own commit|write another review)\./g, '`. You can also $1.'],
+  // A plan with parts, from `view/text/parts-text.ts`.
+  [
+    /Each of its (\d+) parts becomes an issue, with a pull request of its own/g,
+    'Each of the $1 parts gets its own issue and pull request',
+  ],
+  [/(\d) run at once\./g, '$1 start at the same time.'],
+  [
+    'The watch has no budget, so there is no limit on what they cost together',
+    'No budget is set for this repository, so the total cost has no limit',
+  ],
+  ['- Together they may cost ', '- The total budget is '],
+  ['and for a last agent that looks for gaps', 'and the same for a final check that nothing is missing'],
   // The issue of a part, and the list of parts.
   [
     'The mesh starts it by itself, with the approved words. To add to them,',
