@@ -251,7 +251,7 @@ describe('peer logs', () => {
     service.become(cancel(open.state, 'enough', null, wallMs(4_000)));
     expect(await followed).toBe(0);
     const fix = `Start the peer on beta. If those PCs are permanently gone, run \`peer adopt ${short}\`.`;
-    expect(world.stderr).toEqual([`stalled: 2 of the 3 PCs that store it are unreachable: ${fix}`]);
+    expect(world.stderr).toEqual([`stalled: 2 of the 3 PCs that store it are unreachable. ${fix}`]);
   });
 
   it('fails at once if the task has ended and its log is unavailable', async () => {

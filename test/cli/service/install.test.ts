@@ -30,7 +30,10 @@ describe.concurrent('a peer as a service', () => {
     expect(await pc.status()).toMatchObject({ running: true, agent: 'claude-code', startsAt: 'boot' });
 
     const removed = await pc.peer(['service', 'uninstall']);
-    expect(removed).toMatchObject({ code: 0, stdout: expect.stringMatching(/^removed the service; \S+-mesh stays, /) });
+    expect(removed).toMatchObject({
+      code: 0,
+      stdout: expect.stringMatching(/^removed the service\. .* remain in \S+-mesh\n$/),
+    });
     expect((await pc.peer(['stop'])).code).toBe(4);
     expect(await pc.status()).toMatchObject({ installed: false, running: false });
     expect(existsSync(environment)).toBe(false);
