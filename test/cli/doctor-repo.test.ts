@@ -71,7 +71,7 @@ it.skipIf((await whyNoSandbox()) !== null)(
   async () => {
     const dial = 'require("net").connect(9, "192.0.2.1").on("error", () => process.exit(1))';
     const { stdout } = await rehearse(repositoryWith({ Makefile: `test:\n\t@node -e '${dial}'\n` }));
-    expect(stdout).toContain('an address to which the sandbox has no route');
+    expect(stdout).toContain('an IP address that the sandbox cannot reach');
   },
 );
 
