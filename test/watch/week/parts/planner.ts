@@ -60,7 +60,10 @@ export class Planner {
       const work = this.#workOn(parent.number);
       const isAsked = work?.parts?.some(({ state, issue }) => state === 'ended' && this.#isClosed(issue));
       if (work?.waitsFor !== 'review' && (work?.waitsFor !== 'parts' || isAsked)) this.#resume(parent);
-      else for (const part of work.parts ?? []) if (this.#needsHer(part)) this.#retryPart(part.issue ?? 0);
+      // She does not retry a part that she has just merged. Within one second, her comment would count as the earlier.
+      else
+        for (const part of work.parts ?? [])
+          if (this.#needsHer(part) && !this.#isClosed(part.issue)) this.#retryPart(part.issue ?? 0);
     }
     return this.#deedCount > before;
   }
