@@ -31,7 +31,8 @@ type CheckFunction<Args extends readonly unknown[]> = (...args: Args) => Promise
 const minFreeBytes = 1024 ** 3;
 /** Minimum number of free inodes: enough for one clone with its dependencies. */
 const minFreeInodes = 50_000;
-const unusedSandboxWarning = 'the running peer has none, but it would work here: restart it with `--sandbox auto`';
+const unusedSandboxWarning =
+  'the running peer does not use a sandbox, although one works on this PC: restart the peer with `--sandbox auto`';
 
 /**
  * Runs all checks of `peer doctor`, including the startup checks of `peer start` with the given flags. Never throws,
@@ -165,10 +166,11 @@ async function listSharedHomePaths(home: Home, env: Environment): Promise<Findin
 
 async function checkToolInstaller(home: Home, env: Environment): Promise<Finding> {
   const config = await loadNormalizedConfig(env, home, () => {}).catch(() => null);
-  if (config?.installTools === false) return goodFinding("only this PC's own, because installTools is off");
-  if ((await findMicromamba(env.PATH)) !== null) return goodFinding('micromamba installs those that are missing');
+  if (config?.installTools === false)
+    return goodFinding('only the tools that are installed on this PC, because installTools is off');
+  if ((await findMicromamba(env.PATH)) !== null) return goodFinding('micromamba installs any tools that are missing');
   return warningFinding(
-    "only this PC's own: with micromamba on the PATH, the peer installs the languages, package managers and database servers that a repository needs",
+    'only the tools that are installed on this PC. If you install micromamba, the peer can add the languages, package managers and database servers that a repository needs',
   );
 }
 
@@ -191,7 +193,7 @@ async function checkDiskSpace(home: Home): Promise<Finding> {
   if (freeBytes < minFreeBytes) return badFinding(`${freeSpaceText}: free some space for clones`);
   return freeBytes < minFreeGibToKeepWarm * 1024 ** 3
     ? warningFinding(
-        `${freeSpaceText}: below ${minFreeGibToKeepWarm} GiB, every task installs and builds from the start`,
+        `${freeSpaceText}: below ${minFreeGibToKeepWarm} GiB, the peer keeps no cache, so every task installs and builds from scratch`,
       )
     : goodFinding(freeSpaceText);
 }
@@ -200,7 +202,7 @@ async function checkDiskSpace(home: Home): Promise<Finding> {
 async function checkUndeletableClones({ workspaces }: Home): Promise<readonly Finding[]> {
   const foreignOwnedFolders = await findFoldersWithForeignFiles(workspaces);
   if (foreignOwnedFolders.length === 0) return [];
-  const fix = `when no agent works, run \`sudo rm -r ${foreignOwnedFolders.map(shellQuote).join(' ')}\``;
+  const fix = `when no agent is running, run \`sudo rm -r ${foreignOwnedFolders.map(shellQuote).join(' ')}\``;
   return [warningFinding(`clones contain files of another user, perhaps of a container, and stay on the disk: ${fix}`)];
 }
 

@@ -46,5 +46,5 @@ export async function explainBubblewrapFailure(
   const fix = inContainer
     ? `start this container with \`${containerRunFlags.join(' ')}\``
     : 'try `bwrap --ro-bind / / true`';
-  return `bubblewrap does not work here: ${lastLine || 'it says nothing'}: ${fix}`;
+  return `bubblewrap does not work here: ${lastLine || 'it printed no error'}: ${fix}`;
 }

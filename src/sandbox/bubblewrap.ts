@@ -252,7 +252,7 @@ export class Bubblewrap implements Sandbox {
     const canNest = await this.#canNest();
     if (!canNest)
       this.#onDenied(
-        `the agent can read the login of ${login.names.program}, because this system allows no sandbox inside another one: to prevent this, set ${login.names.key}`,
+        `the agent can read the credentials of ${login.names.program}, because this system allows no sandbox inside another one: to prevent this, set ${login.names.key}`,
       );
     const shellScriptPath = join(stateDir, 'shell');
     await writeFile(

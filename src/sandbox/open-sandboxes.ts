@@ -56,10 +56,14 @@ const commonDeps = ({ peerHome, allowHosts, lookup = systemLookup }: SandboxOpti
 async function openBubblewrap(options: SandboxOptions): Promise<OpenSandboxesResult> {
   const bwrapPath = await findExecutable(peerPathFolders(), options.bubblewrapExecutable ?? 'bwrap');
   if (bwrapPath === null)
-    return noSandboxResult("bubblewrap is not installed: `sudo apt install bubblewrap`, or your system's way");
+    return noSandboxResult(
+      "bubblewrap is not installed: `sudo apt install bubblewrap`, or use your system's package manager",
+    );
   const nsenter = await findExecutable([...peerPathFolders(), '/usr/bin'], 'nsenter');
   if (nsenter === null)
-    return noSandboxResult("nsenter is not installed: `sudo apt install util-linux`, or your system's way");
+    return noSandboxResult(
+      "nsenter is not installed: `sudo apt install util-linux`, or use your system's package manager",
+    );
   // Import lazily: the module depends on TOML and YAML parsers that are slow to load, and most commands need no
   // sandbox.
   const { Bubblewrap, probeBubblewrap } = await import('./bubblewrap.ts');

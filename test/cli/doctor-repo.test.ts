@@ -88,7 +88,7 @@ it('quotes the error that has ended the tests, in place of a guess', async () =>
   const error = 'Error: "MONGODB_URL" is required';
   const { stdout } = await rehearse(repositoryWith({ Makefile: `test:\n\t@echo '  ${error}'; seq 3; false\n` }));
   expect(stdout).toMatch(new RegExp(`^BAD +test +make test ended .*: ${error}$`, 'm'));
-  expect(stdout).not.toContain('it may be the cause');
+  expect(stdout).not.toContain('the sandbox may be the cause');
 });
 
 it.skipIf(whyNoPostgres !== null)(

@@ -62,7 +62,7 @@ describe('peer doctor', () => {
     await world.serve(new FakeService());
     await world.run(['doctor']);
     const lines = world.stdout.join('\n');
-    expect(lines).toMatch(/^! +sandbox +agents can read what you can: switched off/m);
+    expect(lines).toMatch(/^! +sandbox +agents can read all your files: switched off/m);
     expect(lines).not.toContain('your home');
   });
 
@@ -213,7 +213,9 @@ describe('peer doctor', () => {
     await world.run(['doctor']);
     vi.unstubAllEnvs();
     const lines = world.stdout.join('\n');
-    expect(lines).toMatch(/^! +sandbox +agents can read what you can: bubblewrap is not installed: `sudo apt install/m);
+    expect(lines).toMatch(
+      /^! +sandbox +agents can read all your files: bubblewrap is not installed: `sudo apt install/m,
+    );
     expect(lines).toMatch(/^BAD +sandbox +\S+config\.json:1: "sandbox" requires one: bubblewrap is not installed/m);
   });
 
@@ -223,7 +225,9 @@ describe('peer doctor', () => {
     vi.stubEnv('PATH', world.folder);
     await world.run(['doctor']);
     vi.unstubAllEnvs();
-    expect(world.stdout.join('\n')).toMatch(/^! +sandbox +agents can read what you can: bubblewrap is not installed/m);
+    expect(world.stdout.join('\n')).toMatch(
+      /^! +sandbox +agents can read all your files: bubblewrap is not installed/m,
+    );
   });
 
   it('lists the rights that the login lacks in each watched repository', async () => {

@@ -154,7 +154,7 @@ describe.skipIf(reason !== null)("a sandbox's network", () => {
     expect(await say(script)).toEqual(['http://127.0.0.1', 'reached']);
     const names = { program: 'An agent', key: 'KEY' };
     await say('true', { login: { names, credentialsFileName: 'a', folder: null, variables: [], mountOverrides: {} } });
-    expect(denied).toEqual([expect.stringContaining('the agent can read the login of An agent')]);
+    expect(denied).toEqual([expect.stringContaining('the agent can read the credentials of An agent')]);
   });
 
   it('is the same for all commands of an attempt, and another for the next attempt', async () => {

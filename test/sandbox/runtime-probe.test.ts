@@ -41,6 +41,6 @@ it('a login in a variable works with sandbox-runtime, with a warning that the ag
   const needs = { readablePaths: [], writablePaths: [], hosts: [], login };
   expect(Object.values((await sandbox.confine(command, needs, placesIn(folder.path))).env)).toContain('made-up');
   expect(warnings).toEqual([
-    'the agent can read the login of Claude Code in sandbox-runtime: to prevent this, set ANTHROPIC_API_KEY',
+    'the agent can read the credentials of Claude Code in sandbox-runtime: to prevent this, set ANTHROPIC_API_KEY',
   ]);
 });

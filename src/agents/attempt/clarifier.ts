@@ -111,7 +111,7 @@ export class Clarifier {
   async #runAgent(discrepancies: readonly Discrepancy[], subject: 'plan' | 'summary') {
     const { notes, reportProgress, runAgent } = this.#deps;
     const noteCount = notes.acknowledgedKeys.length;
-    reportProgress(`the agent is asked about ${discrepancies.map(({ type }) => topics[type]).join(', and about ')}`);
+    reportProgress(`asking the agent about ${discrepancies.map(({ type }) => topics[type]).join(', and about ')}`);
     const answer = await runAgent(buildDiscrepancyPrompt(discrepancies, subject));
     this.#hasAsked = true;
     return { answer, isForPerson: notes.acknowledgedKeys.length > noteCount };

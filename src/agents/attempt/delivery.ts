@@ -43,7 +43,7 @@ export class Delivery {
    */
   async publishSavedWork({ attempt }: Checkpoint): Promise<AttemptResult> {
     const { workspace, signal, reportProgress } = this.#context;
-    reportProgress(`publishing what attempt ${attempt} has finished`);
+    reportProgress(`publishing the work that attempt ${attempt} finished`);
     const snapshot = await workspace.takeSnapshot(signal);
     if (snapshot.type === 'unchanged') return this.endWithoutChanges(null);
     if (snapshot.type === 'complaint') return failedResult(describeWorkProblem(snapshot.complaint), this.#getCostUsd());

@@ -52,10 +52,10 @@ export async function openWorkspace(deps: OpenWorkspaceDeps): Promise<OpenedWork
   const resumableSession =
     savedSession && (canResumeSession(deps, savedSession) || savedSession.checkpoint.output) ? savedSession : undefined;
   if (deps.identity.isUnsigned)
-    reportProgress('its commits will not be signed, because git cannot use your key without you');
+    reportProgress('the commits will not be signed, because git cannot use your signing key unattended');
   const unsavedWorkTaskId = findTaskWithUnsavedWork(job);
   if (unsavedWorkTaskId !== null) {
-    reportProgress(`fetching the repository, and what task ${shortTaskId(unsavedWorkTaskId)} has left on this PC`);
+    reportProgress(`fetching the repository, and the work that task ${shortTaskId(unsavedWorkTaskId)} left on this PC`);
     const fallbackText = saved === null ? 'starting afresh' : 'continuing from an older checkpoint';
     const opened = await tryRestore(deps, fallbackText, () => openFrom(deps, { retainedTaskId: unsavedWorkTaskId }));
     if (opened !== null) return { ...opened, resumedCheckpoint: null };

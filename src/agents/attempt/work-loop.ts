@@ -338,7 +338,7 @@ export class WorkLoop {
     ];
     const reason = reasons.join('; after it was told: ');
     if (this.#lastFinished?.noteCount !== this.#deps.notes.acknowledgedKeys.length) return { type: 'failed', reason };
-    this.#deps.reportProgress(`the agent did not fix what is wrong: ${reason}`);
+    this.#deps.reportProgress(`the agent did not fix the problem: ${reason}`);
     return this.#lastFinished.work;
   }
 
@@ -478,7 +478,7 @@ export class WorkLoop {
   async #runOnce(nextMessage: string | null, prompt: string): Promise<ExecutorOutcome> {
     const { workspace, executor, specialist, checkpointer, tests, notes, reportProgress } = this.#deps;
     await this.#discardEarlyFetch();
-    if (notes.hasPending) reportProgress('the agent is told what people have said');
+    if (notes.hasPending) reportProgress('sending the new messages to the agent');
     const { acknowledgedText, pendingText } = notes.takePromptText();
     const isPlan = isPlanning(this.#deps.job.task.body);
     const lastWords = isPlan ? planInstruction : '';
@@ -492,7 +492,7 @@ export class WorkLoop {
           subscribe: (listener) => notes.subscribe(listener),
           acknowledge: (key) => {
             notes.acknowledge(key);
-            reportProgress('the agent has heard what people say');
+            reportProgress('the agent has received the new messages');
           },
         },
         attemptPaths: workspace.sandboxPaths,

@@ -80,7 +80,7 @@ export async function publishWork(
       );
       if (mergedCommit === null) throw error;
       reportProgress(
-        `GitHub takes the work only with the newest workflows of ${baseBranch}: publishing ${mergedCommit.slice(0, 10)}`,
+        `GitHub accepts the push only with the newest workflows of ${baseBranch}: publishing ${mergedCommit.slice(0, 10)}`,
       );
       return publish(mergedCommit, mergeCount + 1);
     }

@@ -32,11 +32,11 @@ export const createShellLogger =
     const duration = formatElapsed(event.durationMs);
     if (event.failure !== null)
       return reportProgress(
-        `${prefix}the setup has failed after ${duration}: \`${name}\` ${event.failure.exitDescription}`,
+        `${prefix}the setup failed after ${duration}: \`${name}\` ${event.failure.exitDescription}`,
       );
     reportProgress(`${prefix}set up in ${duration}: ${name}`);
     if (event.hasLeftServers)
-      reportProgress(`${prefix}the programs that the setup has started run until the tests have ended`);
+      reportProgress(`${prefix}the setup started background processes, which keep running until the tests end`);
   };
 
 /**
@@ -44,7 +44,7 @@ export const createShellLogger =
  * and skipped steps. Lent files are local files, such as `.env`, that are copied into the clone.
  */
 export const formatSetupLogLines = ({ missing }: LendResult, steps: readonly SetupStep[]): readonly string[] => [
-  ...missing.map(({ path, why }) => `\`${path}\` is not lent: ${why}`),
+  ...missing.map(({ path, why }) => `\`${path}\` is not copied into the clone: ${why}`),
   ...steps.flatMap(({ type, command: { name, folder, program } }) => {
     if (type === 'restored') return [`set up from an earlier task: ${formatWithFolder(name, folder)}`];
     return type === 'lacks-program' ? [`\`${name}\` is skipped: it needs \`${program}\`, which is not on this PC`] : [];

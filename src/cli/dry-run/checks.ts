@@ -79,7 +79,7 @@ export function summarizeDryRun(
   const warn = (name: string, text: string): Check => ({ name, ...warningFinding(sanitizeLine(text)) });
   const hasSetupFailed = setup.steps.some(({ type }) => type === 'failed') && verdict?.type !== 'passed';
   const checks = [
-    ...setup.lendResult.missing.map(({ path, why }) => warn('lend', `${path} is not lent: ${why}`)),
+    ...setup.lendResult.missing.map(({ path, why }) => warn('lend', `${path} is not copied into the clone: ${why}`)),
     ...setup.steps.flatMap(({ type, command: { name, program } }) =>
       type === 'lacks-program' ? [warn('install', `\`${name}\` needs \`${program}\`, which is not on this PC`)] : [],
     ),
@@ -118,7 +118,7 @@ export function summarizeDryRun(
     checks.push(
       warn(
         'sandbox',
-        'it may be the cause, if the checks pass in your checkout: compare with "sandbox": "off" in config.json',
+        'if the checks pass in your own checkout, the sandbox may be the cause: compare with "sandbox": "off" in config.json',
       ),
     );
   const prediction = `a harmless change would not be verified: ${unverifiedReasonOf(verdict, 'this PC')}`;

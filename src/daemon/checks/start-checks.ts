@@ -108,7 +108,7 @@ async function resolveOptions(checkContext: CheckContext, runCheck: RunCheck): P
   if (config === null || options === null) return null;
   const prices = new PriceList(options.modelPrices, (model) =>
     checkContext.log('warn', 'unknown-price', {
-      reason: `the cost of ${model} is a guess: name its price as "modelPrices" in config.json`,
+      reason: `the cost of ${model} is an estimate: set its price with "modelPrices" in config.json`,
     }),
   );
   return { ...checkContext, config, options, prices };
@@ -147,7 +147,7 @@ async function checkConfig({ context, home }: CheckContext): Promise<CheckResult
   if (missingItems.length > 0)
     warnings.push(
       warningFinding(
-        `"personal" names ${missingItems.join(', ')}, but your set-up of Claude Code and Codex has no such thing`,
+        `"personal" lists ${missingItems.join(', ')}, which your configuration of Claude Code and Codex does not have`,
       ),
     );
   return [warnings.length > 0 ? warnings : [goodFinding(names.join(', ') || 'empty: the defaults apply')], config];
@@ -247,7 +247,7 @@ async function checkSandbox(
   }
   const unsandboxed = { sandboxes, problems: [] };
   if (mode !== 'require')
-    return [[warningFinding(`agents can read what you can: ${sandboxResult.reason}`)], unsandboxed];
+    return [[warningFinding(`agents can read all your files: ${sandboxResult.reason}`)], unsandboxed];
   const isFromFlag = flags.sandbox !== undefined;
   const text = isFromFlag
     ? `no sandbox: ${sandboxResult.reason}; or start with --sandbox auto`
@@ -278,7 +278,7 @@ async function checkSpecialists(
 
 async function checkMesh({ context, home }: CheckContext): Promise<CheckResult<null>> {
   const credentials = await loadMesh(home, context.env);
-  const noMeshText = 'none yet: make one with `peer init`, or join one with `peer join CODE`';
+  const noMeshText = 'none yet: create a mesh with `peer init`, or join one with `peer join CODE`';
   return [[credentials === null ? warningFinding(noMeshText) : goodFinding(sanitizeName(credentials.name))], null];
 }
 
@@ -293,7 +293,7 @@ async function checkForgeUrls({ context }: CheckContext): Promise<CheckResult<nu
     isInvalid(context.env[name]),
   );
   const findings = invalidVariables.map((name) =>
-    badFinding(`${name} is not an address such as https://github.example.org`),
+    badFinding(`${name} is not a URL such as https://github.example.org`),
   );
   if (context.env.GITEA_TOKEN && !context.env.GITEA_SERVER_URL)
     findings.push(warningFinding('GITEA_TOKEN is not used, because GITEA_SERVER_URL is not set'));

@@ -302,7 +302,7 @@ export class Checkout {
     });
     await save?.({ ...request, lentFiles, lentAtMs: this.#lentAtMs, signal }).catch((error: unknown) => {
       signal.throwIfAborted();
-      onNotice(`the setup is not kept for the next task: ${messageOf(error)}`);
+      onNotice(`could not cache the setup for the next task: ${messageOf(error)}`);
     });
   }
 

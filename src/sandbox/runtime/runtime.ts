@@ -195,7 +195,7 @@ export class RuntimeSandbox implements Sandbox {
   #rejectOrWarnAboutLogin({ folder, names }: LoginNeeds): void {
     if (folder === null) {
       this.#onDenied(
-        `the agent can read the login of ${names.program} in ${this.name}: to prevent this, set ${names.key}`,
+        `the agent can read the credentials of ${names.program} in ${this.name}: to prevent this, set ${names.key}`,
       );
       return;
     }

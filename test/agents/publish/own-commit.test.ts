@@ -19,7 +19,7 @@ test.each([
   expect(pc.filesOf(job.task)).toEqual(files);
   expect(/Not included.*```text\n(.*)\n```/s.exec(body)?.[1]).toBe(listed);
   expect(body).toContain('Changes a.\n\n<!--');
-  expect((await log()).match(/is asked about files/g)).toHaveLength(1);
+  expect((await log()).match(/asking the agent about files/g)).toHaveLength(1);
 });
 
 test('what an agent commits is published, whatever it looks like, with one co-author', async () => {

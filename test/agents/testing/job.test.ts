@@ -106,7 +106,7 @@ describe('work whose tests keep failing', () => {
     const { job, published, log } = start({ executor: agent, body: { verify: 'false' } });
     expect(await published()).toMatchObject({ verified: false });
     expect(pc.filesOf(job.task)).toEqual(['a.txt', 'b.txt']);
-    expect(await log()).toMatch(/the agent did not fix what is wrong: .*no idea/);
+    expect(await log()).toMatch(/the agent did not fix the problem: .*no idea/);
   });
 
   test('is a draft that says so if the tests exceed a limit', async () => {

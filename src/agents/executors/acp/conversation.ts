@@ -146,7 +146,7 @@ export class AcpConversation {
     };
     const session = await this.#withLogin(authMethods, open).catch((error: unknown) => {
       if (resumedId === null) throw error;
-      onEvent(meshLogEvent(`its session cannot go on: ${messageOf(error)}`));
+      onEvent(meshLogEvent(`the agent's session cannot be resumed: ${messageOf(error)}`));
       return null;
     });
     if (session === null) return { type: 'no-session' };

@@ -66,7 +66,7 @@ export async function driveAgent(
       const delayMs = Math.max(delaysMs.shift() ?? Infinity, outcome.minDelayMs);
       if (delayMs >= limits.wallMs - clock.tick())
         return (outcome.isOutage ? outageOutcome : failedOutcome)(outcome.reason);
-      onEvent(meshLogEvent(`${outcome.reason}; another try follows`));
+      onEvent(meshLogEvent(`${outcome.reason}; trying again`));
       await delay(delayMs, undefined, { signal }).catch(() => {});
       if (signal.aborted) return { type: 'interrupted' };
       launch = await chooseLaunchOptions(resumePrompt);

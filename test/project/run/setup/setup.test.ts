@@ -36,7 +36,7 @@ describe('the setup', () => {
     const { published, log } = start({ executor: 'cat >&2; echo b > b.txt' });
     await published();
     const said = await log();
-    expect(said).toMatch(/the setup has failed after [\d.]+ s: `npm ci` ended with exit code 3/);
+    expect(said).toMatch(/the setup failed after [\d.]+ s: `npm ci` ended with exit code 3/);
     expect(said).toMatch(
       /`npm ci` was run here before you started, and ended with exit code 3[\s\S]*```text\nthe lock file is @wrong\n```/,
     );
