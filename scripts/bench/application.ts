@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { freePort } from '../../test/support/network/free-port.ts';
 import type { Figure } from './figures.ts';
-import type { GeneratedProject } from './projects.ts';
+import type { GeneratedProject } from './support/projects.ts';
 import { measureProject } from './tested-task.ts';
 
 const tableCount = 20;

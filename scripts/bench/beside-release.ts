@@ -11,8 +11,8 @@ import { makeBareRepository } from '../../test/support/git/repository.ts';
 import { PeerProcess } from '../../test/support/mesh.ts';
 import { latestRelease, releasedProgram } from '../../test/support/programs/other-programs.ts';
 import { waitFor } from '../../test/support/wait.ts';
-import { reapedCpuMs, treeCpuMs } from './cpu.ts';
 import { type Figure, figure, quantile } from './figures.ts';
+import { reapedCpuMs, treeCpuMs } from './support/cpu.ts';
 
 /** A task's CPU includes what its peer does afterwards, such as removing the clone. */
 const afterTaskMs = 700;

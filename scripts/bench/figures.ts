@@ -4,7 +4,7 @@ import { type AddressInfo, connect, createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
-import { type BenchPeer, Fleet } from './fleet.ts';
+import { type BenchPeer, Fleet } from './support/fleet.ts';
 
 /** One measured figure. `aim` is the target of the design, in the same unit. */
 export interface Figure {

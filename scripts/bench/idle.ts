@@ -3,8 +3,8 @@ import { readFileSync } from 'node:fs';
 import { setTimeout as delay } from 'node:timers/promises';
 import { Mesh } from '../../test/support/mesh.ts';
 import { TerminalRun } from '../../test/support/system/terminal.ts';
-import { ownCpuMs } from './cpu.ts';
 import { type Figure, figure, quantile } from './figures.ts';
+import { ownCpuMs } from './support/cpu.ts';
 
 /** What `peer start` costs on each of five PCs while nothing happens. Linux only. */
 export async function peersIdle(seconds: number): Promise<readonly Figure[]> {

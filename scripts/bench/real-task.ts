@@ -5,9 +5,9 @@ import { join } from 'node:path';
 import { type FakeGitHub, startFakeGitHub } from '../../test/support/fake-github/server.ts';
 import { git, makeBareRepository } from '../../test/support/git/repository.ts';
 import { PeerProcess } from '../../test/support/mesh.ts';
-import { byHand } from './by-hand.ts';
 import { type Figure, figure, quantile } from './figures.ts';
 import { makeLargeRepository } from './large-repository.ts';
+import { byHand } from './support/by-hand.ts';
 
 const token = 'token-of-the-bench';
 

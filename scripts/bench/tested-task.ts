@@ -6,7 +6,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { Mesh } from '../../test/support/mesh.ts';
 import { type Figure, figure, quantile } from './figures.ts';
-import { type BenchProject, type GeneratedProject, generateProjects } from './projects.ts';
+import { type BenchProject, type GeneratedProject, generateProjects } from './support/projects.ts';
 
 const person = '-c user.name=Somebody -c user.email=somebody@example.test';
 const commit = `git add --all && git ${person} -c gc.auto=0 commit --quiet --message Change`;

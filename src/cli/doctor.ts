@@ -10,7 +10,7 @@ import { checkStart } from '../daemon/checks/start-checks.ts';
 import { readLogin } from '../daemon/requests/forge.ts';
 import { loadNormalizedConfig } from '../daemon/startup/config.ts';
 import type { StartFlags } from '../daemon/startup/start-options.ts';
-import { forgeAddress } from '../forge/address.ts';
+import { forgeAddress } from '../forge/http/address.ts';
 import { freeBytesOf, minFreeGibToKeepWarm, requireWritableDisk } from '../git/disk-space.ts';
 import { findFoldersWithForeignFiles } from '../git/folders.ts';
 import { git } from '../git/git.ts';

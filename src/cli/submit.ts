@@ -2,7 +2,7 @@ import { type ExitCode, ExitCodes, failedError } from '../base/exit.ts';
 import { asFlag } from '../base/option-text.ts';
 import { buildCheckedDraft, type SubmissionContext, type SubmitRequest } from '../daemon/requests/draft.ts';
 import type { ControlClient } from '../peer/control/client.ts';
-import type { Draft } from '../protocol/record.ts';
+import type { Draft } from '../protocol/task/draft.ts';
 import { formatTaskKey } from '../protocol/values/task-key.ts';
 import { warnAboutRepeating } from '../view/follow-ups.ts';
 import { sanitizeTitle, taskName } from '../view/text/task-name.ts';

@@ -1,4 +1,4 @@
-import { withServer } from '../forge/address.ts';
+import { withServer } from '../forge/http/address.ts';
 import { type ControlAppDeps, stubControlDeps } from '../peer/control/app.ts';
 import { ControlClient } from '../peer/control/client.ts';
 import type { HttpApi } from '../peer/control/http/server.ts';

@@ -1,8 +1,8 @@
 import { join } from 'node:path';
 import { usageError } from '../base/exit.ts';
 import { DisposeStack } from '../base/files/dispose-stack.ts';
-import { skipIdleCollections } from '../base/garbage-collector.ts';
 import type { ProcessContext } from '../base/process-context.ts';
+import { skipIdleCollections } from '../base/processes/garbage-collector.ts';
 import { secrets } from '../base/secrets/secrets.ts';
 import { every } from '../base/supervisor.ts';
 import { openForge } from '../forge/open.ts';

@@ -1,4 +1,4 @@
-import type { Fork } from '../protocol/record.ts';
+import type { Fork } from '../protocol/task/source.ts';
 import type { CommitId, WallMs } from '../protocol/values/ids.ts';
 import type { LineCounts } from '../protocol/values/schemas.ts';
 

@@ -2,7 +2,7 @@ import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { realpath, stat } from 'node:fs/promises';
 import { basename, dirname, join, relative, resolve, sep } from 'node:path';
 import { readFileOrEmpty } from '../base/files/inspect.ts';
-import { formatRepository, type Repository } from '../protocol/record.ts';
+import { formatRepository, type Repository } from '../protocol/task/repository.ts';
 import type { CommitId } from '../protocol/values/ids.ts';
 import { lfsDisabledConfig } from './commit/checks/lfs.ts';
 import type { GitIdentity } from './commit/commit.ts';

@@ -2,7 +2,7 @@ import { randomUUID } from 'node:crypto';
 import { lstatSync, readdirSync, rmdirSync, unlinkSync } from 'node:fs';
 import { mkdir, rename, rm } from 'node:fs/promises';
 import { join } from 'node:path';
-import { launch } from '../base/launcher.ts';
+import { launch } from '../base/processes/launcher.ts';
 import { spawnJob } from '../base/supervisor.ts';
 import { sandboxHomeOf } from '../sandbox/sandbox.ts';
 

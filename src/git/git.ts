@@ -1,8 +1,8 @@
 import { stat } from 'node:fs/promises';
 import { isAbsolute } from 'node:path';
 import { CodedError } from '../base/exit.ts';
-import { launch } from '../base/launcher.ts';
-import { run } from '../base/run.ts';
+import { launch } from '../base/processes/launcher.ts';
+import { run } from '../base/processes/run.ts';
 import { setBounded } from '../protocol/values/set-bounded.ts';
 import { ProcessTagVariable } from '../sandbox/processes/processes.ts';
 import {

@@ -14,11 +14,11 @@ import {
   foldChecks,
   oldTestsTexts,
   proofTexts,
-} from '../view/text/check-text.ts';
+} from '../view/text/checks/check-text.ts';
+import { testProblemText } from '../view/text/checks/test-problem-text.ts';
+import { verdictText } from '../view/text/checks/verdict-text.ts';
 import { describeProposal, findEndedPart, steeringHint } from '../view/text/parts-text.ts';
 import { isEnded, type PeerNameLookup, stepStatusWord } from '../view/text/task-text.ts';
-import { testProblemText } from '../view/text/test-problem-text.ts';
-import { verdictText } from '../view/text/verdict-text.ts';
 import { type Head, lastChangeTimeOf, summaryOf, type Work } from '../view/work.ts';
 import { call, canAct } from './api.ts';
 import { TaskActions } from './forms.tsx';

@@ -17,7 +17,7 @@ import {
   type OtherRepository,
 } from '../git/other-repositories.ts';
 import { withPristineClone } from '../git/workspace/baseline.ts';
-import type { Repository } from '../protocol/record.ts';
+import type { Repository } from '../protocol/task/repository.ts';
 import type { TimeLimits } from '../sandbox/limits/time-limits.ts';
 import { composeProjectName, removeComposeProject } from '../sandbox/processes/containers.ts';
 import type { Sandbox } from '../sandbox/sandbox.ts';

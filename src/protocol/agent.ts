@@ -1,8 +1,10 @@
 import type { Cause } from './causes.ts';
 import type { Checkpoint, SavedWork } from './checkpoint.ts';
-import type { OldFailures } from './old-failures.ts';
-import { handoverOf, type Repository, type Task } from './record.ts';
+import type { Task } from './record.ts';
 import type { Publication, TaskResult } from './state.ts';
+import type { OldFailures } from './task/old-failures.ts';
+import type { Repository } from './task/repository.ts';
+import { handoverOf } from './task/source.ts';
 import type { AttemptDetails } from './values/attempt-details.ts';
 import type { CommitId, RunId, TaskId, WallMs } from './values/ids.ts';
 import type { Note } from './values/notes.ts';

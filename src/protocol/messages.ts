@@ -5,9 +5,10 @@ import { ballotSchema, ownerSchema, versionSchema } from './coordination/ballot.
 import { bidAnswerSchema } from './coordination/bids.ts';
 import { advertSchema } from './mesh/hello.ts';
 import { meshKeySchema, namedPeerSchema, signedMemberSchema } from './mesh/member.ts';
-import { draftSchema, signedRecordSchema } from './record.ts';
+import { signedRecordSchema } from './record.ts';
 import { outcomeSchema, publicationSchema, taskStateSchema } from './state.ts';
 import { commitMetadataShape, progressSchema, stampSchema, summarySchema } from './summary.ts';
+import { draftSchema } from './task/draft.ts';
 import { tombstoneSchema } from './tombstone.ts';
 import { attemptDetailsShape } from './values/attempt-details.ts';
 import { commitIdSchema, generationIdSchema, peerIdSchema, taskIdSchema, wallMsSchema } from './values/ids.ts';

@@ -1,8 +1,9 @@
 import { z } from 'zod';
-import { formatRepository, type Task } from './record.ts';
+import type { Task } from './record.ts';
 import { type Resolution, ResolutionStates } from './resolution.ts';
 import { endTimeOf, type TaskState, type TerminalPhase, terminalPhaseOf, terminalPhaseSchema } from './state.ts';
 import { type Stamp, stampSchema } from './summary.ts';
+import { formatRepository } from './task/repository.ts';
 import { extensible } from './values/bounds.ts';
 import { compareStrings, peerIdSchema, taskIdSchema, taskKeySchema, wallMsSchema } from './values/ids.ts';
 import { Limits } from './values/limits.ts';

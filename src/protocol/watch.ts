@@ -4,7 +4,7 @@ import { z } from 'zod';
 import { baseDigits } from './checks.ts';
 import { MergeWaits } from './merging.ts';
 import { partsStatusSchema } from './parts/status.ts';
-import type { Repository } from './record.ts';
+import type { Repository } from './task/repository.ts';
 import { extensible } from './values/bounds.ts';
 import { encodeCbor } from './values/cbor.ts';
 import { editSchema } from './values/edits.ts';

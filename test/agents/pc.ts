@@ -11,8 +11,9 @@ import { noSpecialists } from '../../src/agents/specialists/specialist.ts';
 import { claudeIdentity } from '../../src/git/commit/commit.ts';
 import type { Job } from '../../src/protocol/agent.ts';
 import type { Checkpoint } from '../../src/protocol/checkpoint.ts';
-import { resultBranchOf, type Task, type TaskBody } from '../../src/protocol/record.ts';
+import type { Task, TaskBody } from '../../src/protocol/record.ts';
 import type { TaskResult } from '../../src/protocol/state.ts';
+import { resultBranchOf } from '../../src/protocol/task/branch-names.ts';
 import { waitFor } from '../support/wait.ts';
 import { PathForge } from './path-forge.ts';
 import {

@@ -2,8 +2,8 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { launch } from '../../src/base/launcher.ts';
 import { isAlive } from '../../src/base/process-context.ts';
+import { launch } from '../../src/base/processes/launcher.ts';
 import { useFolder } from '../agents/support.ts';
 import { waitFor } from '../support/wait.ts';
 

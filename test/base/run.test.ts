@@ -1,7 +1,7 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { type RunOptions, run } from '../../src/base/run.ts';
+import { type RunOptions, run } from '../../src/base/processes/run.ts';
 import { useFolder } from '../agents/support.ts';
 
 const folder = useFolder();

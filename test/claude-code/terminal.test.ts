@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, inject, test } from 'vitest';
 import { readPersonalConfig } from '../../src/agents/specialists/personal.ts';
-import { run } from '../../src/base/run.ts';
+import { run } from '../../src/base/processes/run.ts';
 import { writeFiles } from '../agents/specialists/files.ts';
 import { useFolder } from '../agents/support.ts';
 import { useBench } from '../contracts/executor.ts';

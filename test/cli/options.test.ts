@@ -15,7 +15,7 @@ import {
   parseSpecialties,
   parseUsdOption,
 } from '../../src/peer/home/settings/flag-parsers.ts';
-import { draftSchema } from '../../src/protocol/record.ts';
+import { draftSchema } from '../../src/protocol/task/draft.ts';
 import { defaultMaxThreads } from '../../src/sandbox/limits/limits.ts';
 import { makeBareRepository } from '../support/git/repository.ts';
 import { World } from './world.ts';

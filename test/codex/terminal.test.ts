@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { readPersonalConfig } from '../../src/agents/specialists/personal.ts';
-import { run } from '../../src/base/run.ts';
+import { run } from '../../src/base/processes/run.ts';
 import { writeFiles } from '../agents/specialists/files.ts';
 import { useFolder } from '../agents/support.ts';
 import { useBench } from '../contracts/executor.ts';

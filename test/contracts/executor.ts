@@ -13,7 +13,7 @@ import type {
 import { defaultSpecialist, type Specialist } from '../../src/agents/specialists/specialist.ts';
 import { withToolchain } from '../../src/project/run/tools/toolchain.ts';
 import { withTestShell } from '../../src/project/run/variables.ts';
-import type { TaskSource } from '../../src/protocol/record.ts';
+import type { TaskSource } from '../../src/protocol/task/source.ts';
 import { openTmpDir } from '../../src/sandbox/processes/environment.ts';
 import { listProcesses } from '../../src/sandbox/processes/processes.ts';
 import { noSandbox } from '../../src/sandbox/sandbox.ts';

@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
 import type { ChosenAgent, ChosenAgents } from '../../src/agents/executors/choose.ts';
 import { overviewText, readyText, type StartupOverview } from '../../src/daemon/startup/ready.ts';
-import { forgeAddress } from '../../src/forge/address.ts';
 import { ForgeError } from '../../src/forge/errors.ts';
+import { forgeAddress } from '../../src/forge/http/address.ts';
 
 const about = 'Claude Code 2.1.356, with ANTHROPIC_API_KEY';
 const claude = {

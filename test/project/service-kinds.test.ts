@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { findServiceKind, parseImage } from '../../src/project/service-kinds.ts';
-import { testProblemText } from '../../src/view/text/test-problem-text.ts';
+import { testProblemText } from '../../src/view/text/checks/test-problem-text.ts';
 
 test.each([
   ['registry.test:5000/pgvector/pgvector:0.8.0-pg17@sha256:1', 'Postgres', '17'],

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { decodeGossip, decodeHello, encodeMessage } from '../../src/protocol/codec.ts';
 import type { Message } from '../../src/protocol/messages.ts';
-import { isSupportedDraft, signTask, verifyTask } from '../../src/protocol/record.ts';
+import { signTask, verifyTask } from '../../src/protocol/record.ts';
 import {
   assign,
   endAttempt,
@@ -11,6 +11,7 @@ import {
   terminalPhaseOf,
 } from '../../src/protocol/state.ts';
 import { stampOf } from '../../src/protocol/summary.ts';
+import { isSupportedDraft } from '../../src/protocol/task/draft.ts';
 import { tombstoneOf } from '../../src/protocol/tombstone.ts';
 import { decodeCbor, encodeCbor } from '../../src/protocol/values/cbor.ts';
 import { wallMs } from '../../src/protocol/values/ids.ts';

@@ -1,7 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { createSignatureVerifier, createTemporaryIdentity } from '../../src/peer/home/identity.ts';
 import {
-  resultBranchOf,
   type SignedRecord,
   signTask,
   type Task,
@@ -10,6 +9,7 @@ import {
   type Verify,
   verifyTask,
 } from '../../src/protocol/record.ts';
+import { resultBranchOf } from '../../src/protocol/task/branch-names.ts';
 import { decodeCbor, encodeCbor } from '../../src/protocol/values/cbor.ts';
 import { Limits } from '../../src/protocol/values/limits.ts';
 import { golden } from './golden-record.ts';

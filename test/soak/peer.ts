@@ -6,7 +6,7 @@
 import { readdirSync } from 'node:fs';
 import { getHeapSpaceStatistics, setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
-import { NoopAgents } from '../../scripts/bench/noop-agents.ts';
+import { NoopAgents } from '../../scripts/bench/support/noop-agents.ts';
 import { openCostLedger } from '../../src/daemon/costs/ledger-file.ts';
 import { startNotifier } from '../../src/daemon/notify/notifier.ts';
 import { openPeerState } from '../../src/daemon/startup/open-peer-state.ts';

@@ -7,7 +7,7 @@ import { folderId } from '../../git/folder-id.ts';
 import type { Mirrors } from '../../git/mirror.ts';
 import type { RepositoryFitness } from '../../protocol/agent.ts';
 import type { Cause } from '../../protocol/causes.ts';
-import type { Repository } from '../../protocol/record.ts';
+import type { Repository } from '../../protocol/task/repository.ts';
 import type { HostId } from '../../protocol/values/ids.ts';
 import { Limits } from '../../protocol/values/limits.ts';
 

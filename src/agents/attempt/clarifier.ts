@@ -1,6 +1,6 @@
 import type { TextFile, WorkSnapshot } from '../../git/commit/snapshot.ts';
 import type { Job } from '../../protocol/agent.ts';
-import { isPlanning } from '../../protocol/record.ts';
+import { isPlanning } from '../../protocol/task/source.ts';
 import { readTextChange } from '../description/present-text.ts';
 import type { ExecutorOutcome } from '../executors/executor.ts';
 import { buildDiscrepancyPrompt, type Discrepancy, isOnlyScratchFiles } from '../prompt/discrepancies.ts';

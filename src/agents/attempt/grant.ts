@@ -6,7 +6,8 @@ import { WorkspaceError } from '../../git/errors.ts';
 import { fetchOtherRepositories, isStillGranted, type OtherRepository } from '../../git/other-repositories.ts';
 import type { Job } from '../../protocol/agent.ts';
 import type { SavedWork } from '../../protocol/checkpoint.ts';
-import { handoverOf, type Task } from '../../protocol/record.ts';
+import type { Task } from '../../protocol/record.ts';
+import { handoverOf } from '../../protocol/task/source.ts';
 import { watchKeyOf } from '../../protocol/watch.ts';
 import type { JobDeps, StepDeps } from './job-deps.ts';
 

@@ -14,8 +14,9 @@ import {
   type PublishStep,
   type StopReason,
 } from '../../protocol/agent.ts';
-import { planQuestion } from '../../protocol/plan.ts';
-import { eventIdOf, existingBranchOf, isPlanning } from '../../protocol/record.ts';
+import { eventIdOf } from '../../protocol/record.ts';
+import { planQuestion } from '../../protocol/task/plan.ts';
+import { existingBranchOf, isPlanning } from '../../protocol/task/source.ts';
 import { Limits } from '../../protocol/values/limits.ts';
 import { isRecheck } from '../../protocol/values/task-key.ts';
 import { ProcessTree } from '../../sandbox/processes/process-tree.ts';

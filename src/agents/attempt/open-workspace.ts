@@ -8,7 +8,7 @@ import type { Workspace } from '../../git/workspace/workspace.ts';
 import type { BasePolicy, OpenWorkspaceRequest } from '../../git/workspace/workspaces.ts';
 import { isHandover, type Job } from '../../protocol/agent.ts';
 import type { Checkpoint, SavedWork } from '../../protocol/checkpoint.ts';
-import { handoverOf } from '../../protocol/record.ts';
+import { handoverOf } from '../../protocol/task/source.ts';
 import { shortTaskId, type TaskId } from '../../protocol/values/ids.ts';
 import { refusalCauseOf } from '../attempt-result.ts';
 import type { Executor } from '../executors/executor.ts';

@@ -2,7 +2,7 @@ import { dirname, join } from 'node:path';
 import { nullIfFailed } from '../../forge/errors.ts';
 import type { Workspace } from '../../git/workspace/workspace.ts';
 import { isHandover, type Job } from '../../protocol/agent.ts';
-import { existingBranchOf } from '../../protocol/record.ts';
+import { existingBranchOf } from '../../protocol/task/source.ts';
 import { noSandbox } from '../../sandbox/sandbox.ts';
 import { writePresentText } from '../description/present-text.ts';
 import { parseAgentSection } from '../description/section.ts';

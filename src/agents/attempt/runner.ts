@@ -12,7 +12,7 @@ import type {
   RepositoryFitness,
   StopReason,
 } from '../../protocol/agent.ts';
-import { formatRepository, type Repository } from '../../protocol/record.ts';
+import { formatRepository, type Repository } from '../../protocol/task/repository.ts';
 import type { RunId, TaskId } from '../../protocol/values/ids.ts';
 import type { Note } from '../../protocol/values/notes.ts';
 import type { ReviewUpdate } from '../../protocol/values/review.ts';

@@ -10,7 +10,7 @@ import { isChangeAtFault, type Verdict } from '../../project/judge/verdict.ts';
 import { type Deadline, testTimeoutMs } from '../../project/run/shell/shell.ts';
 import type { Job } from '../../protocol/agent.ts';
 import { isHandover } from '../../protocol/agent.ts';
-import { isPlanning } from '../../protocol/record.ts';
+import { isPlanning } from '../../protocol/task/source.ts';
 import type { CommitId } from '../../protocol/values/ids.ts';
 import { HostFaultError } from '../../sandbox/host-fault-error.ts';
 import type { Checkpointer } from '../checkpoint/checkpointer.ts';

@@ -1,13 +1,13 @@
 import type { Environment } from '../../base/process-context.ts';
-import { forgeAddress } from '../../forge/address.ts';
 import type { RepositoryInfo } from '../../forge/code-host.ts';
 import { ForgeError } from '../../forge/errors.ts';
 import { readBranchCommit } from '../../forge/git/branches.ts';
+import { forgeAddress } from '../../forge/http/address.ts';
 import { slugOf } from '../../forge/names.ts';
 import { WorkspaceError } from '../../git/errors.ts';
 import { GitError, type GitRemote, git } from '../../git/git.ts';
 import { readDefaultBase } from '../../git/mirror.ts';
-import { formatRepository, type Repository } from '../../protocol/record.ts';
+import { formatRepository, type Repository } from '../../protocol/task/repository.ts';
 import { RepositoryError } from './errors.ts';
 
 /** The repository, branch and folder that a task changes. */

@@ -1,7 +1,9 @@
 import { truncateUtf8 } from '../../base/lines.ts';
 import { replyFormatPrompt, replyInstructionFor } from '../../forge/text/replies.ts';
-import { planQuestion } from '../../protocol/plan.ts';
-import { type Draft, existingBranchOf, type Task, type TaskSource } from '../../protocol/record.ts';
+import type { Task } from '../../protocol/record.ts';
+import type { Draft } from '../../protocol/task/draft.ts';
+import { planQuestion } from '../../protocol/task/plan.ts';
+import { existingBranchOf, type TaskSource } from '../../protocol/task/source.ts';
 import { Limits } from '../../protocol/values/limits.ts';
 import { type Note, parseCommentKey } from '../../protocol/values/notes.ts';
 import { formatPaths, formatRules, type PromptContext } from './rules.ts';

@@ -7,7 +7,8 @@ import { isSignedOff } from '../../git/commit/sign-off.ts';
 import { pathsChangedFromAllParents } from '../../git/commit/staging/index-files.ts';
 import { findMergeBase } from '../../git/git-queries.ts';
 import type { Workspace } from '../../git/workspace/workspace.ts';
-import { existingBranchOf, handoverOf, type Task } from '../../protocol/record.ts';
+import type { Task } from '../../protocol/record.ts';
+import { existingBranchOf, handoverOf } from '../../protocol/task/source.ts';
 import type { CommitId } from '../../protocol/values/ids.ts';
 import { labelsOf, toRepositoryStyleTitle } from './title.ts';
 

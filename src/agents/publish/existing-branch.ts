@@ -5,7 +5,7 @@ import { WorkspaceError } from '../../git/errors.ts';
 import { isAncestor } from '../../git/git-queries.ts';
 import type { Mirror } from '../../git/mirror.ts';
 import { createVerdict, holdCauseOfVerdict, toVerifiedFlag } from '../../project/judge/verdict.ts';
-import type { ExistingBranch } from '../../protocol/record.ts';
+import type { ExistingBranch } from '../../protocol/task/source.ts';
 import type { CommitId } from '../../protocol/values/ids.ts';
 import { failedResult, unchangedResult } from '../attempt-result.ts';
 import { readTextChange, type TextChange } from '../description/present-text.ts';

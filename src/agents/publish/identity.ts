@@ -2,7 +2,7 @@ import { createTempFolder } from '../../base/files/temp-folder.ts';
 import { oneLine } from '../../base/lines.ts';
 import { commitTree, type GitIdentity, meshIdentity } from '../../git/commit/commit.ts';
 import { GitError, git } from '../../git/git.ts';
-import type { Repository } from '../../protocol/record.ts';
+import type { Repository } from '../../protocol/task/repository.ts';
 import { settingFor } from '../intake/repository.ts';
 
 /** What git's conditional settings (`includeIf`) depend on. */

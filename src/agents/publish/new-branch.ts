@@ -11,8 +11,9 @@ import {
 import { WorkspaceError } from '../../git/errors.ts';
 import { type Mirror, readBranchTip } from '../../git/mirror.ts';
 import { toVerifiedFlag } from '../../project/judge/verdict.ts';
-import { candidateBranchesOf, scheduledRunOf } from '../../protocol/record.ts';
 import type { TaskResult } from '../../protocol/state.ts';
+import { candidateBranchesOf } from '../../protocol/task/branch-names.ts';
+import { scheduledRunOf } from '../../protocol/task/source.ts';
 import type { CommitId } from '../../protocol/values/ids.ts';
 import { addUsd } from '../../protocol/values/money.ts';
 import { failedResult, unchangedResult } from '../attempt-result.ts';

@@ -5,7 +5,8 @@ import { describePattern, noCommitRules, satisfiesPattern } from '../../forge/pa
 import { toConventionalTitle } from '../../forge/text/conventional-commits.ts';
 import type { GitIdentity } from '../../git/commit/commit.ts';
 import type { GitRemote } from '../../git/git.ts';
-import { resultBranchOf, type Task } from '../../protocol/record.ts';
+import type { Task } from '../../protocol/record.ts';
+import { resultBranchOf } from '../../protocol/task/branch-names.ts';
 import { labelsOf, toRepositoryStyleTitle } from './title.ts';
 
 /** The information needed to commit and publish an agent's work. `preflight` collects it before the agent starts. */

@@ -1,5 +1,6 @@
 import { readText } from '../../base/user-input/text-file.ts';
-import type { Draft, Task } from '../../protocol/record.ts';
+import type { Task } from '../../protocol/record.ts';
+import type { Draft } from '../../protocol/task/draft.ts';
 import { Limits } from '../../protocol/values/limits.ts';
 import { chooseModel, type ModelSelectionOptions } from './model.ts';
 import { parseSpecialist } from './parse.ts';

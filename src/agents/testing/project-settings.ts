@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { Packages } from '../../project/run/tools/packages.ts';
 import type { ProjectSettings, SetupSettings, VerifySettings } from '../../project/settings.ts';
-import type { Repository } from '../../protocol/record.ts';
+import type { Repository } from '../../protocol/task/repository.ts';
 import { settingFor } from '../intake/repository.ts';
 
 /** The tools and servers that this PC has installed, in its state folder. */

@@ -15,15 +15,15 @@ import {
 import { formatWithFolder } from '../../project/pipeline.ts';
 import { type CheckRow, needsApproval } from '../../protocol/checks.ts';
 import { addsNoFailure } from '../../protocol/merging.ts';
-import { formatRepository, type Repository } from '../../protocol/record.ts';
+import { formatRepository, type Repository } from '../../protocol/task/repository.ts';
 import {
   checkResultText,
   describeOldFailures,
   formatCheckTable,
   oldTestsTexts,
   proofTexts,
-} from '../../view/text/check-text.ts';
-import { hasWayOut, testProblemText, wayOutText } from '../../view/text/test-problem-text.ts';
+} from '../../view/text/checks/check-text.ts';
+import { hasWayOut, testProblemText, wayOutText } from '../../view/text/checks/test-problem-text.ts';
 
 const maxShownFailures = 5;
 /** Characters of output for all failures together: enough to show them, and small enough for an agent's context. */

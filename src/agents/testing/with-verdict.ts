@@ -13,8 +13,8 @@ import {
   Proofs,
   packCheck,
 } from '../../protocol/checks.ts';
-import { maxOldFailureNameLength, maxOldFailureNames, type OldFailures } from '../../protocol/old-failures.ts';
 import type { TaskResult } from '../../protocol/state.ts';
+import { maxOldFailureNameLength, maxOldFailureNames, type OldFailures } from '../../protocol/task/old-failures.ts';
 import { encodeCbor } from '../../protocol/values/cbor.ts';
 import { Limits } from '../../protocol/values/limits.ts';
 import { type AttemptResult, cannotTestCause } from '../attempt-result.ts';

@@ -1,6 +1,6 @@
 import { readFileOrEmpty } from '../files/inspect.ts';
 import type { Environment } from '../process-context.ts';
-import { run } from '../run.ts';
+import { run } from '../processes/run.ts';
 
 /**
  * Whether this process runs in the Windows Subsystem for Linux. Also checks the mounts, because `WSL_DISTRO_NAME` is

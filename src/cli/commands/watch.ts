@@ -1,7 +1,7 @@
 import type { Command } from 'commander';
 import { usageError } from '../../base/exit.ts';
 import { parseList } from '../../base/user-input/list.ts';
-import { forgeAddress } from '../../forge/address.ts';
+import { forgeAddress } from '../../forge/http/address.ts';
 import { slugOf } from '../../forge/names.ts';
 import type { WatchRequest } from '../../peer/control/watch-schemas.ts';
 import { createTextParser, parseUsdOption } from '../../peer/home/settings/flag-parsers.ts';

@@ -6,7 +6,7 @@ import type { DryRunResult } from '../../project/dry-run.ts';
 import { oldFailuresOf } from '../../project/judge/verdict.ts';
 import { formatWithFolder, jobsOf, type Pipeline, type TestRun } from '../../project/pipeline.ts';
 import type { TestProblem } from '../../protocol/causes.ts';
-import { describeOldFailures } from '../../view/text/check-text.ts';
+import { describeOldFailures } from '../../view/text/checks/check-text.ts';
 
 /** Returns the line of config.json that opens the sandbox for this, or null. Tests delete what they find in a database. */
 function suggestedSettingFor({ code, subject }: TestProblem): string | null {

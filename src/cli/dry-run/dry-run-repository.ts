@@ -7,7 +7,7 @@ import { badFinding, type Check, goodFinding, warningFinding } from '../../daemo
 import { defaultIdleTimeoutMs, defaultTaskTimeoutMs, resolveRepository } from '../../daemon/requests/draft.ts';
 import { loadNormalizedConfig } from '../../daemon/startup/config.ts';
 import { resolveStartOptions, type StartFlags } from '../../daemon/startup/start-options.ts';
-import { forgeAddress, withServer } from '../../forge/address.ts';
+import { forgeAddress, withServer } from '../../forge/http/address.ts';
 import { createForgeResolver, openForge } from '../../forge/open.ts';
 import { resolveOtherRepositories } from '../../forge/other-repositories.ts';
 import { createVisibleFolder, removeVisibleFolderIfEmpty } from '../../git/workspace/visible-folder.ts';
@@ -19,7 +19,7 @@ import { formatWithFolder } from '../../project/pipeline.ts';
 import { Programs } from '../../project/run/programs.ts';
 import type { ShellEvent } from '../../project/run/shell/shell.ts';
 import { noTestsExitCode } from '../../project/run/step.ts';
-import { formatRepository, type Repository } from '../../protocol/record.ts';
+import { formatRepository, type Repository } from '../../protocol/task/repository.ts';
 import { formatElapsed } from '../../sandbox/limits/time-limits.ts';
 import { openSandboxes } from '../../sandbox/open-sandboxes.ts';
 import { noSandboxFactory } from '../../sandbox/sandbox.ts';

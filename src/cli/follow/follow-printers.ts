@@ -8,7 +8,7 @@ import {
   foldChecks,
   oldTestsTexts,
   proofTexts,
-} from '../../view/text/check-text.ts';
+} from '../../view/text/checks/check-text.ts';
 import {
   answerHint,
   failureText,

@@ -1,11 +1,11 @@
 /** Turns the values of `--with` into the ids that tasks and watches store. */
 import { usageError } from '../../base/exit.ts';
 import { resolveRepository } from '../../daemon/requests/draft.ts';
-import { forgeAddress } from '../../forge/address.ts';
+import { forgeAddress } from '../../forge/http/address.ts';
 import { type RepositoryName, slugOf } from '../../forge/names.ts';
 import { type ControlClient, ControlError } from '../../peer/control/client.ts';
 import type { WatchJson } from '../../peer/control/watch-schemas.ts';
-import { formatRepository, type Repository } from '../../protocol/record.ts';
+import { formatRepository, type Repository } from '../../protocol/task/repository.ts';
 import type { Context } from '../context.ts';
 import { isWatched } from './is-watched.ts';
 import { fetchPeerLogin } from './peer-queries.ts';

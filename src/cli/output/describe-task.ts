@@ -10,7 +10,8 @@ import {
   foldChecks,
   oldTestsTexts,
   proofTexts,
-} from '../../view/text/check-text.ts';
+} from '../../view/text/checks/check-text.ts';
+import { verdictText } from '../../view/text/checks/verdict-text.ts';
 import { mergeWaitLabel } from '../../view/text/merge-text.ts';
 import { rowLabel, stateTexts } from '../../view/text/status-label.ts';
 import { type DetailRow, taskDetails } from '../../view/text/task-details.ts';
@@ -29,7 +30,6 @@ import {
   triggerText,
 } from '../../view/text/task-text.ts';
 import { rowTitle } from '../../view/text/titles.ts';
-import { verdictText } from '../../view/text/verdict-text.ts';
 import { findMergeWait, isBad, piecesOfWork, summaryOf, type Work, withHeadOf, workWithStep } from '../../view/work.ts';
 import { formatTable, joinSections, wrapLines } from './table.ts';
 

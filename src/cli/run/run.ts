@@ -3,14 +3,14 @@ import { CliError, type ExitCode, ExitCodes, usageError } from '../../base/exit.
 import type { SubmitRequest } from '../../daemon/requests/draft.ts';
 import { runPeer } from '../../daemon/run-peer.ts';
 import type { StartFlags } from '../../daemon/startup/start-options.ts';
-import { forgeAddress } from '../../forge/address.ts';
+import { forgeAddress } from '../../forge/http/address.ts';
 import { checkToken } from '../../forge/open.ts';
 import type { ControlClient } from '../../peer/control/client.ts';
 import { locateHome } from '../../peer/home/home.ts';
 import { loadMesh } from '../../peer/home/mesh.ts';
 import { StoreError } from '../../peer/store/store.ts';
 import type { Cause } from '../../protocol/causes.ts';
-import { formatRepository } from '../../protocol/record.ts';
+import { formatRepository } from '../../protocol/task/repository.ts';
 import { parseTaskKey } from '../../protocol/values/task-key.ts';
 import type { TaskJson } from '../../view/task-json.ts';
 import { localCauseText } from '../../view/text/cause-text.ts';

@@ -5,7 +5,7 @@ import { delimiter, join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { CliError, ExitCodes, failedError, usageError } from '../../base/exit.ts';
 import { lastLine } from '../../base/lines.ts';
-import { defaultCommandTimeoutMs, run } from '../../base/run.ts';
+import { defaultCommandTimeoutMs, run } from '../../base/processes/run.ts';
 import { cliPath } from '../../daemon/updater/cli-path.ts';
 import { loadConfig } from '../../peer/home/config.ts';
 import { readSecret } from '../../peer/home/files.ts';

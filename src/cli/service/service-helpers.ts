@@ -2,7 +2,7 @@ import { mkdir } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { failedError, messageOf } from '../../base/exit.ts';
 import { lastLine } from '../../base/lines.ts';
-import { run } from '../../base/run.ts';
+import { run } from '../../base/processes/run.ts';
 import { writeAtomically } from '../../peer/home/files.ts';
 import type { Context } from '../context.ts';
 

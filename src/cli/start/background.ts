@@ -6,7 +6,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { shellQuote } from '../../base/console-text.ts';
 import { CliError, type ExitCode, ExitCodes, failedError, usageError } from '../../base/exit.ts';
 import { lastLine } from '../../base/lines.ts';
-import { defaultCommandTimeoutMs } from '../../base/run.ts';
+import { defaultCommandTimeoutMs } from '../../base/processes/run.ts';
 import { maxLogBytes } from '../../daemon/log/rotate-log.ts';
 import { cliPath } from '../../daemon/updater/cli-path.ts';
 import { type Home, openHome } from '../../peer/home/home.ts';

@@ -3,7 +3,7 @@ import { readCatalogue } from '../../agents/specialists/catalogue.ts';
 import { formatSpecialistProblem } from '../../agents/specialists/specialist.ts';
 import { failedError, usageError } from '../../base/exit.ts';
 import { isAlive } from '../../base/process-context.ts';
-import { defaultCommandTimeoutMs } from '../../base/run.ts';
+import { defaultCommandTimeoutMs } from '../../base/processes/run.ts';
 import { type ControlClient, ControlError } from '../../peer/control/client.ts';
 import type { NodeJson } from '../../peer/control/schemas.ts';
 import { loadConfig } from '../../peer/home/config.ts';

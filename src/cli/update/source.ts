@@ -2,7 +2,7 @@ import { existsSync, statSync } from 'node:fs';
 import { readdir } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import { failedError, usageError } from '../../base/exit.ts';
-import { run } from '../../base/run.ts';
+import { run } from '../../base/processes/run.ts';
 import type { Context } from '../context.ts';
 
 /** Timeout for `npm pack`. It is long because npm may have to build a source checkout first. */

@@ -10,7 +10,8 @@ import { findParentBranch, type LocalBranch, readCurrentBranch } from '../../git
 import { type RemoteBranches, readRemoteBranches } from '../../git/mirror.ts';
 import { type ControlClient, ControlError } from '../../peer/control/client.ts';
 import type { LineageJson } from '../../peer/control/work-schemas.ts';
-import { type ContinuedBranch, formatRepository } from '../../protocol/record.ts';
+import { formatRepository } from '../../protocol/task/repository.ts';
+import type { ContinuedBranch } from '../../protocol/task/source.ts';
 import type { TaskJson } from '../../view/task-json.ts';
 import type { Context } from '../context.ts';
 import { findPull } from '../forge/peer-queries.ts';

@@ -4,7 +4,7 @@ import { findRemoteFor } from '../../daemon/work/repository.ts';
 import { rememberClone } from '../../daemon/work/user-clones.ts';
 import { countChangedFiles, countUnpushedCommits, readUncommittedChanges } from '../../git/local/changes.ts';
 import { findLocalClone } from '../../git/local/clone.ts';
-import type { Repository } from '../../protocol/record.ts';
+import type { Repository } from '../../protocol/task/repository.ts';
 import type { Context } from '../context.ts';
 
 /** Warns about unpushed and uncommitted work: a user who writes "finish my parser" expects the agent to see it. */

@@ -1,6 +1,6 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { run } from '../../base/run.ts';
+import { run } from '../../base/processes/run.ts';
 import { secrets } from '../../base/secrets/secrets.ts';
 import type { Context } from '../context.ts';
 

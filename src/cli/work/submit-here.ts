@@ -19,7 +19,8 @@ import {
 import { findSquashMerged } from '../../git/local/target.ts';
 import { type ControlClient, rethrowAsOutdatedPeer, type SubmitReplyJson } from '../../peer/control/client.ts';
 import { type Checkpoint, checkpointSchema } from '../../protocol/checkpoint.ts';
-import { type Draft, type Repository, withEarlierWork } from '../../protocol/record.ts';
+import { type Draft, withEarlierWork } from '../../protocol/task/draft.ts';
+import type { Repository } from '../../protocol/task/repository.ts';
 import type { CommitId, TaskKey } from '../../protocol/values/ids.ts';
 import { parseTaskKey } from '../../protocol/values/task-key.ts';
 import { joinWords } from '../../view/text/cause-text.ts';

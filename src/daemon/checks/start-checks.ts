@@ -21,7 +21,7 @@ import { sanitizeLine, sanitizeName } from '../../base/console-text.ts';
 import { CliError } from '../../base/exit.ts';
 import { clip } from '../../base/lines.ts';
 import type { ProcessContext } from '../../base/process-context.ts';
-import { forgeAddress } from '../../forge/address.ts';
+import { forgeAddress } from '../../forge/http/address.ts';
 import { tokenFromEnv } from '../../peer/control/http/token.ts';
 import type { Log } from '../../peer/driver.ts';
 import { toMultiaddr } from '../../peer/home/address.ts';

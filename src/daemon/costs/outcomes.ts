@@ -4,8 +4,8 @@
  */
 import { z } from 'zod';
 import type { View } from '../../peer/core/view.ts';
-import { formatRepository } from '../../protocol/record.ts';
 import { endTimeOf, terminalPhaseOf } from '../../protocol/state.ts';
+import { formatRepository } from '../../protocol/task/repository.ts';
 import type { Tombstone } from '../../protocol/tombstone.ts';
 import { parseIssueKey, parsePullKey } from '../../protocol/values/task-key.ts';
 import { dayText, type OutcomeRow } from '../../view/costs.ts';

@@ -2,7 +2,7 @@ import { unescape as percentDecode } from 'node:querystring';
 import { escapeXml } from '../../base/console-text.ts';
 import { lastLine, oneLine } from '../../base/lines.ts';
 import type { ProcessContext } from '../../base/process-context.ts';
-import { type RunResult, run } from '../../base/run.ts';
+import { type RunResult, run } from '../../base/processes/run.ts';
 import { isMac } from '../../base/systems/macos.ts';
 import type { Notice } from './notice.ts';
 

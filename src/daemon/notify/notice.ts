@@ -3,9 +3,9 @@ import { clip } from '../../base/lines.ts';
 import { isRecheck } from '../../protocol/values/task-key.ts';
 import { followUpGoalOf, taskSubjectOf } from '../../view/follow-ups.ts';
 import type { TaskJson } from '../../view/task-json.ts';
+import { verdictText } from '../../view/text/checks/verdict-text.ts';
 import { mergeWaitLabel } from '../../view/text/merge-text.ts';
 import { findEndedPart } from '../../view/text/parts-text.ts';
-import { verdictText } from '../../view/text/verdict-text.ts';
 import { formatWaitReason } from '../../view/text/wait-reason.ts';
 import { findMergeWait, holdCauseOf, isBad, isRequested, type Work } from '../../view/work.ts';
 

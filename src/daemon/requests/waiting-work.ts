@@ -3,7 +3,7 @@ import { slugOf } from '../../forge/names.ts';
 import { openForge } from '../../forge/open.ts';
 import { ControlError } from '../../peer/control/errors.ts';
 import type { RouteRequest } from '../../peer/control/routes.ts';
-import type { Draft } from '../../protocol/record.ts';
+import type { Draft } from '../../protocol/task/draft.ts';
 import { wallMs } from '../../protocol/values/ids.ts';
 import { pullKeyPrefix } from '../../protocol/values/task-key.ts';
 import { Writers } from '../../watch/commands/writers.ts';

@@ -2,7 +2,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import type { ChosenAgents, ExecutorChoiceFailure } from '../../agents/executors/choose.ts';
 import type { ProcessContext } from '../../base/process-context.ts';
 import { spawnJob } from '../../base/supervisor.ts';
-import { forgeAddress } from '../../forge/address.ts';
+import { forgeAddress } from '../../forge/http/address.ts';
 import { checkToken, type TokenCheckResult } from '../../forge/open.ts';
 import type { ForgeAddress } from '../../forge/server.ts';
 import type { Log } from '../../peer/driver.ts';

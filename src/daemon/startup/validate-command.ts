@@ -3,7 +3,7 @@ import { access } from 'node:fs/promises';
 import { homedir } from 'node:os';
 import { basename, normalize, resolve } from 'node:path';
 import { isFile, readFileHead } from '../../base/files/inspect.ts';
-import { run } from '../../base/run.ts';
+import { run } from '../../base/processes/run.ts';
 import { git } from '../../git/git.ts';
 import { acceptsCommandOption } from './start-options.ts';
 

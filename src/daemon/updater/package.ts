@@ -6,9 +6,9 @@ import { failedError, usageError } from '../../base/exit.ts';
 import { syncToDisk } from '../../base/files/atomic.ts';
 import { hashFile } from '../../base/files/inspect.ts';
 import { lastLine } from '../../base/lines.ts';
-import { findNodeExecutable } from '../../base/node-executable.ts';
 import { parseJson } from '../../base/parse-json.ts';
-import { run } from '../../base/run.ts';
+import { findNodeExecutable } from '../../base/processes/node-executable.ts';
+import { run } from '../../base/processes/run.ts';
 import type { Home } from '../../peer/home/home.ts';
 import { cliPathOf, type VersionChoice } from './version-choice.ts';
 

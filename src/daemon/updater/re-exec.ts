@@ -1,8 +1,8 @@
 import { existsSync } from 'node:fs';
 import { setTimeout as delay } from 'node:timers/promises';
 import { failedError } from '../../base/exit.ts';
-import { findNodeExecutable } from '../../base/node-executable.ts';
 import { watchdogOf } from '../../base/process-context.ts';
+import { findNodeExecutable } from '../../base/processes/node-executable.ts';
 
 /**
  * Node and malloc settings that reduce an idle peer's memory use. They take effect only at process start.

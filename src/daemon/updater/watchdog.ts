@@ -8,7 +8,7 @@ import { json } from 'node:stream/consumers';
 import { setTimeout as delay } from 'node:timers/promises';
 import { ExitCodes } from '../../base/exit.ts';
 import { freeDiskBytes } from '../../base/files/inspect.ts';
-import { findNodeExecutable } from '../../base/node-executable.ts';
+import { findNodeExecutable } from '../../base/processes/node-executable.ts';
 import type { Home } from '../../peer/home/home.ts';
 import { socketPath } from '../../peer/home/socket.ts';
 import { ChildExitCodes } from './re-exec.ts';

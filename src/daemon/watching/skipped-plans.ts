@@ -1,8 +1,9 @@
 import { spawnJob } from '../../base/supervisor.ts';
 import type { View } from '../../peer/core/view.ts';
 import type { PeerService } from '../../peer/service.ts';
-import { buildsOnEarlierWork, draftOf, type Task, withPlan } from '../../protocol/record.ts';
+import { draftOf, type Task } from '../../protocol/record.ts';
 import { isTerminal } from '../../protocol/state.ts';
+import { buildsOnEarlierWork, withPlan } from '../../protocol/task/source.ts';
 import type { TaskId } from '../../protocol/values/ids.ts';
 import { defaultLabel, watchKeyOf } from '../../protocol/watch.ts';
 import { needsPlan } from '../../watch/tasks/issue-rounds.ts';

@@ -1,11 +1,11 @@
 import { realpath } from 'node:fs/promises';
 import { parseRepository } from '../../agents/intake/repository.ts';
 import type { ProcessContext } from '../../base/process-context.ts';
-import { forgeAddress } from '../../forge/address.ts';
 import { ForgeError } from '../../forge/errors.ts';
+import { forgeAddress } from '../../forge/http/address.ts';
 import { GitError, type GitRemote, redactUrlCredentials } from '../../git/git.ts';
 import { findLocalClone, type LocalClone, listRemotes } from '../../git/local/clone.ts';
-import { formatRepository, type Repository } from '../../protocol/record.ts';
+import { formatRepository, type Repository } from '../../protocol/task/repository.ts';
 import type { HostId } from '../../protocol/values/ids.ts';
 
 /** The git remote that points from a clone to a task's repository. */

@@ -12,7 +12,7 @@ import { type ControlClient, rethrowAsOutdatedPeer } from '../../peer/control/cl
 import type { LineageJson, WorkJson } from '../../peer/control/work-schemas.ts';
 import { locateHome } from '../../peer/home/home.ts';
 import { commandScratchOf } from '../../peer/home/scratch.ts';
-import { formatRepository } from '../../protocol/record.ts';
+import { formatRepository } from '../../protocol/task/repository.ts';
 import type { CommitId } from '../../protocol/values/ids.ts';
 import type { TaskJson } from '../../view/task-json.ts';
 import { taskName } from '../../view/text/task-name.ts';

@@ -4,11 +4,11 @@ import { join } from 'node:path';
 import type { IdentitySource } from '../../agents/publish/identity.ts';
 import { isFolder } from '../../base/files/inspect.ts';
 import type { Environment, ProcessContext } from '../../base/process-context.ts';
-import { forgeAddress } from '../../forge/address.ts';
+import { forgeAddress } from '../../forge/http/address.ts';
 import { findLocalClone } from '../../git/local/clone.ts';
 import { tryReadFile, writeAtomically } from '../../peer/home/files.ts';
 import { locateHome } from '../../peer/home/home.ts';
-import { formatRepository, type Repository } from '../../protocol/record.ts';
+import { formatRepository, type Repository } from '../../protocol/task/repository.ts';
 import { findRemoteFor } from './repository.ts';
 
 /**

@@ -1,9 +1,9 @@
 import type { z } from 'zod';
 import type { Environment } from '../../base/process-context.ts';
 import { type WallMs, wallMs } from '../../protocol/values/ids.ts';
-import { type Answer, type ApiRequest, ForgeApi, type Query } from '../api.ts';
 import { ForgeError } from '../errors.ts';
-import { createProxyAwareFetch, type Fetch } from '../http.ts';
+import { type Answer, type ApiRequest, ForgeApi, type Query } from '../http/api.ts';
+import { createProxyAwareFetch, type Fetch } from '../http/http.ts';
 import type { ForgeOptions } from '../server.ts';
 
 /** Gitea's largest page, unless its administrator has set another size. */

@@ -1,7 +1,7 @@
 import { z } from 'zod';
 import { type CommitId, wallMs } from '../../protocol/values/ids.ts';
 import { nullIfInaccessible } from '../errors.ts';
-import { download } from '../http.ts';
+import { download } from '../http/http.ts';
 import type { FailureDetails, PullCheck } from '../reviews.ts';
 import { extractStepLog } from '../text/step-log.ts';
 import type { GiteaApi } from './api.ts';

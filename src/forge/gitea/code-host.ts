@@ -4,7 +4,7 @@ import { setBounded } from '../../protocol/values/set-bounded.ts';
 import type { CodeHost, PermissionReport, Picture, RepositoryInfo } from '../code-host.ts';
 import { nullIfFailed, nullIfNotFound, nullOn } from '../errors.ts';
 import { listFolder, mergesSchema } from '../folder.ts';
-import { download } from '../http.ts';
+import { download } from '../http/http.ts';
 import { encodePath, type GiteaApi, pageSize } from './api.ts';
 import { branchSchema, listOf, repositorySchema } from './schemas.ts';
 

@@ -1,7 +1,7 @@
 import { z } from 'zod';
 import { oneLine } from '../../base/lines.ts';
-import type { Answer, ApiRequest, Query } from '../api.ts';
 import { ForgeError } from '../errors.ts';
+import type { Answer, ApiRequest, Query } from '../http/api.ts';
 import type { RepositoryName } from '../names.ts';
 import { type GitHubApi, type GitHubSettings, graphqlPath } from './api/api.ts';
 import type { GraphqlQuery } from './queries.ts';

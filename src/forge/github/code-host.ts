@@ -3,7 +3,7 @@ import { wallMs } from '../../protocol/values/ids.ts';
 import type { CodeHost, Picture, RepositoryInfo } from '../code-host.ts';
 import { nullIfFailed, nullIfNotFound } from '../errors.ts';
 import { listFolder, mergesSchema } from '../folder.ts';
-import { download } from '../http.ts';
+import { download } from '../http/http.ts';
 import type { RepositoryClient } from './client.ts';
 import { checkPermissions, findMissingPublishPermission, gitAuthorization } from './permissions.ts';
 import { templatesQuery } from './queries.ts';

@@ -1,5 +1,5 @@
 import type { Environment } from '../../base/process-context.ts';
-import { createProxyAwareFetch } from '../http.ts';
+import { createProxyAwareFetch } from '../http/http.ts';
 import type { ForgeAddress } from '../server.ts';
 import type { GitHubSettings } from './api/api.ts';
 import { TokenLogin } from './api/login.ts';

@@ -1,6 +1,7 @@
 import { limitList } from '../../base/console-text.ts';
 import { clip, inlineCode } from '../../base/lines.ts';
-import type { Draft, TaskSource } from '../../protocol/record.ts';
+import type { Draft } from '../../protocol/task/draft.ts';
+import type { TaskSource } from '../../protocol/task/source.ts';
 import type { CommitId } from '../../protocol/values/ids.ts';
 import { Limits } from '../../protocol/values/limits.ts';
 import { eventMarkerPrefix } from './marker.ts';

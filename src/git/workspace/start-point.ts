@@ -1,6 +1,8 @@
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
-import { existingBranchOf, handoverOf, resultBranchOf, type Task } from '../../protocol/record.ts';
+import type { Task } from '../../protocol/record.ts';
+import { resultBranchOf } from '../../protocol/task/branch-names.ts';
+import { existingBranchOf, handoverOf } from '../../protocol/task/source.ts';
 import { type CommitId, commitIdSchema, shortTaskId } from '../../protocol/values/ids.ts';
 import type { SavedCheckpoint } from '../bundle.ts';
 import { cloneGitOptions } from '../clone.ts';

@@ -1,4 +1,5 @@
-import { resultBranchOf, type Task } from '../../protocol/record.ts';
+import type { Task } from '../../protocol/record.ts';
+import { resultBranchOf } from '../../protocol/task/branch-names.ts';
 import type { CommitId } from '../../protocol/values/ids.ts';
 import type { View } from '../base/view.ts';
 import type { PackedCheckpoint } from '../bundle.ts';

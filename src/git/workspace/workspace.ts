@@ -1,7 +1,7 @@
 import { chmod, mkdtemp, rename } from 'node:fs/promises';
 import { basename, join } from 'node:path';
 import { awaitAll } from '../../base/await-all.ts';
-import { isPlanning } from '../../protocol/record.ts';
+import { isPlanning } from '../../protocol/task/source.ts';
 import type { CommitId } from '../../protocol/values/ids.ts';
 import type { AttemptPaths } from '../../sandbox/sandbox.ts';
 import type { View } from '../base/view.ts';

@@ -5,7 +5,7 @@ import { isAbsolute, join } from 'node:path';
 import { awaitAll } from '../../base/await-all.ts';
 import { exists } from '../../base/files/inspect.ts';
 import type { RetentionStatus } from '../../protocol/agent.ts';
-import { resultBranchOf, startBranchOf } from '../../protocol/record.ts';
+import { resultBranchOf, startBranchOf } from '../../protocol/task/branch-names.ts';
 import { type CommitId, shortTaskId, type TaskId } from '../../protocol/values/ids.ts';
 import { type BaseKey, type BaseLease, Bases } from '../base/bases.ts';
 import { openView } from '../base/view.ts';

@@ -1,7 +1,7 @@
 import { type Context, Hono } from 'hono';
 import { bodyLimit } from 'hono/body-limit';
 import { watchdogOrOwnPid } from '../../base/process-context.ts';
-import type { Draft } from '../../protocol/record.ts';
+import type { Draft } from '../../protocol/task/draft.ts';
 import { type WallMs, wallMs } from '../../protocol/values/ids.ts';
 import { allCosts, type Costs } from '../../view/costs.ts';
 import { toIsoTime } from '../../view/text/cause-text.ts';

@@ -1,5 +1,6 @@
 import { z } from 'zod';
-import { knownRepositorySchema, localDraftSchema } from '../../protocol/record.ts';
+import { localDraftSchema } from '../../protocol/task/draft.ts';
+import { knownRepositorySchema } from '../../protocol/task/repository.ts';
 import type { TaskKey } from '../../protocol/values/ids.ts';
 import { explanationSchema } from '../../view/reason.ts';
 

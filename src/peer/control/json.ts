@@ -1,9 +1,6 @@
 import { watchdogOrOwnPid } from '../../base/process-context.ts';
 import { OldTestResults, Proofs, unpackChecks } from '../../protocol/checks.ts';
 import type { Advert } from '../../protocol/mesh/hello.ts';
-import { findOldFailures } from '../../protocol/old-failures.ts';
-import { findPlan, findSummary, isAttachedText } from '../../protocol/plan.ts';
-import { existingBranchOf, formatRepository, type TaskSource } from '../../protocol/record.ts';
 import {
   type AttemptRecord,
   activePhase,
@@ -14,6 +11,10 @@ import {
   terminalPhaseOf,
 } from '../../protocol/state.ts';
 import type { RankedAnswer, TaskHistoryEvent } from '../../protocol/summary.ts';
+import { findOldFailures } from '../../protocol/task/old-failures.ts';
+import { findPlan, findSummary, isAttachedText } from '../../protocol/task/plan.ts';
+import { formatRepository } from '../../protocol/task/repository.ts';
+import { existingBranchOf, type TaskSource } from '../../protocol/task/source.ts';
 import type { Tombstone } from '../../protocol/tombstone.ts';
 import { type AttemptDetails, pickAttemptDetails } from '../../protocol/values/attempt-details.ts';
 import { compareStrings, type WallMs } from '../../protocol/values/ids.ts';

@@ -1,8 +1,8 @@
 import { sanitizeLine } from '../../base/console-text.ts';
 import { clip } from '../../base/lines.ts';
 import { parseReference } from '../../base/user-input/reference.ts';
-import { type ContinuedBranch, existingBranchOf } from '../../protocol/record.ts';
 import { isTerminal, type TaskState } from '../../protocol/state.ts';
+import { type ContinuedBranch, existingBranchOf } from '../../protocol/task/source.ts';
 import type { Tombstone } from '../../protocol/tombstone.ts';
 import { compareStrings, shortTaskId, type TaskId } from '../../protocol/values/ids.ts';
 import { formatTaskKey, isRecheck, parseIssueKey, parsePullKey } from '../../protocol/values/task-key.ts';

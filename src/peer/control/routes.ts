@@ -1,6 +1,6 @@
 import type { Context } from 'hono';
 import { z } from 'zod';
-import type { Draft } from '../../protocol/record.ts';
+import type { Draft } from '../../protocol/task/draft.ts';
 import { costsJsonSchema, costsQuerySchema } from '../../view/costs.ts';
 import { taskJsonSchema } from '../../view/task-json.ts';
 import * as forge from './forge-schemas.ts';

@@ -1,5 +1,7 @@
 import { z } from 'zod';
-import { continuedBranchSchema, knownRepositorySchema, localDraftSchema } from '../../protocol/record.ts';
+import { localDraftSchema } from '../../protocol/task/draft.ts';
+import { knownRepositorySchema } from '../../protocol/task/repository.ts';
+import { continuedBranchSchema } from '../../protocol/task/source.ts';
 import { commitIdSchema, taskIdSchema } from '../../protocol/values/ids.ts';
 import { nameSchema } from '../../protocol/values/schemas.ts';
 import { timestampSchema } from '../../view/task-json.ts';

@@ -1,8 +1,8 @@
 import { liveLease } from '../../election/acceptor.ts';
 import { majorityOf } from '../../election/majority.ts';
-import { handoverOf } from '../../protocol/record.ts';
 import { endTimeOf, isTerminal } from '../../protocol/state.ts';
 import { compareNullableStamps } from '../../protocol/summary.ts';
+import { handoverOf } from '../../protocol/task/source.ts';
 import { type Tombstone, tombstoneOf } from '../../protocol/tombstone.ts';
 import type { MonoMs, TaskId } from '../../protocol/values/ids.ts';
 import { Limits } from '../../protocol/values/limits.ts';

@@ -1,9 +1,9 @@
 import { isSameVersion } from '../../protocol/coordination/ballot.ts';
 import type { MessageOf } from '../../protocol/messages.ts';
-import { findPlan, planLengthOf } from '../../protocol/plan.ts';
 import type { Task } from '../../protocol/record.ts';
 import { isTerminal } from '../../protocol/state.ts';
 import { compareStamps, type Summary, stampOf } from '../../protocol/summary.ts';
+import { findPlan, planLengthOf } from '../../protocol/task/plan.ts';
 import { buildTombstone, type Tombstone, tombstoneOf } from '../../protocol/tombstone.ts';
 import type { PeerId, TaskId } from '../../protocol/values/ids.ts';
 import type { ElectorDeps } from './electors/deps.ts';

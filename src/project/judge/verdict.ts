@@ -3,7 +3,7 @@ import { oneLine } from '../../base/lines.ts';
 import { maxSubjectBytes } from '../../protocol/causes.ts';
 import { CheckReasons, CheckResults, OldTestResults, Proofs } from '../../protocol/checks.ts';
 import { findHoldCause, type HoldCause } from '../../protocol/merging.ts';
-import type { OldFailures } from '../../protocol/old-failures.ts';
+import type { OldFailures } from '../../protocol/task/old-failures.ts';
 import { commitIdSchema } from '../../protocol/values/ids.ts';
 
 const texts = z.array(z.string()).readonly();

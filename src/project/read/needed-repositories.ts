@@ -5,7 +5,7 @@ import { ecosystems } from '../../ecosystems/table.ts';
 import { folderOf, type Tree } from '../../ecosystems/tree.ts';
 import { cloneFolderName } from '../../git/clone.ts';
 import type { OtherRepository } from '../../git/other-repositories.ts';
-import type { Repository } from '../../protocol/record.ts';
+import type { Repository } from '../../protocol/task/repository.ts';
 import { Limits } from '../../protocol/values/limits.ts';
 import type { Verdict } from '../judge/verdict.ts';
 import type { Pipeline } from '../pipeline.ts';

@@ -5,9 +5,11 @@
  * To an older PC, an order is a plan that needs a specialty which nobody has. So it starts no agent there either, and a
  * `/peer` that such a PC reads on the parent only asks for a new plan.
  */
-import { planQuestion } from '../plan.ts';
-import { buildsOnEarlierWork, type Draft, withPlan } from '../record.ts';
+
 import type { TaskState } from '../state.ts';
+import type { Draft } from '../task/draft.ts';
+import { planQuestion } from '../task/plan.ts';
+import { buildsOnEarlierWork, withPlan } from '../task/source.ts';
 import { Limits } from '../values/limits.ts';
 import { type Watch, watchKeyOf } from '../watch.ts';
 import { decodeCancelCause } from './cancel-causes.ts';

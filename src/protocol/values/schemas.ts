@@ -1,3 +1,4 @@
+import { utf8ToBytes } from '@noble/hashes/utils.js';
 import { z } from 'zod';
 import { Limits } from './limits.ts';
 import { modelNameHint, modelPattern, namePattern, specialtyPattern } from './names.ts';
@@ -27,3 +28,12 @@ export const otherRepositoryIdsSchema = z.array(z.int().positive()).max(Limits.o
 /** The added and the deleted lines of a change. A pair, because older peers limit the bytes of new fields. */
 export const lineCountsSchema = z.tuple([z.int().nonnegative(), z.int().nonnegative()]);
 export type LineCounts = z.infer<typeof lineCountsSchema>;
+
+/**
+ * Creates a string schema with a limit on the UTF-8 size, because records are limited in bytes rather than characters.
+ */
+export const utf8StringSchema = (maxBytes: number) =>
+  z
+    .string()
+    .max(maxBytes)
+    .refine((text) => utf8ToBytes(text).length <= maxBytes, `longer than ${maxBytes / 1024} KiB`);

@@ -1,6 +1,6 @@
 import { realpath } from 'node:fs/promises';
 import { isAbsolute, normalize } from 'node:path';
-import { findNodeExecutable } from '../../base/node-executable.ts';
+import { findNodeExecutable } from '../../base/processes/node-executable.ts';
 import { isSystemPath } from './system-files.ts';
 import { bindMounts, type Mount } from './visible-files.ts';
 

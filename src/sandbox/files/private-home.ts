@@ -1,6 +1,6 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { launch } from '../../base/launcher.ts';
+import { launch } from '../../base/processes/launcher.ts';
 import type { RegistrySettings } from './registry-settings.ts';
 
 /**

@@ -1,7 +1,7 @@
 import { existsSync, lstatSync, readlinkSync, realpathSync } from 'node:fs';
 import { isAbsolute } from 'node:path';
 import { lstatOrNull } from '../../base/files/inspect.ts';
-import { launch } from '../../base/launcher.ts';
+import { launch } from '../../base/processes/launcher.ts';
 import { SandboxError } from '../sandbox.ts';
 import type { Mount } from './visible-files.ts';
 

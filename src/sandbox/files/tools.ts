@@ -2,7 +2,7 @@ import { readdir, realpath } from 'node:fs/promises';
 import { delimiter, dirname, isAbsolute, join, relative } from 'node:path';
 import { isFile, listEntries, realpathOrNull } from '../../base/files/inspect.ts';
 import type { Environment } from '../../base/process-context.ts';
-import { run } from '../../base/run.ts';
+import { run } from '../../base/processes/run.ts';
 import { createWindowsPathPredicate } from '../../base/systems/wsl.ts';
 import { isExecutable } from '../processes/search-path.ts';
 import {

@@ -1,6 +1,6 @@
 import { dirname } from 'node:path';
 import { readFileOrEmpty } from '../../base/files/inspect.ts';
-import { run } from '../../base/run.ts';
+import { run } from '../../base/processes/run.ts';
 import { hardThreadLimit, type ProcessLimits } from './limits.ts';
 import { parseCgroup } from './usage.ts';
 

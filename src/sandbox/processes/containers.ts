@@ -1,4 +1,4 @@
-import { run } from '../../base/run.ts';
+import { run } from '../../base/processes/run.ts';
 
 /**
  * The variable that sets the Docker Compose project name. Each attempt gets a unique name. Compose's default name comes

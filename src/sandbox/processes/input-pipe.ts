@@ -1,7 +1,7 @@
 import { constants, openSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { Socket } from 'node:net';
-import { launch } from '../../base/launcher.ts';
+import { launch } from '../../base/processes/launcher.ts';
 
 /** A named pipe that serves as the stdin of a supervised command, so that the peer can write to it while it runs. */
 export interface InputPipe {

@@ -7,7 +7,7 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { closeSync, constants, fstatSync, openSync, rmSync, writeSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Writable } from 'node:stream';
-import { skipIdleCollections } from '../../base/garbage-collector.ts';
+import { skipIdleCollections } from '../../base/processes/garbage-collector.ts';
 import { LimitMonitor } from '../limits/limit-monitor.ts';
 import { hardThreadLimit, limitNewThreads, type ProcessLimits } from '../limits/limits.ts';
 import { parseCgroup, readOomCounters } from '../limits/usage.ts';

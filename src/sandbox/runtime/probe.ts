@@ -6,8 +6,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { messageOf } from '../../base/exit.ts';
 import { lastLine } from '../../base/lines.ts';
-import { findNodeExecutable } from '../../base/node-executable.ts';
-import { run } from '../../base/run.ts';
+import { findNodeExecutable } from '../../base/processes/node-executable.ts';
+import { run } from '../../base/processes/run.ts';
 import { isWithin, tryRealpath } from '../files/visible-files.ts';
 import { RuntimeSandbox, type RuntimeSandboxDeps } from './runtime.ts';
 

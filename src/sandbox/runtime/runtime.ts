@@ -4,7 +4,7 @@ import { mkdir, mkdtemp, realpath, rm, symlink, writeFile } from 'node:fs/promis
 import { type AddressInfo, createServer, type Socket } from 'node:net';
 import { delimiter, dirname, isAbsolute, join, relative } from 'node:path';
 import { shellQuote } from '../../base/console-text.ts';
-import { findNodeExecutable } from '../../base/node-executable.ts';
+import { findNodeExecutable } from '../../base/processes/node-executable.ts';
 import { isLinux } from '../../base/systems/linux.ts';
 import { nodeMounts } from '../files/node-mounts.ts';
 import { populateHome } from '../files/private-home.ts';

@@ -4,8 +4,8 @@ import type { Proof } from '../../protocol/checks.ts';
 import type { MergeWait } from '../../protocol/merging.ts';
 import type { ChangeSize, PullJson } from '../task-json.ts';
 import { findMergeWait, findOpeningStep, type Head, isBad, type Work } from '../work.ts';
+import { findingText } from './checks/verdict-text.ts';
 import type { StatusLabel } from './tone.ts';
-import { findingText } from './verdict-text.ts';
 
 type Fact = StatusLabel | false | null | undefined;
 

@@ -4,11 +4,11 @@ import { type GroupName, pullTrackingMs, type WorkRow } from '../groups.ts';
 import { isInParts } from '../parts.ts';
 import type { PullJson, TaskJson } from '../task-json.ts';
 import { isBad, lastChangeTimeOf, type Work } from '../work.ts';
+import { verdictText } from './checks/verdict-text.ts';
 import { parentTexts, partText } from './parts-text.ts';
 import { listReviewFacts } from './review-text.ts';
 import { nextRoundText, type PeerNameLookup, pullStateOrUnknownText, splitQuestion, statusWord } from './task-text.ts';
 import type { StatusLabel, Tone } from './tone.ts';
-import { verdictText } from './verdict-text.ts';
 import { formatWaitReason } from './wait-reason.ts';
 
 const groupTones: Readonly<Record<GroupName, Tone>> = {

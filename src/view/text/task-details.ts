@@ -4,6 +4,7 @@ import { parsePullKey } from '../../protocol/values/task-key.ts';
 import { totalCostOf } from '../parts.ts';
 import type { TaskJson } from '../task-json.ts';
 import { isBad, type Work } from '../work.ts';
+import { verdictText } from './checks/verdict-text.ts';
 import { describeProposal, parentTexts, steeringHint } from './parts-text.ts';
 import { explainPlacement } from './placement-reason.ts';
 import { formatSize, sizeOf } from './review-text.ts';
@@ -19,7 +20,6 @@ import {
   resultText,
   statusWord,
 } from './task-text.ts';
-import { verdictText } from './verdict-text.ts';
 import { explainWait } from './wait-reason.ts';
 
 /** One line of a task's details. `text` is null if the detail does not apply to the task. */

@@ -10,8 +10,8 @@ import { majorityOf } from '../../election/majority.ts';
 import { formatUsd } from '../../protocol/values/money.ts';
 import { isInParts } from '../parts.ts';
 import type { PullJson, TaskJson } from '../task-json.ts';
+import { hasWayOut, testProblemText, wayOutText } from './checks/test-problem-text.ts';
 import { mergeWaitText } from './merge-text.ts';
-import { hasWayOut, testProblemText, wayOutText } from './test-problem-text.ts';
 
 export type PeerNameLookup = (peer: string | null) => string;
 

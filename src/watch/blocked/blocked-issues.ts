@@ -2,7 +2,7 @@ import { nullIfRefused } from '../../forge/errors.ts';
 import { type IssueName, isSameRepository, type RepositoryName, referenceTo } from '../../forge/names.ts';
 import type { ForgeRepository } from '../../forge/server.ts';
 import type { ClosingPull, Tracker } from '../../forge/tracker.ts';
-import { isBranchForIssue } from '../../protocol/record.ts';
+import { isBranchForIssue } from '../../protocol/task/branch-names.ts';
 import type { TaskKey } from '../../protocol/values/ids.ts';
 import { setBounded } from '../../protocol/values/set-bounded.ts';
 import { issueKey } from '../../protocol/values/task-key.ts';

@@ -1,6 +1,6 @@
 import { isByMesh } from '../../forge/text/replies.ts';
 import type { Account, Comment, IssueEvent } from '../../forge/tracker.ts';
-import type { Trigger } from '../../protocol/record.ts';
+import type { Trigger } from '../../protocol/task/source.ts';
 import type { WallMs } from '../../protocol/values/ids.ts';
 import { hasLabel, hasPlanLabel } from '../../protocol/watch.ts';
 import { hasApprovalLine, hasInstructions, hasMergeLine, parseMessage, parsePeerCommand } from './grammar.ts';

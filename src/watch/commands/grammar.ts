@@ -1,7 +1,7 @@
 import MarkdownIt from 'markdown-it';
 import { stripInvisible } from '../../forge/text/invisible.ts';
 import { visibleText } from '../../forge/text/issue-text.ts';
-import { isApproval } from '../../protocol/plan.ts';
+import { isApproval } from '../../protocol/task/plan.ts';
 import { Limits } from '../../protocol/values/limits.ts';
 import { parseBareCommand } from './bare-command.ts';
 import { listOwnLines, withoutOriginalMessage } from './mail.ts';

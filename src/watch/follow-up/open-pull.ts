@@ -13,7 +13,7 @@ import {
 import type { ForgeRepository } from '../../forge/server.ts';
 import { isByMesh, isMeshPullComment, parseAnsweredThread } from '../../forge/text/replies.ts';
 import { type Comment, loginOf } from '../../forge/tracker.ts';
-import type { Fork } from '../../protocol/record.ts';
+import type { Fork } from '../../protocol/task/source.ts';
 import type { CommitId, WallMs } from '../../protocol/values/ids.ts';
 import { hasPeerCommand } from '../commands/grammar.ts';
 import type { TrackedPull } from './pull-mesh.ts';

@@ -1,5 +1,5 @@
 import type { RepositoryName } from '../../forge/names.ts';
-import type { TaskSource } from '../../protocol/record.ts';
+import type { TaskSource } from '../../protocol/task/source.ts';
 import type { CommitId, TaskId, TaskKey, WallMs } from '../../protocol/values/ids.ts';
 import type { Note } from '../../protocol/values/notes.ts';
 import type { PullRequestStatus, Watch } from '../../protocol/watch.ts';

@@ -1,7 +1,7 @@
 /** Finds the mesh's pull requests, and the tasks on each, among its tasks. This file is pure. */
 import type { RepositoryName } from '../../forge/names.ts';
-import { existingBranchOf } from '../../protocol/record.ts';
 import { endTimeOf, isTerminal, notesWithText } from '../../protocol/state.ts';
+import { existingBranchOf } from '../../protocol/task/source.ts';
 import type { TaskKey } from '../../protocol/values/ids.ts';
 import { addUsd, remainingUsd } from '../../protocol/values/money.ts';
 import { extractPullKeyPrefix, isRecheck, pullKeyPrefix } from '../../protocol/values/task-key.ts';

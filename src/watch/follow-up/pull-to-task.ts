@@ -1,6 +1,6 @@
 import type { LineComment, PullCheck } from '../../forge/reviews.ts';
 import { isMeshPullComment } from '../../forge/text/replies.ts';
-import type { TaskSource } from '../../protocol/record.ts';
+import type { TaskSource } from '../../protocol/task/source.ts';
 import { type TaskKey, type WallMs, wallMs } from '../../protocol/values/ids.ts';
 import { Limits } from '../../protocol/values/limits.ts';
 import { type PullEvent, pullKey } from '../../protocol/values/task-key.ts';

@@ -1,8 +1,8 @@
 /** Finds the work that counts against a watch's `maxOpen`. This file is pure. */
 import type { RepositoryName } from '../../forge/names.ts';
 import { orderOf } from '../../protocol/parts/orders.ts';
-import { existingBranchOf } from '../../protocol/record.ts';
 import { isTerminal } from '../../protocol/state.ts';
+import { existingBranchOf } from '../../protocol/task/source.ts';
 import type { TaskKey } from '../../protocol/values/ids.ts';
 import { issueKey, parseIssueKey } from '../../protocol/values/task-key.ts';
 import { watchKeyOf } from '../../protocol/watch.ts';

@@ -1,7 +1,7 @@
 /** Says what an open request becomes: the answer to an agent's question or plan, or a new task. Both throw ForgeError. */
 import type { ForgeRepository } from '../../forge/server.ts';
 import { makesParts } from '../../protocol/parts/orders.ts';
-import { findPlan } from '../../protocol/plan.ts';
+import { findPlan } from '../../protocol/task/plan.ts';
 import { Limits } from '../../protocol/values/limits.ts';
 import { issueKey } from '../../protocol/values/task-key.ts';
 import type { Watch } from '../../protocol/watch.ts';

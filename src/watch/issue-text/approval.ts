@@ -7,7 +7,7 @@ import { toCodeBlock } from '../../forge/text/code-block.ts';
 import { visibleText, visibleTitle } from '../../forge/text/issue-text.ts';
 import { onceMarker, quoteMarker, quoteMarkerPrefix } from '../../forge/text/marker.ts';
 import type { Issue } from '../../forge/tracker.ts';
-import type { Trigger } from '../../protocol/record.ts';
+import type { Trigger } from '../../protocol/task/source.ts';
 import { Limits } from '../../protocol/values/limits.ts';
 import type { Writers } from '../commands/writers.ts';
 

@@ -8,7 +8,7 @@ import { stripInvisible } from '../../forge/text/invisible.ts';
 import { formatIssueText, visibleProse, visibleText, visibleTitle } from '../../forge/text/issue-text.ts';
 import { findingsMarkerPrefix, isMeshComment } from '../../forge/text/marker.ts';
 import type { Comment } from '../../forge/tracker.ts';
-import type { Trigger } from '../../protocol/record.ts';
+import type { Trigger } from '../../protocol/task/source.ts';
 import type { TaskKey } from '../../protocol/values/ids.ts';
 import { Limits } from '../../protocol/values/limits.ts';
 import { issueKey } from '../../protocol/values/task-key.ts';

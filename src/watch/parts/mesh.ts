@@ -1,6 +1,7 @@
 import type { RepositoryName } from '../../forge/names.ts';
 import type { Order } from '../../protocol/parts/orders.ts';
-import type { Draft, Trigger } from '../../protocol/record.ts';
+import type { Draft } from '../../protocol/task/draft.ts';
+import type { Trigger } from '../../protocol/task/source.ts';
 import type { TaskId, WallMs } from '../../protocol/values/ids.ts';
 import type { Note } from '../../protocol/values/notes.ts';
 import type { Watch } from '../../protocol/watch.ts';

@@ -4,7 +4,7 @@ import { nullIfNotFound } from '../../forge/errors.ts';
 import { visibleText, visibleTitle } from '../../forge/text/issue-text.ts';
 import type { Comment, Issue } from '../../forge/tracker.ts';
 import type { PartState } from '../../protocol/parts/status.ts';
-import type { Trigger } from '../../protocol/record.ts';
+import type { Trigger } from '../../protocol/task/source.ts';
 import { wallMs } from '../../protocol/values/ids.ts';
 import { Limits } from '../../protocol/values/limits.ts';
 import type { Note } from '../../protocol/values/notes.ts';

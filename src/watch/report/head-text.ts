@@ -1,7 +1,7 @@
 import { formatWarning } from '../../forge/text/warning.ts';
 import { needsApproval } from '../../protocol/checks.ts';
 import { isRecheck } from '../../protocol/values/task-key.ts';
-import { describeOldFailures, formatCheckTable, oldTestsTexts } from '../../view/text/check-text.ts';
+import { describeOldFailures, formatCheckTable, oldTestsTexts } from '../../view/text/checks/check-text.ts';
 import type { Head } from '../../view/work.ts';
 
 const headlines: Readonly<Record<Head['verdict'], string>> = {

@@ -2,7 +2,7 @@ import { inlineCode, oneLine } from '../../base/lines.ts';
 import { toQuote } from '../../forge/text/replies.ts';
 import { sanitizePlan, sanitizeSummary } from '../../forge/text/summary.ts';
 import { decodeCancelCause } from '../../protocol/parts/cancel-causes.ts';
-import type { Draft } from '../../protocol/record.ts';
+import type { Draft } from '../../protocol/task/draft.ts';
 import { formatUsd } from '../../protocol/values/money.ts';
 import { type PullEvent, parsePullKey } from '../../protocol/values/task-key.ts';
 import { isInParts } from '../../view/parts.ts';

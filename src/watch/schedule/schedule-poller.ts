@@ -1,5 +1,6 @@
 import type { ForgeRepository } from '../../forge/server.ts';
-import { type ScheduledRun, scheduleBranchOf } from '../../protocol/record.ts';
+import { scheduleBranchOf } from '../../protocol/task/branch-names.ts';
+import type { ScheduledRun } from '../../protocol/task/source.ts';
 import type { TaskKey } from '../../protocol/values/ids.ts';
 import { promptKey } from '../../protocol/values/task-key.ts';
 import type { Watch } from '../../protocol/watch.ts';

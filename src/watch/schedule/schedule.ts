@@ -10,7 +10,7 @@ import { z } from 'zod';
 import { messageOf } from '../../base/exit.ts';
 import { readFrontMatter } from '../../base/user-input/front-matter.ts';
 import { decodeText } from '../../base/user-input/text-file.ts';
-import { scheduleNameSchema } from '../../protocol/record.ts';
+import { scheduleNameSchema } from '../../protocol/task/source.ts';
 import { Limits } from '../../protocol/values/limits.ts';
 
 export interface Schedule {

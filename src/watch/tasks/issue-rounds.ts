@@ -1,6 +1,6 @@
 /** Turns the tasks of an issue into its rounds. This file is pure. */
-import { planLengthOf } from '../../protocol/plan.ts';
-import { existingBranchOf, isPlanning } from '../../protocol/record.ts';
+import { planLengthOf } from '../../protocol/task/plan.ts';
+import { existingBranchOf, isPlanning } from '../../protocol/task/source.ts';
 import { type TaskId, type TaskKey, type WallMs, wallMs } from '../../protocol/values/ids.ts';
 import { hasPlanLabel } from '../../protocol/watch.ts';
 import {

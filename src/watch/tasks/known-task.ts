@@ -1,7 +1,8 @@
-import type { Task, TaskSource } from '../../protocol/record.ts';
+import type { Task } from '../../protocol/record.ts';
 import type { Resolution } from '../../protocol/resolution.ts';
 import { notesWithText, type TaskState, type TerminalPhase } from '../../protocol/state.ts';
 import type { TaskHistoryEvent } from '../../protocol/summary.ts';
+import type { TaskSource } from '../../protocol/task/source.ts';
 import type { TaskId, TaskKey, WallMs } from '../../protocol/values/ids.ts';
 import { parseCommentKey } from '../../protocol/values/notes.ts';
 import { isRecheck } from '../../protocol/values/task-key.ts';

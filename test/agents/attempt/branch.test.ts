@@ -1,6 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import type { Job } from '../../../src/protocol/agent.ts';
-import { resultBranchOf, type TaskBody } from '../../../src/protocol/record.ts';
+import type { TaskBody } from '../../../src/protocol/record.ts';
+import { resultBranchOf } from '../../../src/protocol/task/branch-names.ts';
 import type { CommitId, TaskKey } from '../../../src/protocol/values/ids.ts';
 import { usePc, validMs, writes } from '../pc.ts';
 import { jobFor, person } from '../support.ts';

@@ -2,7 +2,8 @@
 import { beforeEach, describe, expect, test } from 'vitest';
 import { CommandExecutor } from '../../../src/agents/executors/command.ts';
 import type { Executor } from '../../../src/agents/executors/executor.ts';
-import type { TaskBody, TaskSource } from '../../../src/protocol/record.ts';
+import type { TaskBody } from '../../../src/protocol/record.ts';
+import type { TaskSource } from '../../../src/protocol/task/source.ts';
 import { Limits } from '../../../src/protocol/values/limits.ts';
 import { plan as planInParts } from '../../watch/parts/world.ts';
 import { asModel, usePc } from '../pc.ts';

@@ -2,8 +2,9 @@
 import { beforeEach, expect, test } from 'vitest';
 import type { Executor } from '../../../src/agents/executors/executor.ts';
 import type { SavedWork } from '../../../src/protocol/checkpoint.ts';
-import { planQuestion } from '../../../src/protocol/plan.ts';
-import type { TaskBody, TaskSource } from '../../../src/protocol/record.ts';
+import type { TaskBody } from '../../../src/protocol/record.ts';
+import { planQuestion } from '../../../src/protocol/task/plan.ts';
+import type { TaskSource } from '../../../src/protocol/task/source.ts';
 import { noSandbox } from '../../../src/sandbox/sandbox.ts';
 import { asModel, usePc } from '../pc.ts';
 import { jobFor, savedWork } from '../support.ts';

@@ -3,7 +3,8 @@ import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { beforeEach, describe, expect, test } from 'vitest';
 import { Proofs } from '../../../src/protocol/checks.ts';
-import { resultBranchOf, type TaskBody } from '../../../src/protocol/record.ts';
+import type { TaskBody } from '../../../src/protocol/record.ts';
+import { resultBranchOf } from '../../../src/protocol/task/branch-names.ts';
 import { usePc } from '../pc.ts';
 import { type Files, jobFor, person, savedWork } from '../support.ts';
 

@@ -1,6 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { beforeEach, expect, test } from 'vitest';
-import type { TaskBody, TaskSource } from '../../../src/protocol/record.ts';
+import type { TaskBody } from '../../../src/protocol/record.ts';
+import type { TaskSource } from '../../../src/protocol/task/source.ts';
 import { plan } from '../../watch/parts/world.ts';
 import { asModel, usePc, type Worker } from '../pc.ts';
 import { jobFor } from '../support.ts';

@@ -7,8 +7,8 @@ import { findPullTemplate } from '../../../src/agents/prompt/pull-template.ts';
 import { formatPullRequest } from '../../../src/agents/publish/pull-request-text.ts';
 import { withSection } from '../../../src/forge/text/description.ts';
 import { createVerdict } from '../../../src/project/judge/verdict.ts';
-import { planQuestion } from '../../../src/protocol/plan.ts';
-import type { TaskSource } from '../../../src/protocol/record.ts';
+import { planQuestion } from '../../../src/protocol/task/plan.ts';
+import type { TaskSource } from '../../../src/protocol/task/source.ts';
 import type { CommitId } from '../../../src/protocol/values/ids.ts';
 import { plainPromptOf, taskFor, useFolder } from '../support.ts';
 

@@ -1,6 +1,7 @@
 import { describe, expect, test } from 'vitest';
-import type { Task, TaskSource } from '../../../src/protocol/record.ts';
+import type { Task } from '../../../src/protocol/record.ts';
 import type { TaskResult } from '../../../src/protocol/state.ts';
+import type { TaskSource } from '../../../src/protocol/task/source.ts';
 import { type Attempt, usePc, validMs } from '../pc.ts';
 import { jobFor, person, savedWork } from '../support.ts';
 

@@ -1,6 +1,6 @@
 import { beforeEach, describe, expect, test } from 'vitest';
 import type { Task } from '../../../src/protocol/record.ts';
-import { resultBranchOf } from '../../../src/protocol/record.ts';
+import { resultBranchOf } from '../../../src/protocol/task/branch-names.ts';
 import { type Attempt, usePc, validMs } from '../pc.ts';
 import { jobFor, person, savedWork } from '../support.ts';
 

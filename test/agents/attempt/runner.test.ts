@@ -4,7 +4,7 @@ import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { CommandExecutor } from '../../../src/agents/executors/command.ts';
 import { GitError } from '../../../src/git/git.ts';
 import { Workspaces } from '../../../src/git/workspace/workspaces.ts';
-import { resultBranchOf } from '../../../src/protocol/record.ts';
+import { resultBranchOf } from '../../../src/protocol/task/branch-names.ts';
 import { git } from '../../support/git/repository.ts';
 import { waitFor } from '../../support/wait.ts';
 import { usePc, validMs, writes } from '../pc.ts';

@@ -5,7 +5,8 @@ import { ClaudeCodeExecutor } from '../../../src/agents/executors/claude-code/ex
 import { readClaudeCodeSettings } from '../../../src/agents/executors/claude-code/settings.ts';
 import type { Executor } from '../../../src/agents/executors/executor.ts';
 import type { SavedWork } from '../../../src/protocol/checkpoint.ts';
-import { resultBranchOf, type Task } from '../../../src/protocol/record.ts';
+import type { Task } from '../../../src/protocol/record.ts';
+import { resultBranchOf } from '../../../src/protocol/task/branch-names.ts';
 import type { BlobId } from '../../../src/protocol/values/ids.ts';
 import { textOf } from '../../support/messages-api/call.ts';
 import { conversation, says, turn, uses } from '../../support/messages-api/script.ts';

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { checkTarget, type TaskTarget } from '../../../src/agents/intake/check-target.ts';
-import type { Repository } from '../../../src/protocol/record.ts';
+import type { Repository } from '../../../src/protocol/task/repository.ts';
 import type { HostId } from '../../../src/protocol/values/ids.ts';
 import { name, Setup } from '../../forge/github/setup.ts';
 import { listenLocally, startGitServer } from '../../support/git/git-server.ts';

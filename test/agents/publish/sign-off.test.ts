@@ -1,6 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import type { GitIdentity } from '../../../src/git/commit/commit.ts';
-import { resultBranchOf, type Task } from '../../../src/protocol/record.ts';
+import type { Task } from '../../../src/protocol/record.ts';
+import { resultBranchOf } from '../../../src/protocol/task/branch-names.ts';
 import { usePc } from '../pc.ts';
 import { jobFor, person } from '../support.ts';
 

@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import type { TaskSource } from '../../../src/protocol/record.ts';
+import type { TaskSource } from '../../../src/protocol/task/source.ts';
 import { writeTree } from '../../project/support.ts';
 import { jobFor } from '../support.ts';
 import { counted, useVerify } from './support.ts';

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { describe, expect, test } from 'vitest';
 import type { Executor, ExecutorContext, ExecutorEvent } from '../../../src/agents/executors/executor.ts';
-import { resultBranchOf } from '../../../src/protocol/record.ts';
+import { resultBranchOf } from '../../../src/protocol/task/branch-names.ts';
 import { inVirtualTime } from '../../support/virtual-time.ts';
 import { waitFor } from '../../support/wait.ts';
 import { PathForge } from '../path-forge.ts';

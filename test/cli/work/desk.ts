@@ -3,7 +3,7 @@ import { copyFileSync, lstatSync, mkdirSync, readdirSync, readFileSync, writeFil
 import { dirname, join } from 'node:path';
 import { run } from '../../../src/cli/main.ts';
 import { CheckpointError } from '../../../src/peer/checkpoints/folder.ts';
-import { handoverOf } from '../../../src/protocol/record.ts';
+import { handoverOf } from '../../../src/protocol/task/source.ts';
 import { beta, FakeService, makeView } from '../../peer/control/fake-service.ts';
 import type { Env } from '../../support/cli.ts';
 import { git, makeBareRepository } from '../../support/git/repository.ts';

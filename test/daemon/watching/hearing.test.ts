@@ -1,6 +1,6 @@
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
-import { planQuestion } from '../../../src/protocol/plan.ts';
 import { assign, endAttempt, initialState, isTerminal } from '../../../src/protocol/state.ts';
+import { planQuestion } from '../../../src/protocol/task/plan.ts';
 import { alpha, makeView } from '../../peer/control/fake-service.ts';
 import { startWithPull } from './open-pull.ts';
 import { watchedMesh } from './polling-pc.ts';

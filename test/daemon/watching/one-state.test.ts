@@ -1,9 +1,9 @@
 import { describe, expect, test, vi } from 'vitest';
 import { PullRequestForge } from '../../../src/forge/pull-request-forge.ts';
 import { formatSection } from '../../../src/forge/text/description.ts';
-import { planQuestion, splitPlan } from '../../../src/protocol/plan.ts';
-import { withPlan } from '../../../src/protocol/record.ts';
 import { assign, endAttempt, initialState, type Outcome } from '../../../src/protocol/state.ts';
+import { planQuestion, splitPlan } from '../../../src/protocol/task/plan.ts';
+import { withPlan } from '../../../src/protocol/task/source.ts';
 import type { CommitId } from '../../../src/protocol/values/ids.ts';
 import { pullKey } from '../../../src/protocol/values/task-key.ts';
 import { name } from '../../forge/github/setup.ts';

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import { planQuestion } from '../../../src/protocol/plan.ts';
-import { withPlan } from '../../../src/protocol/record.ts';
 import { assign, cancel, endAttempt, initialState } from '../../../src/protocol/state.ts';
+import { planQuestion } from '../../../src/protocol/task/plan.ts';
+import { withPlan } from '../../../src/protocol/task/source.ts';
 import { alpha, makeView } from '../../peer/control/fake-service.ts';
 import { watchedMesh } from './polling-pc.ts';
 

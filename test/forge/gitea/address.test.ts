@@ -3,7 +3,7 @@ import { parseIssue, parseRepository } from '../../../src/agents/intake/reposito
 import { parseReference } from '../../../src/base/user-input/reference.ts';
 import { normalizeEnv } from '../../../src/base/user-input/variables.ts';
 import { mergeEnvironmentFile } from '../../../src/cli/service/environment.ts';
-import { forgeAddress } from '../../../src/forge/address.ts';
+import { forgeAddress } from '../../../src/forge/http/address.ts';
 import { createForgeResolver } from '../../../src/forge/open.ts';
 import type { HostId } from '../../../src/protocol/values/ids.ts';
 import { localCauseText } from '../../../src/view/text/cause-text.ts';

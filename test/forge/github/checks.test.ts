@@ -4,7 +4,7 @@ import { Checks } from '../../../src/forge/github/checks.ts';
 import { RepositoryClient } from '../../../src/forge/github/client.ts';
 import { createReviews } from '../../../src/forge/github/reviews.ts';
 import { gitHubSettings } from '../../../src/forge/github/settings.ts';
-import type { Fetch } from '../../../src/forge/http.ts';
+import type { Fetch } from '../../../src/forge/http/http.ts';
 import { wallMs } from '../../../src/protocol/values/ids.ts';
 
 const clientOf = (fetch: Fetch, now = () => 0): RepositoryClient =>

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import type { Checkpoint } from '../../../src/protocol/checkpoint.ts';
-import type { TaskSource } from '../../../src/protocol/record.ts';
+import type { TaskSource } from '../../../src/protocol/task/source.ts';
 import { type BlobId, type CommitId, type TaskId, type TaskKey, wallMs } from '../../../src/protocol/values/ids.ts';
 import type { PullRequestStatus, WatchKey } from '../../../src/protocol/watch.ts';
 import { type AgentScript, type PublishScript, readyToPush, someCommit } from '../../sim/pc/script.ts';

@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { Checkpoint } from '../../../src/protocol/checkpoint.ts';
-import { sourceSchema, verifyTask } from '../../../src/protocol/record.ts';
+import { verifyTask } from '../../../src/protocol/record.ts';
+import { sourceSchema } from '../../../src/protocol/task/source.ts';
 import { decodeCbor } from '../../../src/protocol/values/cbor.ts';
 import { type BlobId, wallMs } from '../../../src/protocol/values/ids.ts';
 import { violations } from '../../sim/oracles/oracles.ts';

@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { type Draft, signTask, type Task } from '../../../src/protocol/record.ts';
+import { signTask, type Task } from '../../../src/protocol/record.ts';
+import type { Draft } from '../../../src/protocol/task/draft.ts';
 import { wallMs } from '../../../src/protocol/values/ids.ts';
 import { promptKey } from '../../../src/protocol/values/task-key.ts';
 import { draftOf } from '../../sim/pc/script.ts';

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import type { Draft } from '../../../src/protocol/record.ts';
+import type { Draft } from '../../../src/protocol/task/draft.ts';
 import { pullKey } from '../../../src/protocol/values/task-key.ts';
 import { quickAgent } from '../../sim/pc/script.ts';
 import { World } from '../../sim/world.ts';

@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto';
 import { describe, expect, it } from 'vitest';
-import type { Draft } from '../../../src/protocol/record.ts';
+import type { Draft } from '../../../src/protocol/task/draft.ts';
 import type { Tombstone } from '../../../src/protocol/tombstone.ts';
 import { type HostId, type TaskId, wallMs } from '../../../src/protocol/values/ids.ts';
 import { Limits } from '../../../src/protocol/values/limits.ts';

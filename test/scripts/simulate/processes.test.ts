@@ -1,6 +1,6 @@
 import { fileURLToPath } from 'node:url';
 import { expect, it } from 'vitest';
-import { run as start } from '../../../src/base/run.ts';
+import { run as start } from '../../../src/base/processes/run.ts';
 import { run } from '../../sim/run.ts';
 import { patientMs } from '../../support/wait.ts';
 

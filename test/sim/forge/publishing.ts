@@ -1,7 +1,8 @@
 import { judgePullTip, judgeTip } from '../../../src/agents/publish/judge-tip.ts';
 import type { AgentReport, Job, PublishStep } from '../../../src/protocol/agent.ts';
-import { candidateBranchesOf, eventIdOf } from '../../../src/protocol/record.ts';
+import { eventIdOf } from '../../../src/protocol/record.ts';
 import type { TaskResult } from '../../../src/protocol/state.ts';
+import { candidateBranchesOf } from '../../../src/protocol/task/branch-names.ts';
 import type { CommitId } from '../../../src/protocol/values/ids.ts';
 import { placeOf } from '../oracles/oracle.ts';
 import type { AgentHost } from '../pc/agents.ts';

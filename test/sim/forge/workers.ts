@@ -5,7 +5,9 @@ import {
   type RepositoryFitness,
   type StopReason,
 } from '../../../src/protocol/agent.ts';
-import { formatRepository, type Repository, resultBranchOf, type Task } from '../../../src/protocol/record.ts';
+import type { Task } from '../../../src/protocol/record.ts';
+import { resultBranchOf } from '../../../src/protocol/task/branch-names.ts';
+import { formatRepository, type Repository } from '../../../src/protocol/task/repository.ts';
 import { type BlobId, type CommitId, type RunId, type WallMs, wallMs } from '../../../src/protocol/values/ids.ts';
 import { addUsd } from '../../../src/protocol/values/money.ts';
 import type { Note } from '../../../src/protocol/values/notes.ts';

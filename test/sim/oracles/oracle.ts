@@ -1,5 +1,7 @@
 import { originGenerationId } from '../../../src/protocol/coordination/generation.ts';
-import { formatRepository, resultBranchOf, type Task } from '../../../src/protocol/record.ts';
+import type { Task } from '../../../src/protocol/record.ts';
+import { resultBranchOf } from '../../../src/protocol/task/branch-names.ts';
+import { formatRepository } from '../../../src/protocol/task/repository.ts';
 import type { GenerationId, PeerId, TaskId } from '../../../src/protocol/values/ids.ts';
 import type { Observation, Observer } from '../observers/observation.ts';
 

@@ -1,5 +1,5 @@
 import type { AgentReport, Job, PublishStep, RepositoryFitness, StopReason } from '../../../src/protocol/agent.ts';
-import type { Repository } from '../../../src/protocol/record.ts';
+import type { Repository } from '../../../src/protocol/task/repository.ts';
 import type { BlobId, Now, RunId } from '../../../src/protocol/values/ids.ts';
 import type { Note } from '../../../src/protocol/values/notes.ts';
 import type { Wanted } from './copies.ts';

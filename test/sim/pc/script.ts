@@ -1,5 +1,5 @@
 import type { AgentReport, Job, PublishStep, StopReason } from '../../../src/protocol/agent.ts';
-import type { Draft } from '../../../src/protocol/record.ts';
+import type { Draft } from '../../../src/protocol/task/draft.ts';
 import type { CommitId } from '../../../src/protocol/values/ids.ts';
 import { promptKey } from '../../../src/protocol/values/task-key.ts';
 

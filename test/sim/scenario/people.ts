@@ -1,6 +1,8 @@
 import type { Command } from '../../../src/peer/core/step/io.ts';
 import type { Job } from '../../../src/protocol/agent.ts';
-import type { Draft, Repository, TaskSource } from '../../../src/protocol/record.ts';
+import type { Draft } from '../../../src/protocol/task/draft.ts';
+import type { Repository } from '../../../src/protocol/task/repository.ts';
+import type { TaskSource } from '../../../src/protocol/task/source.ts';
 import { type TaskId, type TaskKey, wallMs } from '../../../src/protocol/values/ids.ts';
 import { Priorities } from '../../../src/protocol/values/names.ts';
 import { promptKey, pullKey } from '../../../src/protocol/values/task-key.ts';

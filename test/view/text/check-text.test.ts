@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { type CheckRow, packCheck, unpackChecks } from '../../../src/protocol/checks.ts';
-import { foldChecks, formatCheckTable } from '../../../src/view/text/check-text.ts';
+import { foldChecks, formatCheckTable } from '../../../src/view/text/checks/check-text.ts';
 
 const rows = (count: number, result: string): CheckRow[] =>
   Array.from({ length: count }, (_, index) => ({ command: `${result} ${index}`, result, reason: null }));

@@ -1,6 +1,6 @@
 import { execFileSync } from 'node:child_process';
 import { expect, test } from 'vitest';
-import { wayOutText } from '../../../src/view/text/test-problem-text.ts';
+import { wayOutText } from '../../../src/view/text/checks/test-problem-text.ts';
 
 test.each(['acme/widgets', '/home/anna/My Projects/shop', "/srv/anna's $HOME; echo"])(
   'the advice for %s can be pasted into a shell',

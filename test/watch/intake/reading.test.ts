@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import type { Trigger } from '../../../src/protocol/record.ts';
+import type { Trigger } from '../../../src/protocol/task/source.ts';
 import { wallMs } from '../../../src/protocol/values/ids.ts';
 import { fetchIssue, type IssueReadOptions } from '../../../src/watch/issue-text/read-issue.ts';
 import { Setup } from '../../forge/github/setup.ts';

@@ -1,7 +1,8 @@
 import { expect, test } from 'vitest';
 import { retryTask } from '../../../src/peer/control/tasks/retry.ts';
 import type { TaskView } from '../../../src/peer/core/step/io.ts';
-import { draftOf, withPlan } from '../../../src/protocol/record.ts';
+import { draftOf } from '../../../src/protocol/record.ts';
+import { withPlan } from '../../../src/protocol/task/source.ts';
 import { submitBacklog } from '../../../src/watch/intake/backlog.ts';
 import { PartsWorld, plan } from './world.ts';
 

@@ -1,8 +1,8 @@
 import { describe, expect, test } from 'vitest';
 import { taskJson } from '../../../src/peer/control/json.ts';
 import type { TaskView } from '../../../src/peer/core/step/io.ts';
-import type { TaskSource } from '../../../src/protocol/record.ts';
 import { initialState, type TaskState } from '../../../src/protocol/state.ts';
+import type { TaskSource } from '../../../src/protocol/task/source.ts';
 import { type PeerId, type TaskKey, wallMs } from '../../../src/protocol/values/ids.ts';
 import { ProgressComments } from '../../../src/watch/report/progress-comments.ts';
 import type { ReportedTask } from '../../../src/watch/report/progress-text.ts';

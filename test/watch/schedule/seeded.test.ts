@@ -1,6 +1,8 @@
 import { expect, it } from 'vitest';
 import type { ForgeRepository } from '../../../src/forge/server.ts';
-import { resultBranchOf, type ScheduledRun, type Task } from '../../../src/protocol/record.ts';
+import type { Task } from '../../../src/protocol/record.ts';
+import { resultBranchOf } from '../../../src/protocol/task/branch-names.ts';
+import type { ScheduledRun } from '../../../src/protocol/task/source.ts';
 import { wallMs } from '../../../src/protocol/values/ids.ts';
 import type { Watch } from '../../../src/protocol/watch.ts';
 import { SchedulePoller } from '../../../src/watch/schedule/schedule-poller.ts';

@@ -2,8 +2,9 @@
 import { formatTaskText } from '../../../src/agents/prompt/prompt.ts';
 import type { TaskView } from '../../../src/peer/core/step/io.ts';
 import { isDuplicate } from '../../../src/peer/core/tasks/rounds.ts';
-import { existingBranchOf, isPlanning, type Task } from '../../../src/protocol/record.ts';
+import type { Task } from '../../../src/protocol/record.ts';
 import { notesWithText } from '../../../src/protocol/state.ts';
+import { existingBranchOf, isPlanning } from '../../../src/protocol/task/source.ts';
 import { isRecheck, parseIssueKey, parsePullKey } from '../../../src/protocol/values/task-key.ts';
 import { nameOf, wishesIn } from './agents.ts';
 import type { Mesh } from './mesh.ts';

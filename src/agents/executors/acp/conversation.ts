@@ -2,7 +2,7 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import * as acp from '@agentclientprotocol/sdk';
 import { z } from 'zod';
 import { messageOf } from '../../../base/exit.ts';
-import { existingBranchOf } from '../../../protocol/record.ts';
+import { existingBranchOf } from '../../../protocol/task/source.ts';
 import type { McpServer } from '../../specialists/personal.ts';
 import type { LaunchOptions, LaunchOutcome } from '../cli/driver.ts';
 import { meshLogEvent, outputEvent } from '../cli/output.ts';

@@ -3,7 +3,7 @@ import { findPackageJSON } from 'node:module';
 import { dirname, join, sep } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 import { writeFreshFile } from '../../../base/files/fresh-file.ts';
-import { findNodeExecutable } from '../../../base/node-executable.ts';
+import { findNodeExecutable } from '../../../base/processes/node-executable.ts';
 import { claudeIdentity } from '../../../git/commit/commit.ts';
 import {
   createStderrTail,

@@ -1,4 +1,4 @@
-import { run } from '../../../base/run.ts';
+import { run } from '../../../base/processes/run.ts';
 import type { AgentExecutable } from '../cli/executable.ts';
 import { ProbeCache } from '../cli/probe-cache.ts';
 import { type CliProduct, parseCliVersion } from '../cli/version.ts';

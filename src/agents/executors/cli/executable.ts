@@ -1,7 +1,7 @@
 import { realpath, stat } from 'node:fs/promises';
 import { basename, delimiter, dirname, join } from 'node:path';
 import { readFileHead } from '../../../base/files/inspect.ts';
-import { run } from '../../../base/run.ts';
+import { run } from '../../../base/processes/run.ts';
 import { findExecutable, isExecutable } from '../../../sandbox/processes/search-path.ts';
 import type { UnusableReason } from '../executor.ts';
 import type { CliProduct } from './version.ts';

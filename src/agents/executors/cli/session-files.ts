@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { writeFreshFile } from '../../../base/files/fresh-file.ts';
 import { readRegularFile } from '../../../base/files/regular-file.ts';
 import type { Job } from '../../../protocol/agent.ts';
-import { handoverOf } from '../../../protocol/record.ts';
+import { handoverOf } from '../../../protocol/task/source.ts';
 import { modelPattern } from '../../../protocol/values/names.ts';
 import type { ExecutorContext } from '../executor.ts';
 

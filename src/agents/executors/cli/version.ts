@@ -1,4 +1,4 @@
-import type { RunResult } from '../../../base/run.ts';
+import type { RunResult } from '../../../base/processes/run.ts';
 import type { UnusableReason } from '../executor.ts';
 
 /** Describes an agent CLI product, such as Claude Code or Codex. */

@@ -2,7 +2,7 @@ import { spawn } from 'node:child_process';
 import { createInterface } from 'node:readline';
 import { z } from 'zod';
 import { parseJsonAs } from '../../../base/parse-json.ts';
-import { killGroup } from '../../../base/run.ts';
+import { killGroup } from '../../../base/processes/run.ts';
 import type { UserCodexCli } from './settings.ts';
 
 /** Timeout for the account query, which may contact OpenAI. Keep it short, because it delays the peer's startup. */

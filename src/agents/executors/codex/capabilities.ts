@@ -1,4 +1,4 @@
-import { run } from '../../../base/run.ts';
+import { run } from '../../../base/processes/run.ts';
 import { type CliProduct, parseCliVersion, unsupportedVersionReason } from '../cli/version.ts';
 import type { UnusableReason } from '../executor.ts';
 import type { UserCodexCli } from './settings.ts';

@@ -1,4 +1,4 @@
-import { run as runProgram } from '../../../base/run.ts';
+import { run as runProgram } from '../../../base/processes/run.ts';
 import { codexIdentity } from '../../../git/commit/commit.ts';
 import { wallMs } from '../../../protocol/values/ids.ts';
 import { createStderrTail, runWithTimeLimits } from '../../../sandbox/limits/time-limits.ts';

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { z } from 'zod';
 import { oneLine } from '../../../base/lines.ts';
 import { parseJsonAs } from '../../../base/parse-json.ts';
-import { run } from '../../../base/run.ts';
+import { run } from '../../../base/processes/run.ts';
 import { secrets } from '../../../base/secrets/secrets.ts';
 import { readToml } from '../../../base/user-input/toml.ts';
 import type { UnusableReason } from '../executor.ts';

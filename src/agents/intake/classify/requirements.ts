@@ -1,4 +1,4 @@
-import type { Draft } from '../../../protocol/record.ts';
+import type { Draft } from '../../../protocol/task/draft.ts';
 import { Limits } from '../../../protocol/values/limits.ts';
 import { guessSpecialty } from './guess-specialty.ts';
 import { specialtiesOfLabels } from './labels.ts';

@@ -1,6 +1,6 @@
-import { type Answer, type ApiRequest, ForgeApi, isWrite } from '../../api.ts';
 import { ForgeError } from '../../errors.ts';
-import type { Fetch } from '../../http.ts';
+import { type Answer, type ApiRequest, ForgeApi, isWrite } from '../../http/api.ts';
+import type { Fetch } from '../../http/http.ts';
 import type { RepositoryName } from '../../names.ts';
 import type { ForgeOptions } from '../../server.ts';
 import { EtagCache } from './etag-cache.ts';

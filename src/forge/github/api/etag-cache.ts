@@ -1,5 +1,5 @@
 import { setBounded } from '../../../protocol/values/set-bounded.ts';
-import type { Answer, ApiRequest } from '../../api.ts';
+import type { Answer, ApiRequest } from '../../http/api.ts';
 
 interface CacheEntry {
   readonly etag: string;

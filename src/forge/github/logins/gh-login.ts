@@ -1,5 +1,5 @@
 import type { Environment } from '../../../base/process-context.ts';
-import { run } from '../../../base/run.ts';
+import { run } from '../../../base/processes/run.ts';
 import { secrets } from '../../../base/secrets/secrets.ts';
 import { spawnJob } from '../../../base/supervisor.ts';
 import type { GitHubLogin } from '../api/login.ts';

@@ -1,5 +1,6 @@
 import type { Context } from 'hono';
-import { type Draft, handoverOf, localDraftSchema } from '../../../protocol/record.ts';
+import { type Draft, localDraftSchema } from '../../../protocol/task/draft.ts';
+import { handoverOf } from '../../../protocol/task/source.ts';
 import { type TaskId, wallMs } from '../../../protocol/values/ids.ts';
 import type { TaskJson } from '../../../view/task-json.ts';
 import { toIsoTime } from '../../../view/text/cause-text.ts';

@@ -1,4 +1,4 @@
-import { type ContinuedBranch, existingBranchOf } from '../../../protocol/record.ts';
+import { type ContinuedBranch, existingBranchOf } from '../../../protocol/task/source.ts';
 import { isRecheck } from '../../../protocol/values/task-key.ts';
 import type { TaskView } from '../../core/step/io.ts';
 import { workIdOf } from '../../core/tasks/sessions.ts';

@@ -1,9 +1,9 @@
 /** What the control API says about parts, and how a command on their parent becomes an order to the poller. */
 import { makesParts, type Order, orderOf, toOrder } from '../../../protocol/parts/orders.ts';
 import { parseParts } from '../../../protocol/parts/sections.ts';
-import { findPlan } from '../../../protocol/plan.ts';
 import { draftOf } from '../../../protocol/record.ts';
 import { isTerminal } from '../../../protocol/state.ts';
+import { findPlan } from '../../../protocol/task/plan.ts';
 import { type Watch, watchKeyOf } from '../../../protocol/watch.ts';
 import type { PartsJson, TaskJson } from '../../../view/task-json.ts';
 import type { Reply, TaskView } from '../../core/step/io.ts';

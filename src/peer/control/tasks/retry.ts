@@ -1,9 +1,11 @@
 import { randomBytes, randomUUID } from 'node:crypto';
 import type { z } from 'zod';
 import { makesParts, orderOf } from '../../../protocol/parts/orders.ts';
-import { findPlan, findSummary, isApproval, planLengthOf } from '../../../protocol/plan.ts';
-import { type ContinuedBranch, type Draft, draftOf, handoverOf, withEarlierWork } from '../../../protocol/record.ts';
+import { draftOf } from '../../../protocol/record.ts';
 import { isTerminal } from '../../../protocol/state.ts';
+import { type Draft, withEarlierWork } from '../../../protocol/task/draft.ts';
+import { findPlan, findSummary, isApproval, planLengthOf } from '../../../protocol/task/plan.ts';
+import { type ContinuedBranch, handoverOf } from '../../../protocol/task/source.ts';
 import { shortTaskId, type TaskId, wallMs } from '../../../protocol/values/ids.ts';
 import { Limits } from '../../../protocol/values/limits.ts';
 import { isRecheck, promptKey } from '../../../protocol/values/task-key.ts';

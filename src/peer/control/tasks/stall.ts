@@ -2,7 +2,7 @@ import { computeBid, decline, groupDeclines } from '../../../election/placement.
 import type { Cause } from '../../../protocol/causes.ts';
 import type { Decline } from '../../../protocol/coordination/bids.ts';
 import type { Advert } from '../../../protocol/mesh/hello.ts';
-import type { Repository } from '../../../protocol/record.ts';
+import type { Repository } from '../../../protocol/task/repository.ts';
 import type { PeerView, Stall, TaskView } from '../../core/step/io.ts';
 
 /**

@@ -1,4 +1,4 @@
-import type { Draft } from '../../../protocol/record.ts';
+import type { Draft } from '../../../protocol/task/draft.ts';
 import { hostIdSchema, type PeerId, type TaskId } from '../../../protocol/values/ids.ts';
 import type { Reply } from '../../core/step/io.ts';
 import type { PeerService } from '../../service.ts';

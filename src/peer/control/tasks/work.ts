@@ -1,8 +1,9 @@
 import { messageOf } from '../../../base/exit.ts';
 import type { SavedWork } from '../../../protocol/checkpoint.ts';
-import { existingBranchOf, handoverOf, isSupportedDraft } from '../../../protocol/record.ts';
 import { formatUserTakeoverReason } from '../../../protocol/resolution.ts';
 import { isTerminal } from '../../../protocol/state.ts';
+import { isSupportedDraft } from '../../../protocol/task/draft.ts';
+import { existingBranchOf, handoverOf } from '../../../protocol/task/source.ts';
 import {
   type PeerId,
   shortPeerId,

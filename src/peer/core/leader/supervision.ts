@@ -1,7 +1,6 @@
 import { decline, groupDeclines } from '../../../election/placement.ts';
 import { type Checkpoint, isNewerCheckpoint } from '../../../protocol/checkpoint.ts';
 import type { MessageOf } from '../../../protocol/messages.ts';
-import { existingBranchOf } from '../../../protocol/record.ts';
 import {
   type ActivePhase,
   dropUnacknowledgedNotes,
@@ -15,6 +14,7 @@ import {
   type TaskState,
   unacknowledgedNotes,
 } from '../../../protocol/state.ts';
+import { existingBranchOf } from '../../../protocol/task/source.ts';
 import { type MonoMs, monoMs, type PeerId } from '../../../protocol/values/ids.ts';
 import { carryOverOtherAnswers } from '../electors/seats.ts';
 import type { Step } from '../step/step.ts';

@@ -1,14 +1,9 @@
 import { plainApproval, toOrder } from '../../../protocol/parts/orders.ts';
-import { findPlan, findSummary, planLengthOf } from '../../../protocol/plan.ts';
-import {
-  buildsOnEarlierWork,
-  type Draft,
-  draftOf,
-  handoverOf,
-  withEarlierWork,
-  withPlan,
-} from '../../../protocol/record.ts';
+import { draftOf } from '../../../protocol/record.ts';
 import { notesWithText } from '../../../protocol/state.ts';
+import { type Draft, withEarlierWork } from '../../../protocol/task/draft.ts';
+import { findPlan, findSummary, planLengthOf } from '../../../protocol/task/plan.ts';
+import { buildsOnEarlierWork, handoverOf, withPlan } from '../../../protocol/task/source.ts';
 import { Limits } from '../../../protocol/values/limits.ts';
 import { raisePriority } from '../../../protocol/values/names.ts';
 import type { Note } from '../../../protocol/values/notes.ts';

@@ -1,6 +1,6 @@
 import type { MessageOf } from '../../../protocol/messages.ts';
-import { type Draft, encodeDraft } from '../../../protocol/record.ts';
 import { activePhase, isTerminal, terminalPhaseOf } from '../../../protocol/state.ts';
+import { type Draft, encodeDraft } from '../../../protocol/task/draft.ts';
 import type { CommandId, PeerId, TaskId } from '../../../protocol/values/ids.ts';
 import type { Note } from '../../../protocol/values/notes.ts';
 import type { Membership } from '../mesh/membership.ts';

@@ -1,16 +1,11 @@
 import { chooseElectorate, rankByHash } from '../../../election/electorate.ts';
 import { majorityOf } from '../../../election/majority.ts';
 import type { MessageOf, SubmitReply } from '../../../protocol/messages.ts';
-import { findPlan } from '../../../protocol/plan.ts';
-import {
-  type Draft,
-  handoverOf,
-  signTask,
-  sourceSuffixOf,
-  type Task,
-  type TaskBody,
-} from '../../../protocol/record.ts';
+import { signTask, type Task, type TaskBody } from '../../../protocol/record.ts';
 import { endTimeOf, isTerminal } from '../../../protocol/state.ts';
+import type { Draft } from '../../../protocol/task/draft.ts';
+import { findPlan } from '../../../protocol/task/plan.ts';
+import { handoverOf, sourceSuffixOf } from '../../../protocol/task/source.ts';
 import type { Tombstone } from '../../../protocol/tombstone.ts';
 import type { CommandId, PeerId, TaskId, TaskKey, WallMs } from '../../../protocol/values/ids.ts';
 import { Limits } from '../../../protocol/values/limits.ts';

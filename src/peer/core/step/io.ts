@@ -5,10 +5,13 @@ import type { Generation } from '../../../protocol/coordination/generation.ts';
 import type { Advert, DaySpend, Hello } from '../../../protocol/mesh/hello.ts';
 import type { MemberListEntry, MeshKey, SignedMember, Voucher } from '../../../protocol/mesh/member.ts';
 import type { Gossip, Message, MessageOf, SubmitReply } from '../../../protocol/messages.ts';
-import type { Draft, Repository, Sign, Task, Trigger } from '../../../protocol/record.ts';
+import type { Sign, Task } from '../../../protocol/record.ts';
 import type { Resolution } from '../../../protocol/resolution.ts';
 import type { TaskState } from '../../../protocol/state.ts';
 import type { Progress, RankedAnswer, TaskHistoryEvent } from '../../../protocol/summary.ts';
+import type { Draft } from '../../../protocol/task/draft.ts';
+import type { Repository } from '../../../protocol/task/repository.ts';
+import type { Trigger } from '../../../protocol/task/source.ts';
 import type { Timing } from '../../../protocol/timing.ts';
 import type {
   BlobId,

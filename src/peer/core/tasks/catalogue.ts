@@ -1,7 +1,6 @@
 import type { Version } from '../../../protocol/coordination/ballot.ts';
 import { generationOf } from '../../../protocol/coordination/generation.ts';
-import { isAttachedText } from '../../../protocol/plan.ts';
-import { handoverOf, type Task } from '../../../protocol/record.ts';
+import type { Task } from '../../../protocol/record.ts';
 import type { Resolution } from '../../../protocol/resolution.ts';
 import { initialState, isTerminal, ProgressRank, type TaskState } from '../../../protocol/state.ts';
 import {
@@ -14,6 +13,8 @@ import {
   stampOf,
   type TaskHistoryEvent,
 } from '../../../protocol/summary.ts';
+import { isAttachedText } from '../../../protocol/task/plan.ts';
+import { handoverOf } from '../../../protocol/task/source.ts';
 import type { Timing } from '../../../protocol/timing.ts';
 import { tombstoneOf } from '../../../protocol/tombstone.ts';
 import { compareStrings, type GenerationId, type PeerId, runIdOf, type TaskId } from '../../../protocol/values/ids.ts';

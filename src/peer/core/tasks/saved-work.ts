@@ -1,7 +1,7 @@
 import type { SavedWork, UnsavedWork } from '../../../protocol/checkpoint.ts';
 import { generationOf } from '../../../protocol/coordination/generation.ts';
-import { handoverOf } from '../../../protocol/record.ts';
 import { isTerminal, type TaskState } from '../../../protocol/state.ts';
+import { handoverOf } from '../../../protocol/task/source.ts';
 import type { Timing } from '../../../protocol/timing.ts';
 import { type TaskId, type WallMs, wallMs } from '../../../protocol/values/ids.ts';
 import type { Step } from '../step/step.ts';

@@ -1,6 +1,8 @@
 import type { SavedWork } from '../../../protocol/checkpoint.ts';
-import { type Draft, existingBranchOf, formatRepository } from '../../../protocol/record.ts';
 import type { TaskState } from '../../../protocol/state.ts';
+import type { Draft } from '../../../protocol/task/draft.ts';
+import { formatRepository } from '../../../protocol/task/repository.ts';
+import { existingBranchOf } from '../../../protocol/task/source.ts';
 import type { Timing } from '../../../protocol/timing.ts';
 import { isRecheck } from '../../../protocol/values/task-key.ts';
 import type { Step } from '../step/step.ts';

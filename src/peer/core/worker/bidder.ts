@@ -4,8 +4,10 @@ import type { AgentReport } from '../../../protocol/agent.ts';
 import { type Cause, maxSuggestedFixes } from '../../../protocol/causes.ts';
 import type { BidAnswer, Decline } from '../../../protocol/coordination/bids.ts';
 import type { Advert } from '../../../protocol/mesh/hello.ts';
-import { formatRepository, isSupportedDraft, type Repository, type Task } from '../../../protocol/record.ts';
+import type { Task } from '../../../protocol/record.ts';
 import { activePhase, isTerminal, type TaskState } from '../../../protocol/state.ts';
+import { isSupportedDraft } from '../../../protocol/task/draft.ts';
+import { formatRepository, type Repository } from '../../../protocol/task/repository.ts';
 import {
   compareStrings,
   type MonoMs,

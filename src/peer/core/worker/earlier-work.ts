@@ -1,6 +1,7 @@
 import { decline } from '../../../election/placement.ts';
 import type { BidAnswer } from '../../../protocol/coordination/bids.ts';
-import { handoverOf, type TaskBody } from '../../../protocol/record.ts';
+import type { TaskBody } from '../../../protocol/record.ts';
+import { handoverOf } from '../../../protocol/task/source.ts';
 import type { CoreConfig } from '../step/io.ts';
 
 export function adjustBidForEarlierWork(answer: BidAnswer, body: TaskBody, { self, executor }: CoreConfig): BidAnswer {

@@ -1,8 +1,8 @@
 import type { PublishStep } from '../../../protocol/agent.ts';
 import { type Checkpoint, isNewerCheckpoint } from '../../../protocol/checkpoint.ts';
 import type { Message, MessageOf } from '../../../protocol/messages.ts';
-import { splitOldFailures } from '../../../protocol/old-failures.ts';
-import { isAttachedText, splitPlan } from '../../../protocol/plan.ts';
+import { splitOldFailures } from '../../../protocol/task/old-failures.ts';
+import { isAttachedText, splitPlan } from '../../../protocol/task/plan.ts';
 import type { Now, PeerId } from '../../../protocol/values/ids.ts';
 import type { CoreConfig } from '../step/io.ts';
 import type { Step } from '../step/step.ts';

@@ -1,9 +1,9 @@
 import type { AgentReport, PublishStep, StopReason } from '../../../protocol/agent.ts';
 import type { MessageOf } from '../../../protocol/messages.ts';
-import type { OldFailures } from '../../../protocol/old-failures.ts';
 import type { Task } from '../../../protocol/record.ts';
 import { activePhase, isTerminal, type Outcome, type TaskState } from '../../../protocol/state.ts';
 import type { Progress } from '../../../protocol/summary.ts';
+import type { OldFailures } from '../../../protocol/task/old-failures.ts';
 import type { AttemptDetails } from '../../../protocol/values/attempt-details.ts';
 import { type MonoMs, type Now, type PeerId, type RunId, runIdOf } from '../../../protocol/values/ids.ts';
 import { Limits } from '../../../protocol/values/limits.ts';

@@ -1,5 +1,5 @@
 /** The events of a task's pull request: which workflows they start, and what expressions see of them. */
-import { formatRepository } from '../../../protocol/record.ts';
+import { formatRepository } from '../../../protocol/task/repository.ts';
 import type { RunnerValues } from '../../pipeline.ts';
 import { isMapping, secret, Unknown, unknown, type Values } from './expression.ts';
 import type { Trigger } from './syntax.ts';

@@ -3,7 +3,7 @@
 import { posix } from 'node:path';
 import { oneLine } from '../../../base/lines.ts';
 import { checksFile } from '../../../protocol/checks.ts';
-import { formatRepository } from '../../../protocol/record.ts';
+import { formatRepository } from '../../../protocol/task/repository.ts';
 import { type Cause, laterRunner, type OtherCheckout, type Service, type Variables } from '../../pipeline.ts';
 import { findPublishingCommand, findRole, guessOutput, preparingActionPattern } from '../commands.ts';
 import { listCommands, toOpaqueCommand, withoutCommands } from '../script.ts';

@@ -1,4 +1,4 @@
-import type { Repository } from '../../../protocol/record.ts';
+import type { Repository } from '../../../protocol/task/repository.ts';
 import type { Cause, Job, OtherCheckout, ScriptStep, Variables } from '../../pipeline.ts';
 import type { ScriptCommand } from '../script.ts';
 

@@ -1,7 +1,7 @@
 import { existsSync, globSync } from 'node:fs';
 import { realpath } from 'node:fs/promises';
 import { basename, delimiter, dirname, isAbsolute, join } from 'node:path';
-import { run } from '../../../base/run.ts';
+import { run } from '../../../base/processes/run.ts';
 import { isExecutable } from '../../../sandbox/processes/search-path.ts';
 import { groupByDistance, lineOf, satisfies } from '../../read/tools/versions.ts';
 import { parseImage, type ServiceKind, serviceKinds } from '../../service-kinds.ts';

@@ -3,7 +3,7 @@ import { mkdir, mkdtemp, realpath } from 'node:fs/promises';
 import { basename, delimiter, join } from 'node:path';
 import { isInsideClone } from '../../../base/files/inspect.ts';
 import { copyRegularFile } from '../../../base/files/regular-file.ts';
-import { findNodeExecutable } from '../../../base/node-executable.ts';
+import { findNodeExecutable } from '../../../base/processes/node-executable.ts';
 import { folderOf, type Tree } from '../../../ecosystems/tree.ts';
 import { tryRemoveFolder } from '../../../git/folders.ts';
 import { formatElapsed } from '../../../sandbox/limits/time-limits.ts';

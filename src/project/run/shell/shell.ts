@@ -3,7 +3,7 @@ import { mkdtemp } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { delimiter, join } from 'node:path';
 import { stripControlCharacters } from '../../../base/lines.ts';
-import { run } from '../../../base/run.ts';
+import { run } from '../../../base/processes/run.ts';
 import type { ProjectCommand } from '../../../ecosystems/ecosystem.ts';
 import { tryRemoveFolder } from '../../../git/folders.ts';
 import {

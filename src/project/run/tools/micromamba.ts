@@ -5,7 +5,7 @@ import { getProxyForUrl } from 'proxy-from-env';
 import { z } from 'zod';
 import { LineSplitter, TailBuffer } from '../../../base/lines.ts';
 import { parseJsonAs } from '../../../base/parse-json.ts';
-import { type RunOptions, type RunResult, run } from '../../../base/run.ts';
+import { type RunOptions, type RunResult, run } from '../../../base/processes/run.ts';
 import { secrets } from '../../../base/secrets/secrets.ts';
 import { buildAgentEnvironment } from '../../../sandbox/processes/environment.ts';
 import { findExecutable } from '../../../sandbox/processes/search-path.ts';

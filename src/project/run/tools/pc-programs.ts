@@ -2,7 +2,7 @@ import { existsSync } from 'node:fs';
 import { readdir, realpath, stat } from 'node:fs/promises';
 import { homedir } from 'node:os';
 import { delimiter, dirname, join, resolve } from 'node:path';
-import { run } from '../../../base/run.ts';
+import { run } from '../../../base/processes/run.ts';
 import { findExecutable } from '../../../sandbox/processes/search-path.ts';
 import type { ToolRequest } from '../../pipeline.ts';
 import { type Tool, tools } from '../../read/tools/table.ts';

@@ -5,7 +5,7 @@ import { parse } from 'yaml';
 import { z } from 'zod';
 import { keywords, labelKeywords } from '../../../../src/agents/intake/classify/keywords.ts';
 import { explicitRequirements, inferRequirements } from '../../../../src/agents/intake/classify/requirements.ts';
-import { draftSchema } from '../../../../src/protocol/record.ts';
+import { draftSchema } from '../../../../src/protocol/task/draft.ts';
 
 const issuesSchema = z.array(
   z.strictObject({

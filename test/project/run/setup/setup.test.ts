@@ -2,7 +2,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { secrets } from '../../../../src/base/secrets/secrets.ts';
-import type { TaskSource } from '../../../../src/protocol/record.ts';
+import type { TaskSource } from '../../../../src/protocol/task/source.ts';
 import type { PeerId } from '../../../../src/protocol/values/ids.ts';
 import { noSandbox } from '../../../../src/sandbox/sandbox.ts';
 import { validMs } from '../../../agents/pc.ts';

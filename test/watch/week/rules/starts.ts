@@ -1,5 +1,6 @@
 import type { TaskView } from '../../../../src/peer/core/step/io.ts';
-import { isPlanning, type Task } from '../../../../src/protocol/record.ts';
+import type { Task } from '../../../../src/protocol/record.ts';
+import { isPlanning } from '../../../../src/protocol/task/source.ts';
 import { isRecheck } from '../../../../src/protocol/values/task-key.ts';
 import { nameOf } from '../agents.ts';
 import { numberOf } from '../decisions.ts';

@@ -2,8 +2,8 @@
  * The names and the first error of tests that fail without the change too. A result has no room for them, because older
  * peers pass on only 256 bytes of its new fields. So they travel in the task's history, where older peers just list them.
  */
-import type { TaskState } from './state.ts';
-import type { TaskHistoryEvent } from './summary.ts';
+import type { TaskState } from '../state.ts';
+import type { TaskHistoryEvent } from '../summary.ts';
 
 /** For display only. A count is null if the output does not have it. */
 export interface OldFailures {

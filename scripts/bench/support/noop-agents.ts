@@ -1,6 +1,6 @@
-import type { LiveAgents } from '../../src/peer/service.ts';
-import type { AgentReport, Job } from '../../src/protocol/agent.ts';
-import type { CommitId, RunId } from '../../src/protocol/values/ids.ts';
+import type { LiveAgents } from '../../../src/peer/service.ts';
+import type { AgentReport, Job } from '../../../src/protocol/agent.ts';
+import type { CommitId, RunId } from '../../../src/protocol/values/ids.ts';
 
 /** Agents that do nothing, so that only the mesh is measured. */
 export class NoopAgents implements LiveAgents {

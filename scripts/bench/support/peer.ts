@@ -1,17 +1,17 @@
 /**
  * One peer of the benchmark, in its own process: the real core, driver, network and store. Its agent does nothing, so
- * that only the mesh is measured. bench/fleet.ts controls it over IPC.
+ * that only the mesh is measured. fleet.ts controls it over IPC.
  */
 
-import { CheckpointFolder } from '../../src/peer/checkpoints/folder.ts';
-import { createSignatureVerifier, createTemporaryIdentity } from '../../src/peer/home/identity.ts';
-import { createLibp2pNetwork } from '../../src/peer/network/libp2p.ts';
-import { restoreState } from '../../src/peer/restore.ts';
-import { startPeer } from '../../src/peer/start.ts';
-import { createLevelStore } from '../../src/peer/store/level-store.ts';
-import type { HostId } from '../../src/protocol/values/ids.ts';
-import { promptKey } from '../../src/protocol/values/task-key.ts';
-import { draftOf } from '../../test/sim/pc/script.ts';
+import { CheckpointFolder } from '../../../src/peer/checkpoints/folder.ts';
+import { createSignatureVerifier, createTemporaryIdentity } from '../../../src/peer/home/identity.ts';
+import { createLibp2pNetwork } from '../../../src/peer/network/libp2p.ts';
+import { restoreState } from '../../../src/peer/restore.ts';
+import { startPeer } from '../../../src/peer/start.ts';
+import { createLevelStore } from '../../../src/peer/store/level-store.ts';
+import type { HostId } from '../../../src/protocol/values/ids.ts';
+import { promptKey } from '../../../src/protocol/values/task-key.ts';
+import { draftOf } from '../../../test/sim/pc/script.ts';
 import { NoopAgents } from './noop-agents.ts';
 
 export interface BenchPeerOptions {

@@ -1,6 +1,6 @@
-import { quoteIfNeeded } from '../../base/console-text.ts';
-import { inlineCode } from '../../base/lines.ts';
-import type { TestProblem } from '../../protocol/causes.ts';
+import { quoteIfNeeded } from '../../../base/console-text.ts';
+import { inlineCode } from '../../../base/lines.ts';
+import type { TestProblem } from '../../../protocol/causes.ts';
 
 /** The other problems lie in the change, or pass by themselves. */
 export const hasWayOut = ({ code }: TestProblem): boolean =>

@@ -6,7 +6,7 @@ import { type ChildProcessWithoutNullStreams, spawn } from 'node:child_process';
 import { randomUUID } from 'node:crypto';
 import type { Socket } from 'node:net';
 import type { Readable } from 'node:stream';
-import { shellQuote } from './console-text.ts';
+import { shellQuote } from '../console-text.ts';
 import { type Exit, type Process, type RunOptions, type RunResult, run, waitForExit } from './run.ts';
 import { type Spare, Spares } from './spares.ts';
 

@@ -5,7 +5,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { lowMemorySettings } from '../../src/daemon/updater/re-exec.ts';
+import { lowMemorySettings } from '../../../src/daemon/updater/re-exec.ts';
 import type { BenchPeerOptions, FromBenchPeer, ToBenchPeer } from './peer.ts';
 
 type Of<Type extends FromBenchPeer['type']> = Extract<FromBenchPeer, { type: Type }>;

@@ -2,13 +2,13 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Octokit } from '@octokit/rest';
 import { z } from 'zod';
-import { messageOf } from '../base/exit.ts';
-import { oneLine } from '../base/lines.ts';
-import { parseJson } from '../base/parse-json.ts';
-import { secrets } from '../base/secrets/secrets.ts';
-import { ForgeError } from './errors.ts';
+import { messageOf } from '../../base/exit.ts';
+import { oneLine } from '../../base/lines.ts';
+import { parseJson } from '../../base/parse-json.ts';
+import { secrets } from '../../base/secrets/secrets.ts';
+import { ForgeError } from '../errors.ts';
+import type { ForgeOptions } from '../server.ts';
 import type { Fetch } from './http.ts';
-import type { ForgeOptions } from './server.ts';
 
 const defaultRetryDelaysMs = [300, 1_500];
 /** If a rate limit lasts longer, the request fails. */

@@ -1,8 +1,8 @@
-import type { Environment } from '../base/process-context.ts';
-import type { Draft } from '../protocol/record.ts';
-import { giteaAddress } from './gitea/address.ts';
-import { gitHubAddress } from './github/settings.ts';
-import type { ForgeAddress } from './server.ts';
+import type { Environment } from '../../base/process-context.ts';
+import type { Draft } from '../../protocol/task/draft.ts';
+import { giteaAddress } from '../gitea/address.ts';
+import { gitHubAddress } from '../github/settings.ts';
+import type { ForgeAddress } from '../server.ts';
 
 /** Says which forge this PC uses. Unlike `open.ts`, this module is quick to load. */
 export const forgeAddress = (env: Environment): ForgeAddress => giteaAddress(env) ?? gitHubAddress(env);

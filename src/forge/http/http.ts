@@ -1,4 +1,4 @@
-import type { Environment } from '../base/process-context.ts';
+import type { Environment } from '../../base/process-context.ts';
 
 export type Fetch = (url: string, init: RequestInit) => Promise<Response>;
 

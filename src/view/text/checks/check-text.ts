@@ -1,4 +1,4 @@
-import { inlineCode } from '../../base/lines.ts';
+import { inlineCode } from '../../../base/lines.ts';
 import {
   type CheckReason,
   type CheckResult,
@@ -6,8 +6,8 @@ import {
   leftToCiResults,
   type OldTestResult,
   type Proof,
-} from '../../protocol/checks.ts';
-import { maxOldFailureNameLength, maxOldFailureNames, type OldFailures } from '../../protocol/old-failures.ts';
+} from '../../../protocol/checks.ts';
+import { maxOldFailureNameLength, maxOldFailureNames, type OldFailures } from '../../../protocol/task/old-failures.ts';
 
 const resultTexts: Readonly<Record<string, string>> = {
   failed: 'fails',

@@ -3,9 +3,10 @@
  * forwards a task's history. So the worker adds the plan to the history in parts, and its outcome has the length.
  * Any other last message of an agent travels in the same parts, which every released version keeps out of sight.
  */
+
+import type { TaskState } from '../state.ts';
+import type { TaskHistoryEvent } from '../summary.ts';
 import { isOldFailuresPart } from './old-failures.ts';
-import type { TaskState } from './state.ts';
-import type { TaskHistoryEvent } from './summary.ts';
 
 export const planQuestion = 'Do you approve my plan?';
 

@@ -1,4 +1,4 @@
-import { type Head, isBad, removesTests } from '../work.ts';
+import { type Head, isBad, removesTests } from '../../work.ts';
 
 /** A result stays true when the base branch moves, but only for the two commits that it was about. */
 export const verdictText = (head: Head): string =>

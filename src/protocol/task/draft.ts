@@ -1,0 +1,152 @@
+import { z } from 'zod';
+import { extensible } from '../values/bounds.ts';
+import { taskKeySchema } from '../values/ids.ts';
+import { Limits } from '../values/limits.ts';
+import { Priorities } from '../values/names.ts';
+import { isNewerPlaceholder, openEnum } from '../values/newer.ts';
+import {
+  budgetSchema,
+  modelSchema,
+  otherRepositoryIdsSchema,
+  specialtySchema,
+  utf8StringSchema,
+} from '../values/schemas.ts';
+import { hiddenTypes, knownRepositorySchema, repositorySchema } from './repository.ts';
+import {
+  type earlierWorkShape,
+  existingBranchOf,
+  FollowUpReasons,
+  knownSourceSchema,
+  sourceSchema,
+  sourceSuffixOf,
+  withFewLabels,
+} from './source.ts';
+
+export const draftShape = {
+  key: taskKeySchema,
+  title: z.string().min(1).max(Limits.title),
+  prompt: utf8StringSchema(Limits.prompt),
+  /** Where the task came from: an issue, a prompt or a pull request. */
+  source: sourceSchema,
+  repository: repositorySchema,
+  /** The branch to start from. Null: the remote's default branch. */
+  base: z.string().min(1).max(250).nullable(),
+  /** Overrides the name of an issue's result branch, if the repository's rules forbid the default name. */
+  branch: z.string().min(1).max(200).optional(),
+  /** The monorepo folder to work in. Null: the repository root. */
+  path: z.string().min(1).max(500).nullable(),
+  /** The shell command that tests the work, and must pass before publishing. Null: auto-detect. */
+  verify: z.string().min(1).max(2_000).nullable(),
+  /**
+   * Whether changes to CI workflows may be published. Off by default, because workflows run before anyone reviews them.
+   */
+  allowWorkflows: z.boolean().optional(),
+  /**
+   * The other repositories that the task may read, unless its repository is watched: the watch then decides. An empty
+   * list still hides the task from older peers, which would resume work that was saved under an ended grant.
+   */
+  with: otherRepositoryIdsSchema.optional(),
+  /** Set by `peer doctor --fix`. The task may publish `.peer/checks.yml`, and is to change nothing else. */
+  writesChecks: z.boolean().optional(),
+  /** Set if the issue is the part with this `number` of the plan for the issue `parent`. Follow-ups inherit it. */
+  part: z.object({ parent: z.int().positive(), number: z.int().positive() }).optional(),
+  /** Set for the last agent, which compares the base branch with an issue whose parts are done. */
+  afterParts: z.literal(true).optional(),
+  /**
+   * Set if the task is no work, but an order about the issue's parts: see `parts/orders.ts`. `seen` orders nothing. It
+   * shows an older PC that a comment has been dealt with.
+   */
+  order: z.enum(['approve', 'stop', 'resume', 'seen']).optional().catch('seen'),
+  /**
+   * The model that the user requested. If absent, the settings of the worker's PC and of the specialist (the agent's
+   * role) decide.
+   */
+  model: modelSchema.optional(),
+  labels: z.array(z.string().min(1).max(Limits.label)).max(20).optional(),
+  /** The specialties (kinds of work, such as `backend`) that the task needs from a worker. */
+  requires: z.object({
+    specialties: z.array(specialtySchema).max(Limits.specialties),
+    /**
+     * True if the user requested the specialties, which makes them mandatory. Inferred specialties only affect the
+     * score of a bid.
+     */
+    explicit: z.boolean(),
+    reason: z.string().max(Limits.line),
+    /**
+     * The definition file of the submitter's custom specialist, for PCs that lack the file. Nested under `requires`
+     * because older peers would reject an unknown top-level field of this size.
+     */
+    specialist: z.object({ name: specialtySchema, file: utf8StringSchema(Limits.specialist) }).optional(),
+  }),
+  /** The questions that agents asked in earlier rounds of this task, with the user's answers. */
+  answers: z
+    .array(
+      z.object({
+        question: z.string().max(Limits.question),
+        answer: z.string().min(1).max(Limits.answer),
+        /** The plan that the question is about. Only the latest plan is kept. */
+        plan: z.string().max(Limits.plan).optional(),
+        /** The agent's whole message that the user replies to. Only the latest one is kept. */
+        message: z.string().max(Limits.plan).optional(),
+      }),
+    )
+    .max(Limits.questionsPerTask)
+    .optional(),
+  priority: openEnum(Priorities),
+  limits: z.object({
+    wallMs: z.int().positive().max(Limits.timerMs),
+    idleMs: z.int().positive().max(Limits.timerMs),
+    budgetUsd: budgetSchema.nullable(),
+  }),
+};
+
+/**
+ * A draft is a task as the user requested it. The submitting peer turns it into a task by adding fields such as the
+ * submitter and the electors.
+ */
+export const draftSchema = extensible(draftShape);
+export type Draft = z.infer<typeof draftSchema>;
+
+/** Strict schema for a draft created on this PC. Rejects values that this version does not know. */
+export const localDraftSchema = extensible({
+  ...draftShape,
+  source: knownSourceSchema,
+  repository: knownRepositorySchema,
+  priority: z.enum(Priorities),
+}).refine(isSupportedDraft, 'an unknown kind of work');
+
+/**
+ * Whether this issue-mesh version understands the draft. A peer stores and votes on an unsupported task, but never
+ * works on it.
+ */
+export function isSupportedDraft({ source, repository }: Draft): boolean {
+  const hasKnownReason = source.type !== 'pull' || FollowUpReasons.some((reason) => reason === source.why);
+  return hasKnownReason && !isNewerPlaceholder(source) && !isNewerPlaceholder(repository);
+}
+
+/** Returns the draft with these fields instead of its own earlier work. */
+export function withEarlierWork(draft: Draft, work: z.infer<z.ZodObject<typeof earlierWorkShape>>): Draft {
+  if (draft.source.type === 'pull') return draft;
+  const { handover, localBranch, continues, ...source } = draft.source;
+  return { ...draft, source: { ...withFewLabels(source), ...work } };
+}
+
+/**
+ * Encodes a draft for the wire. An older peer would take the result on a person's own pull request for one that the
+ * mesh opened, and follow up on it. So that task's repository gets an unknown type too, as does one that an older peer
+ * would look for on GitHub, and one that it would work on without its other repositories.
+ */
+export function encodeDraft<Request extends Pick<Draft, 'source' | 'repository' | 'with'>>(draft: Request): Request {
+  const { source, repository } = draft;
+  const suffix = sourceSuffixOf(draft);
+  const isAdopted = suffix !== null && repository.type === 'github' && existingBranchOf(draft)?.isAdopted === true;
+  const isElsewhere = repository.type === 'github' && repository.server !== undefined;
+  const hasOthers = repository.type === 'github' && draft.with !== undefined;
+  return {
+    ...draft,
+    ...(suffix !== null && { source: { ...source, type: `${source.type}-${suffix}` } }),
+    ...(isAdopted && { repository: { ...repository, type: hiddenTypes.adopted } }),
+    ...(isElsewhere && { repository: { ...repository, type: hiddenTypes.elsewhere } }),
+    ...(hasOthers && { repository: { ...repository, type: hiddenTypes.withOthers } }),
+  };
+}

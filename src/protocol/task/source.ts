@@ -1,0 +1,198 @@
+import { z } from 'zod';
+import { type Checkpoint, checkpointSchema } from '../checkpoint.ts';
+import { extensible } from '../values/bounds.ts';
+import { wallMsSchema } from '../values/ids.ts';
+import { Limits } from '../values/limits.ts';
+import { TriggerEvents } from '../values/names.ts';
+import { openEnum, openUnion } from '../values/newer.ts';
+import { utf8StringSchema } from '../values/schemas.ts';
+import { hasType } from './repository.ts';
+
+/** The GitHub event (a label or a comment) that started a task. */
+export const triggerSchema = extensible({
+  event: openEnum(TriggerEvents),
+  /** The login of the account that triggered the event. */
+  by: z.string().min(1).max(100),
+  /** When the event happened, according to GitHub's clock. */
+  at: wallMsSchema,
+  /** The id of the triggering comment, if the event is a comment. */
+  comment: z.int().positive().optional(),
+});
+export type Trigger = z.infer<typeof triggerSchema>;
+
+const forkSchema = z.object({
+  owner: z.string().min(1).max(100),
+  name: z.string().min(1).max(100),
+  branch: z.string().min(1).max(250),
+});
+export type Fork = z.infer<typeof forkSchema>;
+
+export const FollowUpReasons = ['reviews', 'checks', 'conflict', 'recheck'] as const;
+
+const branchSchema = z.string().min(1).max(250);
+
+/** A published branch that a task adds its commits to. */
+export const continuedBranchSchema = z.object({
+  branch: branchSchema,
+  /** Null for a repository without pull requests. */
+  pull: z.object({ number: z.int().positive(), url: z.string().max(1_000) }).nullable(),
+  /** Set if a person opened the pull request. The mesh then never marks a draft as ready for review. */
+  adopted: z.literal(true).optional(),
+});
+export type ContinuedBranch = z.infer<typeof continuedBranchSchema>;
+
+/** The fields of a task that builds on work which exists. */
+export const earlierWorkShape = {
+  /** Unfinished work that a user submitted with the task. The first attempt continues from this work. */
+  handover: checkpointSchema.optional(),
+  /** The branch of the user's clone that `handover` came from. Null for a detached HEAD. */
+  localBranch: branchSchema.nullable().optional(),
+  continues: continuedBranchSchema.optional(),
+};
+
+/** `wanted`: the agent only presents a plan. `approved`: it carries out the plan in the task's `answers`. */
+const planSchema = z.enum(['wanted', 'approved']).optional();
+
+/** One run of a schedule. `slot` is its local time as digits, such as `202612280900`. */
+const scheduledRunSchema = z.object({
+  name: z
+    .string()
+    .max(60)
+    .regex(/^[a-z\d][\w-]*$/i),
+  slot: z.string().max(12).regex(/^\w+$/),
+});
+export type ScheduledRun = z.infer<typeof scheduledRunSchema>;
+export const scheduleNameSchema = scheduledRunSchema.shape.name;
+
+export const knownSourceSchema = z.discriminatedUnion('type', [
+  z.object({
+    type: z.literal('issue'),
+    number: z.int().positive(),
+    url: z.string().max(1_000),
+    author: z.string().max(100),
+    labels: z.array(z.string().max(100)).max(100),
+    /** Absent if a user submitted the issue manually. */
+    trigger: triggerSchema.optional(),
+    plan: planSchema,
+    ...earlierWorkShape,
+  }),
+  z.object({
+    type: z.literal('prompt'),
+    plan: planSchema,
+    schedule: scheduledRunSchema.optional(),
+    ...earlierWorkShape,
+  }),
+  /** A follow-up on an open pull request, which adds one commit to its branch. */
+  z.object({
+    type: z.literal('pull'),
+    number: z.int().positive(),
+    url: z.string().max(1_000),
+    branch: branchSchema,
+    /**
+     * The reason for the follow-up. `conflict`: the branch cannot be merged into its base. `recheck`: see `isRecheck`.
+     * An older peer declines a reason that it does not know, so it never starts an agent for a recheck.
+     */
+    why: openEnum(FollowUpReasons),
+    threads: z.array(z.int().positive()).max(Limits.reviewThreads),
+    /** Ids of the reviews whose summary text needs a reply in the pull request's conversation. */
+    reviews: z.array(z.int().positive()).max(Limits.reviewThreads).optional(),
+    /** Ids of the conversation comments to reply to. */
+    comments: z.array(z.int().positive()).max(Limits.reviewThreads).optional(),
+    /** The forge's time of the last change to the comments in the prompt. An older peer omits it. */
+    readUntil: wallMsSchema.optional(),
+    /** The subset of `comments` that were posted on the issue. */
+    onIssue: z
+      .object({ number: z.int().positive(), comments: z.array(z.int().positive()).max(Limits.reviewThreads) })
+      .optional(),
+    /**
+     * Set if someone other than the mesh opened the pull request. The mesh then never marks a draft as ready for
+     * review.
+     */
+    adopted: z.literal(true).optional(),
+    /**
+     * Set if the pull request's branch is in a fork. The outer `branch` field then holds a ref such as `pull/12/head`.
+     * If that field held the real branch name, an older peer without fork support could push to an unrelated branch of
+     * that name.
+     */
+    fork: forkSchema.optional(),
+    /**
+     * What came before: the task that opened the pull request, people's answers to it, and the agent's last reply. Only
+     * an agent without its conversation gets this. Absent if there is none, or if an older peer submitted the follow-up.
+     */
+    origin: utf8StringSchema(Limits.originalTaskText).optional(),
+  }),
+]);
+export type TaskSource = z.infer<typeof knownSourceSchema>;
+export const sourceSchema = z.preprocess(
+  decodeSource,
+  openUnion<TaskSource>(knownSourceSchema, 'type', { type: 'prompt' }),
+);
+
+export const handoverOf = ({ source }: { readonly source: TaskSource }): Checkpoint | null =>
+  source.type === 'pull' ? null : (source.handover ?? null);
+
+/** A branch that exists before the task does, and gets the task's commits. */
+export interface ExistingBranch extends Pick<ContinuedBranch, 'branch' | 'pull'> {
+  /** Whether a person opened the pull request. */
+  readonly isAdopted: boolean;
+  /** Whether the task merges the branch that the pull request aims at. A conflict is in that merge, and CI tests it. */
+  readonly mergesTarget: boolean;
+  /** What happened on the pull request. Null if a person asked the mesh for more. */
+  readonly followUp: Extract<TaskSource, { type: 'pull' }> | null;
+}
+
+/**
+ * Decides where a task's work goes (B4 in docs/reference/publishing.md). Returns null for new work, which gets a new
+ * branch.
+ */
+export function existingBranchOf({ source }: { readonly source: TaskSource }): ExistingBranch | null {
+  if (source.type === 'pull') {
+    const { branch, number, url, adopted = false, why } = source;
+    return { branch, pull: { number, url }, isAdopted: adopted, mergesTarget: why !== 'reviews', followUp: source };
+  }
+  if (source.continues === undefined) return null;
+  const { branch, pull, adopted = false } = source.continues;
+  return { branch, pull, isAdopted: adopted, mergesTarget: false, followUp: null };
+}
+
+/** Whether the task starts from a person's commits, or from a branch that a person chose. */
+export const buildsOnEarlierWork = ({ source }: { readonly source: TaskSource }): boolean =>
+  source.type !== 'pull' && (source.handover ?? source.continues) !== undefined;
+
+export const isPlanning = ({ source }: { readonly source: TaskSource }): boolean =>
+  source.type !== 'pull' && source.plan === 'wanted';
+
+export const scheduledRunOf = ({ source }: { readonly source: TaskSource }): ScheduledRun | null =>
+  source.type === 'prompt' ? (source.schedule ?? null) : null;
+
+/**
+ * Returns the suffix that the type of a draft's source gets on the wire, or null if it needs none. The unknown type
+ * makes an older peer decline the task. That peer would skip the approval of a plan, choose another branch for a
+ * schedule, rewrite a person's commits, or open a second pull request.
+ */
+export function sourceSuffixOf(draft: { readonly source: TaskSource }): string | null {
+  if (draft.source.type !== 'pull' && draft.source.plan !== undefined) return 'plan';
+  if (scheduledRunOf(draft) !== null) return 'schedule';
+  return buildsOnEarlierWork(draft) ? 'continued' : null;
+}
+
+/** Older peers use the suffix `-handover`. */
+function decodeSource(value: unknown): unknown {
+  if (!hasType(value)) return value;
+  const [, type] = /^(issue|prompt)-(?:continued|handover|plan|schedule)$/.exec(value.type) ?? [];
+  return type !== undefined && ['handover', 'continues', 'plan', 'schedule'].some((field) => field in value)
+    ? { ...value, type }
+    : value;
+}
+
+/**
+ * Maximum number of issue labels in a source with a suffix. Older peers do not recognize such a source,
+ * and store it only if it is small.
+ */
+const maxLabelsWithSuffix = 10;
+
+export const withFewLabels = (source: Exclude<TaskSource, { type: 'pull' }>): typeof source =>
+  source.type === 'issue' ? { ...source, labels: source.labels.slice(0, maxLabelsWithSuffix) } : source;
+
+export const withPlan = (source: TaskSource, plan: 'wanted' | 'approved'): TaskSource =>
+  source.type === 'pull' ? source : { ...withFewLabels(source), plan };
