@@ -3,6 +3,7 @@ import type { StartFlags } from '../../daemon/startup/start-options.ts';
 import { locateHome } from '../../peer/home/home.ts';
 import type { TaskJson } from '../../view/task-json.ts';
 import type { Context } from '../context.ts';
+import { loadSavedStartFlags } from '../start/saved-flags.ts';
 
 export const agentFlagNames = ['executor', 'command', 'sandbox'] as const;
 export type AgentFlags = Pick<StartFlags, (typeof agentFlagNames)[number]>;
@@ -31,7 +32,6 @@ async function findUnsavedAgentFlags(context: Context, tasks: readonly TaskJson[
     .find((agent) => agent === 'command' || agent === 'acp');
   if (executor === undefined) return {};
   const { loadConfig } = await import('../../peer/home/config.ts');
-  const { loadSavedStartFlags } = await import('../start/saved-flags.ts');
   const config = await loadConfig(locateHome(context.env)).catch(() => null);
   const command = config?.command ?? (await loadSavedStartFlags(context)).command;
   return command === undefined ? { executor: [executor], command: 'CMD' } : {};
