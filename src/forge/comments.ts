@@ -4,7 +4,6 @@ import { nullIfNotFound, nullOn } from './errors.ts';
 import type { Reviews } from './reviews.ts';
 import type { ForgeRepository } from './server.ts';
 import { type VerdictSection, withSection } from './text/description.ts';
-import { toPresentWording } from './text/former-wording.ts';
 import type { Comment } from './tracker.ts';
 
 export interface MarkedComment {
@@ -19,14 +18,9 @@ export interface MarkedComment {
 const hasMarker = (body: string, marker: string): boolean =>
   body.startsWith(marker) || body.startsWith(marker, body.trimEnd().lastIndexOf('\n') + 1);
 
-/** A forge may trim a text, and a browser sends CRLF. */
-const normalize = (text: string): string => text.replaceAll('\r\n', '\n').trim();
-
-/** Whether `posted` already says what `wanted` says, in the wording of this version or of an older one. */
-export function isSameText(posted: string, wanted: string): boolean {
-  const [postedText, wantedText] = [normalize(posted), normalize(secrets.redact(wanted))];
-  return postedText === wantedText || toPresentWording(postedText) === wantedText;
-}
+/** Whether writing `wanted` would change nothing. A forge may trim a text, and a browser sends CRLF. */
+export const isSameText = (posted: string, wanted: string): boolean =>
+  posted.replaceAll('\r\n', '\n').trim() === secrets.redact(wanted).replaceAll('\r\n', '\n').trim();
 
 /** Reads the description right before it writes, so as not to undo a person's edit. @throws ForgeError */
 export async function ensureSection(reviews: Reviews, pull: number, section: VerdictSection): Promise<void> {

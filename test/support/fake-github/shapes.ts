@@ -31,6 +31,7 @@ export class Shapes {
   readonly description: Description;
   readonly #apiUrl: string;
   readonly #serverUrl: string;
+  readonly #statsByRange = new Map<string, string>();
 
   constructor(description: Description, apiUrl: string, serverUrl: string) {
     this.description = description;
@@ -187,8 +188,17 @@ export class Shapes {
           .askedOwners(pull)
           .flatMap((name) => (isPerson(name) ? [] : { slug: name.split('/')[1] })),
         changed_files: pull.isEmpty ? 0 : 1,
+        ...this.#sizeOf(repository, pull),
       }),
     });
+  }
+
+  #sizeOf(repository: RepositoryState, { state, base, baseCommit, commit }: PullState): Json {
+    const range = `${(state === 'open' && repository.branch(base)) || baseCommit}...${commit}`;
+    const stat = this.#statsByRange.get(range) ?? readDiffStat(repository, range);
+    this.#statsByRange.set(range, stat);
+    const countOf = (word: string): number => Number(new RegExp(`(\\d+) ${word}`).exec(stat)?.[1] ?? 0);
+    return { additions: countOf('insertion'), deletions: countOf('deletion') };
   }
 
   ref(repository: RepositoryState, ref: string, sha: string): Json {
@@ -306,4 +316,13 @@ function dependenciesOf(repository: RepositoryState, issue: IssueState): Json {
     blocking: open(blocked),
     total_blocking: blocked.length,
   };
+}
+
+/** Empty if the repository lacks a commit, such as that of a fork, or if the two have no merge base. */
+function readDiffStat({ gitDir }: RepositoryState, range: string): string {
+  try {
+    return git(gitDir, 'diff', '--shortstat', range);
+  } catch {
+    return '';
+  }
 }
