@@ -1,5 +1,7 @@
 /** What people read about parts on the forge. */
+
 import { clip, oneLine } from '../../base/lines.ts';
+import { isSameText } from '../../forge/comments.ts';
 import { toQuote } from '../../forge/text/replies.ts';
 import { sanitizePlan, sanitizeText } from '../../forge/text/summary.ts';
 import type { Part } from '../../protocol/parts/sections.ts';
@@ -22,6 +24,12 @@ export function formatPartIssue({ id, parts }: PartsRecord, parent: number, part
   const hint =
     'issue-mesh starts this part automatically, with the text that was approved. To add to that text, comment `/peer` followed by your instructions.';
   return `${partMarker(id, part.number, parent)}\n${sanitizePlan(part.text)}\n\n<sub>${place}. ${hint}</sub>`;
+}
+
+/** Compares a part's issue with the approved text. The footer does not count: its wording depends on the version. */
+export function isPartEdited(body: string, record: PartsRecord, parent: number, part: Part): boolean {
+  const withoutFooter = (text: string): string => text.replace(/\n<sub>.*<\/sub>\s*$/, '');
+  return !isSameText(withoutFooter(body), withoutFooter(formatPartIssue(record, parent, part)));
 }
 
 /** Formats the list of parts, which begins the record's comment. */

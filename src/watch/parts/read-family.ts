@@ -1,4 +1,3 @@
-import { isSameText } from '../../forge/comments.ts';
 import { nullIfNotFound, nullIfRefused } from '../../forge/errors.ts';
 import { isSameRepository } from '../../forge/names.ts';
 import type { Pull } from '../../forge/reviews.ts';
@@ -8,7 +7,7 @@ import type { Comment, Issue } from '../../forge/tracker.ts';
 import type { Part } from '../../protocol/parts/sections.ts';
 import type { Work } from '../../view/work.ts';
 import { parsePeerCommand } from '../commands/grammar.ts';
-import { formatPartIssue } from './comment-text.ts';
+import { isPartEdited } from './comment-text.ts';
 import type { Family, PartFacts } from './decide.ts';
 import { type Entry, type PartsRecord, parseEntries, parseRecord, partMarker } from './record.ts';
 
@@ -154,7 +153,7 @@ async function readPart(
     work,
     pull,
     commit: mayBeDoneByHand ? await findCommitInBase(deps, number, work, base) : null,
-    isEdited: found !== null && !isSameText(found.body, formatPartIssue(record, parent, part)),
+    isEdited: found !== null && isPartEdited(found.body, record, parent, part),
     isStopped: commands.findLast(({ isVague }) => !isVague)?.type === 'stop',
   };
 }

@@ -73,6 +73,16 @@ test('the mesh says once that an edit of a waiting part changes nothing', async 
   expect(world.said(3).join()).not.toContain('was edited');
 });
 
+test("the footer of an older version is no edit of a part's issue", async () => {
+  await using world = await PartsWorld.start();
+  await world.approve();
+  const body = world.github.issues().find(({ number }) => number === 4)?.body ?? '';
+  world.github.editIssue(4, body.replace('issue-mesh starts this part automatically', 'The mesh starts it'), 'anna');
+  world.pass(600_000);
+  await world.poll();
+  expect([body.includes('automatically'), world.said(4)]).toEqual([true, []]);
+});
+
 test('the last agent gets what was said on the parent and on the parts', async () => {
   await using world = await PartsWorld.start();
   await world.approve();

@@ -109,7 +109,7 @@ test('one comment follows the work, edited at most every five seconds', async ()
   expect(texts()).toEqual(['failed: no']);
 });
 
-test('after an update, the comments of version 0.1.0 stay as they are until the work changes', async () => {
+test('after an update, the comments of version 0.1.0 get the present wording, and none is posted again', async () => {
   const { setup, clock, poller, texts, notices } = await start();
   await using _ = setup;
   const failed = reported({ name: 'failed', reason: 'no' });
@@ -119,7 +119,8 @@ test('after an update, the comments of version 0.1.0 stay as they are until the 
   setup.github.comment(7, 'acme', `<!-- issue-mesh: notice ${id} -->\n${released}\n\n@bob`);
   const comments = poller();
   await comments.report(name, [failed], nameOf);
-  expect(new Set(setup.github.requests.map(({ method }) => method))).toEqual(new Set(['GET']));
+  expect(setup.github.requests.map(({ method }) => method)).not.toContain('POST');
+  expect(notices()).toEqual([expect.stringContaining('re-add the label')]);
   await clock.pass(5_000);
   await comments.report(name, [failed, reported({ name: 'open' }, { round: 2 })], nameOf);
   expect(texts()).toEqual(['is looking for a PC.']);
