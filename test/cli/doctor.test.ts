@@ -33,7 +33,7 @@ describe('peer doctor', () => {
   it('says what micromamba would give, unless installs are off', async () => {
     using world = new World();
     await world.run(['doctor'], { PATH: world.folder });
-    expect(world.stdout.join('\n')).toMatch(/^! +tools +.*with micromamba on the PATH, the peer installs/m);
+    expect(world.stdout.join('\n')).toMatch(/^! +tools +.*If you install micromamba, the peer can add/m);
     mkdirSync(world.home);
     writeFileSync(join(world.home, 'config.json'), '{"installTools":false}');
     await world.run(['doctor'], { PATH: world.folder });
@@ -103,7 +103,9 @@ describe('peer doctor', () => {
     test.skip(!mounts(world.home, '3g'), 'only root can mount a disk');
     try {
       await world.run(['doctor']);
-      expect(world.stdout.join('\n')).toMatch(/^! +disk +3\.0 GiB free: below 5 GiB, every task installs and builds/m);
+      expect(world.stdout.join('\n')).toMatch(
+        /^! +disk +3\.0 GiB free: below 5 GiB, the peer keeps no cache, so every task/m,
+      );
     } finally {
       spawnSync('umount', [world.home]);
     }

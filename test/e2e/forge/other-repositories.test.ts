@@ -8,7 +8,8 @@ import { Mesh, type PeerProcess, type TaskJson } from '../../support/mesh.ts';
 import { releasedProgram, whyNotReleased } from '../../support/programs/other-programs.ts';
 import { waitFor } from '../../support/wait.ts';
 
-const secret = 'only-in-the-api';
+/** No file may have it beforehand. The sandbox shows the peer's packages, among which the runner caches this file. */
+const secret = `only-in-the-api-${process.pid}`;
 const apiFiles = {
   'package.json': '{"name":"api","version":"1.0.0"}',
   'index.js': `exports.rate = 19; // ${secret}\n`,

@@ -211,7 +211,7 @@ it('its pull request is looked after until it is merged, though each of three PC
   expect(scene.fileAt(tip(), 'greeting.txt')).toBe('hello\nhola\n');
   expect(scene.filesAt(tip())).toEqual(['by-hand.txt', 'greeting.txt', 'more.txt']);
 
-  await story.until('the merge is explained', () => conversation().length === 3);
+  await story.until('the merge is explained', () => conversation().length === 4);
   scene.github.mergePull(pull.number);
   await story.tell(examples['pull_request closed']);
   await waitFor('every PC knows that it is merged', async () => {
@@ -225,6 +225,7 @@ it('its pull request is looked after until it is merged, though each of three PC
   expect(conversation()).toEqual([
     expect.stringContaining('is meant to fix the failed checks'),
     expect.stringContaining(`\n\nAbout ${review}, run 3.\n\n`),
+    expect.stringContaining('answers the review.\n\nworking'),
     expect.stringContaining('is meant to resolve the conflicts'),
   ]);
   expect(scene.pullsFor(firstIssue)).toBe(1);
