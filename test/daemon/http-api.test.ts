@@ -65,7 +65,7 @@ it.each<[string, Networks, string]>([
   expect(link.origin).toBe(`http://${host}:8080`);
   // A browser keeps a sign-in for one address, so notifications must lead there too.
   if (!flag) expect(taskPageUrl(api, 'abc')).toBe(`${link.origin}/#/tasks/abc`);
-  expect(world.stderr.join().includes('it has no TLS')).toBe(host === '192.168.1.10');
+  expect(world.stderr.join().includes('The connection is not encrypted')).toBe(host === '192.168.1.10');
   expect(api.authenticator.redeemCode(link.searchParams.get('code') ?? '', Date.now())).toBe(flag ? 'write' : 'read');
 });
 
