@@ -12,9 +12,15 @@ export const pruningMutants: readonly Mutant[] = [
   },
   {
     id: 'merge-not-asked-for',
-    mistake: 'Pruning: a peer that was off does not ask its neighbours whether its open pull requests were merged',
+    mistake: 'Pruning: new neighbours neither tell each other of merged pull requests, nor ask about open ones',
     breaks: ['I25'],
-    edits: [{ file: 'src/peer/core/watches/resolutions.ts', find: ', ...queries.values()]', replace: ']' }],
+    edits: [
+      {
+        file: 'src/peer/core/watches/resolutions.ts',
+        find: '[...this.#pullRequests.all(), ...encodedResolutions, ...queries.values()]',
+        replace: 'encodedResolutions',
+      },
+    ],
   },
   {
     id: 'continuable-pruned',
