@@ -62,14 +62,12 @@ describe.skipIf(reason !== null)('a command in a sandbox', () => {
   }
 
   it('can write to its clone and to a private home and /tmp, but not to the system', async () => {
-    expect(await say('echo a > a.txt && touch ~/b /tmp/c && cd && ls b && touch /usr/d')).toEqual([
-      'b',
-      expect.stringContaining('Read-only file system'),
-      'exit 1',
-    ]);
+    // The name is unique, because the real home and /tmp may already have a file of any fixed name.
+    const script = `echo a > a.txt && touch ~/${mark} /tmp/${mark} && cd && ls ${mark} && touch /usr/d`;
+    expect(await say(script)).toEqual([mark, expect.stringContaining('Read-only file system'), 'exit 1']);
     expect(readFileSync(join(places.clone, 'a.txt'), 'utf8')).toBe('a\n');
-    expect([join(homedir(), 'b'), '/tmp/c'].map((path) => existsSync(path))).toEqual([false, false]);
-    expect(await say('ls ~ /tmp')).toEqual(expect.arrayContaining(['b']));
+    expect([homedir(), '/tmp'].filter((outside) => existsSync(join(outside, mark)))).toEqual([]);
+    expect(await say('ls ~')).toContain(mark);
   });
 
   it('finds its clone at one short path, also by the path that the peer knows', async () => {
