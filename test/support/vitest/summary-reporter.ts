@@ -7,6 +7,11 @@ const maxErrorLength = 1_500;
 /** Writes the end of `.ci/run`'s output to SUMMARY_FILE: the slowest files, causes of skips, failures and counts. */
 // biome-ignore lint/style/noDefaultExport: Vitest loads a reporter by its default export.
 export default class SummaryReporter implements Reporter {
+  /** Vitest prints errors only after the last file, and the long run takes more than an hour. */
+  onTestModuleEnd(module: TestModule): void {
+    for (const failure of failuresOf(module)) console.log(failure);
+  }
+
   onTestRunEnd(modules: readonly TestModule[]): void {
     const tests = modules.flatMap((module) => [...module.children.allTests()]);
     const inState = (state: string) => tests.filter((test) => test.result().state === state);
