@@ -59,8 +59,14 @@ describe.skipIf((await whyNoSandbox()) !== null)('what a preparing step builds o
 
   test('is built again if the step skips its work because the output exists', async () => {
     pc.personPushes(project('[ -d out ] || sh build.sh'));
-    expect([(await work('echo Notes > NOTES.md')).verified, coldBuildCount]).toEqual([true, 1]);
+    expect((await work('echo very good > src/a')).verified).toBe(true);
     expect((await work('echo bad > src/a')).verified).toBe(false);
+  });
+
+  test('is built again after a change to a document, which may be the source of a website', async () => {
+    const website = { 'index.md': 'good', 'build.sh': 'mkdir -p out; cp index.md out/a; touch out/b' };
+    pc.personPushes({ ...project('[ -d out ] || sh build.sh'), ...website });
+    expect((await work('echo bad > index.md')).verified).toBe(false);
   });
 
   test('is not left to the tests if the step fails at a download', async () => {

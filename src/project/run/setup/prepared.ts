@@ -17,9 +17,6 @@ export type Prepared = z.infer<typeof preparedSchema>;
 /** A step that does not look like a build is worth keeping only if it takes this long. */
 const minDurationMs = 5_000;
 
-/** Any file but a document may be the input of a build. */
-const hashSources = (tree: Tree): string => tree.hash({ test: (path) => !/\.(?:md|rst|adoc)$/i.test(path) });
-
 const keyOf = ({ folder, script }: ScriptStep): string => `${folder} ${script}`;
 
 const mayBuild = (step: Step): step is ScriptStep =>
@@ -96,7 +93,8 @@ export class PreparedOutputs {
     if (!mayBuild(step)) return action();
     const { tree, save, onNotice } = this.#options;
     const known = this.record[keyOf(step)];
-    const treeHash = hashSources(tree);
+    // Any file may be the input of a build: a website is built from documents.
+    const treeHash = tree.hash();
     const runStep = async () => {
       const startedAt = performance.now();
       const isSaved = save === null || known?.treeHash === treeHash;
