@@ -20,6 +20,11 @@ const issues = [101, 102, 103] as const;
 const pollEveryMs = 5_000;
 /** The share of runs with a PC that has a newer program, and works on the labelled issues itself. */
 const newerShare = 0.1;
+/**
+ * The share of these PCs that appear only after the faults. No peer reconnects then, so the others hear of such a PC
+ * only if the peer that it greets relays the greeting.
+ */
+const lateShare = 0.5;
 /** How long after the faults all peers have the same watches, and a person edits one of them again. */
 const calmMs = 60_000;
 /** By then the peers agree on another poller. */
@@ -40,6 +45,7 @@ export class Watchers {
   /** What each run of a peer was told last. */
   readonly #told = new Map<string, string>();
   readonly #newer: PeerId | null;
+  #isNewerUp: boolean;
   #last: Watch | null = null;
   #edits = 0;
   #over = false;
@@ -50,6 +56,7 @@ export class Watchers {
     this.#observer = observer;
     this.#followUps = followUps;
     this.#newer = !world.isMixed && random.fork('newer').chance(newerShare) ? peerIdOf('newer') : null;
+    this.#isNewerUp = !random.fork('newer is late').chance(lateShare);
   }
 
   begin(durationMs: number): void {
@@ -67,6 +74,7 @@ export class Watchers {
   /** The faults are over. A person edits a watch once more, which must win. */
   calmDown(living: readonly string[]): void {
     this.#at(calmMs, living, (name) => {
+      this.#isNewerUp = true;
       this.#last = this.#watchOf(repositories[0]);
       this.#world.command(name, { type: 'watch', watch: this.#last });
     });
@@ -140,7 +148,7 @@ export class Watchers {
     if (this.#over) return;
     const running = this.#world.names.filter((name) => this.#world.isRunning(name));
     // It reaches only one of them.
-    if (this.#newer !== null && running[0] !== undefined)
+    if (this.#newer !== null && this.#isNewerUp && running[0] !== undefined)
       this.#world.greet(running[0], this.#newer, repositories.map(keyOf).map(watchKeyHashOf));
     for (const name of running) this.#watcherOf(name);
     this.#world.queue.after(pollEveryMs, () => this.#poll());
