@@ -349,10 +349,17 @@ export class Checkout {
       const installFailure = await this.ensureInstalled(projectId, deadline);
       if (project === undefined || installFailure !== null) return installFailure;
       const all = await project.ecosystem.findSuites(project.tree, null, this.#builder.findUnbuiltPaths(project));
-      const command = all.find((suite) => suite.folder === folder)?.build;
+      const suite = all.find((one) => one.folder === folder);
+      // Other tools build before they test, but `make test` need not depend on `make all`.
+      const isMake = project.ecosystem === make;
+      const command = isMake ? suite?.prebuild : suite?.build;
       if (command === undefined) continue;
       const key = `${command.folder} ${command.line}`;
-      if (!this.#builds.has(key)) this.#builds.set(key, await this.shell.run('build', activate(command), deadline));
+      const run = () =>
+        isMake
+          ? this.#builder.updateOutputs(project, activate(command), this.#setUpAtMs, deadline)
+          : this.shell.run('build', activate(command), deadline);
+      if (!this.#builds.has(key)) this.#builds.set(key, await run());
       const failure = this.#builds.get(key);
       if (!failure) continue;
       this.setupFailures.set(failure, command);

@@ -69,6 +69,36 @@ describe.skipIf((await whyNoSandbox()) !== null)('what a preparing step builds o
     expect((await work('echo bad > index.md')).verified).toBe(false);
   });
 
+  describe('in a project whose setup runs `make all`, on which `make test` does not depend', () => {
+    const withAll = (...steps: readonly string[]) => {
+      const files = project(...steps);
+      return { ...files, Makefile: files.Makefile.replace('compile:', 'all:') };
+    };
+
+    test.each([
+      ['no build step', []],
+      ['a build step that skips its work', ['[ -d out ] || sh build.sh']],
+      ['a build script', ['sh build.sh']],
+      ['the step `make`', ['make']],
+    ])('is brought up to date, and not built from cold, if CI has %s', async (_, steps) => {
+      pc.personPushes(withAll(...steps));
+      expect((await work('echo bad > src/a')).verified).toBe(false);
+      expect([(await work('echo very good > src/a')).verified, coldBuildCount]).toEqual([true, 1]);
+    });
+
+    test('is not left to the tests if the change breaks the build', async () => {
+      pc.personPushes(withAll());
+      expect((await work('echo "exit 1" > build.sh')).verified).toBe(false);
+    });
+
+    test('is not left to the tests if the build fails with and without the change', async () => {
+      const files = withAll();
+      pc.personPushes({ ...files, 'build.sh': `grep -q bad src/a || { ${files['build.sh']}; }; exit 1` });
+      expect((await work('echo very good > src/a')).verified).toBe(true);
+      expect((await work('echo bad > src/a')).verified).toBe(false);
+    });
+  });
+
   test('is not left to the tests if the step fails at a download', async () => {
     const { 'build.sh': build, ...files } = project('sh build.sh');
     const download = 'curl -s https://blocked.test/; echo "curl: (6) Could not resolve host: blocked.test"';

@@ -1,9 +1,10 @@
 import type { ProjectCommand } from '../../../ecosystems/ecosystem.ts';
 import { isInFolder, type Tree } from '../../../ecosystems/tree.ts';
 import type { Project } from '../../read/projects.ts';
+import type { CommandFailure } from '../../results.ts';
 import type { Deadline, Shell } from '../shell/shell.ts';
 import type { SetupStep } from './installer.ts';
-import { hasLostFiles, recordOutputs, removeOutputs } from './outputs.ts';
+import { hasLostFiles, isAnyWritten, recordOutputs, removeOutputs } from './outputs.ts';
 
 interface BuildOptions {
   /** The projects whose install has just run. */
@@ -95,6 +96,28 @@ export class Builder {
     this.#builtIds = isTrusted ? builtIds : new Set(this.builtIds.filter((id) => !freshIds.has(id)));
     if (isTrusted) this.#builtTree = rootTree;
     return steps;
+  }
+
+  /**
+   * Runs `command` again if the project's outputs are still those of an older commit. Returns a failure only if the
+   * change has caused it.
+   */
+  async updateOutputs(
+    project: Project,
+    command: ProjectCommand,
+    setUpAtMs: number,
+    deadline: Deadline,
+  ): Promise<CommandFailure | null> {
+    const outputs = this.outputs[project.id] ?? [];
+    const isCurrent = this.#builtTree !== null && project.tree.root.changedSince(this.#builtTree).length === 0;
+    // A step of CI may have built them already, with other options.
+    if (outputs.length === 0 || isCurrent || (await isAnyWritten(project.tree, outputs, setUpAtMs))) return null;
+    const failure = await this.#shell.run('build', command, deadline);
+    if (failure === null || (this.#builtIds.has(project.id) && failure.obstacle === null)) return failure;
+    // The tests may not need the part that fails. They get what the command leaves in a fresh clone.
+    await removeOutputs(project, outputs);
+    await this.#shell.run('build', command, deadline);
+    return null;
   }
 
   async #run(project: Project, command: ProjectCommand, deadline: Deadline) {
