@@ -33,6 +33,9 @@ interface MessageLine {
 /** Models number and qualify their questions: `QUESTION #1`, `QUESTION (blocking)`, `QUESTIONS for you`. */
 const keywords = /QUESTIONS?(?: #?\d\d?| \([\w -]{1,20}\)| for (?:you|the \w+))?|NOTHING TO DO|PLAN|REPLY[ \t]+#?\d+/;
 
+/** Models also fill in the heading if they have nothing to ask: `QUESTIONS: none`. */
+const noQuestion = /^\W*(?:none|n\/a|no (?:\w+ )?questions?)\W*$/i;
+
 /** This function is pure. */
 export function readLastMessage(message: string | null): LastMessage {
   const lines = readLines(message ?? '');
@@ -60,8 +63,16 @@ export function readLastMessage(message: string | null): LastMessage {
 
 function readLines(message: string): readonly MessageLine[] {
   let replyTo: number | null = null;
-  return findMarkers(message, keywords).map(({ source, marker }) => {
-    const type = marker && typeOf(marker);
+  const lines = findMarkers(message, keywords);
+  const nextTextAfter = (index: number): string => {
+    let next = index + 1;
+    while (lines[next]?.source.trim() === '') next += 1;
+    return lines[next]?.source ?? '';
+  };
+  return lines.map(({ source, marker }, index) => {
+    const markerType = marker && typeOf(marker);
+    const isNoQuestion = markerType === 'QUESTION' && noQuestion.test(marker?.text || nextTextAfter(index));
+    const type = isNoQuestion ? null : markerType;
     if (type === 'REPLY') replyTo = Number(marker?.keyword.replace(/\D+/, ''));
     return {
       source,
