@@ -161,8 +161,10 @@ async function startNextRound(
 function explainNextRound(task: TaskJson): string {
   const earlierTask = task.retryOf === null ? 'the earlier task' : `task ${task.retryOf.slice(0, 8)}`;
   const text = `an answer starts a new task with its own ID, and the new task continues the work of ${earlierTask}.`;
+  // An order only tells the mesh to start the parts of a plan, and each part gets its own branch.
+  if (task.order !== undefined) return text;
   if (addsToBranch(task)) return `${text} The agent adds to the same branch.`;
-  return `${text} This is round ${task.round} of the work, so the branch name will end in -${task.round}.`;
+  return `${text} This is round ${task.round} of the work, so the name of a new branch will end in -${task.round}.`;
 }
 
 /** The number of a pull request means a failed or open follow-up on it, if there is one. Retrying that opens nothing. */

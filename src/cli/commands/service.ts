@@ -13,12 +13,12 @@ interface Flags {
 export function addServiceCommand(program: Command, context: Context): void {
   const service = program
     .command('service')
-    .description('run the peer as a service that starts when this PC boots')
+    .description('run the peer as a service that starts automatically')
     .configureOutput({ writeErr: (text) => context.err(text.trimEnd()), outputError: () => {} })
     .addHelpText('after', examples);
   service
     .command('install')
-    .description('start the peer now and at every boot; to change the options, run this command again')
+    .description('start the peer now, and at every boot or login; to change the options, run this command again')
     .argument('[start-options...]', 'the options of `peer start`')
     .allowUnknownOption()
     .option('--json', 'as JSON')
