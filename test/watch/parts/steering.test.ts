@@ -168,7 +168,7 @@ test('the parts stand below their parent, and one notification comes at the end'
   expect(newsTitles(world)).toEqual([expect.stringContaining('A pull request')]);
   const details = describeTask(world.parent.current, () => 'laptop', 100, tasksJson(world.service.view()), false);
   expect(details).toMatch(
-    /in parts\n.*1 of 3 parts merged.*\$2\.50, with the plan.*3\. Add the mean #4 +\w{8} +laptop/s,
+    /in parts\n.*1 of 3 parts merged.*\$2\.50, including the plan.*3\. Add the mean #4 +\w{8} +laptop/s,
   );
   await world.merge(6);
   await world.completes(4);

@@ -12,7 +12,7 @@ const gaps: readonly Gap[] = [
     ({ hasStrangers, endedKept }) => hasStrangers && endedKept !== null,
   ],
   // After a stop and a `/peer merge`, only a later poller lists the requests that the merge has dropped.
-  [/^rule 5: one more poll posts .* was merged first/, ({ endedKept }) => endedKept !== null],
+  [/^rule 5: one more poll posts .* was merged before/, ({ endedKept }) => endedKept !== null],
 ];
 
 /** `restarts.test.ts` avoids the weeks in which a restart is known to matter. Delete a line to enforce it. */
