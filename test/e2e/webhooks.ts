@@ -2,6 +2,7 @@ import { createHmac } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import type { PeerStart } from '../support/mesh.ts';
 import { freePort } from '../support/network/free-port.ts';
+import { waitFor } from '../support/wait.ts';
 import { type Line, lineTo, type Posted, post } from './post.ts';
 import { names, slug } from './support.ts';
 
@@ -54,6 +55,12 @@ export class Webhooks {
 
 /** GitHub's times have whole seconds. */
 const timeText = (at: number): string => new Date(at).toISOString().replace(/\.\d+Z$/, 'Z');
+
+/** GitHub's times have whole seconds, so a comment counts as older than anything else that happened in its second. */
+export async function untilNextSecond(): Promise<void> {
+  const nextSecondMs = (Math.floor(Date.now() / 1_000) + 1) * 1_000;
+  await waitFor('the next second has begun', () => Date.now() >= nextSecondMs);
+}
 
 /** Somebody has put the label `peer` on the issue just now, or at another time by GitHub's clock. */
 export const labeled = (issue: number, by: string, at = Date.now()): object => ({

@@ -2,7 +2,7 @@ import { afterAll, beforeAll, expect, it } from 'vitest';
 import { waitFor } from '../../support/wait.ts';
 import { letGo, untilLetGo } from '../held-agents.ts';
 import { names, Scene, slug } from '../support.ts';
-import { commented, Webhooks } from '../webhooks.ts';
+import { commented, untilNextSecond, Webhooks } from '../webhooks.ts';
 
 /** Writes down what it is asked to say, and answers comments. */
 const says = 'printf "%s" "$prompt" | grep -o "Say [a-z]*" >> said.txt; sed -i s/helo/hello/ greeting.txt';
@@ -23,10 +23,10 @@ it('a comment and a command reach the agent that works, once, although several P
   expect(watched, watched.stderr).toMatchObject({ code: 0 });
   const task = await scene.submit('alpha', 12);
   await scene.task('alpha', task, 'an agent works', ({ progress }) => progress?.text === 'working');
+  await untilNextSecond();
   const body = '/peer Say hola too.';
   const id = scene.github.comment(12, 'acme', body);
-  // GitHub's times have whole seconds.
-  const payload = commented(12, id, 'acme', body, Date.now() + 1_000);
+  const payload = commented(12, id, 'acme', body);
   await Promise.all([...names, ...names].map((name) => webhooks.send(name, payload)));
   const story = () =>
     scene.task('beta', task, 'the note', ({ history = [] }) => history.some(({ event }) => event === 'note'));

@@ -3,7 +3,7 @@ import type { PeerProcess, TaskJson } from '../../support/mesh.ts';
 import { waitFor } from '../../support/wait.ts';
 import { letGo, untilLetGo } from '../held-agents.ts';
 import { names, Scene, slug } from '../support.ts';
-import { commented, examples, Webhooks } from '../webhooks.ts';
+import { commented, examples, untilNextSecond, Webhooks } from '../webhooks.ts';
 import { Sources } from './sources.ts';
 
 interface Watches {
@@ -114,11 +114,12 @@ it('a comment answers the question of an agent, and the work continues', async (
   const teller = names.find((name) => scene.peer(name).isAlive) ?? '';
   const task = await scene.submit(teller, 12);
   await scene.task(teller, task, 'the question', ({ question }) => question === 'Hi or hello?');
+  await untilNextSecond();
   const body = '/peer The short one.';
   const id = scene.github.comment(12, 'acme', body);
-  // GitHub's times have whole seconds, and nobody answers within the second of the question.
-  await webhooks.send(teller, commented(12, id, 'acme', body, Date.now() + 1_000));
-  await waitFor('it is done', async () => (await tasksFor(teller, 12)).some(({ state }) => state === 'done'));
+  await webhooks.send(teller, commented(12, id, 'acme', body));
+  const isDone = async () => (await tasksFor(teller, 12)).some(({ state }) => state === 'done');
+  await waitFor('it is done', isDone, () => scene.github.comments(12).map((comment) => comment.body));
   expect(scene.pullsFor(12)).toBe(1);
 });
 

@@ -4,7 +4,7 @@ import { afterAll, beforeAll, expect, it } from 'vitest';
 import { cliPath } from '../../support/cli.ts';
 import { waitFor } from '../../support/wait.ts';
 import { Scene, slug } from '../support.ts';
-import { labeled, Webhooks } from '../webhooks.ts';
+import { labeled, untilNextSecond, Webhooks } from '../webhooks.ts';
 
 const root = dirname(dirname(cliPath));
 /** Below the project, so that the program finds the packages that are installed there. */
@@ -37,10 +37,11 @@ it('a peer whose program is replaced by another build works on labelled issues',
 
   expect(await peer.cli(['watch', '--repo', slug])).toMatchObject({ code: 0 });
   scene.github.addIssue({ number: 10, title: 'Issue 10' });
+  // The label must be newer than the watch.
+  await untilNextSecond();
   scene.github.label(10, 'peer', 'acme');
   await waitFor('the peer polls', async () => (await peer.status()).watches[0]?.poller?.name === 'alpha');
-  // GitHub's times have whole seconds, and the label must be newer than the watch.
-  await webhooks.send('alpha', labeled(10, 'acme', Date.now() + 1_000));
+  await webhooks.send('alpha', labeled(10, 'acme'));
   await waitFor(
     'the task has ended',
     async () => /done|failed/.test((await peer.status()).tasks[0]?.state ?? ''),
