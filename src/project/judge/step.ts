@@ -97,15 +97,15 @@ function judgeFailure(step: FailedStep, before: StepResult | undefined, comparis
   // Output that names neither a test nor a line of the sources comes from a tool that does not work here.
   const isFirstWay = comparison.pipeline.suites.some(({ firstWay }) => stepIdsOf(firstWay).includes(step.id));
   const namesNothing = !isFirstWay && !hasRunTests(step) && !failure.summary.hasLocation;
-  // `gofmt -l` only lists files.
+  const isProgramMissing = [failure, before.failure].every(lacksProgram);
+  // `gofmt -l` only lists files. But `make` also prints the file that it has tried to give to a missing compiler.
   const isNewlyNamed = (path: string) => failure.tail.includes(path) && !before.failure.tail.includes(path);
-  if (namesNothing && comparison.pipeline.sources.some(({ path }) => isNewlyNamed(path)))
+  if (namesNothing && !isProgramMissing && comparison.pipeline.sources.some(({ path }) => isNewlyNamed(path)))
     return { result: 'failed', failure: report };
   if (difference.type === 'worse' && !(namesNothing && before.tests === null)) {
     const { added } = difference;
     return { result: 'failed', failure: { ...report, newFailures: added, failedTests: failedTestsOf(added) } };
   }
-  const isProgramMissing = [failure, before.failure].every(lacksProgram);
   const obstacle: Cause | null =
     failure.obstacle ??
     before.failure.obstacle ??
