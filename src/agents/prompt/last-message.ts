@@ -34,7 +34,7 @@ interface MessageLine {
 const keywords = /QUESTIONS?(?: #?\d\d?| \([\w -]{1,20}\)| for (?:you|the \w+))?|NOTHING TO DO|PLAN|REPLY[ \t]+#?\d+/;
 
 /** Models also fill in the heading if they have nothing to ask: `QUESTIONS: none`. */
-const noQuestion = /^\W*(?:none|n\/a|no (?:\w+ )?questions?)\W*$/i;
+const noQuestion = /^[^\p{L}\p{N}]*(?:none|n\/a|no (?:\w+ )?questions?)[^\p{L}\p{N}?？]*$/iu;
 
 /** This function is pure. */
 export function readLastMessage(message: string | null): LastMessage {
