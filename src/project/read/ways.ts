@@ -18,7 +18,7 @@ import {
   type Suite,
   type Variables,
 } from '../pipeline.ts';
-import { canRun, isFileTestJob, type RoledJob, toJob, toScriptStep } from './ci-jobs.ts';
+import { canRun, isFileTestJob, type RoledJob, type RoledStep, toJob, toScriptStep } from './ci-jobs.ts';
 import { findRole, isSameCommand } from './commands.ts';
 import { commandIdOf, type OwnCommand } from './own-commands.ts';
 import type { Project } from './projects.ts';
@@ -105,7 +105,13 @@ export function readFileWays(
   affected: readonly OwnCommand[],
   all: readonly OwnCommand[],
 ): Ways {
-  const builds = affected.flatMap((own) => toCommandStep(own, 'test').builds);
+  const buildsBefore = (step: RoledStep) => {
+    // A plain `make all` would compile the changed files before `make test CFLAGS=-Werror` could.
+    const callsMake = step.commands.some(({ words }) => words[0] === 'make');
+    return affected
+      .filter(({ project }) => step.role === 'test' && !(callsMake && project?.ecosystem === make))
+      .flatMap((own) => toCommandStep(own, 'test').builds);
+  };
   const toTestJob = (ciJob: RoledJob): Job => {
     const job = toJob(ciJob);
     const steps = ciJob.steps
@@ -113,7 +119,7 @@ export function readFileWays(
       .map((step): Step => {
         const [command] = step.commands;
         const own = all.find((one) => command && step.name === one.command.name && isOnly({ step, command }, one));
-        if (own === undefined) return { ...toScriptStep(step), builds: step.role === 'test' ? builds : [] };
+        if (own === undefined) return { ...toScriptStep(step), builds: buildsBefore(step) };
         return {
           ...toCommandStep(own, 'test', { ...signsOfCi(job), ...step.env }),
           id: step.id,

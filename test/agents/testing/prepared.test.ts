@@ -80,10 +80,28 @@ describe.skipIf((await whyNoSandbox()) !== null)('what a preparing step builds o
       ['a build step that skips its work', ['[ -d out ] || sh build.sh']],
       ['a build script', ['sh build.sh']],
       ['the step `make`', ['make']],
+      ['a step that only adds to the output', ['sh -c "date > out/date"']],
     ])('is brought up to date, and not built from cold, if CI has %s', async (_, steps) => {
       pc.personPushes(withAll(...steps));
       expect((await work('echo bad > src/a')).verified).toBe(false);
       expect([(await work('echo very good > src/a')).verified, coldBuildCount]).toEqual([true, 1]);
+    });
+
+    test('is brought up to date in each run of a change that also needs an install', async () => {
+      const manifest = (version: number) =>
+        JSON.stringify({ name: 'tools', version: `${version}.0.0`, dependencies: { a: 'file:a' } });
+      const files = { 'package.json': manifest(1), 'a/package.json': '{ "name": "a", "version": "1.0.0" }' };
+      pc.personPushes({ ...withAll(), ...files, '.gitignore': 'node_modules\npackage-lock.json' });
+      expect((await work(`echo bad > src/a; echo '${manifest(2)}' > package.json`)).verified).toBe(false);
+    });
+
+    test('is left to a step of `.peer/checks.yml` that calls `make` with its own variables', async () => {
+      const Makefile =
+        'all: out\nout: a.c\n\t@! grep -q "$(or $(BAN),nothing)" a.c && cp a.c out\ntest: out\n\t@echo ok 1\n';
+      const checks = JSON.stringify({ jobs: { test: job(['make test BAN=bad']) } });
+      pc.personPushes({ Makefile, 'a.c': 'good', '.peer/checks.yml': checks });
+      expect((await work('echo very good > a.c')).verified).toBe(true);
+      expect((await work('echo bad > a.c')).verified).toBe(false);
     });
 
     test('is not left to the tests if the change breaks the build', async () => {

@@ -24,6 +24,8 @@ export class Builder {
   /** The files that the projects in `#builtIds` were built from. */
   #builtTree: Tree | null;
   #builtIds: ReadonlySet<string>;
+  /** The projects whose build has run in this view, with or without success. */
+  readonly #attemptedIds = new Set<string>();
   /** By project id, what the setup's builds have made. */
   readonly outputs: Record<string, readonly string[]>;
 
@@ -99,7 +101,7 @@ export class Builder {
   }
 
   /**
-   * Runs `command` again if the project's outputs are still those of an older commit. Returns a failure only if the
+   * Runs `command` again if the project's outputs come from an older commit. Returns a failure only if the
    * change has caused it.
    */
   async updateOutputs(
@@ -109,11 +111,13 @@ export class Builder {
     deadline: Deadline,
   ): Promise<CommandFailure | null> {
     const outputs = this.outputs[project.id] ?? [];
-    const isCurrent = this.#builtTree !== null && project.tree.root.changedSince(this.#builtTree).length === 0;
-    // A step of CI may have built them already, with other options.
-    if (outputs.length === 0 || isCurrent || (await isAnyWritten(project.tree, outputs, setUpAtMs))) return null;
+    const isCurrent = this.#attemptedIds.has(project.id) || this.findUnbuiltPaths(project)?.length === 0;
+    if (outputs.length === 0 || isCurrent) return null;
+    const isWrittenByStep = await isAnyWritten(project.tree, outputs, setUpAtMs);
     const failure = await this.#shell.run('build', command, deadline);
     if (failure === null || (this.#builtIds.has(project.id) && failure.obstacle === null)) return failure;
+    // A step of CI has built with options of its own, without which the command may not work.
+    if (isWrittenByStep) return null;
     // The tests may not need the part that fails. They get what the command leaves in a fresh clone.
     await removeOutputs(project, outputs);
     await this.#shell.run('build', command, deadline);
@@ -121,6 +125,7 @@ export class Builder {
   }
 
   async #run(project: Project, command: ProjectCommand, deadline: Deadline) {
+    this.#attemptedIds.add(project.id);
     const { result, outputs } = await recordOutputs(project, () => this.#shell.run('install', command, deadline));
     this.outputs[project.id] = [...new Set([...(this.outputs[project.id] ?? []), ...outputs])];
     return result;
