@@ -155,7 +155,7 @@ function outcomeOf(
   switch (exit.type) {
     case 'exited':
       if (exit.code === 0) {
-        // A program's output begins with its progress, which is no part of its plan.
+        // A program's output begins with its progress, which is not part of its plan.
         const proposal = readLastMessage(stdout).plan?.text ?? null;
         return { type: 'finished', summary: message || null, ...(proposal !== null && { proposal }) };
       }
