@@ -16,6 +16,7 @@ export const OtherVersions = [
   'fifth-release',
   'sixth-release',
   'seventh-release',
+  'eighth-release',
   'later',
 ] as const;
 export type OtherVersion = (typeof OtherVersions)[number];

@@ -51,6 +51,7 @@ export const releaseOf = {
   'fifth-release': 'fifth',
   'sixth-release': 'sixth',
   'seventh-release': 'seventh',
+  'eighth-release': 'eighth',
 } as const;
 
 const loaded = new Map<OtherVersion, Program>();
@@ -74,6 +75,7 @@ const lacking: Readonly<Record<Release, readonly string[]>> = {
   fifth: [],
   sixth: [],
   seventh: [],
+  eighth: [],
 };
 
 async function released(release: Release): Promise<Program> {
