@@ -84,6 +84,10 @@ const stateFolder: Readonly<Record<Exclude<keyof Home, 'folder'>, string>> = {
   service:
     'The files from `peer service install`: the start script, and `environment`, which contains your tokens and keys.',
   programs: 'The versions that `peer update` has installed, and a record of which version is active.',
+  undeletable:
+    'Files that the peer could not delete, such as those of a container that ran as root. Delete this folder with `sudo`.',
+  storeLoss: 'Exists after the store was lost, until the watches are back. Delete it to dismiss the warning.',
+  watchedNames: internal,
   pauseMarker: internal,
   sandboxMarker: internal,
   sentNotifications: internal,

@@ -3,6 +3,7 @@ import { homedir, networkInterfaces } from 'node:os';
 import { basename, dirname, join } from 'node:path';
 import { pluralize, sanitizeLine, sanitizeName, shellQuote } from '../base/console-text.ts';
 import { messageOf } from '../base/exit.ts';
+import { describeUndeletable, listUndeletable } from '../base/files/remove.ts';
 import type { Environment } from '../base/process-context.ts';
 import { isBehindWslNat, isWsl, wslNatWarning } from '../base/systems/wsl.ts';
 import { badFinding, type Check, type Finding, goodFinding, warningFinding } from '../daemon/checks/finding.ts';
@@ -12,12 +13,13 @@ import { loadNormalizedConfig } from '../daemon/startup/config.ts';
 import type { StartFlags } from '../daemon/startup/start-options.ts';
 import { forgeAddress } from '../forge/http/address.ts';
 import { freeBytesOf, minFreeGibToKeepWarm, requireWritableDisk } from '../git/disk-space.ts';
-import { findFoldersWithForeignFiles } from '../git/folders.ts';
 import { git } from '../git/git.ts';
 import { listRetainedWorkspaces, retainedSizeBytes } from '../git/workspace/retained.ts';
 import type { ControlClient } from '../peer/control/client.ts';
 import type { RouteReply } from '../peer/control/routes.ts';
 import { findExistingAncestor, type Home, inspectHome, locateHome } from '../peer/home/home.ts';
+import { readStoreLoss } from '../peer/home/store-loss.ts';
+import { formatProblem } from '../peer/problems.ts';
 import { findMicromamba } from '../project/run/tools/micromamba.ts';
 import { findTools } from '../sandbox/files/tools.ts';
 import { agentsText, unavailableText } from '../view/text/peer-text.ts';
@@ -31,6 +33,7 @@ type CheckFunction<Args extends readonly unknown[]> = (...args: Args) => Promise
 const minFreeBytes = 1024 ** 3;
 /** Minimum number of free inodes: enough for one clone with its dependencies. */
 const minFreeInodes = 50_000;
+const problemsWithOwnRow = ['store-lost', 'undeletable-files'];
 const unusedSandboxWarning =
   'the running peer does not use a sandbox, although one works on this PC: restart the peer with `--sandbox auto`';
 
@@ -60,10 +63,10 @@ export async function runDoctorChecks(
     runIfStateFolderUsable('secrets', (checkedHome) => checkSecretPermissions(checkedHome, env)),
     runIfStateFolderUsable('your home', (checkedHome) => listSharedHomePaths(checkedHome, env)),
     runIfStateFolderUsable('tools', (checkedHome) => checkToolInstaller(checkedHome, env)),
-    runIfStateFolderUsable('store', checkDamagedStores),
+    runIfStateFolderUsable('store', checkStore),
     runIfStateFolderUsable('disk', checkDiskSpace),
     runIfStateFolderUsable('kept work', checkUnsavedWork),
-    runIfStateFolderUsable('clones', checkUndeletableClones),
+    runIfStateFolderUsable('clones', (checkedHome) => checkUndeletableFiles(checkedHome, client)),
     runCheck(forgeAddress(env).name, () => checkForgeLogin(env, client)),
     runCheck(`${forgeAddress(env).name} rights`, () => checkForgePermissions(cwd, env, client)),
     runCheck('network', async () =>
@@ -174,12 +177,14 @@ async function checkToolInstaller(home: Home, env: Environment): Promise<Finding
   );
 }
 
-/** Reports databases that `peer start` found corrupt and renamed to `*.damaged-*`. */
-async function checkDamagedStores({ folder, store }: Home): Promise<Finding> {
-  const names = await readdir(folder).catch(() => []);
-  const damagedStoreNames = names.filter((name) => name.startsWith(`${basename(store)}.damaged-`));
+/** Reports lost data, and databases that `peer start` found corrupt and renamed to `*.damaged-*`. */
+async function checkStore(home: Home): Promise<Finding> {
+  const [loss] = readStoreLoss(home);
+  if (loss !== undefined) return warningFinding(sanitizeLine(formatProblem(loss)));
+  const names = await readdir(home.folder).catch(() => []);
+  const damagedStoreNames = names.filter((name) => name.startsWith(`${basename(home.store)}.damaged-`));
   if (damagedStoreNames.length === 0) return goodFinding('not damaged');
-  const paths = damagedStoreNames.map((name) => join(folder, name)).join(', ');
+  const paths = damagedStoreNames.map((name) => join(home.folder, name)).join(', ');
   return warningFinding(`a damaged store was moved to ${paths}: check the disk, and remove what you do not need`);
 }
 
@@ -198,12 +203,13 @@ async function checkDiskSpace(home: Home): Promise<Finding> {
     : goodFinding(freeSpaceText);
 }
 
-/** Reports clones that the peer cannot delete, because they contain another user's files. */
-async function checkUndeletableClones({ workspaces }: Home): Promise<readonly Finding[]> {
-  const foreignOwnedFolders = await findFoldersWithForeignFiles(workspaces);
-  if (foreignOwnedFolders.length === 0) return [];
-  const fix = `when no agent is running, run \`sudo rm -r ${foreignOwnedFolders.map(shellQuote).join(' ')}\``;
-  return [warningFinding(`clones contain files of another user, perhaps of a container, and stay on the disk: ${fix}`)];
+async function checkUndeletableFiles(home: Home, client: ControlClient): Promise<readonly Finding[]> {
+  // A running peer also knows the files that it could not move.
+  const { problems = [] } = (await client.isPeerRunning()) ? await client.peers() : {};
+  const reported = problems.find(({ type }) => type === 'undeletable-files');
+  if (reported) return [warningFinding(sanitizeLine(reported.text))];
+  const paths = listUndeletable(home.undeletable);
+  return paths.length === 0 ? [] : [warningFinding(describeUndeletable(paths))];
 }
 
 /** Reports clones that were kept because their work is not saved anywhere else. */
@@ -266,7 +272,9 @@ async function checkPeer(client: ControlClient): Promise<Finding | readonly Find
       : [warningFinding(sanitizeLine(`${name} takes no work: ${unavailableReason}`))]),
     ...refused.map(({ reason }) => badFinding(sanitizeLine(reason))),
     // Someone else's mesh on the same network is only a warning.
-    ...problems.map(({ type, text }) => (type === 'other-mesh' ? warningFinding : badFinding)(sanitizeLine(text))),
+    ...problems
+      .filter(({ type }) => !problemsWithOwnRow.includes(type))
+      .map(({ type, text }) => (type === 'other-mesh' ? warningFinding : badFinding)(sanitizeLine(text))),
   ];
   if (findings.length > 0) return findings;
   const otherPeerCount = peers.length - 1;

@@ -14,6 +14,7 @@ import { saveName, saveNameAfterConflict } from '../peer/home/name.ts';
 import type { PeerService } from '../peer/service.ts';
 import { snapshotInstalledFiles } from '../sandbox/processes/install-snapshot.ts';
 import { recordSandboxState } from './checks/lost-sandbox.ts';
+import { trackWatches } from './checks/lost-store.ts';
 import { checkStart } from './checks/start-checks.ts';
 import { serveControlApi } from './control-api.ts';
 import { openCostLedger } from './costs/ledger-file.ts';
@@ -164,6 +165,7 @@ async function launchPeer(startRequest: StartRequest, options: StartOptions, off
   resources.defer(startLogRotation(home.log));
   resources.defer(every('compacting the store', compactionIntervalMs, () => store.compact()));
   resources.defer(watchProblems(service, log, stopped.reject));
+  resources.defer(trackWatches(home, service));
   resources.defer(meshFile.stopWhenRemoved(service, stopped.reject));
   if (!isAlone) resources.defer(handleSignals(context, stop, stopped.reject));
 

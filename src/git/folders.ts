@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto';
-import { lstatSync, readdirSync, rmdirSync, unlinkSync } from 'node:fs';
-import { mkdir, rename, rm } from 'node:fs/promises';
+import { mkdir, rename } from 'node:fs/promises';
 import { join } from 'node:path';
+import { cleanUpInChildProcess, removeFolder } from '../base/files/remove.ts';
 import { launch } from '../base/processes/launcher.ts';
 import { spawnJob } from '../base/supervisor.ts';
 import { sandboxHomeOf } from '../sandbox/sandbox.ts';
@@ -29,8 +29,6 @@ export const attemptPaths = (root: string) => ({
   savedWorkDir: join(root, 'saved.git'),
 });
 
-/** The longest time that a timer accepts: 24 days. */
-const noTimeoutMs = 2 ** 31 - 1;
 /** Timeout for `find` and `du`. Long enough for millions of files. */
 const scanTimeoutMs = 10 * 60_000;
 
@@ -86,28 +84,6 @@ export async function sizeOnDisk(paths: readonly string[]): Promise<number> {
   return stdout.split('\n').reduce((sum, line) => sum + 1024 * (Number.parseInt(line, 10) || 0), 0);
 }
 
-/** Removes a folder of a few files without the thread pool, which costs ten times as much. Returns whether it is gone. */
-function removeIfSmall(path: string, budget = { entries: 20 }): boolean {
-  const stats = lstatSync(path, { throwIfNoEntry: false });
-  if (stats === undefined) return true;
-  budget.entries -= 1;
-  if (budget.entries < 0 || stats.size > 1024 ** 2) return false;
-  if (!stats.isDirectory()) unlinkSync(path);
-  else if (readdirSync(path).every((name) => removeIfSmall(join(path, name), budget))) rmdirSync(path);
-  else return false;
-  return true;
-}
-
-export async function removeFolder(path: string): Promise<void> {
-  try {
-    if (!removeIfSmall(path)) await rm(path, { recursive: true, force: true });
-  } catch {
-    // Read-only folders, such as Go's module cache, must be made writable first.
-    await makeReadableForGit([path]);
-    await rm(path, { recursive: true, force: true });
-  }
-}
-
 /**
  * Moves a folder into `trashDir` and starts a child process that deletes it. Deleting installed dependencies takes
  * seconds, and `fs.rm` would occupy the thread pool that the peer's database needs.
@@ -134,25 +110,5 @@ export async function moveToTrash(path: string, trashDir: string): Promise<() =>
     await removeFolder(path);
     return async () => {};
   }
-  // Use a single shell script, so that the deletion finishes even if the peer exits first.
-  const script = 'rm -rf -- "$1" || { chmod -R u+rwX "$1"; rm -rf -- "$1"; }';
-  return () => launch('nice', ['sh', '-c', script, 'sh', trashedPath], { timeoutMs: noTimeoutMs });
-}
-
-/**
- * Removes a folder and ignores errors. A container that ran as root may have left files that the peer cannot remove.
- * `peer doctor` reports such files.
- */
-export const tryRemoveFolder = (path: string): Promise<void> => removeFolder(path).catch(() => {});
-
-/** Returns the direct children of `folder` that contain files owned by another user. */
-export async function findFoldersWithForeignFiles(folder: string): Promise<readonly string[]> {
-  const uid = process.getuid?.() ?? 0;
-  // Root may remove everything.
-  if (uid === 0) return [];
-  const { stdout } = await launch('find', [folder, '!', '-uid', String(uid), '-prune', '-print'], {
-    timeoutMs: scanTimeoutMs,
-  });
-  const names = stdout.split('\n').map((path) => path.slice(folder.length + 1).split('/', 1)[0] ?? '');
-  return [...new Set(names)].filter((name) => name !== '').map((name) => join(folder, name));
+  return () => cleanUpInChildProcess(trashedPath);
 }

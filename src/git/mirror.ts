@@ -3,6 +3,7 @@ import { existsSync, mkdirSync, utimesSync } from 'node:fs';
 import { readdir, rename, rm, stat } from 'node:fs/promises';
 import { isAbsolute, join } from 'node:path';
 import { listEntries, lstatOrNull, readFileOrEmpty } from '../base/files/inspect.ts';
+import { cleanUp } from '../base/files/remove.ts';
 import { type CommitId, commitIdSchema } from '../protocol/values/ids.ts';
 import { readRepositoryHead } from './commit/clone-refs.ts';
 import {
@@ -112,7 +113,7 @@ export class Mirrors {
   discard(url: string): Promise<void> {
     const dir = this.#dirOf(url);
     return this.#runExclusive(dir, async () => {
-      if (!this.#isInUse(dir)) await rm(dir, { recursive: true, force: true });
+      if (!this.#isInUse(dir)) await cleanUp(dir);
     });
   }
 
@@ -125,7 +126,7 @@ export class Mirrors {
       const dir = join(this.#folder, name);
       await this.#runExclusive(dir, async () => {
         const isExpired = Date.now() - (await stat(dir)).mtimeMs > unusedMirrorTtlMs;
-        if (isExpired && !this.#isInUse(dir)) await rm(dir, { recursive: true, force: true });
+        if (isExpired && !this.#isInUse(dir)) await cleanUp(dir);
       });
     }
   }

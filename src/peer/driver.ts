@@ -55,8 +55,8 @@ export interface DriverDeps {
   /** Transfers issue-mesh releases between peers. The file name of a release starts with `program/`. */
   readonly programs: FileHandler | undefined;
   readonly rateLimit?: MemberLimit | undefined;
-  /** Problems found during startup. `problems()` reports them along with network problems. */
-  readonly startProblems?: readonly Problem[];
+  /** Problems of this PC's setup. `problems()` reports them along with network problems. */
+  readonly localProblems?: () => readonly Problem[];
   readonly log: Log;
   /** Called when the process must exit: a disk write failed, or a bug was detected. */
   readonly onFatal: (error: unknown) => void;
@@ -162,7 +162,7 @@ export class Driver implements Omit<PeerService, 'checkpoints'> {
       obstacles,
       throttledPeers: this.#rateLimiter.recentlyThrottled(),
     });
-    return [...(this.#deps.startProblems ?? []), ...networkProblems];
+    return [...(this.#deps.localProblems?.() ?? []), ...networkProblems];
   }
 
   /** Queues a user's command for the core, and resolves with the core's reply. */

@@ -1,3 +1,5 @@
+import { limitList } from '../base/console-text.ts';
+import { describeUndeletable, listUndeletable } from '../base/files/remove.ts';
 import { oneLine } from '../base/lines.ts';
 import { persistentFailures } from '../base/supervisor.ts';
 import { isMac, localNetworkPermissionHint } from '../base/systems/macos.ts';
@@ -11,6 +13,7 @@ import type { ConnectionObstacle } from './network/obstacles.ts';
 const maxClockSkewMs = 5 * 60_000;
 
 const maxReasonLength = 200;
+const maxListedRepositories = 10;
 
 export type ClockProblem =
   /**
@@ -53,6 +56,20 @@ interface FullDiskProblem {
   readonly folder: string;
 }
 
+interface UndeletableFiles {
+  readonly type: 'undeletable-files';
+  readonly paths: readonly string[];
+}
+
+export interface LostStoreProblem {
+  readonly type: 'store-lost';
+  readonly cause: string;
+  /** Those that were watched, and are not watched again yet. */
+  readonly repositories: readonly string[];
+  /** The file that records the loss. */
+  readonly file: string;
+}
+
 /** A problem that the user must fix before the PCs can work together. */
 export type Problem =
   | ConnectionObstacle
@@ -61,6 +78,8 @@ export type Problem =
   | LockedOutProblem
   | RepeatedFailure
   | FullDiskProblem
+  | UndeletableFiles
+  | LostStoreProblem
   | SandboxUnavailableProblem;
 
 interface NetworkSymptoms {
@@ -80,10 +99,12 @@ export function findPeerProblems(
   const nameOf = (id: PeerId): string => names.get(id) ?? shortPeerId(id);
   // A PC that lost its store still has the mesh key, but its new identity is not on the member list.
   const isUnlisted = !view.isOpen() && !view.members().some((member) => member.peer === peer.self);
+  const paths = listUndeletable();
   return [
     ...(isRefused || isUnlisted ? [{ type: 'locked-out', mesh: peer.mesh } as const] : []),
     ...dropSecondaryObstacles(obstacles),
     ...persistentFailures().map((failure) => ({ type: 'keeps-failing' as const, ...failure })),
+    ...(paths.length > 0 ? [{ type: 'undeletable-files', paths } as const] : []),
     ...findClockProblems(view.clocks()),
     ...throttledPeers.map((id) => ({ type: 'sends-too-much' as const, name: nameOf(id) })),
     ...view
@@ -149,6 +170,10 @@ export function formatProblem(problem: Problem): string {
       return `the sandbox of this PC is gone, so it takes no work: ${problem.reason}; then run \`peer restart\`, or start with \`--sandbox off\` to work without one`;
     case 'disk-full':
       return `the disk with ${problem.folder} is full, so no peer can run here: free some space, and a peer that waits for it goes on by itself`;
+    case 'undeletable-files':
+      return describeUndeletable(problem.paths);
+    case 'store-lost':
+      return formatLostStore(problem);
     case 'keeps-failing':
       return `${problem.name} keeps failing on this PC (${oneLine(problem.reason, maxReasonLength)}): the peer keeps trying, and its log has the details`;
     case 'clock-off': {
@@ -165,6 +190,16 @@ export function formatProblem(problem: Problem): string {
     case 'clocks-differ':
       return `the clocks of ${problem.names.join(' and ')} are ${formatTimeSpan(problem.byMs)} apart: set the wrong one, for example by \`sudo timedatectl set-ntp true\``;
   }
+}
+
+function formatLostStore({ cause, repositories, file }: LostStoreProblem): string {
+  const [first = 'OWNER/NAME'] = repositories;
+  const watches =
+    repositories.length === 0
+      ? 'any watches'
+      : `no longer watches ${limitList(repositories, maxListedRepositories).join(', ')}`;
+  const fix = `run \`peer watch --repo ${first}\` with its earlier options${repositories.length === 1 ? '' : ' for each repository'}`;
+  return `this PC has lost tasks and ${watches}, because ${cause}. Another PC of the mesh restores them when it connects. Without one, ${fix}, and submit unfinished tasks again. To dismiss this message, delete ${file}`;
 }
 
 const timeUnits = [

@@ -25,7 +25,7 @@ export interface RestoredState {
 export async function restoreState(
   store: Store,
   verify: Verify,
-  keepOrDeleteIdentity: (loss: DataLoss | null) => Promise<boolean> = async () => true,
+  keepOrDeleteIdentity: (loss: DataLoss | null, isEmpty: boolean) => Promise<boolean> = async () => true,
 ): Promise<RestoredState> {
   const contents = await store.open();
   try {
@@ -33,6 +33,7 @@ export async function restoreState(
     const unreadable = [...contents.unreadable, ...invalid];
     const keepsIdentity = await keepOrDeleteIdentity(
       mayHaveLostVotes(contents, unreadable) ? { type: 'unreadable-votes' } : contents.dataLoss,
+      Object.values(contents.stored).every((records) => records.length === 0),
     );
     const registers = keepsIdentity ? contents.stored.registers : [];
     const oldIdentityVoteKeys = keepsIdentity ? [] : contents.stored.registers.map(registerRecordKey);

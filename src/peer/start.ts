@@ -57,8 +57,8 @@ export interface PeerOptions
   readonly programs?: FileHandler;
   /** Limits the incoming messages from each mesh member. The default is enough for any healthy member. */
   readonly rateLimit?: MemberLimit;
-  /** Problems found before startup. They are reported for the lifetime of this peer. */
-  readonly startProblems?: readonly Problem[];
+  /** Returns the problems of this PC's setup, such as a lost sandbox or a lost store. */
+  readonly localProblems?: () => readonly Problem[];
   readonly log: Log;
   readonly timing?: Partial<Timing>;
   /**
@@ -84,7 +84,7 @@ export async function startPeer(options: PeerOptions): Promise<PeerService> {
     programs,
     ...remainingOptions
   } = options;
-  const { log, onFatal, saveMesh, startProblems = [], ...coreOptions } = remainingOptions;
+  const { log, onFatal, saveMesh, localProblems = () => [], ...coreOptions } = remainingOptions;
   const { stored, tasks, incarnation } = restoredState;
   const { peer: self, sign, verify } = identity;
   try {
@@ -154,7 +154,7 @@ export async function startPeer(options: PeerOptions): Promise<PeerService> {
       log,
       onFatal,
     };
-    const driver: Driver = new Driver({ ...deps, startProblems, rateLimit: options.rateLimit });
+    const driver: Driver = new Driver({ ...deps, localProblems, rateLimit: options.rateLimit });
     await driver.start();
     return Object.assign(driver, { checkpoints: checkpointTransfers });
   } catch (error) {

@@ -1,12 +1,12 @@
 import { randomUUID } from 'node:crypto';
 import { mkdir, mkdtemp } from 'node:fs/promises';
 import { join } from 'node:path';
+import { cleanUp } from '../base/files/remove.ts';
 import { Tree } from '../ecosystems/tree.ts';
 import { Bases } from '../git/base/bases.ts';
 import { cloneFolderName } from '../git/clone.ts';
 import { listTreeFiles } from '../git/commit/staging/index-files.ts';
 import { freeBytesOf } from '../git/disk-space.ts';
-import { tryRemoveFolder } from '../git/folders.ts';
 import type { GitRemote } from '../git/git.ts';
 import { readCommitFile } from '../git/git-queries.ts';
 import { Mirrors } from '../git/mirror.ts';
@@ -138,7 +138,7 @@ export async function dryRun(request: DryRunRequest): Promise<DryRunResult> {
             use,
           ).finally(async () => {
             await lease.giveBack(root);
-            await tryRemoveFolder(root);
+            await cleanUp(root);
             lease.release();
           });
         },
@@ -167,6 +167,6 @@ export async function dryRun(request: DryRunRequest): Promise<DryRunResult> {
   } finally {
     await bases.close();
     await removeComposeProject(composeProjectName(tagPrefix));
-    await tryRemoveFolder(tempFolder);
+    await cleanUp(tempFolder);
   }
 }

@@ -3,6 +3,7 @@ import { describe, expect, test } from 'vitest';
 import { openPeerState } from '../../src/daemon/startup/open-peer-state.ts';
 import { openHome } from '../../src/peer/home/home.ts';
 import { loadIdentity, removeIdentity } from '../../src/peer/home/identity.ts';
+import { readStoreLoss, recordWatches } from '../../src/peer/home/store-loss.ts';
 import { createLevelStore } from '../../src/peer/store/level-store.ts';
 import type { PeerId } from '../../src/protocol/values/ids.ts';
 import { useTemporaryHome } from '../peer/home/temporary.ts';
@@ -35,6 +36,41 @@ describe('a peer that starts', () => {
     expect(peer).not.toBe(old);
     expect(said).toEqual([expect.stringMatching(new RegExp(`^warn new-identity: \\S+store is missing .*${old}$`))]);
     expect(await start()).toEqual({ peer, votes: 1, said: [] });
+  });
+
+  test('names the watches of a lost store, across restarts, until each is back', async () => {
+    const { home } = temporary;
+    const missing = () => readStoreLoss(home).map(({ repositories }) => repositories);
+    await start();
+    await recordWatches(home, ['acme/api', 'acme/web'], false);
+    await writeFile(`${home.store}/CURRENT`, '');
+    for (let starts = 0; starts < 2; starts += 1) {
+      await start();
+      await recordWatches(home, [], false);
+      expect(missing()).toEqual([['acme/api', 'acme/web']]);
+    }
+    await recordWatches(home, ['acme/web'], false);
+    expect(missing()).toEqual([['acme/api']]);
+    await recordWatches(home, ['acme/api', 'acme/web'], false);
+    expect(missing()).toEqual([]);
+  });
+
+  test('reports a lost store without known watches until another PC connects', async () => {
+    const { home } = temporary;
+    await start();
+    for (const path of [home.store, `${home.store}.writes`]) await rm(path, { recursive: true });
+    await start();
+    await recordWatches(home, [], false);
+    expect(readStoreLoss(home)).toHaveLength(1);
+    await recordWatches(home, [], true);
+    expect(readStoreLoss(home)).toEqual([]);
+  });
+
+  test('reports no lost data if only the write counter is gone', async () => {
+    await start();
+    await rm(`${temporary.home.store}.writes`);
+    await start();
+    expect(readStoreLoss(temporary.home)).toEqual([]);
   });
 
   test('gets a new identity if its key was restored without its store', async () => {

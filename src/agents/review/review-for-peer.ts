@@ -1,11 +1,11 @@
 import { mkdir, mkdtemp } from 'node:fs/promises';
 import { join } from 'node:path';
 import { messageOf } from '../../base/exit.ts';
+import { cleanUp } from '../../base/files/remove.ts';
 import { clip, oneLine } from '../../base/lines.ts';
 import { secrets } from '../../base/secrets/secrets.ts';
 import { unpackCheckpoint } from '../../git/bundle.ts';
 import { cloneFolderName } from '../../git/clone.ts';
-import { removeFolder } from '../../git/folders.ts';
 import { fetchCommit } from '../../git/mirror.ts';
 import { createDisposableClone } from '../../git/workspace/disposable-clone.ts';
 import type { Task } from '../../protocol/record.ts';
@@ -113,7 +113,7 @@ async function runReview(
     return await runs.run(executor, { ...clone, specialist, prompt: request.prompt, followUp: null });
   } finally {
     await sandbox.close();
-    await removeFolder(reviewDir);
+    await cleanUp(reviewDir);
     releaseMirror();
   }
 }

@@ -1,8 +1,9 @@
-import { mkdtemp, rm } from 'node:fs/promises';
+import { mkdtemp } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { sanitizeName } from '../../base/console-text.ts';
 import { CliError, ExitCodes } from '../../base/exit.ts';
+import { cleanUp } from '../../base/files/remove.ts';
 import { readCostLedger } from '../../daemon/costs/ledger-file.ts';
 import { importLegacyEndedPulls } from '../../daemon/watching/ended-pulls.ts';
 import { CheckpointFolder } from '../../peer/checkpoints/folder.ts';
@@ -16,6 +17,7 @@ import { createSignatureVerifier, createTemporaryIdentity, readIdentity } from '
 import type { MeshCredentials } from '../../peer/home/join-code.ts';
 import { allKeysOf, createMeshCredentials, firstKeyOf } from '../../peer/home/mesh.ts';
 import { defaultPeerName, readSavedName } from '../../peer/home/name.ts';
+import { readStoreLoss } from '../../peer/home/store-loss.ts';
 import { createLibp2pNetwork } from '../../peer/network/libp2p.ts';
 import { createSoloNetwork } from '../../peer/network/solo.ts';
 import { type RestoredState, restoreState } from '../../peer/restore.ts';
@@ -92,17 +94,18 @@ export async function findMesh(
 export async function openClient(context: Context, origin: TaskOrigin): Promise<TemporaryClient> {
   const folder = await mkdtemp(join(tmpdir(), 'peer-client-'));
   const service = await startClient(context, origin, folder).catch(async (error: unknown) => {
-    await rm(folder, { recursive: true });
+    await cleanUp(folder);
     throw error;
   });
   const fullDisk = await findFullDisk(context.env);
-  if (fullDisk !== null) service.problems = () => [fullDisk];
+  const localProblems = fullDisk === null ? readStoreLoss(locateHome(context.env)) : [fullDisk];
+  if (localProblems.length > 0) service.problems = () => localProblems;
   const socket = join(folder, 'peer.sock');
   const readCosts = await readCostLedger(service, locateHome(context.env).costs, 'mesh' in origin);
   const controlServer = await serveControl(service, socket, () => {}, { ...stubControlDeps, readCosts });
   const leave = async (): Promise<void> => {
     await controlServer.close();
-    await rm(folder, { recursive: true, force: true });
+    await cleanUp(folder);
     await service.stop();
   };
   let leavePromise: Promise<void> | undefined;

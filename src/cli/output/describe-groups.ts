@@ -96,7 +96,7 @@ function actionHints(tasks: readonly TaskJson[], terminalWidth: number | null): 
 
 /** Whether a problem blocks work until the user acts. These problems are listed under "Needs you". */
 export const isAlert = ({ type }: PeersJson['problems'][number]): boolean =>
-  type === 'watch' || type === 'sandbox-gone';
+  type === 'watch' || type === 'sandbox-gone' || type === 'store-lost';
 
 export const alertsOf = ({ problems }: Pick<PeersJson, 'problems'>): readonly string[] =>
   problems.filter(isAlert).map(({ text }) => sanitizeLine(text));

@@ -4,6 +4,7 @@ import { homedir, userInfo } from 'node:os';
 import { delimiter, join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { CliError, ExitCodes, failedError, usageError } from '../../base/exit.ts';
+import { cleanUp } from '../../base/files/remove.ts';
 import { lastLine } from '../../base/lines.ts';
 import { defaultCommandTimeoutMs, run } from '../../base/processes/run.ts';
 import { cliPath } from '../../daemon/updater/cli-path.ts';
@@ -101,7 +102,7 @@ async function writeServiceFiles(context: Context, home: Home, startArgs: readon
     await rm(home.service, { recursive: true, force: true });
     await rename(stagingFolder, home.service);
   } finally {
-    await rm(stagingFolder, { recursive: true, force: true });
+    await cleanUp(stagingFolder);
   }
   const names = parseVariableNames(environment);
   if (names.length > 0) {

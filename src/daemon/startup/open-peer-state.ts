@@ -9,6 +9,7 @@ import {
   readIdentity,
   removeIdentity,
 } from '../../peer/home/identity.ts';
+import { recordStoreLoss } from '../../peer/home/store-loss.ts';
 import { type RestoredState, restoreState } from '../../peer/restore.ts';
 import { createLevelStore } from '../../peer/store/level-store.ts';
 import type { DataLoss, Store, UnreadableRecord } from '../../peer/store/store.ts';
@@ -31,12 +32,15 @@ const maxReasonLength = 100;
 export async function openPeerState(home: Home, log: Log): Promise<LocalPeerState> {
   const store = createLevelStore(home.store);
   const verify = createSignatureVerifier();
-  const restoredState = await restoreState(store, verify, async (loss) => {
+  const restoredState = await restoreState(store, verify, async (loss, isEmpty) => {
     const oldIdentity = await readIdentity(home);
     if (oldIdentity === null || loss === null) return oldIdentity !== null;
     const cause = `${describeLoss(home, loss)}, so this PC may have forgotten votes and joins as a new peer`;
     const hint = `\`peer adopt TASK\` continues a task that waits for the old one, ${oldIdentity.peer}`;
     log('warn', 'new-identity', { reason: `${cause}; ${hint}` });
+    // The write counter alone may be gone, and unreadable votes cost neither tasks nor watches.
+    const hasLostData = loss.type === 'uncounted' ? isEmpty : loss.type !== 'unreadable-votes';
+    if (hasLostData) await recordStoreLoss(home, describeLoss(home, loss));
     await removeIdentity(home);
     return false;
   });

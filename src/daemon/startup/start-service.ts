@@ -1,10 +1,10 @@
 import { Runner } from '../../agents/attempt/runner.ts';
 import { readGitIdentity } from '../../agents/publish/identity.ts';
+import { cleanUp, setUndeletableFolder } from '../../base/files/remove.ts';
 import type { ProcessContext } from '../../base/process-context.ts';
 import { secrets } from '../../base/secrets/secrets.ts';
 import { createForgeResolver, openForge } from '../../forge/open.ts';
 import { freeBytesOf } from '../../git/disk-space.ts';
-import { removeFolder } from '../../git/folders.ts';
 import { setTraceFolder } from '../../git/remote-failure.ts';
 import { CheckpointFolder } from '../../peer/checkpoints/folder.ts';
 import type { Log } from '../../peer/driver.ts';
@@ -12,6 +12,7 @@ import type { Home } from '../../peer/home/home.ts';
 import type { Identity } from '../../peer/home/identity.ts';
 import { allKeysOf, commitSecretOf, firstKeyOf } from '../../peer/home/mesh.ts';
 import { listLeftovers } from '../../peer/home/scratch.ts';
+import { readStoreLoss } from '../../peer/home/store-loss.ts';
 import { createLibp2pNetwork } from '../../peer/network/libp2p.ts';
 import type { Network } from '../../peer/network/network.ts';
 import { createSoloNetwork } from '../../peer/network/solo.ts';
@@ -53,7 +54,8 @@ export async function startService(
   const { identity, store, restoredState } = await openPeerState(home, log);
   secrets.register('the key of this peer', identity.privateKey.raw.subarray(0, 32));
   // The store is now locked, so no other peer uses this state folder.
-  for (const path of await listLeftovers(home)) await removeFolder(path);
+  setUndeletableFolder(home.undeletable);
+  for (const path of await listLeftovers(home)) await cleanUp(path);
   setTraceFolder(home.scratch);
   setPipesFolder(home.scratch);
   const host = hostIdSchema.parse(identity.peer);
@@ -82,7 +84,7 @@ export async function startService(
     host,
     executor: await toAdvertisedAgents(agentChoice),
     sandbox: options.sandboxes.name,
-    startProblems: options.problems,
+    localProblems: () => [...options.problems, ...readStoreLoss(home)],
     noGitHub: () => forge.loginProblem(),
     network,
     ...(rollout && { programs: rollout }),

@@ -1,8 +1,8 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { unwrapSuppressedError } from '../../base/files/dispose-stack.ts';
+import { cleanUp } from '../../base/files/remove.ts';
 import type { ProcessContext } from '../../base/process-context.ts';
 import { freeBytesOf } from '../../git/disk-space.ts';
-import { tryRemoveFolder } from '../../git/folders.ts';
 import { minFreeBytesForPeer, probeWriteError } from '../../peer/home/files.ts';
 import { locateHome } from '../../peer/home/home.ts';
 import { StoreError } from '../../peer/store/store.ts';
@@ -39,7 +39,7 @@ export async function waitForDiskSpace(
   if (!transientErrorCodes.includes(error.systemErrorCode ?? '') && (await hasFreeSpace(folder))) throw error;
   err(`peer: ${error.message}. The peer starts again once it can write.`);
   // Caches give way first.
-  if (error.systemErrorCode === 'ENOSPC' || error.systemErrorCode === 'EDQUOT') await tryRemoveFolder(downloads);
+  if (error.systemErrorCode === 'ENOSPC' || error.systemErrorCode === 'EDQUOT') await cleanUp(downloads);
   do await delay(intervalMs);
   while (!(await hasFreeSpace(folder)));
 }

@@ -1,10 +1,11 @@
 import { existsSync } from 'node:fs';
-import { copyFile, mkdir, readdir, rename, rm, stat } from 'node:fs/promises';
+import { copyFile, mkdir, readdir, rename, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { z } from 'zod';
 import { failedError, usageError } from '../../base/exit.ts';
 import { syncToDisk } from '../../base/files/atomic.ts';
 import { hashFile } from '../../base/files/inspect.ts';
+import { cleanUp } from '../../base/files/remove.ts';
 import { lastLine } from '../../base/lines.ts';
 import { parseJson } from '../../base/parse-json.ts';
 import { findNodeExecutable } from '../../base/processes/node-executable.ts';
@@ -64,12 +65,10 @@ export async function addVersion(
   const hashesInUse = [packageVersion.hash, current, trial?.program, probation?.previous];
   await mkdir(home.programs, { recursive: true, mode: 0o700 });
   for (const name of await readdir(home.programs))
-    if (/^[0-9a-f]{64}/.test(name) && !hashesInUse.includes(name)) await rm(join(home.programs, name), rmOptions);
+    if (/^[0-9a-f]{64}/.test(name) && !hashesInUse.includes(name)) await cleanUp(join(home.programs, name));
   if (!existsSync(join(home.programs, packageVersion.hash))) await unpack(home, tarball, packageVersion);
   return packageVersion;
 }
-
-const rmOptions = { recursive: true, force: true } as const;
 
 async function unpack(home: Home, tarball: string, { hash, version }: PackageVersion): Promise<void> {
   const stagingName = `${hash}.new`;
@@ -90,7 +89,7 @@ async function unpack(home: Home, tarball: string, { hash, version }: PackageVer
     await rename(stagingFolder, join(home.programs, hash));
     await syncToDisk(home.programs);
   } finally {
-    await rm(stagingFolder, rmOptions);
+    await cleanUp(stagingFolder);
   }
 }
 

@@ -1,7 +1,7 @@
 import * as fs from 'node:fs';
 import { copyFile } from 'node:fs/promises';
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { removeFolder } from '../folders.ts';
+import { removeFolder } from '../../base/files/remove.ts';
 
 /**
  * Copies only what differs between a base and a view of it, in either direction.

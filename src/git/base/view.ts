@@ -2,6 +2,7 @@ import { lstat, mkdir, rename, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { exists } from '../../base/files/inspect.ts';
 import { copyRegularFile } from '../../base/files/regular-file.ts';
+import { cleanUp, removeFolder } from '../../base/files/remove.ts';
 import type { CommitId } from '../../protocol/values/ids.ts';
 import { checkOutBranch, cloneGitOptions, cloneMirror } from '../clone.ts';
 import { isAttributesFile } from '../commit/checks/lfs.ts';
@@ -17,7 +18,7 @@ import {
   withWorkTree,
 } from '../commit/staging/index-files.ts';
 import { markUnmodified, untouchedMtime } from '../commit/staging/unmodified.ts';
-import { attemptPaths, removeFolder } from '../folders.ts';
+import { attemptPaths } from '../folders.ts';
 import { type GitRemote, git } from '../git.ts';
 import { fetchById, gitOutput, isAncestor } from '../git-queries.ts';
 import type { Mirrors } from '../mirror.ts';
@@ -177,7 +178,7 @@ async function checkOutOverBase(request: ViewRequest, base: BaseState) {
     }
     return { files, built: { files: builtFiles, setup: base.setup } };
   } finally {
-    await removeFolder(scratch);
+    await cleanUp(scratch);
   }
 }
 

@@ -1,5 +1,6 @@
 import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
+import { cleanUp } from '../../base/files/remove.ts';
 import type { CommitId } from '../../protocol/values/ids.ts';
 import { Limits } from '../../protocol/values/limits.ts';
 import { commitFolder, packCheckpoint } from '../bundle.ts';
@@ -7,7 +8,7 @@ import { describeLeak, findLeaks } from '../commit/checks/leaks.ts';
 import { commitWorkInProgress, readWork } from '../commit/snapshot.ts';
 import type { CommittedWork, SnapshotRequest } from '../commit/work.ts';
 import { WorkspaceError } from '../errors.ts';
-import { findSkippableFolders, removeBlockingFifos, removeFolder } from '../folders.ts';
+import { findSkippableFolders, removeBlockingFifos } from '../folders.ts';
 import type { PackedWork, SaveOptions } from './workspace-context.ts';
 
 export interface BundleWorkRequest {
@@ -31,7 +32,7 @@ export interface BundleWorkRequest {
  * null.
  */
 export async function bundleWork(request: BundleWorkRequest, options: SaveOptions): Promise<PackedWork | null> {
-  const discard = (): Promise<void> => removeFolder(request.bundleDir);
+  const discard = (): Promise<void> => cleanUp(request.bundleDir);
   try {
     const bundle = await writeBundle(request, options);
     if (bundle === null) await discard();

@@ -1,7 +1,8 @@
 import { mkdir, readdir, rename } from 'node:fs/promises';
 import { basename, join } from 'node:path';
+import { cleanUp } from '../../base/files/remove.ts';
 import { compareStrings, type TaskId } from '../../protocol/values/ids.ts';
-import { sizeOnDisk, tryRemoveFolder } from '../folders.ts';
+import { sizeOnDisk } from '../folders.ts';
 import { readAttemptRecord } from './attempt-record.ts';
 
 /** The folder of a finished attempt whose work exists nowhere else: `work/kept-<task>-<attempt>-<timestamp>`. */
@@ -43,7 +44,7 @@ export async function pruneRetainedWorkspaces(
 ): Promise<void> {
   for (const { path, task, retainedAtMs } of await listRetainedWorkspaces(workFolder)) {
     const shouldRemove = (task !== null && isObsolete(task)) || Date.now() - retainedAtMs >= retentionMs;
-    if (shouldRemove) await tryRemoveFolder(path);
+    if (shouldRemove) await cleanUp(path);
   }
 }
 

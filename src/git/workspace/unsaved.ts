@@ -1,11 +1,12 @@
 import { randomUUID } from 'node:crypto';
 import { mkdir, stat } from 'node:fs/promises';
 import { join } from 'node:path';
+import { cleanUp } from '../../base/files/remove.ts';
 import type { ReadWorkRequest } from '../commit/import.ts';
 import { findNestedRepositories } from '../commit/repositories.ts';
 import { readWork } from '../commit/snapshot.ts';
 import { findStrandedWork } from '../commit/stranded-work.ts';
-import { attemptPaths, makeReadableForGit, tryRemoveFolder } from '../folders.ts';
+import { attemptPaths, makeReadableForGit } from '../folders.ts';
 
 export interface UnsavedWorkRequest extends Pick<ReadWorkRequest, 'mirrorDir' | 'base' | 'artifacts' | 'submodules'> {
   /** The attempt's folder. All processes of the attempt must have exited. */
@@ -34,6 +35,6 @@ export async function hasUnsavedWork({ root, saved: savedTree, ...context }: Uns
   } catch {
     return true;
   } finally {
-    await tryRemoveFolder(scratch);
+    await cleanUp(scratch);
   }
 }

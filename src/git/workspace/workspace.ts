@@ -1,6 +1,7 @@
 import { chmod, mkdtemp, rename } from 'node:fs/promises';
 import { basename, join } from 'node:path';
 import { awaitAll } from '../../base/await-all.ts';
+import { cleanUp, removeFolder } from '../../base/files/remove.ts';
 import { isPlanning } from '../../protocol/task/source.ts';
 import type { CommitId } from '../../protocol/values/ids.ts';
 import type { AttemptPaths } from '../../sandbox/sandbox.ts';
@@ -28,7 +29,7 @@ import { watchClone } from '../commit/staging/stage.ts';
 import type { CommittedWork, SnapshotRequest } from '../commit/work.ts';
 import { excludeWorkflowChanges, type PublishableCommit } from '../commit/workflows.ts';
 import { WorkspaceError } from '../errors.ts';
-import { attemptPaths, findSkippableFolders, makeReadableForGit, removeFolder, sizeOnDisk } from '../folders.ts';
+import { attemptPaths, findSkippableFolders, makeReadableForGit, sizeOnDisk } from '../folders.ts';
 import { hasCommit, isAncestor } from '../git-queries.ts';
 import { type Base, findForcePushedTip, type MirrorHandle, readBranchTip, readDefaultBase } from '../mirror.ts';
 import { type OtherRepository, otherFoldersOf } from '../other-repositories.ts';
@@ -522,7 +523,7 @@ export class Workspace {
     try {
       return await action(scratch);
     } finally {
-      await removeFolder(scratch);
+      await cleanUp(scratch);
     }
   }
 

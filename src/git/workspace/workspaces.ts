@@ -4,6 +4,7 @@ import { mkdir, readdir } from 'node:fs/promises';
 import { isAbsolute, join } from 'node:path';
 import { awaitAll } from '../../base/await-all.ts';
 import { exists } from '../../base/files/inspect.ts';
+import { cleanUp } from '../../base/files/remove.ts';
 import type { RetentionStatus } from '../../protocol/agent.ts';
 import { resultBranchOf, startBranchOf } from '../../protocol/task/branch-names.ts';
 import { type CommitId, shortTaskId, type TaskId } from '../../protocol/values/ids.ts';
@@ -17,7 +18,7 @@ import { rethrowAsBadResult } from '../commit/import.ts';
 import { readCommitConventions } from '../commit/sign-off.ts';
 import { changedPaths, type GitFileEntry, isGitlink, listTreeFiles } from '../commit/staging/index-files.ts';
 import { freeBytesOf } from '../disk-space.ts';
-import { attemptPaths, removeFolder, removeFolderInBackground, tryRemoveFolder } from '../folders.ts';
+import { attemptPaths, removeFolderInBackground } from '../folders.ts';
 import { GitError, type GitOptions, type GitRemote } from '../git.ts';
 import { findMergeBase, isAncestor } from '../git-queries.ts';
 import { fetchCommit, type Mirror, type Mirrors, readRemoteBranches } from '../mirror.ts';
@@ -123,7 +124,7 @@ export class Workspaces {
       for (const name of await readdir(folder).catch(() => [])) {
         if (name.startsWith('kept-')) continue;
         const root = join(folder, name);
-        await ((await this.#shouldRetain(root)) ? retainWorkspace(this.#workFolder, root) : tryRemoveFolder(root));
+        await ((await this.#shouldRetain(root)) ? retainWorkspace(this.#workFolder, root) : cleanUp(root));
       }
       await removeVisibleFolderIfEmpty(folder);
     }
@@ -212,7 +213,7 @@ export class Workspaces {
       try {
         if (fate === 'retain') return await retainWorkspace(this.#workFolder, root);
         if (fate === 'reuse') await lease?.giveBack(root);
-        await (fate === 'reuse' ? this.#trash(root) : removeFolder(root));
+        await (fate === 'reuse' ? this.#trash(root).catch(() => cleanUp(root)) : cleanUp(root));
         return null;
       } finally {
         await removeVisibleFolderIfEmpty(parent);
@@ -298,7 +299,7 @@ export class Workspaces {
       publishedWork === null
         ? await listChangesSinceSaved(savedWork, point, { gitDir: savedWorkDir, signal })
         : await restoreSession(root, mirror, publishedWork, signal);
-    await removeFolder(retainedScratch);
+    await cleanUp(retainedScratch);
     const files = base === mirror.base.commit ? tipFiles : await listTreeFiles(base, { gitDir: mirror.dir, signal });
     const hasLfs = files.some(isAttributesFile) && (await usesLfs(mirror.dir, base, signal));
     let conflicts: readonly string[] = [];

@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { CodedError } from '../../base/exit.ts';
 import { syncToDisk } from '../../base/files/atomic.ts';
 import { freeDiskBytes, hashFile, isFile } from '../../base/files/inspect.ts';
+import { cleanUp } from '../../base/files/remove.ts';
 import { type BlobId, compareStrings, type TaskId } from '../../protocol/values/ids.ts';
 import { Limits } from '../../protocol/values/limits.ts';
 
@@ -79,14 +80,14 @@ export class CheckpointFolder {
     const names = await readdir(folder).catch(() => null);
     // Most tasks end without a checkpoint.
     if (names === null) return;
-    if (blobToKeep === null || !names.includes(blobToKeep)) return rm(folder, { recursive: true, force: true });
-    for (const name of names) if (name !== blobToKeep) await rm(join(folder, name), { force: true });
+    if (blobToKeep === null || !names.includes(blobToKeep)) return cleanUp(folder);
+    for (const name of names) if (name !== blobToKeep) await cleanUp(join(folder, name));
   }
 
   /** Removes partial copies that a killed peer left behind, and the folders of tasks that are no longer needed. */
   async sweep(isNeeded: (task: string) => boolean): Promise<void> {
     for (const name of await readdir(this.#folder).catch(() => [])) {
-      if (!isNeeded(name)) await rm(join(this.#folder, name), { recursive: true, force: true });
+      if (!isNeeded(name)) await cleanUp(join(this.#folder, name));
     }
   }
 
@@ -135,7 +136,7 @@ export class CheckpointFolder {
     const oldEntries = entries
       .sort((a, b) => b.at - a.at || compareStrings(a.name, b.name))
       .slice(maxCheckpointsPerTask);
-    for (const { name } of oldEntries) await rm(join(folder, name), { force: true });
+    for (const { name } of oldEntries) await cleanUp(join(folder, name));
   }
 }
 

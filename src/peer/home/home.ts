@@ -57,6 +57,12 @@ export interface Home {
   readonly programs: string;
   /** Temporary files. Any file found in this folder at startup was left by a killed peer. */
   readonly scratch: string;
+  /** What the peer could not delete, such as files of root. Exists only while there is something. */
+  readonly undeletable: string;
+  /** The names of the watched repositories. This copy survives a loss of the store. */
+  readonly watchedNames: string;
+  /** Exists from a loss of the store until the lost data is back. */
+  readonly storeLoss: string;
 }
 
 /**
@@ -117,6 +123,9 @@ export function locateHome(env: Environment): Home {
     service: join(folder, 'service'),
     programs: join(folder, 'programs'),
     scratch: join(folder, 'tmp'),
+    undeletable: join(folder, 'undeletable'),
+    watchedNames: join(folder, 'watched.json'),
+    storeLoss: join(folder, 'store-loss.json'),
   };
 }
 

@@ -1,5 +1,6 @@
 import { randomUUID } from 'node:crypto';
-import { mkdir, rm, symlink } from 'node:fs/promises';
+import { mkdir, symlink } from 'node:fs/promises';
+import { cleanUp } from '../../base/files/remove.ts';
 import type { Environment } from '../../base/process-context.ts';
 
 /** The variables that an agent inherits from the peer's environment. Using an allow-list keeps tokens and keys out. */
@@ -51,5 +52,5 @@ export async function openTmpDir(folder: string, isConfined: boolean) {
   if (isConfined) return { path: folder, close: async () => {} };
   const path = `/tmp/peer-${randomUUID().slice(-12)}`;
   await symlink(folder, path);
-  return { path, close: () => rm(path, { recursive: true, force: true }) };
+  return { path, close: () => cleanUp(path) };
 }

@@ -1,8 +1,9 @@
 import { existsSync, readFileSync } from 'node:fs';
-import { copyFile, link, mkdir, readdir, rm } from 'node:fs/promises';
+import { copyFile, link, mkdir, readdir } from 'node:fs/promises';
 import { registerHooks } from 'node:module';
 import { dirname, join, relative } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { cleanUp } from '../../base/files/remove.ts';
 
 /** The folder of this module. In a build, it contains all files of issue-mesh. */
 const installDir = import.meta.dirname;
@@ -21,7 +22,7 @@ export async function snapshotInstalledFiles(folder: string): Promise<void> {
   } catch {
     // The disk may be full. Continue without a snapshot, which is needed only if issue-mesh is updated while the peer
     // runs.
-    return rm(folder, { recursive: true, force: true });
+    return cleanUp(folder);
   }
   registerSnapshotLoader(snapshotDir);
 }

@@ -1,11 +1,11 @@
 import { type ChildProcess, fork } from 'node:child_process';
 import { closeSync, constants, existsSync, mkdirSync, mkdtempSync, openSync } from 'node:fs';
-import { rm } from 'node:fs/promises';
 import { Socket } from 'node:net';
 import { tmpdir } from 'node:os';
 import { basename, isAbsolute, join, resolve as resolvePath } from 'node:path';
 import { setImmediate as nextRead, setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
+import { cleanUp } from '../../base/files/remove.ts';
 import { LineSplitter } from '../../base/lines.ts';
 import { launch } from '../../base/processes/launcher.ts';
 import { findNodeExecutable } from '../../base/processes/node-executable.ts';
@@ -202,7 +202,7 @@ export async function supervise(
   const done = outcome.then(async (exit) => {
     // Without these, the pipes would have ended before the supervisor opened them.
     for (const fd of [stdoutWriteFd, stderrWriteFd]) closeSync(fd);
-    if (exit.type === 'not-started') await rm(pipes, { recursive: true, force: true });
+    if (exit.type === 'not-started') await cleanUp(pipes);
     await Promise.all(drainFunctions.map((drain) => drain(exit.type === 'exited' && exit.hasLeftServers === true)));
     return exit;
   });
@@ -237,7 +237,7 @@ async function makePipes(): Promise<string> {
   const folder = resolvePath(mkdtempSync(join(parentDir, 'output-')));
   const { failed, stderr, reason } = await launch('mkfifo', ['-m', '600', 'stdout', 'stderr'], { cwd: folder });
   if (!failed) return folder;
-  await rm(folder, { recursive: true, force: true });
+  await cleanUp(folder);
   throw new Error(`no pipes for the agent's output: ${stderr || reason}`);
 }
 

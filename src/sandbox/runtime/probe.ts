@@ -1,10 +1,11 @@
 import { once } from 'node:events';
 import { existsSync } from 'node:fs';
-import { mkdir, mkdtemp, realpath, rm, writeFile } from 'node:fs/promises';
+import { mkdir, mkdtemp, realpath, writeFile } from 'node:fs/promises';
 import { type AddressInfo, createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { messageOf } from '../../base/exit.ts';
+import { cleanUp } from '../../base/files/remove.ts';
 import { lastLine } from '../../base/lines.ts';
 import { findNodeExecutable } from '../../base/processes/node-executable.ts';
 import { run } from '../../base/processes/run.ts';
@@ -84,6 +85,6 @@ export async function probeRuntime(deps: RuntimeSandboxDeps): Promise<string | n
   } finally {
     server.close();
     await sandbox.close();
-    await rm(folder, { recursive: true, force: true });
+    await cleanUp(folder);
   }
 }

@@ -1,9 +1,10 @@
 import { randomUUID } from 'node:crypto';
 import { once } from 'node:events';
-import { mkdir, mkdtemp, realpath, rm, symlink, writeFile } from 'node:fs/promises';
+import { mkdir, mkdtemp, realpath, symlink, writeFile } from 'node:fs/promises';
 import { type AddressInfo, createServer, type Socket } from 'node:net';
 import { delimiter, dirname, isAbsolute, join, relative } from 'node:path';
 import { shellQuote } from '../../base/console-text.ts';
+import { cleanUp } from '../../base/files/remove.ts';
 import { findNodeExecutable } from '../../base/processes/node-executable.ts';
 import { isLinux } from '../../base/systems/linux.ts';
 import { nodeMounts } from '../files/node-mounts.ts';
@@ -184,7 +185,7 @@ export class RuntimeSandbox implements Sandbox {
     this.#server.close();
     for (const socket of this.#connections) socket.destroy();
     // Ignore errors: a command may have left read-only folders. The system cleans /tmp eventually.
-    if (resources) await rm(resources.rootDir, { recursive: true, force: true }).catch(() => {});
+    if (resources) await cleanUp(resources.rootDir);
   }
 
   /**

@@ -1,5 +1,5 @@
 import { execFileSync, spawnSync } from 'node:child_process';
-import { chmodSync, chownSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { chmodSync, chownSync, mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
@@ -65,10 +65,16 @@ it('files that a container has left as root do not keep a PC from working', asyn
   const repo = makeBareRepository(join(folder, 'r.git'), { a: '1\n' });
   const home = join(folder, 'home');
   const clone = join(home, 'work', '0a1b2c3d-1', 'clone');
-  mkdirSync(clone, { recursive: true });
+  const trashed = join(home, 'tmp', 'trashed');
+  for (const path of [clone, trashed]) mkdirSync(path, { recursive: true });
+  writeFileSync(join(trashed, 'own-file'), '');
   execFileSync('chown', ['-R', '65534:65534', folder]);
-  mkdirSync(join(clone, 'node_modules/x'), { recursive: true });
-  writeFileSync(join(clone, 'node_modules/x/y'), '');
+  // The last one can be neither deleted nor moved.
+  const stuck = join(home, 'tmp', 'of-root');
+  for (const path of [clone, trashed, stuck]) {
+    mkdirSync(join(path, 'coverage/html'), { recursive: true });
+    writeFileSync(join(path, 'coverage/html/index'), '');
+  }
 
   const bin = join(folder, 'peer');
   const asUser = 'setpriv --reuid=65534 --regid=65534 --clear-groups';
@@ -80,6 +86,14 @@ it('files that a container has left as root do not keep a PC from working', asyn
   await peer.ready();
   const done = await runCli(['submit', '--prompt', 'write 2', '--repo', repo, '--follow'], env, { bin, cwd: folder });
   expect(done, done.stdout + done.stderr).toMatchObject({ code: 0 });
-  expect((await runCli(['doctor'], env, { bin, cwd: folder })).stdout).toMatch(/sudo rm -r\s+'\S+0a1b2c3d-1'/);
+  const said = async (command: string) =>
+    (await runCli([command], env, { bin, cwd: folder })).stdout.replaceAll(/\s+/g, ' ');
+  const undeletable = join(home, 'undeletable');
+  for (const command of ['status', 'doctor'])
+    expect(await said(command)).toContain(`sudo rm -rf '${undeletable}' '${stuck}'`);
+  expect(readdirSync(undeletable)).toHaveLength(2);
+  expect(readdirSync(undeletable, { recursive: true }).join()).not.toContain('own-file');
+  for (const path of [undeletable, stuck]) rmSync(path, { recursive: true });
+  expect(await said('status')).not.toContain('sudo');
   await peer.end('SIGTERM');
 });

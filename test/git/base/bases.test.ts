@@ -3,10 +3,11 @@ import { existsSync, mkdirSync, readdirSync, readFileSync, symlinkSync, utimesSy
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, onTestFinished, test } from 'vitest';
 import { messageOf } from '../../../src/base/exit.ts';
+import { removeFolder } from '../../../src/base/files/remove.ts';
 import { onFailure } from '../../../src/base/supervisor.ts';
 import type { SaveRequest } from '../../../src/git/base/base.ts';
 import { type BaseKey, Bases } from '../../../src/git/base/bases.ts';
-import { attemptPaths, removeFolder } from '../../../src/git/folders.ts';
+import { attemptPaths } from '../../../src/git/folders.ts';
 import type { CommitId } from '../../../src/protocol/values/ids.ts';
 import { useFolder } from '../../agents/support.ts';
 import { writeTree } from '../../project/support.ts';

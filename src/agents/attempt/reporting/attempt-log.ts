@@ -1,6 +1,7 @@
 import { appendFileSync, closeSync, mkdirSync, openSync, writeFileSync, writeSync } from 'node:fs';
-import { open, readdir, readFile, rm, stat } from 'node:fs/promises';
+import { open, readdir, readFile, stat } from 'node:fs/promises';
 import { join } from 'node:path';
+import { cleanUp } from '../../../base/files/remove.ts';
 import { secrets } from '../../../base/secrets/secrets.ts';
 import type { LogChunk, LogQuery, LogUnavailable } from '../../../protocol/agent.ts';
 import { compareStrings, type TaskId, wallMs } from '../../../protocol/values/ids.ts';
@@ -70,7 +71,7 @@ export class AttemptLogs {
     )) {
       remainingBytes -= bytes;
       if (remainingBytes >= 0 && Date.now() - modifiedAtMs < retentionMs) continue;
-      await rm(join(this.#folder, task), { recursive: true, force: true });
+      await cleanUp(join(this.#folder, task));
     }
   }
 

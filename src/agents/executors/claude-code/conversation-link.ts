@@ -1,5 +1,6 @@
-import { lstat, mkdir, readdir, realpath, rm, stat, symlink } from 'node:fs/promises';
+import { lstat, mkdir, readdir, realpath, stat, symlink } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
+import { cleanUp } from '../../../base/files/remove.ts';
 
 /**
  * Redirects the Claude Code conversations of `cwd` into `sessionProjectsDir`, so that they are saved with the attempt.
@@ -16,7 +17,7 @@ export async function linkConversations(
   await removeDanglingLinks(userProjectsDir);
   const link = join(userProjectsDir, (await realpath(cwd)).replaceAll(/[^a-zA-Z0-9]/g, '-'));
   await symlink(await findConversationFolder(sessionProjectsDir), link);
-  return () => rm(link, { force: true });
+  return () => cleanUp(link);
 }
 
 /**
@@ -39,6 +40,6 @@ async function removeDanglingLinks(folder: string): Promise<void> {
   for (const name of await readdir(folder)) {
     const path = join(folder, name);
     const isDangling = (await lstat(path)).isSymbolicLink() && (await stat(path).catch(() => null)) === null;
-    if (isDangling) await rm(path, { force: true });
+    if (isDangling) await cleanUp(path);
   }
 }

@@ -3,9 +3,9 @@ import { mkdir, mkdtemp, realpath } from 'node:fs/promises';
 import { basename, delimiter, join } from 'node:path';
 import { isInsideClone } from '../../../base/files/inspect.ts';
 import { copyRegularFile } from '../../../base/files/regular-file.ts';
+import { cleanUp } from '../../../base/files/remove.ts';
 import { findNodeExecutable } from '../../../base/processes/node-executable.ts';
 import { folderOf, type Tree } from '../../../ecosystems/tree.ts';
-import { tryRemoveFolder } from '../../../git/folders.ts';
 import { formatElapsed } from '../../../sandbox/limits/time-limits.ts';
 import { supervise } from '../../../sandbox/processes/supervised.ts';
 import type { Service } from '../../pipeline.ts';
@@ -83,7 +83,7 @@ export async function startServer(
     }),
     stop: async () => {
       await child.kill();
-      await tryRemoveFolder(root);
+      await cleanUp(root);
     },
   };
   return server;

@@ -2,10 +2,10 @@ import { lstatSync } from 'node:fs';
 import { readdir } from 'node:fs/promises';
 import { dirname, join, posix } from 'node:path';
 import { isInsideClone, lstatOrNull } from '../../../base/files/inspect.ts';
+import { removeFolder } from '../../../base/files/remove.ts';
 import type { Ecosystem } from '../../../ecosystems/ecosystem.ts';
 import type { Tree } from '../../../ecosystems/tree.ts';
 import { parentFoldersOf } from '../../../git/commit/staging/artifacts.ts';
-import { removeFolder } from '../../../git/folders.ts';
 import type { Project } from '../../read/projects.ts';
 
 /** What a setup makes in a project may still hold a file that a later commit deletes. A new clone would not have it. */

@@ -2,10 +2,10 @@ import { randomUUID } from 'node:crypto';
 import { mkdtemp } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { delimiter, join } from 'node:path';
+import { cleanUp } from '../../../base/files/remove.ts';
 import { stripControlCharacters } from '../../../base/lines.ts';
 import { run } from '../../../base/processes/run.ts';
 import type { ProjectCommand } from '../../../ecosystems/ecosystem.ts';
-import { tryRemoveFolder } from '../../../git/folders.ts';
 import {
   formatElapsed,
   runWithTimeLimits,
@@ -245,7 +245,7 @@ export class Shell {
   async cleanUp(): Promise<void> {
     for (const { tree } of this.#servers) await tree.kill();
     this.#servers = [];
-    if (this.#tempDir !== null) await tryRemoveFolder(this.#tempDir);
+    if (this.#tempDir !== null) await cleanUp(this.#tempDir);
     this.#tempDir = null;
   }
 }

@@ -5,9 +5,9 @@ import { join } from 'node:path';
 import { z } from 'zod';
 import { messageOf } from '../../../base/exit.ts';
 import { writeFileAtomic } from '../../../base/files/atomic.ts';
+import { cleanUp } from '../../../base/files/remove.ts';
 import { parseJsonAs } from '../../../base/parse-json.ts';
 import { maxUnusedMs } from '../../../git/base/bases.ts';
-import { tryRemoveFolder } from '../../../git/folders.ts';
 import { groupByDistance, satisfies } from '../../read/tools/versions.ts';
 import { findMicromamba, InstallError, type InstallOptions, installTimeoutMs, Micromamba } from './micromamba.ts';
 
@@ -145,7 +145,7 @@ export class Packages {
     try {
       const micromamba = new Micromamba(program, scratchDir, options);
       const versions = await createNearest(micromamba, join(dir, 'prefix'), packages, options);
-      await tryRemoveFolder(scratchDir);
+      await cleanUp(scratchDir);
       // Another process may have been faster, or another request has led to the same versions.
       const twin = await this.#find(packages.map(({ name }) => ({ name, range: versions[name] ?? null })));
       const entry = twin ?? {
@@ -156,7 +156,7 @@ export class Packages {
       await writeFileAtomic(join(entry.dir, recordFile), JSON.stringify(record));
       return (await this.#find(packages)) ?? entry;
     } finally {
-      if ((await readEntry(dir)) === null) await tryRemoveFolder(dir);
+      if ((await readEntry(dir)) === null) await cleanUp(dir);
     }
   }
 }
@@ -192,5 +192,5 @@ async function readEntry(dir: string): Promise<Entry | null> {
 /** Removes the record first (1). */
 async function remove(dir: string): Promise<void> {
   await rm(join(dir, recordFile), { force: true });
-  await tryRemoveFolder(dir);
+  await cleanUp(dir);
 }

@@ -1,0 +1,50 @@
+/**
+ * Remembers that this PC has lost its store, until the data is back. Watches are named, but not restored: without its
+ * tasks, the peer would start the issues of the last two weeks again.
+ */
+import { existsSync, readFileSync } from 'node:fs';
+import { z } from 'zod';
+import { cleanUp } from '../../base/files/remove.ts';
+import type { LostStoreProblem } from '../problems.ts';
+import { writeAtomically } from './files.ts';
+import type { Home } from './home.ts';
+
+const namesSchema = z.array(z.string());
+const lossSchema = z.object({ cause: z.string(), repositories: namesSchema });
+
+/** Returns null if the file is missing or damaged. */
+function readJson<T>(path: string, schema: z.ZodType<T>): T | null {
+  try {
+    return existsSync(path) ? schema.parse(JSON.parse(readFileSync(path, 'utf8'))) : null;
+  } catch {
+    return null;
+  }
+}
+
+export function readStoreLoss({ storeLoss: file }: Home): readonly LostStoreProblem[] {
+  const loss = readJson(file, lossSchema);
+  return loss === null ? [] : [{ type: 'store-lost', ...loss, file }];
+}
+
+/** @throws HomeError */
+export async function recordStoreLoss(home: Home, cause: string): Promise<void> {
+  const stillMissing = readJson(home.storeLoss, lossSchema)?.repositories ?? [];
+  const repositories = [...new Set([...stillMissing, ...(readJson(home.watchedNames, namesSchema) ?? [])])];
+  await writeAtomically(home.storeLoss, JSON.stringify({ cause, repositories }));
+}
+
+/**
+ * Saves the names of the watched repositories, and strikes them from a recorded loss. The loss is over when none is
+ * missing, and another PC or the user has brought something back.
+ * @throws HomeError
+ */
+export async function recordWatches(home: Home, watched: readonly string[], seesOtherPc: boolean): Promise<void> {
+  if (`${readJson(home.watchedNames, namesSchema) ?? []}` !== `${watched}`)
+    await writeAtomically(home.watchedNames, JSON.stringify(watched));
+  const loss = readJson(home.storeLoss, lossSchema);
+  if (loss === null) return;
+  const repositories = loss.repositories.filter((name) => !watched.includes(name));
+  if (repositories.length === 0 && (watched.length > 0 || seesOtherPc)) await cleanUp(home.storeLoss);
+  else if (repositories.length < loss.repositories.length)
+    await writeAtomically(home.storeLoss, JSON.stringify({ ...loss, repositories }));
+}
