@@ -299,6 +299,16 @@ describe('the source', () => {
     expect(asking.filter((path) => !isUnder(path, ['src/base/systems']))).toEqual(['src/cli.ts']);
   });
 
+  it('changes a branch on a forge only behind the guard for long-lived branches', () => {
+    const calling = (call: RegExp) => sources.filter(({ code }) => call.test(code)).map(({ path }) => path);
+    expect(calling(/\.(?:updateBranch|deleteBranch)\(/)).toEqual(['src/forge/long-lived.ts']);
+    // A plain git remote has no pull requests.
+    expect(calling(/(?<!function )\bpushBranch\(/)).toEqual([
+      'src/forge/git/git-forge.ts',
+      'src/forge/pull-request-forge.ts',
+    ]);
+  });
+
   it('has no import cycles', () => {
     expect(importCycles(sources)).toEqual([]);
   });

@@ -3,6 +3,7 @@ import { oneLine } from '../base/lines.ts';
 import { codeOf } from '../base/retry.ts';
 import { ForgeError, type ForgeErrorCode } from '../forge/errors.ts';
 import { formatRefusal, remedyFor } from '../forge/git/refusal.ts';
+import { LongLivedBranchError } from '../forge/long-lived.ts';
 import { GrantError } from '../forge/other-repositories.ts';
 import { WorkspaceError } from '../git/errors.ts';
 import { GitError, type GitErrorCode } from '../git/git.ts';
@@ -94,6 +95,7 @@ export function describeAttemptResult(result: AttemptResult): string {
 export function errorToAttemptResult(error: unknown, costUsd: number | null, canRetryAtNoCost = true): AttemptResult {
   // The saved work stays, and a retry resumes it once the repository can be read again.
   if (error instanceof GrantError) return failedResult(error.message, costUsd, true);
+  if (error instanceof LongLivedBranchError) return failedResult(error.message, costUsd, true);
   const remedy = remedyFor(error);
   if (remedy !== null && remedy.by !== 'time')
     return failedResult(formatRefusal(error, remedy), costUsd, remedy.by !== 'agent');

@@ -1,4 +1,5 @@
 import { nullIfNotFound } from './errors.ts';
+import { isIntegrationBranch } from './long-lived.ts';
 import type { RepositoryName } from './names.ts';
 import type { ForgeServer } from './server.ts';
 
@@ -26,7 +27,13 @@ export async function findBranchPull(server: ForgeServer, query: PullQuery): Pro
       : (await reviews.listPullsFrom(query.branch)).find(({ state }) => state === 'open');
   if (pull == null) return null;
   const { number, url, branch, base, state, fork } = pull;
-  // One merged pull request may be a stacked branch.
-  const isIntegrationBranch = (await reviews.countMergesInto(branch)) >= 2;
-  return { number, url, branch, base, isOpen: state === 'open', isInFork: fork !== null, isIntegrationBranch };
+  return {
+    number,
+    url,
+    branch,
+    base,
+    isOpen: state === 'open',
+    isInFork: fork !== null,
+    isIntegrationBranch: await isIntegrationBranch(reviews, branch),
+  };
 }

@@ -63,6 +63,12 @@ export interface CodeHost {
   findMergeBase(base: string, commit: CommitId): Promise<CommitId | null>;
   /** Returns the first parent. Null for a root commit, or if the commit is gone. */
   findParent(commit: CommitId): Promise<CommitId | null>;
+  /**
+   * Lists the patterns of the protection rules that apply to a branch, such as `develop` or `release/*`. A pattern is
+   * null if the forge hides it from this login.
+   */
+  listProtectionPatterns(branch: string): Promise<readonly (string | null)[]>;
+  /** Call it through `deleteHeadBranch` in `long-lived.ts`. */
   deleteBranch(name: string): Promise<void>;
   /** `link` is a symlink or a submodule. A null `branch` means the default branch. */
   findEntryType(path: string, branch: string | null): Promise<'folder' | 'file' | 'link' | null>;

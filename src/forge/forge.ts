@@ -87,6 +87,8 @@ export interface Forge {
    * @throws ForgeError if this PC's login is known to lack the permission to publish.
    */
   assertCanPublish?(): Promise<void>;
+  /** @throws LongLivedBranchError if `push` would refuse to add commits to this branch. */
+  assertCanPushTo?(branch: string): Promise<void>;
   /** Returns the other repositories with these ids. @throws GrantError unless work here may read them now. */
   resolveOthers?(ids: readonly number[]): Promise<readonly OtherRemote[]>;
   /** Returns the forge's rules for commits. A null `base` means the default branch. */
@@ -133,6 +135,10 @@ export interface Forge {
 
 /**
  * Returns the forge of a repository, or the reason why this PC has no access. `fork` names the repository that holds
- * the branch of a third-party pull request.
+ * the branch of a third-party pull request. `watchBase` is the `--base` of the repository's watch.
  */
-export type ForgeResolver = (repository: Repository, fork?: Fork) => Forge | { readonly noAccess: Cause };
+export type ForgeResolver = (
+  repository: Repository,
+  fork?: Fork,
+  watchBase?: string,
+) => Forge | { readonly noAccess: Cause };

@@ -20,14 +20,14 @@ export function openForge(env: Environment, options: ForgeOptions = {}): ForgeSe
 /** Returns a function that says where a repository's work is published. `scratchDir` holds temporary files. */
 export function createForgeResolver(env: Environment, scratchDir: string = tmpdir()): ForgeResolver {
   const server = openForge(env);
-  return (repository, fork) => {
+  return (repository, fork, watchBase) => {
     if (repository.type === 'git') return new GitForge(repository.url, scratchDir);
     if (repository.type === 'path') return new GitForge(repository.path, scratchDir);
     if (repository.server !== server.id)
       return { noAccess: { code: 'other-forge', server: server.url.slice(0, Limits.serverUrl) } };
     const problem = server.loginProblem();
     if (problem?.code === 'no-token') return { noAccess: problem };
-    return new PullRequestForge(server.repository(repository), scratchDir, fork);
+    return new PullRequestForge(server.repository(repository), scratchDir, fork, watchBase);
   };
 }
 

@@ -13,6 +13,7 @@ import { pushBranch, readTip, removeBranch } from './git/branches.ts';
 import { findCleanMerges } from './git/clean-merges.ts';
 import { RefusalError, workaroundFor } from './git/refusal.ts';
 import { findHolds, type Hold, holdPull } from './hold.ts';
+import { assertShortLived } from './long-lived.ts';
 import { type RepositoryName, slugOf } from './names.ts';
 import { findSubmoduleProblem, folderNameOf, resolveOtherRepositories } from './other-repositories.ts';
 import { type CommitRules, noCommitRules } from './patterns.ts';
@@ -49,15 +50,22 @@ export class PullRequestForge implements Forge {
   readonly #repository: ForgeRepository;
   readonly #scratchDir: string;
   readonly #fork: Fork | null;
+  readonly #watchBase: string | undefined;
   readonly #submoduleProblems = new Map<string, string | null>();
   #cachedCurrent: Promise<CurrentRepository> | null = null;
   /** Started by `push`, so that the following `openPullRequest` or `postReplies` need not wait for it. */
   #prefetchedLookup: Lookup | null = null;
 
-  constructor(repository: ForgeRepository, scratchDir: string = tmpdir(), fork: Fork | null = null) {
+  constructor(
+    repository: ForgeRepository,
+    scratchDir: string = tmpdir(),
+    fork: Fork | null = null,
+    watchBase?: string,
+  ) {
     this.#repository = repository;
     this.#scratchDir = scratchDir;
     this.#fork = fork;
+    this.#watchBase = watchBase;
   }
 
   get url(): string {
@@ -104,6 +112,11 @@ export class PullRequestForge implements Forge {
     const permission = await host.findMissingPublishPermission?.();
     if (permission)
       throw new ForgeError('forbidden', `this login may not publish in ${slug}`, `give it ${permission}`, 403);
+  }
+
+  /** The owner of a fork has allowed pushes to the pull request's branch, which is often the fork's `main`. */
+  async assertCanPushTo(branch: string): Promise<void> {
+    if (this.#fork === null) await assertShortLived(await this.#current(), branch, this.#watchBase);
   }
 
   async fetchCommitRules(branch: string, base: string | null): Promise<CommitRules> {
@@ -167,6 +180,7 @@ export class PullRequestForge implements Forge {
   }
 
   async push(request: PushRequest): Promise<PushResult> {
+    if (request.expectedTip !== null) await this.assertCanPushTo(request.branch);
     const remote = await this.#remoteOfBranch();
     this.#prefetchedLookup = this.#startLookup();
     const branch = this.#fork?.branch ?? request.branch;

@@ -253,15 +253,17 @@ export interface Reviews {
   retitle(pull: number, title: string): Promise<void>;
   /** Throws `not-found` if the thread is gone. */
   replyInThread(pull: number, thread: number, body: string): Promise<void>;
-  /** Merges the base into the branch, whose tip is `head`. */
+  /** Merges the base into the branch, whose tip is `head`. Call it through `updateHeadBranch` in `long-lived.ts`. */
   updateBranch(pull: number, head: CommitId): Promise<void>;
   /** The answer does not depend on whether this login may bypass the rules. */
   fetchRuleState(pull: number): Promise<RuleState>;
   /**
    * Merges `head` now, in a way that the repository allows, or adds it to the merge queue. It may bypass rules, so call
    * it only if they are met. Returns false if the forge is not ready yet, or if the pull request turns out to be behind.
+   * A branch that `isLongLived` gets a merge commit if that is allowed: after a squash or a rebase, its next pull request
+   * would contain the same commits again, and conflict.
    */
-  merge(pull: number, head: CommitId): Promise<boolean>;
+  merge(pull: number, head: CommitId, isLongLived?: boolean): Promise<boolean>;
   disableAutoMerge(pull: number): Promise<void>;
   /** Runs failed jobs again, unless they have run twice. Returns whether it started any. */
   rerunChecks?(checks: readonly PullCheck[]): Promise<boolean>;

@@ -148,12 +148,12 @@ export class JobRun {
 
   async #runAttempt(): Promise<AttemptResult> {
     const { task, attempt } = this.#job;
-    const { forgeFor, logs } = this.#deps;
+    const { forgeFor, watchOf, logs } = this.#deps;
     this.#signal.throwIfAborted();
     this.#reporter.attachLog(logs.open(task.id, attempt));
     this.#reporter.log(`attempt ${attempt}: ${task.body.title}`);
     const { repository } = task.body;
-    const forge = forgeFor(repository, existingBranchOf(task.body)?.followUp?.fork);
+    const forge = forgeFor(repository, existingBranchOf(task.body)?.followUp?.fork, watchOf(repository)?.base);
     if ('noAccess' in forge) return refusedResult(forge.noAccess);
     await this.#applyGrant(forge);
     if (!isRecheck(task.body)) return this.#runTask(forge);

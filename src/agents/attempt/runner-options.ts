@@ -45,7 +45,7 @@ export interface AgentRunnerOptions {
   /** Returns the base branch that the repository's watch names, if any. */
   readonly watchedBranchOf?: (repository: Repository) => string | null;
   /** Returns the repository's watch, or null if it is not watched. */
-  readonly watchOf?: (repository: Repository) => Pick<Watch, 'owner' | 'name' | 'with'> | null;
+  readonly watchOf?: (repository: Repository) => Pick<Watch, 'owner' | 'name' | 'with' | 'base'> | null;
   /** Whether a poller would build the parts of this task's plan. */
   readonly mayHaveParts?: (draft: Draft) => boolean;
   /** Creates the agents' sandboxes. If omitted, agents run unconfined. */

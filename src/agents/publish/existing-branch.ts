@@ -45,9 +45,12 @@ export class ExistingBranchPublisher implements Publisher {
   }
 
   async inspectBranch({ dir, base }: Mirror): Promise<PublishedWork | null> {
+    const { branch } = this.#target;
     const commit = await findCommitForEvent(dir, base.commit, this.#deps.event, this.#deps.signal);
-    if (commit === null) await this.#requireOpenPull();
-    return commit && { branch: this.#target.branch, commit, checks: null };
+    if (commit !== null) return { branch, commit, checks: null };
+    await this.#requireOpenPull();
+    await this.#deps.forge.assertCanPushTo?.(branch);
+    return null;
   }
 
   /** The poller of a watched repository cancels its follow-ups. Nobody may have seen that another pull request ended. */

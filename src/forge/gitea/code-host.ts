@@ -97,8 +97,17 @@ export class GiteaCodeHost implements CodeHost {
   }
 
   async findBranch(name: string) {
-    const branch = await nullIfNotFound(this.#api.get(branchSchema, `${this.#path}/branches/${encodePath(name)}`));
+    const branch = await this.#readBranch(name);
     return branch && { name: branch.name, commit: branch.commit.id };
+  }
+
+  async listProtectionPatterns(name: string): Promise<readonly (string | null)[]> {
+    const branch = await this.#readBranch(name);
+    return branch?.protected ? [branch.effective_branch_protection_name || null] : [];
+  }
+
+  #readBranch(name: string): Promise<z.infer<typeof branchSchema> | null> {
+    return nullIfNotFound(this.#api.get(branchSchema, `${this.#path}/branches/${encodePath(name)}`));
   }
 
   /** Gitea lists only the commits that the base lacks. The merge base is where their first-parent chain last met it. */

@@ -207,11 +207,12 @@ export class GiteaReviews implements Reviews {
     };
   }
 
-  async merge(number: number, head: CommitId): Promise<boolean> {
-    const styles = await this.#api.get(mergeStylesSchema, this.#path);
+  async merge(number: number, head: CommitId, isLongLived = false): Promise<boolean> {
+    const allowed = await this.#api.get(mergeStylesSchema, this.#path);
+    const styles = isLongLived && allowed.includes('merge') ? ['merge'] : allowed;
     for (const style of styles) {
       try {
-        return await this.#mergeInStyle(number, head, style);
+        return await this.#mergeInStyle(number, head, style, isLongLived);
       } catch (error) {
         // A rebase drops merge commits, and so meets the conflicts again that they have resolved.
         const isConflict = error instanceof ForgeError && error.status === 409 && !/out of date/i.test(error.fix);
@@ -225,7 +226,7 @@ export class GiteaReviews implements Reviews {
     throw new ForgeError('invalid', problem, fix, null);
   }
 
-  async #mergeInStyle(number: number, head: CommitId, style: string): Promise<boolean> {
+  async #mergeInStyle(number: number, head: CommitId, style: string, isLongLived: boolean): Promise<boolean> {
     const path = `${this.#path}/pulls/${number}`;
     const requireUpToDate = async (): Promise<GiteaPull> => {
       const pull = await this.#api.get(pullSchema, path);
@@ -235,7 +236,9 @@ export class GiteaReviews implements Reviews {
     // Gitea would answer with a server error.
     if (style === 'fast-forward-only' && (await this.#isBehind(await requireUpToDate()))) return false;
     try {
-      await this.#api.write('POST', `${path}/merge`, { Do: style, head_commit_id: head });
+      // Without this field, the repository's settings decide whether Gitea deletes the branch.
+      const keepBranch = isLongLived && { delete_branch_after_merge: false };
+      await this.#api.write('POST', `${path}/merge`, { Do: style, head_commit_id: head, ...keepBranch });
       return true;
     } catch (error) {
       if (!(error instanceof ForgeError) || error.status !== 405) throw error;

@@ -25,6 +25,9 @@ export const repositorySchema = z.object({ id: z.int(), name: z.string(), owner:
 export const branchSchema = z.object({
   name: z.string(),
   commit: z.object({ id: commitIdSchema }),
+  protected: z.boolean().default(false),
+  /** The pattern of the rule. It is empty unless an administrator of the repository asks. */
+  effective_branch_protection_name: z.string().default(''),
   required_approvals: z.int(),
   enable_status_check: z.boolean(),
   status_check_contexts: listOf(z.string()),

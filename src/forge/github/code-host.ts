@@ -7,7 +7,7 @@ import { download } from '../http/http.ts';
 import type { RepositoryClient } from './client.ts';
 import { checkPermissions, findMissingPublishPermission, gitAuthorization } from './permissions.ts';
 import { templatesQuery } from './queries.ts';
-import { fetchCommitRules, findAlternativeBranch } from './rulesets.ts';
+import { fetchCommitRules, findAlternativeBranch, listProtectionPatterns } from './rulesets.ts';
 import { branchSchema, firstParentSchema, mergeBaseSchema, repositorySchema } from './schemas.ts';
 
 /** GitHub returns an array for a folder, and an object for a file, symlink or submodule. */
@@ -40,6 +40,7 @@ export function createCodeHost(client: RepositoryClient): CodeHost {
     findMergeBase: (base, commit) =>
       nullIfNotFound(client.get(mergeBaseSchema, `/compare/${encodeURIComponent(base)}...${commit}`, { per_page: 1 })),
     findParent: (commit) => nullIfNotFound(client.get(firstParentSchema, `/git/commits/${commit}`)),
+    listProtectionPatterns: (branch) => listProtectionPatterns(client, branch),
     async deleteBranch(branch) {
       await client.write('DELETE', `/git/refs/${encodeURIComponent(`heads/${branch}`)}`);
     },

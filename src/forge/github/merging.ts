@@ -41,9 +41,14 @@ export function rethrowWorkflowRefusal(error: unknown): never {
   throw new ForgeError('invalid', problem, `${fix}, or update the branch yourself`, error.status);
 }
 
-export async function merge(client: RepositoryClient, number: number, head: CommitId): Promise<boolean> {
+export async function merge(
+  client: RepositoryClient,
+  number: number,
+  head: CommitId,
+  isLongLived: boolean,
+): Promise<boolean> {
   const { node_id: id, base } = await client.get(pullNodeSchema, `/pulls/${number}`);
-  const how = (await chooseMergeMethod(client, number, base.ref)).toUpperCase();
+  const how = (await chooseMergeMethod(client, number, base.ref, isLongLived)).toUpperCase();
   const { isMergeQueueEnabled, mergeStateStatus } = await client.query(mergeStateQuery, { number });
   if (!mergeableStates.includes(mergeStateStatus) || mergeStateStatus === 'BEHIND') return false;
   if (isMergeQueueEnabled) await client.query(enqueueMutation, { id, head });

@@ -267,6 +267,27 @@ export const linearHistoryQuery = {
   isPartial: true,
 };
 
+const rulePatternSchema = z.object({ pattern: z.string() }).nullish();
+
+/** The pattern of a branch's classic protection, or null if GitHub hides both fields. */
+export const protectionPatternQuery = {
+  text: `query ProtectionPattern($owner: String!, $name: String!, $ref: String!) {
+    repository(owner: $owner, name: $name) {
+      ref(qualifiedName: $ref) { refUpdateRule { pattern } branchProtectionRule { pattern } }
+    }
+  }`,
+  schema: z
+    .object({
+      repository: z.object({
+        ref: z.object({ refUpdateRule: rulePatternSchema, branchProtectionRule: rulePatternSchema }).nullish(),
+      }),
+    })
+    .transform(({ repository: { ref } }) => (ref?.branchProtectionRule ?? ref?.refUpdateRule)?.pattern ?? null),
+  problem: 'GitHub does not say which rule protects the branch',
+  fix: 'let the token read contents',
+  isPartial: true,
+};
+
 /** The method that this account has last used in the repository, or else the repository's default. */
 export const usualMergeMethodQuery = {
   text: `query UsualMergeMethod($owner: String!, $name: String!) {

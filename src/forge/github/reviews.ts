@@ -98,7 +98,7 @@ export function createReviews(client: RepositoryClient): Reviews {
         .catch(rethrowWorkflowRefusal);
     },
     fetchRuleState: (pull) => fetchRuleState(client, checks, pull),
-    merge: (pull, head) => merge(client, pull, head),
+    merge: (pull, head, isLongLived = false) => merge(client, pull, head, isLongLived),
     disableAutoMerge: (pull) => mutate(pull, disableAutoMergeMutation),
     listMissingCodeOwners: (pull) => listMissingCodeOwners(client, pull),
     mergeQueue: createMergeQueue(client),

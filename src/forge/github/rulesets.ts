@@ -4,7 +4,7 @@ import { slugOf } from '../names.ts';
 import { type CommitRules, patternSchema, type RulePattern, satisfiesPattern } from '../patterns.ts';
 import type { MergeRules } from '../reviews.ts';
 import { pageSize, type RepositoryClient } from './client.ts';
-import { linearHistoryQuery, usualMergeMethodQuery } from './queries.ts';
+import { linearHistoryQuery, protectionPatternQuery, usualMergeMethodQuery } from './queries.ts';
 import { type BranchRule, branchSchema, repositorySchema, ruleSchema } from './schemas.ts';
 
 /**
@@ -45,6 +45,26 @@ export async function fetchMergeRules(client: RepositoryClient, branch: string):
   };
 }
 
+/** A ruleset includes refs such as `refs/heads/develop`, `refs/heads/release/*` or `~ALL`. */
+const includedBranchesSchema = z
+  .object({
+    conditions: z.object({ ref_name: z.object({ include: z.array(z.string()).optional() }).nullish() }).nullish(),
+  })
+  .transform(({ conditions }) => conditions?.ref_name?.include?.map((ref) => ref.replace(/^refs\/heads\//, '')) ?? []);
+
+export async function listProtectionPatterns(
+  client: RepositoryClient,
+  branch: string,
+): Promise<readonly (string | null)[]> {
+  const [rules, protection] = await Promise.all([fetchBranchRules(client, branch), fetchProtection(client, branch)]);
+  const patterns: (string | null)[] = [];
+  for (const id of new Set(rules.flatMap(({ ruleset_id }) => ruleset_id ?? [])))
+    patterns.push(...((await nullIfInaccessible(client.get(includedBranchesSchema, `/rulesets/${id}`))) ?? [null]));
+  if (protection?.enabled)
+    patterns.push(await nullIfInaccessible(client.query(protectionPatternQuery, { ref: `refs/heads/${branch}` })));
+  return patterns;
+}
+
 /** Of classic protection, only a pull request's `reviewDecision` shows this. */
 export async function fetchRequiredApprovals(client: RepositoryClient, branch: string): Promise<number> {
   const rules = parseRuleParameters(await fetchBranchRules(client, branch), 'pull_request', pullRuleSchema);
@@ -63,10 +83,15 @@ async function requiresLinearHistory(
 }
 
 /**
- * Returns the account's usual method if it is allowed, or else the first allowed one in the order in which GitHub offers
- * them. An owner's merge commit would pass a rule that forbids it, so in doubt it comes last.
+ * Returns the preferred method if it is allowed, or else the first allowed one in the order in which GitHub offers them.
+ * That is the account's usual method, or a merge commit for a long-lived branch. An owner's merge commit would pass a rule that forbids it, so in doubt it comes last.
  */
-export async function chooseMergeMethod(client: RepositoryClient, pull: number, branch: string): Promise<string> {
+export async function chooseMergeMethod(
+  client: RepositoryClient,
+  pull: number,
+  branch: string,
+  isLongLived: boolean,
+): Promise<string> {
   const isLinear = await requiresLinearHistory(client, pull, branch);
   const settings = await client.get(repositorySchema, '');
   const rules = await fetchBranchRules(client, branch);
@@ -82,6 +107,7 @@ export async function chooseMergeMethod(client: RepositoryClient, pull: number, 
   const isAllowed = ([method, isEnabled]: [string, boolean]): boolean =>
     isEnabled && pullRules.every((rule) => rule.allowed_merge_methods?.includes(method) !== false);
   const allowed = Object.entries(isEnabledByMethod).filter(isAllowed);
+  if (isLongLived && allowed.some(([name]) => name === 'merge')) return 'merge';
   const usual = allowed.length > 1 ? await nullIfInaccessible(client.query(usualMergeMethodQuery)) : null;
   const [method] = allowed.find(([name]) => name === usual) ?? allowed[0] ?? [];
   if (method !== undefined || !isLinear) return method ?? 'merge';

@@ -3,6 +3,7 @@ import { isTransient } from '../../base/retry.ts';
 import { ensureSection, MeshComments } from '../../forge/comments.ts';
 import { ForgeError, nullIfRefused } from '../../forge/errors.ts';
 import { holdPull } from '../../forge/hold.ts';
+import { findLongLivedCause, updateHeadBranch } from '../../forge/long-lived.ts';
 import type { Pull, PullFingerprint } from '../../forge/reviews.ts';
 import { formatResultComment } from '../../forge/text/description.ts';
 import { onceMarker, resultMarker } from '../../forge/text/marker.ts';
@@ -177,7 +178,7 @@ export class Follower {
         if (work?.steps.some((step) => step.state === 'publishing')) return false;
         await nullIfRefused(this.#reportDroppedRequests(tracked, read, mesh.listFollowUps(prefix)));
         if (end === 'merged' && state.mergedHead === read.head && tracked.task !== null)
-          await nullIfRefused(deleteMergedBranch(this.#deps.forge, read));
+          await nullIfRefused(deleteMergedBranch(this.#deps.forge, read, repository.base));
         return true;
       },
       onError: (error) => {
@@ -329,7 +330,7 @@ export class Follower {
           return 'done';
         }
         case 'update-branch':
-          await forge.reviews.updateBranch(number, head);
+          await updateHeadBranch(forge, pull, repository.base);
           return 'changed';
       }
     } catch (error) {
@@ -357,6 +358,7 @@ export class Follower {
     const tasks = mesh.listFollowUps(pullKeyPrefix(repository, number));
     const read = await forge.reviews.fetchPull(number);
     if (read.state !== 'open') return;
+    const isLongLived = (await findLongLivedCause(forge, read.branch, repository.base)) !== null;
     const snapshot = await this.#readSnapshot(tracked, read, tasks, undefined, repository);
     const { rules, baseChecks, earlierFailures, ...queryResults } = state.cache.queryResults;
     state.cache = recordPoll({ ...state.cache, queryResults }, snapshot.pull, now());
@@ -369,7 +371,7 @@ export class Follower {
     const baseTip = (await forge.host.findBranch(read.base))?.commit ?? null;
     const { head } = snapshot.pull;
     if (decide({ work: mesh.findWork(repository, number, head), baseTip }).type !== 'merge') return;
-    if (await forge.reviews.merge(number, head)) state.mergedHead = head;
+    if (await forge.reviews.merge(number, head, isLongLived)) state.mergedHead = head;
     else state.cache = recordRefusal(state.cache, head, null, now());
   }
 }

@@ -71,7 +71,7 @@ export interface FollowUpDraft {
   readonly priority?: 'high';
 }
 
-export type FollowedRepository = Pick<Watch, 'owner' | 'name' | 'budgetUsd' | 'autoMerge' | 'anyBranch'>;
+export type FollowedRepository = Pick<Watch, 'owner' | 'name' | 'budgetUsd' | 'autoMerge' | 'anyBranch' | 'base'>;
 
 export interface FollowUpMesh {
   /** Returns the pull requests that the mesh opened in a repository and that may still be open. */

@@ -64,6 +64,31 @@ const forPerson = (fix: string) => ({
   reason: expect.stringMatching(`${fix}.*\`peer retry\``),
 });
 
+describe('the long-lived branch of a pull request', () => {
+  async function continueStaging() {
+    const world = await onGitHub();
+    const tip = pc.personPushes({}, 'staging');
+    const job = world.jobOf({
+      source: { type: 'prompt', continues: { branch: 'staging', pull: null, adopted: true } },
+    });
+    return { ...world, job, hasMoved: () => person(pc.origin, 'rev-parse', 'staging') !== tip };
+  }
+  const refused = { type: 'failed', final: true, reason: expect.stringMatching(/^`staging` is a protected branch/) };
+
+  test('starts no agent', async () => {
+    const { github, attempt, job, told } = await continueStaging();
+    github.protectBranches('staging');
+    expect((await attempt(writes, job)).ending).toMatchObject(refused);
+    expect(told()).toBeNull();
+  });
+
+  test('gets no commit, even if it was protected while the agent worked', async () => {
+    const { github, attempt, job, hasMoved } = await continueStaging();
+    expect((await attempt(writes, job, () => github.protectBranches('staging'))).ending).toMatchObject(refused);
+    expect(hasMoved()).toBe(false);
+  });
+});
+
 describe('a refusal that passes by itself is tried again:', () => {
   test.each([
     'Internal Server Error',

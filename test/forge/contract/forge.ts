@@ -6,6 +6,7 @@ import { wallMs } from '../../../src/protocol/values/ids.ts';
 import { fetchIssue } from '../../../src/watch/issue-text/read-issue.ts';
 import { waitFor } from '../../support/wait.ts';
 import { taskOf } from '../commits.ts';
+import { longLivedContract } from './long-lived.ts';
 import type { ForgeWorld } from './world.ts';
 
 const longAgo = wallMs(Date.parse('2020-01-01'));
@@ -17,6 +18,7 @@ export function forgeContract(start: () => Promise<ForgeWorld>): void {
   describe('the code host', () => codeHostContract(start));
   describe('the tracker', () => trackerContract(start));
   describe('the reviews', () => reviewsContract(start));
+  describe('a long-lived branch', () => longLivedContract(start));
 }
 
 function codeHostContract(start: () => Promise<ForgeWorld>): void {

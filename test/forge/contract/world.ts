@@ -26,6 +26,8 @@ export interface ForgeWorld extends AsyncDisposable {
   setStatus(commit: CommitId, name: string, state: 'pending' | 'success' | 'failure'): Promise<void>;
   /** Makes a check required on `main`. */
   requireCheck(name: string): Promise<void>;
+  /** Protects the branches that match a pattern such as `release/*`. People may still push to them. */
+  protect(pattern: string): Promise<void>;
   /** A person who shares the mesh's login tells the forge to merge by itself. */
   enableAutoMerge(pull: number): Promise<void>;
   merge(pull: number): Promise<void>;

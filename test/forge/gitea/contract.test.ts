@@ -34,6 +34,7 @@ describe.skipIf(lacksGitea)(onGitea('the real Gitea'), () => {
       setStatus: (commit, context, state) => repository.setStatus(commit, context, state),
       requireCheck: (check) =>
         repository.protect('main', { enable_status_check: true, status_check_contexts: [check] }),
+      protect: (pattern) => repository.protect(pattern, {}),
       enableAutoMerge: (pull) =>
         gitea.bot.post(`${repository.path}/pulls/${pull}/merge`, { Do: 'merge', merge_when_checks_succeed: true }),
       merge: (pull) => repository.merge(pull),

@@ -43,6 +43,21 @@ describe.skipIf(lacksGitea)(onGitea('pull requests on Gitea'), () => {
     expect(await repository.pull(number)).toMatchObject({ draft: true });
   });
 
+  test('a long-lived branch gets a merge commit and stays, whatever the defaults of the repository are', async () => {
+    const defaults = {
+      has_pull_requests: true,
+      default_merge_style: 'squash',
+      default_delete_branch_after_merge: true,
+    };
+    const { repository, head, number, reviews, untilMergeable } = await start();
+    await gitea.ann.send('PATCH', repository.path, defaults);
+    await untilMergeable();
+    expect(await reviews.merge(number, head, true)).toBe(true);
+    const { host } = clientOf(gitea, repository);
+    expect(await host.findBranch('topic')).toMatchObject({ commit: head });
+    expect(await host.findMergeBase('main', head)).toBe(head);
+  });
+
   test('a conflict counts only after Gitea has had the time to look for one', async () => {
     const { repository, number, reviews, clock, untilMergeable } = await start();
     await repository.commit('main', 'greeting.txt', 'hi\n');

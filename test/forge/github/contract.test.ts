@@ -54,6 +54,7 @@ forgeContract(async () => {
     },
     setStatus: async (commit, context, state) => discussion.status(commit, { context, state, description: '' }),
     requireCheck: async (check) => github.requireCheck(check),
+    protect: async (pattern) => github.protectBranches(pattern),
     enableAutoMerge: async (pull) => github.enableAutoMerge(pull, logins.mesh),
     merge: async (pull) => github.mergePull(pull),
     async [Symbol.asyncDispose]() {

@@ -50,6 +50,7 @@ export async function answerGraphql(
           issue: ({ number }: { readonly number: number }) => issueIn(repository, number),
           viewerDefaultMergeMethod: repository.usualMergeMethod,
           pullRequestTemplates: () => templatesFor(repository, all),
+          ref: () => protectionOf(repository, token),
           pullRequest: ({ number }: { readonly number: number }) => pullIn(repository, number, token),
         }
       );
@@ -133,8 +134,8 @@ const isAdmin = (repository: RepositoryState, { login }: FakeToken): boolean =>
 /** The rules do not bind an administrator, who therefore sees them only among the settings. */
 function protectionOf(repository: RepositoryState, token: FakeToken) {
   if (!repository.isProtected) return {};
-  const { requiresLinearHistory, resolvedBy } = repository;
-  const rule = { requiresLinearHistory, requiresConversationResolution: resolvedBy === 'protection' };
+  const { requiresLinearHistory, resolvedBy, protectionPattern: pattern } = repository;
+  const rule = { pattern, requiresLinearHistory, requiresConversationResolution: resolvedBy === 'protection' };
   const isDenied = !isAdmin(repository, token) || token.administration === undefined;
   return {
     refUpdateRule: isAdmin(repository, token) ? null : rule,

@@ -120,6 +120,8 @@ export class RepositoryState {
   readonly forkOf: string | null;
   readonly lacksRules: boolean;
   readonly requiresLinearHistory: boolean;
+  /** The branches that the older kind of protection covers. */
+  protectionPattern = '**';
   readonly isStrict: boolean;
   readonly usualMergeMethod: string;
   readonly hasMergeQueue: boolean;
@@ -409,7 +411,12 @@ export class RepositoryState {
 
   /** Whether the branches have the older kind of protection. */
   get isProtected(): boolean {
-    return this.protectedChecks.length > 0 || this.requiresLinearHistory || this.resolvedBy === 'protection';
+    return (
+      this.protectionPattern !== '**' ||
+      this.protectedChecks.length > 0 ||
+      this.requiresLinearHistory ||
+      this.resolvedBy === 'protection'
+    );
   }
 
   isBehind({ base, commit }: PullState): boolean {

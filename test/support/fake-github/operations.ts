@@ -1,3 +1,4 @@
+import { matchesGlob } from 'node:path';
 import { git } from '../git/repository.ts';
 import { fill } from './fill.ts';
 import type { FakeToken } from './given.ts';
@@ -87,8 +88,15 @@ export const operations: Readonly<Record<string, Operation>> = {
   'repos/get': ({ repository, token, shapes }) => ok(shapes.repository(repository, token?.rights ?? null)),
   'repos/get-collaborator-permission-level': getPermission,
   'repos/get-branch-rules': getRules,
-  'repos/get-repo-ruleset': ({ repository: { mayBypass }, shapes }) =>
-    ok(fill(shapes.description, 'repository-ruleset', { current_user_can_bypass: mayBypass ? 'always' : 'never' })),
+  'repos/get-repo-ruleset': ({ repository: { mayBypass, rules }, shapes }) =>
+    ok(
+      fill(shapes.description, 'repository-ruleset', {
+        current_user_can_bypass: mayBypass ? 'always' : 'never',
+        conditions: {
+          ref_name: { include: rules.map(({ only }) => (only ? `refs/heads/${only}` : '~ALL')), exclude: [] },
+        },
+      }),
+    ),
   'repos/get-branch': getBranch,
   'issues/get': getIssue,
   'issues/list-for-repo': listIssues,
@@ -210,15 +218,16 @@ function getBranch({ repository, params, shapes, url }: RepositoryCall): Answer 
   const contexts = repository.protectedChecks;
   const checks = contexts.map((context) => ({ context, app_id: null }));
   const level = contexts.length === 0 ? 'off' : 'non_admins';
+  const isProtected = repository.isProtected && matchesGlob(name, repository.protectionPattern);
   const protection = {
-    enabled: repository.isProtected,
+    enabled: isProtected,
     required_status_checks: { enforcement_level: level, contexts, checks },
   };
   return ok(
     fill(shapes.description, 'branch-with-protection', {
       name,
       commit: { sha },
-      protected: repository.isProtected,
+      protected: isProtected,
       protection,
     }),
   );

@@ -171,6 +171,11 @@ export class People {
     Object.assign(repository, { protectedChecks: checks, requiredChecks: checks });
   }
 
+  /** Somebody protects the branches that match a pattern such as `release/*`. */
+  protectBranches(pattern: string, slug?: string): void {
+    this.#find(slug).protectionPattern = pattern;
+  }
+
   editComment(id: number, body: string, slug?: string): void {
     this.#find(slug).editComment(id, body);
   }

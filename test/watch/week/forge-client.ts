@@ -90,6 +90,7 @@ const hostOf = (forge: MemoryForge, seen: Seen): CodeHost => ({
   // CI never fails on main, so any of its commits will do.
   findMergeBase: async () => forge.main.id,
   findParent: async () => null,
+  listProtectionPatterns: async () => [],
   deleteBranch: async (name) => {
     forge.branches.delete(name);
     forge.noteWrite(`deletes the branch ${name}`);
@@ -319,7 +320,7 @@ function reviewsOf(forge: MemoryForge, seen: Seen): Reviews {
       return true;
     },
     disableAutoMerge: unused,
-    countMergesInto: unused,
+    countMergesInto: async () => 0,
     retitle: unused,
     updateBranch: unused,
   };

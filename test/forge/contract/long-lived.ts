@@ -1,0 +1,46 @@
+import { expect, test } from 'vitest';
+import {
+  deleteHeadBranch,
+  findLongLivedCause,
+  LongLivedBranchError,
+  updateHeadBranch,
+} from '../../../src/forge/long-lived.ts';
+import { PullRequestForge } from '../../../src/forge/pull-request-forge.ts';
+import type { ForgeWorld } from './world.ts';
+
+export function longLivedContract(start: () => Promise<ForgeWorld>): void {
+  test('is the default branch, the base of a watch, or one that a rule names without a wildcard', async () => {
+    await using world = await start();
+    const causeOf = (branch: string, watchBase?: string) => findLongLivedCause(world.forge, branch, watchBase);
+    for (const branch of ['staging', 'feature/login']) await world.commit(branch);
+    expect([await causeOf('main'), await causeOf('staging'), await causeOf('staging', 'staging')]).toEqual([
+      'default',
+      null,
+      'watch-base',
+    ]);
+    await world.protect('feature/*');
+    expect(await causeOf('feature/login')).toBeNull();
+    await world.protect('staging');
+    expect(await causeOf('staging')).toBe('protected');
+  });
+
+  test('is not pushed to, updated or deleted', async () => {
+    await using world = await start();
+    const { forge } = world;
+    const head = await world.commit('develop');
+    const pull = await forge.reviews.createPull({
+      branch: 'develop',
+      base: 'main',
+      title: 'Release',
+      body: '',
+      isDraft: false,
+    });
+    const publisher = new PullRequestForge(forge, undefined, null, 'develop');
+    await expect(publisher.push({ gitDir: '', branch: 'develop', commit: head, expectedTip: head })).rejects.toThrow(
+      LongLivedBranchError,
+    );
+    await expect(updateHeadBranch(forge, pull, 'develop')).rejects.toThrow(LongLivedBranchError);
+    await expect(deleteHeadBranch(forge, 'develop', 'develop')).rejects.toThrow(LongLivedBranchError);
+    expect(await forge.host.findBranch('develop')).toMatchObject({ commit: head });
+  });
+}

@@ -1,0 +1,38 @@
+import { expect, test } from 'vitest';
+import { findLongLivedCause } from '../../../src/forge/long-lived.ts';
+import { git } from '../../support/git/repository.ts';
+import { Setup } from './setup.ts';
+
+test.each([
+  ['names the branch', { only: 'release/1.0' }, 'protected'],
+  ['covers all branches', {}, null],
+])('a ruleset that %s', async (_, scope, cause) => {
+  await using setup = await Setup.start({ rules: [{ type: 'required_signatures', ...scope }] });
+  git(setup.bare, 'branch', 'release/1.0', 'main');
+  expect(await findLongLivedCause(setup.repository(), 'release/1.0', undefined)).toBe(cause);
+});
+
+test.each([
+  ['write', 'release/1.0', 'release/1.0', 'protected'],
+  ['write', '*', 'topic', null],
+  // GitHub hides the pattern from an administrator whose token may not read the settings.
+  ['admin', 'staging', 'staging', 'protected'],
+  ['admin', '**', 'peer/issue-7', null],
+] as const)('with %s access, the classic protection of %s makes %s: %s', async (access, pattern, branch, cause) => {
+  await using setup = await Setup.start({ people: { 'mesh-bot': access }, requiresLinearHistory: true });
+  git(setup.bare, 'branch', branch, 'main');
+  setup.github.protectBranches(pattern);
+  expect(await findLongLivedCause(setup.repository(), branch, undefined)).toBe(cause);
+});
+
+test.each([
+  [{}, true, 'MERGE'],
+  [{}, false, 'SQUASH'],
+  [{ allow_merge_commit: false }, true, 'SQUASH'],
+])('with the settings %o, a branch that is long-lived (%s) is merged by %s', async (settings, isLongLived, method) => {
+  await using setup = await Setup.start({ requiredChecks: [], usualMergeMethod: 'SQUASH', settings });
+  const commit = setup.publisher.commit();
+  const { pullRequest } = await setup.forge().openPullRequest(await setup.pushed(commit));
+  expect(await setup.repository().reviews.merge(pullRequest?.number ?? 0, commit, isLongLived)).toBe(true);
+  expect(setup.github.pulls()).toMatchObject([{ mergeMethod: method }]);
+});
