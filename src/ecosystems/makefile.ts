@@ -1,7 +1,7 @@
 import { createCommand, type ProjectCommand, type TestSuite } from './ecosystem.ts';
 import type { Tree } from './tree.ts';
 
-const makefileNames = ['GNUmakefile', 'makefile', 'Makefile'];
+export const makefileNames = ['GNUmakefile', 'makefile', 'Makefile'];
 
 /**
  * Whether the Makefile defines the target. Handles rules with several targets and ignores assignments like `test := x`.

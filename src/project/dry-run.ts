@@ -22,7 +22,7 @@ import type { TimeLimits } from '../sandbox/limits/time-limits.ts';
 import { composeProjectName, removeComposeProject } from '../sandbox/processes/containers.ts';
 import type { Sandbox } from '../sandbox/sandbox.ts';
 import { describeTool } from './judge/environment.ts';
-import { chooseWay } from './judge/suite.ts';
+import { chooseWay, isOrdinaryCheck } from './judge/suite.ts';
 import type { EnvironmentRow, Verdict } from './judge/verdict.ts';
 import type { Pipeline } from './pipeline.ts';
 import { addOtherRepositories } from './read/needed-repositories.ts';
@@ -35,7 +35,7 @@ import type { Target } from './run/job.ts';
 import { CheckMemory } from './run/memory.ts';
 import type { Programs } from './run/programs.ts';
 import { predict } from './run/rehearse.ts';
-import { type ShellEvent, testTimeoutMs } from './run/shell/shell.ts';
+import { createTestDeadline, type ShellEvent } from './run/shell/shell.ts';
 import { StartingCommit } from './run/starting-commit.ts';
 import type { ProjectSettings } from './settings.ts';
 
@@ -143,7 +143,7 @@ export async function dryRun(request: DryRunRequest): Promise<DryRunResult> {
           });
         },
       );
-    const deadline = { remainingLimits: () => ({ ...limits, wallMs: testTimeoutMs }), signal };
+    const deadline = createTestDeadline(limits.idleMs, signal);
     const target = { commit, tree, pipeline, changedPaths: [], withCheckout };
     const { verdict, gap, input } = await predict(
       target,
@@ -152,7 +152,10 @@ export async function dryRun(request: DryRunRequest): Promise<DryRunResult> {
     );
     const first = checkouts.find(({ setup }) => setup !== null);
     const setup = first?.setup ?? (await withCheckout(deadline, (checkout) => checkout.setUp(deadline)));
-    const way = pipeline.suites.flatMap((suite) => chooseWay(suite, input));
+    // In the job `test`, a linter would count as the tests.
+    const way = pipeline.suites.flatMap((suite) =>
+      chooseWay(suite, input).filter((run) => !(suite.firstWay.includes(run) && isOrdinaryCheck(suite, input))),
+    );
     const failingIds = listSteps(input.start).flatMap(({ id, type }) => (type === 'failed' ? [id] : []));
     const fullVerdict = await addOtherRepositories(verdict, { repository, url: remote.url, others, tree, pipeline });
     return {

@@ -34,7 +34,7 @@ export interface Pipeline {
   readonly jobs: readonly Job[];
   /** The test commands of the other projects. */
   readonly untouched: readonly Pick<TestSuite, 'name' | 'folder'>[];
-  /** The changed source files, each with the ids of the suites that vouch for it. */
+  /** The changed source files, manifests and lock files, each with the ids of the suites that vouch for it. */
   readonly sources: readonly { readonly path: string; readonly suiteIds: readonly string[] }[];
   /** The changed files that tests say nothing about, such as a Dockerfile, each with the steps that may run it. */
   readonly deploymentFiles: readonly { readonly path: string; readonly stepIds: readonly string[] }[];
@@ -76,6 +76,8 @@ export interface Suite {
   readonly id: string;
   /** False for a project that only depends on a changed one. Tests that cannot run here then hold nothing back. */
   readonly isRequired: boolean;
+  /** Why the first way may run no tests. Unless it prints a test count, it is then an ordinary check. */
+  readonly doubt?: Doubt | undefined;
   /** Empty if the project has no command of its own. */
   readonly firstWay: readonly TestRun[];
   /** It decides only if the first way fails on both commits. */
@@ -85,6 +87,8 @@ export interface Suite {
   /** The jobs that have a service. They must pass if tests are skipped. */
   readonly serviceRuns: readonly TestRun[];
 }
+
+export type Doubt = 'only-linters' | 'no-test-files';
 
 /** Steps of one job that must all pass. */
 export interface TestRun {
@@ -144,6 +148,8 @@ interface StepBase {
   readonly env: Variables;
   /** Whether CI stays green if it fails. */
   readonly mayFail: boolean;
+  /** Its `timeout-minutes`, or that of its job. */
+  readonly timeoutMs?: number | undefined;
   /** What the warm checkout must build first: the suite in that folder of that project. */
   readonly builds: readonly { readonly projectId: string; readonly folder: string }[];
 }

@@ -22,7 +22,7 @@ async function rehearse(repo: string, ...flags: readonly string[]) {
 }
 
 it('installs and tests as a task would, shows each command with its time, and leaves nothing', async () => {
-  const repo = repositoryWith({ Makefile: 'test:\n\ttest -e made\n' });
+  const repo = repositoryWith({ Makefile: 'test:\n\ttest -e made && echo ok 1\n' });
   mkdirSync(world.home);
   writeFileSync(join(world.home, 'config.json'), JSON.stringify({ setup: { [repo]: 'touch made' } }));
   const { code, stdout, stderr } = await rehearse(repo);
@@ -136,7 +136,7 @@ it('does not call a suite without tests ok', async () => {
 
 it('names sources that no test covers', async () => {
   const { stdout } = await rehearse(
-    repositoryWith({ 'package.json': '{"scripts": {"test": "true"}}', 'api/a.rb': '' }),
+    repositoryWith({ 'package.json': '{"scripts": {"test": "echo ok 1"}}', 'api/a.rb': '' }),
   );
   expect(stdout).toContain('no tests were found for `api/a.rb`');
 });

@@ -7,7 +7,7 @@ import type { Base } from '../../git/mirror.ts';
 import type { TrialMerge } from '../../git/workspace/trial-merge.ts';
 import type { FetchResult } from '../../git/workspace/workspace.ts';
 import { isChangeAtFault, type Verdict } from '../../project/judge/verdict.ts';
-import { type Deadline, testTimeoutMs } from '../../project/run/shell/shell.ts';
+import { createTestDeadline, type Deadline } from '../../project/run/shell/shell.ts';
 import type { Job } from '../../protocol/agent.ts';
 import { isHandover } from '../../protocol/agent.ts';
 import { isPlanning } from '../../protocol/task/source.ts';
@@ -426,7 +426,7 @@ export class WorkLoop {
   /** The repository's commands have their own time, however little the agent has left. */
   get #deadline(): Deadline {
     const { idleMs } = this.#deps.job.task.body.limits;
-    return { remainingLimits: () => ({ wallMs: testTimeoutMs, idleMs }), signal: this.#signal };
+    return createTestDeadline(idleMs, this.#signal);
   }
 
   /** Starts the agent's first run, which may resume an earlier session. */

@@ -1,5 +1,5 @@
 import type { Verdict } from '../../project/judge/verdict.ts';
-import { testTimeoutMs } from '../../project/run/shell/shell.ts';
+import { createTestDeadline } from '../../project/run/shell/shell.ts';
 import type { CommitId } from '../../protocol/values/ids.ts';
 import { AttemptTests } from './attempt-tests.ts';
 import { createConflictVerdict } from './base-branch.ts';
@@ -16,7 +16,7 @@ export async function checkMerge(context: TestContext, commit: CommitId, mustTes
   const tests = await AttemptTests.open(context);
   try {
     if (mustTest) await tests.requireExecutables();
-    const deadline = { remainingLimits: () => ({ wallMs: testTimeoutMs, idleMs: task.body.limits.idleMs }), signal };
+    const deadline = createTestDeadline(task.body.limits.idleMs, signal);
     const verdict = { ...(await tests.verify(await tests.readChange(merge.commit, signal), deadline)), base };
     signal.throwIfAborted();
     for (const line of listLogLines(verdict, task.body.repository)) reportProgress(line);

@@ -18,7 +18,7 @@ import { measureIdleCores } from '../../project/run/job-queue.ts';
 import { CheckMemory } from '../../project/run/memory.ts';
 import { listUnknownJobs, rehearse } from '../../project/run/rehearse.ts';
 import { fingerprintTools } from '../../project/run/setup/fingerprint.ts';
-import { type Deadline, testTimeoutMs } from '../../project/run/shell/shell.ts';
+import { createTestDeadline, type Deadline } from '../../project/run/shell/shell.ts';
 import { StartingCommit } from '../../project/run/starting-commit.ts';
 import { verifyChange } from '../../project/run/verify.ts';
 import { formatRepository } from '../../protocol/task/repository.ts';
@@ -88,9 +88,8 @@ export class Verifier {
       if (role === 'test') reachesTests.resolve();
     };
     const run = (signal: AbortSignal, forVerdict: boolean): Promise<void> => {
-      const remainingLimits = () => ({ wallMs: testTimeoutMs, idleMs: task.body.limits.idleMs });
       const jobs = listUnknownJobs(target.pipeline, start, forVerdict);
-      return rehearse(target, start, jobs, { remainingLimits, signal }, onStep);
+      return rehearse(target, start, jobs, createTestDeadline(task.body.limits.idleMs, signal), onStep);
     };
     const signal = AbortSignal.any([this.#context.signal, this.#rehearsalAbort.signal]);
     const log = (line: string): void => onEvent(meshLogEvent(`the baseline run ${line}`));

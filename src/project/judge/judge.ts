@@ -7,7 +7,7 @@ import { listEnvironment } from './environment.ts';
 import { findUncountedTestFiles, type NewTestsInput } from './new-tests.ts';
 import { collectOldFailures } from './old-failures.ts';
 import { type Judgement, judgeStep } from './step.ts';
-import { isLeftToCi, judgeSuite, type SuiteJudgement, sumCounts } from './suite.ts';
+import { isLeftToCi, isOrdinaryCheck, judgeSuite, type SuiteJudgement, sumCounts } from './suite.ts';
 import { type CheckReport, createVerdict, toProblemSubject, type Verdict } from './verdict.ts';
 
 export interface JudgeInput extends NewTestsInput {
@@ -74,7 +74,7 @@ function decide(suites: readonly SuiteJudgement[], input: JudgeInput): Verdict {
     return createVerdict(hold?.type ?? 'not-run', { problem: pipeline.problem });
   if (hold !== undefined) return createVerdict(hold.type, hold);
   const passedIds = suites.filter((one) => one.hasPassed).map(({ suite }) => suite.id);
-  if (passedIds.length === 0) return describeNoTests(suites);
+  if (passedIds.length === 0) return describeNoTests(suites, input);
   // Tests of one project do not vouch for another.
   const untested = pipeline.sources.find(({ suiteIds }) => !suiteIds.some((id) => passedIds.includes(id)));
   if (untested !== undefined)
@@ -86,11 +86,16 @@ function decide(suites: readonly SuiteJudgement[], input: JudgeInput): Verdict {
   return { ...judgeUnrunFiles(input), ...(testsLeftToCi.length > 0 && { testsLeftToCi }) };
 }
 
-function describeNoTests(suites: readonly SuiteJudgement[]): Verdict {
+function describeNoTests(suites: readonly SuiteJudgement[], input: JudgeInput): Verdict {
   const row = suites.flatMap(({ rows }) => rows).find(({ result }) => result === 'no-tests');
-  return row === undefined
-    ? createVerdict('not-run', { reason: 'no test command was given, and none was found in the repository' })
-    : createVerdict('not-run', { problem: { code: 'no-tests', subject: toProblemSubject(row.name) } });
+  if (row !== undefined)
+    return createVerdict('not-run', { problem: { code: 'no-tests', subject: toProblemSubject(row.name) } });
+  const check = suites.find(({ suite }) => isOrdinaryCheck(suite, input))?.rows[0];
+  const reason =
+    check === undefined
+      ? 'no test command was given, and none was found in the repository'
+      : `${inlineCode(check.name)} does not report any tests, and no other test command was found`;
+  return createVerdict('not-run', { reason });
 }
 
 /** Names the files of a change that no check has run. If the change has nothing else, it is not verified. */

@@ -3,6 +3,7 @@ import { posix } from 'node:path';
 import type { TestProblem } from '../../protocol/causes.ts';
 import { formatWithFolder, type Pipeline, type Suite, stepIdsOf, type TestRun } from '../pipeline.ts';
 import {
+  type FailedStep,
   findStep,
   hasPassed,
   nameService,
@@ -95,6 +96,26 @@ function passes(way: readonly TestRun[], results: Results): boolean {
   return hasRunAll && steps.every(hasEnded) && steps.some((step) => step.role === 'test' && hasPassed(step));
 }
 
+/** Whether the first way has run to its end, and has turned out to be an ordinary check and not the tests. */
+export function isOrdinaryCheck({ firstWay, doubt }: Suite, input: SuiteInput): boolean {
+  // Tests that crash print no count either. A linter's failure points to a line of the sources.
+  const isFinding = (step: FailedStep): boolean =>
+    step.failure.stage === 'test' &&
+    (doubt === 'only-linters' || step.failure.summary.hasLocation) &&
+    judgeStep(step, input).cause === undefined;
+  const steps = stepsOf(firstWay, input.change);
+  return (
+    doubt !== undefined &&
+    steps.length > 0 &&
+    steps.every((step) => step.tests === null && (step.type === 'failed' ? isFinding(step) : hasPassed(step))) &&
+    listCountsBefore(firstWay, input).every((count) => !count)
+  );
+}
+
+/** Whether the first way cannot decide: it runs no tests, or fails on both commits. */
+const needsSecondWay = (suite: Suite, input: SuiteInput): boolean =>
+  failsOnBoth(suite, input) || (isOrdinaryCheck(suite, input) && passes(suite.firstWay, input.change));
+
 /** A failed download or service says nothing about the way itself. */
 function failsOnBoth({ firstWay }: Suite, input: SuiteInput): boolean {
   const fails = (results: Results): boolean => stepsOf(firstWay, results).length > 0 && !passes(firstWay, results);
@@ -133,7 +154,7 @@ function hasEnoughTests(
 /** If neither way passes, the first is judged. */
 export function chooseWay(suite: Suite, input: SuiteInput): readonly TestRun[] {
   const { firstWay, secondWay } = suite;
-  if (!failsOnBoth(suite, input)) return firstWay;
+  if (!needsSecondWay(suite, input)) return firstWay;
   const way = secondWay.filter((run) => !isLeftToCi(run, input));
   if (passes(way, input.change) && hasEnoughTests(way, suite, input)) return way;
   if (firstWay.length > 0) return firstWay;
@@ -152,7 +173,7 @@ export function findNeededRuns(suite: Suite, input: SuiteInput): readonly TestRu
   const needsServices = stepsOf(way, input.change).every(hasEnded) && maySkip(way, input);
   const runs = [
     suite.firstWay,
-    failsOnBoth(suite, input) ? suite.secondWay : [],
+    needsSecondWay(suite, input) ? suite.secondWay : [],
     needsServices ? suite.serviceRuns : [],
   ];
   return runs.flat().filter(({ stepIds }) => stepIds.length > 0);
@@ -180,7 +201,8 @@ function findFailure(way: readonly TestRun[], input: SuiteInput) {
 export function judgeSuite(suite: Suite, input: SuiteInput): SuiteJudgement {
   const way = chooseWay(suite, input);
   const replaced = way === suite.firstWay ? [] : suite.firstWay;
-  const why = findFailure(replaced, input) ?? ({ result: 'no-tests' } as const);
+  const isCheck = isOrdinaryCheck(suite, input);
+  const why = findFailure(replaced, input) ?? ({ result: isCheck ? 'passed' : 'no-tests' } as const);
   const end = (judgement: Judgement, hold?: SuiteJudgement['hold']): SuiteJudgement => ({
     suite,
     way,
@@ -194,6 +216,11 @@ export function judgeSuite(suite: Suite, input: SuiteInput): SuiteJudgement {
   const holdFor = (problem: TestProblem) => ({ type: 'not-run', problem, failures: [] }) as const;
   const obstacle = way.find((run) => run.obstacle)?.obstacle;
   let failure = findFailure(way, input);
+  if (isCheck && way === suite.firstWay && !input.deletesTestFiles) {
+    const judgement =
+      failure?.result === 'not-comparable' ? ({ ...failure, result: 'fails-on-base' } as const) : failure;
+    return { ...end(judgement ?? { result: 'passed' }), hasPassed: false };
+  }
   // Equal failures say nothing if other tests have stopped running.
   if (failure?.result === 'fails-on-base' && hidesLostTests(way, input))
     failure = { ...failure, result: 'not-comparable' };

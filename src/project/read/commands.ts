@@ -94,6 +94,9 @@ const runners: Readonly<Record<string, RegExp>> = {
   Elixir: /^mix$/,
 };
 
+/** False for C, whose tests any language may drive. */
+export const hasOwnRunners = (ecosystem: string): boolean => ecosystem in runners;
+
 export const ecosystemOf = ({ words: [program = ''] }: ScriptCommand): string | undefined =>
   Object.keys(runners).find((name) => runners[name]?.test(posix.basename(program)));
 

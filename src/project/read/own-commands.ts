@@ -2,6 +2,8 @@
 import type { ProjectCommand, TestSuite } from '../../ecosystems/ecosystem.ts';
 import { make } from '../../ecosystems/table.ts';
 import { isInFolder, type Tree } from '../../ecosystems/tree.ts';
+import type { Doubt } from '../pipeline.ts';
+import { findDoubt } from './linters.ts';
 import { findAffectedProjects, type Project, type SourceFile } from './projects.ts';
 
 export interface OwnCommand {
@@ -10,6 +12,7 @@ export interface OwnCommand {
   readonly project: Project | null;
   /** False if the change only touches what the project depends on. */
   readonly isRequired: boolean;
+  readonly doubt?: Doubt | undefined;
 }
 
 export interface OwnCommands {
@@ -42,8 +45,10 @@ export async function findOwnCommands(
     const paths = changedPaths
       .filter((path) => isInFolder(path, tree.folder))
       .map((path) => (tree.folder === '' ? path : path.slice(tree.folder.length + 1)));
-    for (const command of await ecosystem.findSuites(tree, paths.length === 0 ? null : paths))
-      tests.push({ command, project, isRequired: changed.includes(project) });
+    for (const command of await ecosystem.findSuites(tree, paths.length === 0 ? null : paths)) {
+      const doubt = await findDoubt(tree, command);
+      tests.push({ command, project, isRequired: changed.includes(project), doubt });
+    }
   }
   // A Makefile usually runs the same tests as another project.
   const untouched = projects

@@ -52,6 +52,7 @@ function printStep(job: Job, step: Step, env: Variables = {}, mayFail = false) {
   const shared = {
     env: unlessEmpty({ ...env, ...own }),
     'continue-on-error': mayFail || step.mayFail || undefined,
+    'timeout-minutes': step.timeoutMs && step.timeoutMs / 60_000,
   };
   const dir = posix.join(job.checkoutPath, step.folder);
   if (step.type === 'command') return { run: step.name, 'working-directory': dir === '.' ? undefined : dir, ...shared };

@@ -4,6 +4,9 @@ import type { Ecosystem, InstallCommand, ProjectCommand, TestSuite } from '../..
 import { ecosystems, make } from '../../ecosystems/table.ts';
 import { folderOf, isInFolder, type Tree } from '../../ecosystems/tree.ts';
 import type { GitFileEntry } from '../../git/commit/staging/index-files.ts';
+import { ecosystemOf, hasOwnRunners } from './commands.ts';
+import { expandCommand } from './expand-command.ts';
+import { isNeutral } from './linters.ts';
 
 /**
  * A folder of a repository that is installed and tested with the tools of one ecosystem, such as JavaScript or Rust.
@@ -94,7 +97,7 @@ export const findProjectsForFolder = (projects: readonly Project[], folder: stri
       isInFolder(`${folder}/`, tree.folder) || (suites.length > 0 && folderOf(tree.folder) === folder),
   );
 
-/** A changed source file. */
+/** A changed source file, manifest or lock file. */
 export interface SourceFile {
   readonly path: string;
   /** The ids of the projects whose tests vouch for it. */
@@ -117,10 +120,20 @@ export async function findAffectedProjects(
   const [changed, dependents] = [new Set<Project>(), new Set<Project>()];
   const dependentsOf = memoize((project: Project) => findDependents(project, projects));
   const untestedFoldersOf = memoize(async ({ ecosystem, tree }: Project) => ecosystem.findUntestedFolders?.(tree));
+  const wrappedProjectsOf = memoize((makefile: Project) => findWrappedProjects(makefile, withTests));
   const sources: SourceFile[] = [];
   for (const path of changedPaths) {
     const language = ecosystems.find((ecosystem) => ecosystem.sources.test(path));
-    const owner = findInnermost(projects, path, language ? 'sources' : null);
+    const manifestOwner = language
+      ? undefined
+      : findInnermost(
+          projects.filter((one) => isManifestOf(one, path)),
+          path,
+        );
+    const isSource = language !== undefined || manifestOwner !== undefined;
+    const owner =
+      manifestOwner ??
+      findInnermost(language ? projects.filter((one) => matchesPath(one, path, 'sources')) : projects, path);
     const users = owner === undefined ? [] : await dependentsOf(owner);
     for (const project of users) dependents.add(project);
     const enclosing = withTests.filter(({ tree }) => isInFolder(path, tree.folder));
@@ -130,17 +143,24 @@ export async function findAffectedProjects(
     const isKnown = enclosing.length > 0 || users.some((project) => withTests.includes(project));
     const candidates = isKnown ? enclosing : withTests;
     const others = candidates.filter(({ ecosystem }) => ecosystem !== make);
-    const needsMakefile = bySource.length === 0 && (language !== undefined || others.length === 0);
-    const makefiles = needsMakefile ? candidates.filter(({ ecosystem }) => ecosystem === make) : [];
+    const hasOwnTests = bySource.length > 0 || (manifestOwner !== undefined && withTests.includes(manifestOwner));
+    const needsMakefile = !hasOwnTests && (isSource || others.length === 0);
+    const makefiles: Project[] = [];
+    for (const makefile of candidates.filter(({ ecosystem }) => needsMakefile && ecosystem === make)) {
+      const wrapped = isSource && owner && hasOwnRunners(owner.ecosystem.name) ? await wrappedProjectsOf(makefile) : [];
+      if (wrapped.length === 0 || wrapped.some(({ ecosystem }) => ecosystem === owner?.ecosystem))
+        makefiles.push(makefile);
+    }
     const matched = [...bySource, ...byInput];
     for (const project of [...(matched.length > 0 ? matched : others), ...makefiles]) changed.add(project);
-    if (language === undefined || foreignFolderPattern.test(path)) continue;
+    if (!isSource || foreignFolderPattern.test(path)) continue;
     // A script among the documents needs no tests. A project there does.
     if (isInSideFolder(path) && !isInSideFolder(`${owner?.tree.folder}/`)) continue;
     const untestedFolder = owner && (await untestedFoldersOf(owner))?.find((folder) => isInFolder(path, folder));
     const ownTests = owner === undefined || untestedFolder !== undefined ? [] : [owner, ...users];
     // An install may compile the file as a native extension.
-    const testedBy = [...ownTests, ...makefiles, ...byInput.filter(({ install }) => install !== null)];
+    const compilers = byInput.filter(({ install }) => language !== undefined && install !== null);
+    const testedBy = [...ownTests, ...makefiles, ...compilers];
     sources.push({ path, testedBy: testedBy.map(({ id }) => id) });
   }
   return {
@@ -155,14 +175,32 @@ function memoize<T>(compute: (project: Project) => T): (project: Project) => T {
   return (project) => results.get(project) ?? (results.set(project, compute(project)).get(project) as T);
 }
 
-const findInnermost = (projects: readonly Project[], path: string, patternKind: 'sources' | null) =>
+const findInnermost = (projects: readonly Project[], path: string) =>
   projects
     .filter((project) => project.ecosystem !== make && isInFolder(path, project.tree.folder))
-    .filter((project) => patternKind === null || matchesPath(project, path, patternKind))
     .toSorted((a, b) => b.tree.folder.length - a.tree.folder.length || b.suites.length - a.suites.length)[0];
 
 const matchesPath = ({ ecosystem, tree }: Project, path: string, patternKind: 'sources' | 'inputs'): boolean =>
   isInFolder(path, tree.folder) && ecosystem[patternKind].test(posix.relative(tree.folder, path));
+
+const isManifestOf = (project: Project, path: string): boolean =>
+  matchesPath(project, path, 'inputs') ||
+  Object.entries(project.ecosystem.lockFiles ?? {})
+    .flat()
+    .includes(posix.relative(project.tree.folder, path));
+
+/**
+ * Returns the projects whose test runners are all that a Makefile's tests start, as with `test: ; pytest`. Empty if they
+ * may start anything else.
+ */
+async function findWrappedProjects(makefile: Project, withTests: readonly Project[]): Promise<readonly Project[]> {
+  const commands = await Promise.all(makefile.suites.map((suite) => expandCommand(makefile.tree.root, suite)));
+  const wrapped = commands
+    .flat()
+    .filter((command) => !isNeutral(command))
+    .map((command) => withTests.filter(({ ecosystem }) => ecosystem.name === ecosystemOf(command)));
+  return wrapped.every((found) => found.length > 0) ? wrapped.flat() : [];
+}
 
 /** Returns the projects that depend on `project`, also through others. */
 async function findDependents(project: Project, projects: readonly Project[]): Promise<readonly Project[]> {

@@ -105,7 +105,7 @@ async function readOwnCommands(
 function chooseWays(
   { settings: { setup, lend, verify }, isConfined }: PipelineRequest,
   jobs: readonly RoledJob[],
-  { tests }: OwnCommands,
+  { tests, sources }: OwnCommands,
   projects: readonly Project[],
   changedPaths: readonly string[],
 ): Ways {
@@ -116,12 +116,12 @@ function chooseWays(
   const isOwnEnvironment = setup === false || (setup !== null && Object.keys(lend).length > 0);
   const usesSteps = isConfined && (hasFile || !isOwnEnvironment);
   const ways = readWays(jobs, tests, { usesSteps, isOnlyWay: verify !== null });
-  if (tests.length > 0 || !usesSteps) return ways;
+  if (!usesSteps) return ways;
   const touched = projects.filter((one) => changedPaths.some((path) => isInFolder(path, one.tree.folder)));
-  return {
-    ...ways,
-    suites: (touched.length > 0 ? touched : [null]).flatMap((project) => readCiOnlyWays(jobs, project)),
-  };
+  const untested = sources.filter(({ testedBy }) => !tests.some(({ project }) => testedBy.includes(project?.id ?? '')));
+  const owners = touched.filter(({ id }) => untested.some(({ testedBy }) => testedBy.includes(id)));
+  const leftToCi = tests.length > 0 ? owners : touched.length > 0 ? touched : [null];
+  return { ...ways, suites: [...ways.suites, ...leftToCi.flatMap((project) => readCiOnlyWays(jobs, project))] };
 }
 
 /** Where the job `test` cannot run, the projects' own commands stand in only if it has nothing else. */

@@ -58,6 +58,7 @@ const toCommandStep = (
   { command, project }: Pick<OwnCommand, 'command' | 'project'>,
   role: Step['role'],
   env: Variables = {},
+  timeoutMs?: number,
 ): CommandStep => ({
   type: 'command',
   id: commandIdOf(command),
@@ -66,6 +67,7 @@ const toCommandStep = (
   role,
   env,
   mayFail: false,
+  timeoutMs,
   builds: project && role === 'test' ? [{ projectId: project.id, folder: command.folder }] : [],
   command,
 });
@@ -121,7 +123,7 @@ export function readFileWays(
         const own = all.find((one) => command && step.name === one.command.name && isOnly({ step, command }, one));
         if (own === undefined) return { ...toScriptStep(step), builds: buildsBefore(step) };
         return {
-          ...toCommandStep(own, 'test', { ...signsOfCi(job), ...step.env }),
+          ...toCommandStep(own, 'test', { ...signsOfCi(job), ...step.env }, step.timeoutMs),
           id: step.id,
           mayFail: step.mayFail,
         };
@@ -211,6 +213,7 @@ function toSuite(choice: Choice, rules: WayRules): Ways['suites'][number] {
   return {
     id,
     isRequired: own.isRequired,
+    doubt: own.doubt,
     firstWay,
     secondWay: hasSecondWay ? ciWays.secondWay : [],
     ecosystem: ciWays.ecosystem,
@@ -241,7 +244,7 @@ function toOwnJob(id: string, choices: readonly Choice[], rules: WayRules): Job 
   const bare = createJob(
     id,
     'tests',
-    commands.map((own) => toCommandStep(own, 'test')),
+    choices.map(({ own, chosen }) => toCommandStep(own, 'test', {}, chosen?.step.timeoutMs)),
     projectIdsOf(commands),
   );
   const [{ chosen: first, testSteps = [] } = {}] = choices;
@@ -258,11 +261,11 @@ function toOwnJob(id: string, choices: readonly Choice[], rules: WayRules): Job 
     const prepares = step.role === 'prepare' && canRun(step) && !differences.steps.includes(step);
     if (prepares && step.commands.some((command) => findRole(command) !== 'shell' || command.words[0] === 'sleep'))
       return [{ ...toScriptStep(step), id: `tests ${step.id}` }];
-    return choices.flatMap(({ own, chosen }) =>
-      chosen?.step === step
-        ? [toCommandStep(own, 'test', shared({ ...signsOfCi(chosen.job), ...step.env, ...inlineVariablesOf(chosen) }))]
-        : [],
-    );
+    return choices.flatMap(({ own, chosen }) => {
+      if (chosen?.step !== step) return [];
+      const env = shared({ ...signsOfCi(chosen.job), ...step.env, ...inlineVariablesOf(chosen) });
+      return [toCommandStep(own, 'test', env, step.timeoutMs)];
+    });
   });
   const leftOut = toJob({ ...job, obstacle: null, steps: job.steps.slice(0, lastIndex) }).leftOut;
   const projectIds = [...new Set([...job.projectIds, ...bare.projectIds])];
@@ -298,7 +301,8 @@ function toCiJob(ciJob: RoledJob, choices: readonly Choice[]): Job {
     if (own === undefined || chosen === undefined) return step;
     const inlineEnv = inlineVariablesOf(chosen);
     if (!isOnly(chosen, own)) return { ...toScriptStep(chosen.step), inlineEnv };
-    return { ...toCommandStep(own, 'test', { ...signsOfCi(chosen.job), ...step.env, ...inlineEnv }), id: step.id };
+    const env = { ...signsOfCi(chosen.job), ...step.env, ...inlineEnv };
+    return { ...toCommandStep(own, 'test', env, step.timeoutMs), id: step.id };
   });
   return {
     ...job,

@@ -15,6 +15,7 @@ import type { Checkout } from './checkout.ts';
 import { watchFiles } from './rewrites.ts';
 import { type Deadline, limitDeadline } from './shell/shell.ts';
 import { StepRunner } from './step.ts';
+import { findTimeoutMs } from './time-limit.ts';
 
 /** A commit that jobs can run on, with its pipeline for a change of `changedPaths`. */
 export interface Target {
@@ -41,6 +42,8 @@ export interface JobRequest extends Omit<Purpose, 'signal'> {
   readonly restMs: number;
   /** The starting commit. */
   readonly base: string;
+  /** By step id, how long the steps have taken to pass on the starting commit. */
+  readonly baseDurationsMs?: Readonly<Record<string, number | undefined>>;
   readonly deadline: Deadline;
   readonly onSetUp?: () => void;
   /** Called before each step. */
@@ -52,6 +55,8 @@ export interface JobRun {
   readonly testsMs: number;
   /** Null if the steps after the tests have not started. */
   readonly restMs: number | null;
+  /** By step id. */
+  readonly durationsMs: Readonly<Record<string, number>>;
 }
 
 const setupIdPrefix = 'setup ';
@@ -69,9 +74,15 @@ export function runJob(target: Target, job: Job, request: JobRequest): Promise<J
     const runner = await openJob(checkout, job, target.changedPaths, { head: target.commit, base }, deadline);
     const whole = target.pipeline.jobs.find(({ id }) => id === job.id)?.steps ?? [];
     const throughTests = whole.slice(0, whole.findLastIndex(({ role }) => role === 'test') + 1);
-    const run = (step: Step, limit: Deadline) => {
+    const durationsMs: Record<string, number> = {};
+    const run = async (step: Step, limit: Deadline) => {
       request.onStep?.(step);
-      return runner.run(step, limit, throughTests.includes(step));
+      const timeoutMs = findTimeoutMs(step.timeoutMs, request.baseDurationsMs?.[step.id]);
+      const stepDeadline = { ...limit, remainingLimits: () => limit.remainingLimits(timeoutMs) };
+      const stepStartedAt = performance.now();
+      const result = await runner.run(step, stepDeadline, throughTests.includes(step));
+      durationsMs[step.id] = performance.now() - stepStartedAt;
+      return result;
     };
     const steps: StepResult[] = [];
     const tests = stepsThrough(job, testIds);
@@ -96,7 +107,7 @@ export function runJob(target: Target, job: Job, request: JobRequest): Promise<J
         steps.push({ ...toSetup(command), type: 'failed', failure });
     const result = { ...(await describeJob(checkout, runner, job, testIds)), steps, cause };
     if (isRehearsal) await checkout.keepCaches();
-    return { result, testsMs, restMs };
+    return { result, testsMs, restMs, durationsMs };
   });
 }
 

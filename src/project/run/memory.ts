@@ -27,6 +27,8 @@ const entrySchema = z.object({
       commit: z.string(),
       testsHash: z.string(),
       hasPassed: z.boolean(),
+      endedAtMs: z.number().optional(),
+      durationMs: z.number().optional(),
       tests: z
         .object({
           ecosystems: z.array(z.string()).readonly(),

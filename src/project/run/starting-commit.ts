@@ -8,6 +8,9 @@ import { hasPassed, isTimeout, type JobResult, runsTests } from '../results.ts';
 import { type JobRequest, type JobRun, mergeResults, runJob, type Target } from './job.ts';
 import type { CheckMemory, JobMemory } from './memory.ts';
 
+/** Tests can begin to fail without a new commit, for example because of the date. */
+const maxPassAgeMs = 60 * 60_000;
+
 const isManifest = (path: string): boolean => ecosystems.some(({ inputs }) => inputs.test(path));
 
 /**
@@ -46,10 +49,12 @@ export class StartingCommit {
   }
 
   /** A count holds while the test files and manifests are equal. */
+  #isCurrent({ hasPassed, testsHash }: JobMemory['counts'][string]): boolean {
+    return hasPassed && testsHash === this.#testsHash;
+  }
+
   countsFor(pipeline: Pipeline): SuiteInput['counts'] {
-    const current = this.#recallCounts(pipeline).filter(
-      ([, one]) => one.hasPassed && one.testsHash === this.#testsHash,
-    );
+    const current = this.#recallCounts(pipeline).filter(([, one]) => this.#isCurrent(one));
     return Object.fromEntries(current.map(([id, { tests }]) => [id, tests]));
   }
 
@@ -59,6 +64,20 @@ export class StartingCommit {
       ([id, { commit }]) => stepIds.includes(id) && commit === this.commit,
     );
     return here.length < stepIds.length ? null : here.every(([, count]) => count.hasPassed);
+  }
+
+  /** Whether the step has passed on this commit so recently that a failure must come from the change. */
+  hasPassedRecently(pipeline: Pipeline, stepId: string): boolean {
+    return this.#recallCounts(pipeline).some(
+      ([id, { commit, hasPassed, endedAtMs = 0 }]) =>
+        id === stepId && commit === this.commit && hasPassed && Math.abs(Date.now() - endedAtMs) < maxPassAgeMs,
+    );
+  }
+
+  /** By step id, how long the job's tests have taken to pass. Like a count, that holds while the tests are equal. */
+  recallDurationsMs(job: Job): NonNullable<JobRequest['baseDurationsMs']> {
+    const current = Object.entries(this.recall(job).counts).filter(([, one]) => this.#isCurrent(one));
+    return Object.fromEntries(current.map(([id, { durationMs }]) => [id, durationMs]));
   }
 
   /** Returns the way that has worked on an earlier starting commit. It only shortens the agent's prompt. */
@@ -87,6 +106,8 @@ export class StartingCommit {
           commit: this.commit,
           testsHash: this.#testsHash,
           hasPassed: hasPassed(step) || step.type === 'no-tests',
+          endedAtMs: Date.now(),
+          durationMs: run.durationsMs[step.id],
           tests: step.tests,
         },
       ]);

@@ -2,8 +2,8 @@
  * Runs what the judge needs to know about a change.
  *
  * 1. The tests run first. The other jobs follow, quickest first, or run beside them where a core is idle.
- * 2. What fails also runs on the starting commit, unless those tests have passed there on this PC. If only the change
- *    fails, it runs once more, alone.
+ * 2. What fails also runs on the starting commit, unless those tests have passed there on this PC within the last
+ *    hour. If only the change fails, it runs once more, alone.
  * 3. Failing tests end it at once.
  * 4. The old tests and the proof come last.
  */
@@ -202,10 +202,11 @@ class Verification {
     const limitMs = isTooSlow ? 0 : part === job ? this.#leftMs : allowanceMsFor(this.#testsMs);
     const label = idleMeter === null || decides ? undefined : job.name;
     const request = { testIds, restMs: limitMs, base: start.commit, deadline: { ...deadline, signal }, label };
+    const baseDurationsMs = start.recallDurationsMs(job);
     const onSetUp = (): void => {
       this.#isSetUp = true;
     };
-    const { result, testsMs, restMs } = await runJob(change, part, { ...request, onSetUp });
+    const { result, testsMs, restMs } = await runJob(change, part, { ...request, baseDurationsMs, onSetUp });
     // A job that takes many times as long as usual hangs, and the change may be the reason.
     const hangs = result.steps.some(isTimeout) && knownMs > 0 && 12 * knownMs < (restMs ?? 0);
     const steps = result.steps.filter(
@@ -237,7 +238,7 @@ class Verification {
     const hasPassedBefore = (stepId: string): boolean =>
       findStep(this.#results, stepId)?.type === 'failed' &&
       !findFailedService(this.#results[id]) &&
-      start.hasPassedHere(before.pipeline, [stepId]) === true;
+      start.hasPassedRecently(before.pipeline, stepId);
     const unknownIds = failedIds.filter((stepId) => !findStep(start.results, stepId) && !hasPassedBefore(stepId));
     // Setups that work have no result.
     const isKnown = id in start.results && !job?.steps.some((step) => unknownIds.includes(step.id));

@@ -102,7 +102,7 @@ describe('a broken change', () => {
   });
 
   test('is not verified by the tests of another language', async () => {
-    pc.personPushes({ 'package.json': JSON.stringify({ scripts: { test: 'true' } }) });
+    pc.personPushes({ 'package.json': JSON.stringify({ scripts: { test: 'echo ok 1' } }) });
     expect(await start({ executor: does('echo "syntax error" > count.rb') }).published()).not.toHaveProperty(
       'verified',
     );
@@ -130,10 +130,10 @@ describe('a broken change', () => {
 });
 
 test('the pull request says what ran, and what did not', async () => {
-  const tested = JSON.stringify({ scripts: { test: 'true' } });
+  const tested = JSON.stringify({ scripts: { test: 'echo ok 1' } });
   pc.personPushes({ 'api/package.json': tested, 'web/package.json': tested });
   expect(await start({ executor: does('echo > web/a.js') }).published()).toMatchObject({ verified: true });
-  expect(body()).toContain('| `npm test in web` | passes |');
+  expect(body()).toContain('| `npm test in web` | 1 test passes |');
   expect(body()).toContain('<details><summary>1 left to CI</summary>\n\n- `npm test in api`: not run, because');
 });
 

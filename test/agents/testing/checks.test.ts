@@ -154,7 +154,7 @@ test.each<[string, object, string]>([
   ],
   [
     'a linter before the tests fails',
-    { Makefile: 'test:\n\t@echo "a.c:1: error: old"; false && sh run.sh\n' },
+    { Makefile: 'test:\n\t@echo "a.c:1: error: old"; false && sh run.sh\n', 'test/data': '' },
     'echo fail > cases/sum',
   ],
 ])('on a red base, the failures cannot be compared if %s', async (_, files, script) => {

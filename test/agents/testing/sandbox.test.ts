@@ -98,7 +98,10 @@ describe.skipIf(reason !== null)('tests in a sandbox', () => {
   });
 
   test('of the second task install nothing, and get nothing that the first agent wrote', async () => {
-    const manifest = { scripts: { test: 'grep good node_modules/y/index.js' }, dependencies: { y: 'file:./y' } };
+    const manifest = {
+      scripts: { test: 'grep good node_modules/y/index.js && echo ok 1' },
+      dependencies: { y: 'file:./y' },
+    };
     pc.personPushes({
       '.npmrc': 'offline=true\naudit=false\nupdate-notifier=false\ninstall-links=true\n',
       'package.json': JSON.stringify(manifest),

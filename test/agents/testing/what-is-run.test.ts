@@ -6,7 +6,7 @@ const { pc, start } = useVerify();
 
 describe('the test command', () => {
   test('is found in the repository, and the agent is told', async () => {
-    pc.personPushes({ Makefile: 'test:\n\t@grep good b.txt\n' });
+    pc.personPushes({ Makefile: 'test:\n\t@grep good b.txt\n', 'test/cases': '' });
     const { published, log } = start({ executor: 'cat >&2; echo good > b.txt' });
     expect(await published()).toMatchObject({ verified: true });
     expect(pc.forge.pulls[0]?.body).toContain('| `make test` | passes |');
@@ -22,6 +22,7 @@ describe('the test command', () => {
         scripts: { test },
         dependencies: { y: 'file:./y' },
       }),
+      'test/cases': '',
       'y/package.json': JSON.stringify({ name: 'y', version: '1.0.0' }),
       '.gitignore': 'node_modules\n',
     });
@@ -31,7 +32,7 @@ describe('the test command', () => {
   });
 
   test('is found although the agent wrote the first tests', async () => {
-    const { published } = start({ executor: "printf 'test:\\n\\t@true\\n' > Makefile" });
+    const { published } = start({ executor: "printf 'test:\\n\\t@echo ok 1\\n' > Makefile" });
     expect(await published()).toMatchObject({ verified: true });
   });
 

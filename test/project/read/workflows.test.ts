@@ -299,7 +299,22 @@ describe('a matrix', () => {
     expect(await brief(planMatrix(matrix, steps))).toEqual(['tox', 'other-system: windows-latest']);
   });
 
-  it('keeps each entry whose steps differ, whatever its values mean', async () => {
+  it('runs one of the entries that differ only in the version of a tool, with that version', async () => {
+    const matrix = { v: ['3.11', '3.12', '3.15-dev'], shard: [1, 2] };
+    const jobs = planMatrix(matrix, [
+      { uses: 'actions/setup-python@v5', with: { 'python-version': $('matrix.v') } },
+      { run: `tox -e ${$('matrix.v')} -- ${$('matrix.shard')}` },
+    ]);
+    expect(await brief(jobs)).toEqual(['tox -e 3.12 -- 1', 'tox -e 3.12 -- 2']);
+    expect((await jobs)[0]?.setupActions).toMatchObject([{ inputs: { 'python-version': '3.12' } }]);
+  });
+
+  it('prefers the version that has the most steps', async () => {
+    const steps = [{ run: 'test' }, { run: 'lint', if: 'matrix.node == 20' }];
+    expect(await brief(planMatrix({ node: [18, 20, 22] }, steps))).toEqual(['test', 'lint']);
+  });
+
+  it('keeps each entry whose steps differ in anything else', async () => {
     const matrix = { group: [1, 2, 3, 4], exclude: [{ group: 4 }], include: [{ group: 2, lint: true }] };
     const jobs = planMatrix(matrix, [{ run: `test ${$('matrix.group')}` }, { run: 'lint', if: 'matrix.lint' }]);
     expect(await brief(jobs)).toEqual(['test 1', 'test 2', 'lint', 'test 3']);

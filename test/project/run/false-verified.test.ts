@@ -75,7 +75,7 @@ describe('a test command without a count', () => {
   };
 
   test('verifies nothing if the change replaces it and the old tests fail', async () => {
-    expect(await verify(files, { 'a.c': 'minus', Makefile: 'test:\n\t@true\n' })).toMatchObject({
+    expect(await verify(files, { 'a.c': 'minus', Makefile: 'test:\n\t@sh /dev/null\n' })).toMatchObject({
       type: 'not-run',
       problem: { code: 'no-count', subject: 'make test' },
       oldTests: { result: 'fail' },

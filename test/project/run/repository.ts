@@ -73,8 +73,12 @@ export function useRepository({ hasGit = false } = {}) {
     const tree = treeOf(before);
     const memory = new CheckMemory(join(folder.path, 'memory.json'));
     const start = new StartingCommit({ commit: tree.hash(), tree }, memory, tools);
-    const deadline = { remainingLimits: () => ({ wallMs: patientMs, idleMs: patientMs }), signal };
-    return { ran, start, deadline, toTarget };
+    const timeoutsMs: number[] = [];
+    const remainingLimits = (timeoutMs?: number) => {
+      if (timeoutMs !== undefined) timeoutsMs.push(timeoutMs);
+      return { wallMs: patientMs, idleMs: patientMs };
+    };
+    return { ran, timeoutsMs, start, deadline: { remainingLimits, signal }, toTarget };
   }
 
   return {
@@ -82,7 +86,7 @@ export function useRepository({ hasGit = false } = {}) {
     async verify(files: Texts, edits: Edits, options: VerifyOptions = {}) {
       const { tools, durationsMs = {}, failedSuiteIds = new Set(), idleMeter = null } = options;
       const [after, changedPaths] = [applyEdits(files, edits), Object.keys(edits)];
-      const { ran, start, deadline, toTarget } = open(files, changedPaths, tools);
+      const { ran, timeoutsMs, start, deadline, toTarget } = open(files, changedPaths, tools);
       const [before, change] = [await toTarget('start', files), await toTarget('change', after)];
       for (const job of change.pipeline.jobs)
         if (job.name in durationsMs) start.remember(job, { durationMs: durationsMs[job.name] });
@@ -112,6 +116,7 @@ export function useRepository({ hasGit = false } = {}) {
         ...verdict,
         rows,
         ran,
+        timeoutsMs,
         text: formatVerdictSection(verdict, '', { type: 'git', url: 'https://forge.test/widgets' }),
       };
     },

@@ -75,12 +75,12 @@ describe('the project’s own tests', () => {
     vi.stubEnv('TERM', undefined);
     vi.stubEnv('SHELL', undefined);
     onTestFinished(() => void vi.unstubAllEnvs());
-    expect((await verify({ Makefile: 'test:\n\t@printenv TERM SHELL\n' }, harmless)).type).toBe('passed');
+    expect((await verify({ Makefile: 'test:\n\t@printenv TERM SHELL && echo ok 1\n' }, harmless)).type).toBe('passed');
   });
 
   test('that fail by chance run once more', async () => {
     const mark = join(folder.path, 'failed');
-    const once = { 'run.sh': `[ -s a.c -a ! -e ${mark} ] || exit 0; touch ${mark}; exit 1` };
+    const once = { 'run.sh': `[ -s a.c -a ! -e ${mark} ] || exec echo ok 1; touch ${mark}; exit 1` };
     expect((await verify({ ...suite, ...once }, harmless)).type).toBe('passed');
   });
 });
@@ -378,7 +378,7 @@ test.each([{}, withJob(['make test'])])('`make test` runs although a folder has 
 
 test('commands run in UTC, whatever the time zone of the PC', async () => {
   vi.stubEnv('TZ', 'Asia/Tokyo');
-  expect((await verify({ Makefile: 'test:\n\t@date +%Z | grep UTC\n' }, harmless)).type).toBe('passed');
+  expect((await verify({ Makefile: 'test:\n\t@date +%Z | grep UTC && echo ok 1\n' }, harmless)).type).toBe('passed');
 });
 
 test('a job runs beside the tests where a core is idle, and a failure is repeated alone', async ({ skip }) => {
@@ -426,4 +426,23 @@ test('passing tests do not verify a Dockerfile', async () => {
   const problem = { code: 'unrun-file', subject: 'Dockerfile' };
   expect(await verify(suite, edits)).toMatchObject({ type: 'not-run', problem });
   expect(await verify(suite, { ...edits, ...harmless })).toMatchObject({ type: 'passed', unrunPaths: ['Dockerfile'] });
+});
+
+test('a remembered pass of the base commit blames a change for one hour', async () => {
+  const day = join(folder.path, 'day');
+  const files = { ...suite, 'run.sh': `[ -e ${day} ] && echo "not ok date" && exit 1; echo "ok date"` };
+  await rehearse(files);
+  writeFileSync(day, '');
+  vi.useFakeTimers({ toFake: ['Date'], now: Date.now() + 61 * 60_000 });
+  onTestFinished(() => void vi.useRealTimers());
+  expect(await verify(files, harmless)).toMatchObject({
+    problem: { code: 'fails-on-base' },
+    ran: ['change: make test', 'start: make test'],
+  });
+});
+
+test('a change gets three times as long as the base commit took, within the time limit of CI', async () => {
+  const files = withJob(['make test'], { 'timeout-minutes': 60 });
+  expect((await verify(files, harmless)).timeoutsMs[0]).toBe(60 * 60_000);
+  expect((await verify(files, harmless)).timeoutsMs).toEqual([15 * 60_000]);
 });

@@ -2,9 +2,10 @@ import { posix } from 'node:path';
 import { clip } from '../../../base/lines.ts';
 import { checksFile } from '../../../protocol/checks.ts';
 import type { Cause } from '../../pipeline.ts';
+import { preparingActionPattern } from '../commands.ts';
 import { findMistake } from './checks-file.ts';
 import { findRuns, withForgeValues } from './events.ts';
-import { isMapping, resolve, resolveCondition } from './expression.ts';
+import { isMapping, resolve, resolveCondition, type Values } from './expression.ts';
 import { describeEntry, expandMatrix } from './matrix.ts';
 import { isOwnCheckout, readJob } from './read-steps.ts';
 import { createBudget, enter, isTrue, resolveInputs, type Scope, spend, toLocalPath } from './scope.ts';
@@ -120,29 +121,69 @@ function findPublishingRight(
 /** A target triple, such as `aarch64-unknown-linux-gnu`. */
 const crossTargetPattern = /\b(?!x86_64-unknown-linux-gnu\b)\w+-unknown-[\w-]+/;
 
-/** Entries with equal steps are one job. They differ only in versions, and any of those will do. */
+/** Such as `node` and `python-version`. */
+const versionKeyPattern =
+  /^(?:node(?:js)?|bun|deno|python|py|go(?:lang)?|ruby|java|jdk|php|rust|toolchain|dotnet|elixir|otp)(?:[-_]?version)?$/i;
+
+/** The keys of a matrix that choose the version of a tool, by their name or as the input of a setup action. */
+function findVersionKeys({ steps }: JobSyntax, entries: readonly Values[]): readonly string[] {
+  const inputs = steps
+    .filter(({ uses = '' }) => preparingActionPattern.test(uses.replace(/@.*/, '')))
+    .flatMap((step) => Object.entries(step.with).filter(([name]) => /version$|^toolchain$/.test(name)));
+  const used = inputs.flatMap(([, value]) => /^\$\{\{ *matrix\.([\w-]+) *\}\}$/.exec(String(value))?.[1] ?? []);
+  return [...new Set(entries.flatMap(Object.keys))].filter((key) => used.includes(key) || versionKeyPattern.test(key));
+}
+
+interface PlannedEntry {
+  readonly matrix: Values;
+  readonly jobs: readonly CiJob[];
+}
+
+/**
+ * Of entries that differ only in a tool's version, one runs. If their steps are equal, any of their versions will do.
+ * Otherwise, as with `tox -e 3.12`, it is the last release among those with the most steps.
+ */
+function chooseVersions(entries: readonly PlannedEntry[], versionKeys: readonly string[]): readonly PlannedEntry[] {
+  if (new Set(entries.map(({ jobs }) => jobs.map(describeWork).join())).size <= 1) return entries;
+  const countSteps = ({ jobs }: PlannedEntry) =>
+    jobs.flatMap(({ steps }) => steps.filter((one) => !one.leftOut)).length;
+  const isRelease = ({ matrix }: PlannedEntry) =>
+    versionKeys.every((key) => /^(?:[\d.x]*|stable)$/.test(String(matrix[key] ?? '')));
+  return entries
+    .toSorted((a, b) => countSteps(a) - countSteps(b) || Number(isRelease(a)) - Number(isRelease(b)))
+    .slice(-1);
+}
+
+/** Entries with equal steps are one job, which has the setup actions of them all. */
 async function planMatrix(job: JobSyntax, label: Label, workflow: Workflow, outer: Scope): Promise<readonly CiJob[]> {
-  const kept = new Map<string, { readonly entry: string; readonly job: CiJob }>();
   const otherSystems = new Set<string>();
   spend(outer, JSON.stringify(job.strategy).length / 2);
-  for (const matrix of expandMatrix(resolve(job.strategy.matrix, outer.contexts))) {
+  const matrices = expandMatrix(resolve(job.strategy.matrix, outer.contexts));
+  const entries: PlannedEntry[] = [];
+  for (const matrix of matrices) {
     const scope = { ...outer, contexts: { ...outer.contexts, matrix } };
     const system = describeEntry({ labels: resolve(job['runs-on'], scope.contexts) });
     // A job that may fail cannot turn CI red.
     if (isTrue(job['continue-on-error'], scope.contexts)) continue;
     const target = crossTargetPattern.exec(describeEntry(matrix))?.[0];
     if (/windows|macos/i.test(system) || target !== undefined) otherSystems.add(target ?? system);
-    else
-      for (const planned of await planEntry(job, label, workflow, scope)) {
-        const key = planned.id + describeWork(planned);
-        const first = kept.get(key);
-        const setupActions = [...(first?.job.setupActions ?? []), ...planned.setupActions];
-        if (planned.steps.length > 0)
-          kept.set(key, {
-            entry: first?.entry ?? describeEntry(matrix),
-            job: { ...(first?.job ?? planned), setupActions },
-          });
-      }
+    else entries.push({ matrix, jobs: await planEntry(job, label, workflow, scope) });
+  }
+  const versionKeys = findVersionKeys(job, matrices);
+  const variants = Map.groupBy(entries, ({ matrix }) =>
+    JSON.stringify(Object.entries(matrix).filter(([key]) => !versionKeys.includes(key))),
+  );
+  const kept = new Map<string, { readonly entry: string; readonly job: CiJob }>();
+  for (const { matrix, jobs } of [...variants.values()].flatMap((group) => chooseVersions(group, versionKeys))) {
+    for (const planned of jobs.filter(({ steps }) => steps.length > 0)) {
+      const key = planned.id + describeWork(planned);
+      const first = kept.get(key);
+      const setupActions = [...(first?.job.setupActions ?? []), ...planned.setupActions];
+      kept.set(key, {
+        entry: first?.entry ?? describeEntry(matrix),
+        job: { ...(first?.job ?? planned), setupActions },
+      });
+    }
   }
   const jobs = [...kept.values()].map(({ entry, job }, _, all) => {
     const suffix = all.some((other) => other.job !== job && other.job.id === job.id) ? ` (${entry})` : '';

@@ -36,7 +36,7 @@ interface JobState {
   hasPython: boolean;
 }
 
-interface StepScope extends Scope, Pick<CiStep, 'id' | 'mayFail' | 'conditions'> {
+interface StepScope extends Scope, Pick<CiStep, 'id' | 'mayFail' | 'conditions' | 'timeoutMs'> {
   readonly job: JobState;
   /** The variables of the step, and of the steps that led to it. They win over the job's. */
   readonly env: Values;
@@ -93,6 +93,7 @@ export async function readJob(id: string, job: JobSyntax, workflowEnv: Values, o
     id: `${id} `,
     env: {},
     mayFail: false,
+    timeoutMs: readTimeoutMs(job, runnerContexts),
     conditions: [],
     isDetached: false,
   });
@@ -105,6 +106,12 @@ export async function readJob(id: string, job: JobSyntax, workflowEnv: Values, o
     checkoutPath,
     ...(otherCheckouts.length > 0 && { otherCheckouts }),
   };
+}
+
+/** In CI, the shorter of a step's limit and its job's ends the step. */
+function readTimeoutMs(owner: Step | JobSyntax, contexts: Values, outerMs?: number): number | undefined {
+  const minutes = Number(resolveText(owner['timeout-minutes'], contexts));
+  return minutes > 0 ? Math.min(minutes * 60_000, outerMs ?? Infinity) : outerMs;
 }
 
 const fileOf = ({ callers }: Scope): string => callers.at(-1) ?? '';
@@ -146,6 +153,7 @@ async function readSteps(steps: readonly Step[], outer: StepScope): Promise<Valu
       id: `${outer.id}${index}`,
       isDetached: isTrue(step.background, contexts) && !isAwaited(step, steps.slice(index + 1)),
       mayFail: outer.mayFail || isTrue(step['continue-on-error'], contexts),
+      timeoutMs: readTimeoutMs(step, contexts, outer.timeoutMs),
     });
     if (step.id !== undefined) outcomes[step.id] = outcome;
   }
@@ -282,6 +290,7 @@ function readScript(title: string, step: Step, scope: StepScope): CiStep {
     folder,
     env,
     mayFail: scope.mayFail,
+    timeoutMs: scope.timeoutMs,
     script,
     // Double quotes keep words together.
     shell: (shell.match(/(?:"[^"]*"|[^\s"])+/g) ?? []).map((word) => word.replaceAll('"', '')),

@@ -63,7 +63,8 @@ const lowerPriorityScript = `{
 
 /** A time budget for one or more commands: the remaining time limits, and the signal that aborts the commands. */
 export interface Deadline {
-  readonly remainingLimits: () => TimeLimits;
+  /** `timeoutMs` replaces the default time of one command. It does not extend an end that several commands share. */
+  readonly remainingLimits: (timeoutMs?: number) => TimeLimits;
   readonly signal: AbortSignal;
 }
 
@@ -72,8 +73,8 @@ const setupTimeoutMs = 10 * 60_000;
 /** Returns a deadline that ends `limitMs` from now at the latest. It leaves at least 1 ms, even after its end. */
 export function limitDeadline(deadline: Deadline, limitMs: number): Deadline {
   const endsAt = performance.now() + limitMs;
-  const remainingLimits = (): TimeLimits => {
-    const { wallMs, idleMs } = deadline.remainingLimits();
+  const remainingLimits = (timeoutMs?: number): TimeLimits => {
+    const { wallMs, idleMs } = deadline.remainingLimits(timeoutMs);
     return { wallMs: Math.max(1, Math.min(wallMs, endsAt - performance.now())), idleMs };
   };
   return { ...deadline, remainingLimits };
@@ -84,6 +85,12 @@ export const createSetupDeadline = (limits: TimeLimits, signal: AbortSignal): De
   limitDeadline({ remainingLimits: () => limits, signal }, Math.min(setupTimeoutMs, limits.wallMs));
 
 export const testTimeoutMs = 15 * 60_000;
+
+/** Gives each command its own time. A command that was given more than the default may also be silent for that long. */
+export const createTestDeadline = (idleMs: number, signal: AbortSignal): Deadline => ({
+  remainingLimits: (wallMs = testTimeoutMs) => ({ wallMs, idleMs: wallMs > testTimeoutMs ? wallMs : idleMs }),
+  signal,
+});
 
 /** Runs a repository's commands in one clone. The commands are untrusted, so they run in the sandbox. */
 export class Shell {

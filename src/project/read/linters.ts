@@ -1,0 +1,48 @@
+/** Tells a detected test command that may run no tests. Such a command must prove itself with a test count. */
+import type { ProjectCommand } from '../../ecosystems/ecosystem.ts';
+import { mayHoldTests } from '../../ecosystems/table.ts';
+import type { Tree } from '../../ecosystems/tree.ts';
+import { type Doubt, isProse } from '../pipeline.ts';
+import { expandCommand } from './expand-command.ts';
+import type { ScriptCommand } from './script.ts';
+
+/** What starts a program of the project's packages. */
+const launcherPattern =
+  /^(?:(?:uv|poetry|pdm|pipenv|hatch|bun) run|(?:bundle|p?npm) exec|npx|bunx|uvx|yarn|pnpm|\S*python[\d.]* -m) (?:-\S+ )*|^\S*\//;
+
+/** Programs that read the code and never run it: linters, formatters, and checkers of types or syntax. */
+const linterPatterns = [
+  /^(?:[\w-]*lint(?:-cli2?)?|prettier|biome|standard|xo|jshint|knip|cspell|codespell|typos|tsc|vue-tsc|svelte-check)(?: |$)/,
+  /^(?:ruff|flake8|pyflakes|pycodestyle|pydocstyle|mypy|(?:based)?pyright|ty|black|isort|bandit|compileall|py_compile)(?: |$)/,
+  /^(?:pre-commit|shellcheck|shfmt|gofmt|staticcheck|rubocop|phpstan|psalm|phpcs|cppcheck|clang-(?:format|tidy))(?: |$)/,
+  /^(?:go (?:vet|fmt)|cargo (?:clippy|fmt|check)|(?:next|ng|deno) lint|astro check|terraform (?:fmt|validate))(?: |$)/,
+  /^(?:node (?:--check|-c)|(?:ba)?sh -n|ruby -c|php -l) /,
+];
+
+/** A pipe or a substitution may hide another program, as in `echo 1 + 1 | ./calculator`. */
+const hidesProgram = ({ text }: ScriptCommand): boolean => /[`|]|[$<]\(/.test(text.replace(/ \|\| true$/, ''));
+
+/** Whether the command only prints, changes the shell or installs. */
+export const isNeutral = (command: ScriptCommand): boolean =>
+  !hidesProgram(command) &&
+  /^(?:echo|printf|true|:|exit|cd|set|export|(?:uv|poetry|p?npm|pip3?) (?:sync|install|ci))(?: |$)/.test(
+    command.words.join(' '),
+  );
+
+const isLinter = (command: ScriptCommand): boolean =>
+  !hidesProgram(command) &&
+  linterPatterns.some((pattern) => pattern.test(command.words.join(' ').replace(launcherPattern, '')));
+
+/** Shell scripts and their inputs follow no language's convention, as in `test.sh` and `testsuite/sum.in`. */
+const otherTestFilePattern = /(?:^|\/)(?:(?:run|unit)?tests?[.-][^/]*$|(?:testsuite|e2e)\/)|\.bats$/;
+
+const hasTestFiles = ({ paths }: Tree): boolean =>
+  paths.some(
+    (path) => (mayHoldTests(path) || otherTestFilePattern.test(path)) && !isProse(path) && !/(?:^|\/)\./.test(path),
+  );
+
+export async function findDoubt(project: Tree, command: ProjectCommand): Promise<Doubt | undefined> {
+  const commands = await expandCommand(project.root, command);
+  if (commands.every((one) => isNeutral(one) || isLinter(one))) return 'only-linters';
+  return hasTestFiles(project) ? undefined : 'no-test-files';
+}

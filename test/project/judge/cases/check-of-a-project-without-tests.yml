@@ -1,0 +1,3 @@
+files: { Makefile: "check:\n\t./look-at-it", src/price.js: a }
+change: { src/price.js: b }
+onChange: { make check: '' }

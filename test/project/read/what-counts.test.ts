@@ -1,0 +1,103 @@
+import { describe, expect, test } from 'vitest';
+import { jobsOf, usualWayOf } from '../../../src/project/pipeline.ts';
+import { type RepositoryCase, readCase } from '../cases.ts';
+import { $ } from '../support.ts';
+
+type Files = RepositoryCase['files'];
+
+const read = async (files: Files, changedPath: string, ci?: RepositoryCase['ci']) =>
+  (await readCase({ files, ...(ci && { ci }), change: { [changedPath]: 'changed' } })).pipeline;
+const withScripts = (scripts: object): Files => ({ 'package.json': { scripts } });
+
+describe('a detected command must print a test count', () => {
+  const doubtsOf = async (files: Files) => (await read(files, 'a.js')).suites.map(({ doubt }) => doubt);
+
+  test.each<[Files]>([
+    [withScripts({ test: 'eslint . && tsc --noEmit' })],
+    [withScripts({ test: 'npm run lint && yarn types', lint: 'npx prettier --check .', types: 'tsc' })],
+    [withScripts({ test: 'run-s lint:*', 'lint:js': 'standard', 'lint:css': 'stylelint .' })],
+    [withScripts({ test: 'echo "No tests yet" && exit 0' })],
+    [{ Makefile: 'check:\n\t@echo Checking\n\tpoetry run ruff check .\n\t-python3 -m mypy src\n' }],
+    [
+      {
+        Makefile:
+          'RUFF ?= uv run ruff\ntest: lint\n\t$(MAKE) syntax\nlint:\n\t$(RUFF) check\nsyntax:\n\tnode --check a.js',
+      },
+    ],
+    [{ Makefile: 'check:\n\tgo vet ./...\n\tcargo fmt --check\n\tsh -n run.sh\n' }],
+  ])('if it runs only linters: %j', async (files) => {
+    expect(await doubtsOf({ ...files, 'test/a.test.js': '' })).toEqual(['only-linters']);
+  });
+
+  test('if its project has no test files', async () => {
+    const files = { ...withScripts({ test: 'node a.js' }), '.github/test.yml': '', 'test/README.md': '' };
+    expect(await doubtsOf(files)).toEqual(['no-test-files']);
+  });
+
+  test.each<[Files]>([
+    [withScripts({ test: 'eslint . && node test/lint.js' })],
+    [withScripts({ test: 'eslint .', posttest: 'node all.js' })],
+    [withScripts({ test: 'npm run test --workspaces' })],
+    [{ Makefile: 'check: lint unit\nlint:\n\truff check\nunit:\n\t./check\n' }],
+    [{ Makefile: 'test: $(CASES)\n\techo done\n' }],
+    [{ Makefile: 'include rules.mk\ntest: unit\n\tshellcheck run.sh\n' }],
+    [{ Makefile: 'test:\n\techo "$$(./all)"\n' }],
+    [{ Makefile: 'test:\n\techo 1 + 1 | ./calculator\n' }],
+  ])('not if it may run the test files: %j', async (files) => {
+    expect(await doubtsOf({ ...files, 'test.sh': '' })).toEqual([undefined]);
+  });
+
+  test('not if the repository or the user has named it as the tests', async () => {
+    const files = withScripts({ test: 'eslint .' });
+    const checks = { jobs: { test: { steps: [{ run: 'npm test' }] } } };
+    expect(await doubtsOf({ ...files, '.peer/checks.yml': checks })).toEqual([undefined]);
+    const pc = { settings: { setup: null, verify: 'npm test', lend: {} } };
+    const { pipeline } = await readCase({ files, change: { 'a.js': '' }, pc });
+    expect(pipeline.suites.map(({ doubt }) => doubt)).toEqual([undefined]);
+  });
+});
+
+describe('a manifest or a lock file', () => {
+  const python = { 'api/requirements.txt': 'pytest', 'api/test_a.py': '' };
+  const web = { 'web/package.json': { name: 'web' }, 'web/yarn.lock': '' };
+  const findTests = async (...args: Parameters<typeof read>) =>
+    (await read(...args)).sources.map(({ suiteIds }) => suiteIds);
+
+  test.each<[string, Files, readonly string[]]>([
+    ['web/yarn.lock', { ...web, ...python }, []],
+    ['web/yarn.lock', { ...web, ...withScripts({ test: 'jest' }) }, []],
+    ['web/yarn.lock', { ...web, ...python, Makefile: 'test:\n\tcd api && uv run pytest' }, []],
+    ['web/yarn.lock', { ...web, ...python, Makefile: 'test:\n\t./test-all.sh' }, [' make test']],
+    ['api/requirements.txt', { ...web, ...python }, ['api pytest']],
+    ['tool/Pipfile.lock', { ...python, 'tool/pyproject.toml': '' }, []],
+    ['uv.lock', { ...withScripts({ test: 'jest' }), 'pyproject.toml': '' }, []],
+  ])('needs the tests of its own project: %s in %j', async (path, files, suiteIds) => {
+    expect(await findTests(files, path)).toEqual([suiteIds]);
+  });
+
+  test('may get those tests from CI', async () => {
+    const ci = { web: { steps: ['cd web && npx jest'] } };
+    expect(await findTests({ ...web, ...python }, 'web/yarn.lock', ci)).toEqual([['JavaScript web']]);
+  });
+
+  test('among the fixtures needs none', async () => {
+    expect(await findTests(python, 'api/fixtures/package.json')).toEqual([]);
+  });
+});
+
+describe('the time limit of the tests', () => {
+  const step = (minutes: unknown) => ({ run: 'make test', 'timeout-minutes': minutes });
+  test.each<[object, number | undefined]>([
+    [{ steps: ['make test'] }, undefined],
+    [{ steps: [step(40)] }, 40],
+    [{ steps: ['make test'], 'timeout-minutes': 30 }, 30],
+    [{ steps: [step(60)], 'timeout-minutes': 45 }, 45],
+    [{ steps: ['./run-tests.sh'], 'timeout-minutes': 30 }, 30],
+    [{ steps: [step($('matrix.minutes'))], strategy: { matrix: { minutes: [25] } } }, 25],
+    [{ steps: [step($('vars.MINUTES'))] }, undefined],
+  ])('is that of CI: %j', async (job, minutes) => {
+    const pipeline = await read({ Makefile: 'test:' }, 'a.c', { test: { steps: [], ...job } });
+    const [first] = jobsOf(pipeline, pipeline.suites.flatMap(usualWayOf));
+    expect(first?.steps.map(({ timeoutMs }) => timeoutMs)).toEqual([minutes && minutes * 60_000]);
+  });
+});
