@@ -105,8 +105,17 @@ export interface PullCheck {
   readonly isCancelled?: true;
   /** Set for a job or a run of a workflow, on a forge that lists its unfinished runs as checks. */
   readonly workflowId?: number;
-  /** Set for a workflow run that waits for an `approval`, could not start its jobs, or was `cancelled` before any. */
+  /** The name of the workflow, for a job or a run of the forge's own CI. */
+  readonly workflowName?: string;
+  /** Set for a workflow run that waits for an `approval`, has failed outside its jobs, or was `cancelled` outside them. */
   readonly obstacle?: 'approval' | 'startup' | 'cancelled';
+  /**
+   * The run with that obstacle says nothing about the commit: it waits for approval, or has ended without any job. The
+   * forge does not say whether an invalid file or a policy has kept it from starting.
+   */
+  readonly hasNoResult?: true;
+  /** The check belongs to a review and not to CI. See `counted-checks.ts`. */
+  readonly isAuxiliary?: true;
 }
 
 /** Gitea names a job after its event too, which on the base branch is another one: `CI / test (push)`. */
@@ -169,6 +178,8 @@ export interface FailureDetails {
 export interface MergeRules {
   /** The names of the checks that must pass. */
   readonly requiredChecks: ReadonlySet<string>;
+  /** Every check that matches one of these must pass too. */
+  readonly requiredPatterns?: readonly RegExp[];
   readonly requiresResolvedThreads: boolean;
 }
 
@@ -234,6 +245,8 @@ export interface Reviews {
    * this login may not read some kinds of checks.
    */
   listChecks(commit: CommitId): Promise<{ readonly checks: readonly PullCheck[]; readonly isComplete: boolean }>;
+  /** Call it if the head has no checks. Returns whether it may have had some, which the forge has deleted for their age. */
+  haveChecksExpired?(pull: Pick<Pull, 'number' | 'branch' | 'base' | 'head' | 'openedAt'>): Promise<boolean>;
   fetchFailureDetails(check: PullCheck): Promise<FailureDetails>;
   fetchMergeRules(base: string): Promise<MergeRules>;
   /**

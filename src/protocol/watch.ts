@@ -43,6 +43,9 @@ export const watchBaseSchema = z
 
 export const maxOpenSchema = z.int().min(0).max(Limits.maxOpen);
 
+/** The names of checks or workflows. `excessBytesOf` limits them further. */
+export const ignoredChecksSchema = z.array(z.string().trim().min(1).max(Limits.unknownFields)).max(100);
+
 export const watchKeySchema = z
   .string()
   .max(201)
@@ -85,6 +88,8 @@ export const watchSchema = extensible({
   with: otherRepositoryIdsSchema.optional(),
   /** The most issues that may be in progress or in review at once. Absent or 0: no limit. */
   maxOpen: maxOpenSchema.optional(),
+  /** The CI checks that do not count, unless the forge requires them. */
+  ignored: ignoredChecksSchema.readonly().optional(),
 });
 export type Watch = Readonly<z.infer<typeof watchSchema>>;
 
@@ -95,6 +100,12 @@ export type Watch = Readonly<z.infer<typeof watchSchema>>;
 export function excessBytesOf({ owner, name, label, since, bots, budgetUsd, ...laterFields }: Watch): number {
   return Math.max(0, encodeCbor(laterFields).length - Limits.unknownFields);
 }
+
+/**
+ * Whether a PC with this version of issue-mesh polls by older rules than this one. Before 0.3.0, a poller ignores
+ * `ignored`, pushes to long-lived branches, and keeps an approval when the base branch changes.
+ */
+export const pollsByOlderRules = (version: string): boolean => /^0\.[0-2]\./.test(version);
 
 export const watchKeyOf = ({ owner, name }: Pick<Watch, 'owner' | 'name'>): WatchKey =>
   `${owner}/${name}`.toLowerCase() as WatchKey;

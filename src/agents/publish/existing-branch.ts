@@ -110,7 +110,11 @@ export class ExistingBranchPublisher implements Publisher {
   async endWithoutChanges(summary: string | null, tip: CommitId): Promise<PublishOutcome> {
     const { followUp } = this.#target;
     if (followUp?.why !== 'reviews' && !hasNothingToDo(summary) && (await this.#readTextChange()) === null)
-      return unchangedResult(summary, null, followUp === null);
+      return unchangedResult(
+        summary && [summary, ...adviseOnChecks(this.#target)].join('\n\n'),
+        null,
+        followUp === null,
+      );
     return this.#reply(tip, { summary, verdict: createVerdict('not-run'), files: [], isUnchanged: true }, false);
   }
 
@@ -150,7 +154,13 @@ export class ExistingBranchPublisher implements Publisher {
     if (strandedWork.length > 0 && !isAdopted) await markAsPartial(this.#deps, pull.number);
     // The description of a person's pull request has no verdict.
     const warnings = isAdopted ? listWarnings(description.verdict) : [];
-    const omissions = [...warnings, ...formatOmissions(job.task, description), ...(textNotice ? [textNotice] : [])];
+    const advice = isUnchanged ? adviseOnChecks(this.#target) : [];
+    const omissions = [
+      ...warnings,
+      ...formatOmissions(job.task, description),
+      ...(textNotice ? [textNotice] : []),
+      ...advice,
+    ];
     const hasMoreToSay = omissions.length > 0 || isSummaryUnused(agentText, requestIds);
     const isExplained = replies.length > 0 && followUp?.why === 'reviews' && !hasMoreToSay;
     const explanation = isExplained
@@ -169,6 +179,12 @@ export class ExistingBranchPublisher implements Publisher {
     return outcome;
   }
 }
+
+/** For an agent that has found nothing to repair. */
+const adviseOnChecks = ({ followUp }: ExistingBranch): readonly string[] =>
+  followUp?.why === 'checks'
+    ? ['If no commit can fix a CI check, `peer watch --ignore-check NAME` lets issue-mesh ignore that check.']
+    : [];
 
 /** Whether the pull request edits old tests, but neither this commit nor what it merges has touched any of them. */
 function hasSameTests({ verdict, files, mergedFiles = [] }: WorkDescription): boolean {

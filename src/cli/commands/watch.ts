@@ -5,6 +5,7 @@ import { forgeAddress } from '../../forge/http/address.ts';
 import { slugOf } from '../../forge/names.ts';
 import type { WatchRequest } from '../../peer/control/watch-schemas.ts';
 import { createTextParser, parseUsdOption } from '../../peer/home/settings/flag-parsers.ts';
+import { Limits } from '../../protocol/values/limits.ts';
 import { connectToMesh } from '../connection.ts';
 import { type Context, clientOf } from '../context.ts';
 import { isWatched } from '../forge/is-watched.ts';
@@ -24,8 +25,16 @@ interface WatchFlags {
   readonly maxOpen?: number;
   /** False for `--no-with`. */
   readonly with?: readonly string[] | false;
+  /** False for `--no-ignore-check`. */
+  readonly ignoreCheck?: readonly string[] | false;
   readonly json?: boolean;
 }
+
+/** Commas do not separate names, because that of a matrix job has them: `test (ubuntu, 20)`. */
+const collectCheckName = (text: string, previous?: readonly string[] | false): readonly string[] => [
+  ...(previous || []),
+  createTextParser(Limits.unknownFields)(text),
+];
 
 export function addWatchCommand(program: Command, context: Context): void {
   program
@@ -48,6 +57,12 @@ export function addWatchCommand(program: Command, context: Context): void {
     .option('--base <branch>', 'the base branch of pull requests (default: the default branch)')
     .option('--auto-merge', "merge the mesh's pull requests after an approval, or once required checks pass")
     .option('--no-auto-merge', 'merge only after `/peer merge` (default)')
+    .option(
+      '--ignore-check <name>',
+      'a CI check or workflow that neither blocks a merge nor starts an agent; may be repeated',
+      collectCheckName,
+    )
+    .option('--no-ignore-check', 'let every CI check count (default)')
     .option(...withOption)
     .option('--no-with', 'let the agent read no other repository (default)')
     .option('--json', 'as JSON')
@@ -60,6 +75,7 @@ Examples:
   peer watch                              # list
   peer watch --repo acme/widgets --budget-usd 2
   peer watch --repo acme/widgets --max-open 3
+  peer watch --repo acme/widgets --ignore-check upload
   peer watch --label agent --backlog      # in a clone of the repository
 
 Work on an issue starts when somebody with write access puts the label on it, or
@@ -112,13 +128,14 @@ async function listWatches(context: Context, json: boolean): Promise<void> {
  */
 async function saveWatch(
   context: Context,
-  { repo, allowBot, with: otherTexts, json, backlog = false, ...watchOptions }: WatchFlags,
+  { repo, allowBot, with: otherTexts, ignoreCheck, json, backlog = false, ...watchOptions }: WatchFlags,
 ): Promise<void> {
   const bots = allowBot === undefined ? {} : { bots: [...allowBot] };
   const request: WatchRequest = {
     ...watchOptions,
     ...bots,
     ...(otherTexts !== undefined && { with: await parseWithFlag(context, otherTexts || []) }),
+    ...(ignoreCheck !== undefined && { ignoredChecks: [...(ignoreCheck || [])] }),
     repo: await resolveHostedRepository(context, repo),
     backlog,
   };

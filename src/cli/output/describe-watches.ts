@@ -35,7 +35,7 @@ export function describeWatches(
       [table],
       settingNotes,
       watches.flatMap(scheduleLines),
-      problems,
+      [...problems, ...watches.flatMap(pollerProblemLines)],
       refusedEventLines(watches, nowMs),
       rateLimitLines,
     ),
@@ -54,6 +54,7 @@ const settingLines = ({
   autoMerge,
   here,
   with: others,
+  ignoredChecks,
 }: WatchJson): readonly string[] => [
   ...(formerly === undefined ? [] : [`renamed from ${formerly}`]),
   ...(bots.length === 0 ? [] : [`${bots.join(', ')} can also start work`]),
@@ -62,11 +63,17 @@ const settingLines = ({
     ? []
     : [`at most ${pluralize(maxOpen, 'issue is', 'issues are')} in progress or in review at a time`]),
   ...(base === undefined ? [] : [`pull requests go to ${sanitizeLine(base)}`]),
+  ...(ignoredChecks === undefined
+    ? []
+    : [`these CI checks do not count: ${ignoredChecks.map((name) => `"${sanitizeLine(name)}"`).join(', ')}`]),
   ...(autoMerge === true && here?.mergeProblem === undefined
     ? ['pull requests are merged after an approval, or once the required checks pass']
     : []),
   ...(here?.mergeProblem === undefined ? [] : [`no auto-merge: ${sanitizeLine(here.mergeProblem)}`]),
 ];
+
+const pollerProblemLines = ({ pollerProblem }: WatchJson): readonly string[] =>
+  pollerProblem === undefined ? [] : [`problem: ${sanitizeLine(pollerProblem)}`];
 
 export const formatOthers = (others: NonNullable<WatchJson['with']>): string =>
   others
@@ -121,6 +128,7 @@ export function describeWatchReply({ watch, backlog, notes }: WatchReply): strin
   return [
     `watching ${formatWatchSummary(watch)}`,
     ...settings,
+    ...pollerProblemLines(watch),
     ...notes.map((note) => `note: ${sanitizeLine(note)}`),
     ...backlogLines,
     `To check that the repository's setup and tests work, run \`peer doctor --repo ${sanitizeLine(watch.repository)}\` on each PC. This starts no agent.`,

@@ -6,6 +6,7 @@ import type { RouteRequest } from '../../peer/control/routes.ts';
 import type { Draft } from '../../protocol/task/draft.ts';
 import { wallMs } from '../../protocol/values/ids.ts';
 import { pullKeyPrefix } from '../../protocol/values/task-key.ts';
+import { findWatchOf } from '../../protocol/watch.ts';
 import { Writers } from '../../watch/commands/writers.ts';
 import { Follower } from '../../watch/follow-up/follower.ts';
 import { findPushObstacle } from '../../watch/follow-up/open-pull.ts';
@@ -39,11 +40,13 @@ export async function findWaitingWork(
   const now = () => wallMs(Date.now());
   const ownPull = mesh.listMeshPulls(repository).find((tracked) => tracked.number === number);
   const tracked = ownPull ?? { number, task: null, issue: null, askedAt: now() };
+  const watch = findWatchOf({ type: 'github', ...repository, server: server.id }, service.view().watches());
   const follower = new Follower({
     forge,
     mesh,
     now,
     commands: requestsOnly({ forge, mesh, writers: new Writers(forge) }),
+    listIgnoredChecks: () => watch?.ignored ?? [],
     listAdoptedPulls: () => [],
   });
   const { followUps, notes } = await follower.listWaiting(tracked, pull);

@@ -15,12 +15,14 @@ const cancelledText = 'Has been cancelled';
 const skippedText = 'Has been skipped';
 
 const statusSchema = z.object({
+  id: z.int(),
   context: z.string(),
   status: z.string(),
   description: z.string(),
   target_url: z.string(),
   updated_at: timeSchema,
 });
+type Status = z.infer<typeof statusSchema>;
 const statusesSchema = z.object({ statuses: listOf(statusSchema) }).transform(({ statuses }) => statuses);
 const runsSchema = z.object({ workflow_runs: listOf(z.object({ id: z.int(), html_url: z.string() })) });
 const jobsSchema = z.object({ jobs: listOf(z.object({ id: z.int(), html_url: z.string() })) });
@@ -30,12 +32,13 @@ const jobPagePattern = /^(?:\/[\w.-]+)+(\/actions\/runs\/\d+)\/jobs\/\d+$/;
 
 /** Every check is a commit status, also a job of Actions. */
 export async function listChecks(api: GiteaApi, path: string, commit: CommitId): Promise<readonly PullCheck[]> {
-  const statuses = await api.list(statusesSchema, `${path}/commits/${commit}/status`);
+  const statuses = await listStatuses(api, `${path}/commits/${commit}`);
   return statuses.map((status) => {
     const { context: name, description: outputText, target_url: link, updated_at: updatedAt } = status;
     const state = stateOf(status);
     const url = link === '' ? null : (URL.parse(link, api.url)?.href ?? null);
     const pendingSince = wallMs(updatedAt + (jobPagePattern.test(link) ? longJobMs : 0));
+    const [workflowName] = jobPagePattern.test(link) ? name.split(' / ') : [];
     return {
       name,
       state,
@@ -44,6 +47,7 @@ export async function listChecks(api: GiteaApi, path: string, commit: CommitId):
       heardAt: updatedAt,
       jobId: null,
       annotatedRunId: null,
+      ...(workflowName !== undefined && { workflowName }),
       ...(state === 'running' && { pendingSince }),
       // Older servers report a skipped job as a success.
       ...(state === 'passed' && (status.status === 'skipped' || outputText === skippedText) && { isSkipped: true }),
@@ -52,7 +56,26 @@ export async function listChecks(api: GiteaApi, path: string, commit: CommitId):
   });
 }
 
-function stateOf({ status, description }: z.infer<typeof statusSchema>): PullCheck['state'] {
+/** Lists the latest status of each name. If two runs report under one name, that of a cancelled run does not count. */
+async function listStatuses(api: GiteaApi, commitPath: string): Promise<readonly Status[]> {
+  const latest = await api.list(statusesSchema, `${commitPath}/status`);
+  const isCancelled = ({ description }: Status): boolean => description === cancelledText;
+  if (!latest.some(isCancelled)) return latest;
+  const history = await api.list(listOf(statusSchema), `${commitPath}/statuses`);
+  const results = history
+    .filter(
+      (status) =>
+        !isCancelled(status) &&
+        ['success', 'failure', 'error'].includes(status.status) &&
+        status.description !== skippedText,
+    )
+    .toSorted((a, b) => a.id - b.id);
+  return latest.map(
+    (status) => (isCancelled(status) && results.findLast(({ context }) => context === status.context)) || status,
+  );
+}
+
+function stateOf({ status, description }: Status): PullCheck['state'] {
   if (status === 'pending') return 'running';
   // Forgejo does not merge on a warning, and no log says what to fix.
   if (status === 'warning') return 'stopped';

@@ -142,8 +142,14 @@ export class GiteaReviews implements Reviews {
 
   async fetchMergeRules(base: string): Promise<MergeRules> {
     // A pattern such as `CI / *` is not the name of a check that could be missing.
-    const names = requiredChecksOf(await this.#findBranch(base)).filter((pattern) => !/[*?[{\\]/.test(pattern));
-    return { requiredChecks: new Set(names), requiresResolvedThreads: false };
+    const isGlob = (pattern: string): boolean => /[*?[{\\]/.test(pattern);
+    const patterns = requiredChecksOf(await this.#findBranch(base));
+    const globs = patterns.filter(isGlob);
+    return {
+      requiredChecks: new Set(patterns.filter((pattern) => !isGlob(pattern))),
+      ...(globs.length > 0 && { requiredPatterns: globs.map(toRegExp) }),
+      requiresResolvedThreads: false,
+    };
   }
 
   fetchFingerprints(numbers: readonly number[]) {
@@ -312,9 +318,13 @@ const withDraftPrefix = (title: string, isDraft: boolean): string =>
   `${isDraft ? 'WIP: ' : ''}${title.replace(draftPrefix, '')}`;
 
 /** A pattern is a glob such as `CI / *`. Its rarer forms are read as `*`, so more checks may have to pass. */
-function havePassed(pattern: string, checks: readonly PullCheck[]): boolean {
+function toRegExp(pattern: string): RegExp {
   const literals = pattern.split(/(?:[*?]|\[.*?\]|\{.*?\}|\\.)+/).map((text) => text.replaceAll(/\W/g, '\\$&'));
-  const matching = checks.filter(({ name }) => new RegExp(`^${literals.join('.*')}$`).test(name));
+  return new RegExp(`^${literals.join('.*')}$`);
+}
+
+function havePassed(pattern: string, checks: readonly PullCheck[]): boolean {
+  const matching = checks.filter(({ name }) => toRegExp(pattern).test(name));
   return matching.length > 0 && matching.every(({ state }) => state === 'passed');
 }
 

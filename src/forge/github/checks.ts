@@ -14,7 +14,7 @@ import {
   type WorkflowRun,
   workflowRunSchema,
 } from './schemas.ts';
-import { keepNewestRuns, toRunCheck } from './workflow-runs.ts';
+import { copilotReviewName, hasRunPassed, isAuxiliaryRun, keepNewestRuns, toRunCheck } from './workflow-runs.ts';
 
 /** How long to wait before retrying a request that GitHub denied. The user may grant the permission in the meantime. */
 const forbiddenRetryMs = 3_600_000;
@@ -45,6 +45,8 @@ const fromCheckRun = (run: CheckRun, workflowId?: number): PullCheck => ({
   ...(run.conclusion === 'skipped' && { isSkipped: true }),
   ...(run.conclusion === 'cancelled' && { isCancelled: true }),
   ...(workflowId !== undefined && { workflowId }),
+  // A token that may not read workflow runs knows Copilot's review only by this name.
+  ...(run.name === copilotReviewName && { isAuxiliary: true }),
   jobId: (run.app?.slug ?? actionsAppSlug) === actionsAppSlug ? run.id : null,
   annotatedRunId: run.output?.annotations_count ? run.id : null,
   outputText: [run.output?.title, run.output?.summary, run.output?.text]
@@ -81,13 +83,29 @@ function keepLatestSuites(runs: readonly CheckRun[]): readonly CheckRun[] {
 export function toChecks(checkRuns: readonly CheckRun[], workflowRuns: readonly WorkflowRun[]): readonly PullCheck[] {
   const belongsTo = (job: CheckRun, { check_suite_id: id }: WorkflowRun): boolean =>
     id !== undefined && suiteOf(job) === id;
-  const runs = keepNewestRuns(workflowRuns).map((run) => ({
-    run,
-    jobs: checkRuns.filter((job) => belongsTo(job, run)).map((job) => fromCheckRun(job, run.workflow_id)),
-  }));
-  const ofWorkflows = runs.flatMap((one) => one.jobs.concat(toRunCheck(one, runs) ?? []));
+  const runs = keepNewestRuns(workflowRuns).map((run) => {
+    const jobs = checkRuns.filter((job) => belongsTo(job, run));
+    return { run, jobs: jobs.map((job) => fromCheckRun(job, run.workflow_id)), isAuxiliary: isAuxiliaryRun(run, jobs) };
+  });
+  const countedRuns = runs.filter(({ isAuxiliary }) => !isAuxiliary);
+  const ofWorkflows = runs.flatMap((one) =>
+    one.jobs.concat(toRunCheck(one, countedRuns) ?? []).map(
+      (check): PullCheck => ({
+        ...check,
+        workflowName: one.run.name || one.run.path,
+        ...(one.isAuxiliary && { isAuxiliary: true }),
+      }),
+    ),
+  );
   const others = checkRuns.filter((job) => !workflowRuns.some((run) => belongsTo(job, run)));
   return [...ofWorkflows, ...keepLatestSuites(others).map((run) => fromCheckRun(run))];
+}
+
+interface CheckList {
+  readonly checks: readonly PullCheck[];
+  readonly isComplete: boolean;
+  /** Whether all that the token can read has passed, also the workflow runs that newer ones have replaced. */
+  readonly hasAllPassed: boolean;
 }
 
 type Endpoint = 'check-runs' | 'actions' | 'statuses';
@@ -103,7 +121,7 @@ export class Checks {
   }
 
   /** Lists check runs, workflow runs and statuses. Falls back to Actions jobs if the token may not read check runs. */
-  async list(ref: string): Promise<{ readonly checks: readonly PullCheck[]; readonly isComplete: boolean }> {
+  async list(ref: string): Promise<CheckList> {
     // Read the workflow runs first: a run that has finished by then has all its jobs in the next answer.
     const workflowRuns = (await this.#ifAllowed('actions', () => this.#listWorkflowRuns(ref))) ?? [];
     const runs = await this.#ifAllowed('check-runs', () =>
@@ -114,7 +132,8 @@ export class Checks {
       this.#client.list(statusSchema.transform(fromStatus), `/commits/${ref}/status`, {}, { key: 'statuses' }),
     );
     const checks = [...toChecks(runsOrJobs, workflowRuns), ...(statuses ?? [])];
-    return { checks, isComplete: runs !== null && statuses !== null };
+    const hasAllPassed = workflowRuns.every(hasRunPassed) && checks.every(({ state }) => state === 'passed');
+    return { checks, isComplete: runs !== null && statuses !== null, hasAllPassed };
   }
 
   async fetchFailureDetails({ jobId, annotatedRunId }: PullCheck): Promise<FailureDetails> {

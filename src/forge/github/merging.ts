@@ -23,11 +23,11 @@ export async function fetchRuleState(client: RepositoryClient, checks: Checks, n
   const needsReview = requiredApprovals > 0 || reviewDecision !== null;
   const demand = needsReview ? 'review' : requiredChecks.size > 0 ? 'checks' : 'nothing';
   if (lacksApprovals || (reviewDecision ?? 'APPROVED') !== 'APPROVED') return { demand, wait: 'review' };
-  const { checks: runs, isComplete } = await checks.list(head.sha);
+  const { checks: runs, isComplete, hasAllPassed } = await checks.list(head.sha);
   const runsByName = Map.groupBy(withoutCancelledTwins(runs), ({ name }) => name);
   const hasPassed = (name: string) => runsByName.get(name)?.every(({ state }) => state === 'passed') ?? !isComplete;
   // `UNSTABLE` says that a check is red or running, also one that this token may not read.
-  const hidesCheck = !isComplete && mergeStateStatus === 'UNSTABLE' && runs.every(({ state }) => state === 'passed');
+  const hidesCheck = !isComplete && mergeStateStatus === 'UNSTABLE' && hasAllPassed;
   if (hidesCheck || ![...requiredChecks].every(hasPassed)) return { demand, wait: 'ci' };
   if (mergeableStates.includes(mergeStateStatus)) return { demand, wait: null };
   return { demand, wait: mergeStateStatus === 'UNKNOWN' ? 'forge' : 'rules' };

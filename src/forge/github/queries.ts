@@ -306,7 +306,7 @@ export const enqueueMutation = {
   }`,
   schema: z.unknown(),
   problem: 'GitHub does not add it to the merge queue',
-  fix: 'add it yourself',
+  fix: 'check the rules of the base branch, and what the token may do',
 };
 
 export const dequeueMutation = {
@@ -323,5 +323,5 @@ export const mergeMutation = {
   }`,
   schema: z.unknown(),
   problem: 'GitHub does not merge it',
-  fix: 'merge it yourself',
+  fix: 'check the rules of the base branch, and what the token may do',
 };

@@ -1,8 +1,9 @@
 import { z } from 'zod';
 import { nullIfInaccessible, nullIfNotFound } from '../errors.ts';
-import type { Reviews, ThreadStatus } from '../reviews.ts';
+import type { Pull, Push, Reviews, ThreadStatus } from '../reviews.ts';
 import { Checks } from './checks.ts';
 import { pageSize, type RepositoryClient } from './client.ts';
+import { haveChecksExpired } from './expired-checks.ts';
 import { Fingerprints } from './fingerprints.ts';
 import { createMergeQueue, fetchRuleState, merge, rethrowWorkflowRefusal } from './merging.ts';
 import {
@@ -50,22 +51,14 @@ export function createReviews(client: RepositoryClient): Reviews {
     },
     listCommitMessages: async (pull) =>
       (await nullIfNotFound(client.list(messageSchema, `/pulls/${pull}/commits`))) ?? [],
-    async listPushes({ branch, openedAt }) {
-      const query = { ref: `refs/heads/${branch}`, per_page: pageSize };
-      const activities = await nullIfInaccessible(client.get(z.array(activitySchema), '/activity', query));
-      // A bot uses one branch name for many pull requests.
-      const createdAt =
-        activities?.find(({ activity_type: type, timestamp }) => type === 'branch_creation' && timestamp <= openedAt)
-          ?.timestamp ?? 0;
-      const pushes = activities?.filter((one) => one.activity_type !== 'branch_deletion' && one.timestamp >= createdAt);
-      return pushes?.map(({ after: commit, timestamp: at }) => ({ commit, at })).reverse() ?? null;
-    },
+    listPushes: (pull) => listPushes(client, pull),
     listReviews: async (pull) =>
       (await client.list(reviewSchema, `/pulls/${pull}/reviews`)).filter((one) => one !== null),
     listLineComments: async (pull) =>
       (await client.list(lineCommentSchema, `/pulls/${pull}/comments`)).toSorted((a, b) => a.id - b.id),
     fetchThreadStatus: (pull) => fetchThreadStatus(client, pull),
     listChecks: (commit) => checks.list(commit),
+    haveChecksExpired: (pull) => haveChecksExpired(client, checks, pull, () => listPushes(client, pull)),
     fetchFailureDetails: (check) => checks.fetchFailureDetails(check),
     rerunChecks: (failedChecks) => checks.rerun(failedChecks),
     fetchMergeRules: (base) => fetchMergeRules(client, base),
@@ -103,6 +96,20 @@ export function createReviews(client: RepositoryClient): Reviews {
     listMissingCodeOwners: (pull) => listMissingCodeOwners(client, pull),
     mergeQueue: createMergeQueue(client),
   };
+}
+
+async function listPushes(
+  client: RepositoryClient,
+  { branch, openedAt }: Pick<Pull, 'branch' | 'openedAt'>,
+): Promise<readonly Push[] | null> {
+  const query = { ref: `refs/heads/${branch}`, per_page: pageSize };
+  const activities = await nullIfInaccessible(client.get(z.array(activitySchema), '/activity', query));
+  // A bot uses one branch name for many pull requests.
+  const createdAt =
+    activities?.find(({ activity_type: type, timestamp }) => type === 'branch_creation' && timestamp <= openedAt)
+      ?.timestamp ?? 0;
+  const pushes = activities?.filter((one) => one.activity_type !== 'branch_deletion' && one.timestamp >= createdAt);
+  return pushes?.map(({ after: commit, timestamp: at }) => ({ commit, at })).reverse() ?? null;
 }
 
 async function fetchThreadStatus(client: RepositoryClient, number: number): Promise<ThreadStatus> {

@@ -4,30 +4,57 @@
  * Check suites are no substitute: those of some apps stay queued for ever.
  */
 import type { PullCheck } from '../reviews.ts';
-import type { WorkflowRun } from './schemas.ts';
+import type { CheckRun, WorkflowRun } from './schemas.ts';
 
-/**
- * Keeps each workflow's newest run for each event, as GitHub's website does. The API lists all runs. A run that has
- * skipped all its jobs, as after a label that the workflow ignores, replaces no run that has tested the commit.
- */
+const isStartedByComment = ({ event }: WorkflowRun): boolean => /_(?:comment|review)$/.test(event);
+
+/** The name of the job of Copilot's review, and the end of the path of its workflow. */
+export const copilotReviewName = 'copilot-pull-request-reviewer';
+
+/** Whether a run belongs to a review: Copilot's own, or one that a comment or a review has started, until it runs a job. */
+export function isAuxiliaryRun(run: WorkflowRun, jobs: readonly CheckRun[]): boolean {
+  if (run.event === 'dynamic') return run.path.includes(copilotReviewName);
+  const hasRun = ({ status, conclusion }: CheckRun): boolean =>
+    status === 'in_progress' || (status === 'completed' && conclusion !== 'skipped');
+  return isStartedByComment(run) && !jobs.some(hasRun);
+}
+
+export const hasRunPassed = ({ conclusion }: WorkflowRun): boolean =>
+  ['success', 'neutral', 'skipped'].includes(conclusion);
+
+/** A run replaces only those of its own rank or a lower one. */
+function rankOf(run: WorkflowRun): number {
+  const { status, conclusion } = run;
+  // As after a label that the workflow ignores.
+  if (conclusion === 'skipped') return 0;
+  const hasStarted =
+    status === 'in_progress' || (status === 'completed' && !/^(?:action_required|startup_failure)$/.test(conclusion));
+  if (isStartedByComment(run) && !hasStarted) return 0;
+  // Of two runs that start together, GitHub may cancel the newer one.
+  return conclusion === 'cancelled' ? 1 : 2;
+}
+
+/** Keeps one run of each workflow for each event: the newest that says something about the commit. */
 export function keepNewestRuns(runs: readonly WorkflowRun[]): readonly WorkflowRun[] {
-  const rankOf = ({ conclusion }: WorkflowRun): number => (conclusion === 'skipped' ? 0 : 1);
   const sorted = runs.toSorted((a, b) => rankOf(a) - rankOf(b) || a.id - b.id);
   return [...new Map(sorted.map((run) => [`${run.workflow_id} ${run.event}`, run])).values()];
 }
 
-type Outcome = Pick<PullCheck, 'state' | 'obstacle'>;
+type Outcome = Pick<PullCheck, 'state' | 'obstacle' | 'hasNoResult'>;
 
 /** Returns what a run adds to its jobs, or null if they tell it all. A run has no log, so it is never `failed`. */
-function outcomeOf({ status, conclusion }: WorkflowRun, jobs: readonly PullCheck[]): Outcome | null {
+function outcomeOf(run: WorkflowRun, jobs: readonly PullCheck[]): Outcome | null {
+  const { status, conclusion } = run;
   const hasJob = (...states: readonly PullCheck['state'][]) => jobs.some(({ state }) => states.includes(state));
   // A run from a fork or by a bot that awaits a maintainer is `completed`, with the conclusion `action_required`.
-  if ([status, conclusion].includes('action_required')) return { state: 'stopped', obstacle: 'approval' };
+  if ([status, conclusion].includes('action_required'))
+    return { state: 'stopped', obstacle: 'approval', hasNoResult: true };
   // A job waits for the protection rules of its environment.
-  if (status === 'waiting') return { state: 'waiting', obstacle: 'approval' };
+  if (status === 'waiting') return { state: 'waiting', obstacle: 'approval', hasNoResult: true };
   if (status !== 'completed') return hasJob('running', 'waiting') ? null : { state: 'running' };
-  if (['success', 'neutral', 'skipped'].includes(conclusion) || hasJob('failed', 'stopped')) return null;
-  return { state: 'stopped', obstacle: conclusion === 'cancelled' ? 'cancelled' : 'startup' };
+  if (hasRunPassed(run) || hasJob('failed', 'stopped')) return null;
+  const obstacle = conclusion === 'cancelled' ? 'cancelled' : 'startup';
+  return { state: 'stopped', obstacle, ...(jobs.every(({ isSkipped }) => isSkipped) && { hasNoResult: true }) };
 }
 
 export interface RunWithJobs {

@@ -2,7 +2,7 @@ import { z } from 'zod';
 import { peerIdSchema, taskIdSchema } from '../../protocol/values/ids.ts';
 import { Limits } from '../../protocol/values/limits.ts';
 import { budgetSchema } from '../../protocol/values/schemas.ts';
-import { maxOpenSchema, watchBaseSchema } from '../../protocol/watch.ts';
+import { ignoredChecksSchema, maxOpenSchema, watchBaseSchema } from '../../protocol/watch.ts';
 
 const timeSchema = z.iso.datetime();
 
@@ -25,6 +25,8 @@ export const watchJsonSchema = z.object({
   base: z.string().exactOptional(),
   /** Whether GitHub merges the mesh's pull requests once the repository's rules allow it. Defaults to false. */
   autoMerge: z.boolean().exactOptional(),
+  /** The CI checks and workflows that neither block a merge nor start an agent. Absent if there are none. */
+  ignoredChecks: z.array(z.string()).exactOptional(),
   /** The other repositories that tasks may read. `repository` is null if this PC cannot look up the name. */
   with: z.array(z.object({ id: z.int(), repository: z.string().nullable() })).exactOptional(),
   /**
@@ -43,6 +45,8 @@ export const watchJsonSchema = z.object({
   scheduleProblem: z.string().exactOptional(),
   /** The peer that polls GitHub, or null if no peer can. */
   poller: z.object({ peer: peerIdSchema, name: z.string() }).nullable(),
+  /** Why the peer that polls does not apply all rules and settings. Absent if it does. */
+  pollerProblem: z.string().exactOptional(),
   /** This PC's status in polling the repository. Null if this PC has no GitHub login. */
   here: z
     .object({
@@ -96,6 +100,8 @@ export const watchRequestSchema = z.strictObject({
   autoMerge: z.boolean().exactOptional(),
   /** The other repositories that tasks may read, as `owner/name`. Replaces the list. An empty list allows none. */
   with: z.array(repoSlugSchema).max(100).exactOptional(),
+  /** The names of CI checks or workflows that do not count. Replaces the list. An empty list ignores none. */
+  ignoredChecks: ignoredChecksSchema.exactOptional(),
   /** Whether to also submit the open issues that already have the label. */
   backlog: z.boolean().default(false),
 });

@@ -1,5 +1,5 @@
 import type { Watch, WatchKey } from '../../protocol/watch.ts';
-import { watchKeyOf } from '../../protocol/watch.ts';
+import { pollsByOlderRules, watchKeyOf } from '../../protocol/watch.ts';
 import type { WatchView } from '../core/step/io.ts';
 import type { PeerService } from '../service.ts';
 import { waitUntil } from '../wait-until.ts';
@@ -42,7 +42,7 @@ export const watchesJson = (service: PeerService, watchService: WatchService): W
   watches: service
     .view()
     .watches()
-    .map((view) => watchJson(view, watchService)),
+    .map((view) => watchJson(service, view, watchService)),
   rateLimit: watchService.rateLimit(),
 });
 
@@ -57,7 +57,7 @@ export function findWatchProblems(
           .view()
           .watches()
           .filter(({ poller }) => poller === null);
-  return unpolledWatches.flatMap(({ key, watch: { owner, name } }) => {
+  const unpolled = unpolledWatches.flatMap(({ key, watch: { owner, name } }) => {
     const status = watchService.localStatus(key);
     const reason =
       status === null
@@ -65,9 +65,29 @@ export function findWatchProblems(
         : status.problem;
     return reason === null ? [] : { type: 'watch', text: `no PC watches ${owner}/${name}: ${reason}` };
   });
+  const outdated = service
+    .view()
+    .watches()
+    .flatMap((view) => findPollerProblem(service, view).pollerProblem ?? []);
+  return [...unpolled, ...outdated.map((text) => ({ type: 'watch', text }))];
 }
 
-const watchJson = ({ key, watch, poller }: Omit<WatchView, 'isOurs'>, watchService: WatchService): WatchJson => ({
+function findPollerProblem(
+  service: PeerService,
+  { watch, poller }: Omit<WatchView, 'isOurs'>,
+): Pick<WatchJson, 'pollerProblem'> {
+  const version = poller && new Map(service.view().versions()).get(poller.peer);
+  if (!version || poller.peer === service.self || !pollsByOlderRules(version)) return {};
+  const settings = watch.ignored ? ' and without --ignore-check' : '';
+  const problem = `${poller.name} polls ${watch.owner}/${watch.name} with issue-mesh ${version}, so it merges by older rules${settings}`;
+  return { pollerProblem: `${problem}: update issue-mesh there, or on all PCs with \`peer update --all\`` };
+}
+
+const watchJson = (
+  service: PeerService,
+  { key, watch, poller }: Omit<WatchView, 'isOurs'>,
+  watchService: WatchService,
+): WatchJson => ({
   repository: `${watch.owner}/${watch.name}`,
   label: watch.label,
   since: new Date(watch.since).toISOString(),
@@ -78,7 +98,9 @@ const watchJson = ({ key, watch, poller }: Omit<WatchView, 'isOurs'>, watchServi
   ...(watch.base !== undefined && { base: watch.base }),
   ...(watch.autoMerge === true && { autoMerge: true }),
   ...(watch.with?.length && { with: watch.with.map((id) => ({ id, repository: null })) }),
+  ...(watch.ignored && { ignoredChecks: [...watch.ignored] }),
   poller: poller && { peer: poller.peer, name: poller.name },
+  ...findPollerProblem(service, { key, watch, poller }),
   here: watchService.localStatus(key),
 });
 
@@ -89,7 +111,7 @@ export const watchHandlers = (service: PeerService, watchService: WatchService):
       .watches()
       .map(async (view) => ({
         ...(await watchService.listSchedules(view.watch)),
-        ...watchJson(view, watchService),
+        ...watchJson(service, view, watchService),
         ...(await watchService.nameOthers?.(view.watch)),
       }));
     return { watches: await Promise.all(watches), rateLimit: watchService.rateLimit() };
@@ -127,6 +149,6 @@ async function addWatch(service: PeerService, watchService: WatchService, reques
   await waitUntil(service, () => findWatch(service, repo)?.poller != null, pollerTimeoutMs);
   const backlogResult = request.backlog ? await watchService.submitBacklog(watch) : { backlog: [], notes: [] };
   const view = findWatch(service, repo) ?? { key: watchKeyOf(watch), watch, poller: null };
-  const json = { ...watchJson(view, watchService), ...(await watchService.nameOthers?.(view.watch)) };
+  const json = { ...watchJson(service, view, watchService), ...(await watchService.nameOthers?.(view.watch)) };
   return { watch: json, ...backlogResult, notes: [...notes, ...backlogResult.notes] };
 }

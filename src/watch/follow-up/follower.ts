@@ -68,6 +68,7 @@ export class Follower {
   readonly #comments: MeshComments;
   readonly #states = new Map<number, FollowState>();
   readonly #reader: PullReader;
+  #ignoredChecks = '';
   /** Why auto-merge is unavailable in the repository although the user enabled it. */
   autoMergeProblem: string | null = null;
   /** The forge's time of the last opening, comment or review of a followed pull request. */
@@ -93,9 +94,18 @@ export class Follower {
     this.autoMergeProblem = problem;
     const pulls = [...mesh.listMeshPulls(repository), ...listAdoptedPulls()].sort((a, b) => a.number - b.number);
     this.#reader.forgetTips();
+    this.#forgetChecksIfSelectionChanged();
     for (const number of this.#states.keys())
       if (!pulls.some((pull) => pull.number === number)) this.#states.delete(number);
     await this.#poller.poll(pulls, (tracked) => this.#handlerOf(repository, tracked), repository.autoMerge);
+  }
+
+  /** The cached checks of earlier commits would make the mesh wait for a check that is ignored by now. */
+  #forgetChecksIfSelectionChanged(): void {
+    const ignoredChecks = this.#deps.listIgnoredChecks?.().join('\n') ?? '';
+    if (ignoredChecks === this.#ignoredChecks) return;
+    this.#ignoredChecks = ignoredChecks;
+    for (const state of this.#states.values()) state.cache = { ...state.cache, queryResults: {} };
   }
 
   /**
@@ -148,6 +158,7 @@ export class Follower {
         this.#autoMergeOf(tracked, repository),
         recheckStateOf(mesh.findWork(repository, tracked.number, head), baseTip),
         this.#wakeUpStateOf(tracked, state),
+        ...(this.#deps.listIgnoredChecks?.() ?? []),
       ],
       onOpen: async (read, fingerprint) => {
         const snapshot = await this.#readSnapshot(tracked, read, tasks, fingerprint, repository);

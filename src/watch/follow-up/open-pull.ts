@@ -1,3 +1,4 @@
+import { type CheckSelection, defaultCheckSelection, selectCountedChecks } from '../../forge/counted-checks.ts';
 import { nullIfNotFound } from '../../forge/errors.ts';
 import type { RepositoryName } from '../../forge/names.ts';
 import {
@@ -60,8 +61,11 @@ export interface OpenPull extends Pick<Pull, PullFacts | PullFlags | 'openedAt'>
   readonly relatedComments: readonly Comment[];
   /** All of them, oldest first, whether or not they ask for work. */
   readonly posts: readonly Post[];
+  /** Only those that count. */
   readonly checks: readonly PullCheck[];
   readonly areChecksComplete: boolean;
+  /** Set if the head has no checks, but may have had some that the forge has deleted for their age. */
+  readonly haveChecksExpired?: true;
   /** The latest decision of each reviewer. */
   readonly decisions: readonly Review[];
   readonly reviewDecision: 'approved' | 'changes-requested' | null;
@@ -84,6 +88,7 @@ export async function readOpenPull(
   now: WallMs,
   isWorkRequest: (comment: Comment) => boolean = () => false,
   issue: TrackedPull['issue'] = null,
+  selection = defaultCheckSelection,
 ): Promise<OpenPull> {
   const { number, fork } = pull;
   const allReviews = await reviews.listReviews(number);
@@ -111,7 +116,8 @@ export async function readOpenPull(
     ...allReviews.map((one) => ({ ...one, editedAt: one.at, place: 'review' as const })),
     ...lineComments.map((one) => ({ ...one, place: 'line' as const })),
   ];
-  const { checks, isComplete } = await readChecks(reviews, pull.head, now);
+  const { checks, isComplete, hasCi } = await readChecks(reviews, pull.head, now, selection);
+  const haveChecksExpired = !hasCi && (await reviews.haveChecksExpired?.(pull));
   return {
     ...pull,
     repository,
@@ -131,18 +137,29 @@ export async function readOpenPull(
     reviewDecision: reviewDecisionOf(allReviews),
     checks,
     areChecksComplete: isComplete,
+    ...(haveChecksExpired && { haveChecksExpired }),
   };
 }
 
-/** Lists a commit's checks, and marks those that need a person. @throws ForgeError */
-export async function readChecks(reviews: Reviews, commit: CommitId, now: WallMs) {
+/** Lists a commit's checks that count, and marks those that need a person. @throws ForgeError */
+export async function readChecks(
+  reviews: Reviews,
+  commit: CommitId,
+  now: WallMs,
+  selection: CheckSelection = defaultCheckSelection,
+) {
   const { checks, isComplete } = await reviews.listChecks(commit);
   const stateOf = ({ name, state, pendingSince = now }: PullCheck): PullCheck['state'] => {
     // Only a user can sign off a commit, so no agent may try to fix that check.
     if (state === 'failed' && /\bDCO\b|\bsign(?:ed)?[ -]?off\b/i.test(name)) return 'stopped';
     return state === 'running' && now - pendingSince >= pendingTimeoutMs ? 'waiting' : state;
   };
-  return { checks: withoutCancelledTwins(checks).map((check) => ({ ...check, state: stateOf(check) })), isComplete };
+  const counted = withoutCancelledTwins(selectCountedChecks(checks, selection));
+  return {
+    checks: counted.map((check) => ({ ...check, state: stateOf(check) })),
+    isComplete,
+    hasCi: checks.some(({ isAuxiliary }) => !isAuxiliary),
+  };
 }
 
 export function findPushObstacle({ number, fork }: Pull): string | null {

@@ -1,6 +1,7 @@
 import { CodedError } from '../../base/exit.ts';
 import { isTransient } from '../../base/retry.ts';
 import type { MeshComments } from '../../forge/comments.ts';
+import type { CheckSelection } from '../../forge/counted-checks.ts';
 import { nullIfInaccessible, nullIfRefused } from '../../forge/errors.ts';
 import { findHolds } from '../../forge/hold.ts';
 import { PullRequestForge } from '../../forge/pull-request-forge.ts';
@@ -32,6 +33,8 @@ export interface ReaderDeps {
   readonly mesh: FollowUpMesh;
   readonly now: () => WallMs;
   readonly commands: CommandSource;
+  /** Returns the names that the watch's `--ignore-check` has given. */
+  readonly listIgnoredChecks?: () => readonly string[];
 }
 
 type ForgeFacts =
@@ -81,6 +84,7 @@ export class PullReader {
       now(),
       (one) => commands.isWorkRequest(one, read.number),
       tracked.issue,
+      await this.#checkSelectionOf(read.base),
     );
     const wish = await commands.readWish(tracked, withCommands, tasks);
     const said = withoutBareCommands(withCommands, wish);
@@ -133,7 +137,7 @@ export class PullReader {
       case 'conversations':
         return nullIfInaccessible(reviews.fetchThreadStatus(number));
       case 'baseChecks':
-        return this.#checksOf(await this.#tipOf(base));
+        return this.#checksOf(base, await this.#tipOf(base));
       case 'mergeBaseChecks':
         return this.#mergeBaseChecksOf(base, pull.head);
       case 'recentBaseChecks':
@@ -143,7 +147,7 @@ export class PullReader {
       case 'earlierChecks':
         for (const commit of commits) {
           // A force push may have removed the commit.
-          const found = await nullIfRefused(this.#checksOf(commit));
+          const found = await nullIfRefused(this.#checksOf(base, commit));
           if (found?.length) return found;
         }
         return [];
@@ -157,24 +161,30 @@ export class PullReader {
         return Promise.all(checks.map(async (check) => ({ ...check, ...(await reviews.fetchFailureDetails(check)) })));
       case 'removal': {
         const removal = await reviews.mergeQueue?.findRemoval(number);
-        return removal ? { ...removal, checks: await this.#checksOf(removal.testedCommit) } : null;
+        return removal ? { ...removal, checks: await this.#checksOf(base, removal.testedCommit) } : null;
       }
     }
   }
 
-  async #checksOf(commit: CommitId | null): Promise<readonly PullCheck[]> {
-    return commit === null ? [] : (await readChecks(this.#deps.forge.reviews, commit, this.#deps.now())).checks;
+  async #checkSelectionOf(base: string): Promise<CheckSelection> {
+    return { ...(await this.#mergeRulesOf(base)), ignoredChecks: this.#deps.listIgnoredChecks?.() ?? [] };
+  }
+
+  async #checksOf(base: string, commit: CommitId | null): Promise<readonly PullCheck[]> {
+    if (commit === null) return [];
+    const { forge, now } = this.#deps;
+    return (await readChecks(forge.reviews, commit, now(), await this.#checkSelectionOf(base))).checks;
   }
 
   async #mergeBaseChecksOf(base: string, commit: CommitId): Promise<readonly PullCheck[]> {
-    return this.#checksOf(await nullIfRefused(this.#deps.forge.host.findMergeBase(base, commit)));
+    return this.#checksOf(base, await nullIfRefused(this.#deps.forge.host.findMergeBase(base, commit)));
   }
 
   async #listRecentBaseChecks(base: string, head: CommitId): Promise<readonly PullCheck[]> {
     const { host } = this.#deps.forge;
     let commit = await nullIfRefused(host.findMergeBase(base, head));
     for (let skipped = 0; commit !== null; skipped += 1) {
-      const checks = await this.#checksOf(commit);
+      const checks = await this.#checksOf(base, commit);
       if (checks.some(({ isSkipped }) => !isSkipped)) return checks;
       commit = skipped < maxUncheckedCommits ? await nullIfRefused(host.findParent(commit)) : null;
     }
@@ -191,7 +201,7 @@ export class PullReader {
     const own: PullCheck[] = [];
     for (const commit of commits) {
       // A force push may have removed the commit.
-      const failed = (await nullIfRefused(this.#checksOf(commit)))?.filter(hasFailed) ?? [];
+      const failed = (await nullIfRefused(this.#checksOf(base, commit)))?.filter(hasFailed) ?? [];
       const inherited = failed.length === 0 ? [] : await this.#mergeBaseChecksOf(base, commit);
       own.push(...failed.filter((check) => !failsAlike(inherited, check)));
     }

@@ -19,6 +19,8 @@ export interface WatchOptions extends RepositoryName {
   readonly maxOpen?: number;
   /** The `owner/name` of each other repository that tasks may read. Replaces the list. */
   readonly with?: readonly string[];
+  /** The names of the CI checks and workflows that do not count. Replaces the list. */
+  readonly ignoredChecks?: readonly string[];
   /** Whether to also submit the issues that already have the label. */
   readonly backlog?: boolean;
 }
@@ -41,6 +43,7 @@ export async function prepareWatch(
     autoMerge,
     maxOpen,
     with: otherSlugs,
+    ignoredChecks,
     backlog = false,
   }: WatchOptions,
   watchWithSameName: Watch | null,
@@ -70,6 +73,7 @@ export async function prepareWatch(
     ...(autoMerge !== undefined && { autoMerge }),
     ...(autoMerge === true && { anyBranch: true }),
     ...(others && { with: others.length === 0 ? undefined : others.map(({ id }) => id) }),
+    ...(ignoredChecks && { ignored: ignoredChecks.length === 0 ? undefined : [...new Set(ignoredChecks)] }),
     ...forge.name,
     id: info.id,
     ...(serverHash && { server: serverHash }),
@@ -83,6 +87,8 @@ export async function prepareWatch(
   // Keep all validation above this point, because `ensureLabel` may change the repository.
   const notes = await ensureLabel(forge, effectiveLabel, 'Starts work on an issue');
   notes.push(...(await ensureLabel(forge, planLabelOf(effectiveLabel), 'Starts work with a plan to approve')));
+  if (ignoredChecks?.length)
+    notes.push(...(await findRequiredNotes(forge, watch.base ?? info.defaultBranch, ignoredChecks)));
   const backlogIssues = isSameLabel || backlog ? [] : await listLabelledIssues(forge.tracker, effectiveLabel);
   if (backlogIssues.length > 0) notes.push(formatBacklogNotice(backlogIssues.length));
   return { watch, notes };
@@ -98,9 +104,22 @@ function requireRoomFor(watch: Watch): void {
   if (excessBytes === 0) return;
   const fix =
     watch.formerly === undefined
-      ? 'use a --base branch with a shorter name, or fewer --with repositories'
+      ? watch.ignored
+        ? 'give --ignore-check fewer or shorter names: the name of a workflow covers all its jobs'
+        : 'use a --base branch with a shorter name, or fewer --with repositories'
       : `the settings include the former name ${watch.formerly}: run \`peer unwatch\`, and watch the repository again`;
   throw invalidError(`the settings for ${slugOf(watch)} are ${excessBytes} bytes too large to share between PCs`, fix);
+}
+
+async function findRequiredNotes(
+  { reviews }: ForgeRepository,
+  base: string,
+  names: readonly string[],
+): Promise<string[]> {
+  const { requiredChecks } = await reviews.fetchMergeRules(base);
+  return names
+    .filter((name) => requiredChecks.has(name))
+    .map((name) => `${base} requires the check ${name}, so that check still counts there`);
 }
 
 function formatBacklogNotice(count: number): string {

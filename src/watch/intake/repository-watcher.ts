@@ -54,6 +54,7 @@ export class RepositoryWatcher {
       mesh,
       now,
       commands: watchedCommands(sources),
+      listIgnoredChecks: () => this.watch.ignored ?? [],
       listAdoptedPulls: () => this.#reconciler.listAdoptedPulls(),
       mayStillMerge: (numbers, repository) =>
         this.#mayStillMerge([...numbers, ...sources.families.parentsOf(numbers)], repository),

@@ -238,7 +238,18 @@ describe('more work on a pull request', () => {
     pc.opensPullRequests();
     pc.personPushes({ 'work.txt': 'first\n' }, branch);
     const { reports } = pc.start('echo "It failed by chance."', jobFor(pullTask()));
-    expect(await reports.wait('failed')).toMatchObject({ final: true, reason: /changed nothing.*by chance/ });
+    expect(await reports.wait('failed')).toMatchObject({
+      final: true,
+      reason: expect.stringMatching(/changed nothing.*by chance.*--ignore-check/),
+    });
+  });
+
+  test('mentions --ignore-check if the agent finds nothing to repair', async () => {
+    pc.opensPullRequests();
+    pc.personPushes({ 'work.txt': 'first\n' }, branch);
+    const { reports } = pc.start('echo "NOTHING TO DO: a secret is missing"', jobFor(pullTask()));
+    await reports.wait('done');
+    expect(pc.forge.replies).toMatchObject([{ body: expect.stringMatching(/secret is missing.*--ignore-check/s) }]);
   });
 
   test('ends if its branch was deleted', async () => {

@@ -114,6 +114,7 @@ export async function watchedMesh(
     service.commands.flatMap((command) => (command.type === 'submit' ? command.draft.source : []));
   return {
     github,
+    watch,
     forge: setup.repository(),
     bare: setup.bare,
     service,

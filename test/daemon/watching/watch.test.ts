@@ -6,7 +6,7 @@ import { stubControlDeps } from '../../../src/peer/control/app.ts';
 import { watchKeyOf } from '../../../src/protocol/watch.ts';
 import { World } from '../../cli/world.ts';
 import { Setup } from '../../forge/github/setup.ts';
-import { alpha, FakeService, makeView } from '../../peer/control/fake-service.ts';
+import { alpha, beta, FakeService, makeView } from '../../peer/control/fake-service.ts';
 import { git } from '../../support/git/repository.ts';
 import { waitFor } from '../../support/wait.ts';
 
@@ -181,6 +181,29 @@ test('`--max-open` takes a whole number from 0 to 100, and stays until it is giv
   }
   expect(await watch('--max-open 0')).toBe(0);
   expect(world.stdout.pop()).not.toContain('at most');
+});
+
+test('`--ignore-check` may be repeated, keeps commas, and stays until `--no-ignore-check`', async () => {
+  for (const flags of ['--ignore-check upload --ignore-check test(eu,20)', '--budget-usd 2']) {
+    expect(await watch(flags)).toBe(0);
+    expect(world.stdout.pop()).toContain('these CI checks do not count: "upload", "test(eu,20)"');
+  }
+  expect(await watch('--no-ignore-check')).toBe(0);
+  expect(world.stdout.pop()).not.toContain('do not count');
+});
+
+test.each([
+  ['0.2.0', true],
+  ['0.10.0', false],
+])('a PC with version %s that polls is a problem: %s', async (version, isProblem) => {
+  expect(await watch('--ignore-check upload')).toBe(0);
+  service.watched = service.watched.map((view) => ({ ...view, poller: { peer: beta, name: 'beta' } }));
+  service.versions = () => [[beta, version]];
+  for (const command of ['watch', 'status']) {
+    await world.run([command]);
+    const text = [...world.stdout.splice(0), ...world.stderr.splice(0)].join(' ').replaceAll(/\s+/g, ' ');
+    expect(/beta polls Acme\/Widgets with issue-mesh .* without --ignore-check/.test(text), text).toBe(isProblem);
+  }
 });
 
 test('`--backlog` starts the oldest label first, and obeys `--max-open`', async () => {

@@ -283,6 +283,20 @@ describe.skipIf(lacksGitea)(onGitea('pull requests on Gitea'), () => {
     ]);
   });
 
+  test('a cancelled run does not replace the result of its twin for the same event', async () => {
+    const { repository, head, reviews } = await start();
+    const results = { 'CI / test (pull_request)': 'success', 'CI / lint (pull_request)': 'failure' } as const;
+    for (const [name, state] of Object.entries(results)) {
+      await repository.setStatus(head, name, state);
+      await repository.setStatus(head, name, 'failure', { description: 'Has been cancelled' });
+    }
+    const { checks } = await reviews.listChecks(head);
+    expect(checks.map(({ name, state }) => `${name} ${state}`).sort()).toEqual([
+      'CI / lint (pull_request) failed',
+      'CI / test (pull_request) passed',
+    ]);
+  });
+
   test('each commit of an updated branch has its own merge base', async () => {
     const { repository, head, number, reviews, untilMergeable } = await start();
     const { host } = clientOf(gitea, repository);

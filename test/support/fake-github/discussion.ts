@@ -103,7 +103,8 @@ export interface WorkflowRunState {
   readonly workflow?: number;
   readonly name?: string;
   /** Default: `pull_request`. */
-  readonly event?: 'push' | 'pull_request' | 'schedule';
+  readonly event?: 'push' | 'pull_request' | 'schedule' | 'pull_request_review' | 'dynamic';
+  readonly path?: string;
   readonly status: 'queued' | 'in_progress' | 'waiting' | 'completed';
   readonly conclusion?: 'success' | 'failure' | 'cancelled' | 'skipped' | 'action_required' | 'startup_failure';
   readonly at: string;

@@ -31,3 +31,14 @@ test('a plan label that is too long for GitHub does not prevent the watch', asyn
   const { notes } = await prepareWatch(openForge(setup.env()), { ...name, label }, null);
   expect(notes).toEqual([expect.stringContaining(`has no label ${label}:plan`)]);
 });
+
+test('ignored checks stay until they are replaced, and must fit into the watch', async () => {
+  await using setup = await Setup.start({ requiredChecks: ['test'], labels: ['peer', 'peer:plan'] });
+  const server = openForge(setup.env());
+  const { watch, notes } = await prepareWatch(server, { ...name, ignoredChecks: ['upload', 'test', 'upload'] }, null);
+  expect(notes).toEqual(['main requires the check test, so that check still counts there']);
+  expect((await prepareWatch(server, { ...name, budgetUsd: 2 }, watch)).watch.ignored).toEqual(['upload', 'test']);
+  expect((await prepareWatch(server, { ...name, ignoredChecks: [] }, watch)).watch.ignored).toBeUndefined();
+  const tooMany = prepareWatch(server, { ...name, ignoredChecks: ['é'.repeat(70), 'ü'.repeat(70)] }, watch);
+  await expect(tooMany).rejects.toThrow(/bytes too large .*--ignore-check/);
+});

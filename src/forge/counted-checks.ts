@@ -1,0 +1,41 @@
+/** Decides which of a commit's checks count. The others neither block a merge nor start an agent. */
+import type { MergeRules, PullCheck } from './reviews.ts';
+
+export interface CheckSelection extends Pick<MergeRules, 'requiredChecks' | 'requiredPatterns'> {
+  /** The names that `--ignore-check` has given. */
+  readonly ignoredChecks: readonly string[];
+}
+
+export const defaultCheckSelection: CheckSelection = { requiredChecks: new Set(), ignoredChecks: [] };
+
+/** A check that the forge requires always counts. */
+export function selectCountedChecks(checks: readonly PullCheck[], selection: CheckSelection): readonly PullCheck[] {
+  const isExempt = (check: PullCheck): boolean =>
+    !isRequired(check, selection) &&
+    (check.isAuxiliary === true || selection.ignoredChecks.some((name) => isNamedBy(check, name)));
+  // A run waits for approval because its jobs do.
+  const waitsForExemptJobs = (run: PullCheck): boolean => {
+    const jobs = checks.filter((job) => job !== run && job.workflowId === run.workflowId && job.state === 'waiting');
+    return run.obstacle === 'approval' && run.state === 'waiting' && jobs.length > 0 && jobs.every(isExempt);
+  };
+  return checks.filter((check) => !isExempt(check) && !waitsForExemptJobs(check));
+}
+
+const isRequired = ({ name }: PullCheck, { requiredChecks, requiredPatterns = [] }: CheckSelection): boolean =>
+  requiredChecks.has(name) || requiredPatterns.some((pattern) => pattern.test(name));
+
+/**
+ * The job `test (20)` of the workflow `CI` is named by `CI`, by `test`, by `test (20)` and by `CI / test (20)`. People
+ * also copy `CI / test (20) (pull_request)` from the forge's page.
+ */
+function isNamedBy({ name, workflowName }: PullCheck, text: string): boolean {
+  const prefix = workflowName === undefined ? '' : `${workflowName} / `;
+  const job = name.startsWith(prefix) ? name.slice(prefix.length) : name;
+  const wanted = text.toLowerCase();
+  const names = [job, prefix + job].map((one) => one.toLowerCase());
+  const withoutEvent = wanted.replace(/ \((?:push|pull_request|pull_request_target)\)$/, '');
+  return (
+    wanted === workflowName?.toLowerCase() ||
+    names.some((one) => one === wanted || one === withoutEvent || one.startsWith(`${wanted} (`))
+  );
+}
