@@ -6,14 +6,14 @@ import { groupHeadings, groupWork, rowsOf, type WorkRow } from '../view/groups.t
 import { isInParts, totalCostOf } from '../view/parts.ts';
 import type { Status } from '../view/statuses.ts';
 import { joinWords } from '../view/text/cause-text.ts';
-import { mergeWaitLabel } from '../view/text/merge-text.ts';
+import { rowOf } from '../view/text/merge-table.ts';
 import { findEndedPart, parentTexts } from '../view/text/parts-text.ts';
 import { lostPeerText, peerActivity, titlesByWorker } from '../view/text/peer-text.ts';
 import { formatWaitingCount } from '../view/text/queue-text.ts';
 import { isUpForReview, listRowFacts, rowLabel, stateTexts } from '../view/text/status-label.ts';
 import { createNameLookup, failureText, type PeerNameLookup } from '../view/text/task-text.ts';
 import type { Tone } from '../view/text/tone.ts';
-import { findMergeWait, removesTests, type Work } from '../view/work.ts';
+import { findMergeReason, removesTests, type Work } from '../view/work.ts';
 import { Line } from './text.tsx';
 
 /** Enough for the work of one night. */
@@ -42,8 +42,8 @@ function badgeOf(work: Work): readonly [string, Tone] {
   if (waitsFor === 'help') return ['Blocked', 'act'];
   if (waitsFor === 'fix' && head && removesTests(head)) return ['Removes tests', 'act'];
   if (waitsFor === 'fix') return [head?.verdict === 'failed' ? 'Checks fail' : 'CI fails', 'act'];
-  const wait = waitsFor === 'review' ? findMergeWait(work) : null;
-  if (wait !== null) return [mergeWaitLabel(wait), 'warn'];
+  const wait = waitsFor === 'review' ? findMergeReason(work) : null;
+  if (wait !== null) return [rowOf(wait).label, 'warn'];
   if (waitsFor === 'review' && head?.verdict === 'unverified') return ['Not verified', 'warn'];
   return current.result?.nothingToDo ? ['Nothing to do', 'good'] : badges[status];
 }

@@ -1,4 +1,4 @@
-/** What the merge of an open pull request waits for. `view/text/merge-text.ts` says each in words. */
+/** The released names of what a merge waits for. `view/text/merge-table.ts` maps each reason to one of them. */
 export const MergeWaits = [
   'stopped',
   'request',

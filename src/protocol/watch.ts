@@ -154,6 +154,8 @@ export const pullStatusSchema = extensible({
   size: lineCountsSchema.optional().catch(undefined),
   /** What the merge waits for. `waitsFor` may have the details. */
   merge: z.enum(MergeWaits).optional().catch(undefined),
+  /** The exact cause behind `merge`: a type of `MergeReason`. An older PC sends none. */
+  reason: z.string().max(32).optional().catch(undefined),
   /** Whether a person has asked for a change, and no task works on it yet. */
   hasRequest: z.boolean().optional().catch(undefined),
   /**

@@ -104,6 +104,8 @@ const pullJsonSchema = z.object({
   size: changeSizeSchema.exactOptional(),
   /** What the merge waits for. docs/reference/api.md lists the values. */
   merge: z.enum(MergeWaits).exactOptional(),
+  /** The exact cause behind `merge`. docs/reference/merge-rules.md lists the values, and later versions may add more. */
+  mergeReason: z.string().exactOptional(),
   /** Set if a person has asked for a change, and no task works on it yet. */
   requestWaiting: z.literal(true).exactOptional(),
   /** Set if a person has stopped the follow-ups. */

@@ -4,13 +4,16 @@
  */
 
 import { needsApproval } from '../protocol/checks.ts';
-import { findHoldCause, type HoldCause, type MergeWait } from '../protocol/merging.ts';
+import { findHoldCause, type HoldCause } from '../protocol/merging.ts';
 import type { CommitId } from '../protocol/values/ids.ts';
 import { addUsd } from '../protocol/values/money.ts';
 import { isRecheck, parsePullKey } from '../protocol/values/task-key.ts';
+import type { MergeReasonType } from './merge-reason.ts';
 import { findParts, isInParts, type PartWith } from './parts.ts';
 import type { Status } from './statuses.ts';
 import type { PullJson, TaskJson } from './task-json.ts';
+import { rowOf } from './text/merge-table.ts';
+import { polledReasonOf } from './text/merge-text.ts';
 import { isEnded } from './text/task-text.ts';
 import { isWaitingForUser } from './text/wait-reason.ts';
 
@@ -203,18 +206,17 @@ export const isBad = (head: Head | null): boolean => holdCauseOf(head?.checkedBy
  * may be missing, as in an unwatched repository, so the facts that every PC has count too. A base
  * branch that has moved is no such fact: each merge moves it, and the mesh checks again before it merges.
  */
-export function findMergeWait({ pull, head }: Work): MergeWait | null {
+export function findMergeReason({ pull, head }: Work): MergeReasonType | null {
   if (pull === null) return null;
-  const { merge, stopped, review, checks, waitsFor, unknownSince } = pull;
-  if (stopped) return 'stopped';
-  if (merge !== undefined && merge !== 'person' && merge !== 'unprotected') return merge;
-  if (head?.verdict === 'unchecked') return 'recheck';
-  if (unknownSince !== undefined) return 'forge';
-  if (checks === 'running') return 'ci';
-  if (merge !== undefined) return null;
-  if (review === 'changes-requested') return 'changes';
-  if (review === null && needsApproval(head?.checkedBy?.result?.oldTests)) return 'expectations';
-  return waitsFor === undefined ? null : 'rules';
+  const { review, checks, unknownSince } = pull;
+  const polled = polledReasonOf(pull);
+  if (polled !== null && !rowOf(polled).isReady) return polled;
+  if (head?.verdict === 'unchecked') return polled === null ? 'rechecking' : 'unapproved-untested';
+  if (unknownSince !== undefined) return 'forge-pending';
+  if (polled !== null) return null;
+  if (checks === 'running') return 'checks-running';
+  if (review === 'changes-requested') return 'changes-requested';
+  return review === null && needsApproval(head?.checkedBy?.result?.oldTests) ? 'edited-tests' : null;
 }
 
 function needOf(status: Status, current: TaskJson, headFails: boolean): Need | null {

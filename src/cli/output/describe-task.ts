@@ -12,7 +12,7 @@ import {
   proofTexts,
 } from '../../view/text/checks/check-text.ts';
 import { verdictText } from '../../view/text/checks/verdict-text.ts';
-import { mergeWaitLabel } from '../../view/text/merge-text.ts';
+import { rowOf } from '../../view/text/merge-table.ts';
 import { rowLabel, stateTexts } from '../../view/text/status-label.ts';
 import { type DetailRow, taskDetails } from '../../view/text/task-details.ts';
 import {
@@ -30,7 +30,15 @@ import {
   triggerText,
 } from '../../view/text/task-text.ts';
 import { rowTitle } from '../../view/text/titles.ts';
-import { findMergeWait, isBad, piecesOfWork, summaryOf, type Work, withHeadOf, workWithStep } from '../../view/work.ts';
+import {
+  findMergeReason,
+  isBad,
+  piecesOfWork,
+  summaryOf,
+  type Work,
+  withHeadOf,
+  workWithStep,
+} from '../../view/work.ts';
 import { formatTable, joinSections, wrapLines } from './table.ts';
 
 /**
@@ -99,8 +107,8 @@ function headingOf(task: TaskJson, work: Work | null): string {
   if (!work?.published) return [statusWord(task), failureText(task)].filter(Boolean).join(': ');
   const { current, status, waitsFor, head } = work;
   if (waitsFor === 'fix') return `not ready: ${head && isBad(head) ? verdictText(head) : 'CI fails'}`;
-  const wait = waitsFor === 'review' ? findMergeWait(work) : null;
-  return wait === null ? headingOf({ ...current, status }, null) : mergeWaitLabel(wait).toLowerCase();
+  const wait = waitsFor === 'review' ? findMergeReason(work) : null;
+  return wait === null ? headingOf({ ...current, status }, null) : rowOf(wait).label.toLowerCase();
 }
 
 /** Marks the lines of a plan, so that none can pass for this program's own. */

@@ -4,10 +4,10 @@ import { isRecheck } from '../../protocol/values/task-key.ts';
 import { followUpGoalOf, taskSubjectOf } from '../../view/follow-ups.ts';
 import type { TaskJson } from '../../view/task-json.ts';
 import { verdictText } from '../../view/text/checks/verdict-text.ts';
-import { mergeWaitLabel } from '../../view/text/merge-text.ts';
+import { rowOf } from '../../view/text/merge-table.ts';
 import { findEndedPart } from '../../view/text/parts-text.ts';
 import { formatWaitReason } from '../../view/text/wait-reason.ts';
-import { findMergeWait, holdCauseOf, isBad, isRequested, type Work } from '../../view/work.ts';
+import { findMergeReason, holdCauseOf, isBad, isRequested, type Work } from '../../view/work.ts';
 
 /**
  * The events that trigger a notification. Each is sent at most once per topic, and only in this order. `failed` also
@@ -136,9 +136,9 @@ const formatSpecialtyHint = ({ id, requires }: TaskJson, firstCause: string | un
 function readinessOf(work: Work): string {
   // Only checks that pass end a hold, and they then say so.
   if (work.head?.verdict !== 'passed' && wasLastVerdictBad(work.steps)) return 'waits for its checks';
-  const wait = findMergeWait(work);
-  const needsPerson = wait === 'stopped' || wait === 'changes' || wait === 'expectations';
-  return needsPerson ? `waits for you: ${mergeWaitLabel(wait).toLowerCase()}` : 'is ready';
+  const wait = findMergeReason(work);
+  const needsPerson = wait !== null && rowOf(wait).actor === 'you';
+  return needsPerson ? `waits for you: ${rowOf(wait).label.toLowerCase()}` : 'is ready';
 }
 
 const wasLastVerdictBad = (steps: readonly TaskJson[]): boolean =>

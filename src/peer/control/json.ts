@@ -437,7 +437,7 @@ function pullJson(
   const seenAt = poll?.at ?? endedAt;
   // A poll from before the push is about another commit.
   const isBeforePush = poll?.head !== undefined && poll.head !== commit && poll.at < (endedAt ?? 0);
-  const { checks = null, head, base, merge, hasRequest, size } = (!isBeforePush && poll) || {};
+  const { checks = null, head, base, merge, reason, hasRequest, size } = (!isBeforePush && poll) || {};
   return {
     number,
     url,
@@ -452,6 +452,7 @@ function pullJson(
     ...(base !== undefined && { base }),
     ...(size && { size: sizeJson(size) }),
     ...(merge !== undefined && { merge }),
+    ...(reason !== undefined && { mergeReason: reason }),
     ...(hasRequest && { requestWaiting: true }),
     ...(poll?.isStopped && { stopped: true }),
     ...(isPartial && { partial: true }),

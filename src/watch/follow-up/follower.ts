@@ -8,24 +8,25 @@ import type { Pull, PullFingerprint } from '../../forge/reviews.ts';
 import { formatResultComment } from '../../forge/text/description.ts';
 import { onceMarker, resultMarker } from '../../forge/text/marker.ts';
 import { parseAnsweredRequest } from '../../forge/text/replies.ts';
-import { baseDigits } from '../../protocol/checks.ts';
 import { wallMs } from '../../protocol/values/ids.ts';
 import { isRecheck, pullKeyPrefix } from '../../protocol/values/task-key.ts';
+import type { MergeReasonType } from '../../view/merge-reason.ts';
+import { rowOf } from '../../view/text/merge-table.ts';
 import { toStopRecord } from '../commands/answers.ts';
 import { isMergeCommand } from '../commands/grammar.ts';
 import { formatStop } from '../commands/stop-text.ts';
 import { deleteMergedBranch } from './merged-branch.ts';
 import type { OpenPull } from './open-pull.ts';
-import { findWaitingRequest } from './plan/context.ts';
 import { describeDroppedRequests } from './plan/dropped-requests.ts';
-import { decideMerge, isInLine, keepsTurn, type MergeDecision } from './plan/merge.ts';
-import { describeMergeBlockers, planThreadQuery, toWaitText } from './plan/merge-blockers.ts';
-import { ownerOfOrder } from './plan/merge-steps.ts';
+import { ownerOfOrder } from './plan/merge/actions.ts';
+import { decideMerge } from './plan/merge/decide.ts';
+import { isInLine, keepsTurn } from './plan/merge/pacing.ts';
+import { planThreadQuery } from './plan/merge/requirements.ts';
+import { toStatus } from './plan/merge/status.ts';
 import { findOpenRecheck, recheckStateOf } from './plan/recheck.ts';
 import {
   type ActionResult,
   emptyPullCache,
-  type PlanInput,
   type PullAction,
   type PullCache,
   type PullSnapshot,
@@ -53,7 +54,7 @@ interface FollowState {
   /** The error message of the last poll. Null if that poll succeeded. */
   lastError: string | null;
   base?: string;
-  decision?: MergeDecision['type'];
+  reason?: MergeReasonType | undefined;
   /** Each base branch merges one pull request at a time. */
   hasTurn: boolean;
   inLineAt?: number;
@@ -166,17 +167,17 @@ export class Follower {
         const times = [...pull.conversation, ...pull.comments].map(({ at }) => at);
         this.activeAt = Math.max(this.activeAt, read.openedAt, pull.reviewedAt ?? 0, ...times);
         state.base = pull.base;
-        const isIdle = await runPlan(snapshot, state, now(), {
+        const { isIdle, decision } = await runPlan(snapshot, state, now(), {
           runQuery: (query) => this.#reader.runQuery(pull, query),
           perform: (action) => this.#perform(repository, snapshot, state, action),
         });
         const input = { ...snapshot, cache: state.cache, now: now() };
-        const decision = decideMerge(input);
-        state.decision = decision.type;
-        if (isInLine(input)) state.inLineAt = now();
-        state.hasTurn = isInLine(input) || (state.hasTurn && keepsTurn(input, state.inLineAt ?? 0));
+        const isNext = isInLine(input, decision);
+        state.reason = decision.reason?.type;
+        if (isNext) state.inLineAt = now();
+        state.hasTurn = isNext || (state.hasTurn && keepsTurn(input, decision, state.inLineAt ?? 0));
         // The next one in line must not wait for a slow poll.
-        if (state.decision === 'merge') this.activeAt = Math.max(this.activeAt, now());
+        if (decision.reason === null) this.activeAt = Math.max(this.activeAt, now());
         return { pull, isIdle: isIdle && !state.hasTurn, ...toStatus(input, decision) };
       },
       onEnded: async (end, read) => {
@@ -215,8 +216,8 @@ export class Follower {
   }
 
   /** Changes when a wait may have ended that no fingerprint shows. Another PC may have polled since this one did. */
-  #wakeUpStateOf({ number, lastStatus }: TrackedPull, { decision, base, hasTurn }: FollowState): unknown {
-    const waits = [decision, lastStatus?.merge];
+  #wakeUpStateOf({ number, lastStatus }: TrackedPull, { reason, base, hasTurn }: FollowState): unknown {
+    const waits = [reason && rowOf(reason).wire, lastStatus?.merge];
     if (waits.includes('unprotected')) return Math.floor(this.#deps.now() / (2 * rulesTtlMs));
     return hasTurn || (waits.includes('turn') && !this.#isAnotherPullNext(number, base));
   }
@@ -381,22 +382,8 @@ export class Follower {
     this.#reader.forgetTips();
     const baseTip = (await forge.host.findBranch(read.base))?.commit ?? null;
     const { head } = snapshot.pull;
-    if (decide({ work: mesh.findWork(repository, number, head), baseTip }).type !== 'merge') return;
+    if (decide({ work: mesh.findWork(repository, number, head), baseTip }).reason !== null) return;
     if (await forge.reviews.merge(number, head, isLongLived)) state.mergedHead = head;
     else state.cache = recordRefusal(state.cache, head, null, now());
   }
-}
-
-/** Returns what every PC shows about an open pull request, beside its checks and reviews. */
-function toStatus(input: PlanInput, { type, needs }: MergeDecision) {
-  const { pull, isStopped, baseTip } = input;
-  const waitsFor = needs ?? describeMergeBlockers(input);
-  const hasRequest = !isStopped && !pull.pushObstacle && findWaitingRequest(input) !== null;
-  return {
-    isStopped,
-    merge: type === 'merge' ? 'forge' : type,
-    ...(baseTip && { base: baseTip.slice(0, baseDigits) }),
-    ...(hasRequest && { hasRequest }),
-    ...(waitsFor && { waitsFor: toWaitText(waitsFor) }),
-  };
 }

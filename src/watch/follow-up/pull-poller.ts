@@ -16,7 +16,7 @@ export interface PullHandler {
     fingerprint: PullFingerprint | undefined,
   ): Promise<
     { readonly pull: OpenPull; readonly isIdle: boolean } & Partial<
-      Pick<PullRequestStatus, 'waitsFor' | 'isStopped' | 'hasRequest' | 'base' | 'merge'>
+      Pick<PullRequestStatus, 'waitsFor' | 'isStopped' | 'hasRequest' | 'base' | 'merge' | 'reason'>
     >
   >;
   /** `pull` is given when the end is news. Returns false to be told that news again at the next poll. */

@@ -1,4 +1,5 @@
 import type { WallMs } from '../../protocol/values/ids.ts';
+import { decideMerge, type MergeDecision } from './plan/merge/decide.ts';
 import { planPullStep } from './plan/plan.ts';
 import {
   type ActionResult,
@@ -10,6 +11,7 @@ import {
   recordAction,
   recordPoll,
   recordQueryResult,
+  waitStep,
 } from './plan/state.ts';
 
 /**
@@ -22,25 +24,27 @@ export interface PlanRunner {
 }
 
 /**
- * Plans and runs the steps of one poll. Stores each result in `state.cache` immediately. Returns true if the pull
- * request is idle: no step is needed until the pull request changes.
+ * Plans and runs the steps of one poll. Stores each result in `state.cache` immediately. Returns the decision on
+ * the merge, and whether the pull request is idle: no step is needed until the pull request changes.
  */
 export async function runPlan(
   snapshot: PullSnapshot,
   state: { cache: PullCache },
   now: WallMs,
   runner: PlanRunner,
-): Promise<boolean> {
+): Promise<{ readonly isIdle: boolean; readonly decision: MergeDecision }> {
   state.cache = recordPoll(state.cache, snapshot.pull, now);
+  let outcome: ActionResult = 'done';
   for (;;) {
-    const step = planPullStep(snapshot, state.cache, now);
-    if (step.type === 'rest' || step.type === 'wait') return step.type === 'rest';
+    const input = { ...snapshot, cache: state.cache, now };
+    const decision = decideMerge(input);
+    const step = outcome === 'done' ? planPullStep(input, decision) : waitStep;
+    if (step.type === 'rest' || step.type === 'wait') return { isIdle: step.type === 'rest', decision };
     if (step.type === 'ask') {
       state.cache = recordQueryResult(state.cache, step, await runner.runQuery(step), now);
       continue;
     }
-    const outcome = await runner.perform(step);
+    outcome = await runner.perform(step);
     state.cache = recordAction(state.cache, step, outcome, now);
-    if (outcome !== 'done') return false;
   }
 }

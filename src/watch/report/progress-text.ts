@@ -7,7 +7,8 @@ import { formatUsd } from '../../protocol/values/money.ts';
 import { type PullEvent, parsePullKey } from '../../protocol/values/task-key.ts';
 import { isInParts } from '../../view/parts.ts';
 import type { PullJson, TaskJson } from '../../view/task-json.ts';
-import { mergeWaitText } from '../../view/text/merge-text.ts';
+import { rowOf } from '../../view/text/merge-table.ts';
+import { mergeWaitText, polledReasonOf } from '../../view/text/merge-text.ts';
 import { describeProposal } from '../../view/text/parts-text.ts';
 import { isEnded, modelsText } from '../../view/text/task-text.ts';
 import { isBad, removesTests, type Work } from '../../view/work.ts';
@@ -90,7 +91,8 @@ function formatResult(work: Work): string {
 
 /** Names only the waits that last and that the forge does not show itself, because each change edits the comment. */
 function formatMergeWait(pull: PullJson): string | null {
-  const isNews = ['consent', 'expectations', 'unprotected', 'outrun', 'refused'].includes(pull.merge ?? '');
+  const type = polledReasonOf(pull);
+  const isNews = type !== null && rowOf(type).comment === 'always';
   return isNews ? `The merge ${sanitizeLine(mergeWaitText(pull) ?? '')}.` : null;
 }
 

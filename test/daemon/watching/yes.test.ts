@@ -399,7 +399,8 @@ test('a required check is not passed over, however long it is silent', async () 
   await mesh.clock.pass(3_700_000);
   await mesh.settle();
   await mesh.say('/peer merge');
-  expect([await mesh.settle(), mesh.notices()]).toEqual(['ci', [expect.stringContaining('The base branch requires')]]);
+  const answer = expect.stringContaining('The base branch requires');
+  expect([await mesh.settle(), mesh.notices()]).toEqual(['ci', [answer, answer]]);
 });
 
 describe('the way to merge', () => {

@@ -4,9 +4,10 @@ import { newsOf } from '../../../src/daemon/notify/notice.ts';
 import { MergeWaits } from '../../../src/protocol/merging.ts';
 import { warnAboutRepeating } from '../../../src/view/follow-ups.ts';
 import type { PullJson, TaskJson } from '../../../src/view/task-json.ts';
+import { mergeReasonTypes, rowOf } from '../../../src/view/text/merge-table.ts';
 import { stateTexts } from '../../../src/view/text/status-label.ts';
 import { pullStateText } from '../../../src/view/text/task-text.ts';
-import { findMergeWait, piecesOfWork } from '../../../src/view/work.ts';
+import { findMergeReason, piecesOfWork } from '../../../src/view/work.ts';
 import { at, commit, failed, followUp, pushed, step } from '../steps.ts';
 
 function checked(findings: Partial<NonNullable<TaskJson['result']>>, pull: Partial<PullJson> = {}) {
@@ -30,7 +31,7 @@ test.each<[Partial<PullJson>, string, string]>([
     'behind base',
     'waits for the mesh: the branch is being updated',
   ],
-  [{ merge: 'rules' }, 'not ready', 'a branch protection rule'],
+  [{ merge: 'rules' }, 'blocked by branch protection', 'a branch protection rule'],
 ])('a pull request with %o is not ready, and says why', (pull, heading, row) => {
   const task = step('Fix it', 1, checked({}, pull));
   expect(headingOf(task)).toBe(heading);
@@ -58,6 +59,17 @@ test.each(MergeWaits)('the wait %s is one sentence that says who must act', (mer
   expect(pullStateText(pushed(1, true, { merge }).result.pullRequest)).toMatch(/^waits for (you|CI|the mesh): [^.:]+$/);
 });
 
+test.each(mergeReasonTypes)('status and notification agree on who must act for the reason %s', (mergeReason) => {
+  const { actor, wire, isReady } = rowOf(mergeReason);
+  const work = workOf(step('Fix it', 1, checked({}, { merge: wire, mergeReason })));
+  expect(stateTexts(work, () => 'pc', 0).join()).toContain(`waits for ${actor}: `);
+  expect(newsOf(work)?.title).toMatch(actor === 'you' && !isReady ? /waits for you: / : /is ready$/);
+});
+
+test('a reason that only a newer PC knows is read by its released value', () => {
+  expect(pullStateText(pushed(1, true, { merge: 'draft', mergeReason: 'new' }).result.pullRequest)).toContain('draft');
+});
+
 test.each<Partial<PullJson>>([{}, { merge: 'person' }])('a base branch that has moved leaves it ready: %o', (pull) => {
   const task = step('Fix it', 1, checked({}, { ...pull, base: 'b' }));
   expect(headingOf(task)).toBe('done');
@@ -76,7 +88,7 @@ test('a pull request that the mesh no longer follows says so', () => {
 test('a recheck renews the verdict, and never speaks for the work', () => {
   const task = step('Fix it', 1, checked({}, { base: 'b', merge: 'person' }));
   const work = workOf(task, recheck(2, checked({ base: 'b' })), recheck(3, failed), recheck(4, {}));
-  expect([work.current, work.failures, findMergeWait(work)]).toEqual([task, [], null]);
+  expect([work.current, work.failures, findMergeReason(work)]).toEqual([task, [], null]);
 });
 
 test('`peer task` is headed with the state of the work, whichever step it shows', () => {

@@ -2,7 +2,7 @@ import { failsAlike, type PullCheck } from '../../../forge/reviews.ts';
 import { toConventionalTitle } from '../../../forge/text/conventional-commits.ts';
 import type { FailedCheck } from '../open-pull.ts';
 import { type ChecksNeed, type FollowUpContext, findMergeChecksNeed } from '../pull-to-task.ts';
-import { findMissingChecks } from './merge-blockers.ts';
+import { findMissingChecks } from './merge/requirements.ts';
 import {
   commentOnce,
   formatCodeSpans,

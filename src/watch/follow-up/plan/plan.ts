@@ -1,4 +1,3 @@
-import type { WallMs } from '../../../protocol/values/ids.ts';
 import { parsePullKey } from '../../../protocol/values/task-key.ts';
 import { toNoteText } from '../../commands/grammar.ts';
 import { toRemarkNote } from '../../tasks/notes.ts';
@@ -13,19 +12,13 @@ import {
   maxRepliesPerThread,
   toPullSource,
 } from '../pull-to-task.ts';
-import { isHeadSilent } from './check-wait.ts';
 import { planAfterQueueRemoval, triageFailedChecks } from './checks.ts';
 import { buildFollowUpContext, findWaitingRequest, isHeadTrusted, withoutHandledComments } from './context.ts';
-import { decideMerge, isInLine, type MergeDecision, yesOf } from './merge.ts';
-import {
-  countBlockingThreads,
-  findMergeBlockers,
-  findMissingChecks,
-  isHeadNew,
-  planMergeBlockerQuery,
-  planThreadQuery,
-} from './merge-blockers.ts';
-import { planMerge, planTakeBack, planWaitComment } from './merge-steps.ts';
+import { planMerge, planTakeBack } from './merge/actions.ts';
+import { planReasonComment, planRequirementComment } from './merge/comments.ts';
+import type { MergeDecision } from './merge/decide.ts';
+import { isInLine, mustKeepReading } from './merge/pacing.ts';
+import { planRequirementQuery, planThreadQuery } from './merge/requirements.ts';
 import { hasDeletedRequest, hasEditedRequest, listRemarks } from './posts.ts';
 import { findOpenRecheck, findRecheckNeed, planRecheck } from './recheck.ts';
 import {
@@ -33,8 +26,6 @@ import {
   formatCodeSpans,
   type PlanInput,
   type PullAction,
-  type PullCache,
-  type PullSnapshot,
   type PullStep,
   unlessPerformed,
   waitStep,
@@ -48,32 +39,31 @@ import { planVerdict } from './verdict.ts';
 const maxFollowUps = 20;
 
 /** Returns the next step for an open pull request. This function is pure. */
-export function planPullStep(snapshot: PullSnapshot, cache: PullCache, now: WallMs): PullStep {
-  const input = { ...snapshot, cache, now };
-  const preparation = planStopRecord(input) ?? planVerdict(input) ?? planMergeBlockerQuery(input);
-  if (preparation !== null) return preparation;
-  const decision = decideMerge(input);
+export function planPullStep(input: PlanInput, decision: MergeDecision): PullStep {
   const step =
+    planStopRecord(input) ??
+    planVerdict(input) ??
+    planRequirementQuery(input) ??
     decision.query ??
     planTakeBack(input, decision) ??
     (input.isStopped ? (planCancel(input) ?? planStopComment(input)) : planWork(input, decision));
   if (step !== null && step.type !== 'wait') return step;
   const isAtRest = step === null && findOpenRecheck(input.work) === undefined;
   return (
-    planWaitComment(input, decision, isAtRest) ??
+    planReasonComment(input, decision, isAtRest) ??
     step ??
-    (canStepChangeUndetected(input, decision) ? waitStep : { type: 'rest' })
+    (mustKeepReading(input, decision) ? waitStep : { type: 'rest' })
   );
 }
 
 function planWork(input: PlanInput, decision: MergeDecision): PullStep | null {
   const step =
     (input.isMergeOnly ? planCancel(input) : (planWithdrawal(input) ?? planRemarkNote(input))) ??
-    planBlockerComment(input) ??
+    planRequirementComment(input) ??
     planMerge(input, decision) ??
     (input.isMergeOnly ? null : planFollowUp(input, buildFollowUpContext(input)));
   if (step !== null && step.type !== 'wait') return step;
-  return planRecheck(input, isInLine(input), decision.consent?.type === 'given') ?? step;
+  return planRecheck(input, isInLine(input, decision), decision.approval?.type === 'given') ?? step;
 }
 
 /**
@@ -127,13 +117,6 @@ function planCancel(input: PlanInput): PullAction | null {
     ? null
     : { type: 'cancel', id: 'cancel', reason };
 }
-
-const planBlockerComment = (input: PlanInput): PullAction | null =>
-  findMergeBlockers(input)
-    .map(({ waitsFor, commentText }) =>
-      commentText === null ? null : commentOnce(input, `waits for ${encodeURIComponent(waitsFor)}`, commentText),
-    )
-    .find((action) => action !== null) ?? null;
 
 function planFollowUp(input: PlanInput, context: FollowUpContext): PullStep | null {
   const { pull, tasks } = input;
@@ -225,31 +208,4 @@ function planSubmit(input: PlanInput, need: FollowUpNeed, failures: readonly Fai
     base: pull.base,
   };
   return { type: 'submit', id: key, draft };
-}
-
-/**
- * Whether the next step can change although the pull request's fingerprint stays the same. If so, the
- * pull request must be read at every poll.
- */
-function canStepChangeUndetected(input: PlanInput, { type, consent, checkWait }: MergeDecision): boolean {
-  const { checks, isMergeable } = input.pull;
-  const canChecksChangeUnseen =
-    !input.areChecksInFingerprint && (isHeadNew(input) || checks.some(({ state }) => state !== 'passed'));
-  return (
-    canChecksChangeUnseen ||
-    isMergeable === null ||
-    checks.some(({ state }) => state === 'running') ||
-    (isHeadNew(input) && findMissingChecks(checks, input).length > 0) ||
-    countBlockingThreads(input) > 0 ||
-    input.queueState.type === 'queued' ||
-    isInLine(input) ||
-    // No fingerprint is sure to show that a request was deleted.
-    input.tasks.some(({ hasEnded }) => !hasEnded) ||
-    type === 'forge' ||
-    // A fingerprint shows only the worst result of all checks, and none of those on the base branch.
-    (checkWait?.type === 'red' && (yesOf(consent)?.type !== 'opening' || checkWait.causes.length > 0)) ||
-    (checkWait?.type === 'silent' ? !checkWait.isNamed || !isHeadSilent(input) : checkWait?.type === 'running') ||
-    ((consent?.type === 'given' || input.autoMerge !== 'off') &&
-      (type === 'rules' || type === 'refused' || (type === 'ci' && (isHeadNew(input) || checkWait === undefined))))
-  );
 }

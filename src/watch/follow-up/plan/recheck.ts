@@ -71,7 +71,7 @@ export function canRecheck(input: PlanInput): boolean {
 }
 
 /** Whether the last two urgent rechecks were in vain, although nothing but the base branch has changed. */
-export function isOutrun({ work, now }: PlanInput): boolean {
+export function isBaseTooBusy({ work, now }: PlanInput): boolean {
   const lastTwo = work?.steps.filter(isEnded).slice(-2) ?? [];
   const wasInVain = (step: TaskJson): boolean =>
     isRecheck(step) &&
@@ -94,8 +94,8 @@ export function recheckStateOf(work: Work | null, baseTip: string | null): unkno
   return [last?.id, last && isEnded(last), isOld && [followsTip && baseTip]];
 }
 
-/** `hasYes`: the mesh will merge the pull request itself, so a recheck waits for its turn. */
-export function planRecheck(input: PlanInput, isInLine: boolean, hasYes: boolean): PullAction | null {
+/** `isApproved`: the mesh will merge the pull request itself, so a recheck waits for its turn. */
+export function planRecheck(input: PlanInput, isInLine: boolean, isApproved: boolean): PullAction | null {
   const { pull, work, baseTip, askedAt, isMergeOnly, trackedPull } = input;
   if (!mayRecheck(input)) return null;
   const isAsked = !isMergeOnly && (askedAt ?? 0) > endOf(work?.steps.at(-1));
@@ -103,7 +103,7 @@ export function planRecheck(input: PlanInput, isInLine: boolean, hasYes: boolean
   // Only a result can end the mesh's own draft.
   const isOwnDraft = pull.isDraft && trackedPull.task !== null;
   const isUntested = (!isMergeOnly || isOwnDraft) && !work?.head?.checkedBy;
-  const isAwaited = isInLine || waitsForBase || isUntested || (!hasYes && isJustApproved(input));
+  const isAwaited = isInLine || waitsForBase || isUntested || (!isApproved && isJustApproved(input));
   const open = findOpenRecheck(work);
   if (open !== undefined) {
     if (recheckedHeadOf(open) === pull.head) return null;

@@ -156,10 +156,11 @@ export class PullWorld {
     } as const;
     this.isResting = false;
     try {
-      this.isResting = await runPlan(snapshot, this.#record, wallMs(this.nowMs), {
+      const { isIdle } = await runPlan(snapshot, this.#record, wallMs(this.nowMs), {
         runQuery: async (question) => this.#unlessFault(() => this.#answer(question)),
         perform: async (action) => this.#unlessFault(() => this.#perform(action)),
       });
+      this.isResting = isIdle;
     } catch (error) {
       if (!(error instanceof Fails)) throw error;
     }

@@ -4,10 +4,10 @@ import * as comments from '../../../../src/forge/comments.ts';
 import type { Command } from '../../../../src/peer/core/step/io.ts';
 import * as merging from '../../../../src/protocol/merging.ts';
 import { draftOf } from '../../../../src/protocol/record.ts';
-import * as checkWait from '../../../../src/watch/follow-up/plan/check-wait.ts';
 import * as droppedRequests from '../../../../src/watch/follow-up/plan/dropped-requests.ts';
-import * as merge from '../../../../src/watch/follow-up/plan/merge.ts';
-import * as mergeSteps from '../../../../src/watch/follow-up/plan/merge-steps.ts';
+import * as ci from '../../../../src/watch/follow-up/plan/merge/ci.ts';
+import * as mergeComments from '../../../../src/watch/follow-up/plan/merge/comments.ts';
+import * as pacing from '../../../../src/watch/follow-up/plan/merge/pacing.ts';
 import * as posts from '../../../../src/watch/follow-up/plan/posts.ts';
 import * as recheck from '../../../../src/watch/follow-up/plan/recheck.ts';
 import { anna, mallory, type StoredPull } from '../forge.ts';
@@ -135,7 +135,7 @@ test.each<readonly [rule: number, fault: string, plant: Plant, script: Script]>(
   [
     7,
     'a pull request never gives up its turn',
-    () => vi.spyOn(merge, 'isInLine').mockReturnValue(true),
+    () => vi.spyOn(pacing, 'isInLine').mockReturnValue(true),
     afterPull(
       ({ person }) => person.file(),
       ({ person, forge }) => [person.pushToMain(false), person.review(forge.pulls.get(4) as StoredPull, 'approved')],
@@ -153,16 +153,11 @@ test.each<readonly [rule: number, fault: string, plant: Plant, script: Script]>(
     () => vi.spyOn(posts, 'listWords').mockReturnValue([]),
     afterPull(({ person }, pull) => [person.review(pull, 'approved'), setTimeout(() => person.remark(2), 2_000)]),
   ],
-  [
-    9,
-    'only required checks count',
-    () => vi.spyOn(checkWait, 'findCheckWait').mockReturnValue(null),
-    approveWhileLintRuns,
-  ],
+  [9, 'only required checks count', () => vi.spyOn(ci, 'findCiReason').mockReturnValue(null), approveWhileLintRuns],
   [
     10,
     'a yes is held in silence',
-    () => vi.spyOn(mergeSteps, 'planWaitComment').mockReturnValue(null),
+    () => vi.spyOn(mergeComments, 'planReasonComment').mockReturnValue(null),
     afterPull(({ person }, pull) => person.sayMerge(pull)),
   ],
   [

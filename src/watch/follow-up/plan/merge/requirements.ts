@@ -1,16 +1,10 @@
-import { clip, truncateUtf8 } from '../../../base/lines.ts';
-import type { PullCheck } from '../../../forge/reviews.ts';
-import { sanitizeSummary } from '../../../forge/text/summary.ts';
-import { missingCheckTimeoutMs } from './check-wait.ts';
-import { formatCodeSpans, type PlanInput, type PullQuery, queryIfStale } from './state.ts';
-
-/** A merge requirement that only a user can satisfy. */
-interface MergeBlocker {
-  /** What the merge waits for, such as `license/cla` or `a review by @acme/web`. */
-  readonly waitsFor: string;
-  /** The comment to post on the pull request. Null if the forge already notifies the users. */
-  readonly commentText: string | null;
-}
+/** What the forge's rules demand of people. Nothing that the mesh does can meet these requirements. */
+import { clip } from '../../../../base/lines.ts';
+import type { PullCheck } from '../../../../forge/reviews.ts';
+import { sanitizeSummary } from '../../../../forge/text/summary.ts';
+import type { Requirement } from '../../../../view/merge-reason.ts';
+import { type PlanInput, type PullQuery, queryIfStale } from '../state.ts';
+import { missingCheckTimeoutMs } from './ci.ts';
 
 /** For this long after a push, the pull request is read at every poll, because more checks may appear. */
 const newHeadMs = 10 * 60_000;
@@ -21,8 +15,8 @@ const newHeadMs = 10 * 60_000;
  */
 const threadPollIntervalMs = { open: 60_000, none: 5 * 60_000 };
 
-/** Returns the next query that `findMergeBlockers` needs, or null. */
-export function planMergeBlockerQuery(input: PlanInput): PullQuery | null {
+/** Returns the next query that `listRequirements` needs, or null. */
+export function planRequirementQuery(input: PlanInput): PullQuery | null {
   const { pendingReviewerCount, reviewDecision, head } = input.pull;
   const ownersQuery = queryIfStale(
     input,
@@ -51,13 +45,12 @@ export function countBlockingThreads({ pull, mergeRules, cache }: PlanInput): nu
   return mergeRules.requiresResolvedThreads || threadStatus?.isResolutionRequired ? (threadStatus?.openCount ?? 0) : 0;
 }
 
-/** Lists the actions that users must take before the pull request can be merged. */
-export function findMergeBlockers(input: PlanInput): readonly MergeBlocker[] {
+/** Lists what the forge demands of people before the pull request can be merged. */
+export function listRequirements(input: PlanInput): readonly Requirement[] {
   const { pull, mergeRules, cache } = input;
-  if (pull.isEmpty) return [{ waitsFor: 'somebody to close it', commentText: emptyPullText(pull.base) }];
-  const missingCodeOwners = (mayNeedCodeOwnerReview(input) && cache.queryResults.owners?.value) || [];
-  const openCount = countBlockingThreads(input);
-  const threadCountText = openCount === 1 ? 'a conversation' : `${openCount} conversations`;
+  if (pull.isEmpty) return [{ type: 'no-changes', base: pull.base }];
+  const owners = (mayNeedCodeOwnerReview(input) && cache.queryResults.owners?.value) || [];
+  const count = countBlockingThreads(input);
   const waitingChecks = pull.checks.filter(
     (check) => mergeRules.requiredChecks.has(check.name) && check.obstacle === undefined && needsUserAction(check),
   );
@@ -65,25 +58,12 @@ export function findMergeBlockers(input: PlanInput): readonly MergeBlocker[] {
     headAgeMs(input) < missingCheckTimeoutMs || pull.checks.some(({ state }) => state === 'running');
   const missingChecks = mayStillReport || !pull.areChecksComplete ? [] : findMissingChecks(pull.checks, input);
   return [
-    ...waitingChecks.map((check) => ({ waitsFor: check.name, commentText: waitingCheckText(check) })),
-    ...missingChecks.map((name) => ({ waitsFor: name, commentText: missingCheckText(name) })),
-    ...(missingCodeOwners.length === 0
-      ? []
-      : [{ waitsFor: `a review by ${missingCodeOwners.join(' or ')}`, commentText: null }]),
-    ...(openCount === 0 ? [] : [{ waitsFor: `${threadCountText} to be resolved`, commentText: null }]),
+    ...waitingChecks.map(toWaitingCheck),
+    ...missingChecks.map((name): Requirement => ({ type: 'required-check-absent', name })),
+    ...(owners.length === 0 ? [] : [{ type: 'code-owner-review', owners } as const]),
+    ...(count === 0 ? [] : [{ type: 'open-conversations', count } as const]),
   ];
 }
-
-/** Older releases drop a status whose new fields exceed `Limits.unknownFields`. The other fields need the rest. */
-const maxWaitTextBytes = 96;
-
-export const toWaitText = (text: string): string =>
-  Buffer.byteLength(text) <= maxWaitTextBytes ? text : `${truncateUtf8(text, maxWaitTextBytes - 3)}…`;
-
-export const describeMergeBlockers = (input: PlanInput): string =>
-  findMergeBlockers(input)
-    .map(({ waitsFor }) => waitsFor)
-    .join(', ');
 
 const headAgeMs = ({ cache, now }: PlanInput): number => now - (cache.head?.since ?? now);
 
@@ -101,11 +81,8 @@ export const findMissingChecks = (checks: readonly PullCheck[], { mergeRules }: 
 const needsUserAction = ({ state, pendingSince }: PullCheck): boolean =>
   state === 'stopped' || (state === 'waiting' && pendingSince === undefined);
 
-const waitingCheckText = ({ name, outputText }: PullCheck): string =>
-  `The required check ${formatCodeSpans([name])} is waiting for someone to act.${outputText === '' ? '' : ` The check says:\n\n${sanitizeSummary(clip(outputText, 500))}`}`;
-
-const missingCheckText = (name: string): string =>
-  `The required check ${formatCodeSpans([name])} has not reported a result. Its workflow may be waiting for approval, may not run for the changed files, or may contain an error.`;
-
-const emptyPullText = (base: string): string =>
-  `This pull request no longer contains any changes. If ${formatCodeSpans([base])} already has the change, close the pull request and its issue.`;
+const toWaitingCheck = ({ name, outputText }: PullCheck): Requirement => ({
+  type: 'required-check-waits',
+  name,
+  output: sanitizeSummary(clip(outputText, 500)),
+});

@@ -2,11 +2,11 @@
  * Many suites have a few tests that fail on every commit, for example because they need the internet. Such a pull request
  * is merged only after a `/peer merge` that was written after the result. An approval or `--auto-merge` is not enough.
  */
-import { addsNoFailure, hasOldFailures } from '../../../protocol/merging.ts';
-import { findOpeningStep, hasRunChecks } from '../../../view/work.ts';
-import { judgeConsent } from './consent.ts';
-import { endOf } from './recheck.ts';
-import type { PlanInput, PullQuery } from './state.ts';
+import { addsNoFailure, hasOldFailures } from '../../../../protocol/merging.ts';
+import { findOpeningStep, hasRunChecks } from '../../../../view/work.ts';
+import { endOf } from '../recheck.ts';
+import type { PlanInput, PullQuery } from '../state.ts';
+import { judgeApprovals } from './approval.ts';
 
 /** Whether `/peer merge` can accept the head's failing tests. A command given with `--verify` must always pass. */
 export const mayAcceptOldFailures = ({ work, mayMerge }: PlanInput): boolean =>
@@ -26,6 +26,6 @@ function findReportTime({ work }: PlanInput): number {
 
 /** Whether a `/peer merge` is in force that was written after the failing tests were reported. */
 export function areOldFailuresAccepted(input: PlanInput): boolean | PullQuery {
-  const consent = judgeConsent(input, null);
-  return consent.type === 'ask' ? consent : consent.type === 'given' && consent.yes.at >= findReportTime(input);
+  const state = judgeApprovals(input, null);
+  return state.type === 'ask' ? state : state.type === 'given' && state.approval.at >= findReportTime(input);
 }

@@ -1,24 +1,9 @@
 /** Decides whether a failing, unfinished or missing check blocks the merge. Every check counts, required or not. */
-import { failsAlike, hasFailed, isSameCheck, type PullCheck } from '../../../forge/reviews.ts';
-import { findMergeComment } from './consent.ts';
+import { failsAlike, hasFailed, isSameCheck, type PullCheck } from '../../../../forge/reviews.ts';
+import type { MergeReason } from '../../../../view/merge-reason.ts';
+import { type PlanInput, type PullQuery, queryIfStale } from '../state.ts';
+import { findMergeCommand } from './approval.ts';
 import { findHeadAt, listHeads, planPushesQuery } from './heads.ts';
-import { type PlanInput, type PullQuery, queryIfStale } from './state.ts';
-
-export type CheckWait =
-  /** `causes`: the checks that need an explanation, because the pull request's page does not show why they block. */
-  | { readonly type: 'red' | 'running'; readonly causes: readonly BlockingCheck[] }
-  /** The checks are overdue. `isOnlyMissing`: none has started. `isNamed`: a comment of the mesh has listed them all. */
-  | {
-      readonly type: 'silent';
-      readonly names: readonly string[];
-      readonly isOnlyMissing: boolean;
-      readonly isNamed: boolean;
-    };
-
-export interface BlockingCheck extends Pick<PullCheck, 'name' | 'url'> {
-  /** `not-excused`: the check fails on the tip of the base branch too, but the change may still be at fault. */
-  readonly cause: NonNullable<PullCheck['obstacle']> | 'not-excused';
-}
 
 /** How long after a push an expected check may take to appear. */
 export const missingCheckTimeoutMs = 5 * 60_000;
@@ -31,22 +16,19 @@ const earlierFailuresTtlMs = 5 * 60_000;
 const isRed = ({ state }: PullCheck): boolean => state === 'failed' || state === 'stopped';
 const isUnfinished = ({ state }: PullCheck): boolean => state === 'running' || state === 'waiting';
 
-export const findCheckWait = (input: PlanInput): CheckWait | PullQuery | null =>
-  planPushesQuery(input) ?? findRedWait(input) ?? findUnfinishedWait(input);
+export const findCiReason = (input: PlanInput): MergeReason | PullQuery | null =>
+  planPushesQuery(input) ?? findFailure(input) ?? findUnfinished(input);
 
 const pushTimeOf = (input: PlanInput): number => listHeads(input).at(-1)?.at ?? input.now;
 
 export const isHeadSilent = (input: PlanInput): boolean => input.now - pushTimeOf(input) >= runningCheckTimeoutMs;
 
-const listObstacles = (checks: readonly PullCheck[]): readonly BlockingCheck[] =>
-  checks.flatMap(({ name, url, obstacle }) => (obstacle === undefined ? [] : { name, url, cause: obstacle }));
+const runReasons = { approval: 'run-needs-approval', startup: 'run-failed', cancelled: 'run-cancelled' } as const;
 
-/** Says what a person must do for a workflow run that cannot continue. Returns undefined if there is no such run. */
-export function describeWorkflowNeed(causes: readonly BlockingCheck[]): string | undefined {
-  const run = causes.find(({ cause }) => cause !== 'not-excused');
-  const need =
-    run?.cause === 'approval' ? 'your approval to run' : run?.cause === 'cancelled' ? 'a new run of' : 'a fix for';
-  return run && `${need} the workflow ${run.name}`;
+/** A workflow run that cannot continue needs an explanation, because the pull request's page does not show it. */
+function findStuckRun(checks: readonly PullCheck[]): MergeReason | null {
+  const check = checks.find(({ obstacle }) => obstacle !== undefined);
+  return check?.obstacle === undefined ? null : { type: runReasons[check.obstacle], check };
 }
 
 const planBaseQuery = (input: PlanInput) => queryIfStale(input, 'baseChecks', input.pull.base, 0);
@@ -57,7 +39,7 @@ const planMergeBaseQuery = (input: PlanInput) => queryIfStale(input, 'mergeBaseC
  * the merge base, and no earlier head failed it while its own merge base did not. Without the last condition, updating
  * the branch from a base that has since started to fail would excuse the pull request's own failure.
  */
-function findRedWait(input: PlanInput): CheckWait | PullQuery | null {
+function findFailure(input: PlanInput): MergeReason | PullQuery | null {
   const red = input.pull.checks.filter(isRed);
   if (red.length === 0) return null;
   const { baseChecks, mergeBaseChecks, earlierFailures } = input.cache.queryResults;
@@ -87,24 +69,21 @@ function findRedWait(input: PlanInput): CheckWait | PullQuery | null {
     mayFailOnTip(check) &&
     (failsOnMergeBase(check) || hasState(mergeBaseChecks, check, 'running')) &&
     !hasFailedEarlier(check);
-  if (own.every(mayBeExcusedSoon) && !isHeadSilent(input)) return { type: 'running', causes: [] };
-  const notExcused = own.filter((check) => check.obstacle === undefined && failsOnTip(check));
-  return {
-    type: 'red',
-    causes: [
-      ...listObstacles(own),
-      ...notExcused.map(({ name, url }) => ({ name, url, cause: 'not-excused' as const })),
-    ],
-  };
+  if (own.every(mayBeExcusedSoon) && !isHeadSilent(input)) return { type: 'checks-running' };
+  const check = own.find(failsOnTip);
+  return (
+    findStuckRun(own) ??
+    (check ? { type: 'check-not-inherited', check, base: input.pull.base } : { type: 'check-failed' })
+  );
 }
 
 /** Returns when the mesh wrote the last of these notices that a `/peer merge` has answered, or 0. */
 function overrideTimeOf(input: PlanInput, notices: PlanInput['silenceNotices']): number {
-  const yesId = findMergeComment(input)?.id ?? 0;
-  return notices.findLast(({ id }) => id < yesId)?.at ?? 0;
+  const commandId = findMergeCommand(input)?.id ?? 0;
+  return notices.findLast(({ id }) => id < commandId)?.at ?? 0;
 }
 
-function findUnfinishedWait(input: PlanInput): CheckWait | PullQuery | null {
+function findUnfinished(input: PlanInput): MergeReason | PullQuery | null {
   const { pull, mergeRules, silenceNotices, now } = input;
   const missing = listMissingChecks(input);
   if ('type' in missing) return missing;
@@ -115,20 +94,26 @@ function findUnfinishedWait(input: PlanInput): CheckWait | PullQuery | null {
   const running = pull.checks
     .filter(isUnfinished)
     .filter(({ name, heardAt = pushedAt }) => heardAt >= overriddenAt || mergeRules.requiredChecks.has(name));
-  const namesOf = (checks: readonly PullCheck[]) => [...new Set(checks.map(({ name }) => name))];
+  const isRequired = ({ name }: PullCheck): boolean => mergeRules.requiredChecks.has(name);
+  const late = (type: 'check-stalled' | 'check-missing', checks: readonly PullCheck[]): MergeReason =>
+    checks.some(isRequired) ? { type: 'required-check-late', checks: checks.filter(isRequired) } : { type, checks };
   const lastHeardAt = Math.max(...running.map(({ heardAt = pushedAt }) => heardAt));
-  if (running.length > 0 && now - lastHeardAt >= runningCheckTimeoutMs) {
-    const isNamed = runningNotices.some(({ at }) => at > lastHeardAt);
-    return { type: 'silent', names: namesOf([...running, ...missing]), isOnlyMissing: false, isNamed };
-  }
+  if (running.length > 0 && now - lastHeardAt >= runningCheckTimeoutMs)
+    return late('check-stalled', [...running, ...missing]);
   // Some CI services build only pull requests, and a branch may be pushed long before its pull request is opened.
   const isPushNew = now - Math.max(pushedAt, pull.openedAt) < missingCheckTimeoutMs;
-  if (missing.length > 0 && !isPushNew) {
-    const isNamed = silenceNotices.some(({ at }) => at > pushedAt);
-    return { type: 'silent', names: namesOf(missing), isOnlyMissing: true, isNamed };
-  }
-  if (running.length + missing.length > 0) return { type: 'running', causes: listObstacles(running) };
+  if (missing.length > 0 && !isPushNew) return late('check-missing', missing);
+  if (running.length + missing.length > 0) return findStuckRun(running) ?? { type: 'checks-running' };
   return isPushNew ? findBaseCheckWait(input) : null;
+}
+
+/** Whether a comment of the mesh has listed the overdue checks. */
+export function isNamedInNotice(input: PlanInput, { type }: MergeReason): boolean {
+  const pushedAt = pushTimeOf(input);
+  const heardTimes = input.pull.checks.filter(isUnfinished).map(({ heardAt = pushedAt }) => heardAt);
+  return input.silenceNotices.some(({ at, isOnlyMissing }) =>
+    type === 'check-missing' ? at > pushedAt : !isOnlyMissing && at > Math.max(...heardTimes),
+  );
 }
 
 /**
@@ -158,7 +143,7 @@ function listMissingChecks(input: PlanInput): readonly PullCheck[] | PullQuery {
 }
 
 /** CI may not have noticed a new head yet. The checks of the base branch show whether there is any CI to wait for. */
-function findBaseCheckWait(input: PlanInput): CheckWait | PullQuery | null {
+function findBaseCheckWait(input: PlanInput): MergeReason | PullQuery | null {
   const { baseChecks, recentBaseChecks } = input.cache.queryResults;
   // The tip itself may be too new to have checks, or may have skipped them.
   const isTipUnchecked = baseChecks?.value.every(({ isSkipped }) => isSkipped) === true;
@@ -168,7 +153,5 @@ function findBaseCheckWait(input: PlanInput): CheckWait | PullQuery | null {
   if (query !== null) return query;
   const isAwaited = (expected: PullCheck): boolean =>
     isExpected(expected, input) && !input.pull.checks.some((check) => isSameCheck(check, expected));
-  return (isTipUnchecked ? recentBaseChecks : baseChecks)?.value.some(isAwaited)
-    ? { type: 'running', causes: [] }
-    : null;
+  return (isTipUnchecked ? recentBaseChecks : baseChecks)?.value.some(isAwaited) ? { type: 'checks-running' } : null;
 }

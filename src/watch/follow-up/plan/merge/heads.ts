@@ -1,11 +1,11 @@
 /** The commits that a pull request has had as its head, and how each came from the one before. */
-import type { Push } from '../../../forge/reviews.ts';
-import { type CommitId, wallMs } from '../../../protocol/values/ids.ts';
-import { parsePullKey } from '../../../protocol/values/task-key.ts';
-import type { TaskJson } from '../../../view/task-json.ts';
-import { findOpeningStep } from '../../../view/work.ts';
-import { endOf } from './recheck.ts';
-import { type PlanInput, type PullQuery, queryIfStale } from './state.ts';
+import type { Push } from '../../../../forge/reviews.ts';
+import { type CommitId, wallMs } from '../../../../protocol/values/ids.ts';
+import { parsePullKey } from '../../../../protocol/values/task-key.ts';
+import type { TaskJson } from '../../../../view/task-json.ts';
+import { findOpeningStep } from '../../../../view/work.ts';
+import { endOf } from '../recheck.ts';
+import { type PlanInput, type PullQuery, queryIfStale } from '../state.ts';
 
 /** How long a forge may take to list a push. */
 const pushLagMs = 2 * 60_000;

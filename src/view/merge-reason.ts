@@ -1,0 +1,73 @@
+/** Why an open pull request is not merged yet. `text/merge-table.ts` has a row for each type, and says what it means. */
+export type MergeReason = Requirement | EndOfApproval | Warning | OtherReason;
+
+export type MergeReasonType = MergeReason['type'];
+
+export interface NamedCheck {
+  readonly name: string;
+  readonly url: string | null;
+}
+
+/** One member for each of the types. */
+type WithoutDetails<Type> = Type extends string ? { readonly type: Type } : never;
+
+/** What the forge demands, and only a person can give. A pull request may lack several at once. */
+export type Requirement =
+  | { readonly type: 'no-changes'; readonly base: string }
+  /** `output` is the check's own message, in Markdown that is safe to post. */
+  | { readonly type: 'required-check-waits'; readonly name: string; readonly output: string }
+  | { readonly type: 'required-check-absent'; readonly name: string }
+  | { readonly type: 'code-owner-review'; readonly owners: readonly string[] }
+  | { readonly type: 'open-conversations'; readonly count: number };
+
+/** What has cancelled an approval to merge. */
+export type EndOfApproval =
+  | { readonly type: 'newer-comment'; readonly by: string }
+  | { readonly type: 'newer-commit'; readonly commit: string }
+  | WithoutDetails<'newer-stop' | 'newer-request'>;
+
+export type Warning =
+  | WithoutDetails<'old-failures' | 'tests-not-run' | 'edited-tests' | 'work-left-out'>
+  | { readonly type: 'check-missing'; readonly checks: readonly NamedCheck[] }
+  | { readonly type: 'check-stalled'; readonly checks: readonly NamedCheck[] };
+
+type OtherReason =
+  | WithoutDetails<
+      | 'stopped'
+      | 'agent-working'
+      | 'request-waiting'
+      | 'draft'
+      | 'conflict'
+      | 'tests-failed'
+      | 'changes-requested'
+      | 'edits-checks-file'
+      | 'in-queue'
+      | 'left-queue'
+      | 'not-approved'
+      | 'unprotected'
+      | 'unapproved-behind'
+      | 'unapproved-old-result'
+      | 'unapproved-untested'
+      | 'by-hand'
+      | 'review-required'
+      | 'rule-not-met'
+      | 'checks-running'
+      | 'check-failed'
+      | 'check-hidden'
+      | 'forge-pending'
+      | 'update-failed'
+      | 'other-pull-first'
+      | 'updating'
+      | 'rechecking'
+      | 'base-too-busy'
+      | 'no-pc-for-recheck'
+    >
+  | { readonly type: 'hold-label'; readonly label: string }
+  | { readonly type: 'check-not-inherited'; readonly check: NamedCheck; readonly base: string }
+  | { readonly type: 'run-needs-approval'; readonly check: NamedCheck }
+  | { readonly type: 'run-failed'; readonly check: NamedCheck }
+  | { readonly type: 'run-cancelled'; readonly check: NamedCheck }
+  | { readonly type: 'required-check-late'; readonly checks: readonly NamedCheck[] }
+  /** `message` is the forge's own. */
+  | { readonly type: 'merge-refused'; readonly message: string | null }
+  | { readonly type: 'recheck-failed'; readonly isMergeOnly: boolean };

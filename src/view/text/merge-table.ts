@@ -1,0 +1,429 @@
+/**
+ * The one table of reasons why a pull request is not merged. Status, page, notifications, comments and the list in
+ * docs/reference/merge-rules.md all read it. After a change, run `npm run docs`.
+ */
+import type { MergeWait } from '../../protocol/merging.ts';
+import type { MergeReason, MergeReasonType, NamedCheck } from '../merge-reason.ts';
+
+/** Formats untrusted text for a comment. */
+export interface Markdown {
+  code(...names: readonly string[]): string;
+  /** Returns only `text` if there is no valid URL. */
+  link(text: string, url: string | null): string;
+}
+
+export interface MergeRow<Reason = MergeReason> {
+  /**
+   * A `wait` ends by itself. A `blocker` must be removed. A `warning` must be accepted. `approval`: the pull request has
+   * no approval to merge, or has lost it.
+   */
+  readonly kind: 'wait' | 'warning' | 'blocker' | 'approval';
+  /** Who must act. */
+  readonly actor: 'you' | 'CI' | 'the mesh';
+  /** The released value of the field `merge`, which older PCs read too. */
+  readonly wire: MergeWait;
+  /** For a badge or a heading. */
+  readonly label: string;
+  /** Follows "waits for you:", and is true without the reason's details. */
+  readonly text: string;
+  /** What a person must give, with the details. It is the released field `waitsFor`, and replaces `text`. */
+  needs?(reason: Reason): string | undefined;
+  /** Makes a sentence of `needs`, if "the pull request needs …" does not fit. */
+  phrase?(needs: string): string;
+  /**
+   * When the mesh comments on an approved pull request.
+   *
+   * - `always`, because the forge does not show the cause. The progress comment on the issue then names the cause too.
+   * - `on-command`: only after `/peer merge`, which asks for an answer.
+   * - `after-repairs`: like `on-command`, but not before the agents have done what they can.
+   */
+  readonly comment: 'always' | 'on-command' | 'after-repairs' | 'never';
+  /** Whole sentences for that comment, in place of `text`. */
+  explain?(reason: Reason, markdown: Markdown): string;
+  /** A sentence that the comment ends with. */
+  readonly hint?: string;
+  /** A comment that the mesh posts once, even without an approval. */
+  announce?(reason: Reason, markdown: Markdown): string;
+  /** The place in a line of `peer status`. What makes a review pointless comes `first`, where no narrow screen cuts it. */
+  readonly inRow: 'first' | 'last' | 'no';
+  /** The pull request counts as ready: it lacks only a person's decision. */
+  readonly isReady?: true;
+  /** The cause can end without a change of the pull request's fingerprint, so the poller keeps reading. */
+  readonly isPolled?: true;
+  /** The mesh takes the pull request out of the merge queue, "because …". */
+  readonly dequeue?: string;
+}
+
+type MergeTable = { readonly [Type in MergeReasonType]: MergeRow<Extract<MergeReason, { readonly type: Type }>> };
+
+const wait = { kind: 'wait', actor: 'the mesh', comment: 'never', inRow: 'last' } as const;
+const blocker = { kind: 'blocker', actor: 'you', comment: 'on-command', inRow: 'last' } as const;
+const repairable = { ...blocker, comment: 'after-repairs', inRow: 'first' } as const;
+const requirement = { ...blocker, wire: 'rules', label: 'Not ready', isPolled: true } as const;
+const ciBlocker = { ...blocker, wire: 'ci', label: 'Blocked by CI', comment: 'always', isPolled: true } as const;
+const needsWork = { dequeue: 'the pull request needs more work' } as const;
+const onHold = {
+  wire: 'consent',
+  label: 'On hold',
+  comment: 'always',
+  dequeue: 'a newer comment, a label or a commit blocks the merge',
+} as const;
+const unapproved = { kind: 'approval', actor: 'you', comment: 'on-command', inRow: 'no' } as const;
+const ready = { ...unapproved, wire: 'person', label: 'Ready', isReady: true } as const;
+const cancelled = { ...unapproved, ...onHold, inRow: 'last' } as const;
+const warning = { kind: 'warning', actor: 'you', inRow: 'last', ...onHold } as const;
+const ciWarning = { ...ciBlocker, kind: 'warning', label: 'No result from CI' } as const;
+
+const namesOf = (checks: readonly NamedCheck[]): readonly string[] => [...new Set(checks.map(({ name }) => name))];
+const needsResult = ({ checks }: { readonly checks: readonly NamedCheck[] }): string =>
+  `a result from ${namesOf(checks).join(', ')}`;
+
+/** An older PC sends only `wire`, which is then read as the first row that has this value. */
+export const mergeTable: MergeTable = {
+  'not-approved': { ...ready, text: 'merge the pull request, or comment `/peer merge`' },
+  'by-hand': {
+    ...ready,
+    text: 'the mesh may not merge this pull request, so merge it yourself',
+    needs: () => 'a merge by hand',
+  },
+  unprotected: {
+    ...ready,
+    wire: 'unprotected',
+    comment: 'always',
+    text: 'merge the pull request, or comment `/peer merge`',
+  },
+  'unapproved-old-result': {
+    ...ready,
+    text: 'the base branch has moved, so comment `/peer merge` to have the pull request tested again and merged',
+    needs: () => 'a `/peer merge`, which checks it again first',
+  },
+  'newer-comment': {
+    ...cancelled,
+    text: 'a newer comment has cancelled the approval, so comment `/peer merge` again',
+    needs: ({ by }) => `a \`/peer merge\` after what ${by} has written`,
+    hint: 'To request a change instead, start a comment with `/peer`.',
+  },
+  'newer-request': {
+    ...cancelled,
+    text: 'a request or an agent’s question has cancelled the approval, so comment `/peer merge` again',
+    needs: () => 'a `/peer merge` after the last request or question',
+  },
+  'newer-commit': {
+    ...cancelled,
+    text: 'a new commit has cancelled the approval, so comment `/peer merge` again',
+    needs: ({ commit }) => `a \`/peer merge\` after the commit ${commit.slice(0, 7)}`,
+  },
+  'newer-stop': {
+    ...cancelled,
+    text: 'a stop has cancelled the approval, so comment `/peer merge` again',
+    needs: () => 'a `/peer merge` after the last stop',
+  },
+
+  'agent-working': {
+    ...wait,
+    ...needsWork,
+    wire: 'step',
+    label: 'An agent is working',
+    text: 'an agent is working on the pull request',
+  },
+  'request-waiting': {
+    ...wait,
+    ...needsWork,
+    wire: 'request',
+    label: 'A request is waiting',
+    text: 'an agent must answer a request first',
+  },
+  'checks-running': {
+    ...wait,
+    actor: 'CI',
+    wire: 'ci',
+    label: 'Checks pending',
+    text: 'not all checks have finished',
+    inRow: 'no',
+    isPolled: true,
+  },
+  'other-pull-first': {
+    ...wait,
+    wire: 'turn',
+    label: 'Next to merge',
+    text: 'another pull request will be merged first',
+  },
+  updating: { ...wait, wire: 'update', label: 'Behind base', text: 'the branch is being updated from the base branch' },
+  rechecking: {
+    ...wait,
+    wire: 'recheck',
+    label: 'Recheck pending',
+    text: 'the checks are running again with the latest base branch',
+  },
+  'forge-pending': {
+    ...wait,
+    wire: 'forge',
+    label: 'Pending',
+    text: 'GitHub or Gitea is still checking whether the pull request can be merged',
+    inRow: 'no',
+    isPolled: true,
+  },
+  'in-queue': {
+    ...wait,
+    actor: 'CI',
+    wire: 'queue',
+    label: 'In the merge queue',
+    text: 'the pull request is in the merge queue',
+  },
+
+  'old-failures': {
+    ...warning,
+    text: 'tests fail both with and without this change',
+    needs: () => 'a new `/peer merge`, because tests fail both with and without this change',
+  },
+  'tests-not-run': {
+    ...warning,
+    text: 'the mesh could not run the tests, and the pull request has no CI',
+    needs: () => 'a new `/peer merge`, because the mesh could not run its tests',
+  },
+  'edited-tests': {
+    kind: 'warning',
+    actor: 'you',
+    wire: 'expectations',
+    label: 'Edits existing tests',
+    text: 'review the edits to existing tests, then merge the pull request or comment `/peer merge`',
+    comment: 'always',
+    inRow: 'first',
+  },
+  'work-left-out': {
+    ...warning,
+    text: 'an agent has left some of its work out',
+    needs: () => 'a `/peer merge`, because the agent left some of its work out',
+  },
+  'check-missing': {
+    ...ciWarning,
+    text: 'a check of an earlier commit has not started after 5 minutes',
+    needs: needsResult,
+    explain: ({ checks }, { code }) =>
+      `${code(...namesOf(checks))} ran on an earlier commit, but did not start on the latest commit within 5 minutes.`,
+  },
+  'check-stalled': {
+    ...ciWarning,
+    text: 'a check is still running after an hour',
+    needs: needsResult,
+    explain: ({ checks }, { code }) => `The mesh has waited an hour for a result from ${code(...namesOf(checks))}.`,
+  },
+
+  stopped: {
+    ...blocker,
+    wire: 'stopped',
+    label: 'Stopped',
+    text: 'comment `/peer` to resume the stopped work',
+    // A stop has its own record.
+    comment: 'never',
+    inRow: 'first',
+    dequeue: 'the work was stopped',
+  },
+  draft: {
+    ...repairable,
+    ...needsWork,
+    wire: 'draft',
+    label: 'Draft',
+    text: 'fix the draft, or mark it as ready for review',
+  },
+  conflict: {
+    ...repairable,
+    wire: 'conflict',
+    label: 'Conflict',
+    text: 'resolve the merge conflict, unless an agent resolves it first',
+  },
+  'tests-failed': {
+    ...repairable,
+    wire: 'fix',
+    label: 'Not ready',
+    text: 'fix the failing checks, or comment `/peer` to ask an agent for a fix',
+    inRow: 'no',
+  },
+  'check-failed': {
+    ...repairable,
+    wire: 'ci',
+    label: 'CI fails',
+    text: 'CI failed, so fix the failure or rerun the job',
+    inRow: 'no',
+    isPolled: true,
+  },
+  'check-not-inherited': {
+    ...ciBlocker,
+    text: 'a check fails on the base branch too, but the change may be at fault, so fix the check or merge the pull request yourself',
+    inRow: 'no',
+    explain: ({ check, base }, { code }) =>
+      `${code(check.name)} also fails on ${code(base)}, but it did not fail on the commit that this pull request started from, so the change may be at fault. Fix the check and run it again, or merge the pull request yourself.`,
+  },
+  'check-hidden': {
+    ...ciBlocker,
+    text: 'a check that the mesh’s token cannot read has not passed within an hour',
+    needs: () => 'a result from a check that the mesh cannot see or skip',
+    comment: 'after-repairs',
+  },
+  'run-needs-approval': {
+    ...ciBlocker,
+    text: 'a workflow run is waiting for approval',
+    needs: ({ check }) => `your approval to run the workflow ${check.name}`,
+    explain: ({ check }, { code, link }) =>
+      `The workflow ${code(check.name)} is waiting for approval. Approve ${link('the run', check.url)}, and issue-mesh merges once the workflow has passed.`,
+  },
+  'run-failed': {
+    ...ciBlocker,
+    text: 'a workflow run has failed without a failing job',
+    needs: ({ check }) => `a fix for the workflow ${check.name}`,
+    explain: ({ check }, { code, link }) =>
+      `The workflow ${code(check.name)} failed without a failing job, which usually means that its file has an error. Open ${link('the run', check.url)} to see the error, then fix the workflow or run it again.`,
+  },
+  'run-cancelled': {
+    ...ciBlocker,
+    text: 'a workflow run was cancelled',
+    needs: ({ check }) => `a new run of the workflow ${check.name}`,
+    explain: ({ check }, { code, link }) =>
+      `The workflow ${code(check.name)} was cancelled before its jobs started. Open ${link('the run', check.url)} and run it again.`,
+  },
+  'changes-requested': {
+    ...blocker,
+    wire: 'changes',
+    label: 'Changes requested',
+    text: 'the reviewer who requested changes must approve the pull request',
+    inRow: 'first',
+  },
+  'hold-label': {
+    ...blocker,
+    ...onHold,
+    text: 'remove the label that blocks the merge',
+    needs: ({ label }) => `the label \`${label.replaceAll('`', "'")}\` to be removed`,
+  },
+  'edits-checks-file': {
+    ...blocker,
+    wire: 'person',
+    label: 'Merge by hand',
+    text: 'the pull request changes `.peer/checks.yml`, so merge it yourself',
+    needs: () => 'a merge by hand, because it changes `.peer/checks.yml`',
+  },
+  'review-required': {
+    ...blocker,
+    wire: 'review',
+    label: 'Needs approval',
+    text: 'the base branch requires an approving review',
+    inRow: 'no',
+  },
+  'rule-not-met': {
+    ...requirement,
+    label: 'Blocked by branch protection',
+    text: 'a branch protection rule is not met',
+  },
+  'code-owner-review': {
+    ...requirement,
+    text: 'the base branch requires a review by a code owner',
+    needs: ({ owners }) => `a review by ${owners.join(' or ')}`,
+  },
+  'open-conversations': {
+    ...requirement,
+    text: 'the base branch requires that all conversations are resolved',
+    needs: ({ count }) => `${count === 1 ? 'a conversation' : `${count} conversations`} to be resolved`,
+  },
+  'required-check-waits': {
+    ...requirement,
+    text: 'a required check was cancelled, or is waiting for someone to act',
+    needs: ({ name }) => name,
+    announce: ({ name, output }, { code }) =>
+      `The required check ${code(name)} is waiting for someone to act.${output === '' ? '' : ` The check says:\n\n${output}`}`,
+  },
+  'required-check-absent': {
+    ...requirement,
+    text: 'a required check has not started after 5 minutes',
+    needs: ({ name }) => name,
+    announce: ({ name }, { code }) =>
+      `The required check ${code(name)} has not reported a result. Its workflow may be waiting for approval, may not run for the changed files, or may contain an error.`,
+  },
+  'required-check-late': {
+    ...ciBlocker,
+    text: 'a required check has given no result in time',
+    needs: needsResult,
+    explain: ({ checks }, { code }) =>
+      `CI has not reported ${code(...namesOf(checks))} in time. The base branch requires that result, so find out why it is missing.`,
+  },
+  'no-changes': {
+    ...requirement,
+    text: 'the pull request contains no changes, so close it',
+    needs: () => 'somebody to close it',
+    announce: ({ base }, { code }) =>
+      `This pull request no longer contains any changes. If ${code(base)} already has the change, close the pull request and its issue.`,
+  },
+  'left-queue': {
+    ...blocker,
+    wire: 'dequeued',
+    label: 'Left the merge queue',
+    text: 'the pull request left the merge queue, so comment `/peer merge` to add it again',
+    inRow: 'first',
+  },
+  'base-too-busy': {
+    ...blocker,
+    wire: 'outrun',
+    label: 'Base moves too fast',
+    text: 'the base branch changes before the checks can finish, so pause pushes to that branch or merge the pull request yourself',
+    comment: 'always',
+    inRow: 'first',
+  },
+  'no-pc-for-recheck': {
+    ...blocker,
+    wire: 'recheck',
+    label: 'Recheck pending',
+    text: 'no PC can run the checks, so start or resume one that can',
+    needs: () => 'a PC that can run its checks',
+    comment: 'always',
+  },
+  'recheck-failed': {
+    ...blocker,
+    wire: 'recheck',
+    label: 'Not tested',
+    text: 'the mesh could not run the checks in three tries, so comment `/peer retry`',
+    // `/peer retry` would also let agents work on a pull request that is only to be merged.
+    needs: ({ isMergeOnly }) =>
+      `${isMergeOnly ? 'a merge by hand or ' : ''}a \`/peer retry\`, as the checks could not run in three tries`,
+    comment: 'always',
+  },
+  'merge-refused': {
+    ...blocker,
+    wire: 'refused',
+    label: 'Merge refused',
+    text: 'the server refused the merge, so merge the pull request yourself',
+    needs: ({ message }) => message ?? undefined,
+    phrase: (message) => `the server refused the merge (${message})`,
+    hint: 'After you fix the cause, issue-mesh tries again within 10 minutes.',
+    comment: 'always',
+    inRow: 'first',
+    isPolled: true,
+  },
+  'update-failed': {
+    ...blocker,
+    wire: 'refused',
+    label: 'Behind base',
+    text: 'the server has not updated the branch from the base branch, so update the branch yourself',
+    comment: 'always',
+    isPolled: true,
+  },
+
+  'unapproved-behind': {
+    ...unapproved,
+    wire: 'update',
+    label: 'Behind base',
+    text: 'the branch must be up to date, so update it or comment `/peer merge`',
+    needs: () => 'an update from its base branch, or a `/peer merge`',
+    inRow: 'last',
+  },
+  'unapproved-untested': {
+    ...unapproved,
+    wire: 'recheck',
+    label: 'Not tested',
+    text: 'the newest commit has no test result, so comment `/peer merge` to have it tested and merged',
+    needs: () => 'a `/peer merge`, which checks it again first',
+    inRow: 'last',
+  },
+};
+
+/** A row's functions take the reason of that row, which TypeScript cannot follow through an index. */
+export const rowOf = (type: MergeReasonType): MergeRow => mergeTable[type];
+
+export const mergeReasonTypes = Object.keys(mergeTable) as readonly MergeReasonType[];

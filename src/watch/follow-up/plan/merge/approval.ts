@@ -1,0 +1,148 @@
+/** Finds the approval to merge, and whether it still stands. It is read from the forge anew, so every PC sees the same. */
+import type { Review, RuleState } from '../../../../forge/reviews.ts';
+import type { WallMs } from '../../../../protocol/values/ids.ts';
+import { isRecheck, parsePullKey } from '../../../../protocol/values/task-key.ts';
+import type { EndOfApproval } from '../../../../view/merge-reason.ts';
+import type { TaskJson } from '../../../../view/task-json.ts';
+import { hasRunChecks, isRequested } from '../../../../view/work.ts';
+import { hasMergeLine, isMergeCommand } from '../../../commands/grammar.ts';
+import { isComment, type Post } from '../../open-pull.ts';
+import { listExhaustedThreads, listOpenRequests } from '../../pull-to-task.ts';
+import { buildFollowUpContext, withoutHandledComments } from '../context.ts';
+import { hasReceived, listWords, wasWithdrawn } from '../posts.ts';
+import { endOf } from '../recheck.ts';
+import type { PlanInput, PullQuery } from '../state.ts';
+import { findHeadAt, isPushListLagging, planPushesQuery, traceRepairs } from './heads.ts';
+
+export interface Approval {
+  /** `command` is `/peer merge`. With `--auto-merge`, one is `implied` from the opening on if the branch requires only checks. */
+  readonly type: 'command' | 'review' | 'implied';
+  readonly id: number;
+  readonly at: WallMs;
+  readonly by?: string;
+  /** The head that was approved. */
+  readonly commit?: string | undefined;
+}
+
+export type ApprovalState =
+  /** `repairs` are the mesh's steps that have pushed since the approval. */
+  | { readonly type: 'given'; readonly approval: Approval; readonly repairs: readonly TaskJson[] }
+  | { readonly type: 'ended'; readonly approval: Approval; readonly reason: EndOfApproval }
+  | { readonly type: 'missing' }
+  /** Ask again at the next poll. */
+  | { readonly type: 'unknown' };
+
+/** Also returns an approval that has ended. */
+export const approvalOf = (state: ApprovalState | undefined): Approval | undefined =>
+  state !== undefined && 'approval' in state ? state.approval : undefined;
+
+export const listDecisions = ({ pull, writers }: PlanInput, verdict: Review['verdict']): readonly Review[] =>
+  pull.decisions.filter((review) => review.verdict === verdict && writers.has(review.by));
+
+/** Leaves out those that the mesh, in any version, has refused. */
+export const listMergeCommands = ({ pull, writers, mayMerge, answeredIds }: PlanInput): readonly Post[] =>
+  pull.posts.filter(
+    ({ id, by, body, place }) =>
+      mayMerge && place !== 'issue' && writers.has(by) && hasMergeLine(body) && !answeredIds.includes(id),
+  );
+
+export type CommandFlaw = 'in-review' | 'other-text' | 'edited' | 'expired' | 'given-to-agent';
+
+/** Says why a `/peer merge` is no approval. An older version took it for a request, and gave it to an agent. */
+export function findFlaw(
+  { tasks, trackedPull, expiredIds }: PlanInput,
+  { id, place, body, at, editedAt }: Post,
+): CommandFlaw | null {
+  if (place !== 'conversation') return 'in-review';
+  if (!isMergeCommand(body)) return 'other-text';
+  if (editedAt !== at) return 'edited';
+  if (expiredIds.includes(id)) return 'expired';
+  const wasReceived = trackedPull.acknowledgedCommentIds?.includes(id) || tasks.some((task) => hasReceived(task, id));
+  return wasReceived ? 'given-to-agent' : null;
+}
+
+/** Returns the last valid `/peer merge`, whether or not it still stands. */
+export function findMergeCommand(input: PlanInput): Approval | undefined {
+  const post = listMergeCommands(input).findLast((one) => findFlaw(input, one) === null);
+  return post && { type: 'command', id: post.id, at: post.at };
+}
+
+/** The newest approval decides. `demand` is null without `--auto-merge`, where only `/peer merge` counts. */
+export function judgeApprovals(input: PlanInput, demand: RuleState['demand'] | null): ApprovalState | PullQuery {
+  const takesReviews = demand !== null && (demand !== 'nothing' || input.autoMerge === 'any-branch');
+  const reviews = takesReviews ? listDecisions(input, 'approved') : [];
+  const newest = [...reviews.map((review): Approval => ({ ...review, type: 'review' })), findMergeCommand(input) ?? []]
+    .flat()
+    .sort((a, b) => a.at - b.at)
+    .at(-1);
+  const state = newest && judgeApproval(input, newest);
+  if (demand !== 'checks' || (state !== undefined && state.type !== 'ended')) return state ?? { type: 'missing' };
+  const implied = judgeApproval(input, { type: 'implied', id: 0, at: input.pull.openedAt });
+  return implied.type === 'given' ? implied : (state ?? implied);
+}
+
+function judgeApproval(input: PlanInput, approval: Approval): ApprovalState | PullQuery {
+  const end = (reason: EndOfApproval): ApprovalState => ({ type: 'ended', approval, reason });
+  const comment = listWords(input).findLast((post) => isAfter(post, approval));
+  if (comment !== undefined) return end({ type: 'newer-comment', by: comment.by });
+  if (isBeforeStop(approval, input)) return end({ type: 'newer-stop' });
+  if (approval.at < lastRequestTimeOf(input)) return end({ type: 'newer-request' });
+  if (approval.type === 'implied') return { type: 'given', approval, repairs: [] };
+  const repairs = planPushesQuery(input) ?? traceRepairs(input, approval.commit || findHeadAt(input, approval.at));
+  if (repairs !== null) return 'type' in repairs ? repairs : { type: 'given', approval, repairs };
+  const mayStand = isPushListLagging(input) || input.cache.queryResults.cleanMerges?.value === null;
+  return mayStand ? { type: 'unknown' } : end({ type: 'newer-commit', commit: input.pull.head });
+}
+
+/** GitHub dates some line comments up to 3 s after the review that they belong to. A later time is an edit. */
+const reviewCommentLagMs = 10_000;
+
+/** A resume lets `--auto-merge` go on where no person has to approve. */
+function isBeforeStop({ type, id, at }: Approval, { lastStop }: PlanInput): boolean {
+  if (lastStop === null || type === 'implied' || at > lastStop.at) return false;
+  return at < lastStop.at || type !== 'command' || lastStop.source !== 'comment' || id < (lastStop.comment ?? Infinity);
+}
+
+/** Times have whole seconds. In doubt, the post is later. */
+function isAfter(post: Post, approval: Approval): boolean {
+  if (approval.type === 'review' && post.reviewId === approval.id)
+    return post.editedAt > approval.at + reviewCommentLagMs;
+  if (post.editedAt !== approval.at) return post.editedAt > approval.at;
+  if (approval.type === 'review') return isComment(post) || post.by !== approval.by;
+  return !isComment(post) || post.editedAt !== post.at || post.id > approval.id;
+}
+
+/** Whether a person's words came too late for the step's agent. */
+const hasLateNote = ({ history }: TaskJson): boolean => history.some(({ event }) => event === 'note-late');
+
+/**
+ * Returns the time before which no approval counts, or 0. That is when a person last asked for something on the page or in a
+ * terminal, or since when a request is left without a commit, or an agent's question without an answer.
+ */
+function lastRequestTimeOf(input: PlanInput): number {
+  const [pull, context] = [withoutHandledComments(input), buildFollowUpContext(input)];
+  const { threadRequests, reviews } = listOpenRequests(pull, context);
+  const requests = [
+    ...reviews,
+    ...threadRequests.map(({ request }) => request),
+    ...listExhaustedThreads(pull, context),
+  ];
+  const withdrawnKeys: string[] = input.tasks.flatMap((task) => (wasWithdrawn(task, input) ? task.key : []));
+  const steps = input.work?.steps.filter((one) => !isRecheck(one) && !withdrawnKeys.includes(one.key)) ?? [];
+  const stillAsks = (one: TaskJson): boolean => one === steps.at(-1) && one.status === 'needs-answer';
+  const step = steps.findLast((one) => isRequested(one) || stillAsks(one) || hasLateNote(one));
+  const isOpen = step !== undefined && (!hasRunChecks(step) || hasLateNote(step));
+  const askedTimes = steps
+    .filter(({ continues }) => continues !== undefined)
+    .flatMap(({ key, round, createdAt, history }) => [
+      ...(parsePullKey(key) === null || round > 1 ? [createdAt] : []),
+      ...history.flatMap(({ event, at }) => (event === 'note' ? at : [])),
+    ]);
+  return Math.max(isOpen ? endOf(step) : 0, ...requests.map(({ at }) => at + 1), ...askedTimes.map(Date.parse));
+}
+
+const holdLabelPattern = /\b(?:(?:do not|don ?t|no) merge|donotmerge|dnm|hold|wip|work in progress|blocked)\b/i;
+
+/** Finds a label such as `do-not-merge/hold` or `status: on hold`. */
+export const findHoldLabel = ({ pull }: PlanInput): string | undefined =>
+  pull.labels.find((label) => holdLabelPattern.test(label.replaceAll(/[\W_]+/g, ' ')));

@@ -1,0 +1,222 @@
+/**
+ * The mesh merges a pull request that has an approval, no blocker, no warning that is not accepted, and nothing left to
+ * wait for. It leaves no standing order on the forge. `decideMerge` says at each poll whether to merge now, and the
+ * follower asks once more right before it does. docs/reference/merge-rules.md explains the conditions.
+ */
+import type { RuleState } from '../../../../forge/reviews.ts';
+import { needsApproval } from '../../../../protocol/checks.ts';
+import { hasOldFailures } from '../../../../protocol/merging.ts';
+import { isRecheck } from '../../../../protocol/values/task-key.ts';
+import type { MergeReason } from '../../../../view/merge-reason.ts';
+import type { TaskJson } from '../../../../view/task-json.ts';
+import { isEnded } from '../../../../view/text/task-text.ts';
+import { findOpeningStep, hasRunChecks } from '../../../../view/work.ts';
+import { findWaitingRequest } from '../context.ts';
+import { canRecheck, endOf, findOpenRecheck, isBaseTooBusy, isVerdictCurrent } from '../recheck.ts';
+import { type PlanInput, type PullQuery, queryIfStale } from '../state.ts';
+import { isHeld } from '../verdict.ts';
+import {
+  type ApprovalState,
+  approvalOf,
+  findHoldLabel,
+  findMergeCommand,
+  judgeApprovals,
+  listDecisions,
+} from './approval.ts';
+import { findCiReason, isHeadSilent } from './ci.ts';
+import { areOldFailuresAccepted, mayAcceptOldFailures } from './old-failures.ts';
+import { listRequirements } from './requirements.ts';
+
+export interface MergeDecision {
+  /** The first thing that keeps the pull request from being merged. Null if the mesh merges now. */
+  readonly reason: MergeReason | null;
+  /** What the mesh must ask the forge before it can say more. */
+  readonly query?: PullQuery;
+  /** Absent if the decision did not get that far. */
+  readonly approval?: ApprovalState;
+}
+
+/** What one rule finds. Null if the rule has nothing against the merge. */
+type Finding = MergeReason | PullQuery | null;
+
+/** After a refusal, the mesh waits as long as the refusals have lasted, within these bounds. */
+export const retryDelayMs = { min: 2_000, max: 10 * 60_000 };
+/** How long a pull request keeps its turn while the forge is not ready to merge it. */
+const forgePatienceMs = 2 * 60_000;
+
+const toDecision = (finding: Finding): MergeDecision =>
+  finding?.type === 'ask' ? { reason: { type: 'forge-pending' }, query: finding } : { reason: finding };
+
+/** This function is pure. */
+export function decideMerge(input: PlanInput): MergeDecision {
+  const objection = findObjection(input);
+  // A `/peer merge` that came too early leaves the draft as it is. Its author needs to hear why.
+  if (objection?.type === 'draft' && mayAcceptOldFailures(input) && findMergeCommand(input))
+    return toDecision(findOldFailures(input) ?? objection);
+  if (objection !== null) return toDecision(objection);
+  const rules = input.autoMerge === 'off' ? null : readRules(input);
+  if (rules !== null && 'type' in rules) return toDecision(rules);
+  const approval = judgeApprovals(input, rules?.demand ?? null);
+  if (approval.type === 'ask') return toDecision(approval);
+  const finding =
+    findChecksFileEdit(input, approval) ??
+    findHold(input, approval) ??
+    findOldFailures(input) ??
+    findUntested(input, approval) ??
+    findQueueReason(input, approval) ??
+    listRequirements(input)[0] ??
+    (approval.type === 'given'
+      ? (findForgeReason(input) ?? findRefusal(input) ?? findOwnStep(input))
+      : explainMissingApproval(input, rules));
+  return { ...toDecision(finding), approval };
+}
+
+/** Returns what holds the merge, with or without an approval. */
+function findObjection(input: PlanInput): MergeReason | null {
+  const { pull, work, tasks, baseTip } = input;
+  if (input.isStopped) return { type: 'stopped' };
+  const hasOpenStep = work !== null && !isRecheck(work.current) && !isEnded(work.current);
+  if (tasks.some(({ hasEnded }) => !hasEnded) || hasOpenStep) return { type: 'agent-working' };
+  if (findWaitingRequest(input) !== null) return { type: 'request-waiting' };
+  if (pull.isDraft) return { type: 'draft' };
+  if (pull.isMergeable === false) return { type: 'conflict' };
+  if (isVerdictCurrent(work, baseTip) && isHeld(input) && !mayAcceptOldFailures(input)) return { type: 'tests-failed' };
+  return listDecisions(input, 'changes-requested').length > 0 ? { type: 'changes-requested' } : null;
+}
+
+/** A pull request could otherwise choose its own checks. The mesh's agents cannot publish a change to that file. */
+function findChecksFileEdit(input: PlanInput, approval: ApprovalState): Finding {
+  if (input.trackedPull.task !== null || approval.type !== 'given') return null;
+  return (
+    queryIfStale(input, 'editsChecksFile', `${input.pull.head} ${input.pull.base}`, Infinity) ??
+    (input.cache.queryResults.editsChecksFile?.value ? { type: 'edits-checks-file' } : null)
+  );
+}
+
+function findHold(input: PlanInput, approval: ApprovalState): Finding {
+  if (approval.type === 'ended') return approval.reason;
+  const label = findHoldLabel(input);
+  if (label !== undefined) return { type: 'hold-label', label };
+  if (approval.type === 'unknown') return { type: 'forge-pending' };
+  if (hasUnapprovedOmission(input, approval)) return { type: 'work-left-out' };
+  return areOldTestsApproved(input, approval) ? null : { type: 'edited-tests' };
+}
+
+/** Whether a step has left work out, and no person has approved the merge since. */
+function hasUnapprovedOmission({ work }: PlanInput, state: ApprovalState): boolean {
+  if (state.type !== 'given') return false;
+  const unapprovedSteps = state.approval.type === 'implied' ? (work?.steps ?? []) : state.repairs;
+  return unapprovedSteps.some(({ result }) => result?.incomplete);
+}
+
+/** If the base branch has moved since the result, the recheck comes first: the tests may pass by now. */
+function findOldFailures(input: PlanInput): Finding {
+  const { work, baseTip, mayMerge } = input;
+  if (!isVerdictCurrent(work, baseTip) || !hasOldFailures(work?.head?.checkedBy?.result ?? {})) return null;
+  const isAccepted = areOldFailuresAccepted(input);
+  if (typeof isAccepted !== 'boolean') return isAccepted;
+  return isAccepted ? null : { type: mayMerge ? 'old-failures' : 'tests-failed' };
+}
+
+/** On somebody else's pull request, an approval may come before the first result. It does not cover a merge without tests. */
+function findUntested({ work, pull }: PlanInput, state: ApprovalState): Finding {
+  const couldNotRun = ({ result }: TaskJson): boolean =>
+    result?.verified === null && result.testProblem !== undefined && result.testProblem.code !== 'no-tests';
+  const checkedBy = work?.head?.checkedBy;
+  if (state.type !== 'given' || findOpeningStep(work) !== null || pull.checks.length > 0) return null;
+  if (!checkedBy || !couldNotRun(checkedBy) || state.approval.at >= endOf(work.steps.find(couldNotRun))) return null;
+  return { type: 'tests-not-run' };
+}
+
+/** An approval covers only those changes to old tests that were pushed before it. */
+function areOldTestsApproved(input: PlanInput, state: ApprovalState): boolean {
+  if (listDecisions(input, 'approved').some(({ commit }) => commit === input.pull.head)) return true;
+  const given = state.type === 'given' ? state : null;
+  const repairs = given?.repairs.map(({ result }) => result) ?? [];
+  if (repairs.some((result) => needsApproval(result?.oldTests) && !result?.hasSameTests)) return false;
+  // A later step may not run the old tests at all. That does not undo what they have said.
+  if (!needsApproval(input.work?.steps.findLast(({ result }) => result?.oldTests)?.result?.oldTests)) return true;
+  return given !== null && given.approval.type !== 'implied' && repairs.every((result) => result?.verified);
+}
+
+function findQueueReason({ queueState, work, askedAt }: PlanInput, approval: ApprovalState): Finding {
+  if (queueState.type === 'none') return null;
+  if (queueState.type === 'queued') return { type: 'in-queue' };
+  const lastPush = work?.steps.findLast((step) => !isRecheck(step) && hasRunChecks(step));
+  const renewedAt = Math.max(approvalOf(approval)?.at ?? 0, askedAt ?? 0, endOf(lastPush));
+  return renewedAt < queueState.at ? { type: 'left-queue' } : null;
+}
+
+/** Without an approval, the mesh does nothing for the merge. `rules` is null without `--auto-merge`. */
+function explainMissingApproval(input: PlanInput, rules: RuleState | null): MergeReason {
+  const { pull, work, baseTip, mayMerge } = input;
+  if (rules !== null) return { type: rules.demand === 'nothing' ? 'unprotected' : 'review-required' };
+  if (findOpenRecheck(work) !== undefined) return { type: 'rechecking' };
+  if (!mayMerge) return { type: 'by-hand' };
+  if (pull.isBehind) return { type: 'unapproved-behind' };
+  // If only the base branch has moved, the pull request is as ready for a review as it was.
+  if (!isVerdictCurrent(work, baseTip))
+    return { type: work?.head?.checkedBy ? 'unapproved-old-result' : 'unapproved-untested' };
+  return { type: pull.isMergeable === null ? 'forge-pending' : 'not-approved' };
+}
+
+/** Returns what the branch's rules or the checks have against the merge. */
+function findForgeReason(input: PlanInput): Finding {
+  const rules = readRules(input);
+  if ('type' in rules) return rules;
+  if (rules.wait === 'review') return { type: 'review-required' };
+  const ciReason = findCiReason(input);
+  if (ciReason !== null || rules.wait === null) return ciReason;
+  if (rules.wait !== 'ci') return { type: rules.wait === 'forge' ? 'forge-pending' : 'rule-not-met' };
+  // The mesh excuses a failure that comes from the base branch, but a rule does not.
+  const { pull, mergeRules } = input;
+  if (pull.checks.some(({ name, state }) => state === 'failed' && mergeRules.requiredChecks.has(name)))
+    return { type: 'check-failed' };
+  return { type: isHeadSilent(input) ? 'check-hidden' : 'checks-running' };
+}
+
+/** Returns a reason while the mesh waits to ask the forge again for a merge or an update. */
+function findRefusal(input: PlanInput): Finding {
+  const { pull, cache, now } = input;
+  // A forge may accept an update, and then leave the head as it is.
+  if ((pendingUpdateAgeMs(input) ?? 0) >= forgePatienceMs) return { type: 'update-failed' };
+  if (cache.refusal?.head !== pull.head) return null;
+  const { since, at, reason } = cache.refusal;
+  if (now - at >= Math.min(Math.max(at - since, retryDelayMs.min), retryDelayMs.max)) return null;
+  return reason === null && at - since < forgePatienceMs
+    ? { type: 'forge-pending' }
+    : { type: 'merge-refused', message: reason };
+}
+
+/** Returns the next of the mesh's own steps. */
+function findOwnStep(input: PlanInput): Finding {
+  const { pull, work, baseTip, isMergeOnly } = input;
+  if (input.isAnotherPullNext) return { type: 'other-pull-first' };
+  if (pull.isBehind) return { type: 'updating' };
+  if (isVerdictCurrent(work, baseTip) && findOpenRecheck(work) === undefined)
+    return pull.isMergeable === null ? { type: 'forge-pending' } : null;
+  if (canRecheck(input) || input.isMeshFull) return { type: isBaseTooBusy(input) ? 'base-too-busy' : 'rechecking' };
+  return findOpenRecheck(work) === undefined ? { type: 'recheck-failed', isMergeOnly } : { type: 'no-pc-for-recheck' };
+}
+
+/** Returns how long ago the mesh asked for an update of this head. Null if it has not, or may ask again. */
+export function pendingUpdateAgeMs({ pull, cache, now }: PlanInput): number | null {
+  const at = cache.performedActions.findLast(({ id }) => id === `update ${pull.head}`)?.at;
+  return at !== undefined && now - at < retryDelayMs.max ? now - at : null;
+}
+
+/** The forge's answer may lag, and it sends no event when its rules change. */
+const ruleTtlMs = { forge: 0, rules: 60_000, other: 5 * 60_000 };
+
+function readRules(input: PlanInput): RuleState | PullQuery {
+  const { head, base, decisions, checks } = input.pull;
+  const key = [
+    head,
+    base,
+    decisions.map(({ id, verdict }) => id + verdict),
+    checks.map(({ name, state }) => name + state),
+  ];
+  const known = input.cache.queryResults.rules?.value;
+  const ttlMs = ruleTtlMs[known?.wait === 'forge' || known?.wait === 'rules' ? known.wait : 'other'];
+  return queryIfStale(input, 'rules', key.join(), ttlMs) ?? (known as RuleState);
+}
