@@ -35,6 +35,26 @@ export function parseBareCommand(text: string): 'start' | 'stop' | null {
   return isOnly(startPattern) ? 'start' : null;
 }
 
+const mergeWordPattern =
+  /^(?:merge|squash|rebase|auto|pr|pull|request|changes?|branch|one|in|away|asap|already|anyway|go|ahead|lgtm|thanks?|thx|\d+)$/;
+const conditionPattern = /^(?:when|once|if|after|as|unless|before|tomorrow|later)$/;
+const secondRequestPattern = /^(?:and|but|then|also)$/;
+
+/**
+ * Whether the text after `/peer` asks for nothing but the merge of the pull request: `merge it`, `merge this into main`
+ * or `merge when CI is green`. `merge main` and `merge the two functions` are work for an agent.
+ */
+export function asksOnlyToMerge(text: string): boolean {
+  const words = text.length > maxCommandLength ? [] : tokenize(text.replace(/\b(?:in)?to\s+(?!merge)\S+\s*$/i, ''));
+  const conditionIndex = words.findIndex((word) => conditionPattern.test(word));
+  const request = conditionIndex < 0 ? words : words.slice(0, conditionIndex);
+  return (
+    request.includes('merge') &&
+    request.every((word) => mergeWordPattern.test(word) || fillerWords.has(word)) &&
+    !words.slice(request.length).some((word) => secondRequestPattern.test(word))
+  );
+}
+
 const segmenter = new Intl.Segmenter('en', { granularity: 'word' });
 
 /** Splits text into lowercase words without accents. Also handles languages that use no spaces. */

@@ -3,13 +3,21 @@ import type { Account, Comment, IssueEvent } from '../../forge/tracker.ts';
 import type { Trigger } from '../../protocol/task/source.ts';
 import type { WallMs } from '../../protocol/values/ids.ts';
 import { hasLabel, hasPlanLabel } from '../../protocol/watch.ts';
-import { hasApprovalLine, hasInstructions, hasMergeLine, parseMessage, parsePeerCommand } from './grammar.ts';
+import {
+  hasApprovalLine,
+  hasCommandBelowMail,
+  hasInstructions,
+  hasMergeLine,
+  parseMessage,
+  parsePeerCommand,
+} from './grammar.ts';
 
 /**
  * - `start` and `stop`: the watch's label is added or removed, a `/peer` line says so, or the issue is closed.
  * - `plan` and `drop-plan`: a label such as `peer:plan` is added or removed.
  * - `approve` and `merge`: the lines `/peer approve` and `/peer merge`.
  * - `unclear-start` and `unclear-stop`: a line that may only show a command, as one in backticks does.
+ * - `below-mail`: a `/peer` line below the headers of a pasted mail, which only gets an answer.
  * - `reply`: a comment without `/peer` by the person whom an agent has asked.
  */
 export type CommandType =
@@ -21,6 +29,7 @@ export type CommandType =
   | 'merge'
   | 'unclear-start'
   | 'unclear-stop'
+  | 'below-mail'
   | 'reply';
 
 export interface Command {
@@ -79,7 +88,8 @@ export function commandOfComment(comment: Comment, grammar: Grammar, asked?: str
   const meaning = parseCommand(text, grammar);
   if (meaning !== null) return { ...common, ...meaning };
   const isReply = by !== null && by.login === asked && !by.isBot && parseMessage(text).text !== '';
-  return isReply ? { ...common, type: 'reply', hasInstructions: true } : null;
+  if (isReply) return { ...common, type: 'reply', hasInstructions: true };
+  return hasCommandBelowMail(text) ? { ...common, type: 'below-mail' } : null;
 }
 
 type Meaning = Pick<Command, 'type'> & Partial<Pick<Command, 'hasInstructions' | 'specialties'>>;

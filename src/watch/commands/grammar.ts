@@ -3,8 +3,8 @@ import { stripInvisible } from '../../forge/text/invisible.ts';
 import { visibleText } from '../../forge/text/issue-text.ts';
 import { isApproval } from '../../protocol/task/plan.ts';
 import { Limits } from '../../protocol/values/limits.ts';
-import { parseBareCommand } from './bare-command.ts';
-import { listOwnLines, withoutOriginalMessage } from './mail.ts';
+import { asksOnlyToMerge, parseBareCommand } from './bare-command.ts';
+import { findPastedMail, listOwnLines, withoutOriginalMessage } from './mail.ts';
 
 /** A parsed `/peer` line that starts or stops work. */
 export interface PeerCommand {
@@ -25,8 +25,8 @@ const nearMissPattern = /^ {0,3}[*_]{0,3}\/peer[-_/]?/i;
 /** Matches a line that is only a command in backticks, as when copied from documentation. */
 const codeSpanPattern = /^ {0,3}`(\/peer[^`]*)`[ \t]*$/i;
 
-/** With any other word, as in `/peer merge after the release`, the line is prose for an agent. */
-const mergeLinePattern = /^ {0,3}\/peer:?\s+(?:please\s+)?merge(?:[,.!]?\s+(?:please|thanks|thank you))?[.!]?\s*$/i;
+/** Only this wording approves a merge. */
+const mergeCommandPattern = /^ {0,3}\/peer:?\s+(?:please\s+)?merge(?:[,.!]?\s+(?:please|thanks|thank you))?[.!]?\s*$/i;
 
 const markdown = new MarkdownIt('commonmark');
 
@@ -37,7 +37,7 @@ const markdown = new MarkdownIt('commonmark');
  * - `/peer` starts work.
  * - `/peer backend: use the new client` starts work on a PC with the specialty `backend`.
  * - `/peer stop` cancels the work.
- * - `/peer merge` neither starts nor stops work: see `isMergeCommand`.
+ * - `/peer merge` and `/peer merge it` neither start nor stop work: see `isMergeCommand`.
  *
  * These lines set `isVague`:
  *
@@ -47,7 +47,7 @@ const markdown = new MarkdownIt('commonmark');
  */
 export function parsePeerCommand(comment: string, isSpecialty: (name: string) => boolean): PeerCommand | null {
   for (const { line, isUnambiguous } of findCandidateLines(comment)) {
-    if (isUnambiguous && mergeLinePattern.test(line)) continue;
+    if (isUnambiguous && isMergeLine(line)) continue;
     const command = commandPattern.test(line)
       ? parseCommandArguments(argumentOf(line), isSpecialty)
       : parseNearMiss(line);
@@ -58,10 +58,19 @@ export function parsePeerCommand(comment: string, isSpecialty: (name: string) =>
 
 /** Whether a comment was meant as an approval to merge, whatever else it says. */
 export const hasMergeLine = (comment: string): boolean =>
-  findCandidateLines(comment).some(({ line, isUnambiguous }) => isUnambiguous && mergeLinePattern.test(line));
+  findCandidateLines(comment).some(({ line, isUnambiguous }) => isUnambiguous && isMergeLine(line));
 
 /** Any other line may be a condition, such as "after the release". A quote or a signature is none. */
-export const isMergeCommand = (comment: string): boolean => hasMergeLine(comment) && !hasOtherLines(comment);
+export const isMergeCommand = (comment: string): boolean =>
+  !hasOtherLines(comment) &&
+  findCandidateLines(comment).some(({ line, isUnambiguous }) => isUnambiguous && mergeCommandPattern.test(line));
+
+/** Whether a comment asks for the merge, in any wording, and for nothing that an agent could do. */
+export const isOnlyAboutMerging = (comment: string): boolean => hasMergeLine(comment) && !hasOtherLines(comment);
+
+/** Nothing shows where a pasted mail ends, so a `/peer` line below its headers may be a stranger's. */
+export const hasCommandBelowMail = (comment: string): boolean =>
+  /^ {0,3}\/peer(?![\w/-])/im.test(findPastedMail(comment));
 
 const hasOtherLines = (comment: string): boolean => listOwnLines(stripInvisible(comment)).length > 1;
 
@@ -71,7 +80,7 @@ export function isOnlyCommand(comment: string): boolean {
   const command = parsePeerCommand(comment, () => false);
   // A vague stop stops nothing, so it must count as words.
   const isBare = command?.type === 'stop' ? !command.isVague : command?.isBareCommand;
-  return isBare || hasMergeLine(comment) || hasApprovalLine(comment);
+  return isBare || isMergeCommand(comment) || hasApprovalLine(comment);
 }
 
 /** Whether a comment says what to do, in the line of its command or in another one. */
@@ -100,6 +109,8 @@ export const toNoteText = (comment: string): string =>
   parseMessage(comment).text.slice(0, Limits.answer).toWellFormed();
 
 const argumentOf = (line: string): string => line.replace(commandPattern, '').replace(/^\s*:/, '').trim();
+const isMergeLine = (line: string): boolean =>
+  mergeCommandPattern.test(line) || (commandPattern.test(line) && asksOnlyToMerge(argumentOf(line)));
 const isApprovalLine = (line: string): boolean => commandPattern.test(line) && isApproval(argumentOf(line));
 
 /**

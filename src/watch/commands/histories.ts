@@ -20,8 +20,11 @@ interface Entry {
 export interface News {
   readonly events: readonly IssueEvent[];
   readonly comments: readonly Comment[];
-  /** Takes the news into the histories. Until then, the next read returns them again. */
-  commit(): void;
+  /**
+   * Takes the news into the histories. Until then, the next read returns them again. Forgets the histories that are
+   * older than the feeds, except those that are still needed.
+   */
+  commit(isNeeded: (issue: number) => boolean): void;
 }
 
 /**
@@ -54,9 +57,10 @@ export class Histories {
   async readNews(since: WallMs): Promise<News> {
     const events = await this.#eventFeed.read(since);
     const comments = await this.#commentFeed.read(since);
-    const commit = (): void => {
+    const commit: News['commit'] = (isNeeded) => {
       this.#since = since;
-      for (const [issue, { touchedAt }] of this.#entries) if (touchedAt < since) this.#entries.delete(issue);
+      for (const [issue, { touchedAt }] of this.#entries)
+        if (touchedAt < since && !isNeeded(issue)) this.#entries.delete(issue);
       for (const event of events.items) this.#touch(event, event.at).events.set(event.id, event);
       for (const comment of comments.items) this.#touch(comment, comment.editedAt).comments.set(comment.id, comment);
       events.commit();

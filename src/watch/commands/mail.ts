@@ -32,6 +32,15 @@ export function withoutOriginalMessage(comment: string): string {
   return isInCodeBlock ? text : ownText;
 }
 
+/** GitHub and Gitea end each notification with one of these. */
+const notificationFooterPattern = /reply to this email directly|^\W*view it on /im;
+
+/** Returns what `withoutOriginalMessage` removes, unless it is a notification of the forge. A person may have pasted it. */
+export function findPastedMail(comment: string): string {
+  const mail = comment.replaceAll('\r\n', '\n').slice(withoutOriginalMessage(comment).length);
+  return notificationFooterPattern.test(mail) ? '' : mail;
+}
+
 /** Returns the lines that the author has typed: no quotes, no "wrote:" line above a quote, and no signature. */
 export function listOwnLines(comment: string): readonly string[] {
   const lines = withoutOriginalMessage(comment)

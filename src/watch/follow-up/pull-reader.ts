@@ -19,7 +19,7 @@ import { checksFile } from '../../protocol/checks.ts';
 import type { CommitId, WallMs } from '../../protocol/values/ids.ts';
 import { isRecheck, parsePullKey } from '../../protocol/values/task-key.ts';
 import type { Work } from '../../view/work.ts';
-import { hasInstructions, isMergeCommand, parsePeerCommand } from '../commands/grammar.ts';
+import { hasInstructions, isOnlyAboutMerging, parsePeerCommand } from '../commands/grammar.ts';
 import { type OpenPull, readChecks, readOpenPull } from './open-pull.ts';
 import { listAnswers } from './plan/posts.ts';
 import { endOf, hasFoundConflict, isVerdictCurrent } from './plan/recheck.ts';
@@ -255,7 +255,7 @@ export class PullReader {
 function withoutBareCommands(pull: OpenPull, { answeredIds, expiredIds }: PullWish): OpenPull {
   const isBareCommand = ({ body }: Pick<LineComment, 'body'>, isReply: boolean): boolean => {
     const command = parsePeerCommand(body, () => false);
-    if (command === null || command.isVague) return isMergeCommand(body);
+    if (command === null || command.isVague) return isOnlyAboutMerging(body);
     return command.type === 'stop' || (!isReply && !hasInstructions(command, body));
   };
   const settledIds = [...answeredIds, ...expiredIds];

@@ -34,6 +34,10 @@ function wordingOf(answer: Answer, label: string): Wording {
       return {
         hint: '**issue-mesh** did not treat this as a command. To give a command, start a paragraph with `/peer`, without backticks or other formatting.',
       };
+    case 'below-mail':
+      return {
+        hint: '**issue-mesh** ignored the `/peer` line, because it is below the headers of an e-mail and may be a part of that e-mail. To give the command, post it in a new comment.',
+      };
     case 'missed':
       return {
         hint: 'The task ended before the agent received this comment. To have an agent act on it, post the comment again.',

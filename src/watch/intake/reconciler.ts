@@ -97,6 +97,11 @@ export class Reconciler {
     }
   }
 
+  /** An issue may wait for a blocker or a slot for longer than the feeds go back. */
+  isWaiting(issue: number): boolean {
+    return isHeld(this.#looks.get(issue));
+  }
+
   countQueued(): number {
     return [...this.#looks.values()].filter(({ reason }) => reason?.type === 'queued').length;
   }

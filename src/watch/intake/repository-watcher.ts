@@ -142,7 +142,7 @@ export class RepositoryWatcher {
     const currentWatch = needsCheck ? await this.checkAccess() : this.watch;
     if (!this.#isWatchedRepository(currentWatch)) return currentWatch;
     await families.sync(news.comments, news.events);
-    news.commit();
+    news.commit((issue) => this.#reconciler.isWaiting(issue));
     this.#listsVersion = version;
     this.#reconciler.notice([...news.events, ...news.comments]);
     const areAllSettled = await this.#reconciler.reconcile();

@@ -46,7 +46,7 @@ describe('`/peer merge`', () => {
 
   test('with more words on its line is a request, and no yes afterwards if it is cut down', async () => {
     await using mesh = await onFreePlan();
-    const id = await mesh.say('/peer merge after the release');
+    const id = await mesh.say('/peer merge the two loops');
     expect(await mesh.settle()).toBe('step');
     mesh.endStep();
     await mesh.settle();
@@ -55,14 +55,17 @@ describe('`/peer merge`', () => {
     expect(mesh.notices()).toEqual([expect.stringContaining('ignored a `/peer merge` that was edited')]);
   });
 
-  test('with another line is no yes and starts no agent, and the mesh says so', async () => {
-    await using mesh = await onFreePlan();
-    await mesh.say('Looks fine.\r\n/peer merge');
-    expect([await mesh.settle(), mesh.submitted()]).toEqual(['person', []]);
-    expect(mesh.notices()).toEqual([
-      expect.stringContaining('with other text. To merge this pull request, post a new comment'),
-    ]);
-  });
+  test.each(['Looks fine.\r\n/peer merge', '/peer merge it'])(
+    'is no yes in %j, starts no agent, and gets a hint',
+    async (body) => {
+      await using mesh = await onFreePlan();
+      await mesh.say(body);
+      expect([await mesh.settle(), mesh.submitted()]).toEqual(['person', []]);
+      expect(mesh.notices()).toEqual([
+        expect.stringContaining('with other text. To merge this pull request, post a new comment'),
+      ]);
+    },
+  );
 
   test.each(['/peer merge, please', '/peer merge. Thanks!'])('is a yes in %j', async (body) => {
     await using mesh = await onFreePlan();

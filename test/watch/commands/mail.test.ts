@@ -2,6 +2,7 @@ import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { parseCommand } from '../../../src/watch/commands/command.ts';
 import { isMergeCommand, isOnlyCommand, parseMessage } from '../../../src/watch/commands/grammar.ts';
+import { day, onIssue, onPull, said, summarize } from '../intake/decide/desk.ts';
 
 const quote = '> Closes #1.\n>\n> To approve it, comment\n> /peer approve';
 const parse = (text: string) => parseCommand(text, { isSpecialty: () => false });
@@ -84,4 +85,46 @@ test.each([
   '```\nFrom: Anna\nSent: Monday\nTo: Bob\n```',
 ])('a command below the pasted text %j counts', (pasted) => {
   expect(parse(`${pasted}\n\n/peer stop`)?.type).toBe('stop');
+});
+
+const pastedMail = 'From: Bob <bob@example.org>\nDate: Mon, 4 May 2026\nTo: Anna\n\nThe total is wrong.';
+
+test.each([pastedMail, `A customer writes:\n\n${pastedMail}`])(
+  'a command below the mail %j gets an answer',
+  async (mail) => {
+    const comment = said(day(19), `${mail}\n\n/peer fix this`);
+    expect(summarize(await onIssue([comment]))).toBe('answer below-mail: no-command');
+    expect(summarize(await onPull([comment]))).toBe('answer below-mail: no-command');
+  },
+);
+
+test("a reply above the forge's notification about a command gets no answer", async () => {
+  const reply = `Good idea.\n\n${pastedMail}\n\n/peer fix this\n\nReply to this email directly, or unsubscribe.`;
+  expect(summarize(await onIssue([said(day(19), reply)]))).toBe('nothing: no-command');
+});
+
+test.each([
+  '/peer merge it',
+  '/peer: please merge this PR now, thanks!',
+  '/peer can you merge this?',
+  '/peer squash and merge',
+  '/peer merge --squash',
+  '/peer merge #12',
+  '/peer merge it into main',
+  '/peer merge when CI is green',
+  '/peer merge after the release',
+])('%j approves nothing, and starts no agent', (line) => {
+  expect([parse(line), isMergeCommand(line)]).toEqual([{ type: 'merge' }, false]);
+  // It may have a condition, so it cancels an earlier approval as any other words do.
+  expect(isOnlyCommand(line)).toBe(false);
+});
+
+test.each([
+  '/peer merge main',
+  '/peer merge the two functions',
+  '/peer merge it and fix the typo',
+  '/peer merge when green, but rename the flag first',
+  '/peer merge this into the helper above',
+])('%j is a request for an agent', (line) => {
+  expect(parse(line)).toMatchObject({ type: 'start', hasInstructions: true });
 });

@@ -21,6 +21,11 @@ export class VirtualClock implements Clock {
     };
   }
 
+  /** Time passes while no timer fires, as in a PC that sleeps. */
+  jump(ms: number): void {
+    this.#now += ms;
+  }
+
   async pass(ms: number): Promise<void> {
     const end = this.#now + ms;
     for (;;) {

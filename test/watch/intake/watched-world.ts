@@ -28,6 +28,7 @@ export class WatchedWorld implements AsyncDisposable {
   readonly #refresh: (() => void)[] = [];
   /** Whether the repository is left to a newer program. */
   isLeft = false;
+  readonly takenSlots = new Set<TaskKey>();
   /** Whether too many tasks are open. */
   isFull = false;
   /** The time of the newest task that the mesh has forgotten. */
@@ -100,7 +101,7 @@ export class WatchedWorld implements AsyncDisposable {
       sendNote: async () => {},
       tellAgent: async () => {},
       withdrawTask: async () => {},
-      listTakenSlots: () => new Set(),
+      listTakenSlots: () => this.takenSlots,
       listExpiredPulls: () => [],
       listMeshPulls: () => [],
       findWork: () => null,

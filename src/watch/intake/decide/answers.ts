@@ -10,6 +10,7 @@ export const answerUnclear = (commands: readonly Command[], facts: Facts): reado
     const hasStartedTask = facts.rounds.some(({ requestedAt }) => requestedAt === at);
     if (issue !== facts.number || !isPending(command, facts) || hasStartedTask) return [];
     if (type === 'approve') return answer(command, { type: 'no-plan' });
+    if (type === 'below-mail') return answer(command, { type });
     return type === 'unclear-start' || type === 'unclear-stop' ? answer(command, { type: 'unclear' }) : [];
   });
 

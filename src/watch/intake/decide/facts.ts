@@ -71,7 +71,7 @@ export interface PullFacts extends Facts {
 /** Why the mesh does not do what a command says. `intake/answer-text.ts` has the words. */
 export type Answer =
   | { readonly type: 'unclear' | 'no-plan' | 'missed' | 'at-work' | 'was-closed' | 'parts-run' | 'words-for-parts' }
-  | { readonly type: 'label-removed' | 'merge-fork' | 'merge-own-checks' }
+  | { readonly type: 'below-mail' | 'label-removed' | 'merge-fork' | 'merge-own-checks' }
   | { readonly type: 'merge-on-issue'; readonly pull: number | null }
   | { readonly type: 'pull-is-open' | 'pull-expired' | 'plan-beside-pull'; readonly pull: number }
   | { readonly type: 'pull-ended'; readonly pull: number; readonly state: 'merged' | 'closed' }

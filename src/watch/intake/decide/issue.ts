@@ -7,9 +7,11 @@
  * 3. A request stays open until a task, a running agent or the mesh's answer has it. It goes to the first of these that
  *    exists: the parts, the running agent, the open question or plan, the open pull request, a new task.
  * 4. A command from before the horizon starts nothing. A label for which the mesh waits does not expire.
- * 5. A label waits for the issues that block it, and then for a free slot.
+ * 5. A label waits for the issues that block it, and then for a free slot. It must still be there by then.
  */
+
 import { wallMs } from '../../../protocol/values/ids.ts';
+import { hasLabel, hasPlanLabel } from '../../../protocol/watch.ts';
 import type { Reason } from '../../../view/reason.ts';
 import { toQueueNotice } from '../../blocked/wait-notice.ts';
 import type { Command } from '../../commands/command.ts';
@@ -63,6 +65,13 @@ function decideWork(wish: Wish, given: IssueFacts): Decision | Query {
   const mayWait = routed.open.every(({ source }) => source === 'label');
   const wait = mayWait ? findWait(last, facts) : null;
   if (wait !== null) return isQuery(wait) ? wait : { ...wait, actions: [...actions, ...wait.actions] };
+  const isDeleted = mayWait && areLabelsDeleted(routed.open, facts);
+  if (typeof isDeleted !== 'boolean') return isDeleted;
+  if (isDeleted) {
+    actions.push(...routed.open.map((request) => answer(request, { type: 'label-removed' })));
+    if (isWaiting(facts)) actions.push({ type: 'stop-waiting' });
+    return { actions, reason: explainRest(wish, facts) };
+  }
   const command = {
     ...last,
     earlierTexts: routed.open.slice(0, -1).flatMap(({ text }) => text || []),
@@ -70,6 +79,17 @@ function decideWork(wish: Wish, given: IssueFacts): Decision | Query {
   };
   const slot = mayWait && facts.slots !== undefined && ({ takesSlot: true } as const);
   return { actions: [...actions, { type: 'start', command }], reason: { type: 'due', ...factsOf(last) }, ...slot };
+}
+
+/** A label this new is taken to be there, which saves a request for most issues. */
+const freshLabelMs = 60_000;
+
+/** Deleting or renaming a label in the repository takes it off every issue, and leaves no event on their timelines. */
+function areLabelsDeleted(requests: readonly Command[], facts: IssueFacts): boolean | Query {
+  const { labels, label, now } = facts;
+  if (!isWaiting(facts) && requests.some(({ at }) => now - at < freshLabelMs)) return false;
+  if (labels === undefined) return { topic: 'labels' };
+  return !requests.some(({ type }) => (type === 'plan' ? hasPlanLabel : hasLabel)(labels, label));
 }
 
 /** Blockers come first, because they may outlast the queue. But an issue in the queue costs no request until its turn. */

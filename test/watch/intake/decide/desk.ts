@@ -97,7 +97,10 @@ function requireDecision(result: Decision | Query): Decision {
 export async function onIssue(items: readonly Item[], given: Partial<IssueFacts> = {}): Promise<Decision> {
   const followedPulls = given.rounds?.some(({ pull }) => pull === 8) ? [8] : [];
   const mesh = { label: 'peer', pullCommands: [], followedPulls, expiredPulls: [], role: null, isMeshFull: false };
-  const lookups = { labels: [], blockers: [], isClosedByOwnMerge: false, pulls };
+  const events = items.filter((item) => 'label' in item).sort((a, b) => a.at - b.at);
+  const lastTypes = new Map(events.map(({ label, type }) => [label, type]));
+  const labels = [...lastTypes].flatMap(([label, type]) => (type === 'labeled' ? label : []));
+  const lookups = { labels, blockers: [], isClosedByOwnMerge: false, pulls };
   return requireDecision(decideIssue({ ...(await readFacts(items, false, given)), ...mesh, ...lookups, ...given }));
 }
 

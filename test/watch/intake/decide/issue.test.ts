@@ -434,6 +434,13 @@ describe('with a limit', () => {
     ['the wait is written once', [], queued, 'nothing: queued', full],
     ['and again for a new limit', [], queued, 'queue: queued', { slots: { taken: 2, maxOpen: 1 } }],
     ['`/peer` starts at once', [], [...queued, said(day(16), '/peer')], 'start: due', full],
+    [
+      'a label that was deleted from the repository starts nothing',
+      [],
+      queued,
+      'answer label-removed, stop-waiting: no-command',
+      { ...free, labels: [] },
+    ],
     ['the label does not expire', [], queued, 'start: due', { ...free, now: day(60) }],
     [
       'removing the label ends the wait',
