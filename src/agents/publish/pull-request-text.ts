@@ -82,7 +82,11 @@ export function formatPullRequest(
     formatAgentSection({ title, text, uploads: new Map(), isEdited: false }),
     text && checksHeading,
   ];
-  const details = [review && formatReviewSection(review), ...formatOmissions(task, description)];
+  const details = [
+    review && formatReviewSection(review),
+    source.type === 'issue' && source.truncated && truncatedIssueText,
+    ...formatOmissions(task, description),
+  ];
   const room = maxDescriptionLength - maxVerdictLength - footerRoom - head.join('\n\n').length;
   const section = toVerdictSection(task, commit, description);
   const sections = [
@@ -164,6 +168,9 @@ const formatRebaseNotice = (branch: string): string =>
 
 const formatMergeNotice = (branch: string): string =>
   `A workflow changed on \`${oneLine(branch, 200)}\` while the agent was working. That branch was merged into this change, and the result was not tested again.`;
+
+const truncatedIssueText =
+  '**The agent read only a part of the issue,** because the issue is too long. The middle of long logs was cut first, and then the oldest comments.';
 
 const missingSignatureText = [
   '**Not signed**, although the base branch requires signed commits. To sign the commits, run `git rebase --gpg-sign --force-rebase` on this branch.',

@@ -305,7 +305,7 @@ export function contentFromIssue({ warn }: SubmissionContext, issue: IssueSnapsh
     key,
     title,
     prompt: issue.text,
-    source: { type: 'issue', number, url, author, labels: [...labels] },
+    source: { type: 'issue', number, url, author, labels: [...labels], ...(issue.truncated && { truncated: true }) },
     repository: { type: 'github', ...issue.repository },
     labels,
   };

@@ -3,6 +3,7 @@ import { Limits } from '../../protocol/values/limits.ts';
 import { toImagePlaceholder } from './images.ts';
 import { stripInvisible } from './invisible.ts';
 import { type RewriteRules, rewriteMarkdown } from './rewrite.ts';
+import { cutMiddle, shortenLogs } from './shorten-logs.ts';
 
 /**
  * Rules that reduce Markdown to what users see on GitHub. Hidden text could give an agent instructions that no user has
@@ -50,18 +51,19 @@ const minBodyShare = 0.75;
 /** Bytes reserved for the lines that say what was left out. */
 const omissionNoteBytes = 500;
 
-/** Formats an issue: the body, then as many of the newest comments as fit, oldest first. */
+/** Formats an issue: the body, then the comments, oldest first. If space is short, logs go first, then old comments. */
 export function formatIssueText(
-  { body: fullBody, comments, linkedIssueTexts = [], missingCommentCount, notes }: IssueTextSource,
+  { body: fullBody, comments: fullComments, linkedIssueTexts = [], missingCommentCount, notes }: IssueTextSource,
   maxBytes: number = Limits.prompt,
 ): { readonly text: string; readonly truncated: boolean } {
   const availableBytes = maxBytes - omissionNoteBytes;
-  const commentBytes = comments.reduce((sum, text) => sum + sizeWithSeparator(text), 0);
-  const body = truncateUtf8(
-    fullBody,
-    Math.max(availableBytes - commentBytes - separatorBytes, Math.floor(availableBytes * minBodyShare)),
+  const texts = [fullBody, ...fullComments];
+  const shortened = shortenLogs(texts, totalSize(texts) - availableBytes);
+  const [shortBody = '', ...comments] = shortened;
+  const body = cutMiddle(
+    shortBody,
+    Math.max(availableBytes - totalSize(comments) - separatorBytes, Math.floor(availableBytes * minBodyShare)),
   );
-  const bodyText = body.length < fullBody.length ? `${body}\n\n[The rest of the body was left out.]` : body;
   const includedComments = newestThatFit(comments, availableBytes - sizeWithSeparator(body));
   const omittedCount = missingCommentCount + comments.length - includedComments.length;
   const omissionNotes = [
@@ -70,16 +72,18 @@ export function formatIssueText(
       : [`[${omittedCount} earlier ${omittedCount === 1 ? 'comment was' : 'comments were'} left out.]`]),
     ...notes.map((note) => `[${note}]`),
   ];
-  const mainText = [bodyText, ...omissionNotes, ...includedComments].filter((part) => part !== '').join('\n\n');
+  const mainText = [body, ...omissionNotes, ...includedComments].filter((part) => part !== '').join('\n\n');
   const linkedText = truncateUtf8(linkedIssueTexts.join('\n\n'), maxBytes - sizeWithSeparator(mainText));
   const text = linkedText === '' ? mainText : `${mainText}\n\n${linkedText}`;
-  return { text, truncated: omittedCount > 0 || body.length < fullBody.length };
+  return { text, truncated: omittedCount > 0 || [body, ...comments].some((part, index) => part !== texts[index]) };
 }
 
 /** The size of the blank line after each part. */
 const separatorBytes = 2;
 
 const sizeWithSeparator = (text: string): number => Buffer.byteLength(text) + separatorBytes;
+
+const totalSize = (texts: readonly string[]): number => texts.reduce((sum, text) => sum + sizeWithSeparator(text), 0);
 
 function newestThatFit(comments: readonly string[], availableBytes: number): readonly string[] {
   let remainingBytes = availableBytes;

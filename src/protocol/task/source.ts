@@ -71,6 +71,8 @@ export const knownSourceSchema = z.discriminatedUnion('type', [
     url: z.string().max(1_000),
     author: z.string().max(100),
     labels: z.array(z.string().max(100)).max(100),
+    /** Set if the prompt has only a part of the issue's text, because all of it is too long. */
+    truncated: z.literal(true).optional(),
     /** Absent if a user submitted the issue manually. */
     trigger: triggerSchema.optional(),
     plan: planSchema,

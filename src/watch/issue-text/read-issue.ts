@@ -26,7 +26,7 @@ export interface IssueSnapshot {
   readonly title: string;
   /** The visible body and comments, at most `Limits.prompt` bytes, with notes on any omissions. */
   readonly text: string;
-  /** Whether `text` omits older comments or part of the body to fit the size limit. */
+  /** Whether `text` omits parts of logs, older comments or part of the body to fit the size limit. */
   readonly truncated: boolean;
   /** The number of comments omitted because their authors lack write access. */
   readonly strangers: number;

@@ -127,6 +127,13 @@ test('markers in the agent’s summary do not capture the mesh’s section', () 
   expect(withSection(body, { ...unchecked, commit: 'b'.repeat(40) as CommitId })).not.toContain('Verified');
 });
 
+test('a pull request says if the agent has read only a part of the issue', () => {
+  const work = { summary: null, verdict: createVerdict('passed') };
+  const saysSo = (more: object) =>
+    formatPullRequest(taskFor('/r', { source: { ...source, ...more } }), 1, head, work, 0).body.includes('only a part');
+  expect([saysSo({ truncated: true }), saysSo({})]).toEqual([true, false]);
+});
+
 test('a pull request says what it cost, if that is known', () => {
   const task = taskFor('/r');
   const account = { summary: null, verdict: createVerdict('not-run', { reason: 'there are no tests' }) } as const;

@@ -109,6 +109,32 @@ describe('the text of an issue', () => {
     expect([text.includes('left out.]'), text.includes('\uFFFD')]).toEqual([true, false]);
   });
 
+  const logOf = (name: string) =>
+    Array.from({ length: 1_000 }, (_, line) => `2026-05-04T10:00:00Z ${name} line ${line} ${'-'.repeat(50)}`).join(
+      '\n',
+    );
+
+  test.each<[string, (log: string) => string]>([
+    ['code blocks', (log) => `\`\`\`\n${log}\n\`\`\``],
+    ['plain text', (log) => log],
+    ['one line each', (log) => `\`\`\`\n${log.replaceAll('\n', ' ')}\n\`\`\``],
+  ])('loses the middle of logs in %s before any sentence', (_, paste) => {
+    const sentences = [
+      'It crashes.',
+      'It only happens on Mondays.',
+      'Keep the old format.',
+      'Again today:',
+      'Use UTC.',
+    ];
+    const [first, second, third, fourth, fifth] = sentences;
+    const body = [first, paste(logOf('server')), second, paste(logOf('client')), third].join('\n\n');
+    const { text, truncated } = textOf(body, [`${fourth}\n${paste(logOf('later'))}\n${fifth}`]);
+    const ends = ['server', 'client', 'later'].flatMap((name) => [`${name} line 0 `, `${name} line 999 `]);
+    expect([...sentences, ...ends].filter((part) => !text.includes(part))).toEqual([]);
+    expect([truncated, Buffer.byteLength(text) <= Limits.prompt]).toEqual([true, true]);
+    expect(text).toMatch(/\[\d+ bytes were left out.]/);
+  });
+
   test('loses the oldest comments first, and never the body', () => {
     const { text } = textOf('The body.', ['a'.repeat(400), 'b'.repeat(400), 'c'.repeat(400)], 1_500);
     expect(text).toContain('The body.');
@@ -118,7 +144,7 @@ describe('the text of an issue', () => {
 
   test('has room for comments after a long body', () => {
     const { text } = textOf('x'.repeat(70_000), ['The last word.']);
-    expect(text.slice(-200)).toContain('[The rest of the body was left out.]');
+    expect(text).toContain('bytes were left out.]');
     expect(text.slice(-200)).toContain('The last word.');
   });
 });
