@@ -89,9 +89,7 @@ describe.each(versions)('Codex %s', (version) => {
 
     test('names the plan’s account, which tells PCs with the same plan from others', async () => {
       const { userCli } = readCodexSettings(environment);
-      const program = inject('codexPaths')[version] ?? '';
-      // Newer versions ask OpenAI first, which is out of reach here.
-      expect([null, 'ann@example.com']).toContain(await readChatGptAccount(program, userCli));
+      expect(await readChatGptAccount(userCli)).toBe('ann@example.com');
     });
 
     test.skipIf(reason !== null)('hides the login from its shell, and calls no other address', async () => {

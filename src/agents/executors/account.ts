@@ -3,7 +3,7 @@ import type { Environment } from '../../base/process-context.ts';
 import { anthropicSettings } from './anthropic/settings.ts';
 import { readStoredAccount } from './claude-code/login.ts';
 import { isBilled, readClaudeCodeSettings } from './claude-code/settings.ts';
-import { readChatGptAccount as planAccountOfCodex } from './codex/account.ts';
+import { readChatGptAccount } from './codex/account.ts';
 import { findCodex } from './codex/executable.ts';
 import { placeholderKey, resolveCodexLogin } from './codex/login.ts';
 import { readCodexSettings } from './codex/settings.ts';
@@ -40,5 +40,5 @@ async function findCodexAccount(env: Environment): Promise<string | null> {
   if ('problem' in login) return null;
   // A model server that needs no API key has no account that other PCs could share.
   if (login.type === 'api-key') return login.key === placeholderKey ? null : login.key;
-  return planAccountOfCodex(executable.file, settings.userCli);
+  return readChatGptAccount(settings.userCli);
 }

@@ -1,8 +1,9 @@
-import { writeFileSync } from 'node:fs';
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { accountHashOf } from '../../../src/agents/executors/account.ts';
 import { useFolder } from '../support.ts';
+import { standIn as standInCodex } from './codex/support.ts';
 
 const folder = useFolder();
 
@@ -30,4 +31,22 @@ test('a plan login keeps its account id until another person logs in', async () 
 
 test('the token of a plan gives no account id, because only Claude Code may read it', async () => {
   expect(await accountHashOf('claude-code', { HOME: folder.path, CLAUDE_CODE_OAUTH_TOKEN: 'sk-ant-oat01' })).toBeNull();
+});
+
+test('the ChatGPT account is found without a `codex app-server`, which could be stopped while it renews the login', async () => {
+  const calls = join(folder.path, 'arguments');
+  const codex = join(folder.path, 'recording-codex');
+  writeFileSync(codex, `#!/bin/sh\necho "$*" >> '${calls}'\nexec '${standInCodex(folder.path)}' "$@"\n`, {
+    mode: 0o755,
+  });
+  const accountOf = (email: string) => {
+    const claims = Buffer.from(JSON.stringify({ email, exp: 1 })).toString('base64url');
+    mkdirSync(join(folder.path, '.codex'), { recursive: true });
+    writeFileSync(join(folder.path, '.codex/auth.json'), JSON.stringify({ tokens: { id_token: `e30.${claims}.x` } }));
+    return accountHashOf('codex', { CODEX_PATH: codex, HOME: folder.path });
+  };
+  const [ann, bob] = [await accountOf('ann@example.org'), await accountOf('bob@example.org')];
+  expect(readFileSync(calls, 'utf8')).not.toContain('app-server');
+  expect([ann, ann === bob]).toEqual([expect.stringMatching(/^\w{16}$/), false]);
+  expect(await accountOf('ann@example.org')).toBe(ann);
 });

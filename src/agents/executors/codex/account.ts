@@ -1,48 +1,20 @@
-import { spawn } from 'node:child_process';
-import { createInterface } from 'node:readline';
+import { readFile } from 'node:fs/promises';
+import { join } from 'node:path';
 import { z } from 'zod';
 import { parseJsonAs } from '../../../base/parse-json.ts';
-import { killGroup } from '../../../base/processes/run.ts';
+import { loginFile } from './login.ts';
 import type { UserCodexCli } from './settings.ts';
 
-/** Timeout for the account query, which may contact OpenAI. Keep it short, because it delays the peer's startup. */
-const timeoutMs = 5_000;
-
-const responseSchema = z.object({
-  id: z.literal(2),
-  result: z.object({ account: z.object({ type: z.string(), email: z.string().min(1) }) }),
-});
+const loginSchema = z.object({ tokens: z.object({ id_token: z.string() }) });
+const claimsSchema = z.object({ email: z.string().min(1) });
 
 /**
- * Returns the email of the ChatGPT account that the Codex CLI is logged in to, or null if unknown. Asks `codex
- * app-server`, because only the CLI may use that login.
+ * Returns the email of the ChatGPT account that the Codex CLI is logged in to, or null if unknown. It is a claim of the
+ * stored ID token. Do not ask `codex app-server`: it renews an expired login, and a refresh token works only once, so
+ * stopping the server before it has saved the new token logs the user out.
  */
-export async function readChatGptAccount(executable: string, { home, env }: UserCodexCli): Promise<string | null> {
-  const child = spawn(executable, ['app-server'], {
-    cwd: home,
-    env,
-    stdio: ['pipe', 'pipe', 'ignore'],
-    detached: true,
-  });
-  const { promise, resolve } = Promise.withResolvers<string | null>();
-  const timer = setTimeout(() => resolve(null), timeoutMs);
-  child.once('error', () => resolve(null)).once('close', () => resolve(null));
-  child.stdin.on('error', () => resolve(null));
-  for (const message of [
-    { id: 1, method: 'initialize', params: { clientInfo: { name: 'issue-mesh', version: '1' } } },
-    { method: 'initialized' },
-    { id: 2, method: 'account/read', params: { refreshToken: false } },
-  ])
-    child.stdin.write(`${JSON.stringify(message)}\n`);
-  createInterface({ input: child.stdout }).on('line', (line) => {
-    const response = parseJsonAs(responseSchema, line);
-    if (response !== null) resolve(response.result.account.email);
-  });
-  try {
-    return await promise;
-  } finally {
-    clearTimeout(timer);
-    // Kill the whole process group: npm's wrapper script runs the binary as a child.
-    killGroup(child.pid, 'SIGKILL');
-  }
+export async function readChatGptAccount({ configDir }: UserCodexCli): Promise<string | null> {
+  const login = parseJsonAs(loginSchema, await readFile(join(configDir, loginFile), 'utf8').catch(() => ''));
+  const [, payload = ''] = login?.tokens.id_token.split('.') ?? [];
+  return parseJsonAs(claimsSchema, Buffer.from(payload, 'base64url').toString())?.email ?? null;
 }
