@@ -1,4 +1,4 @@
-import { rm } from 'node:fs/promises';
+import { rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Task } from '../../protocol/record.ts';
 import { resultBranchOf } from '../../protocol/task/branch-names.ts';
@@ -151,6 +151,9 @@ const readSavedHistory = ({ mirror, savedWorkDir, signal }: StartRequest, base: 
 const findMerged = async (request: StartRequest, base: CommitId, saved: CommitId): Promise<CommitId | null> =>
   (await readSavedHistory(request, base, saved)).parents[1] ?? null;
 
+/** The content of MERGE_MSG, without which an agent's `git commit --no-edit` would abort with an empty message. */
+export const mergeMessageOf = (commit: CommitId): string => `Merge commit '${commit.slice(0, 10)}'`;
+
 /** State files of an unfinished merge or cherry-pick. */
 const mergeStateFiles = ['MERGE_HEAD', 'MERGE_MSG', 'MERGE_MODE', 'AUTO_MERGE', 'CHERRY_PICK_HEAD'];
 
@@ -182,6 +185,7 @@ export async function checkOutStartPoint(
   }
   const needsMerge = merged !== null && !(await isAncestor(merged, saved, options));
   const conflicts = needsMerge ? await applyWithConflicts(['merge', '--quiet', '--no-commit', '--no-ff', merged]) : [];
+  if (needsMerge) await writeFile(join(clone, '.git', 'MERGE_MSG'), `${mergeMessageOf(merged)}\n`);
   // Unlike `git reset --soft`, this also works while files have conflicts.
   if (start !== saved) await git(['update-ref', 'HEAD', start], options);
   return conflicts;

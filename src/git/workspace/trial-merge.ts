@@ -1,4 +1,5 @@
 /** Commits that only the checks see. They are never published. */
+
 import { join } from 'node:path';
 import { shellQuote } from '../../base/console-text.ts';
 import type { CommitId } from '../../protocol/values/ids.ts';
@@ -8,6 +9,7 @@ import { addToIndex, removeFromIndex, withWorkTree } from '../commit/staging/ind
 import { git } from '../git.ts';
 import { findMergeBases, gitList, gitOutput } from '../git-queries.ts';
 import type { ViewTarget } from './baseline.ts';
+import { mergeMessageOf } from './start-point.ts';
 
 export type TrialMerge =
   /** The work contains the base branch's tip already. */
@@ -73,6 +75,7 @@ export function buildMergeScript(tip: CommitId, merged: CommitId | null, strayPa
     'git update-ref HEAD "$work"',
     `git merge --quiet --no-commit --no-ff ${tip} || git rev-parse --quiet --verify MERGE_HEAD`,
     'git merge --quit',
+    `echo ${shellQuote(mergeMessageOf(tip))} > "$(git rev-parse --git-path MERGE_MSG)"`,
   ].join('\n');
 }
 

@@ -84,19 +84,21 @@ describe('if the base branch moves while the agent works', () => {
   });
 
   test.each([
-    ['has left its work in the files', ':', ['by a person']],
-    ['has committed its work', 'git commit -qam "Take one term"', ['Take one term', 'by a person']],
-  ])('an agent that %s resolves a conflict before anything is published', async (_, commit, parents) => {
+    ['has left its work in the files', ':', ':', ['by a person']],
+    ['has committed its work', 'git commit -qam "Take one term"', ':', ['Take one term', 'by a person']],
+    ['commits with --no-edit', 'git commit -qam "One term"', 'git commit -qa --no-edit', ['One term', 'by a person']],
+  ])('an agent that %s resolves a conflict before anything is published', async (_, commit, finish, parents) => {
     const done = await work({
       first: `${takesOneTerm('add')}; ${commit}`,
       meanwhile: renamesAdd,
-      later: `grep -q '<<<<' lib.sh && ${takesOneTerm('plus')}`,
+      later: `grep -q '<<<<' lib.sh && ${takesOneTerm('plus')} && ${finish}`,
     });
     expect(done).toMatchObject({ verified: true, reruns: 1, hasMain: true });
     expect(done.log).toContain('These files conflict: `lib.sh`.');
     expect(pc.onBranch(done.task, 'diff', '--name-only', 'main')).toBe('lib.sh');
     const parentIds = pc.onBranch(done.task, 'log', '-1', '--format=%P').split(' ');
     expect(parentIds.map((id) => person(pc.origin, 'log', '-1', '--format=%s', id))).toEqual(parents);
+    if (finish !== ':') expect(pc.onBranch(done.task, 'log', '-1', '--format=%s')).toMatch(/^Merge commit/);
   });
 
   test('a conflict that the agent leaves is published without markers, and is not verified', async () => {

@@ -156,13 +156,13 @@ describe('more work on a pull request', () => {
     expect(person(pc.origin, 'rev-parse', branch)).toBe(theirs);
   });
 
-  test('resolves a conflict by a merge commit', async () => {
+  test.each([':', 'git commit -q --no-edit'])('resolves a conflict by a merge commit, after `%s`', async (commit) => {
     pc.opensPullRequests();
     const tip = pc.personPushes({ 'a.txt': 'ours\n' }, branch);
     person(`${pc.folder}/checkout`, 'reset', '--quiet', '--hard', 'HEAD~1');
     const base = pc.personPushes({ 'a.txt': 'theirs\n', '.github/workflows/ci.yml': 'on: push\n' });
     const resolve = 'grep -q "<<<<<<<" a.txt && printf "ours\\ntheirs\\n" > a.txt && git add a.txt';
-    await pushed(pc.start(`${resolve} && echo I kept both.`, jobFor(pullTask({ why: 'conflict' }))));
+    await pushed(pc.start(`${resolve} && ${commit} && echo I kept both.`, jobFor(pullTask({ why: 'conflict' }))));
     expect(pc.forge.replies).toMatchObject([{ body: expect.stringMatching(/resolve the conflicts.*I kept both/s) }]);
     expect(parentsOf(branch)).toEqual([tip, base]);
     expect(person(pc.origin, 'show', `${branch}:a.txt`)).toBe('ours\ntheirs');
