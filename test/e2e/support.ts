@@ -27,7 +27,8 @@ export class Scene implements AsyncDisposable {
 
   /**
    * `agent` is what works on the issues: a command, which is to change a file, or other flags of `peer start`. `now` is
-   * GitHub's clock, and `tokens` are for peers that a test adds later, or give a PC another login.
+   * GitHub's clock, and `tokens` are for peers that a test adds later, or give a PC another login. `others` has the files
+   * of more repositories of the same owner, by name.
    */
   static async start(
     starts: readonly PeerStart[],
@@ -35,8 +36,12 @@ export class Scene implements AsyncDisposable {
     {
       now,
       tokens = [],
+      others = {},
       ...repository
-    }: Partial<FakeRepository> & Partial<Pick<FakeGitHubOptions, 'now' | 'tokens'>> = {},
+    }: Partial<FakeRepository> &
+      Partial<Pick<FakeGitHubOptions, 'now' | 'tokens'>> & {
+        readonly others?: Readonly<Record<string, Readonly<Record<string, string>>>>;
+      } = {},
   ): Promise<Scene> {
     const mesh = Mesh.empty();
     mkdirSync(join(mesh.folder, 'server', 'acme'), { recursive: true });
@@ -49,6 +54,13 @@ export class Scene implements AsyncDisposable {
       // The login of the peers' tokens may write, as on GitHub.
       repositories: [
         { id, owner: 'acme', name: 'widgets', gitDir: bare, issues, people: { 'mesh-bot': 'write' }, ...repository },
+        ...Object.entries(others).map(([name, files], index) => ({
+          id: id + 1 + index,
+          owner: 'acme',
+          name,
+          gitDir: makeBareRepository(join(dirname(bare), `${name}.git`), files),
+          issues: [],
+        })),
       ],
       tokens: [...tokens, ...starts.map(({ name }) => tokenOf(name))],
       ...(now !== undefined && { now }),

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { openGrant, withoutEndedGrants } from '../../../src/agents/attempt/grant.ts';
+import { confirmGrant, openGrant, withoutEndedGrants } from '../../../src/agents/attempt/grant.ts';
 import type { Forge } from '../../../src/forge/forge.ts';
 import { checkpointSchema } from '../../../src/protocol/checkpoint.ts';
 import { jobFor, savedWork, taskFor } from '../support.ts';
@@ -42,4 +42,19 @@ test.each([
   };
   await openGrant(deps as unknown as Parameters<typeof openGrant>[0], { resolveOthers } as Forge);
   expect(asked).toEqual(ids);
+});
+
+test('work is not published if the watch has ended the grant while the agent worked', async () => {
+  const confirm = (granted: readonly number[]) => {
+    const deps = {
+      task: taskFor('/origin', { repository: { type: 'github', owner: 'acme', name: 'web' }, with: [42] }),
+      watchOf: () => ({ owner: 'acme', name: 'web', with: granted }),
+      backoffMs: [],
+      signal: new AbortController().signal,
+    };
+    const others = [{ id: 42, slug: 'acme/api' }] as unknown as Parameters<typeof confirmGrant>[2];
+    return confirmGrant(deps as unknown as Parameters<typeof confirmGrant>[0], {} as Forge, others);
+  };
+  await confirm([42]);
+  await expect(confirm([])).rejects.toMatchObject({ code: 'grant-ended' });
 });

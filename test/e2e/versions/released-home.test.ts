@@ -9,7 +9,7 @@ import { MessagesApi } from '../../support/messages-api/server.ts';
 import { freePort } from '../../support/network/free-port.ts';
 import { latestRelease, releasedProgram, releases, whyNotReleased } from '../../support/programs/other-programs.ts';
 import { packAs } from '../../support/programs/packages.ts';
-import { isLongRun } from '../../support/vitest/long-run.ts';
+import { isLongRun, leftToLongRun } from '../../support/vitest/long-run.ts';
 import { waitFor } from '../../support/wait.ts';
 import { beginWork, cloneIn, commitSchedules, inClone } from '../person.ts';
 import { Scene, slug } from '../support.ts';
@@ -59,14 +59,46 @@ it.skipIf(whyNotReleased !== null).each(updatingReleases)(
   },
 );
 
+it.skipIf(whyNotReleased !== null)(
+  whyNotReleased ?? "the eighth release's watch keeps its other repository, its limit and its queue after an update",
+  async () => {
+    const start = { name: 'alpha', program: releasedProgram('eighth') };
+    await using scene = await Scene.start([start], 'cp ../api/rate.txt seen.txt', {
+      others: { api: { 'rate.txt': '19\n' } },
+    });
+    const { github } = scene;
+    const alpha = scene.peer('alpha');
+    await alpha.json(['watch', '--repo', slug, '--with', 'acme/api', '--max-open', '1']);
+    const isQueued = () => github.comments(8).some(({ body }) => body.includes('slot'));
+    for (const issue of [7, 8]) github.label(issue, 'peer', 'acme');
+    await waitFor('one issue has a pull request, and one waits', () => scene.pullsFor(7) === 1 && isQueued());
+
+    await alpha.update();
+    expect(await alpha.json(['watch'])).toMatchObject({
+      watches: [{ maxOpen: 1, with: [{ repository: 'acme/api' }] }],
+    });
+    await waitFor(
+      'the queue is known',
+      async () => (await alpha.json<{ queues?: unknown[] }>(['status'])).queues?.length === 1,
+    );
+    expect(scene.pullsFor(8)).toBe(0);
+    await alpha.json(['watch', '--repo', slug, '--max-open', '2']);
+    await waitFor('the second issue has its pull request', () => scene.pullsFor(8) === 1);
+    expect(scene.fileAt('peer/issue-8', 'seen.txt')).toBe('19\n');
+  },
+);
+
 const dayMs = 24 * 3_600_000;
 
 const asksOnce = `
 grep -q 'The answer is' || { echo half >> parser.txt; echo 'Which client?'; exit 10; }
 echo rest >> parser.txt`;
 
-it.skipIf(whyNotReleased !== null)(
-  whyNotReleased ?? 'work that a person has handed over to the third release goes on after an update',
+/** CI opens the state folders of the oldest and the latest release. The long run adds those in between. */
+const whyNotOlder = whyNotReleased ?? (isLongRun ? null : leftToLongRun);
+
+it.skipIf(whyNotOlder !== null)(
+  whyNotOlder ?? 'work that a person has handed over to the third release goes on after an update',
   async () => {
     const program = releasedProgram('third');
     await using scene = await Scene.start([{ name: 'alpha', program }], asksOnce);
@@ -100,7 +132,7 @@ it.skipIf(whyNotReleased !== null)(
   },
 );
 
-const whyNoCache = whyNotReleased ?? (await whyNoSandbox());
+const whyNoCache = whyNotOlder ?? (await whyNoSandbox());
 
 it.skipIf(whyNoCache !== null)(
   whyNoCache ?? "the third release's cache gives way to a base after an update",
