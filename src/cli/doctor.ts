@@ -114,8 +114,11 @@ async function runStartupChecks(
   if (!(await client.isPeerRunning())) return checks;
   const { mesh, peers } = await client.peers();
   const localPeer = peers.find((candidate) => candidate.self);
+  const { billing = [] } = await client.call('node');
   const runningAgentsText =
-    localPeer?.executor == null ? null : `${agentsText(localPeer, Date.now())} (the running peer)`;
+    localPeer?.executor == null
+      ? null
+      : [`${agentsText(localPeer, Date.now())} (the running peer)`, ...billing].join('; ');
   const firstExecutorCheck = checks.find(({ name }) => name === 'executor');
   return checks.flatMap((check): readonly Check[] => {
     const { name, state, detail } = check;

@@ -11,6 +11,7 @@ import type { Context } from './context.ts';
 import { type FollowGuard, follow } from './follow/follow.ts';
 import { resolveGrant } from './forge/other-repositories.ts';
 import { createSubmissionLookups } from './forge/peer-queries.ts';
+import { printBilling } from './output/billing.ts';
 import { printSubmission } from './output/print-submission.ts';
 import { withProgress } from './output/progress.ts';
 import { parseSubmitFlags, type SubmitFlags } from './submit-flags.ts';
@@ -37,6 +38,7 @@ export async function submitRequests(
   const { client } = connection;
   for (const { repository } of requests) await rememberCloneOrWarn(context, repository);
   if (flags.budgetUsd !== undefined) await warnIfCostUnknown(context, client);
+  await printBilling(context, client);
   const exitCodes: ExitCode[] = [];
   const taskNamesById = new Map<string, string>();
   const taskContext: Context = { ...context, setExitCode: (code) => void exitCodes.push(code) };

@@ -1,7 +1,9 @@
+import { describePayers } from '../agents/executors/choose.ts';
 import { withServer } from '../forge/http/address.ts';
 import { type ControlAppDeps, stubControlDeps } from '../peer/control/app.ts';
 import { ControlClient } from '../peer/control/client.ts';
 import type { HttpApi } from '../peer/control/http/server.ts';
+import { nodeJson } from '../peer/control/json.ts';
 import { serveControl } from '../peer/control/server.ts';
 import { socketPath } from '../peer/home/socket.ts';
 import { pageHandlers } from './http-api.ts';
@@ -34,6 +36,7 @@ export async function serveControlApi(
     log,
     readCosts: readCosts,
     handlers: {
+      node: () => ({ ...nodeJson(service), billing: [...describePayers(peer.offer.agentChoice)] }),
       ...forgeHandlers(context.env),
       forgeWaiting: ({ body }) => askForge(() => findWaitingWork(peer, body)),
       forgeReason: ({ body }) => askForge(() => findReason(peer, body)),

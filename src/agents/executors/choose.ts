@@ -45,6 +45,8 @@ export interface ChosenExecutor {
   readonly executor: Executor;
   /** The agent's version and login, for display. */
   readonly description?: string;
+  /** Who pays for the agent's calls, for display. */
+  readonly paidBy?: string;
   /** Why this executor was chosen, for display. */
   readonly choiceReason: string;
 }
@@ -201,7 +203,8 @@ async function createIfUsable(
     personalPartNames.length === 0
       ? baseExecutor
       : withPersonalConfig(baseExecutor, () => readPersonalConfig(personalPartNames, env, baseExecutor.name));
-  return { executor, ...(usability.description !== undefined && { description: usability.description }) };
+  const { isUsable: _, ...details } = usability;
+  return { executor, ...details };
 }
 
 /**
@@ -235,3 +238,9 @@ const withPersonalConfig = (executor: Executor, loadPersonalConfig: () => Promis
 /** Example: `claude-code: Claude Code 2.1.356, with ANTHROPIC_API_KEY`. */
 export const formatExecutor = ({ executor, description }: Pick<ChosenExecutor, 'executor' | 'description'>): string =>
   description === undefined ? executor.name : `${executor.name}: ${description}`;
+
+/** Returns a sentence for each agent whose calls somebody pays for. */
+export const describePayers = (choice: ChosenAgents | NoExecutor): readonly string[] =>
+  'reason' in choice
+    ? []
+    : choice.agents.flatMap(({ executor, paidBy }) => (paidBy ? `${executor.name} is paid by ${paidBy}` : []));

@@ -154,7 +154,8 @@ export interface UnusableReason {
 
 /** Whether an executor can run. `description` gives the agent's version and login, for display. */
 export type Usability =
-  | { readonly isUsable: true; readonly description?: string }
+  /** `paidBy` says who pays for the agent's calls, such as `your Claude subscription`. Absent if unknown or free. */
+  | { readonly isUsable: true; readonly description?: string; readonly paidBy?: string }
   | ({ readonly isUsable: false } & UnusableReason);
 
 /** Runs an agent on a task. The result is whatever the agent leaves in its clone, committed or not. */

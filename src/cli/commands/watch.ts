@@ -10,6 +10,7 @@ import { connectToMesh } from '../connection.ts';
 import { type Context, clientOf } from '../context.ts';
 import { isWatched } from '../forge/is-watched.ts';
 import { parseCommaList, parseMaxOpen, withOption } from '../option-parsers.ts';
+import { printBilling } from '../output/billing.ts';
 import { describeWatches, describeWatchReply } from '../output/describe-watches.ts';
 import { withProgress } from '../output/progress.ts';
 import { wrapLines } from '../output/table.ts';
@@ -151,6 +152,7 @@ async function saveWatch(
   const options = { body: request, ...(request.backlog && { timeoutMs: 15 * 60_000 }) };
   const reply = await withProgress(context, 'asking GitHub', client.call('watch', options));
   context.out(json === true ? JSON.stringify(reply) : wrapLines(describeWatchReply(reply), context.columns));
+  await printBilling(context, client);
 }
 
 async function parseWithFlag(context: Context, texts: readonly string[]): Promise<string[]> {

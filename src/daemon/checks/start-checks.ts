@@ -205,7 +205,7 @@ async function checkAgents(
   }
   if (!('reason' in agentChoice)) {
     const agentFindings = agentChoice.agents.map((agent) =>
-      goodFinding(`${formatExecutor(agent)} (${agent.choiceReason})`),
+      goodFinding(`${formatExecutor(agent)} (${agent.choiceReason})${agent.paidBy ? `, paid by ${agent.paidBy}` : ''}`),
     );
     return [[...agentFindings, ...agentChoice.unavailable.map(({ reason }) => warningFinding(reason))], agentChoice];
   }

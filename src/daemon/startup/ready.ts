@@ -96,7 +96,10 @@ function agentRows(agentChoice: ChosenAgents | ExecutorChoiceFailure): readonly 
   if ('reason' in agentChoice)
     return [['agent', `none, so this PC takes no work: ${agentChoice.fixes.join(', or ') || agentChoice.reason}`]];
   return [
-    ...agentChoice.agents.map((agent, index): Row => [index === 0 ? 'agent' : 'then', formatExecutor(agent)]),
+    ...agentChoice.agents.flatMap((agent, index): readonly Row[] => [
+      [index === 0 ? 'agent' : 'then', formatExecutor(agent)],
+      ...(agent.paidBy ? [['paid by', agent.paidBy] satisfies Row] : []),
+    ]),
     ...agentChoice.unavailable.map(({ reason }): Row => ['missing', reason]),
   ];
 }

@@ -1,5 +1,5 @@
 import { setTimeout as delay } from 'node:timers/promises';
-import type { ChosenAgents, ExecutorChoiceFailure } from '../../agents/executors/choose.ts';
+import { type ChosenAgents, describePayers, type ExecutorChoiceFailure } from '../../agents/executors/choose.ts';
 import type { ProcessContext } from '../../base/process-context.ts';
 import { spawnJob } from '../../base/supervisor.ts';
 import { forgeAddress } from '../../forge/http/address.ts';
@@ -67,7 +67,11 @@ const warningEventByCheck: Readonly<Record<string, string>> = {
 export function formatAgents(agentChoice: ChosenAgents | ExecutorChoiceFailure): string {
   if ('reason' in agentChoice) return `this PC takes no work: ${agentChoice.reason}`;
   const names = agentChoice.agents.map(({ executor }) => executor.name).join(', then ');
-  return [`agent: ${names}`, ...agentChoice.unavailable.map(({ reason }) => `missing: ${reason}`)].join('\n');
+  return [
+    `agent: ${names}`,
+    ...describePayers(agentChoice),
+    ...agentChoice.unavailable.map(({ reason }) => `missing: ${reason}`),
+  ].join('\n');
 }
 
 /** Warns if there is no valid GitHub login, because this PC then declines every GitHub task. */

@@ -62,6 +62,8 @@ export const nodeJsonSchema = z.object({
   addresses: z.array(z.string()),
   traffic: z.object({ sentBytes: z.number(), receivedBytes: z.number() }),
   advert: peerJsonSchema.nullable(),
+  /** For each agent of this PC, a sentence that says who pays for its calls. */
+  billing: z.array(z.string()).exactOptional(),
 });
 export type NodeJson = z.infer<typeof nodeJsonSchema>;
 

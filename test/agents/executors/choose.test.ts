@@ -1,5 +1,7 @@
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { chooseAgents, chooseExecutor } from '../../../src/agents/executors/choose.ts';
+import { chooseAgents, chooseExecutor, describePayers } from '../../../src/agents/executors/choose.ts';
 import { useFolder } from '../support.ts';
 import { standIn } from './claude-code/support.ts';
 import { logIn as logInToCodex, standIn as standInCodex } from './codex/support.ts';
@@ -19,7 +21,7 @@ test.each([
   ['the requested API is used', { executor: 'anthropic', command: 'true', env: key }, 'anthropic', /^as asked$/],
   ['the requested command is used', { executor: 'command', command: 'true', env: key }, 'command', /^as asked$/],
 ] as const)('%s', async (_, config, name, why) => {
-  expect(await chooseExecutor(config)).toEqual({
+  expect(await chooseExecutor(config)).toMatchObject({
     executor: expect.objectContaining({ name }),
     choiceReason: expect.stringMatching(why),
   });
@@ -30,8 +32,20 @@ test('auto prefers an installed Claude Code to the API', async () => {
   expect(await chooseExecutor({ executor: 'auto', command: null, env })).toEqual({
     executor: expect.objectContaining({ name: 'claude-code' }),
     description: 'Claude Code 2.1.356, with ANTHROPIC_API_KEY',
+    paidBy: 'ANTHROPIC_API_KEY, for each API call',
     choiceReason: expect.stringMatching(/^chosen automatically$/),
   });
+});
+
+test('says that a key pays instead of the subscription', async () => {
+  writeFileSync(join(folder.path, '.claude.json'), JSON.stringify({ oauthAccount: { accountUuid: 'ann' } }));
+  const env = { CLAUDE_CODE_PATH: standIn(folder.path), HOME: folder.path };
+  const payers = async (more: object) =>
+    describePayers(await chooseAgents(['auto'], { command: null, env: { ...env, ...more } }));
+  expect(await payers({})).toEqual(['claude-code is paid by your Claude subscription']);
+  expect(await payers(key)).toEqual([
+    'claude-code is paid by ANTHROPIC_API_KEY, for each API call, and not by your Claude subscription',
+  ]);
 });
 
 test('auto uses Codex only if there is nothing of Anthropic’s', async () => {
@@ -85,7 +99,7 @@ test('a fix that helps more than one executor is listed once', async () => {
 
 test('several agents keep their order, and those that cannot run here are left out with the reason', async () => {
   const config = { command: 'true', env: key };
-  expect(await chooseAgents(['anthropic', 'claude-code', 'command'], config)).toEqual({
+  expect(await chooseAgents(['anthropic', 'claude-code', 'command'], config)).toMatchObject({
     agents: [
       { executor: expect.objectContaining({ name: 'anthropic' }), choiceReason: 'as asked', env: key },
       { executor: expect.objectContaining({ name: 'command' }), choiceReason: 'as asked', env: key },

@@ -59,7 +59,8 @@ export class AnthropicExecutor implements Executor {
   async checkUsability(): Promise<Usability> {
     const { apiKey, selfHostedModel } = this.#settings;
     if (apiKey === null) return { isUsable: false, problem: 'no key', fixes: ['set ANTHROPIC_API_KEY'] };
-    return { isUsable: true, ...(selfHostedModel !== null && { description: formatSelfHostedModel(selfHostedModel) }) };
+    if (selfHostedModel !== null) return { isUsable: true, description: formatSelfHostedModel(selfHostedModel) };
+    return { isUsable: true, paidBy: 'ANTHROPIC_API_KEY, for each API call' };
   }
 
   async run(context: ExecutorContext, onEvent: (event: ExecutorEvent) => void): Promise<ExecutorOutcome> {

@@ -28,7 +28,7 @@ import {
 } from '../self-hosted-model.ts';
 import { ClaudeCapabilityProbe, type CliCapabilities, claudeCode, parseUnknownOption } from './capabilities.ts';
 import { buildClaudeCommand, type ClaudeLaunchOptions, formatUserMessage, supportsStreamingInput } from './command.ts';
-import { describeClaudeLogin, resolveClaudeLogin } from './login.ts';
+import { describeClaudeLogin, describeClaudePayer, resolveClaudeLogin } from './login.ts';
 import { toClaudeOutcome } from './outcome.ts';
 import { findClaudeSessionId } from './session.ts';
 import { type ClaudeCodeSettings, type ClaudeLogin, isBilled } from './settings.ts';
@@ -85,7 +85,11 @@ export class ClaudeCodeExecutor implements Executor {
     const { selfHostedModel } = this.#settings;
     const loginDescription =
       selfHostedModel === null ? describeClaudeLogin(cli.login) : `with ${formatSelfHostedModel(selfHostedModel)}`;
-    return { isUsable: true, description: `Claude Code ${cli.capabilities.version}, ${loginDescription}` };
+    return {
+      isUsable: true,
+      description: `Claude Code ${cli.capabilities.version}, ${loginDescription}`,
+      ...(selfHostedModel === null && { paidBy: await describeClaudePayer(cli.login, this.#settings.userCli) }),
+    };
   }
 
   async run(context: ExecutorContext, onEvent: OnEvent): Promise<ExecutorOutcome> {

@@ -102,7 +102,17 @@ async function loginWithKeyHelper(
 
 /** Describes the login for display to the user. */
 export function describeClaudeLogin(login: ClaudeLogin): string {
-  if (isBilled(login))
-    return `with ${login.origin ?? (login.type === 'api-key' ? 'ANTHROPIC_API_KEY' : 'ANTHROPIC_AUTH_TOKEN')}`;
+  if (isBilled(login)) return `with ${originOf(login)}`;
   return `with the plan ${login.type === 'plan' ? 'that `claude` is logged in to' : 'of CLAUDE_CODE_OAUTH_TOKEN'}`;
 }
+
+/** Says who pays. A key that was set for another program silently takes the place of a subscription. */
+export async function describeClaudePayer(login: ClaudeLogin, userCli: UserClaudeCli): Promise<string> {
+  if (!isBilled(login)) return 'your Claude subscription';
+  const stored = await readStoredAccount(userCli);
+  const hasSubscription = stored?.oauthAccount !== undefined && stored.primaryApiKey === undefined;
+  return `${originOf(login)}, for each API call${hasSubscription ? ', and not by your Claude subscription' : ''}`;
+}
+
+const originOf = ({ origin, type }: { readonly origin?: string; readonly type: string }): string =>
+  origin ?? (type === 'api-key' ? 'ANTHROPIC_API_KEY' : 'ANTHROPIC_AUTH_TOKEN');

@@ -74,7 +74,11 @@ export class CodexExecutor implements Executor {
   async checkUsability(): Promise<Usability> {
     const cli = await this.#detectCli();
     if ('problem' in cli) return { isUsable: false, ...cli };
-    return { isUsable: true, description: `Codex ${cli.version}, ${describeCodexLogin(cli.login)}` };
+    const { version, login } = cli;
+    const description = `Codex ${version}, ${describeCodexLogin(login)}`;
+    if (login.type !== 'api-key') return { isUsable: true, description, paidBy: 'your ChatGPT subscription' };
+    const isFree = login.key === placeholderKey;
+    return { isUsable: true, description, ...(!isFree && { paidBy: `${login.origin}, for each API call` }) };
   }
 
   async run(context: ExecutorContext, onEvent: OnEvent): Promise<ExecutorOutcome> {

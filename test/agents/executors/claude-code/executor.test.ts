@@ -282,7 +282,11 @@ test('a run that exits with code 0 but without a result has failed', async () =>
 
 describe('Claude Code is usable', () => {
   test('with an API key or a login, and says which', async () => {
-    const about = (login: string) => ({ isUsable: true, description: `Claude Code 2.1.356, with ${login}` });
+    const about = (login: string) => ({
+      isUsable: true,
+      paidBy: expect.any(String),
+      description: `Claude Code 2.1.356, with ${login}`,
+    });
     expect(await executorOf({ isLoggedIn: false }).checkUsability()).toEqual(about('ANTHROPIC_API_KEY'));
     expect(await executorOf({}, {}).checkUsability()).toEqual(about('the plan that `claude` is logged in to'));
     expect(await executorOf({ isLoggedIn: false }, {}).checkUsability()).toMatchObject({

@@ -25,7 +25,11 @@ test.each([
 ])('is usable with %s', async (_, plan, env, about) => {
   logIn(folder.path);
   const text = typeof about === 'string' ? about : expect.stringMatching(about);
-  expect(await executor(plan, env).checkUsability()).toEqual({ isUsable: true, description: text });
+  expect(await executor(plan, env).checkUsability()).toEqual({
+    isUsable: true,
+    description: text,
+    paidBy: expect.stringMatching(/API_KEY, for each|ChatGPT subscription/),
+  });
 });
 
 test.each([
