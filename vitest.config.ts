@@ -23,26 +23,40 @@ const pure = testsIn(
 
 /**
  * Tests that start thousands of git processes, many agents or many peers. `npm test` leaves them to `npm run test:slow`.
- * A file that takes more than 10 s belongs here.
+ * A file that takes more than about 5 s of CPU time belongs here. Any other file runs in `npm test`, whatever its folder.
  */
 const slow = [
-  ...testsIn(
-    'git',
-    'project/run',
-    'agents/testing',
-    'agents/attempt',
-    'agents/publish',
-    'agents/review',
-    'watch/parts',
-  ),
+  // Every test in these folders installs and builds a real project.
+  ...testsIn('git/base', 'project/run/setup', 'project/run/fresh-clone'),
+  'test/agents/attempt/{branch,caches,called-off,clarifier,cost,effort,going-on,golden-prompts,handover,limits}.test.ts',
+  'test/agents/attempt/{moved-base,notes,own-login,own-trouble,parts,pull,questions,refused-push,repositories}.test.ts',
+  'test/agents/attempt/{rewritten-base,runner,same-session,secrets,specialist,still,stop,unreadable}.test.ts',
+  'test/agents/attempt/work-problem.test.ts',
+  'test/agents/publish/{description,left-behind,own-commit,refusals,sign-off,signing,title,workflows}.test.ts',
+  'test/agents/review/{planted,review}.test.ts',
+  'test/agents/testing/{application,base,checks,clean-commit,job,missing-program,prepared,sandbox}.test.ts',
+  'test/agents/testing/{saved-verdict,what-is-run}.test.ts',
+  'test/git/{background-removal,branch-rules,bundle,clone-states,foreign-objects,git,gitlinks,history}.test.ts',
+  'test/git/{hostile-clone,leftovers,lfs,line-endings,mirror,racy-index,retained,snapshot,stranded-work}.test.ts',
+  'test/git/{submodules,workflows,workspace}.test.ts',
+  'test/project/run/{false-verified,old-tests,preparation,proof,real-tools,servers,side-by-side,verify}.test.ts',
+  'test/project/run/shell/{failed-tests,old-failures,priority}.test.ts',
+  'test/project/run/tools/{packages,real-packages}.test.ts',
+  'test/watch/parts/{building,corrections,prompts,steering}.test.ts',
+  'test/watch/week/{months,restarts,week}.test.ts',
+  'test/watch/week/parts/week.test.ts',
+  'test/watch/week/scripts/{cases,limit,planted}.test.ts',
+  'test/cli/service/{install,other-folder}.test.ts',
+  'test/cli/start/{background,damaged-files,full-disk,last-options,owner,read-only,removed,systems}.test.ts',
+  'test/cli/work/{checkout,conversations,diff,submit-here}.test.ts',
+  'test/daemon/updater/{rollout,watchdog}.test.ts',
   'test/forge/{git,github}/{git-forge,code-host,templates,contract}.test.ts',
   'test/forge/gitea/{contract,reviews,tracker,watch}.test.ts',
-  ...testsIn('cli/service', 'cli/start', 'cli/work', 'daemon/updater'),
   'test/cli/{run,process,follow,logs,secrets,completion,doctor-repo}.test.ts',
   'test/agents/executors/{acp,*/executor}.test.ts',
   'test/agents/executors/anthropic/{history,contract}.test.ts',
   'test/daemon/watching/{any-pull,auto-merge,ci-before-merge,hearing,old-failures,quota,request-counts,watch,yes}.test.ts',
-  'test/watch/{week/*,week/*/*,intake/watcher,schedule/seeded}.test.ts',
+  'test/watch/{intake/watcher,schedule/seeded}.test.ts',
   'test/sandbox/{bubblewrap,home,network,planted}.test.ts',
   'test/peer/{hostile-member,core/growth,network/processes}.test.ts',
   'test/scripts/{demo,simulate/live,simulate/mutants}.test.ts',
