@@ -22,6 +22,7 @@ import type { TimeLimits } from '../sandbox/limits/time-limits.ts';
 import { composeProjectName, removeComposeProject } from '../sandbox/processes/containers.ts';
 import type { Sandbox } from '../sandbox/sandbox.ts';
 import { describeTool } from './judge/environment.ts';
+import { findWhyUnable } from './judge/step.ts';
 import { chooseWay, isOrdinaryCheck } from './judge/suite.ts';
 import type { EnvironmentRow, Verdict } from './judge/verdict.ts';
 import type { Pipeline } from './pipeline.ts';
@@ -157,13 +158,14 @@ export async function dryRun(request: DryRunRequest): Promise<DryRunResult> {
       chooseWay(suite, input).filter((run) => !(suite.firstWay.includes(run) && isOrdinaryCheck(suite, input))),
     );
     const failingIds = listSteps(input.start).flatMap(({ id, type }) => (type === 'failed' ? [id] : []));
+    const unableJobIds = Object.entries(input.start).flatMap(([id, job]) => (findWhyUnable(job, tree.paths) ? id : []));
     const fullVerdict = await addOtherRepositories(verdict, { repository, url: remote.url, others, tree, pipeline });
     return {
       others,
       setup,
       pipeline,
       environment: verdict.environment ?? checkouts[0]?.toolchain.tools.map(describeTool) ?? [],
-      checksFile: printChecksFile({ pipeline, way, failingIds }),
+      checksFile: printChecksFile({ pipeline, way, failingIds, unableJobIds }),
       verdict: settings.verify === false ? null : fullVerdict,
       gap,
     };

@@ -21,7 +21,8 @@ export type StepResult = Pick<Step, 'id' | 'name' | 'folder' | 'role'> & {
   /** The tracked files of settings that it has changed. They stay so. */
   readonly overwrittenPaths?: readonly string[];
 } & (
-    | { readonly type: 'passed' | 'skipped' | 'no-tests' | 'lacks-program' }
+    | { readonly type: 'passed' | 'skipped' | 'no-tests' }
+    | { readonly type: 'lacks-program'; readonly program: string | null }
     | { readonly type: 'failed'; readonly failure: CommandFailure }
     /** It has changed these files, which the tests must see as they are in the commit. */
     | { readonly type: 'rewrote'; readonly paths: readonly string[] }
@@ -67,6 +68,10 @@ export interface FailureSummary {
   readonly failureLines: ReadonlyMap<string, readonly string[]>;
   /** The first error messages, for people to read. */
   readonly errors: readonly string[];
+  /** The test files that could not be loaded, so that their tests are in no count. For people to read. */
+  readonly unloadedFiles?: readonly string[];
+  /** The last program that the output calls missing. `docker` also stands for its daemon. For people to read. */
+  readonly missingProgram?: string | null;
   /** Hash of the whole output, with durations and temporary paths removed. */
   readonly digest: string;
   /** Whether the output points to a line of the sources, as that of a compiler or linter does. */

@@ -156,3 +156,27 @@ it.skipIf((await whyNoSandbox()) !== null)(
     expect(JSON.parse(stdout)).toMatchObject({ ok: false, settings: ['"allowHosts": ["api.firm.test"]'] });
   },
 );
+
+it('does not take a linter for the tests, nor print a file that would', async () => {
+  const repo = repositoryWith({ Makefile: 'check:\n\tnode --check a.js\n', 'a.js': '' });
+  const { stdout } = await rehearse(repo, '--json');
+  expect(JSON.parse(stdout).checksFile).toBeUndefined();
+  expect(JSON.parse(stdout).checks.at(-1).detail).toContain('`make check` does not report any tests');
+});
+
+it.each([
+  ['sh: 1: bun: not found', 127, /needs `bun`.* add the step `uses: oven-sh\/setup-bun@v2` to the job `test`/],
+  ['sh: 1: protoc: not found', 127, /needs `protoc`, which is not on this PC$/],
+  ['not ok 1 - Cannot connect to the Docker daemon', 1, /Docker is not available/],
+])('names what is missing in its last row: %s', async (output, code, row) => {
+  const repo = repositoryWith({ Makefile: `test:\n\t@echo "${output}"; exit ${code}\n` });
+  expect(JSON.parse((await rehearse(repo, '--json')).stdout).checks.at(-1).detail).toMatch(row);
+});
+
+it.skipIf((await whyNoSandbox()) !== null)('leaves the jobs that cannot run here out of the file', async () => {
+  const jobs = workflow({ style: job(['no-such-linter --check']), syntax: job(['sh -n a.sh']) });
+  const repo = repositoryWith({ Makefile: 'test:\n\t@echo ok 1\n', 'a.sh': '', ...jobs });
+  const { checksFile } = JSON.parse((await rehearse(repo, '--json')).stdout);
+  expect(checksFile).toContain('sh -n a.sh');
+  expect(checksFile).not.toContain('no-such-linter');
+});

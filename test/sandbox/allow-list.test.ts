@@ -52,6 +52,10 @@ describe('an allow-list', () => {
     expect(names.filter((name) => !defaultRegistryHosts.some((host) => host.includes(`${name}.`)))).toEqual([]);
   });
 
+  it('has the hosts from which the build of a default Next.js application downloads its fonts', () => {
+    expect(defaultRegistryHosts).toEqual(expect.arrayContaining(['fonts.googleapis.com', 'fonts.gstatic.com']));
+  });
+
   it.each(defaultRegistryHosts)('of the package registries allows %s', (name) => {
     expect(new AllowList(defaultRegistryHosts).permissionFor({ host: name, port: 443 })).toBe('public');
   });

@@ -36,10 +36,10 @@ export const describeBase = ({ branch, commit }: Base): string => `${inlineCode(
 
 /** Returns why the change is not verified, or null if the reason is unknown. */
 export function unverifiedReasonOf(
-  { type, problem, failures, reason }: Verdict,
+  { type, problem, failures, reason, missingProgram }: Verdict,
   pcDescription?: string,
 ): string | null {
-  if (problem !== null) return testProblemText(problem, pcDescription);
+  if (problem !== null) return testProblemText(problem, pcDescription, missingProgram);
   if (type !== 'failed') return reason;
   const [first, ...others] = failures;
   if (first === undefined) return 'its checks failed in another task, whose log has their output';
@@ -81,8 +81,9 @@ function describeWayOut(verdict: Verdict, repository: Repository): readonly stri
 /** Names the cause, unless the check's own name says it. */
 export function describeResult(check: CheckReport): string {
   const { name, result, cause } = check;
-  const subject =
-    cause?.subject && result !== 'passed' && !name.includes(cause.subject) ? ` (${inlineCode(cause.subject, 80)})` : '';
+  // A command line has several words, and any of them could be the missing program.
+  const isInName = cause?.code === 'missing-program' ? name === cause.subject : name.includes(cause?.subject ?? '');
+  const subject = cause?.subject && result !== 'passed' && !isInName ? ` (${inlineCode(cause.subject, 80)})` : '';
   return `${checkResultText(toCheckRow(check))}${subject}`;
 }
 

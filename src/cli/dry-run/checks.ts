@@ -3,15 +3,28 @@ import { sanitizeLine } from '../../base/console-text.ts';
 import { mayBeDatabase } from '../../base/service-address.ts';
 import { badFinding, type Check, goodFinding, warningFinding } from '../../daemon/checks/finding.ts';
 import type { DryRunResult } from '../../project/dry-run.ts';
-import { oldFailuresOf } from '../../project/judge/verdict.ts';
+import { oldFailuresOf, type Verdict } from '../../project/judge/verdict.ts';
 import { formatWithFolder, jobsOf, type Pipeline, type TestRun } from '../../project/pipeline.ts';
+import { findSetupStep, findToolWithProgram, tools } from '../../project/read/tools/table.ts';
 import type { TestProblem } from '../../protocol/causes.ts';
+import { checksFile } from '../../protocol/checks.ts';
 import { describeOldFailures } from '../../view/text/checks/check-text.ts';
 
 /** Returns the line of config.json that opens the sandbox for this, or null. Tests delete what they find in a database. */
 function suggestedSettingFor({ code, subject }: TestProblem): string | null {
   if (code === 'blocked-host' && !mayBeDatabase(subject)) return `"allowHosts": ${JSON.stringify([subject])}`;
   return code === 'hidden-path' ? `"allowPaths": ${JSON.stringify([subject])}` : null;
+}
+
+/** Returns a sentence that follows the cause, or an empty string. */
+function adviseOnProgram({ missingProgram }: Verdict, pipeline: Pipeline, isSandboxed: boolean): string {
+  if (missingProgram === 'docker' && isSandboxed)
+    return `. The sandbox has no Docker: in ${checksFile}, declare the databases as services, or leave out the tests that start containers`;
+  const tool = findToolWithProgram(missingProgram ?? '');
+  const step = tool && findSetupStep(tool);
+  // If the repository asks for the tool already, its own row says why it is not there.
+  if (!tool || !step || pipeline.tools.some(({ name }) => tools[name] === tool)) return '';
+  return `. To let the peer install ${tool.title}, add the step \`uses: ${step.uses}\` to the job \`test\` of ${checksFile}`;
 }
 
 /** Lists each job with its steps, and says which decide. */
@@ -72,7 +85,7 @@ export function orderChecks(
  * config.json lines that would help.
  */
 export function summarizeDryRun(
-  { setup, environment, verdict, gap }: DryRunResult,
+  { setup, pipeline, environment, verdict, gap }: DryRunResult,
   repository: string,
   isSandboxed: boolean,
 ): { readonly checks: readonly Check[]; readonly settings: readonly string[] } {
@@ -112,6 +125,7 @@ export function summarizeDryRun(
     !advice &&
     environment.every(({ kind }) => kind !== 'service') &&
     broken === undefined &&
+    verdict.missingProgram === undefined &&
     !verdict.failures.some(({ output }) => namesCause(output)) &&
     ['fails-on-base', 'not-comparable'].includes(verdict.problem?.code ?? '')
   )
@@ -122,10 +136,11 @@ export function summarizeDryRun(
       ),
     );
   const prediction = `a harmless change would not be verified: ${unverifiedReasonOf(verdict, 'this PC')}`;
+  const whyNoTests = (pipeline.suites.some(({ doubt }) => doubt) && verdict.reason) || 'none were found';
   const summary =
     verdict.problem === null
-      ? warn('test', 'none were found, so no change can be verified')
-      : { name: 'cause', ...badFinding(sanitizeLine(prediction)) };
+      ? warn('test', `${whyNoTests}, so no change can be verified`)
+      : { name: 'cause', ...badFinding(sanitizeLine(prediction + adviseOnProgram(verdict, pipeline, isSandboxed))) };
   const facts = describeOldFailures(oldFailuresOf(verdict)).map((line) => warn('tests', line));
   return { checks: [...checks, ...facts, summary, ...(advice ? [warn('with', advice)] : [])], settings };
 }

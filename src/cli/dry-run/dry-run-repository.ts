@@ -167,7 +167,7 @@ function createCommandListener({ err, isTerminal }: Context, checks: Check[]): (
       else {
         // The verdict says whether the failure of an install or of a step of CI matters.
         const toFinding = stage === 'install' || stage === 'check' ? warningFinding : badFinding;
-        const errorLine = findErrorLine(failure.tail);
+        const errorLine = (stage === 'install' ? failure.summary.errors[0] : undefined) ?? findErrorLine(failure.tail);
         const quote = errorLine === undefined ? '' : `: ${sanitizeLine(oneLine(errorLine, 200))}`;
         checks.push({ name: stage, ...toFinding(`${name} ${failure.exitDescription} ${durationText}${quote}`) });
         const { output } = toFailureReport(failure, '', failure.tail.split('\n').slice(-maxTailLines).join('\n'));

@@ -15,19 +15,34 @@ const otherNamePatterns = [
   /^\S+ > .+(?= FAILED$)/,
   /(?<=^\[ERROR\] (?!Tests run:))\S+(?= .*<<< )/,
   /(?<=^Failed )\S+(?= \[)/,
-  /(?<=^_+ ).+(?= _+$)/,
+  /(?<=^_+ )(?!ERROR collecting ).+(?= _+$)/,
 ];
 
 function listFailedTests(step: StepResult | undefined): readonly string[] {
-  const lines = step?.type === 'failed' ? failureLinesOf(step.failure) : [];
+  if (step?.type !== 'failed') return [];
+  const lines = failureLinesOf(step.failure);
   const names = lines.flatMap((line) => findTestName([line]) ?? []);
-  return names.length > 0 ? names : lines.flatMap((line) => otherNamePatterns.flatMap((one) => one.exec(line) ?? []));
+  const otherNames = lines.flatMap((line) => otherNamePatterns.flatMap((one) => one.exec(line) ?? []));
+  return [...(step.failure.summary.unloadedFiles ?? []), ...(names.length > 0 ? names : otherNames)];
 }
 
-/** Output without a known form of error usually ends with it. The last line of `make` only repeats the exit code. */
+/** Two commands may run the same tests, as `pytest` and a `make test` that calls it. One sign of that can be chance. */
+function haveSameTests(a: StepResult, b: StepResult): boolean {
+  const failedNames = new Set(listFailedTests(a));
+  const signs = [
+    a.folder === b.folder,
+    a.tests !== null && JSON.stringify(a.tests) === JSON.stringify(b.tests),
+    listFailedTests(b).some((name) => failedNames.has(name)),
+  ];
+  return signs.filter(Boolean).length >= 2;
+}
+
+/** Output without a known form of error usually ends with it. The last lines of `make` and npm only repeat the exit code. */
 function listErrors(failure: CommandFailure): readonly string[] {
   const { summary, tail } = failure;
-  const lastLine = tail.split('\n').findLast((line) => /\w/.test(line) && !/^make\b.*\*\*\*/.test(line));
+  const lastLine = tail
+    .split('\n')
+    .findLast((line) => /\w/.test(line) && !/^make\b.*\*\*\*|^npm (?:error|ERR!|notice)/.test(line));
   const errors = summary.errors.length > 0 ? summary.errors : [failureLinesOf(failure)[0] ?? lastLine ?? []].flat();
   return errors.map((error) => oneLine(error, 300));
 }
@@ -38,8 +53,17 @@ export function collectOldFailures(
   named: FailureReport,
   { change, start }: SuiteInput,
 ): NonNullable<Verdict['oldFailures']> {
-  const steps = [...new Set(suites.flatMap(({ way }) => stepsOf(way, change)))];
-  const counts = steps.map(({ tests }) => tests);
+  const ways = suites.map(({ way }) => stepsOf(way, change));
+  const steps = [...new Set(ways.flat())];
+  // The steps of one way are different tests, such as shards.
+  const isRepeat = (step: StepResult): boolean =>
+    ways
+      .slice(
+        0,
+        ways.findIndex((way) => way.includes(step)),
+      )
+      .some((way) => way.some((other) => haveSameTests(other, step)));
+  const counts = steps.filter((step) => !isRepeat(step)).map(({ tests }) => tests);
   const names = new Set(
     steps.flatMap((step) => {
       const before = new Set(listFailedTests(findStep(start, step.id)));

@@ -36,6 +36,16 @@ export const lacksProgram = ({ exitCode, tail }: CommandFailure): boolean =>
   exitCode === commandNotFoundCode ||
   /(?:\] Error 127|: command not found|executable file not found in \$PATH)(?: .*)?$/.test(tail);
 
+export function findMissingProgram(step: StepResult): string | undefined {
+  if (step.type === 'failed') return step.failure.summary.missingProgram ?? undefined;
+  return step.type === 'lacks-program' ? (step.program ?? undefined) : undefined;
+}
+
+const toMissingProgram = (step: StepResult): Cause => ({
+  code: 'missing-program',
+  subject: toProblemSubject(findMissingProgram(step) ?? step.name),
+});
+
 const hasRunTests = ({ tests, failure }: FailedStep): boolean => tests !== null || namesFailedTest(failure);
 
 /** Tests may print such lines too, and so may a linter that has found something. */
@@ -54,7 +64,7 @@ export function judgeStep(step: StepResult, comparison: Comparison): Judgement {
   const before = findStep(comparison.start, step.id);
   switch (step.type) {
     case 'lacks-program':
-      return { result: 'not-run', cause: { code: 'missing-program', subject: toProblemSubject(step.name) } };
+      return { result: 'not-run', cause: toMissingProgram(step) };
     case 'failed':
       return judgeFailure(step, before, comparison);
     case 'rewrote': {
@@ -107,9 +117,7 @@ function judgeFailure(step: FailedStep, before: StepResult | undefined, comparis
     return { result: 'failed', failure: { ...report, newFailures: added, failedTests: failedTestsOf(added) } };
   }
   const obstacle: Cause | null =
-    failure.obstacle ??
-    before.failure.obstacle ??
-    (isProgramMissing ? { code: 'missing-program', subject: toProblemSubject(name) } : null);
+    failure.obstacle ?? before.failure.obstacle ?? (isProgramMissing ? toMissingProgram(step) : null);
   // A test command without a count may have run its tests all the same, and one of them may need the blocked host.
   const mayHaveRunTests = hasRunTests(step) || (isFirstWay && failure.stage === 'test' && !isProgramMissing);
   if (!mayHaveRunTests && (obstacle !== null || namesNothing))
@@ -132,7 +140,7 @@ export function findWhyUnable(job: JobResult, paths: readonly string[]): Cause |
   const { obstacle, summary, tail } = first.failure;
   const subject = toProblemSubject(first.name);
   if (obstacle !== null) return obstacle;
-  if (lacksProgram(first.failure)) return { code: 'missing-program', subject };
+  if (lacksProgram(first.failure)) return toMissingProgram(first);
   if (first.tests !== null || summary.hasLocation || isFailedDownload(first)) return null;
   const names = new Set(paths.map((path) => path.slice(path.lastIndexOf('/') + 1)));
   const namesFile = tail.match(/[\w-]*\.[\w.-]*\w/g)?.some((word) => names.has(word));

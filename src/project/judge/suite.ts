@@ -13,7 +13,7 @@ import {
   type TestCount,
 } from '../results.ts';
 import { failureLinesOf, findTestName, namesFailedTest } from './failures.ts';
-import { type Comparison, findFailedService, isBlamed, type Judgement, judgeStep } from './step.ts';
+import { type Comparison, findFailedService, findMissingProgram, isBlamed, type Judgement, judgeStep } from './step.ts';
 import { type CheckReport, toProblemSubject, type Verdict } from './verdict.ts';
 
 export interface SuiteInput extends Comparison {
@@ -32,7 +32,10 @@ export interface SuiteJudgement {
   readonly rows: readonly CheckReport[];
   readonly hasPassed: boolean;
   /** Set if it keeps the change from being verified, although the change breaks nothing. */
-  readonly hold?: Pick<Verdict, 'failures'> & { readonly type: 'failed' | 'not-run'; readonly problem: TestProblem };
+  readonly hold?: Pick<Verdict, 'failures' | 'missingProgram'> & {
+    readonly type: 'failed' | 'not-run';
+    readonly problem: TestProblem;
+  };
 }
 
 export const stepsOf = (way: readonly TestRun[], results: Results): readonly StepResult[] =>
@@ -254,13 +257,15 @@ function explain(
   const failures = [earlierFailure, failure].flatMap((one) => one ?? []);
   const { command = step.name, folder = step.folder } = failures[0] ?? {};
   const subject = toProblemSubject(formatWithFolder(command, folder));
+  const missingProgram = findMissingProgram(earlier && earlierFailure ? earlier : step);
+  const hold = { type, failures, ...(missingProgram && { missingProgram }) } as const;
   if (earlierFailure || cause?.code === 'fails-on-base')
-    return { type, failures, problem: { code: 'fails-on-base', subject } };
-  return {
-    type,
-    failures,
-    problem: cause?.code === 'no-route' ? { ...cause, subject } : (cause ?? { code: result, subject }),
-  };
+    return { ...hold, problem: { code: 'fails-on-base', subject } };
+  // In a problem, these two name the command.
+  if (cause?.code === 'no-route') return { ...hold, problem: { ...cause, subject } };
+  if (cause?.code === 'missing-program')
+    return { ...hold, problem: { ...cause, subject: toProblemSubject(step.name) } };
+  return { ...hold, problem: cause ?? { code: result, subject } };
 }
 
 function hasLostTests(way: readonly TestRun[], { serviceRuns }: Suite, input: SuiteInput): boolean {

@@ -57,6 +57,8 @@ export const verdictSchema = z.object({
   problem: z.object({ code: z.string(), subject: z.string() }).nullable(),
   /** Why there is nothing to judge the change by. */
   reason: z.string().nullable(),
+  /** The program that the tests of `problem` lack. `docker` also stands for its daemon. */
+  missingProgram: z.string().optional(),
   /** The commit of the base branch that it holds for. */
   base: z.object({ branch: z.string(), commit: commitIdSchema }).optional(),
   /** The other repositories that the checks could read, as `owner/name`, each at the commit that it holds for. */

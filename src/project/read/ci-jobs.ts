@@ -1,11 +1,12 @@
 /** Gives each step of CI its role, and leaves out what cannot run on this PC or what the warm checkout has done. */
 import { make } from '../../ecosystems/table.ts';
+import { isInFolder } from '../../ecosystems/tree.ts';
 import { checksFile } from '../../protocol/checks.ts';
 import { type Cause, isChecking, type Job, type Pipeline, type ScriptStep, type StepRole } from '../pipeline.ts';
 import { nameService } from '../results.ts';
-import { findRole, isBuild, isOwnInstall, plainInstallPattern, toolInstallPattern } from './commands.ts';
+import { ecosystemOf, findRole, isBuild, isOwnInstall, plainInstallPattern, toolInstallPattern } from './commands.ts';
 import type { Project } from './projects.ts';
-import { listCommands, type ScriptCommand, withoutCommands } from './script.ts';
+import { findWorkFolder, listCommands, type ScriptCommand, withoutCommands } from './script.ts';
 import type { CiJob, CiStep } from './workflows/workflow.ts';
 
 export interface RoledStep extends CiStep {
@@ -41,6 +42,9 @@ export function assignRoles(ciJob: CiJob, projects: readonly Project[], pc: PcFa
     .flatMap((step) => withoutInstalls(step, projects))
     .map((step) => withMakeLine(step, projects))
     .filter((step, index, all) => !waitsForServices(step, all.slice(0, index), ciJob));
+  const used = steps
+    .filter(canRun)
+    .flatMap(({ commands }) => commands.flatMap((command) => findUsedProjects(command, projects)));
   const byWords = steps.filter((step) => !step.isBackground && hasRole(step, 'test'));
   const testSteps = byWords.length > 0 ? byWords : guessTestStep(ciJob, steps);
   const firstTestIndex = steps.findIndex((step) => testSteps.includes(step));
@@ -59,7 +63,7 @@ export function assignRoles(ciJob: CiJob, projects: readonly Project[], pc: PcFa
   return {
     ...ciJob,
     steps: steps.map((step, index) => ({ ...step, role: roleOf(step, index) })),
-    projectIds: [...new Set(installed.map(({ id }) => id))],
+    projectIds: [...new Set([...installed, ...used].map(({ id }) => id))],
     isGuess: byWords.length === 0,
     obstacle: findObstacle(ciJob, pc),
   };
@@ -72,6 +76,20 @@ function findInstalled({ text, words, folder }: ScriptCommand, projects: readonl
     ({ tree, install, ecosystem }) =>
       tree.folder === folder && (install ? install.program === words[0] : ecosystem.name === 'JavaScript'),
   );
+}
+
+/** Returns the projects whose packages the command may need: for each ecosystem, the innermost around its folder. */
+function findUsedProjects(command: ScriptCommand, projects: readonly Project[]): readonly Project[] {
+  if (['shell', 'docker', 'install'].includes(findRole(command))) return [];
+  const folder = `${findWorkFolder(command)}/`;
+  const enclosing = projects.filter(
+    ({ tree, install, ecosystem }) =>
+      install !== null &&
+      isInFolder(folder, tree.folder) &&
+      (ecosystemOf(command) ?? ecosystem.name) === ecosystem.name,
+  );
+  // An inner project comes after those around it.
+  return [...new Map(enclosing.map((project) => [project.ecosystem, project])).values()];
 }
 
 function withoutInstalls(step: CiStep, projects: readonly Project[]): readonly CiStep[] {

@@ -14,7 +14,7 @@ import {
   type TestRun,
   type Variables,
 } from '../pipeline.ts';
-import { tools } from './tools/table.ts';
+import { findSetupStep, tools } from './tools/table.ts';
 import { signsOfCi } from './ways.ts';
 
 export interface PrintRequest {
@@ -23,6 +23,8 @@ export interface PrintRequest {
   readonly way: readonly TestRun[];
   /** The steps that fail without any change. In the job `test`, they would have to pass. */
   readonly failingIds: readonly string[];
+  /** The jobs that cannot work on this PC, for example for lack of a program. */
+  readonly unableJobIds?: readonly string[];
 }
 
 const unlessEmpty = <T extends object>(value: T): T | undefined => (Object.keys(value).length > 0 ? value : undefined);
@@ -73,11 +75,9 @@ function printStep(job: Job, step: Step, env: Variables = {}, mayFail = false) {
 /** The versions that files of the repository name need no step. */
 const printTools = ({ tools: requests }: Pipeline) =>
   requests.flatMap(({ name, version, declaredIn }) => {
-    const [action, input = ''] = Object.entries(tools[name].actions)[0] ?? [];
-    if (action === undefined || !/\.ya?ml$/.test(declaredIn) || declaredIn.includes('lock')) return [];
-    return [
-      { uses: `${action}@v4`, with: version === null ? undefined : { [input]: version.replaceAll(' or ', ' || ') } },
-    ];
+    const { uses, input = '' } = findSetupStep(tools[name]) ?? {};
+    if (uses === undefined || !/\.ya?ml$/.test(declaredIn) || declaredIn.includes('lock')) return [];
+    return [{ uses, with: version === null ? undefined : { [input]: version.replaceAll(' or ', ' || ') } }];
   });
 
 /** What the steps themselves do not say: where they expect the clone, and that they install into a Python. */
@@ -88,7 +88,7 @@ const printActions = (jobs: readonly Job[], known: readonly { readonly uses: str
     ...(path === undefined ? [] : [{ uses: 'actions/checkout@v4', with: { path } }]),
     ...known,
     ...(hasPython && !known.some(({ uses }) => uses.includes('setup-python'))
-      ? [{ uses: 'actions/setup-python@v4' }]
+      ? [{ uses: 'actions/setup-python@v5' }]
       : []),
   ];
 };
@@ -106,7 +106,7 @@ const envOf = ({ env, missingEnv }: Job): Variables => ({
 });
 
 /** Returns null if the pipeline has no tests. */
-export function printChecksFile({ pipeline, way, failingIds }: PrintRequest): string | null {
+export function printChecksFile({ pipeline, way, failingIds, unableJobIds = [] }: PrintRequest): string | null {
   const testJobs = jobsOf(pipeline, way).filter(({ steps }) => steps.length > 0);
   const [first, second] = testJobs;
   if (first === undefined) return null;
@@ -131,6 +131,8 @@ export function printChecksFile({ pipeline, way, failingIds }: PrintRequest): st
     pipeline.suites.flatMap(({ serviceRuns }) => serviceRuns),
   );
   for (const job of pipeline.jobs) {
+    // A job with a service stays, because it holds back a change whose tests skip themselves.
+    if (unableJobIds.includes(job.id) && !serviceJobs.includes(job)) continue;
     // A check that is red already gets a job of its own, where only new failures count.
     const redIds = testJobs.includes(job) ? job.steps.filter(isRedCheck).map(({ id }) => id) : [];
     const kept = replacedJobs.includes(job) || testJobs.includes(job) ? stepsThrough(job, redIds) : job.steps;

@@ -42,6 +42,12 @@ export const toOpaqueCommand = (text: string, folder: string): ScriptCommand => 
   hasHereDoc: false,
 });
 
+/** Returns the folder in which a command works, also after an option as in `npm --prefix web` or `make -C api`. */
+export function findWorkFolder({ words, folder }: ScriptCommand): string {
+  const [, path = ''] = / (?:-C|--(?:prefix|cwd|dir|directory|project))[ =](\S+)/.exec(words.join(' ')) ?? [];
+  return toFolder(posix.join(folder, path));
+}
+
 const toFolder = (path: string): string => path.replace(/^\.\/?$|\/$/, '');
 
 const splitAtAnd = ({ command }: Statement): readonly Statement['command'][] =>

@@ -132,7 +132,7 @@ export class StepRunner {
   async #runCommand(step: CommandStep, deadline: Deadline) {
     const checkout = this.#checkout;
     const { command, role, builds } = step;
-    if (!(await checkout.canRun(command))) return { type: 'lacks-program' } as const;
+    if (!(await checkout.canRun(command))) return { type: 'lacks-program', program: command.program } as const;
     const activation = toActivationScript(await this.shellOf(step));
     const activate = (one: TestSuite): TestSuite => ({ ...one, line: activation + one.line });
     const findRewrittenPaths = await watchFiles(checkout.tree.clone, this.#changedPaths);

@@ -10,6 +10,9 @@ export const defaultRegistryHosts: readonly string[] = [
   'repo.yarnpkg.com',
   // node-gyp: the headers for native modules
   'nodejs.org',
+  // `next build`: the style sheets and the files of `next/font/google`
+  'fonts.googleapis.com',
+  'fonts.gstatic.com',
   // PyPI: the index and the files
   'pypi.org',
   'files.pythonhosted.org',

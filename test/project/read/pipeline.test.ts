@@ -82,6 +82,18 @@ test('a check of the test job that is red already is printed as a job of its own
   });
 });
 
+test('the printed file has versions of the actions that exist, and keeps the time limit', async () => {
+  const steps = [{ uses: 'oven-sh/setup-bun@v2' }, { uses: 'ruby/setup-ruby@v1' }, 'make test'];
+  const ci = { ci: { steps, 'timeout-minutes': 30 } };
+  const { pipeline } = await readCase({ files: { Makefile: 'test:' }, ci, change: { 'a.c': '' } });
+  const file = printChecksFile({ pipeline, way: pipeline.suites.flatMap(usualWayOf), failingIds: [] });
+  expect(parse(file ?? '').jobs.test.steps).toEqual([
+    { uses: 'ruby/setup-ruby@v1' },
+    { uses: 'oven-sh/setup-bun@v2' },
+    { run: 'make test', 'timeout-minutes': 30 },
+  ]);
+});
+
 describe.each(listCases(import.meta.dirname))('$name', ({ name, input }) => {
   test('has the expected pipeline', async () => {
     await expect(formatPipeline((await readCase(input)).pipeline)).toMatchFileSnapshot(`cases/${name}.txt`);

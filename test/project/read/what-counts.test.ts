@@ -101,3 +101,19 @@ describe('the time limit of the tests', () => {
     expect(first?.steps.map(({ timeoutMs }) => timeoutMs)).toEqual([minutes && minutes * 60_000]);
   });
 });
+
+describe('a job installs each project in which one of its steps runs', () => {
+  const files = { 'app/package.json': { dependencies: { a: '*' } }, 'api/requirements.txt': 'a' };
+  test.each<[string | object, readonly string[]]>([
+    [{ run: 'bun test', 'working-directory': 'app' }, ['JavaScript app']],
+    ['cd app/src && ./check.sh', ['JavaScript app']],
+    ['npm --prefix app run lint', ['JavaScript app']],
+    ['make -C api check', ['Python api']],
+    ['cd app && python3 check.py', []],
+    ['./check.sh', []],
+  ])('%j', async (step, projectIds) => {
+    const checks = { jobs: { test: { steps: [typeof step === 'string' ? { run: step } : step] } } };
+    expect((await read({ ...files, '.peer/checks.yml': checks }, 'a.txt')).jobs).toMatchObject([{ projectIds }]);
+    expect((await read(files, 'a.txt', { check: { steps: [step] } })).jobs).toMatchObject([{ projectIds }]);
+  });
+});

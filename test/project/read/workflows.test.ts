@@ -233,9 +233,13 @@ describe('publishing', () => {
   it.each([
     [{ environment: { name: 'production' } }, 'environment'],
     [{ permissions: { packages: 'write' } }, 'packages: write'],
-    [{ permissions: { 'id-token': 'write' } }, 'id-token: write'],
   ])('is the purpose of a job with %j', async (rest, subject) => {
     expect(await brief(planJob([{ run: './ship' }], rest))).toEqual([`publishes: ${subject}`]);
+  });
+
+  it('is not assumed of a job that only signs in somewhere, as one that reviews does', async () => {
+    const jobs = planJob([{ run: './review' }], { permissions: { 'id-token': 'write' } });
+    expect(await brief(jobs)).toEqual(['secret: id-token: write']);
   });
 });
 

@@ -31,6 +31,8 @@ export interface Tool {
   readonly ownCopy?: DeclaringFile;
   /** The actions that set it up, each with its input for the version. That name with `-file` is the input for a file. */
   readonly actions: Readonly<Record<string, string>>;
+  /** A major version of the first of `actions` that exists, for the steps that the peer suggests. */
+  readonly actionVersion?: string;
   /** Actions of other tools, which set this one up only if they get the input. */
   readonly otherActions?: Readonly<Record<string, string>>;
   /** Folders of version managers, relative to the home folder, with one subfolder for each version. */
@@ -84,6 +86,7 @@ export const tools: Readonly<Record<ToolName, Tool>> = {
       ['package.json'],
     ],
     actions: { 'actions/setup-node': 'node-version' },
+    actionVersion: 'v5',
     managerFolders: [
       '.nvm/versions/node',
       '.local/share/fnm/node-versions',
@@ -115,6 +118,7 @@ export const tools: Readonly<Record<ToolName, Tool>> = {
       ['manage.py'],
     ],
     actions: { 'actions/setup-python': 'python-version', 'pdm-project/setup-pdm': 'python-version' },
+    actionVersion: 'v5',
     otherActions: { 'astral-sh/setup-uv': 'python-version' },
     managerFolders: ['.pyenv/versions', ...miseAndAsdf('python'), '.local/share/uv/python'],
     packageName: 'python',
@@ -132,6 +136,7 @@ export const tools: Readonly<Record<ToolName, Tool>> = {
       ['go.mod'],
     ],
     actions: { 'actions/setup-go': 'go-version' },
+    actionVersion: 'v5',
     managerFolders: ['.goenv/versions', ...miseAndAsdf('go', 'golang')],
     packageName: 'go',
     callsCompilers: true,
@@ -150,6 +155,7 @@ export const tools: Readonly<Record<ToolName, Tool>> = {
       ['Gemfile'],
     ],
     actions: { 'ruby/setup-ruby': 'ruby-version' },
+    actionVersion: 'v1',
     managerFolders: ['.rbenv/versions', '.rubies', '.rvm/rubies', ...miseAndAsdf('ruby')],
     packageName: 'ruby',
     establishedLine: '3.3',
@@ -174,6 +180,7 @@ export const tools: Readonly<Record<ToolName, Tool>> = {
       ['gradlew'],
     ],
     actions: { 'actions/setup-java': 'java-version' },
+    actionVersion: 'v4',
     managerFolders: ['.sdkman/candidates/java', ...miseAndAsdf('java'), '/usr/lib/jvm'],
     packageName: 'openjdk',
     establishedLine: '21',
@@ -191,6 +198,7 @@ export const tools: Readonly<Record<ToolName, Tool>> = {
       ['bun.lockb'],
     ],
     actions: { 'oven-sh/setup-bun': 'bun-version' },
+    actionVersion: 'v2',
     managerFolders: miseAndAsdf('bun'),
     packageName: 'bun',
     onlyPrograms: ['bun', 'bunx'],
@@ -211,6 +219,7 @@ export const tools: Readonly<Record<ToolName, Tool>> = {
       ['pnpm-workspace.yaml'],
     ],
     actions: { 'pnpm/action-setup': 'version' },
+    actionVersion: 'v4',
     managerFolders: miseAndAsdf('pnpm'),
     packageName: 'pnpm',
     onlyPrograms: ['pnpm', 'pnpx'],
@@ -243,6 +252,7 @@ export const tools: Readonly<Record<ToolName, Tool>> = {
       ['uv.lock'],
     ],
     actions: { 'astral-sh/setup-uv': 'version' },
+    actionVersion: 'v6',
     managerFolders: miseAndAsdf('uv'),
     packageName: 'uv',
     onlyPrograms: ['uv', 'uvx'],
@@ -257,6 +267,7 @@ export const tools: Readonly<Record<ToolName, Tool>> = {
       ['poetry.lock', lockFormats({ '>=2': /^# .* by Poetry 2\./ })],
     ],
     actions: { 'snok/install-poetry': 'version', 'abatilo/actions-poetry': 'poetry-version' },
+    actionVersion: 'v1',
     managerFolders: miseAndAsdf('poetry'),
     packageName: 'poetry',
     ownPython: '3.12',
@@ -270,6 +281,7 @@ export const tools: Readonly<Record<ToolName, Tool>> = {
     lineLength: 1,
     files: [...managerFiles('pdm'), ['pdm.lock']],
     actions: { 'pdm-project/setup-pdm': 'version' },
+    actionVersion: 'v4',
     managerFolders: miseAndAsdf('pdm'),
     packageName: 'pdm',
     ownPython: '3.12',
@@ -310,3 +322,14 @@ export const tools: Readonly<Record<ToolName, Tool>> = {
     }),
   },
 };
+
+/** Returns the `uses` of a step that sets the tool up, and the input for its version. */
+export function findSetupStep({ actions, actionVersion }: Tool) {
+  const [action, input] = Object.entries(actions)[0] ?? [];
+  return input === undefined ? undefined : { uses: `${action}@${actionVersion}`, input };
+}
+
+export const findToolWithProgram = (program: string): Tool | undefined =>
+  Object.entries(tools).find(([name, { versionCommand, onlyPrograms = [] }]) =>
+    [name, versionCommand[0], ...onlyPrograms].includes(program),
+  )?.[1];

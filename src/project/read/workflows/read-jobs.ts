@@ -96,7 +96,8 @@ async function planJob(job: JobSyntax | null, label: Label, workflow: Workflow, 
   if (job === null) return leaveToCi(label, 'unreadable', '');
   const isOnlyJob = Object.keys(workflow.jobs).length === 1;
   const right = findPublishingRight(job, job.permissions ?? (isOnlyJob ? workflow.permissions : undefined));
-  if (right !== undefined) return leaveToCi(label, 'publishes', right);
+  // With `id-token`, a job signs in to another service. It may publish there, or only review the pull request.
+  if (right !== undefined) return leaveToCi(label, right.startsWith('id-token') ? 'secret' : 'publishes', right);
   // Such a job works on what other jobs have built, or only sums up their results.
   const hasCheckout = scope.callers[0] === checksFile || job.steps.some(isOwnCheckout);
   if (job.needs.length > 0 && job.uses === undefined && !hasCheckout)

@@ -1,5 +1,8 @@
 /** Lines that state an error, the most telling kind first. */
 const errorPatterns = [
+  // A package that npm, pnpm, Yarn, pip or uv cannot find
+  /^(?:404 .*'\S+@\S+' |notarget No matching version|(?:Missing|Invalid): .*lock file|\S+ is not in the npm registry).*/,
+  /^(?:error Couldn't find |➤ YN00(?:35|82): |ERROR: No matching distribution|╰─▶ Because ).*/,
   // pytest marks them, because its tracebacks also quote source code.
   /(?<=^E )(?:[\w.]+: |assert ).*/,
   /^thread .* panicked at .*/,
@@ -7,7 +10,14 @@ const errorPatterns = [
   /^.*(?:Error|Exception|\berror(?:\[\w+\]| [A-Z]+\d+)?)(?: \[\w+\])?: \S.*/,
   // A message of a Go test
   /^[\w./-]+\.go:\d+: \S.*/,
+  // Other errors of pnpm, npm, Yarn and uv. Their last lines are advice.
+  /^(?:ERR_PNPM_\w+ |4\d\d \w[\w ]* - GET |ERESOLVE |error [A-Z]|× Failed to ).*/,
 ];
+
+const npmPrefixPattern = /^npm (?:error|ERR!)(?: |$)/;
+/** What npm says around each of its errors. */
+const npmFramePattern =
+  /^(?:$|code |path |command |errno |syscall |workspace |location |Lifecycle script |A complete log |\S+-debug[\w-]*\.log$)/;
 
 const maxErrors = 20;
 
@@ -17,12 +27,17 @@ export class ErrorCollector {
   readonly #found = errorPatterns.map((pattern) => ({ pattern, before: new Set<string>(), after: new Set<string>() }));
   #hasFailure = false;
   #panicLine = '';
+  /** The first line of npm's own error. */
+  #npmError: string | undefined;
+  /** The dependency that npm's error is about, and whether its install script has failed. */
+  #dependency: string | undefined;
+  #hasScriptFailed = false;
 
   /** `line` has no control characters and no prefix, and single spaces. */
   push(line: string, isFailure: boolean): void {
     this.#hasFailure ||= isFailure;
     // Rust prints the message of a panic on the next line.
-    const text = this.#panicLine + line;
+    const text = this.#panicLine + this.#readNpmLine(line);
     this.#panicLine = / panicked at \S+:$/.test(line) ? `${line} ` : '';
     if (this.#panicLine !== '') return;
     for (const { pattern, before, after } of this.#found) {
@@ -31,7 +46,21 @@ export class ErrorCollector {
     }
   }
 
+  /** Returns the line without npm's prefix. */
+  #readNpmLine(line: string): string {
+    if (!npmPrefixPattern.test(line)) return line;
+    const text = line.replace(npmPrefixPattern, '');
+    this.#dependency = /^path .*node_modules\/((?:@[^/]+\/)?[^/]+)$/.exec(text)?.[1] ?? this.#dependency;
+    this.#hasScriptFailed ||= text === 'command failed' && this.#dependency !== undefined;
+    if (!npmFramePattern.test(text)) this.#npmError ??= text;
+    return text;
+  }
+
   end(): readonly string[] {
-    return [...(this.#found.flatMap(({ before, after }) => [after, before]).find(({ size }) => size > 0) ?? [])];
+    const found = this.#found.flatMap(({ before, after }) => [after, before]).find(({ size }) => size > 0);
+    const errors = [...(found ?? (this.#npmError === undefined ? [] : [this.#npmError]))];
+    if (!this.#hasScriptFailed) return errors;
+    const [first, ...others] = errors;
+    return [`The install script of ${this.#dependency} failed${first === undefined ? '' : `: ${first}`}`, ...others];
   }
 }

@@ -33,6 +33,9 @@ const remoteUrlPattern = /https?:\/\/(?!localhost|127\.|\[::1)|HTTPSConnectionPo
 const brokenConnectionPattern =
   /\b(?:E(?:CONNRESET|CONNREFUSED|TIMEDOUT|AI_AGAIN|50[234])|EOF|(?:50[234]|429)(?![.:/\d])|dial tcp|connection (?:reset|refused)|timed out|timeout|Could not resolve host|Max retries exceeded|error sending request)\b/i;
 
+/** Next.js names neither the URL nor the cause in its error. It rejects an unknown font before any request. */
+const failedFontPattern = /Failed to fetch `[^`]+` from Google Fonts/;
+
 const durationPattern = /[([]?\b\d+(?:[.,]\d+)? ?(?:ms|s|sec|seconds?)\b[)\]]?|duration_ms:? [\d.]+|\d\d:\d\d:\d\d/g;
 const tempPathPattern = /\/tmp\/\S+/g;
 const maxFailureLines = 5_000;
@@ -61,7 +64,8 @@ export class FailureCollector {
     const matches = (pattern: RegExp): boolean => pattern.test(bare) || pattern.test(line);
     if (matches(installedFilePattern)) return 'other';
     // Go reports it at the line of the import. A warning or a retry is not the end of a download.
-    if (matches(remoteUrlPattern) && brokenConnectionPattern.test(line) && !/\bwarn|retrying/i.test(line)) {
+    const isBroken = (matches(remoteUrlPattern) && brokenConnectionPattern.test(line)) || failedFontPattern.test(line);
+    if (isBroken && !/\bwarn|retrying/i.test(line)) {
       this.#hasFailedDownload = true;
       if (!/^\s*(?:not ok|(?:--- )?FAIL|[✖✗✘×●])/.test(bare)) return 'other';
     }
@@ -78,7 +82,7 @@ export class FailureCollector {
     return 'failure';
   }
 
-  end(): Omit<FailureSummary, 'errors'> {
+  end(): Omit<FailureSummary, 'errors' | 'unloadedFiles' | 'missingProgram'> {
     return {
       failureLines: this.#lines,
       digest: this.#hash.digest('hex'),

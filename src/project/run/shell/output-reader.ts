@@ -1,4 +1,5 @@
 import { oneLine } from '../../../base/lines.ts';
+import { CauseCollector } from './causes.ts';
 import { ErrorCollector } from './errors.ts';
 import { Excerpt } from './excerpt.ts';
 import { FailureCollector } from './failures.ts';
@@ -11,6 +12,7 @@ export class OutputReader {
   readonly #prefixes = new PrefixStripper();
   readonly #failures = new FailureCollector();
   readonly #errors = new ErrorCollector();
+  readonly #causes = new CauseCollector();
   readonly #excerpt = new Excerpt();
   readonly #counter = new TestCounter();
   readonly #goEvents = new GoEvents(this.#counter);
@@ -33,7 +35,7 @@ export class OutputReader {
     for (const line of this.#goEvents.end()) this.#read(line);
     const tests = this.#counter.end();
     const { endsInFailure } = this.#counter;
-    const summary = { ...this.#failures.end(), errors: this.#errors.end() };
+    const summary = { ...this.#failures.end(), ...this.#causes.end(), errors: this.#errors.end() };
     return { tests, endsInFailure, summary, excerpt: this.#excerpt.end() };
   }
 
@@ -47,6 +49,7 @@ export class OutputReader {
     if (kind === 'passed') return bare;
     this.#excerpt.push(line, kind === 'failure');
     this.#errors.push(bare, kind === 'failure');
+    this.#causes.push(bare);
     return bare;
   }
 }

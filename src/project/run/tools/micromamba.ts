@@ -95,7 +95,7 @@ export class Micromamba {
     const log: string[] = [];
     const lines = new LineSplitter((line) => {
       log.push(line);
-      if (/^\s*(?:Total download|Linking )/.test(line)) this.#options.onProgress(line.trim());
+      if (/^\s*Total download/.test(line)) this.#options.onProgress(line.trim());
     });
     const result = await this.#run(createArgs(prefix, choices), (bytes) => lines.write(bytes));
     if (result.failed) {

@@ -13,7 +13,20 @@ export const wayOutText = (repository: string): string =>
  * Describes why the tests could not pass, as a sentence fragment. `problem.subject` may come from an
  * agent, so it is quoted as inline code.
  */
-export function testProblemText(problem: TestProblem, pcDescription = 'the PC that did the work'): string {
+export function testProblemText(
+  problem: TestProblem,
+  pcDescription = 'the PC that did the work',
+  missingProgram?: string,
+): string {
+  if (missingProgram === undefined) return describeProblem(problem, pcDescription);
+  const program = toInlineCode(missingProgram);
+  if (problem.code === 'missing-program')
+    return `${toInlineCode(problem.subject)} needs ${program}, which is not on ${pcDescription}`;
+  const lack = missingProgram === 'docker' ? 'Docker is not available' : `${program} is missing`;
+  return `${describeProblem(problem, pcDescription)}, and the output says that ${lack}`;
+}
+
+function describeProblem(problem: TestProblem, pcDescription: string): string {
   const subject = toInlineCode(problem.subject);
   switch (problem.code) {
     case 'blocked-host':

@@ -51,7 +51,8 @@ test.each([
   const installed = await open().install(server(range), { ...quietly, onProgress });
   expect(installed).toMatchObject({ version, isNearest });
   expect(readFileSync(join(installed.prefix, 'bin/server'), 'utf8')).toBe(version);
-  expect(onProgress).toHaveBeenCalledWith(`Linking server-${version}-0`);
+  expect(onProgress).toHaveBeenCalledWith(expect.stringContaining('Total download'));
+  expect(onProgress).not.toHaveBeenCalledWith(expect.stringContaining('Linking'));
   vi.stubEnv('PATH', '');
   expect(await open().install(server(range), quietly)).toEqual(installed);
 });

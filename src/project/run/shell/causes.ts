@@ -1,0 +1,46 @@
+import type { FailureSummary } from '../../results.ts';
+
+/** How shells, `make`, `env`, Go and Node report a program that they cannot start. */
+const missingProgramPatterns = [
+  /(?:: (?:line )?\d+|\b(?:ba|da|z)?sh): ([\w.+-]+): (?:command )?not found$/,
+  /^g?make(?:\[\d+\])?: ([\w.+-]+): (?:No such file or directory|Command not found)$/,
+  /\benv: ['‘]?([\w.+-]+)['’]?: No such file or directory$/,
+  /"([\w.+-]+)": executable file not found in \$PATH/,
+  /\bspawn(?:Sync)? ([\w.+-]+) ENOENT\b/,
+];
+
+/** Docker's CLI, its client for Python, and Testcontainers. */
+const missingDockerPattern =
+  /connect to the Docker (?:daemon|API)|DockerException: Error while fetching server API|No such file or directory: 'docker'|Could not find a (?:valid Docker environment|working container runtime)|rootless Docker not found/i;
+
+/** vitest, pytest, and Go for a whole package. */
+const unloadedFilePattern = /^(?:FAIL .*\[ (\S+) \]$|_+ ERROR collecting (\S+)|FAIL (\S+) \[(?:build|setup) failed\]$)/;
+
+/** Jest and Bun print a file's name as a heading, and then one of the lines in `failedToLoadPattern`. */
+const fileHeadingPattern = /^(?:FAIL (?:\S+ )?(\S+\.\w+)(?: \([^()]*\))?|(\S+\.[cm]?[jt]sx?):)$/;
+const failedToLoadPattern = /^(?:● Test suite failed to run|# Unhandled error between tests)$/;
+
+const maxUnloadedFiles = 200;
+
+const findGroup = (pattern: RegExp, line: string): string | undefined => pattern.exec(line)?.slice(1).find(Boolean);
+
+/** Collects why tests have not run, to show it to people. Nothing is decided by it. */
+export class CauseCollector {
+  readonly #unloadedFiles = new Set<string>();
+  #currentFile: string | undefined;
+  #missingProgram: string | null = null;
+
+  /** `line` has no control characters and no prefix, and single spaces. */
+  push(line: string): void {
+    this.#currentFile = findGroup(fileHeadingPattern, line) ?? this.#currentFile;
+    const file = failedToLoadPattern.test(line) ? this.#currentFile : findGroup(unloadedFilePattern, line);
+    if (file !== undefined && this.#unloadedFiles.size < maxUnloadedFiles) this.#unloadedFiles.add(file);
+    for (const pattern of missingProgramPatterns)
+      this.#missingProgram = pattern.exec(line)?.[1] ?? this.#missingProgram;
+    if (missingDockerPattern.test(line)) this.#missingProgram = 'docker';
+  }
+
+  end(): Pick<FailureSummary, 'unloadedFiles' | 'missingProgram'> {
+    return { unloadedFiles: [...this.#unloadedFiles], missingProgram: this.#missingProgram };
+  }
+}
