@@ -11,6 +11,8 @@ export interface NamedCheck {
 /** One member for each of the types. */
 type WithoutDetails<Type> = Type extends string ? { readonly type: Type } : never;
 
+type WithChecks<Type> = Type extends string ? { readonly type: Type; readonly checks: readonly NamedCheck[] } : never;
+
 /** What the forge demands, and only a person can give. A pull request may lack several at once. */
 export type Requirement =
   | { readonly type: 'no-changes'; readonly base: string }
@@ -26,10 +28,10 @@ export type EndOfApproval =
   | { readonly type: 'newer-commit'; readonly commit: string }
   | WithoutDetails<'newer-stop' | 'newer-request'>;
 
+/** What a person must have seen before the merge. */
 export type Warning =
-  | WithoutDetails<'old-failures' | 'tests-not-run' | 'edited-tests' | 'work-left-out'>
-  | { readonly type: 'check-missing'; readonly checks: readonly NamedCheck[] }
-  | { readonly type: 'check-stalled'; readonly checks: readonly NamedCheck[] };
+  | WithoutDetails<'old-failures' | 'tests-not-run' | 'edited-tests' | 'work-left-out' | 'checks-expired'>
+  | WithChecks<'check-missing' | 'check-stalled' | 'run-needs-approval' | 'run-without-jobs'>;
 
 type OtherReason =
   | WithoutDetails<
@@ -64,10 +66,10 @@ type OtherReason =
     >
   | { readonly type: 'hold-label'; readonly label: string }
   | { readonly type: 'check-not-inherited'; readonly check: NamedCheck; readonly base: string }
-  | { readonly type: 'run-needs-approval'; readonly check: NamedCheck }
+  | { readonly type: 'required-run-stuck'; readonly check: NamedCheck }
   | { readonly type: 'run-failed'; readonly check: NamedCheck }
   | { readonly type: 'run-cancelled'; readonly check: NamedCheck }
-  | { readonly type: 'required-check-late'; readonly checks: readonly NamedCheck[] }
+  | WithChecks<'required-check-late'>
   /** `message` is the forge's own. */
   | { readonly type: 'merge-refused'; readonly message: string | null }
   | { readonly type: 'recheck-failed'; readonly isMergeOnly: boolean };

@@ -1,3 +1,5 @@
+import { lastLine } from '../../base/lines.ts';
+
 /**
  * A marker is an HTML comment, which a forge does not render. Every issue comment that the mesh posts starts with this
  * prefix.
@@ -13,20 +15,22 @@ export const blockedMarker = `${markerPrefix}blocked -->`;
 /** Identifies the reply to a comment, so that the mesh replies only once. */
 export const answerMarker = (commentId: number): string => `${markerPrefix}answer to ${commentId} -->`;
 
+export const onceMarkerPrefix = `${markerPrefix} `;
+
 /** Identifies a comment that the mesh posts once, on a pull request or an issue. */
-export const onceMarker = (id: string): string => `${markerPrefix} ${id} -->`;
+export const onceMarker = (id: string): string => `${onceMarkerPrefix}${id} -->`;
+
+/** Returns the id in the `onceMarker` that is the comment's last line, or null. */
+export function parseOnceMarker(body: string): string | null {
+  const line = lastLine(body);
+  return line.startsWith(onceMarkerPrefix) && line.endsWith(' -->') ? line.slice(onceMarkerPrefix.length, -4) : null;
+}
 
 /** Identifies the comment with the test result, on a pull request whose description is not the mesh's. */
 export const resultMarker = `${markerPrefix}result -->`;
 
 /** Begins the record of a hold: see `hold.ts`. */
 export const holdMarkerPrefix = `${markerPrefix} hold `;
-
-/** Begins the last line of the comment that names the checks which have been silent for long. */
-export const silenceMarkerPrefix = `${markerPrefix} silence `;
-
-/** The same for checks that have not appeared. Older versions would take `silence` to cover running checks too. */
-export const missingChecksMarkerPrefix = `${markerPrefix} missing-checks `;
 
 /** Begins the last line of the comment that says that the mesh no longer follows a pull request. */
 export const unfollowedMarkerPrefix = `${markerPrefix} unfollowed `;

@@ -48,8 +48,11 @@ export interface MergeRow<Reason = MergeReason> {
   readonly inRow: 'first' | 'last' | 'no';
   /** The pull request counts as ready: it lacks only a person's decision. */
   readonly isReady?: true;
-  /** The cause can end without a change of the pull request's fingerprint, so the poller keeps reading. */
-  readonly isPolled?: true;
+  /**
+   * The cause can end without a change of the pull request's fingerprint, so the poller keeps reading: always, or in
+   * the first hour after a push.
+   */
+  readonly isPolled?: 'always' | 'first-hour';
   /** The mesh takes the pull request out of the merge queue, "because …". */
   readonly dequeue?: string;
 }
@@ -59,8 +62,8 @@ type MergeTable = { readonly [Type in MergeReasonType]: MergeRow<Extract<MergeRe
 const wait = { kind: 'wait', actor: 'the mesh', comment: 'never', inRow: 'last' } as const;
 const blocker = { kind: 'blocker', actor: 'you', comment: 'on-command', inRow: 'last' } as const;
 const repairable = { ...blocker, comment: 'after-repairs', inRow: 'first' } as const;
-const requirement = { ...blocker, wire: 'rules', label: 'Not ready', isPolled: true } as const;
-const ciBlocker = { ...blocker, wire: 'ci', label: 'Blocked by CI', comment: 'always', isPolled: true } as const;
+const requirement = { ...blocker, wire: 'rules', label: 'Not ready', isPolled: 'always' } as const;
+const ciBlocker = { ...blocker, wire: 'ci', label: 'Blocked by CI', comment: 'always', isPolled: 'always' } as const;
 const needsWork = { dequeue: 'the pull request needs more work' } as const;
 const onHold = {
   wire: 'consent',
@@ -72,7 +75,7 @@ const unapproved = { kind: 'approval', actor: 'you', comment: 'on-command', inRo
 const ready = { ...unapproved, wire: 'person', label: 'Ready', isReady: true } as const;
 const cancelled = { ...unapproved, ...onHold, inRow: 'last' } as const;
 const warning = { kind: 'warning', actor: 'you', inRow: 'last', ...onHold } as const;
-const ciWarning = { ...ciBlocker, kind: 'warning', label: 'No result from CI' } as const;
+const ciWarning = { ...ciBlocker, kind: 'warning', label: 'No result from CI', isPolled: 'first-hour' } as const;
 
 const namesOf = (checks: readonly NamedCheck[]): readonly string[] => [...new Set(checks.map(({ name }) => name))];
 const needsResult = ({ checks }: { readonly checks: readonly NamedCheck[] }): string =>
@@ -140,7 +143,7 @@ export const mergeTable: MergeTable = {
     label: 'Checks pending',
     text: 'not all checks have finished',
     inRow: 'no',
-    isPolled: true,
+    isPolled: 'always',
   },
   'other-pull-first': {
     ...wait,
@@ -161,7 +164,7 @@ export const mergeTable: MergeTable = {
     label: 'Pending',
     text: 'GitHub or Gitea is still checking whether the pull request can be merged',
     inRow: 'no',
-    isPolled: true,
+    isPolled: 'always',
   },
   'in-queue': {
     ...wait,
@@ -175,11 +178,13 @@ export const mergeTable: MergeTable = {
     ...warning,
     text: 'tests fail both with and without this change',
     needs: () => 'a new `/peer merge`, because tests fail both with and without this change',
+    explain: () => 'Tests fail both with and without this change. The test result names the failures.',
   },
   'tests-not-run': {
     ...warning,
-    text: 'the mesh could not run the tests, and the pull request has no CI',
+    text: 'the mesh could not run the tests of somebody else’s pull request, which has no CI',
     needs: () => 'a new `/peer merge`, because the mesh could not run its tests',
+    explain: () => 'The mesh could not run the tests, and no CI has tested the change. The test result says why.',
   },
   'edited-tests': {
     kind: 'warning',
@@ -187,6 +192,7 @@ export const mergeTable: MergeTable = {
     wire: 'expectations',
     label: 'Edits existing tests',
     text: 'review the edits to existing tests, then merge the pull request or comment `/peer merge`',
+    explain: () => 'The change edits existing tests, and no approval covers those edits. Review the edits.',
     comment: 'always',
     inRow: 'first',
   },
@@ -194,19 +200,48 @@ export const mergeTable: MergeTable = {
     ...warning,
     text: 'an agent has left some of its work out',
     needs: () => 'a `/peer merge`, because the agent left some of its work out',
+    explain: () => 'An agent left some of its work out. The description or the agent’s reply says what is missing.',
   },
   'check-missing': {
     ...ciWarning,
     text: 'a check of an earlier commit has not started after 5 minutes',
     needs: needsResult,
     explain: ({ checks }, { code }) =>
-      `${code(...namesOf(checks))} ran on an earlier commit, but did not start on the latest commit within 5 minutes.`,
+      `${code(...namesOf(checks))} ran on an earlier commit, but ${namesOf(checks).length === 1 ? 'has' : 'have'} not started on the latest commit after 5 minutes.`,
   },
   'check-stalled': {
     ...ciWarning,
     text: 'a check is still running after an hour',
     needs: needsResult,
     explain: ({ checks }, { code }) => `The mesh has waited an hour for a result from ${code(...namesOf(checks))}.`,
+  },
+  'run-needs-approval': {
+    ...ciWarning,
+    text: 'a workflow run is waiting for approval',
+    needs: ({ checks }) => `your approval to run the workflow ${namesOf(checks).join(', ')}`,
+    explain: ({ checks }, { code, link }) =>
+      checks
+        .map(
+          ({ name, url }) =>
+            `The workflow ${code(name)} is waiting for approval. Approve ${link('the run', url)}, and this warning ends once the workflow has passed.`,
+        )
+        .join(' '),
+    isPolled: 'always',
+  },
+  'run-without-jobs': {
+    ...ciWarning,
+    text: 'a workflow run has ended without any job',
+    needs: needsResult,
+    explain: ({ checks }, { code, link }) =>
+      `${checks.map(({ name, url }) => `${link('The run', url)} of the workflow ${code(name)} ended without any job.`).join(' ')} That happens if a run is cancelled early, if its workflow file has an error, or if a policy blocks it.`,
+    isPolled: 'always',
+  },
+  'checks-expired': {
+    ...ciWarning,
+    text: 'the pull request is so old that the results of its CI checks may have expired',
+    needs: () => 'a new run of CI, because its results may have expired',
+    explain: () =>
+      'The latest commit has no CI results, and is so old that GitHub may have deleted them. CI may have failed. To run CI again, push a commit or update the branch.',
   },
 
   stopped: {
@@ -245,7 +280,7 @@ export const mergeTable: MergeTable = {
     label: 'CI fails',
     text: 'CI failed, so fix the failure or rerun the job',
     inRow: 'no',
-    isPolled: true,
+    isPolled: 'always',
   },
   'check-not-inherited': {
     ...ciBlocker,
@@ -260,26 +295,19 @@ export const mergeTable: MergeTable = {
     needs: () => 'a result from a check that the mesh cannot see or skip',
     comment: 'after-repairs',
   },
-  'run-needs-approval': {
-    ...ciBlocker,
-    text: 'a workflow run is waiting for approval',
-    needs: ({ check }) => `your approval to run the workflow ${check.name}`,
-    explain: ({ check }, { code, link }) =>
-      `The workflow ${code(check.name)} is waiting for approval. Approve ${link('the run', check.url)}, and issue-mesh merges once the workflow has passed.`,
-  },
   'run-failed': {
     ...ciBlocker,
     text: 'a workflow run has failed without a failing job',
     needs: ({ check }) => `a fix for the workflow ${check.name}`,
     explain: ({ check }, { code, link }) =>
-      `The workflow ${code(check.name)} failed without a failing job, which usually means that its file has an error. Open ${link('the run', check.url)} to see the error, then fix the workflow or run it again.`,
+      `The workflow ${code(check.name)} failed without a failing job. Open ${link('the run', check.url)} to see the error, then fix the workflow or run it again.`,
   },
   'run-cancelled': {
     ...ciBlocker,
     text: 'a workflow run was cancelled',
     needs: ({ check }) => `a new run of the workflow ${check.name}`,
     explain: ({ check }, { code, link }) =>
-      `The workflow ${code(check.name)} was cancelled before its jobs started. Open ${link('the run', check.url)} and run it again.`,
+      `The workflow ${code(check.name)} was cancelled before all its jobs had started. Open ${link('the run', check.url)} and run it again.`,
   },
   'changes-requested': {
     ...blocker,
@@ -340,9 +368,17 @@ export const mergeTable: MergeTable = {
   'required-check-late': {
     ...ciBlocker,
     text: 'a required check has given no result in time',
+    isPolled: 'first-hour',
     needs: needsResult,
     explain: ({ checks }, { code }) =>
       `CI has not reported ${code(...namesOf(checks))} in time. The base branch requires that result, so find out why it is missing.`,
+  },
+  'required-run-stuck': {
+    ...ciBlocker,
+    text: 'a required check has not reported, and a workflow run is waiting for approval or has ended without any job',
+    needs: ({ check }) => `a result from ${check.name}`,
+    explain: ({ check }, { code, link }) =>
+      `The workflow ${code(check.name)} has given no result, and a check that the base branch requires has not reported. Open ${link('the run', check.url)}, and approve it, fix it or run it again.`,
   },
   'no-changes': {
     ...requirement,
@@ -394,7 +430,7 @@ export const mergeTable: MergeTable = {
     hint: 'After you fix the cause, issue-mesh tries again within 10 minutes.',
     comment: 'always',
     inRow: 'first',
-    isPolled: true,
+    isPolled: 'always',
   },
   'update-failed': {
     ...blocker,
@@ -402,7 +438,7 @@ export const mergeTable: MergeTable = {
     label: 'Behind base',
     text: 'the server has not updated the branch from the base branch, so update the branch yourself',
     comment: 'always',
-    isPolled: true,
+    isPolled: 'always',
   },
 
   'unapproved-behind': {

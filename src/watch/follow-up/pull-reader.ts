@@ -14,7 +14,7 @@ import {
   type PullCheck,
 } from '../../forge/reviews.ts';
 import type { ForgeRepository } from '../../forge/server.ts';
-import { eventMarkerPrefix, missingChecksMarkerPrefix, silenceMarkerPrefix } from '../../forge/text/marker.ts';
+import { eventMarkerPrefix, onceMarkerPrefix, parseOnceMarker } from '../../forge/text/marker.ts';
 import { checksFile } from '../../protocol/checks.ts';
 import type { CommitId, WallMs } from '../../protocol/values/ids.ts';
 import { isRecheck, parsePullKey } from '../../protocol/values/task-key.ts';
@@ -23,7 +23,7 @@ import { hasInstructions, isOnlyAboutMerging, parsePeerCommand } from '../comman
 import { type OpenPull, readChecks, readOpenPull } from './open-pull.ts';
 import { listAnswers } from './plan/posts.ts';
 import { endOf, hasFoundConflict, isVerdictCurrent } from './plan/recheck.ts';
-import type { PullQuery, PullQueryResults, PullSnapshot } from './plan/state.ts';
+import type { Notice, PullQuery, PullQueryResults, PullSnapshot } from './plan/state.ts';
 import type { PullWish } from './plan/wish.ts';
 import type { CommandSource } from './pull-commands.ts';
 import type { FollowUpMesh, FollowUpTask, TrackedPull } from './pull-mesh.ts';
@@ -42,7 +42,7 @@ type ForgeFacts =
   | 'work'
   | 'baseTip'
   | 'holds'
-  | 'silenceNotices'
+  | 'notices'
   | 'lastReply'
   | 'writers'
   | 'mergeRules'
@@ -117,7 +117,7 @@ export class PullReader {
       queueState: (await forge.reviews.mergeQueue?.fetchState(pull.number)) ?? { type: 'none' },
       baseTip,
       holds: await findHolds(this.#comments, pull.conversation),
-      silenceNotices: await this.#listSilenceNotices(pull),
+      notices: await this.#listNotices(pull),
       lastReply: (await this.#comments.filter(pull.conversation, eventMarkerPrefix)).at(-1)?.body,
       mergeRules: await this.#mergeRulesOf(pull.base),
     };
@@ -148,9 +148,9 @@ export class PullReader {
         for (const commit of commits) {
           // A force push may have removed the commit.
           const found = await nullIfRefused(this.#checksOf(base, commit));
-          if (found?.length) return found;
+          if (found?.length) return { commit, checks: found };
         }
-        return [];
+        return null;
       case 'pushes':
         return reviews.listPushes(pull);
       case 'cleanMerges':
@@ -208,12 +208,11 @@ export class PullReader {
     return own;
   }
 
-  async #listSilenceNotices({ conversation }: OpenPull): Promise<PullSnapshot['silenceNotices']> {
-    const aboutRunning = await this.#comments.filter(conversation, silenceMarkerPrefix);
-    const aboutMissing = await this.#comments.filter(conversation, missingChecksMarkerPrefix);
-    return [...aboutRunning, ...aboutMissing.map((one) => ({ ...one, isOnlyMissing: true as const }))].sort(
-      (a, b) => a.id - b.id,
-    );
+  async #listNotices({ conversation }: OpenPull): Promise<readonly Notice[]> {
+    return (await this.#comments.filter(conversation, onceMarkerPrefix)).flatMap(({ id, at, body }) => {
+      const topic = parseOnceMarker(body);
+      return topic === null ? [] : { id, at, topic };
+    });
   }
 
   /** A pull request follows its branch with a delay. Until then, its head and its conflicts are those of an old commit. */

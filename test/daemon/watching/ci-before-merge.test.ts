@@ -45,8 +45,8 @@ describe('a workflow run', () => {
       /`CI` is waiting for approval. Approve \[the run\]\(<https/,
     ],
     [{ status: 'waiting' }, /`CI` is waiting for approval/],
-    [{ status: 'completed', conclusion: 'startup_failure' }, /`CI` failed without a failing job/],
-    [{ status: 'completed', conclusion: 'failure' }, /`CI` failed without a failing job/],
+    [{ status: 'completed', conclusion: 'startup_failure' }, /`CI` ended without any job/],
+    [{ status: 'completed', conclusion: 'failure' }, /`CI` ended without any job/],
   ] as const)('that is %j blocks the merge, starts no agent, and is explained once', async (state, text) => {
     await using mesh = await startWithPull({ requiredChecks: [] }, 'any-branch');
     setRun(mesh, { id: 1, ...state });
@@ -54,7 +54,7 @@ describe('a workflow run', () => {
     await mesh.settle();
     await mesh.clock.pass(10 * minute);
     expect([await mesh.settle(), mesh.submitted(), mesh.notices()]).toEqual(['ci', [], [expect.stringMatching(text)]]);
-    expect(mesh.waitsFor()).toMatch(/^(your approval to run|a fix for) the workflow CI$/);
+    expect(mesh.waitsFor()).toMatch(/^(your approval to run the workflow|a result from) CI$/);
     setRun(mesh, { id: 1, status: 'completed', conclusion: 'success' });
     expect(await mesh.settle()).toBe('merged');
   });
@@ -115,7 +115,10 @@ describe('a cancelled run', () => {
     setRun(mesh, { id: 2, event: 'push', status: 'completed', conclusion: 'success' });
     report(mesh, job('lint', 'success', 2), job('e2e', 'skipped', 2));
     mesh.approve();
-    expect([await mesh.settle(), mesh.notices()]).toEqual(['ci', [expect.stringContaining('`CI` was cancelled')]]);
+    expect([await mesh.settle(), mesh.notices()]).toEqual([
+      'ci',
+      [expect.stringContaining('`CI` ended without any job')],
+    ]);
   });
 
   test('is not reported as a failure while its twin is queued', async () => {
@@ -160,7 +163,7 @@ describe('a check of the previous commit', () => {
     await mesh.clock.pass(3 * minute);
     expect([await mesh.settle(), mesh.waitsFor()]).toEqual(['ci', 'a result from review']);
     expect(mesh.notices()).toEqual([
-      expect.stringMatching(/`review` ran on an earlier commit.*comment `\/peer merge`/),
+      expect.stringMatching(/`review` ran on an earlier commit.*comment `\/peer merge`/s),
     ]);
     await mesh.say('/peer merge');
     expect(await mesh.settle()).toBe('ci');

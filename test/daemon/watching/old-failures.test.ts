@@ -73,7 +73,7 @@ describe('with tests that fail on the base branch too, `/peer merge`', () => {
     await mesh.clock.pass(5_000);
     mesh.endStep(failing('fails-on-base'));
     expect(await mesh.settle()).toBe('consent');
-    expect(mesh.notices()).toEqual([expect.stringContaining('a new `/peer merge`, because tests fail both with')]);
+    expect(mesh.notices()).toEqual([expect.stringContaining('- Tests fail both with')]);
     await mesh.say('/peer merge');
     expect(await mesh.settle()).toBe('merged');
   });

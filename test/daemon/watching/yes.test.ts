@@ -389,7 +389,7 @@ describe('a check that is not required', () => {
     expect([await mesh.settle(), mesh.notices()]).toEqual(['ci', []]);
     await mesh.clock.pass(300_000);
     expect([await mesh.settle(), mesh.waitsFor()]).toEqual(['ci', 'a result from lint']);
-    expect(mesh.notices()).toEqual([expect.stringMatching(/`lint` ran on an earlier commit.*comment `\/peer merge`/)]);
+    expect(mesh.notices()).toEqual([expect.stringMatching(/`lint` ran on an earlier commit.*comment `\/peer merge`/s)]);
     await mesh.say('/peer merge');
     expect(await mesh.settle()).toBe('merged');
   });

@@ -19,6 +19,11 @@ import type { FailedCheck, OpenPull } from '../open-pull.ts';
 import type { FollowUpDraft, FollowUpTask, TrackedPull } from '../pull-mesh.ts';
 import type { PullWish } from './wish.ts';
 
+/** A comment that the mesh has posted with `commentOnce`, in any version. `topic` is its `dedupeKey`. */
+export interface Notice extends Pick<Comment, 'id' | 'at'> {
+  readonly topic: string;
+}
+
 /** The state of an open pull request on the forge and in the mesh, at one poll. */
 export interface PullSnapshot extends PullWish {
   readonly pull: OpenPull;
@@ -33,8 +38,8 @@ export interface PullSnapshot extends PullWish {
   /** Null if the base branch is gone. */
   readonly baseTip: CommitId | null;
   readonly holds: PastHolds;
-  /** The mesh's comments that have listed overdue checks, oldest first. */
-  readonly silenceNotices: readonly (Pick<Comment, 'id' | 'at'> & { readonly isOnlyMissing?: true })[];
+  /** Oldest first. */
+  readonly notices: readonly Notice[];
   /** The text of an agent's last reply in the conversation. */
   readonly lastReply?: string | undefined;
   readonly mergeRules: MergeRules;
@@ -72,8 +77,8 @@ export interface PullQueryResults {
   readonly recentBaseChecks: readonly PullCheck[];
   /** The checks that have failed on one of `PullQuery.commits`, but not on that commit's merge base. */
   readonly earlierFailures: readonly PullCheck[];
-  /** The checks of the first of `PullQuery.commits` that has any. */
-  readonly earlierChecks: readonly PullCheck[];
+  /** The first of `PullQuery.commits` that has any checks. */
+  readonly earlierChecks: { readonly commit: CommitId; readonly checks: readonly PullCheck[] } | null;
   readonly pushes: readonly Push[] | null;
   /** Maps each clean merge of the base to its first parent. Null if git has failed. */
   readonly cleanMerges: ReadonlyMap<CommitId, CommitId> | null;

@@ -6,8 +6,8 @@ import { isRecheck } from '../../../protocol/values/task-key.ts';
 import { isEnded } from '../../../view/text/task-text.ts';
 import { hasRunChecks, holdCauseOf } from '../../../view/work.ts';
 import { describeHead } from '../../report/head-text.ts';
-import { areOldFailuresAccepted, mayAcceptOldFailures } from './merge/old-failures.ts';
 import { findMissingChecks } from './merge/requirements.ts';
+import { areOldFailuresAccepted, mayAcceptOldFailures } from './merge/result-warnings.ts';
 import { isRecheckBlind } from './recheck.ts';
 import { formatCodeSpans, type PlanInput, type PullAction, type PullQuery, unlessPerformed } from './state.ts';
 

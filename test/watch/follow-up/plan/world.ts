@@ -140,7 +140,7 @@ export class PullWorld {
       work: null,
       baseTip: null,
       askedAt: null,
-      silenceNotices: [],
+      notices: [],
       hasOwnOrder: false,
       holds: { commits: [] },
       mergeRules: { requiredChecks: new Set(['test']), requiresResolvedThreads: false },

@@ -153,7 +153,12 @@ test.each<readonly [rule: number, fault: string, plant: Plant, script: Script]>(
     () => vi.spyOn(posts, 'listWords').mockReturnValue([]),
     afterPull(({ person }, pull) => [person.review(pull, 'approved'), setTimeout(() => person.remark(2), 2_000)]),
   ],
-  [9, 'only required checks count', () => vi.spyOn(ci, 'findCiReason').mockReturnValue(null), approveWhileLintRuns],
+  [
+    9,
+    'only required checks count',
+    () => vi.spyOn(ci, 'judgeCi').mockReturnValue({ blocker: null, warnings: [], isPending: false }),
+    approveWhileLintRuns,
+  ],
   [
     10,
     'a yes is held in silence',

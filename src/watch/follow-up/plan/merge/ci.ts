@@ -1,12 +1,26 @@
-/** Decides whether a failing, unfinished or missing check blocks the merge. Every check counts, required or not. */
+/** Decides what a failing, unfinished or missing check means for the merge. Every check counts, required or not. */
 import { failsAlike, hasFailed, isSameCheck, type PullCheck } from '../../../../forge/reviews.ts';
 import type { MergeReason } from '../../../../view/merge-reason.ts';
 import { type PlanInput, type PullQuery, queryIfStale } from '../state.ts';
-import { findMergeCommand } from './approval.ts';
-import { findHeadAt, listHeads, planPushesQuery } from './heads.ts';
+import { isAccepted, type KeyedWarning, listAnsweredNotices, withKey } from './acceptance.ts';
+import type { ApprovalState } from './approval.ts';
+import { listHeads, planPushesQuery } from './heads.ts';
+import { findMissingChecks, missingCheckTimeoutMs } from './requirements.ts';
 
-/** How long after a push an expected check may take to appear. */
-export const missingCheckTimeoutMs = 5 * 60_000;
+export interface CiState {
+  readonly blocker: MergeReason | null;
+  /** The checks that give no result, unless a person has accepted that. */
+  readonly warnings: readonly KeyedWarning[];
+  /** Whether a check is running, or is expected to start. */
+  readonly isPending: boolean;
+}
+
+/** A check that has no result. Once it is overdue, the mesh stops waiting and warns. */
+interface OpenCheck extends KeyedWarning {
+  readonly check: PullCheck;
+  readonly isOverdue: boolean;
+}
+
 const runningCheckTimeoutMs = 3_600_000;
 /** A head may have been replaced before any check saw it. */
 const maxEarlierHeads = 3;
@@ -16,104 +30,128 @@ const earlierFailuresTtlMs = 5 * 60_000;
 const isRed = ({ state }: PullCheck): boolean => state === 'failed' || state === 'stopped';
 const isUnfinished = ({ state }: PullCheck): boolean => state === 'running' || state === 'waiting';
 
-export const findCiReason = (input: PlanInput): MergeReason | PullQuery | null =>
-  planPushesQuery(input) ?? findFailure(input) ?? findUnfinished(input);
+export function judgeCi(input: PlanInput, state: ApprovalState): CiState | PullQuery {
+  const { pull, mergeRules } = input;
+  const failures = planPushesQuery(input) ?? listOwnFailures(input);
+  if ('type' in failures) return failures;
+  const stuck = [...failures, ...pull.checks.filter(isUnfinished)].filter(({ hasNoResult }) => hasNoResult);
+  const failure = explainFailures(
+    input,
+    failures.filter(({ hasNoResult }) => !hasNoResult),
+  );
+  if (failure?.type === 'checks-running') return { blocker: null, warnings: [], isPending: true };
+  if (failure !== null) return { blocker: failure, warnings: [], isPending: false };
+  const missing = listMissingChecks(input, state);
+  if ('type' in missing) return missing;
+  const open = [
+    ...stuck.map((check) => toStuckRun(input, check)),
+    ...listRunningChecks(input, state),
+    ...missing,
+  ].filter((one) => mergeRules.requiredChecks.has(one.check.name) || !isAccepted(input, state, one));
+  const overdue = open.filter(({ isOverdue }) => isOverdue);
+  const isPending = open.length > overdue.length || expectsBaseCheck(input);
+  if (typeof isPending !== 'boolean') return isPending;
+  // A run without jobs does not show which checks it would have reported.
+  const [run] = pull.areChecksComplete && findMissingChecks(pull.checks, input).length > 0 ? stuck : [];
+  if (run !== undefined)
+    return { blocker: isPending ? null : { type: 'required-run-stuck', check: run }, warnings: [], isPending };
+  const checks = overdue.map(({ check }) => check).filter(({ name }) => mergeRules.requiredChecks.has(name));
+  if (checks.length > 0) return { blocker: { type: 'required-check-late', checks }, warnings: [], isPending };
+  const expired = pull.haveChecksExpired ? [withKey({ type: 'checks-expired' }, pull.head)] : [];
+  return {
+    blocker: null,
+    warnings: [...overdue, ...expired.filter((one) => !isAccepted(input, state, one))],
+    isPending,
+  };
+}
 
 const pushTimeOf = (input: PlanInput): number => listHeads(input).at(-1)?.at ?? input.now;
 
 export const isHeadSilent = (input: PlanInput): boolean => input.now - pushTimeOf(input) >= runningCheckTimeoutMs;
 
-const runReasons = { approval: 'run-needs-approval', startup: 'run-failed', cancelled: 'run-cancelled' } as const;
-
-/** A workflow run that cannot continue needs an explanation, because the pull request's page does not show it. */
-function findStuckRun(checks: readonly PullCheck[]): MergeReason | null {
-  const check = checks.find(({ obstacle }) => obstacle !== undefined);
-  return check?.obstacle === undefined ? null : { type: runReasons[check.obstacle], check };
-}
+/** Some CI services build only pull requests, and a branch may be pushed long before its pull request is opened. */
+const isPushNew = (input: PlanInput): boolean =>
+  input.now - Math.max(pushTimeOf(input), input.pull.openedAt) < missingCheckTimeoutMs;
 
 const planBaseQuery = (input: PlanInput) => queryIfStale(input, 'baseChecks', input.pull.base, 0);
 const planMergeBaseQuery = (input: PlanInput) => queryIfStale(input, 'mergeBaseChecks', input.pull.head, 0);
 
+const hasState = (checks: readonly PullCheck[] = [], check: PullCheck, state: PullCheck['state']): boolean =>
+  checks.some((one) => isSameCheck(one, check) && one.state === state);
+
+/** Compares a failing check with the same check on the base branch and on earlier heads. */
+function compareFailure({ cache }: PlanInput, check: PullCheck) {
+  const { baseChecks, mergeBaseChecks, earlierFailures } = cache.queryResults;
+  const failsOnTip = failsAlike(baseChecks?.value ?? [], check);
+  const failsOnMergeBase = failsAlike(mergeBaseChecks?.value ?? [], check);
+  const runsOnTip = hasFailed(check) && hasState(baseChecks?.value, check, 'running');
+  const mayFailOnMergeBase = failsOnMergeBase || hasState(mergeBaseChecks?.value, check, 'running');
+  const hasFailedEarlier = earlierFailures?.value.some((one) => isSameCheck(one, check)) === true;
+  return {
+    failsOnTip,
+    runsOnTip,
+    isInherited: failsOnTip && failsOnMergeBase && !hasFailedEarlier,
+    mayBeInherited: check.obstacle === undefined && runsOnTip && mayFailOnMergeBase && !hasFailedEarlier,
+  };
+}
+
 /**
- * A failing check is excused only if the change is not at fault: the check fails on both the tip of the base branch and
+ * Leaves out the failures for which the change is not at fault: the check fails on both the tip of the base branch and
  * the merge base, and no earlier head failed it while its own merge base did not. Without the last condition, updating
  * the branch from a base that has since started to fail would excuse the pull request's own failure.
  */
-function findFailure(input: PlanInput): MergeReason | PullQuery | null {
+function listOwnFailures(input: PlanInput): readonly PullCheck[] | PullQuery {
   const red = input.pull.checks.filter(isRed);
-  if (red.length === 0) return null;
-  const { baseChecks, mergeBaseChecks, earlierFailures } = input.cache.queryResults;
-  const hasState = (results: typeof baseChecks, check: PullCheck, state: PullCheck['state']): boolean =>
-    results?.value.some((one) => isSameCheck(one, check) && one.state === state) === true;
-  const failsOnTip = (check: PullCheck): boolean => failsAlike(baseChecks?.value ?? [], check);
-  const failsOnMergeBase = (check: PullCheck): boolean => failsAlike(mergeBaseChecks?.value ?? [], check);
-  const mayFailOnTip = (check: PullCheck): boolean =>
-    failsOnTip(check) || (hasFailed(check) && hasState(baseChecks, check, 'running'));
+  if (red.length === 0) return [];
   const commits = listHeads(input)
     .slice(0, -1)
     .map(({ commit }) => commit);
+  const mayFailOnTip = red.map((check) => compareFailure(input, check)).some((one) => one.failsOnTip || one.runsOnTip);
   const query =
     planBaseQuery(input) ??
-    (red.some(mayFailOnTip)
+    (mayFailOnTip
       ? (planMergeBaseQuery(input) ??
         queryIfStale(input, 'earlierFailures', commits.join(), earlierFailuresTtlMs, { commits }))
       : null);
-  if (query !== null) return query;
-  const hasFailedEarlier = (check: PullCheck): boolean =>
-    earlierFailures?.value.some((one) => isSameCheck(one, check)) === true;
-  const own = red.filter((check) => !failsOnTip(check) || !failsOnMergeBase(check) || hasFailedEarlier(check));
-  if (own.length === 0) return null;
-  const mayBeExcusedSoon = (check: PullCheck): boolean =>
-    check.obstacle === undefined &&
-    hasState(baseChecks, check, 'running') &&
-    mayFailOnTip(check) &&
-    (failsOnMergeBase(check) || hasState(mergeBaseChecks, check, 'running')) &&
-    !hasFailedEarlier(check);
-  if (own.every(mayBeExcusedSoon) && !isHeadSilent(input)) return { type: 'checks-running' };
-  const check = own.find(failsOnTip);
-  return (
-    findStuckRun(own) ??
-    (check ? { type: 'check-not-inherited', check, base: input.pull.base } : { type: 'check-failed' })
-  );
+  return query ?? red.filter((check) => !compareFailure(input, check).isInherited);
 }
 
-/** Returns when the mesh wrote the last of these notices that a `/peer merge` has answered, or 0. */
-function overrideTimeOf(input: PlanInput, notices: PlanInput['silenceNotices']): number {
-  const commandId = findMergeCommand(input)?.id ?? 0;
-  return notices.findLast(({ id }) => id < commandId)?.at ?? 0;
+function explainFailures(input: PlanInput, failures: readonly PullCheck[]): MergeReason | null {
+  if (failures.length === 0) return null;
+  if (failures.every((check) => compareFailure(input, check).mayBeInherited) && !isHeadSilent(input))
+    return { type: 'checks-running' };
+  // The pull request's page does not show a run that has ended outside its jobs.
+  const run = failures.find(({ obstacle }) => obstacle !== undefined);
+  if (run !== undefined) return { type: run.obstacle === 'cancelled' ? 'run-cancelled' : 'run-failed', check: run };
+  const check = failures.find((one) => compareFailure(input, one).failsOnTip);
+  return check ? { type: 'check-not-inherited', check, base: input.pull.base } : { type: 'check-failed' };
 }
 
-function findUnfinished(input: PlanInput): MergeReason | PullQuery | null {
-  const { pull, mergeRules, silenceNotices, now } = input;
-  const missing = listMissingChecks(input);
-  if ('type' in missing) return missing;
-  const pushedAt = pushTimeOf(input);
-  // A notice about missing checks does not let a person override a check that is running.
-  const runningNotices = silenceNotices.filter(({ isOnlyMissing }) => !isOnlyMissing);
-  const overriddenAt = overrideTimeOf(input, runningNotices);
+function toStuckRun({ pull }: PlanInput, check: PullCheck): OpenCheck {
+  const type = check.obstacle === 'approval' ? 'run-needs-approval' : 'run-without-jobs';
+  return { ...withKey({ type, checks: [check] }, pull.head, check.name), check, isOverdue: true };
+}
+
+/**
+ * Versions up to 0.2 listed overdue checks in comments without keys. Returns the time of the last such comment that a
+ * `/peer merge` has answered, or 0.
+ */
+const legacyAcceptanceTimeOf = (input: PlanInput, state: ApprovalState, topic: RegExp): number =>
+  listAnsweredNotices(input, state).findLast((notice) => topic.test(notice.topic))?.at ?? 0;
+
+/** The checks are overdue together, once none of them has reported for an hour. */
+function listRunningChecks(input: PlanInput, state: ApprovalState): readonly OpenCheck[] {
+  const { pull, mergeRules, now } = input;
+  const [pushedAt, acceptedAt] = [pushTimeOf(input), legacyAcceptanceTimeOf(input, state, /^silence /)];
   const running = pull.checks
-    .filter(isUnfinished)
-    .filter(({ name, heardAt = pushedAt }) => heardAt >= overriddenAt || mergeRules.requiredChecks.has(name));
-  const isRequired = ({ name }: PullCheck): boolean => mergeRules.requiredChecks.has(name);
-  const late = (type: 'check-stalled' | 'check-missing', checks: readonly PullCheck[]): MergeReason =>
-    checks.some(isRequired) ? { type: 'required-check-late', checks: checks.filter(isRequired) } : { type, checks };
-  const lastHeardAt = Math.max(...running.map(({ heardAt = pushedAt }) => heardAt));
-  if (running.length > 0 && now - lastHeardAt >= runningCheckTimeoutMs)
-    return late('check-stalled', [...running, ...missing]);
-  // Some CI services build only pull requests, and a branch may be pushed long before its pull request is opened.
-  const isPushNew = now - Math.max(pushedAt, pull.openedAt) < missingCheckTimeoutMs;
-  if (missing.length > 0 && !isPushNew) return late('check-missing', missing);
-  if (running.length + missing.length > 0) return findStuckRun(running) ?? { type: 'checks-running' };
-  return isPushNew ? findBaseCheckWait(input) : null;
-}
-
-/** Whether a comment of the mesh has listed the overdue checks. */
-export function isNamedInNotice(input: PlanInput, { type }: MergeReason): boolean {
-  const pushedAt = pushTimeOf(input);
-  const heardTimes = input.pull.checks.filter(isUnfinished).map(({ heardAt = pushedAt }) => heardAt);
-  return input.silenceNotices.some(({ at, isOnlyMissing }) =>
-    type === 'check-missing' ? at > pushedAt : !isOnlyMissing && at > Math.max(...heardTimes),
-  );
+    .filter((check) => isUnfinished(check) && !check.hasNoResult)
+    .filter(({ name, heardAt = pushedAt }) => heardAt >= acceptedAt || mergeRules.requiredChecks.has(name));
+  const isOverdue = running.every(({ heardAt = pushedAt }) => now - heardAt >= runningCheckTimeoutMs);
+  return running.map((check) => ({
+    ...withKey({ type: 'check-stalled', checks: [check] }, pull.head, check.name, check.heardAt),
+    check,
+    isOverdue,
+  }));
 }
 
 /**
@@ -123,35 +161,39 @@ export function isNamedInNotice(input: PlanInput, { type }: MergeReason): boolea
 const isExpected = ({ isSkipped, workflowId }: PullCheck, { pull }: PlanInput): boolean =>
   !isSkipped && (workflowId === undefined || !pull.checks.some((check) => check.workflowId === workflowId));
 
-/** Lists the checks of the previous head that have not appeared on this one, unless a person has overridden them. */
-function listMissingChecks(input: PlanInput): readonly PullCheck[] | PullQuery {
+/** Lists the checks of the previous head that have not appeared on this one. */
+function listMissingChecks(input: PlanInput, state: ApprovalState): readonly OpenCheck[] | PullQuery {
   const heads = listHeads(input);
-  const overriddenAt = overrideTimeOf(input, input.silenceNotices);
-  const firstIndex = overriddenAt && heads.findLastIndex(({ commit }) => commit === findHeadAt(input, overriddenAt));
+  const acceptedAt = legacyAcceptanceTimeOf(input, state, /^(?:silence|missing-checks) /);
+  const firstIndex = heads.findLastIndex(({ at }) => at < acceptedAt);
   const commits = heads
     .slice(Math.max(firstIndex, 0), -1)
     .map(({ commit }) => commit)
     .slice(-maxEarlierHeads)
     .reverse();
   if (commits.length === 0) return [];
-  const isMissing = (earlier: PullCheck): boolean =>
-    isExpected(earlier, input) && !input.pull.checks.some(({ name }) => name === earlier.name);
-  return (
-    queryIfStale(input, 'earlierChecks', commits.join(), Infinity, { commits }) ??
-    (input.cache.queryResults.earlierChecks?.value ?? []).filter(isMissing)
-  );
+  const query = queryIfStale(input, 'earlierChecks', commits.join(), Infinity, { commits });
+  if (query !== null) return query;
+  const { commit, checks = [] } = input.cache.queryResults.earlierChecks?.value ?? {};
+  return checks
+    .filter((earlier) => isExpected(earlier, input) && !input.pull.checks.some(({ name }) => name === earlier.name))
+    .map((check) => ({
+      ...withKey({ type: 'check-missing', checks: [check] }, commit, check.name),
+      check,
+      isOverdue: !isPushNew(input),
+    }));
 }
 
 /** CI may not have noticed a new head yet. The checks of the base branch show whether there is any CI to wait for. */
-function findBaseCheckWait(input: PlanInput): MergeReason | PullQuery | null {
+function expectsBaseCheck(input: PlanInput): boolean | PullQuery {
+  if (!isPushNew(input)) return false;
   const { baseChecks, recentBaseChecks } = input.cache.queryResults;
   // The tip itself may be too new to have checks, or may have skipped them.
   const isTipUnchecked = baseChecks?.value.every(({ isSkipped }) => isSkipped) === true;
   const query =
     planBaseQuery(input) ??
     (isTipUnchecked ? queryIfStale(input, 'recentBaseChecks', input.pull.head, Infinity) : null);
-  if (query !== null) return query;
   const isAwaited = (expected: PullCheck): boolean =>
     isExpected(expected, input) && !input.pull.checks.some((check) => isSameCheck(check, expected));
-  return (isTipUnchecked ? recentBaseChecks : baseChecks)?.value.some(isAwaited) ? { type: 'checks-running' } : null;
+  return query ?? (isTipUnchecked ? recentBaseChecks : baseChecks)?.value.some(isAwaited) === true;
 }

@@ -5,6 +5,7 @@ import type { MergeReason } from '../../../../view/merge-reason.ts';
 import { type Markdown, rowOf } from '../../../../view/text/merge-table.ts';
 import { describeMergeReason } from '../../../../view/text/merge-text.ts';
 import { commentOnce, formatCodeSpans, type PlanInput, type PullAction } from '../state.ts';
+import { areListed, groupWarnings, type KeyedWarning, toListTopic } from './acceptance.ts';
 import {
   type Approval,
   approvalOf,
@@ -13,7 +14,6 @@ import {
   findMergeCommand,
   listMergeCommands,
 } from './approval.ts';
-import { isNamedInNotice } from './ci.ts';
 import type { MergeDecision } from './decide.ts';
 import { listRequirements } from './requirements.ts';
 import { describeNeeds } from './status.ts';
@@ -46,17 +46,21 @@ export function planReasonComment(input: PlanInput, decision: MergeDecision, isA
   const approval = approvalOf(decision.approval) ?? findMergeCommand(input);
   const flawComment = planFlawComment(input, approval);
   if (flawComment !== null || approval === undefined || reason === null) return flawComment;
-  if (reason.type === 'check-missing' || reason.type === 'check-stalled') {
-    const id = `${reason.type === 'check-missing' ? 'missing-checks' : 'silence'} ${input.pull.head} ${input.silenceNotices.length}`;
-    const text = `${notMerged} ${explain(input, reason)} To merge without that result, comment \`/peer merge\`.`;
-    return isNamedInNotice(input, reason) ? null : commentOnce(input, id, text);
-  }
+  if (decision.warnings !== undefined) return planWarningList(input, decision.warnings, approval);
   if (!isCommentDue(input, reason, approval, isAtRest)) return null;
   const { comment, hint } = rowOf(reason.type);
   const needsAgent = input.isMergeOnly && comment === 'after-repairs' && reason.type !== 'draft';
   const advice = needsAgent ? 'No agent is working on this pull request. To start one, comment `/peer`.' : hint;
   const id = `not merged ${approval.id} ${topicOf(input, reason, decision)}`;
   return commentOnce(input, id, [notMerged, explain(input, reason), advice].filter(Boolean).join(' '));
+}
+
+function planWarningList(input: PlanInput, warnings: readonly KeyedWarning[], approval: Approval): PullAction | null {
+  if (areListed(input, warnings)) return null;
+  const items = groupWarnings(warnings).map((warning) => `- ${explain(input, warning)}`);
+  const these = items.length === 1 ? 'this warning' : 'these warnings';
+  const text = `${notMerged} Read ${these} first:\n\n${items.join('\n')}\n\nTo accept ${these} and merge, comment \`/peer merge\`.`;
+  return commentOnce(input, toListTopic(warnings, approval), text);
 }
 
 /** One approval gets one comment on each topic. A check's trouble is news again on each commit. */

@@ -4,17 +4,15 @@
  * follower asks once more right before it does. docs/reference/merge-rules.md explains the conditions.
  */
 import type { RuleState } from '../../../../forge/reviews.ts';
-import { needsApproval } from '../../../../protocol/checks.ts';
-import { hasOldFailures } from '../../../../protocol/merging.ts';
 import { isRecheck } from '../../../../protocol/values/task-key.ts';
 import type { MergeReason } from '../../../../view/merge-reason.ts';
-import type { TaskJson } from '../../../../view/task-json.ts';
 import { isEnded } from '../../../../view/text/task-text.ts';
-import { findOpeningStep, hasRunChecks } from '../../../../view/work.ts';
+import { hasRunChecks } from '../../../../view/work.ts';
 import { findWaitingRequest } from '../context.ts';
 import { canRecheck, endOf, findOpenRecheck, isBaseTooBusy, isVerdictCurrent } from '../recheck.ts';
 import { type PlanInput, type PullQuery, queryIfStale } from '../state.ts';
 import { isHeld } from '../verdict.ts';
+import { groupWarnings, type KeyedWarning } from './acceptance.ts';
 import {
   type ApprovalState,
   approvalOf,
@@ -23,13 +21,15 @@ import {
   judgeApprovals,
   listDecisions,
 } from './approval.ts';
-import { findCiReason, isHeadSilent } from './ci.ts';
-import { areOldFailuresAccepted, mayAcceptOldFailures } from './old-failures.ts';
+import { isHeadSilent, judgeCi } from './ci.ts';
 import { listRequirements } from './requirements.ts';
+import { areOldFailuresAccepted, listResultWarnings, mayAcceptOldFailures } from './result-warnings.ts';
 
 export interface MergeDecision {
   /** The first thing that keeps the pull request from being merged. Null if the mesh merges now. */
   readonly reason: MergeReason | null;
+  /** Set if `reason` is a warning: all those that need a `/peer merge`. */
+  readonly warnings?: readonly KeyedWarning[];
   /** What the mesh must ask the forge before it can say more. */
   readonly query?: PullQuery;
   /** Absent if the decision did not get that far. */
@@ -37,22 +37,33 @@ export interface MergeDecision {
 }
 
 /** What one rule finds. Null if the rule has nothing against the merge. */
-type Finding = MergeReason | PullQuery | null;
+type Finding =
+  | MergeReason
+  | { readonly type: 'warnings'; readonly warnings: readonly KeyedWarning[] }
+  | PullQuery
+  | null;
 
 /** After a refusal, the mesh waits as long as the refusals have lasted, within these bounds. */
 export const retryDelayMs = { min: 2_000, max: 10 * 60_000 };
 /** How long a pull request keeps its turn while the forge is not ready to merge it. */
 const forgePatienceMs = 2 * 60_000;
 
-const toDecision = (finding: Finding): MergeDecision =>
-  finding?.type === 'ask' ? { reason: { type: 'forge-pending' }, query: finding } : { reason: finding };
+function toDecision(finding: Finding): MergeDecision {
+  if (finding?.type === 'ask') return { reason: { type: 'forge-pending' }, query: finding };
+  if (finding?.type !== 'warnings') return { reason: finding };
+  const { warnings } = finding;
+  return { reason: groupWarnings(warnings)[0] ?? { type: 'forge-pending' }, warnings };
+}
 
 /** This function is pure. */
 export function decideMerge(input: PlanInput): MergeDecision {
   const objection = findObjection(input);
-  // A `/peer merge` that came too early leaves the draft as it is. Its author needs to hear why.
-  if (objection?.type === 'draft' && mayAcceptOldFailures(input) && findMergeCommand(input))
-    return toDecision(findOldFailures(input) ?? objection);
+  // A `/peer merge` that came too early leaves the mesh's draft as it is. Its author needs to hear why.
+  if (objection?.type === 'draft' && mayAcceptOldFailures(input) && findMergeCommand(input)) {
+    const command = judgeApprovals(input, null);
+    if (command.type === 'ask') return toDecision(command);
+    return toDecision((areOldFailuresAccepted(input) === false && findResultWarnings(input, command)) || objection);
+  }
   if (objection !== null) return toDecision(objection);
   const rules = input.autoMerge === 'off' ? null : readRules(input);
   if (rules !== null && 'type' in rules) return toDecision(rules);
@@ -61,12 +72,11 @@ export function decideMerge(input: PlanInput): MergeDecision {
   const finding =
     findChecksFileEdit(input, approval) ??
     findHold(input, approval) ??
-    findOldFailures(input) ??
-    findUntested(input, approval) ??
+    findResultWarnings(input, approval) ??
     findQueueReason(input, approval) ??
     listRequirements(input)[0] ??
     (approval.type === 'given'
-      ? (findForgeReason(input) ?? findRefusal(input) ?? findOwnStep(input))
+      ? (findForgeReason(input, approval) ?? findRefusal(input) ?? findOwnStep(input))
       : explainMissingApproval(input, rules));
   return { ...toDecision(finding), approval };
 }
@@ -97,46 +107,17 @@ function findHold(input: PlanInput, approval: ApprovalState): Finding {
   if (approval.type === 'ended') return approval.reason;
   const label = findHoldLabel(input);
   if (label !== undefined) return { type: 'hold-label', label };
-  if (approval.type === 'unknown') return { type: 'forge-pending' };
-  if (hasUnapprovedOmission(input, approval)) return { type: 'work-left-out' };
-  return areOldTestsApproved(input, approval) ? null : { type: 'edited-tests' };
+  return approval.type === 'unknown' ? { type: 'forge-pending' } : null;
 }
 
-/** Whether a step has left work out, and no person has approved the merge since. */
-function hasUnapprovedOmission({ work }: PlanInput, state: ApprovalState): boolean {
-  if (state.type !== 'given') return false;
-  const unapprovedSteps = state.approval.type === 'implied' ? (work?.steps ?? []) : state.repairs;
-  return unapprovedSteps.some(({ result }) => result?.incomplete);
-}
-
-/** If the base branch has moved since the result, the recheck comes first: the tests may pass by now. */
-function findOldFailures(input: PlanInput): Finding {
-  const { work, baseTip, mayMerge } = input;
-  if (!isVerdictCurrent(work, baseTip) || !hasOldFailures(work?.head?.checkedBy?.result ?? {})) return null;
-  const isAccepted = areOldFailuresAccepted(input);
-  if (typeof isAccepted !== 'boolean') return isAccepted;
-  return isAccepted ? null : { type: mayMerge ? 'old-failures' : 'tests-failed' };
-}
-
-/** On somebody else's pull request, an approval may come before the first result. It does not cover a merge without tests. */
-function findUntested({ work, pull }: PlanInput, state: ApprovalState): Finding {
-  const couldNotRun = ({ result }: TaskJson): boolean =>
-    result?.verified === null && result.testProblem !== undefined && result.testProblem.code !== 'no-tests';
-  const checkedBy = work?.head?.checkedBy;
-  if (state.type !== 'given' || findOpeningStep(work) !== null || pull.checks.length > 0) return null;
-  if (!checkedBy || !couldNotRun(checkedBy) || state.approval.at >= endOf(work.steps.find(couldNotRun))) return null;
-  return { type: 'tests-not-run' };
-}
-
-/** An approval covers only those changes to old tests that were pushed before it. */
-function areOldTestsApproved(input: PlanInput, state: ApprovalState): boolean {
-  if (listDecisions(input, 'approved').some(({ commit }) => commit === input.pull.head)) return true;
-  const given = state.type === 'given' ? state : null;
-  const repairs = given?.repairs.map(({ result }) => result) ?? [];
-  if (repairs.some((result) => needsApproval(result?.oldTests) && !result?.hasSameTests)) return false;
-  // A later step may not run the old tests at all. That does not undo what they have said.
-  if (!needsApproval(input.work?.steps.findLast(({ result }) => result?.oldTests)?.result?.oldTests)) return true;
-  return given !== null && given.approval.type !== 'implied' && repairs.every((result) => result?.verified);
+/** The warnings about CI come with these, so that one `/peer merge` can accept them all. */
+function findResultWarnings(input: PlanInput, approval: ApprovalState): Finding {
+  const warnings = listResultWarnings(input, approval);
+  if ('type' in warnings) return warnings;
+  if (warnings.length === 0) return null;
+  if (approval.type !== 'given') return { type: 'warnings', warnings };
+  const ci = judgeCi(input, approval);
+  return 'type' in ci ? ci : { type: 'warnings', warnings: [...warnings, ...ci.warnings] };
 }
 
 function findQueueReason({ queueState, work, askedAt }: PlanInput, approval: ApprovalState): Finding {
@@ -161,11 +142,11 @@ function explainMissingApproval(input: PlanInput, rules: RuleState | null): Merg
 }
 
 /** Returns what the branch's rules or the checks have against the merge. */
-function findForgeReason(input: PlanInput): Finding {
+function findForgeReason(input: PlanInput, approval: ApprovalState): Finding {
   const rules = readRules(input);
   if ('type' in rules) return rules;
   if (rules.wait === 'review') return { type: 'review-required' };
-  const ciReason = findCiReason(input);
+  const ciReason = findCiReason(input, approval);
   if (ciReason !== null || rules.wait === null) return ciReason;
   if (rules.wait !== 'ci') return { type: rules.wait === 'forge' ? 'forge-pending' : 'rule-not-met' };
   // The mesh excuses a failure that comes from the base branch, but a rule does not.
@@ -173,6 +154,17 @@ function findForgeReason(input: PlanInput): Finding {
   if (pull.checks.some(({ name, state }) => state === 'failed' && mergeRules.requiredChecks.has(name)))
     return { type: 'check-failed' };
   return { type: isHeadSilent(input) ? 'check-hidden' : 'checks-running' };
+}
+
+function findCiReason(input: PlanInput, approval: ApprovalState): Finding {
+  const ci = judgeCi(input, approval);
+  if ('type' in ci) return ci;
+  const { blocker, warnings, isPending } = ci;
+  if (blocker !== null) return blocker;
+  if (warnings.length === 0) return isPending ? { type: 'checks-running' } : null;
+  // The first test of somebody else's pull request may add to the warnings.
+  const isTestDue = !input.work?.head?.checkedBy && !input.pull.isBehind && canRecheck(input);
+  return (isTestDue && findOwnStep(input)) || { type: 'warnings', warnings };
 }
 
 /** Returns a reason while the mesh waits to ask the forge again for a merge or an update. */

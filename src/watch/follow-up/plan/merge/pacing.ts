@@ -44,6 +44,6 @@ function canReasonEndUnseen(input: PlanInput, { reason, approval }: MergeDecisio
   if (reason === null || !rowOf(reason.type).isPolled) return false;
   // Nobody waits for these, and they may stay for weeks.
   if (reason.type === 'check-failed' && approvalOf(approval)?.type === 'implied') return false;
-  if ('checks' in reason && isHeadSilent(input)) return false;
+  if (rowOf(reason.type).isPolled === 'first-hour' && isHeadSilent(input)) return false;
   return rowOf(reason.type).kind === 'wait' || approval?.type === 'given' || input.autoMerge !== 'off';
 }

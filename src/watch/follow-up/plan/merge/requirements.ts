@@ -4,8 +4,9 @@ import type { PullCheck } from '../../../../forge/reviews.ts';
 import { sanitizeSummary } from '../../../../forge/text/summary.ts';
 import type { Requirement } from '../../../../view/merge-reason.ts';
 import { type PlanInput, type PullQuery, queryIfStale } from '../state.ts';
-import { missingCheckTimeoutMs } from './ci.ts';
 
+/** How long after a push an expected check may take to appear. */
+export const missingCheckTimeoutMs = 5 * 60_000;
 /** For this long after a push, the pull request is read at every poll, because more checks may appear. */
 const newHeadMs = 10 * 60_000;
 /**
