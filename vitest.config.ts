@@ -55,7 +55,7 @@ const slow = [
   'test/cli/{run,process,follow,logs,secrets,completion,doctor-repo}.test.ts',
   'test/agents/executors/{acp,*/executor}.test.ts',
   'test/agents/executors/anthropic/{history,contract}.test.ts',
-  'test/daemon/watching/{any-pull,auto-merge,ci-before-merge,hearing,old-failures,quota,request-counts,watch,yes}.test.ts',
+  'test/daemon/watching/{any-pull,approval-scope,auto-merge,ci-before-merge,hearing,old-failures,quota,request-counts,warnings,watch,yes}.test.ts',
   'test/watch/{intake/watcher,schedule/seeded}.test.ts',
   'test/sandbox/{bubblewrap,home,network,planted}.test.ts',
   'test/peer/{hostile-member,core/growth,network/processes}.test.ts',

@@ -26,7 +26,7 @@ const operations = new Set([
   ...['issues/list-events-for-repo', 'issues/list-comments-for-repo', 'issues/get-comment', 'issues/update-comment'],
   ...['issues/delete-comment', 'issues/list-events'],
   ...['issues/get-label', 'issues/create-label'],
-  ...['reactions/create-for-issue', 'reactions/create-for-issue-comment'],
+  ...['reactions/create-for-issue', 'reactions/create-for-issue-comment', 'reactions/list-for-issue-comment'],
   ...['pulls/list', 'pulls/create', 'pulls/get', 'pulls/update', 'pulls/list-reviews', 'pulls/list-review-comments'],
   'pulls/list-commits',
   'pulls/update-branch',

@@ -12,6 +12,7 @@ import type { AttachedImage, BranchTip, Forge, NewPullRequest, PullText, PushReq
 import { pushBranch, readTip, removeBranch } from './git/branches.ts';
 import { findCleanMerges } from './git/clean-merges.ts';
 import { RefusalError, workaroundFor } from './git/refusal.ts';
+import { findUndoneFile, type RepairedChange } from './git/undone-change.ts';
 import { findHolds, type Hold, holdPull } from './hold.ts';
 import { assertShortLived } from './long-lived.ts';
 import { type RepositoryName, slugOf } from './names.ts';
@@ -177,6 +178,10 @@ export class PullRequestForge implements Forge {
 
   async findCleanMerges(pull: Pick<Pull, 'branch' | 'base' | 'head'>): Promise<ReadonlyMap<CommitId, CommitId>> {
     return findCleanMerges(await this.remote(), pull, this.#scratchDir);
+  }
+
+  async findUndoneFile(change: RepairedChange): Promise<string | null> {
+    return findUndoneFile(await this.remote(), change, this.#scratchDir);
   }
 
   async push(request: PushRequest): Promise<PushResult> {

@@ -209,10 +209,22 @@ export interface RuleState {
   readonly wait: 'review' | 'ci' | 'rules' | 'forge' | null;
 }
 
-/** `commit` became the tip of a branch, at `at` or a little earlier. */
-export interface Push {
-  readonly commit: CommitId;
+/** Something that has happened to a pull request. */
+export interface TimelineEvent {
+  /** In whole seconds. */
   readonly at: WallMs;
+  /** Its place among the ids of comments, on a forge that numbers both in one sequence. */
+  readonly sequence?: number;
+}
+
+/** `commit` became the tip of a branch, at `at` or a little earlier. */
+export interface Push extends TimelineEvent {
+  readonly commit: CommitId;
+}
+
+/** The pull request was reopened, or got another base branch. */
+export interface PullReset extends TimelineEvent {
+  readonly type: 'reopened' | 'retargeted';
 }
 
 export interface QueueRemoval {
@@ -235,6 +247,7 @@ export interface Reviews {
   listCommitMessages(pull: number): Promise<readonly string[]>;
   /** Lists the last pushes to a pull request's branch, oldest first. It may lag. Null if the forge does not say. */
   listPushes(pull: Pick<Pull, 'number' | 'branch' | 'openedAt'>): Promise<readonly Push[] | null>;
+  findLastReset(pull: number): Promise<PullReset | null>;
   /** Lists submitted reviews, oldest first. A pending review and its line comments are never listed. */
   listReviews(pull: number): Promise<readonly Review[]>;
   /** Oldest first. */

@@ -43,6 +43,14 @@ export interface Comment extends Activity {
   readonly body: string;
   /** Equals `at` if nobody has edited the comment. */
   readonly editedAt: WallMs;
+  /** Set by a forge that lists comments with the number of their reactions. */
+  readonly hasReactions?: true;
+}
+
+export interface Reaction {
+  /** Such as `eyes`. */
+  readonly content: string;
+  readonly by: Account | null;
 }
 
 /** `id` is the same at every read. Only labels are reported for pull requests too. */
@@ -113,6 +121,8 @@ export interface Tracker {
   deleteComment(id: number): Promise<void>;
   /** Reacts to the comment, or to the issue if `comment` is null. Repeating it changes nothing. */
   react(issue: number, comment: number | null, reaction: 'eyes' | 'confused'): Promise<void>;
+  /** It may leave out reactions that are newer than the reading of `comment`. */
+  listReactions(comment: Comment): Promise<readonly Reaction[]>;
   /** Returns false, and creates nothing, if the repository has the label. */
   createLabel(name: string, description: string, color: string): Promise<boolean>;
   /** Creates the labels that are missing. */

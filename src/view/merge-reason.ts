@@ -26,7 +26,8 @@ export type Requirement =
 export type EndOfApproval =
   | { readonly type: 'newer-comment'; readonly by: string }
   | { readonly type: 'newer-commit'; readonly commit: string }
-  | WithoutDetails<'newer-stop' | 'newer-request'>;
+  | { readonly type: 'change-undone'; readonly path: string }
+  | WithoutDetails<'newer-stop' | 'newer-request' | 'reopened' | 'retargeted' | 'cancelled-earlier' | 'older-rules'>;
 
 /** What a person must have seen before the merge. */
 export type Warning =
@@ -72,4 +73,8 @@ type OtherReason =
   | WithChecks<'required-check-late'>
   /** `message` is the forge's own. */
   | { readonly type: 'merge-refused'; readonly message: string | null }
+  | { readonly type: 'merge-impossible'; readonly message: string }
+  | { readonly type: 'long-lived-head'; readonly branch: string }
+  /** `pull` is the merged or closed pull request from the branch `base`. */
+  | { readonly type: 'base-ended'; readonly base: string; readonly pull: number }
   | { readonly type: 'recheck-failed'; readonly isMergeOnly: boolean };

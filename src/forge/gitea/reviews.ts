@@ -8,6 +8,7 @@ import {
   type NewPull,
   type Pull,
   type PullCheck,
+  type PullReset,
   type Push,
   type Reviews,
   type RuleState,
@@ -107,10 +108,19 @@ export class GiteaReviews implements Reviews {
   }
 
   async listPushes({ number }: Pick<Pull, 'number'>): Promise<readonly Push[]> {
-    return (await this.#fetchTimeline(number)).flatMap(({ type, body, created_at: at }) => {
+    return (await this.#fetchTimeline(number)).flatMap(({ id: sequence, type, body, created_at: at }) => {
       const commit = type === 'pull_push' ? parseJsonAs(pushSchema, body)?.commit_ids.at(-1) : undefined;
-      return commit === undefined ? [] : { commit, at };
+      return commit === undefined ? [] : { commit, at, sequence };
     });
+  }
+
+  async findLastReset(pull: number): Promise<PullReset | null> {
+    const last = (await this.#fetchTimeline(pull)).findLast(({ type }) =>
+      ['reopen', 'change_target_branch'].includes(type),
+    );
+    return last
+      ? { type: last.type === 'reopen' ? 'reopened' : 'retargeted', at: last.created_at, sequence: last.id }
+      : null;
   }
 
   listReviews(pull: number) {

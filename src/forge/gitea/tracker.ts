@@ -2,7 +2,7 @@ import { z } from 'zod';
 import type { CommitId, WallMs } from '../../protocol/values/ids.ts';
 import { ForgeError, nullIfInaccessible, nullIfNotFound, nullIfRefused, nullOn } from '../errors.ts';
 import { slugOf } from '../names.ts';
-import type { Account, ClosingPull, Comment, Issue, IssueEvent, Tracker } from '../tracker.ts';
+import type { Account, ClosingPull, Comment, Issue, IssueEvent, Reaction, Tracker } from '../tracker.ts';
 import { encodePath, type GiteaApi } from './api.ts';
 import { accountSchema, commentSchema, hasOwnBranch, issueSchema, listOf, loginSchema, pullSchema } from './schemas.ts';
 import { fetchTimeline, type Timeline } from './timeline.ts';
@@ -15,6 +15,7 @@ const overlapMs = 60_000;
 /** How long after a merge Gitea has closed the issues that the pull request names. */
 const closingDelayMs = 60_000;
 
+const reactionSchema = z.object({ content: z.string(), user: accountSchema });
 const labelsSchema = listOf(z.object({ name: z.string() }));
 const permissionSchema = z.object({ permission: z.string() });
 const teamsSchema = listOf(
@@ -183,6 +184,11 @@ export class GiteaTracker implements Tracker {
   async react(issue: number, comment: number | null, content: 'eyes' | 'confused'): Promise<void> {
     const target = comment === null ? issue : `comments/${comment}`;
     await this.#api.write('POST', `${this.#path}/issues/${target}/reactions`, { content });
+  }
+
+  async listReactions({ id }: Comment): Promise<readonly Reaction[]> {
+    const reactions = await this.#api.get(listOf(reactionSchema), `${this.#path}/issues/comments/${id}/reactions`);
+    return reactions.map(({ content, user: by }) => ({ content, by }));
   }
 
   async createLabel(name: string, description: string, color: string): Promise<boolean> {

@@ -27,6 +27,9 @@ import {
 
 const messageSchema = z.object({ commit: z.object({ message: z.string() }) }).transform(({ commit }) => commit.message);
 
+/** GitHub changes the base by itself when the old base branch is merged and deleted. */
+const retargetEvents = ['base_ref_changed', 'automatic_base_change_succeeded'];
+
 export function createReviews(client: RepositoryClient): Reviews {
   const checks = new Checks(client);
   const fingerprints = new Fingerprints(client);
@@ -52,6 +55,11 @@ export function createReviews(client: RepositoryClient): Reviews {
     listCommitMessages: async (pull) =>
       (await nullIfNotFound(client.list(messageSchema, `/pulls/${pull}/commits`))) ?? [],
     listPushes: (pull) => listPushes(client, pull),
+    async findLastReset(pull) {
+      const events = await client.list(eventSchema, `/issues/${pull}/events`);
+      const last = events.findLast(({ event }) => event === 'reopened' || retargetEvents.includes(event));
+      return last ? { type: last.event === 'reopened' ? 'reopened' : 'retargeted', at: last.created_at } : null;
+    },
     listReviews: async (pull) =>
       (await client.list(reviewSchema, `/pulls/${pull}/reviews`)).filter((one) => one !== null),
     listLineComments: async (pull) =>

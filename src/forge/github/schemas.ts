@@ -98,17 +98,24 @@ const commentFields = z.object({
   updated_at: timeSchema,
 });
 
-export const commentSchema = commentFields.extend({ html_url: z.string() }).transform(
-  ({ id, user: by, body, created_at: at, updated_at: editedAt, html_url: url }): Comment => ({
-    id,
-    issue: parseIssueUrl(url).number,
-    ...(/\/pull\/\d+#/.test(url) && { isPull: true }),
-    by,
-    body,
-    at,
-    editedAt,
-  }),
-);
+export const commentSchema = commentFields
+  .extend({ html_url: z.string(), reactions: z.object({ total_count: z.int() }).nullish().catch(null) })
+  .transform(
+    ({ id, user: by, body, created_at: at, updated_at: editedAt, html_url: url, reactions }): Comment => ({
+      id,
+      issue: parseIssueUrl(url).number,
+      ...(/\/pull\/\d+#/.test(url) && { isPull: true }),
+      by,
+      body,
+      at,
+      editedAt,
+      ...(reactions?.total_count ? { hasReactions: true } : {}),
+    }),
+  );
+
+export const reactionSchema = z
+  .object({ content: z.string(), user: actorSchema })
+  .transform(({ content, user: by }) => ({ content, by }));
 
 /** See https://docs.github.com/en/rest/using-the-rest-api/issue-event-types. One issue's list has no `issue`. */
 export const eventSchema = z.object({

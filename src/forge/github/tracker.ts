@@ -4,7 +4,7 @@ import { nullIfInaccessible, nullIfNotFound } from '../errors.ts';
 import type { Comment, Tracker } from '../tracker.ts';
 import { pageSize, type RepositoryClient } from './client.ts';
 import { closerQuery, closingPullsQuery, editsQuery } from './queries.ts';
-import { commentSchema, eventSchema, issueSchema, toIssueEvents, userSchema } from './schemas.ts';
+import { commentSchema, eventSchema, issueSchema, reactionSchema, toIssueEvents, userSchema } from './schemas.ts';
 
 /** GitHub reports the maintain role as `write` and the triage role as `read`. Custom roles map to these values too. */
 const permissionSchema = z.object({ permission: z.string() });
@@ -92,6 +92,8 @@ export const createTracker = (client: RepositoryClient): Tracker => ({
   async react(issue, comment, content) {
     await client.write('POST', `/issues/${comment === null ? issue : `comments/${comment}`}/reactions`, { content });
   },
+  listReactions: async ({ id, hasReactions }) =>
+    hasReactions ? client.list(reactionSchema, `/issues/comments/${id}/reactions`) : [],
   async createLabel(name, description, color) {
     if ((await nullIfNotFound(client.read(`/labels/${encodeURIComponent(name)}`))) !== null) return false;
     await client.write('POST', '/labels', { name, description, color });

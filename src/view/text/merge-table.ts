@@ -53,6 +53,8 @@ export interface MergeRow<Reason = MergeReason> {
    * the first hour after a push.
    */
   readonly isPolled?: 'always' | 'first-hour';
+  /** The usual remedy is a new commit on the pull request's branch. */
+  readonly needsPush?: true;
   /** The mesh takes the pull request out of the merge queue, "because …". */
   readonly dequeue?: string;
 }
@@ -121,6 +123,33 @@ export const mergeTable: MergeTable = {
     text: 'a stop has cancelled the approval, so comment `/peer merge` again',
     needs: () => 'a `/peer merge` after the last stop',
   },
+  reopened: {
+    ...cancelled,
+    text: 'closing the pull request has cancelled the approval, so comment `/peer merge` again',
+    needs: () => 'a new `/peer merge`, because it was closed and reopened',
+  },
+  retargeted: {
+    ...cancelled,
+    text: 'a change of the base branch has cancelled the approval, so comment `/peer merge` again',
+    needs: () => 'a new `/peer merge`, because its base branch has changed',
+  },
+  'change-undone': {
+    ...cancelled,
+    text: 'a repair has undone part of the approved change, so review the repair',
+    needs: ({ path }) => `a review of the repair, which undid the change in ${path}`,
+    explain: ({ path }, { code }) =>
+      `A repair has undone or altered the approved change in ${code(path)}, which cancels the approval. Review the repair. Then comment \`/peer merge\` again, or close the pull request.`,
+  },
+  'cancelled-earlier': {
+    ...cancelled,
+    text: 'the mesh has reported that the approval was cancelled, so comment `/peer merge` again',
+    needs: () => 'a new `/peer merge`, because its approval was cancelled',
+  },
+  'older-rules': {
+    ...cancelled,
+    text: 'a version before 0.3.0 has held the merge because of CI, so comment `/peer merge` again',
+    needs: () => 'a new `/peer merge`, because an older version of issue-mesh held it for CI',
+  },
 
   'agent-working': {
     ...wait,
@@ -151,7 +180,13 @@ export const mergeTable: MergeTable = {
     label: 'Next to merge',
     text: 'another pull request will be merged first',
   },
-  updating: { ...wait, wire: 'update', label: 'Behind base', text: 'the branch is being updated from the base branch' },
+  updating: {
+    ...wait,
+    needsPush: true,
+    wire: 'update',
+    label: 'Behind base',
+    text: 'the branch is being updated from the base branch',
+  },
   rechecking: {
     ...wait,
     wire: 'recheck',
@@ -263,12 +298,14 @@ export const mergeTable: MergeTable = {
   },
   conflict: {
     ...repairable,
+    needsPush: true,
     wire: 'conflict',
     label: 'Conflict',
     text: 'resolve the merge conflict, unless an agent resolves it first',
   },
   'tests-failed': {
     ...repairable,
+    needsPush: true,
     wire: 'fix',
     label: 'Not ready',
     text: 'fix the failing checks, or comment `/peer` to ask an agent for a fix',
@@ -276,6 +313,7 @@ export const mergeTable: MergeTable = {
   },
   'check-failed': {
     ...repairable,
+    needsPush: true,
     wire: 'ci',
     label: 'CI fails',
     text: 'CI failed, so fix the failure or rerun the job',
@@ -424,13 +462,45 @@ export const mergeTable: MergeTable = {
     ...blocker,
     wire: 'refused',
     label: 'Merge refused',
-    text: 'the server refused the merge, so merge the pull request yourself',
+    text: 'the server refuses the merge, so look for the cause on the pull request’s page',
     needs: ({ message }) => message ?? undefined,
     phrase: (message) => `the server refused the merge (${message})`,
-    hint: 'After you fix the cause, issue-mesh tries again within 10 minutes.',
+    hint: 'issue-mesh tries again at least every 10 minutes.',
     comment: 'always',
     inRow: 'first',
     isPolled: 'always',
+  },
+  'merge-impossible': {
+    ...blocker,
+    wire: 'refused',
+    label: 'Merge by hand',
+    text: 'the server does not let the mesh merge this pull request, as in a stack on GitHub, so merge it yourself',
+    needs: ({ message }) => message,
+    phrase: (message) => message,
+    comment: 'always',
+    inRow: 'first',
+  },
+  'long-lived-head': {
+    ...blocker,
+    wire: 'fix',
+    label: 'Needs your fix',
+    text: 'the pull request comes from a long-lived branch, so you must update or repair it yourself',
+    explain: ({ branch }, { code }) =>
+      `The pull request needs an update or a repair, but the mesh never changes a long-lived branch such as ${code(branch)}. Make the change yourself, or open the pull request from a copy of that branch.`,
+    comment: 'always',
+    inRow: 'first',
+    isPolled: 'first-hour',
+  },
+  'base-ended': {
+    ...blocker,
+    wire: 'rules',
+    label: 'Needs a new base',
+    text: 'the pull request of the base branch was merged or closed, so choose another base branch',
+    needs: ({ pull }) => `another base branch, because #${pull} was merged or closed`,
+    explain: ({ base, pull }, { code }) =>
+      `Its base branch ${code(base)} belongs to #${pull}, which was merged or closed, so the change would get no further than that branch. Change the base branch, and then comment \`/peer merge\` again.`,
+    comment: 'always',
+    dequeue: 'the pull request of its base branch has ended',
   },
   'update-failed': {
     ...blocker,
@@ -443,6 +513,7 @@ export const mergeTable: MergeTable = {
 
   'unapproved-behind': {
     ...unapproved,
+    needsPush: true,
     wire: 'update',
     label: 'Behind base',
     text: 'the branch must be up to date, so update it or comment `/peer merge`',

@@ -1,9 +1,12 @@
 import { MeshComments } from '../../forge/comments.ts';
 import type { ForgeRepository } from '../../forge/server.ts';
 import { markerPrefix } from '../../forge/text/marker.ts';
+import type { Comment } from '../../forge/tracker.ts';
 import type { Watch } from '../../protocol/watch.ts';
+import { readAnswers } from './answers.ts';
 import { findRefusalReason } from './authorization.ts';
 import type { Command, GivenCommand, Grammar } from './command.ts';
+import { Refusals } from './refusals.ts';
 import { buildTimeline, type ForbiddenCommand, type History, listCommands, type Timeline } from './timeline.ts';
 import type { Writers } from './writers.ts';
 
@@ -13,27 +16,40 @@ export interface TimelineDeps extends Pick<Grammar, 'isSpecialty'> {
   watch(): Watch;
 }
 
-/** Turns histories into timelines. It asks the forge only who may write. */
+/** Turns histories into timelines. It asks the forge only who may write, and what the mesh has refused before. */
 export class TimelineReader {
   readonly #deps: TimelineDeps;
   readonly #meshComments: MeshComments;
+  readonly refusals: Refusals;
 
   constructor(deps: TimelineDeps) {
     this.#deps = deps;
     this.#meshComments = new MeshComments(deps.forge);
+    this.refusals = new Refusals(deps.forge, deps.writers);
   }
 
   /** `asked` is the login of the person whom an agent has asked. @throws ForgeError */
   async read(history: History, asked?: string): Promise<Timeline> {
     const { watch, isSpecialty } = this.#deps;
+    const meshComments = await this.#meshComments.filter(history.comments, markerPrefix);
+    const answers = readAnswers(meshComments);
     const allowed: Command[] = [];
     const forbidden: ForbiddenCommand[] = [];
     for (const command of listCommands(history, { label: watch().label, isSpecialty }, asked)) {
-      const refusal = await this.#findRefusal(command);
+      const comment = history.comments.find(({ id }) => id === command.comment && !answers.has(id));
+      const refusal = await this.#withEarlierRefusal(await this.#findRefusal(command), command, comment);
       if (refusal === null) allowed.push(command);
       else if (command.type !== 'reply') forbidden.push({ ...command, refusal });
     }
-    return buildTimeline(history, allowed, forbidden, await this.#meshComments.filter(history.comments, markerPrefix));
+    return buildTimeline(history, allowed, forbidden, meshComments);
+  }
+
+  /** A bot is left out, because `--allow-bot` is meant to let its refused command through. */
+  async #withEarlierRefusal(refusal: string | null, { type, by }: GivenCommand, unanswered: Comment | undefined) {
+    if (unanswered === undefined || type === 'reply' || by?.isBot) return refusal;
+    if (refusal !== null) this.refusals.remember(unanswered.id);
+    const isStillRefused = refusal === null && (await this.refusals.read(unanswered, type === 'stop'));
+    return isStillRefused ? `the mesh has refused this comment before: ${by?.login} can post it again` : refusal;
   }
 
   async #findRefusal({ type, source, by }: GivenCommand): Promise<string | null> {

@@ -4,6 +4,7 @@ import { ensureSection, MeshComments } from '../../forge/comments.ts';
 import { ForgeError, nullIfRefused } from '../../forge/errors.ts';
 import { holdPull } from '../../forge/hold.ts';
 import { findLongLivedCause, updateHeadBranch } from '../../forge/long-lived.ts';
+import { toMergeRefusal } from '../../forge/merge-refusal.ts';
 import type { Pull, PullFingerprint } from '../../forge/reviews.ts';
 import { formatResultComment } from '../../forge/text/description.ts';
 import { onceMarker, resultMarker } from '../../forge/text/marker.ts';
@@ -33,6 +34,7 @@ import {
   recordPoll,
   recordQueryResult,
   recordRefusal,
+  withoutVolatileResults,
 } from './plan/state.ts';
 import type { FollowedRepository, FollowUpDraft, FollowUpTask, TrackedPull } from './pull-mesh.ts';
 import { type PullHandler, PullPoller } from './pull-poller.ts';
@@ -168,7 +170,7 @@ export class Follower {
         this.activeAt = Math.max(this.activeAt, read.openedAt, pull.reviewedAt ?? 0, ...times);
         state.base = pull.base;
         const { isIdle, decision } = await runPlan(snapshot, state, now(), {
-          runQuery: (query) => this.#reader.runQuery(pull, query),
+          runQuery: (query) => this.#reader.runQuery(pull, query, repository.base),
           perform: (action) => this.#perform(repository, snapshot, state, action),
         });
         const input = { ...snapshot, cache: state.cache, now: now() };
@@ -182,6 +184,8 @@ export class Follower {
       },
       onEnded: async (end, read) => {
         state.hasTurn = false;
+        // It may be reopened.
+        state.cache = withoutVolatileResults(state.cache);
         const work = read ? mesh.findWork(repository, read.number, read.head) : null;
         if (tasks.some(({ hasEnded }) => !hasEnded) || findOpenRecheck(work))
           await mesh.cancelFollowUps(prefix, `the pull request was ${end}`);
@@ -351,10 +355,10 @@ export class Follower {
       // A server error that lasts is a refusal too.
       if (isTransient(error) && !(isMerging && error.status === 500)) throw error;
       if (isMerging) {
-        const reason = isTransient(error) ? null : error.code === 'invalid' ? error.fix : error.message;
-        if (state.cache.refusal?.reason !== reason)
+        const refusal = toMergeRefusal(error);
+        if (state.cache.refusal?.cause?.reason !== refusal.reason)
           mesh.warnAutoMergeProblem(repository, `#${number}: ${error.message}`);
-        state.cache = recordRefusal(state.cache, head, reason, this.#deps.now());
+        state.cache = recordRefusal(state.cache, head, refusal, this.#deps.now());
         return 'later';
       }
       // Warn and continue with the other actions. A locked conversation is a typical cause.
@@ -372,12 +376,13 @@ export class Follower {
     if (read.state !== 'open') return;
     const isLongLived = (await findLongLivedCause(forge, read.branch, repository.base)) !== null;
     const snapshot = await this.#readSnapshot(tracked, read, tasks, undefined, repository);
-    const { rules, baseChecks, earlierFailures, ...queryResults } = state.cache.queryResults;
-    state.cache = recordPoll({ ...state.cache, queryResults }, snapshot.pull, now());
+    state.cache = recordPoll(withoutVolatileResults(state.cache), snapshot.pull, now());
     const decide = (changes: Partial<PullSnapshot> = {}) =>
       decideMerge({ ...snapshot, ...changes, cache: state.cache, now: now() });
-    for (let { query } = decide(); query !== undefined; { query } = decide())
-      state.cache = recordQueryResult(state.cache, query, await this.#reader.runQuery(snapshot.pull, query), now());
+    for (let { query } = decide(); query !== undefined; { query } = decide()) {
+      const result = await this.#reader.runQuery(snapshot.pull, query, repository.base);
+      state.cache = recordQueryResult(state.cache, query, result, now());
+    }
     if (!(await mayStillMerge?.([number, tracked.issue?.number ?? number], repository))) return;
     this.#reader.forgetTips();
     const baseTip = (await forge.host.findBranch(read.base))?.commit ?? null;

@@ -12,15 +12,21 @@ const maxRemarks = 10;
 const maxRemarkLength = 2_000;
 const maxLastMessageBytes = 16 * 1024;
 
+/** `forge/git/undone-change.ts` checks whether the agent has kept to this. */
+const keepTheChange =
+  'Somebody else made this pull request, and a person may have approved it. Leave its change in place: revert none of it, and keep the versions that it sets. If it cannot be repaired that way, change nothing, and ask what to do.';
+
 export function buildFollowUpPrompt(
   pull: OpenPull,
   need: FollowUpNeed,
   failedChecks: readonly FailedCheck[],
   question: string | null = null,
   remarks: readonly Post[] = [],
+  isAdopted = false,
 ): string {
+  const rules = isAdopted && need.kind !== 'reviews' ? [keepTheChange] : [];
   const earlier = need.kind === 'reviews' && question ? [formatLastMessage(question)] : [];
-  const sections = [...earlier, ...promptSections(pull, need, failedChecks, remarks.slice(-maxRemarks))];
+  const sections = [...rules, ...earlier, ...promptSections(pull, need, failedChecks, remarks.slice(-maxRemarks))];
   return truncateUtf8(sections.join('\n\n'), Limits.prompt);
 }
 

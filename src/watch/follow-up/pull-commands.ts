@@ -66,7 +66,9 @@ export function watchedCommands(deps: WatchDeps): CommandSource {
       const own = findWish(commands);
       const parent = issue?.parent === undefined ? null : await readParentWish(reading, issue.parent, issue.askedAt);
       const wish = parent === null ? own : joinWithParent(own, parent);
-      return toPullWish({ tracked, commands, own, wish, horizon: afterExpiry(deps.horizon(), tracked.expiredAt) });
+      const refusedIds = pull.relatedComments.map(({ id }) => id).filter((id) => deps.timelines.refusals.has(id));
+      const horizon = afterExpiry(deps.horizon(), tracked.expiredAt);
+      return toPullWish({ tracked, commands, own, wish, refusedIds, horizon });
     },
     versionOf: ({ number, issue }) =>
       [number, issue?.number ?? [], issue?.parent ?? []].flat().map((place) => deps.histories.versionOf(place)),

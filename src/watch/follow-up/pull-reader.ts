@@ -3,7 +3,9 @@ import { isTransient } from '../../base/retry.ts';
 import type { MeshComments } from '../../forge/comments.ts';
 import type { CheckSelection } from '../../forge/counted-checks.ts';
 import { nullIfInaccessible, nullIfRefused } from '../../forge/errors.ts';
+import type { Revision } from '../../forge/git/undone-change.ts';
 import { findHolds } from '../../forge/hold.ts';
+import { findLongLivedCause } from '../../forge/long-lived.ts';
 import { PullRequestForge } from '../../forge/pull-request-forge.ts';
 import {
   failsAlike,
@@ -126,6 +128,7 @@ export class PullReader {
   async runQuery(
     pull: OpenPull,
     { topic, checks = [], commits = [] }: PullQuery,
+    watchBase?: string,
   ): Promise<PullQueryResults[keyof PullQueryResults]> {
     const { reviews } = this.#deps.forge;
     const { number, base } = pull;
@@ -155,6 +158,14 @@ export class PullReader {
         return reviews.listPushes(pull);
       case 'cleanMerges':
         return this.#findCleanMerges(pull);
+      case 'lastReset':
+        return reviews.findLastReset(number);
+      case 'approvedChange':
+        return this.#judgeRepairs(pull, commits);
+      case 'isHeadLongLived':
+        return (await findLongLivedCause(this.#deps.forge, pull.branch, watchBase)) !== null;
+      case 'endedBasePull':
+        return this.#findEndedPullFrom(base, watchBase);
       case 'editsChecksFile':
         return this.#editsChecksFile(pull);
       case 'failures':
@@ -231,6 +242,33 @@ export class PullReader {
       mesh.warnAutoMergeProblem(forge.name, `#${pull.number}: ${error.message}`);
       return isTransient(error) ? null : new Map();
     }
+  }
+
+  async #judgeRepairs(pull: OpenPull, heads: readonly CommitId[]): Promise<PullQueryResults['approvedChange']> {
+    const { forge, mesh } = this.#deps;
+    const revisions: Revision[] = [];
+    for (const head of heads) {
+      const mergeBase = await forge.host.findMergeBase(pull.base, head);
+      if (mergeBase === null) return { type: 'unknown', isTransient: false };
+      revisions.push({ head, mergeBase });
+    }
+    const [[approved, ...repairs], baseTip] = [revisions, await this.#tipOf(pull.base)];
+    if (approved === undefined || baseTip === null) return { type: 'unknown', isTransient: false };
+    try {
+      const path = await new PullRequestForge(forge).findUndoneFile({ approved, repairs, baseTip });
+      return path === null ? { type: 'kept' } : { type: 'undone', path };
+    } catch (error) {
+      if (!(error instanceof CodedError)) throw error;
+      mesh.warnAutoMergeProblem(forge.name, `#${pull.number}: ${error.message}`);
+      return { type: 'unknown', isTransient: isTransient(error) };
+    }
+  }
+
+  async #findEndedPullFrom(branch: string, watchBase: string | undefined): Promise<number | null> {
+    const { forge } = this.#deps;
+    if ((await findLongLivedCause(forge, branch, watchBase)) !== null) return null;
+    const pulls = await forge.reviews.listPullsFrom(branch);
+    return pulls.some(({ state }) => state === 'open') ? null : (pulls[0]?.number ?? null);
   }
 
   async #tipOf(base: string): Promise<CommitId | null> {

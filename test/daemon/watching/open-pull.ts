@@ -24,8 +24,11 @@ export async function startWithPull(rules: Partial<FakeRepository> = {}, autoMer
 export const updateBranch = 'renovate/left-pad';
 
 /** A bot has opened a pull request, which the mesh has never seen. `main` has no rules. */
-export async function startWithOthersPull(autoMerge: boolean | 'any-branch' = false) {
-  const mesh = await watchedMesh([], undefined, autoMerge, { requiredChecks: [] });
+export async function startWithOthersPull(
+  autoMerge: boolean | 'any-branch' = false,
+  rules: Partial<FakeRepository> = {},
+) {
+  const mesh = await watchedMesh([], undefined, autoMerge, { requiredChecks: [], ...rules });
   git(mesh.bare, 'update-ref', `refs/heads/${updateBranch}`, mesh.commit);
   const pull = {
     title: 'Update left-pad',
@@ -66,6 +69,12 @@ async function follow(mesh: Awaited<ReturnType<typeof watchedMesh>>, number: num
     },
     notices: () => github.comments(number).flatMap(({ author, body }) => (author === 'mesh-bot' ? body : [])),
     waitsFor: () => service.tasks()[0]?.pull?.waitsFor,
+    /** Like `settle`, with the exact reason. */
+    async reason() {
+      if ((await this.settle()) === 'merged') return 'merged';
+      const statuses = service.commands.flatMap((command) => (command.type === 'pulls' ? command.pulls : []));
+      return statuses.findLast((status) => status.number === number)?.reason;
+    },
     /** Polls, and returns what the merge waits for. */
     async settle() {
       for (const _ of ['act', 'see']) await poll();

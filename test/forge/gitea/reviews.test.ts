@@ -43,6 +43,25 @@ describe.skipIf(lacksGitea)(onGitea('pull requests on Gitea'), () => {
     expect(await repository.pull(number)).toMatchObject({ draft: true });
   });
 
+  test('the timeline tells the order of a push, a comment, a new base branch and a reopening', async () => {
+    const { repository, reviews, number } = await start();
+    const { tracker } = clientOf(gitea, repository, gitea.bot);
+    const id = await tracker.postComment(number, '/peer merge');
+    const [push] = (await reviews.listPushes(await reviews.fetchPull(number))) ?? [];
+    expect([push?.sequence, await reviews.findLastReset(number)]).toEqual([expect.toSatisfy((one) => one < id), null]);
+    await repository.commit('staging', 'other.txt', 'other\n', 'main');
+    await repository.edit(number, { base: 'staging' });
+    const sequence = expect.toSatisfy((one) => one > id);
+    expect(await reviews.findLastReset(number)).toMatchObject({ type: 'retargeted', sequence });
+    for (const state of ['closed', 'open']) await repository.edit(number, { state });
+    expect(await reviews.findLastReset(number)).toMatchObject({ type: 'reopened' });
+
+    const comment = (await tracker.listComments(number))[0] ?? expect.unreachable();
+    expect(await tracker.listReactions(comment)).toEqual([]);
+    await tracker.react(number, id, 'confused');
+    expect(await tracker.listReactions(comment)).toMatchObject([{ content: 'confused', by: comment.by }]);
+  });
+
   test('a long-lived branch gets a merge commit and stays, whatever the defaults of the repository are', async () => {
     const defaults = {
       has_pull_requests: true,

@@ -12,6 +12,7 @@ export interface IssueEventState {
     | 'reopened'
     | 'converted_to_discussion'
     | 'locked'
+    | 'base_ref_changed'
     | 'auto_merge_enabled'
     | 'auto_merge_disabled'
     | 'added_to_merge_queue'

@@ -262,7 +262,7 @@ export class RepositoryState {
   ): void {
     const pull = this.pulls.find(({ number }) => number === issue);
     if (event === 'convert_to_draft' && pull !== undefined) pull.draft = true;
-    else if (event !== 'locked' && !event.includes('merge'))
+    else if (pull === undefined && event !== 'locked' && !event.includes('merge'))
       this.issue(issue).state = event === 'reopened' ? 'open' : 'closed';
     this.issueEvents.push({ id: nextId(), event, issue, label: null, by, at: this.time(), commit });
   }

@@ -84,6 +84,22 @@ export class People {
 
   reopenPull(number: number, slug?: string): void {
     this.#find(slug).pull(number).state = 'open';
+    this.change('reopened', number, 'octocat', slug);
+  }
+
+  retargetPull(number: number, base: string, slug?: string): void {
+    Object.assign(this.#find(slug).pull(number), { base });
+    this.change('base_ref_changed', number, 'octocat', slug);
+  }
+
+  /** Somebody gets or loses access. */
+  setAccess(login: string, rights: RepositoryState['people'][string], slug?: string): void {
+    const repository = this.#find(slug);
+    Object.assign(repository, { people: { ...repository.people, [login]: rights } });
+  }
+
+  react(issue: number, comment: number, by: string, content: string, slug?: string): void {
+    this.#find(slug).react({ issue, comment, by, content });
   }
 
   mergePull(number: number, slug?: string): void {

@@ -101,6 +101,9 @@ export class Shapes {
   comment(repository: RepositoryState, issue: IssueState, comment: IssueState['comments'][number]): Json {
     const kind = repository.pulls.some(({ number }) => number === issue.number) ? 'pull' : 'issues';
     return fill(this.description, 'issue-comment', {
+      reactions: fill(this.description, 'reaction-rollup', {
+        total_count: repository.reactions.filter((one) => one.comment === comment.id).length,
+      }),
       id: comment.id,
       body: comment.body,
       user: accountOf(comment.author),

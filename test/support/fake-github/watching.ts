@@ -25,6 +25,10 @@ export const watching: Readonly<Record<string, Operation>> = {
     const issue = call.repository.discussed().find(({ comments }) => comments.some((comment) => comment.id === id));
     return issue === undefined ? refusal(404, 'Not Found') : react(call, issue.number, id);
   },
+  'reactions/list-for-issue-comment': (call) => {
+    const reactions = call.repository.reactions.filter(({ comment }) => comment === Number(call.params.comment_id));
+    return page(call, reactions, (reaction) => call.shapes.reaction(reaction));
+  },
   'issues/get-label': ({ repository, params, shapes }) => {
     const label = [...repository.labels].find((one) => one.toLowerCase() === (params.name ?? '').toLowerCase());
     return label === undefined ? refusal(404, 'Not Found') : { status: 200, body: shapes.label(label) };

@@ -49,3 +49,29 @@ export function branchesOf(bare: string): Readonly<Record<string, string>> {
   const lines = git(bare, 'for-each-ref', '--format=%(refname:short) %(objectname)', 'refs/heads').split('\n');
   return Object.fromEntries(lines.filter((line) => line !== '').map((line) => line.split(' ') as [string, string]));
 }
+
+/** Adds a commit to a branch of a bare repository, and returns its id. A file whose text is null is deleted. */
+export function commitFiles(
+  bare: string,
+  branch: string,
+  files: Readonly<Record<string, string | null>>,
+  parents: readonly string[] = [branch],
+): string {
+  git(bare, 'read-tree', parents[0] ?? branch);
+  for (const [path, input] of Object.entries(files)) {
+    const run = (text: string, ...args: readonly string[]) =>
+      execFileSync('git', args, { cwd: bare, env: isolated, input: text, encoding: 'utf8' }).trim();
+    const entry = input === null ? `0 ${'0'.repeat(40)}` : `100644 ${run(input, 'hash-object', '-w', '--stdin')}`;
+    run(`${entry}\t${path}\n`, 'update-index', '--index-info');
+  }
+  const commit = git(
+    bare,
+    'commit-tree',
+    git(bare, 'write-tree'),
+    ...parents.flatMap((one) => ['-p', one]),
+    '-m',
+    'Edit',
+  );
+  git(bare, 'update-ref', `refs/heads/${branch}`, commit);
+  return commit;
+}

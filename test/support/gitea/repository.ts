@@ -128,7 +128,11 @@ export class GiteaRepository {
   }
 
   /** Also edits pull requests. */
-  async edit(issue: number, fields: { title?: string; body?: string; state?: string }, by = this.#gitea.bob) {
+  async edit(
+    issue: number,
+    fields: { title?: string; body?: string; state?: string; base?: string },
+    by = this.#gitea.bob,
+  ) {
     await by.send('PATCH', `${this.path}/issues/${issue}`, fields);
   }
 

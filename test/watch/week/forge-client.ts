@@ -152,6 +152,7 @@ function trackerOf(forge: MemoryForge): Omit<Tracker, 'react'> {
       const { closer } = found(forge.issues.get(number));
       return closer && toClosing(closer);
     },
+    listReactions: async () => [],
     findClosingCommit: async () => null,
     postComment: async (issue, body) => {
       const id = forge.comment(requirePlace(issue), meshAccount, body);
@@ -234,6 +235,7 @@ function reviewsOf(forge: MemoryForge, seen: Seen): Reviews {
       seen.holds.set(number, forge.findHold(pullOf(number)));
       return toPull(pullOf(number));
     },
+    findLastReset: async () => null,
     listPushes: async ({ number }) => [...pullOf(number).pushes],
     listPullsFrom: async (branch) =>
       existing()

@@ -10,6 +10,9 @@ import { type FollowUpContext, type FollowUpNeed, findNeed } from '../pull-to-ta
 import { hasEditedRequest, hasOldText, wasWithdrawn } from './posts.ts';
 import type { PlanInput } from './state.ts';
 
+/** The topic of the comment that leaves a follow-up to a person. */
+export const noAgentTopicOf = (key: TaskKey): string => `no agent for ${key}`;
+
 /** Derives what the planner knows about earlier follow-ups and about who may request work. */
 export function buildFollowUpContext(input: PlanInput): FollowUpContext {
   const { pull, trackedPull, tasks, writers, resumedAt, cache, now } = input;
@@ -30,7 +33,10 @@ export function buildFollowUpContext(input: PlanInput): FollowUpContext {
     now,
     effectiveKey,
     // Also check the performed actions: some follow-ups never get a task, for example because the budget is spent.
-    isHandled: (key) => tasks.some((task) => task.key === key) || cache.performedActions.some(({ id }) => id === key),
+    isHandled: (key) =>
+      tasks.some((task) => task.key === key) ||
+      cache.performedActions.some(({ id }) => id === key) ||
+      input.notices.some(({ topic }) => topic === noAgentTopicOf(key)),
     hasReply: (reviewId) =>
       trackedPull.acknowledgedCommentIds?.includes(reviewId) || tasks.some((task) => hasAnswered(task, reviewId)),
     canRequestWork: (login) => writers.has(login),

@@ -15,7 +15,8 @@ import {
 import { planAfterQueueRemoval, triageFailedChecks } from './checks.ts';
 import { buildFollowUpContext, findWaitingRequest, isHeadTrusted, withoutHandledComments } from './context.ts';
 import { planMerge, planTakeBack } from './merge/actions.ts';
-import { planReasonComment, planRequirementComment } from './merge/comments.ts';
+import { findLongLivedHead } from './merge/branches.ts';
+import { planNoAgentComment, planReasonComment, planRequirementComment } from './merge/comments.ts';
 import type { MergeDecision } from './merge/decide.ts';
 import { isInLine, mustKeepReading } from './merge/pacing.ts';
 import { planRequirementQuery, planThreadQuery } from './merge/requirements.ts';
@@ -181,9 +182,12 @@ function findQuestion({ work }: PlanInput): string | null {
   return question ? (summary ?? question) : null;
 }
 
-function planSubmit(input: PlanInput, need: FollowUpNeed, failures: readonly FailedCheck[] = []): PullAction {
+function planSubmit(input: PlanInput, need: FollowUpNeed, failures: readonly FailedCheck[] = []): PullStep | null {
   const { pull, trackedPull, tasks } = input;
   const { key } = need;
+  const longLivedHead = findLongLivedHead(input);
+  if (longLivedHead !== null)
+    return longLivedHead.type === 'ask' ? longLivedHead : planNoAgentComment(input, key, longLivedHead);
   if (new Set(tasks.map((task) => task.key)).size >= maxFollowUps) {
     const problem = `has reached the limit of ${maxFollowUps} follow-ups by agents. Make any further changes yourself`;
     return (
@@ -203,7 +207,7 @@ function planSubmit(input: PlanInput, need: FollowUpNeed, failures: readonly Fai
   const draft = {
     key,
     title: followUpTitle(pull, need),
-    prompt: buildFollowUpPrompt(pull, need, failures, question, listRemarks(input)),
+    prompt: buildFollowUpPrompt(pull, need, failures, question, listRemarks(input), trackedPull.task === null),
     source,
     base: pull.base,
   };

@@ -1,8 +1,10 @@
 import { inlineCode } from '../../../base/lines.ts';
 import type { Hold, PastHolds } from '../../../forge/hold.ts';
+import type { MergeRefusal } from '../../../forge/merge-refusal.ts';
 import type {
   MergeRules,
   PullCheck,
+  PullReset,
   Push,
   QueueRemoval,
   QueueState,
@@ -84,6 +86,15 @@ export interface PullQueryResults {
   readonly cleanMerges: ReadonlyMap<CommitId, CommitId> | null;
   /** Whether the pull request changes the file that decides what verifies a change. */
   readonly editsChecksFile: boolean;
+  readonly lastReset: PullReset | null;
+  /** What the repairs in `PullQuery.commits` have done to the approved commit, which comes first in that list. */
+  readonly approvedChange:
+    | { readonly type: 'kept' }
+    | { readonly type: 'undone'; readonly path: string }
+    | { readonly type: 'unknown'; readonly isTransient: boolean };
+  readonly isHeadLongLived: boolean;
+  /** The merged or closed pull request from the base branch. Null if there is an open one, or the branch is long-lived. */
+  readonly endedBasePull: number | null;
   /** Failure details for the checks in `PullQuery.checks`. */
   readonly failures: readonly FailedCheck[];
 }
@@ -145,6 +156,8 @@ interface CachedResult<T> {
  */
 export interface PullCache {
   readonly pollCount: number;
+  /** The base branch that the results are about. */
+  readonly base?: string;
   /** The head commit, and when it was first seen. */
   readonly head: { readonly commit: string; readonly since: WallMs } | null;
   readonly queryResults: { readonly [Topic in keyof PullQueryResults]?: CachedResult<PullQueryResults[Topic]> };
@@ -153,7 +166,7 @@ export interface PullCache {
     readonly head: CommitId;
     readonly since: WallMs;
     readonly at: WallMs;
-    readonly reason: string | null;
+    readonly cause: MergeRefusal | null;
   };
   readonly performedActions: readonly { readonly id: string; readonly at: WallMs; readonly outcome: ActionResult }[];
 }
@@ -166,11 +179,19 @@ export const emptyPullCache: PullCache = { pollCount: 0, head: null, queryResult
  */
 const maxRecordedActions = 1_000;
 
-export const recordPoll = (cache: PullCache, { head: commit }: OpenPull, now: WallMs): PullCache => ({
+export const recordPoll = (cache: PullCache, { head: commit, base }: OpenPull, now: WallMs): PullCache => ({
   ...cache,
+  base,
+  queryResults: cache.base === base ? cache.queryResults : {},
   pollCount: cache.pollCount + 1,
   head: cache.head?.commit === commit ? cache.head : { commit, since: now },
 });
+
+/** Drops the results that can change while the pull request stays the same, so that a merge rests on none of them. */
+export function withoutVolatileResults(cache: PullCache): PullCache {
+  const { rules, baseChecks, earlierFailures, lastReset, endedBasePull, ...queryResults } = cache.queryResults;
+  return { ...cache, queryResults };
+}
 
 export function recordQueryResult(
   cache: PullCache,
@@ -187,9 +208,9 @@ export const recordAction = (cache: PullCache, { id }: PullAction, outcome: Acti
     ? cache
     : { ...cache, performedActions: [...cache.performedActions, { id, at, outcome }].slice(-maxRecordedActions) };
 
-export const recordRefusal = (cache: PullCache, head: CommitId, reason: string | null, at: WallMs): PullCache => ({
+export const recordRefusal = (cache: PullCache, head: CommitId, cause: MergeRefusal | null, at: WallMs): PullCache => ({
   ...cache,
-  refusal: { head, reason, at, since: cache.refusal?.head === head ? cache.refusal.since : at },
+  refusal: { head, cause, at, since: cache.refusal?.head === head ? cache.refusal.since : at },
 });
 
 export interface PlanInput extends PullSnapshot {

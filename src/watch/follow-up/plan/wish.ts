@@ -21,7 +21,7 @@ export interface PullWish {
   readonly resumedAt: WallMs | null;
   /** When a person last wrote `/peer` or added the label. */
   readonly askedAt: WallMs | null;
-  /** The comments whose command the mesh has answered. They ask for nothing any more. */
+  /** The comments whose command the mesh has answered or refused. They ask for nothing any more. */
   readonly answeredIds: readonly number[];
   /** The comments whose command is older than the horizon. */
   readonly expiredIds: readonly number[];
@@ -45,10 +45,12 @@ interface WishFacts {
   readonly own: Wish;
   /** `own`, together with the commands on the parent of a part. */
   readonly wish: Wish;
+  /** The comments that were refused because their author had no write access. */
+  readonly refusedIds: readonly number[];
   readonly horizon: Horizon;
 }
 
-export function toPullWish({ tracked, commands, own, wish, horizon }: WishFacts): PullWish {
+export function toPullWish({ tracked, commands, own, wish, refusedIds, horizon }: WishFacts): PullWish {
   const pending = wish.standing.filter(({ at, answer }) => at >= horizon.at && answer === undefined);
   const runsAgents = tracked.task === null ? pending.some(isStart) : !wish.isStopped;
   const wantsMerge = pending.some(({ type, issue }) => type === 'merge' && issue === tracked.number);
@@ -63,7 +65,7 @@ export function toPullWish({ tracked, commands, own, wish, horizon }: WishFacts)
     unrecordedStop: own.isRepeatedStop && stop?.comment === null ? null : stop,
     resumedAt: wish.resumedAt,
     askedAt: (wish.startedAt ?? 0) >= horizon.at ? wish.startedAt : null,
-    answeredIds: idsOf(({ answer }) => answer !== undefined),
+    answeredIds: [...idsOf(({ answer }) => answer !== undefined), ...refusedIds],
     expiredIds: idsOf(({ at }) => at < horizon.at),
   };
 }

@@ -44,11 +44,11 @@ export const isAccepted = (input: PlanInput, state: ApprovalState, warning: Keye
   listAnsweredNotices(input, state).some((notice) => lists(notice, warning));
 
 /** Makes one warning of those that differ only in their check. */
-export const groupWarnings = (warnings: readonly KeyedWarning[]): readonly Warning[] =>
-  [...Map.groupBy(warnings, ({ warning }) => warning.type).values()].map((group) =>
-    group
-      .map(({ warning }) => warning)
-      .reduce((all, one) =>
-        'checks' in all && 'checks' in one ? { ...all, checks: [...all.checks, ...one.checks] } : all,
-      ),
+export function groupWarnings(keyed: readonly KeyedWarning[]): readonly Warning[] {
+  const warnings = keyed.map(({ warning }) => warning);
+  const checksOf = (type: Warning['type']) =>
+    warnings.flatMap((one) => (one.type === type && 'checks' in one ? one.checks : []));
+  return [...new Map(warnings.map((warning) => [warning.type, warning])).values()].map((warning) =>
+    'checks' in warning ? { ...warning, checks: checksOf(warning.type) } : warning,
   );
+}

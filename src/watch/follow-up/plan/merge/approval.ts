@@ -1,6 +1,6 @@
 /** Finds the approval to merge, and whether it still stands. It is read from the forge anew, so every PC sees the same. */
-import type { Review, RuleState } from '../../../../forge/reviews.ts';
-import type { WallMs } from '../../../../protocol/values/ids.ts';
+import type { Review, RuleState, TimelineEvent } from '../../../../forge/reviews.ts';
+import type { CommitId, WallMs } from '../../../../protocol/values/ids.ts';
 import { isRecheck, parsePullKey } from '../../../../protocol/values/task-key.ts';
 import type { EndOfApproval } from '../../../../view/merge-reason.ts';
 import type { TaskJson } from '../../../../view/task-json.ts';
@@ -11,8 +11,8 @@ import { listExhaustedThreads, listOpenRequests } from '../../pull-to-task.ts';
 import { buildFollowUpContext, withoutHandledComments } from '../context.ts';
 import { hasReceived, listWords, wasWithdrawn } from '../posts.ts';
 import { endOf } from '../recheck.ts';
-import type { PlanInput, PullQuery } from '../state.ts';
-import { findHeadAt, isPushListLagging, planPushesQuery, traceRepairs } from './heads.ts';
+import { type PlanInput, type PullQuery, queryIfStale } from '../state.ts';
+import { findHeadAt, gitRetryMs, isBefore, isPushListLagging, planPushesQuery, traceRepairs } from './heads.ts';
 
 export interface Approval {
   /** `command` is `/peer merge`. With `--auto-merge`, one is `implied` from the opening on if the branch requires only checks. */
@@ -81,17 +81,73 @@ export function judgeApprovals(input: PlanInput, demand: RuleState['demand'] | n
   return implied.type === 'given' ? implied : (state ?? implied);
 }
 
+/** A pull request may be closed and reopened between two polls. The mesh also asks right before it merges. */
+const resetTtlMs = 5 * 60_000;
+
 function judgeApproval(input: PlanInput, approval: Approval): ApprovalState | PullQuery {
   const end = (reason: EndOfApproval): ApprovalState => ({ type: 'ended', approval, reason });
   const comment = listWords(input).findLast((post) => isAfter(post, approval));
   if (comment !== undefined) return end({ type: 'newer-comment', by: comment.by });
   if (isBeforeStop(approval, input)) return end({ type: 'newer-stop' });
   if (approval.at < lastRequestTimeOf(input)) return end({ type: 'newer-request' });
+  const query = queryIfStale(input, 'lastReset', '', resetTtlMs);
+  if (query !== null) return query;
+  const reset = input.cache.queryResults.lastReset?.value;
+  if (reset && !isBefore(reset, momentOf(approval))) return end({ type: reset.type });
+  const traced = judgeCommits(input, approval);
+  const state = traced.type === 'ask' ? traced : judgeRepairs(input, traced);
+  const refusal = state.type === 'given' ? findEarlierRefusal(input, approval) : null;
+  return refusal === null ? state : end(refusal);
+}
+
+/** The topic of the comment that says that an approval has ended, in every version. */
+export const endTopicOf = ({ id }: Approval): string => `not merged ${id} ended`;
+
+/**
+ * What the mesh has called cancelled stays cancelled, even if the cause is deleted. Versions up to 0.2 also waited for
+ * checks that no longer count. Whoever was told so must not be surprised by a merge after an update.
+ */
+function findEarlierRefusal(input: PlanInput, approval: Approval): EndOfApproval | null {
+  const { notices, pull } = input;
+  const commandId = findMergeCommand(input)?.id ?? 0;
+  const blocked = new RegExp(`^not merged ${approval.id} (?:ci|(?:approval|startup|cancelled) ${pull.head})$`);
+  const overdue = new RegExp(`^(?:silence|missing-checks) ${pull.head} `);
+  if (notices.some(({ id, topic }) => blocked.test(topic) || (id > commandId && overdue.test(topic))))
+    return { type: 'older-rules' };
+  return notices.some(({ topic }) => topic === endTopicOf(approval)) ? { type: 'cancelled-earlier' } : null;
+}
+
+const momentOf = ({ type, id, at }: Approval): TimelineEvent => ({ at, ...(type === 'command' && { sequence: id }) });
+
+/** An approval covers the head that the person saw, the mesh's repairs of it, and clean merges of the base branch. */
+function judgeCommits(input: PlanInput, approval: Approval): ApprovalState | PullQuery {
   if (approval.type === 'implied') return { type: 'given', approval, repairs: [] };
-  const repairs = planPushesQuery(input) ?? traceRepairs(input, approval.commit || findHeadAt(input, approval.at));
-  if (repairs !== null) return 'type' in repairs ? repairs : { type: 'given', approval, repairs };
+  const query = planPushesQuery(input);
+  if (query !== null) return query;
+  const commit = approval.commit || findHeadAt(input, momentOf(approval));
+  const repairs = traceRepairs(input, commit);
+  if (repairs !== null)
+    return 'type' in repairs ? repairs : { type: 'given', approval: { ...approval, commit }, repairs };
   const mayStand = isPushListLagging(input) || input.cache.queryResults.cleanMerges?.value === null;
-  return mayStand ? { type: 'unknown' } : end({ type: 'newer-commit', commit: input.pull.head });
+  return mayStand
+    ? { type: 'unknown' }
+    : { type: 'ended', approval, reason: { type: 'newer-commit', commit: input.pull.head } };
+}
+
+/** A repair of somebody else's pull request must leave the approved change in place. */
+function judgeRepairs(input: PlanInput, state: ApprovalState): ApprovalState | PullQuery {
+  if (state.type !== 'given' || state.repairs.length === 0 || input.trackedPull.task !== null) return state;
+  const { approval, repairs } = state;
+  const commits = [approval.commit as CommitId, ...repairs.flatMap(({ result }) => result?.commit ?? [])];
+  const change = input.cache.queryResults.approvedChange?.value;
+  const ttlMs = change?.type === 'unknown' ? gitRetryMs : Infinity;
+  const query = queryIfStale(input, 'approvedChange', commits.join(), ttlMs, { commits });
+  if (query !== null || change === undefined || change.type === 'kept') return query ?? state;
+  if (change.type === 'undone')
+    return { type: 'ended', approval, reason: { type: 'change-undone', path: change.path } };
+  return change.isTransient
+    ? { type: 'unknown' }
+    : { type: 'ended', approval, reason: { type: 'newer-commit', commit: input.pull.head } };
 }
 
 /** GitHub dates some line comments up to 3 s after the review that they belong to. A later time is an edit. */

@@ -1,15 +1,18 @@
 /** What the mesh says on a pull request about the decision of `decideMerge`. The words are in `mergeTable`. */
 import { clip } from '../../../../base/lines.ts';
 import { sanitizeSummary } from '../../../../forge/text/summary.ts';
+import type { TaskKey } from '../../../../protocol/values/ids.ts';
 import type { MergeReason } from '../../../../view/merge-reason.ts';
 import { type Markdown, rowOf } from '../../../../view/text/merge-table.ts';
 import { describeMergeReason } from '../../../../view/text/merge-text.ts';
+import { noAgentTopicOf } from '../context.ts';
 import { commentOnce, formatCodeSpans, type PlanInput, type PullAction } from '../state.ts';
 import { areListed, groupWarnings, type KeyedWarning, toListTopic } from './acceptance.ts';
 import {
   type Approval,
   approvalOf,
   type CommandFlaw,
+  endTopicOf,
   findFlaw,
   findMergeCommand,
   listMergeCommands,
@@ -31,6 +34,10 @@ const markdown: Markdown = {
   },
 };
 
+/** Answers a need for an agent, which may not work on this pull request. */
+export const planNoAgentComment = (input: PlanInput, key: TaskKey, reason: MergeReason): PullAction | null =>
+  commentOnce(input, noAgentTopicOf(key), `**issue-mesh** has not started an agent. ${explain(input, reason)}`);
+
 export const planRequirementComment = (input: PlanInput): PullAction | null =>
   listRequirements(input)
     .map((reason) => {
@@ -47,11 +54,14 @@ export function planReasonComment(input: PlanInput, decision: MergeDecision, isA
   const flawComment = planFlawComment(input, approval);
   if (flawComment !== null || approval === undefined || reason === null) return flawComment;
   if (decision.warnings !== undefined) return planWarningList(input, decision.warnings, approval);
+  // Older versions named the topic after the released value. They have said what there is to say.
+  if (input.notices.some(({ topic }) => topic === `not merged ${approval.id} ${rowOf(reason.type).wire}`)) return null;
   if (!isCommentDue(input, reason, approval, isAtRest)) return null;
-  const { comment, hint } = rowOf(reason.type);
-  const needsAgent = input.isMergeOnly && comment === 'after-repairs' && reason.type !== 'draft';
+  const { needsPush, hint } = rowOf(reason.type);
+  const needsAgent = input.isMergeOnly && needsPush;
   const advice = needsAgent ? 'No agent is working on this pull request. To start one, comment `/peer`.' : hint;
-  const id = `not merged ${approval.id} ${topicOf(input, reason, decision)}`;
+  const id =
+    decision.approval?.type === 'ended' ? endTopicOf(approval) : `not merged ${approval.id} ${topicOf(input, reason)}`;
   return commentOnce(input, id, [notMerged, explain(input, reason), advice].filter(Boolean).join(' '));
 }
 
@@ -64,9 +74,9 @@ function planWarningList(input: PlanInput, warnings: readonly KeyedWarning[], ap
 }
 
 /** One approval gets one comment on each topic. A check's trouble is news again on each commit. */
-function topicOf({ pull }: PlanInput, reason: MergeReason, { approval }: MergeDecision): string {
-  if (approval?.type === 'ended') return 'ended';
-  return 'check' in reason || 'checks' in reason ? `${reason.type} ${pull.head}` : rowOf(reason.type).wire;
+function topicOf({ pull }: PlanInput, reason: MergeReason): string {
+  if ('check' in reason || 'checks' in reason) return `${reason.type} ${pull.head}`;
+  return reason.type;
 }
 
 function isCommentDue({ cache }: PlanInput, { type }: MergeReason, approval: Approval, isAtRest: boolean): boolean {

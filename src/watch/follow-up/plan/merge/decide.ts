@@ -6,6 +6,7 @@
 import type { RuleState } from '../../../../forge/reviews.ts';
 import { isRecheck } from '../../../../protocol/values/task-key.ts';
 import type { MergeReason } from '../../../../view/merge-reason.ts';
+import { rowOf } from '../../../../view/text/merge-table.ts';
 import { isEnded } from '../../../../view/text/task-text.ts';
 import { hasRunChecks } from '../../../../view/work.ts';
 import { findWaitingRequest } from '../context.ts';
@@ -14,6 +15,7 @@ import { type PlanInput, type PullQuery, queryIfStale } from '../state.ts';
 import { isHeld } from '../verdict.ts';
 import { groupWarnings, type KeyedWarning } from './acceptance.ts';
 import {
+  type Approval,
   type ApprovalState,
   approvalOf,
   findHoldLabel,
@@ -21,6 +23,7 @@ import {
   judgeApprovals,
   listDecisions,
 } from './approval.ts';
+import { findEndedBase, findLongLivedHead } from './branches.ts';
 import { isHeadSilent, judgeCi } from './ci.ts';
 import { listRequirements } from './requirements.ts';
 import { areOldFailuresAccepted, listResultWarnings, mayAcceptOldFailures } from './result-warnings.ts';
@@ -57,6 +60,12 @@ function toDecision(finding: Finding): MergeDecision {
 
 /** This function is pure. */
 export function decideMerge(input: PlanInput): MergeDecision {
+  const decision = applyRules(input);
+  const longLivedHead = decision.reason && rowOf(decision.reason.type).needsPush && findLongLivedHead(input);
+  return longLivedHead ? { ...decision, ...toDecision(longLivedHead) } : decision;
+}
+
+function applyRules(input: PlanInput): MergeDecision {
   const objection = findObjection(input);
   // A `/peer merge` that came too early leaves the mesh's draft as it is. Its author needs to hear why.
   if (objection?.type === 'draft' && mayAcceptOldFailures(input) && findMergeCommand(input)) {
@@ -72,11 +81,12 @@ export function decideMerge(input: PlanInput): MergeDecision {
   const finding =
     findChecksFileEdit(input, approval) ??
     findHold(input, approval) ??
+    (approval.type === 'given' ? findEndedBase(input) : null) ??
     findResultWarnings(input, approval) ??
     findQueueReason(input, approval) ??
     listRequirements(input)[0] ??
     (approval.type === 'given'
-      ? (findForgeReason(input, approval) ?? findRefusal(input) ?? findOwnStep(input))
+      ? (findForgeReason(input, approval) ?? findRefusal(input, approval.approval) ?? findOwnStep(input))
       : explainMissingApproval(input, rules));
   return { ...toDecision(finding), approval };
 }
@@ -168,16 +178,17 @@ function findCiReason(input: PlanInput, approval: ApprovalState): Finding {
 }
 
 /** Returns a reason while the mesh waits to ask the forge again for a merge or an update. */
-function findRefusal(input: PlanInput): Finding {
+function findRefusal(input: PlanInput, approval: Approval): Finding {
   const { pull, cache, now } = input;
   // A forge may accept an update, and then leave the head as it is.
   if ((pendingUpdateAgeMs(input) ?? 0) >= forgePatienceMs) return { type: 'update-failed' };
   if (cache.refusal?.head !== pull.head) return null;
-  const { since, at, reason } = cache.refusal;
+  const { since, at, cause } = cache.refusal;
+  if (cause?.kind === 'final' && approval.at <= at) return { type: 'merge-impossible', message: cause.reason };
   if (now - at >= Math.min(Math.max(at - since, retryDelayMs.min), retryDelayMs.max)) return null;
-  return reason === null && at - since < forgePatienceMs
+  return cause?.kind !== 'fixable' && at - since < forgePatienceMs
     ? { type: 'forge-pending' }
-    : { type: 'merge-refused', message: reason };
+    : { type: 'merge-refused', message: cause?.reason ?? null };
 }
 
 /** Returns the next of the mesh's own steps. */

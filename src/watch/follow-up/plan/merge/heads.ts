@@ -1,5 +1,5 @@
 /** The commits that a pull request has had as its head, and how each came from the one before. */
-import type { Push } from '../../../../forge/reviews.ts';
+import type { Push, TimelineEvent } from '../../../../forge/reviews.ts';
 import { type CommitId, wallMs } from '../../../../protocol/values/ids.ts';
 import { parsePullKey } from '../../../../protocol/values/task-key.ts';
 import type { TaskJson } from '../../../../view/task-json.ts';
@@ -9,7 +9,7 @@ import { type PlanInput, type PullQuery, queryIfStale } from '../state.ts';
 
 /** How long a forge may take to list a push. */
 const pushLagMs = 2 * 60_000;
-const gitRetryMs = 5 * 60_000;
+export const gitRetryMs = 5 * 60_000;
 
 /** Returns the pushes that the forge lists, or else the latest possible times of those that the mesh knows. */
 function listKnownPushes({ pull, work, cache }: PlanInput): readonly Push[] {
@@ -37,10 +37,16 @@ export function listHeads(input: PlanInput): readonly Push[] {
   return known.at(-1)?.commit === commit ? known : [...known, { commit, at: seenAt(input) }];
 }
 
-/** A push in the same second counts as later. */
-export function findHeadAt(input: PlanInput, time: number): CommitId | undefined {
-  const first = findOpeningStep(input.work)?.result?.commit ?? undefined;
-  return listHeads(input).findLast(({ at }) => at < time)?.commit ?? first;
+/** In doubt, an event in the same second is not earlier. */
+export const isBefore = (event: TimelineEvent, other: TimelineEvent): boolean =>
+  event.at === other.at ? (event.sequence ?? Infinity) < (other.sequence ?? 0) : event.at < other.at;
+
+/** A push in the same second counts as later, unless the timeline lists it first or the pull request began with it. */
+export function findHeadAt(input: PlanInput, moment: TimelineEvent): CommitId | undefined {
+  const [firstPush] = input.cache.queryResults.pushes?.value ?? [];
+  const openedWith = firstPush !== undefined && firstPush.at <= input.pull.openedAt ? firstPush.commit : undefined;
+  const first = findOpeningStep(input.work)?.result?.commit ?? openedWith;
+  return listHeads(input).findLast((push) => isBefore(push, moment))?.commit ?? first;
 }
 
 export const hasNote = ({ history }: TaskJson): boolean => history.some(({ event }) => event === 'note');

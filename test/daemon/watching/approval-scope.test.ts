@@ -1,0 +1,157 @@
+/** An approval merges what the person has seen, into the branch that they have seen. */
+import { describe, expect, test } from 'vitest';
+import { commitFiles, git } from '../../support/git/repository.ts';
+import { startWithOthersPull, startWithPull, updateBranch } from './open-pull.ts';
+
+const start = () => startWithPull({ requiredChecks: [] }, false);
+type Mesh = Awaited<ReturnType<typeof start>>;
+
+const reportLint = (mesh: Mesh, conclusion: 'success' | 'failure' | null) =>
+  mesh.github.discussion().check(mesh.head(), [{ name: 'lint', log: null, conclusion }]);
+
+function retarget(mesh: Mesh, base: string): void {
+  git(mesh.bare, 'branch', base, 'main');
+  mesh.github.retargetPull(mesh.number, base);
+}
+
+function closeAndReopen({ github, number }: Mesh): void {
+  github.closePull(number);
+  github.reopenPull(number);
+}
+
+describe.each([
+  ['retargeted', (mesh: Mesh) => retarget(mesh, 'staging')],
+  ['reopened', closeAndReopen],
+])('a pull request that was %s', (reason, change) => {
+  test('needs a new `/peer merge`, also if no poll has seen the change', async () => {
+    await using mesh = await start();
+    reportLint(mesh, null);
+    await mesh.say('/peer merge');
+    expect(await mesh.reason()).toBe('checks-running');
+    change(mesh);
+    reportLint(mesh, 'success');
+    expect([await mesh.reason(), mesh.notices()]).toEqual([reason, [expect.stringContaining('a new `/peer merge`')]]);
+    await mesh.say('/peer merge');
+    expect(await mesh.reason()).toBe('merged');
+  });
+
+  test('needs an approval where `--auto-merge` needed none', async () => {
+    await using mesh = await startWithPull();
+    change(mesh);
+    mesh.passCi();
+    expect(await mesh.reason()).toBe(reason);
+  });
+});
+
+test('an approval in the second in which the pull request was opened counts', async () => {
+  await using mesh = await startWithOthersPull();
+  git(mesh.bare, 'branch', 'quick', mesh.commit);
+  const number = mesh.github.openPull({ title: 'Quick', head: 'quick', base: 'main' });
+  mesh.github.pulls();
+  mesh.github.comment(number, 'anna', '/peer merge');
+  await mesh.settle();
+  expect([mesh.submitted(), mesh.github.comments(number).length]).toMatchObject([[{ why: 'recheck', number }], 1]);
+});
+
+describe('what was refused stays refused', () => {
+  test.each(['/peer merge', '/peer use cents', '/peer stop'])('%s, once its author may write', async (command) => {
+    await using mesh = await start();
+    await mesh.say(command, 'eve');
+    await mesh.settle();
+    mesh.github.setAccess('eve', 'write');
+    await mesh.clock.pass(10 * 60_000);
+    await mesh.say('Welcome, Eve.');
+    expect(await mesh.reason()).toBe('not-approved');
+    const pollElsewhere = mesh.start('beta');
+    await mesh.say('Anything else?');
+    for (const _ of [1, 2]) await pollElsewhere();
+    expect([mesh.pull().state, mesh.submitted(), mesh.notices()]).toEqual(['open', [], []]);
+    await mesh.say('/peer merge', 'eve');
+    expect(await mesh.reason()).toBe('merged');
+  });
+
+  test('but a stranger’s reaction refuses nothing', async () => {
+    await using mesh = await start();
+    mesh.github.react(mesh.number, await mesh.say('/peer merge'), 'eve', 'confused');
+    expect(await mesh.reason()).toBe('merged');
+  });
+
+  test('an approval that a comment has cancelled, once that comment is deleted', async () => {
+    await using mesh = await start();
+    await mesh.say('/peer merge');
+    const id = await mesh.say('Wait.');
+    await mesh.settle();
+    mesh.github.removeComment(id);
+    expect([await mesh.reason(), mesh.notices().length]).toEqual(['cancelled-earlier', 1]);
+  });
+});
+
+test.each([
+  ['keeps the update', { 'caller.js': 'new' }, 'merged'],
+  ['goes back to the old version', { 'vendor.js': null, 'NOTES.md': 'It has a bug.' }, 'change-undone'],
+])('an approved update whose repair %s', async (_, files, outcome) => {
+  await using mesh = await startWithOthersPull();
+  commitFiles(mesh.bare, updateBranch, { 'vendor.js': 'v2' });
+  await mesh.say('/peer');
+  await mesh.say('/peer merge');
+  await mesh.settle();
+  mesh.endStep({ verified: false });
+  await mesh.settle();
+  expect(mesh.openStep()?.prompt).toMatch(/Leave its change in place.*ask what to do/);
+  commitFiles(mesh.bare, updateBranch, files);
+  mesh.endStep();
+  expect(await mesh.reason()).toBe(outcome);
+  if (outcome === 'merged') return;
+  expect(mesh.notices().at(-1)).toContain('the approved change in `vendor.js`');
+  await mesh.say('/peer merge');
+  expect(await mesh.reason()).toBe('merged');
+});
+
+describe('a pull request from a long-lived branch', () => {
+  async function startWithRelease(isStrict = false) {
+    const mesh = await startWithOthersPull(false, { isStrict });
+    mesh.github.protectBranches(updateBranch);
+    return mesh;
+  }
+
+  test('is not updated, and the mesh says who must do it', async () => {
+    await using mesh = await startWithRelease(true);
+    mesh.push('main');
+    await mesh.say('/peer merge');
+    expect([await mesh.reason(), mesh.head()]).toEqual(['long-lived-head', mesh.commit]);
+    expect(mesh.notices()).toEqual([expect.stringContaining('Make the change yourself')]);
+  });
+
+  test('gets no agent, and the answered request does not block the merge', async () => {
+    await using mesh = await startWithRelease();
+    await mesh.say('/peer fix the typo');
+    await mesh.settle();
+    expect(mesh.notices()).toEqual([expect.stringContaining('has not started an agent')]);
+    await mesh.say('/peer merge');
+    await mesh.settle();
+    mesh.endStep();
+    expect([await mesh.reason(), mesh.submitted()]).toMatchObject(['merged', [{ why: 'recheck' }]]);
+  });
+});
+
+test.each([
+  ['is open', () => {}, 'merged'],
+  ['was merged', ({ github }: Mesh, pull: number) => github.mergePull(pull), 'base-ended'],
+  ['was closed', ({ github }: Mesh, pull: number) => github.closePull(pull), 'base-ended'],
+  [
+    'was merged, but which is long-lived',
+    ({ github }: Mesh, pull: number) => [github.mergePull(pull), github.protectBranches('first')],
+    'merged',
+  ],
+])('a merge into a branch whose own pull request %s', async (_, end, outcome) => {
+  await using mesh = await start();
+  retarget(mesh, 'first');
+  const below = mesh.github.openPull({ title: 'First', head: 'first', base: 'main' });
+  reportLint(mesh, null);
+  await mesh.say('/peer merge');
+  await mesh.settle();
+  end(mesh, below);
+  reportLint(mesh, 'success');
+  expect(await mesh.reason()).toBe(outcome);
+  expect(mesh.notices()).toEqual(outcome === 'merged' ? [] : [expect.stringContaining(`belongs to #${below}`)]);
+});
