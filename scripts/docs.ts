@@ -1,8 +1,9 @@
-/** Writes the generated documents. Run it after changing a command's help, a setting, a variable or a field. */
+/** Writes the generated documents. Run it after changing a command's help, a setting, a variable, a field or a merge reason. */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { withRequestTable } from './docs/api.ts';
 import { commandsPage } from './docs/commands.ts';
 import { configurationPage } from './docs/configuration.ts';
+import { withReasonTable } from './docs/merge-rules.ts';
 import { howToGoOn, record } from './surface/record.ts';
 import { surface } from './surface/surface.ts';
 
@@ -10,6 +11,8 @@ writeFileSync(new URL('../docs/reference/commands.md', import.meta.url), await c
 writeFileSync(new URL('../docs/reference/configuration.md', import.meta.url), configurationPage());
 const apiPage = new URL('../docs/reference/api.md', import.meta.url);
 writeFileSync(apiPage, withRequestTable(readFileSync(apiPage, 'utf8')));
+const mergeRulesPage = new URL('../docs/reference/merge-rules.md', import.meta.url);
+writeFileSync(mergeRulesPage, withReasonTable(readFileSync(mergeRulesPage, 'utf8')));
 
 const broken = record(await surface());
 if (broken.length > 0) {

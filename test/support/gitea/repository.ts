@@ -133,7 +133,7 @@ export class GiteaRepository {
     fields: { title?: string; body?: string; state?: string; base?: string },
     by = this.#gitea.bob,
   ) {
-    await by.send('PATCH', `${this.path}/issues/${issue}`, fields);
+    await by.send('PATCH', `${this.path}/${fields.base ? 'pulls' : 'issues'}/${issue}`, fields);
   }
 
   /** Creates the label if it is missing. */
