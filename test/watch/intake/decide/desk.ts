@@ -71,7 +71,11 @@ const pulls: Readonly<Record<number, PullState>> = {
 };
 
 const hasWriteAccess = async (login: string): Promise<boolean> => login === 'anna' || login === 'mesh';
-const forge = { name: watch, server: { fetchLoginName: async () => 'mesh' }, tracker: { hasWriteAccess } };
+const forge = {
+  name: watch,
+  server: { fetchLoginName: async () => 'mesh' },
+  tracker: { hasWriteAccess, listReactions: async () => [] },
+};
 
 async function readFacts(items: readonly Item[], isPull: boolean, { rounds = [], now = day(20) }: Partial<PullFacts>) {
   const reader = new TimelineReader({
