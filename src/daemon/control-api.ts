@@ -6,6 +6,7 @@ import type { HttpApi } from '../peer/control/http/server.ts';
 import { nodeJson } from '../peer/control/json.ts';
 import { serveControl } from '../peer/control/server.ts';
 import { socketPath } from '../peer/home/socket.ts';
+import { resumingLostWatches } from './checks/lost-store.ts';
 import { pageHandlers } from './http-api.ts';
 import { memberHandlers } from './mesh/routes.ts';
 import { askForge, forgeHandlers } from './requests/forge.ts';
@@ -47,7 +48,7 @@ export async function serveControlApi(
     },
     completeDraft: (draft) => withServer(draft, context.env),
     createDraft: createDraftBuilder(context, service),
-    ...(watcher && { watchService: watcher, persistPause: createPauseSaver(home, log) }),
+    ...(watcher && { watchService: resumingLostWatches(watcher, home), persistPause: createPauseSaver(home, log) }),
   });
   resources.defer(() => control.close());
   httpApi?.serve(control.fetch);

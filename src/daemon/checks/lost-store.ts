@@ -1,7 +1,9 @@
 import { spawnJob } from '../../base/supervisor.ts';
+import type { WatchService } from '../../peer/control/watches.ts';
 import type { Home } from '../../peer/home/home.ts';
-import { recordWatches } from '../../peer/home/store-loss.ts';
+import { findWatchGapStart, recordWatches } from '../../peer/home/store-loss.ts';
 import type { PeerService } from '../../peer/service.ts';
+import { wallMs } from '../../protocol/values/ids.ts';
 
 /** Keeps the copy of the watches' names current, so that a lost store can name them. Returns a function that stops. */
 export function trackWatches(home: Home, service: Pick<PeerService, 'view' | 'subscribe'>): () => void {
@@ -19,3 +21,17 @@ export function trackWatches(home: Home, service: Pick<PeerService, 'view' | 'su
   schedule();
   return service.subscribe(({ type }) => (type === 'watches' || type === 'peer-up' ? schedule() : undefined));
 }
+
+/** Lets a watch that replaces a lost one begin at the loss, so that the labels and commands since then count. */
+export const resumingLostWatches = (watches: WatchService, home: Home): WatchService => ({
+  ...watches,
+  prepare: async (request, existing) => {
+    const { watch, notes } = await watches.prepare(request, existing);
+    const gapStart = existing === null ? findWatchGapStart(home, `${watch.owner}/${watch.name}`) : undefined;
+    if (gapStart === undefined) return { watch, notes };
+    return {
+      watch: { ...watch, since: wallMs(Math.min(watch.since, gapStart)) },
+      notes: ['labels and commands from after the loss of the store start work now, without --backlog', ...notes],
+    };
+  },
+});

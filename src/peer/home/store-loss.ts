@@ -2,15 +2,17 @@
  * Remembers that this PC has lost its store, until the data is back. Watches are named, but not restored: without its
  * tasks, the peer would start the issues of the last two weeks again.
  */
+
 import { existsSync, readFileSync } from 'node:fs';
 import { z } from 'zod';
+import { lstatOrNull } from '../../base/files/inspect.ts';
 import { cleanUp } from '../../base/files/remove.ts';
 import type { LostStoreProblem } from '../problems.ts';
 import { writeAtomically } from './files.ts';
 import type { Home } from './home.ts';
 
 const namesSchema = z.array(z.string());
-const lossSchema = z.object({ cause: z.string(), repositories: namesSchema });
+const lossSchema = z.object({ cause: z.string(), repositories: namesSchema, lastWriteAt: z.number().optional() });
 
 /** Returns null if the file is missing or damaged. */
 function readJson<T>(path: string, schema: z.ZodType<T>): T | null {
@@ -23,14 +25,21 @@ function readJson<T>(path: string, schema: z.ZodType<T>): T | null {
 
 export function readStoreLoss({ storeLoss: file }: Home): readonly LostStoreProblem[] {
   const loss = readJson(file, lossSchema);
-  return loss === null ? [] : [{ type: 'store-lost', ...loss, file }];
+  return loss === null ? [] : [{ type: 'store-lost', cause: loss.cause, repositories: loss.repositories, file }];
+}
+
+/** Returns when the store was last written, if the repository's watch was lost with it. No task is newer than that. */
+export function findWatchGapStart(home: Home, repository: string): number | undefined {
+  const loss = readJson(home.storeLoss, lossSchema);
+  return loss?.repositories.includes(repository) ? loss?.lastWriteAt : undefined;
 }
 
 /** @throws HomeError */
 export async function recordStoreLoss(home: Home, cause: string): Promise<void> {
   const stillMissing = readJson(home.storeLoss, lossSchema)?.repositories ?? [];
   const repositories = [...new Set([...stillMissing, ...(readJson(home.watchedNames, namesSchema) ?? [])])];
-  await writeAtomically(home.storeLoss, JSON.stringify({ cause, repositories }));
+  const lastWriteAt = Math.ceil(lstatOrNull(`${home.store}.writes`)?.mtimeMs ?? Date.now());
+  await writeAtomically(home.storeLoss, JSON.stringify({ cause, repositories, lastWriteAt }));
 }
 
 /**

@@ -15,7 +15,12 @@ it('the only PC says which watch a power cut has cost it, until the repository i
   for (const command of ['status', 'doctor'])
     expect(await said(command)).toMatch(/no longer watches acme\/widgets.*`peer watch --repo acme\/widgets`/);
 
+  scene.github.label(7, 'peer', 'acme');
+  const labelledAt = Date.now();
+  // GitHub's times have whole seconds.
+  await waitFor('the label is older than a new watch', () => Date.now() > labelledAt + 2_000);
   await alpha.json(['watch', '--repo', slug]);
+  await waitFor('the label from the gap starts a task', async () => (await alpha.status()).tasks.length === 1);
   await waitFor('the warning is gone', async () => !(await said('status')).includes('no longer watches'));
   // The mesh's final search for leaked secrets cannot open a damaged store.
   const [damaged = 'none'] = readdirSync(alpha.home).filter((name) => name.startsWith('store.damaged-'));
