@@ -49,7 +49,7 @@ const parts: readonly (readonly [string, () => Promise<readonly Figure[]>])[] = 
   ['beside the release: failover', () => failoverBesideRelease(quick ? 2 : 7)],
   ['a tested task', () => testedTasks(quick ? 2 : 5, quick ? 0.1 : 1, values.project)],
   ['an application', () => applicationTasks(quick ? 2 : 5)],
-  ['work that is not repeated', () => repeatedWork(quick ? 5 : 20, quick ? 5 : 30)],
+  ['work that is not repeated', () => repeatedWork(quick ? 5 : 20)],
   ['a comment on Gitea', () => commentToAgent(quick ? 3 : 10)],
   ['another repository, on Gitea', () => taskWithOtherRepository(quick ? 3 : 9)],
   ['an issue in parts, on Gitea', () => partsAtOnce(quick ? 20 : 60)],

@@ -8,8 +8,8 @@ import { Mesh } from '../../test/support/mesh.ts';
 import { type Figure, figure } from './figures.ts';
 
 /** The steps sleep, so that the figures show what is repeated, and depend little on the machine. */
-export async function repeatedWork(suiteSeconds: number, buildSeconds: number): Promise<readonly Figure[]> {
-  const figures = [...(await breakingChange(suiteSeconds)), ...(await firstBuild(buildSeconds))];
+export async function repeatedWork(suiteSeconds: number): Promise<readonly Figure[]> {
+  const figures = await breakingChange(suiteSeconds);
   return [...figures, figure('load of the machine meanwhile', loadavg()[1] ?? Number.NaN, '')];
 }
 
@@ -66,22 +66,5 @@ async function breakingChange(suiteSeconds: number): Promise<readonly Figure[]> 
       (22 * suiteSeconds) / 10 + 3,
     ),
     figure(`a suite of ${suiteSeconds} s: runs until then`, runs.length, '', 2),
-  ];
-}
-
-async function firstBuild(buildSeconds: number): Promise<readonly Figure[]> {
-  await using pc = await startPc();
-  const job = { 'runs-on': 'ubuntu-latest', steps: [{ run: 'sh build.sh' }, { run: 'make test' }] };
-  const repository = pc.createRepository({
-    '.github/workflows/ci.yml': JSON.stringify({ on: 'pull_request', jobs: { test: job } }),
-    Makefile: 'test:\n\t@test -e out/a.c && echo ok 1\n',
-    'build.sh': `[ -d out ] || { ${pc.report('cold')}; sleep ${buildSeconds}; mkdir out; }; cp -u *.c out/`,
-    'a.c': 'good',
-  });
-  const startedAt = performance.now();
-  await pc.runTask(repository, 'Add a note');
-  return [
-    figure(`a build of ${buildSeconds} s: the first task`, (performance.now() - startedAt) / 1_000, 's'),
-    figure(`a build of ${buildSeconds} s: times paid in it`, pc.events.length, '', 1),
   ];
 }

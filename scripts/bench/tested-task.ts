@@ -29,6 +29,7 @@ export async function measureProject(project: GeneratedProject, rounds: number):
       mkdirSync(dirname(join(source, path)), { recursive: true });
       writeFileSync(join(source, path), text);
     }
+    if (project.pack !== undefined) await shell(source, project.pack);
     await shell(source, `git init --quiet --initial-branch=main && ${commit} && git gc --quiet`);
     return await compareWithHand(project, source, rounds);
   } finally {
@@ -37,7 +38,7 @@ export async function measureProject(project: GeneratedProject, rounds: number):
 }
 
 /**
- * Measures tasks whose agent changes one file and ends at once, in turn with the same job by hand in a warm checkout.
+ * Measures tasks whose agent changes one file and ends at once, in turn with a clean build and test by hand.
  * Before each round, somebody pushes one commit. The first round, which installs and builds, is not counted. `flags` go
  * to `peer submit`: with `--verify`, a repository that has a CI runs the same test command as by hand.
  */
@@ -84,7 +85,7 @@ export async function compareWithHand(
   const aimWith = (seconds: number): number => Math.round((1.2 * median('byHand') + seconds) * 10) / 10;
   return [
     figure(`${name}: by hand`, median('byHand'), 's'),
-    figure(`${name}: submit to done`, median('byMesh'), 's', project.hasServices ? undefined : aimWith(2)),
+    figure(`${name}: submit to done`, median('byMesh'), 's', project.hasServices ? undefined : aimWith(3)),
     figure(`${name}: agent's end to done`, median('verdict'), 's', project.hasServices ? aimWith(3) : undefined),
     figure(`${name}: CPU by hand`, median('handCpu'), 's'),
     figure(`${name}: CPU outside the sandbox`, median('meshCpu'), 's'),

@@ -24,19 +24,25 @@ export interface InstallCommand extends ProjectCommand {
    * outdated lock file.
    */
   readonly fallbacks?: readonly ProjectCommand[];
+  /** Set if the install also compiles the project. That part is incremental, and the tests do it by themselves. */
+  readonly isCompiling?: true;
   /**
-   * Repeats the part of the install that depends on the sources, such as compiling. It runs if the base was installed
-   * at another commit.
+   * The repository's own install scripts. They run after the install, so that their output can be told from the
+   * packages. During the install, `inertManifests` stand in for the real manifests, by their path in the clone.
    */
-  readonly refresh?: ProjectCommand;
-  /** Set if the tests do by themselves what `refresh` does. */
-  readonly isRefreshedByTests?: true;
+  readonly ownScripts?: { readonly command: ProjectCommand; readonly inertManifests: Readonly<Record<string, string>> };
+  /** Set if only a new install can make again what the packages' scripts generate outside of the packages. */
+  readonly mayGenerate?: true;
+  /** The folders of the clone that the install copies among the packages. */
+  readonly copiedFolders?: readonly string[];
 }
 
 export interface TestSuite extends ProjectCommand {
   /** Runs before the tests. A build shared by several suites runs once. */
   readonly build?: ProjectCommand;
-  /** Runs in the setup, and builds what the suite would otherwise build by itself. Defaults to `build`. */
+  /** Set if the tests may not need the part of `build` that fails, so that they run all the same. */
+  readonly runsAfterFailedBuild?: true;
+  /** Builds for the agent what the suite would otherwise build by itself. Defaults to `build`. */
   readonly prebuild?: ProjectCommand;
   /** What the agent's prompt names as the command, if `name` alone would not work. */
   readonly promptLine?: string;
@@ -81,8 +87,14 @@ export interface Ecosystem {
   readonly lockFiles?: Readonly<Record<string, string>>;
   /** What its tools generate, and not every project ignores. It is never committed. */
   readonly ignored?: readonly string[];
-  /** Its caches below the home folder, which hold no settings or credentials. The warm checkout keeps them. */
+  /** Where it keeps downloads below the home folder, without settings or credentials. The warm checkout has them. */
   readonly homeCaches?: readonly string[];
+  /** The same for the folders in `sharedCacheFolders`, by their name. */
+  readonly sharedCaches?: readonly string[];
+  /** Returns what was made from the repository's own code in those caches. `glob` searches the home folder. */
+  readonly findOwnHomeFiles?: (glob: (pattern: string) => readonly string[]) => readonly string[];
+  /** The command that makes its tool forget the results of earlier tests. */
+  readonly expireResultsLine?: string;
   /** Whether the repository root is a project even without a marker file. */
   readonly isImplicitRootProject?: (root: Tree) => boolean;
   /**
@@ -95,14 +107,20 @@ export interface Ecosystem {
    * folder in its manifest.
    */
   readonly testsAllProjects?: true;
-  /** What an install puts into a project. It holds none of the project's own files. A name may begin with `*`. */
+  /** The names of the files and folders in which an install puts third-party packages. The checks keep them. */
   readonly installed?: readonly string[];
-  /** The folders of a project that their tool validates. The warm checkout keeps what a rehearsal leaves there. */
+  /** Globs for what third-party packages generate from the repository's code, relative to an `installed` folder. */
+  readonly ownInstalledFiles?: readonly string[];
+  /** The folders of a project that its tool builds in. The agent gets what a baseline run leaves there. */
   readonly caches?: readonly string[];
+  /** Returns the third-party part of the project's build folder. The checks keep it. */
+  readonly listCompiledPackages?: (project: Tree) => Promise<readonly string[]>;
   readonly findInstallCommand: (project: Tree) => Promise<InstallCommand | null>;
+  /** Returns the command that repeats the part of the install that depends on the sources. Reads the installed files. */
+  readonly findRefreshCommand?: (project: Tree) => Promise<ProjectCommand | null>;
   /**
    * Returns the test suites to run. `changedPaths` are relative to the project; null selects all suites. `unbuiltPaths`
-   * have changed since the last build; null or absent means that nothing is built.
+   * have changed since the last build of the agent's clone; null or absent means that nothing is built.
    */
   readonly findSuites: (
     project: Tree,

@@ -1,5 +1,4 @@
 import { posix } from 'node:path';
-import { shellQuote } from '../base/console-text.ts';
 import { escapeRegExp } from '../base/lines.ts';
 import {
   createCommand,
@@ -8,7 +7,8 @@ import {
   type ProjectCommand,
   type TestSuite,
 } from './ecosystem.ts';
-import { findInstallScripts, lacksBuildOutput, needsBuild, testFilePattern } from './node-build.ts';
+import { lacksBuildOutput, needsBuild, testFilePattern } from './node-build.ts';
+import { findInstallScripts, findOwnInstallParts, inPackage } from './node-install.ts';
 import {
   dependenciesOf,
   findAffectedMembers,
@@ -40,6 +40,7 @@ export const javascript: Ecosystem = {
   ),
   ignored: ['node_modules', '.nyc_output', '.next', '.nuxt', '.turbo', '*.tsbuildinfo'],
   homeCaches: ['.npm/_cacache', '.local/share/pnpm', 'Library/pnpm', '.yarn/berry', '.bun/install/cache'],
+  sharedCaches: ['yarn', 'Yarn', 'pnpm', 'node', 'node-gyp', 'ms-playwright', 'Cypress', 'puppeteer', 'prisma'],
   summaryLines: [
     // node:test and tape; mocha, ava and Bun; jest and vitest; Jasmine; Playwright
     /^[#ℹ] pass (?<tests>\d+)$/,
@@ -60,7 +61,8 @@ export const javascript: Ecosystem = {
     /^(?<failed>\d+) (?:failing|(?:tests? )?failed|fail)$/,
     /^Tests:? (?<failed>\d+) failed/,
   ],
-  installed: ['node_modules', '.yarn', '.pnp.cjs', '.pnp.loader.mjs'],
+  installed: ['node_modules', '.yarn', '.pnp.cjs', '.pnp.loader.mjs', ...Object.values(lockFiles).flat()],
+  ownInstalledFiles: ['.prisma', '.{pnpm,bun}/@prisma+client*/node_modules/.prisma'],
   isSeparateProject: async (inner, outer) => {
     const { manifest } = await readPackage(inner);
     // A manifest may only set the `type` of its folder's files.
@@ -118,8 +120,9 @@ async function findInstallCommand(root: NodePackage): Promise<InstallCommand | n
   const hasLockFile = tree.has(...lockFiles[manager]);
   const members = await readMembers(root);
   const hasDependencies = Object.keys(dependenciesOf(manifest)).length > 0 || members.length > 0;
-  const refresh = createInstallScriptsCommand(root, manager, members);
-  if (!hasLockFile && !hasDependencies && refresh === null) return null;
+  const isModernYarn = manager === 'yarn' && !(await isYarnClassic(root));
+  const ownParts = await findOwnInstallParts({ root, members, manager, isModernYarn });
+  if (!hasLockFile && !hasDependencies && ownParts.ownScripts === undefined) return null;
   const [strictLine, lenientLine] = await getInstallCommandLines(root, manager);
   // Yarn Plug'n'Play creates `.pnp.cjs` instead of node_modules.
   const isPnp =
@@ -129,24 +132,8 @@ async function findInstallCommand(root: NodePackage): Promise<InstallCommand | n
     ...createCommand(tree, hasLockFile ? strictLine : lenientLine),
     ...(hasDependencies && { outputPath: manager === 'yarn' && isPnp ? '.pnp.cjs' : 'node_modules' }),
     ...(hasLockFile && { fallbacks: [createCommand(tree, lenientLine)] }),
-    ...(refresh !== null && { refresh }),
+    ...ownParts,
   };
-}
-
-const inPackage = (root: NodePackage, { tree }: NodePackage, line: string): string =>
-  `(cd ${shellQuote(`./${posix.relative(root.tree.folder, tree.folder)}`)} && ${line})`;
-
-function createInstallScriptsCommand(root: NodePackage, manager: PackageManager, members: readonly NodePackage[]) {
-  const scripts = [...inDependencyOrder(members), root].flatMap((pkg) =>
-    // `run install` also runs `postinstall`.
-    findInstallScripts(pkg.manifest)
-      .filter((name) => name !== 'postinstall' || !pkg.manifest.scripts.install || manager === 'yarn')
-      .map((name) => ({ pkg, name: `${manager} run ${name}` })),
-  );
-  const line = scripts.map(({ pkg, name }) => inPackage(root, pkg, name)).join(' && ');
-  return line === ''
-    ? null
-    : createCommand(root.tree, [...new Set(scripts.map(({ name }) => name))].join(' && '), line);
 }
 
 /** Yarn 2 and later run no `pretest` or `posttest`, unlike every other package manager. */

@@ -29,12 +29,12 @@ export async function findMakeLints(project: Tree): Promise<readonly ProjectComm
   return targets.filter((_, index) => areDefined[index]).map((target) => createCommand(project, `make ${target}`));
 }
 
-/** Returns the Makefile's tests. The setup builds `all` or `build`, and not the first target, which may do anything. */
+/** Returns the Makefile's tests. Their build is `all` or `build`, and not the first target, which may do anything. */
 export async function findMakeSuite(project: Tree): Promise<TestSuite | null> {
   const suite = await findMakeTestCommand(project);
   for (const target of ['all', 'build']) {
     if (suite !== null && (await hasTarget(project, target)))
-      return { ...suite, prebuild: createCommand(project, `make ${target}`) };
+      return { ...suite, build: createCommand(project, `make ${target}`), runsAfterFailedBuild: true };
   }
   return suite;
 }

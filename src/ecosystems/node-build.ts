@@ -1,13 +1,10 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import type { NodePackage, PackageJson } from './node-package.ts';
+import { findInstallScripts } from './node-install.ts';
+import type { NodePackage } from './node-package.ts';
 
 export const testFilePattern = /(?:^|[/.])(?:tests?|spec|__tests__)(?:[/.].*)?\.[cm]?[jt]sx?$/;
 const outputFolderPattern = '(?:dist|build|lib|out|cjs|esm)';
-
-/** Returns the scripts that an install runs. Any of them may read the sources. */
-export const findInstallScripts = ({ scripts }: PackageJson): readonly string[] =>
-  ['install', 'postinstall', 'prepare'].filter((name) => scripts[name]);
 
 /**
  * Whether the `build` script must run before the tests. Avoids needless builds, which can take minutes or require

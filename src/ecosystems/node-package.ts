@@ -21,6 +21,7 @@ const manifestSchema = z.object({
   workspaces: z.union([globsSchema, packagesFieldSchema]).catch([]),
   main: z.string().catch(''),
   exports: z.unknown().optional(),
+  bin: z.unknown().optional(),
 });
 
 export type PackageJson = z.infer<typeof manifestSchema>;

@@ -9,6 +9,7 @@ import {
 } from './ecosystem.ts';
 import { findMakeTestCommand } from './makefile.ts';
 import { findFoldersMatching } from './node-package.ts';
+import { findReinstallCommand } from './python-packages.ts';
 import { folderOf, type Tree } from './tree.ts';
 
 const testFilePattern = /(?:^|\/)(?:test_[^/]*|[^/]*_test|tests?)\.py$/;
@@ -43,6 +44,9 @@ export const python: Ecosystem = {
     '.pdm-build',
   ],
   homeCaches: ['.local/share/uv/python'],
+  sharedCaches: ['pip', 'uv', 'pypoetry', 'pdm', 'pre-commit'],
+  // uv keys the wheel of a local package by its manifest.
+  findOwnHomeFiles: (glob) => glob('{.cache,Library/Caches}/uv/sdists-*/{path,editable}'),
   summaryLines: [
     // pytest; unittest, which reports the tests that did not pass on a second line
     /^[= ]*(?:\d+ \w+, )*?(?:(?<tests>\d+) passed.*|\d+ (?:x?failed|skipped|deselected)(?:, \d+ warnings?)?) in [\d.]+s/,
@@ -55,11 +59,12 @@ export const python: Ecosystem = {
   failLines: [/^[= ]*(?=\d+ (?:failed|passed).* in [\d.]+s)(?:(?<failed>\d+) failed)?(?:.* (?<errors>\d+) error)?/],
   // `pytest -qq`
   progressLine: /^([.sxXFER]+) \[ ?\d+%\]$/,
-  installed: ['.pdm-build', '.venv', '*.egg-info'],
+  installed: ['.venv', '.pdm-python'],
   caches: ['.tox', '.nox', '.mypy_cache', '.ruff_cache'],
   isImplicitRootProject: (root) => root.pathsMatching(/^(?:tests?\/)?test_[^/]*\.py$/).length > 0,
   isSeparateProject: async (inner) => inner.has('pyproject.toml', 'setup.py'),
   findInstallCommand,
+  findRefreshCommand: (project) => findReinstallCommand(project, project.pathsMatching(requirementsFilePattern)),
   findSuites: async (project) => [await findSuite(project)].filter((suite) => suite !== null),
 };
 

@@ -1,6 +1,7 @@
 import { posix } from 'node:path';
 import { z } from 'zod';
 import { shellQuote } from '../base/console-text.ts';
+import { listCompiledCrates, listCompiledMixDependencies, listFetchedCMakeSources } from './compiled-packages.ts';
 import { createCommand, type Ecosystem, type InstallCommand, type ProjectCommand } from './ecosystem.ts';
 import { javascript } from './javascript.ts';
 import { findMakeLints, findMakeSuite } from './makefile.ts';
@@ -11,12 +12,7 @@ const matchNothing = /(?!)/;
 const alwaysSeparate = async (): Promise<boolean> => true;
 const noInstall = async (): Promise<null> => null;
 
-/** An install that also compiles the project. It is incremental, so it runs again whenever the sources change. */
-const compiling = (command: ProjectCommand): InstallCommand => ({
-  ...command,
-  refresh: command,
-  isRefreshedByTests: true,
-});
+const compiling = (command: ProjectCommand): InstallCommand => ({ ...command, isCompiling: true });
 
 const cargoSchema = z.object({ workspace: z.object({ exclude: z.array(z.string()).catch([]) }) });
 const readCargoWorkspace = async (project: Tree) =>
@@ -34,7 +30,9 @@ const rust: Ecosystem = {
   summaryLines: [/(?:^test result: \w+\.|\d+ tests? run:) (?<tests>\d+) passed/],
   skipLines: [/(?:^test result:|\d+ tests? run:) .* (?<skipped>\d+) (?:ignored|skipped)/],
   failLines: [/(?:^test result:|\d+ tests? run:) .* (?<failed>\d+) failed/],
+  installed: ['Cargo.lock'],
   caches: ['target'],
+  listCompiledPackages: listCompiledCrates,
   isSeparateProject: async (inner, outer) => {
     const workspace = await readCargoWorkspace(outer);
     const folder = `${posix.relative(outer.folder, inner.folder)}/`;
@@ -57,6 +55,9 @@ const go: Ecosystem = {
   inputs: /(?:^|\/)go\.(?:mod|sum|work)$/,
   testFiles: /_test\.go$|(?:^|\/)testdata\//,
   homeCaches: ['go/pkg/mod'],
+  // The keys of the build cache are the content. That of a test's result misses the programs that the test starts.
+  sharedCaches: ['go-build'],
+  expireResultsLine: 'go clean -testcache',
   // A Makefile or a job may run `go test` without `-json`.
   summaryLines: [/^--- (?:PASS: (?<tests>)|SKIP: )/],
   skipLines: [/^--- SKIP: (?<skipped>)/],
@@ -112,6 +113,8 @@ const maven: Ecosystem = {
   inputs: /(?:^|\/)pom\.xml$|^\.mvn\//,
   testFiles: jvmTestPattern,
   homeCaches: ['.m2/repository', '.m2/wrapper'],
+  // `mvn install` writes this file. A download writes one with the name of its remote repository.
+  findOwnHomeFiles: (glob) => glob('.m2/repository/**/maven-metadata-local.xml').map((path) => posix.dirname(path)),
   summaryLines: [
     /Tests run: (?<tests>\d+), Failures: (?<failed>\d+), Errors: (?<errors>\d+), Skipped: (?<skipped>\d+)(?:, Flakes: \d+)?$/,
   ],
@@ -123,7 +126,7 @@ const maven: Ecosystem = {
       : [],
 };
 
-const gradleOptions = '--no-daemon --console=plain --continue';
+const gradleOptions = '--no-daemon --no-build-cache --console=plain --continue';
 /** Gradle is skipped if the project also has a pom.xml, because both builds run the same tests. */
 const gradle: Ecosystem = {
   name: 'Gradle',
@@ -133,6 +136,7 @@ const gradle: Ecosystem = {
   testFiles: jvmTestPattern,
   ignored: ['.gradle'],
   homeCaches: ['.gradle/caches', '.gradle/jdks', '.gradle/wrapper'],
+  findOwnHomeFiles: (glob) => glob('.gradle/caches/build-cache-*'),
   uncountedLine: /^(?:> Task )?\S*:test(?: FAILED| UP-TO-DATE| FROM-CACHE)?$/,
   failedRunLine: /^BUILD FAILED in /,
   caches: ['.gradle'],
@@ -168,6 +172,7 @@ const cmake: Ecosystem = {
     /^\d+ - .* \(Skipped\)(?<skipped>)/,
   ],
   skipLines: [/^\d+ - .* \(Disabled\)(?<skipped>)/],
+  listCompiledPackages: (project) => listFetchedCMakeSources(project, cmakeBuildFolder),
   findInstallCommand: noInstall,
   findSuites: async (project, _, unbuiltPaths) => {
     const cmakeFiles = ['CMakeLists.txt', ...project.pathsMatching(/\/CMakeLists\.txt$|\.cmake$/)];
@@ -200,7 +205,7 @@ const ruby: Ecosystem = {
     /^(?<tests>\d+) examples?, (?<failed>\d+) failures?(?:, (?<skipped>\d+) pending)?/,
     /^(?<tests>\d+) runs, \d+ assertions, (?<failed>\d+) failures, (?<errors>\d+) errors, (?<skipped>\d+) skips/,
   ],
-  installed: ['.bundle', 'vendor/bundle'],
+  installed: ['.bundle', 'vendor/bundle', 'Gemfile.lock'],
   isSeparateProject: alwaysSeparate,
   // Only root can write to the system's gem folder. Go would take the usual `vendor/bundle` for its own `vendor/`.
   findInstallCommand: async (project) => ({
@@ -220,6 +225,9 @@ const ruby: Ecosystem = {
   },
 };
 
+const createComposerInstall = (project: Tree): ProjectCommand =>
+  createCommand(project, 'composer install', 'composer install --no-interaction');
+
 const php: Ecosystem = {
   name: 'PHP',
   markerFilePattern: /^composer\.json$/,
@@ -231,14 +239,12 @@ const php: Ecosystem = {
     /^OK \((?<tests>\d+) tests?,/,
     /^Tests: (?<tests>\d+), Assertions: \d+(?:, Errors: (?<errors>\d+))?(?:, Failures: (?<failed>\d+))?(?:.*Skipped: (?<skipped>\d+))?(?:.*Incomplete: (?<incomplete>\d+))?/,
   ],
-  installed: ['vendor'],
+  sharedCaches: ['composer'],
+  installed: ['vendor', 'composer.lock'],
   isSeparateProject: async (inner) => inner.has('composer.lock'),
-  findInstallCommand: async (project) => ({
-    ...createCommand(project, 'composer install', 'composer install --no-interaction'),
-    outputPath: 'vendor',
-    // The map of classes depends on the sources. This also runs the scripts that follow it.
-    refresh: createCommand(project, 'composer dump-autoload', 'composer dump-autoload --no-interaction'),
-  }),
+  findInstallCommand: async (project) => ({ ...createComposerInstall(project), outputPath: 'vendor' }),
+  // With all packages in place, it only writes the map of classes and runs the project's scripts.
+  findRefreshCommand: async (project) => createComposerInstall(project),
   findSuites: async (project) => {
     if (await project.anyContentMatches(['composer.json'], /"test"\s*:\s*["[]/))
       return [createCommand(project, 'composer test', 'composer run-script --timeout=0 --no-interaction test')];
@@ -282,8 +288,9 @@ const elixir: Ecosystem = {
   inputs: /(?:^|\/)mix\.(?:exs|lock)$/,
   testFiles: /_test\.exs$/,
   homeCaches: ['.mix', '.hex/packages'],
-  installed: ['deps'],
+  installed: ['deps', 'mix.lock'],
   caches: ['_build'],
+  listCompiledPackages: listCompiledMixDependencies,
   findInstallCommand: async (project) => {
     if (!(await project.anyContentMatches(project.pathsMatching(/(?:^|\/)mix\.exs$/), /^[^#\n]*\{:\w+,\s*(?:"|git)/m)))
       return null;
@@ -313,8 +320,8 @@ export const make: Ecosystem = {
   // The customs that all languages share.
   testFiles: /(?:^|\/)(?:(?:tests?|__tests__|spec)\/|test_[^/]*$)|[._-](?:test|spec)s?\.[^/]*$|Tests?\.\w+$/,
   ignored: ['.*cache'],
-  homeCaches: ['.cache', 'Library/Caches'],
-  installed: ['node_modules', '.venv'],
+  // The keys of ccache are the content.
+  sharedCaches: ['ccache'],
   findInstallCommand: noInstall,
   findLints: findMakeLints,
   findSuites: async (project) => [await findMakeSuite(project)].filter((suite) => suite !== null),
@@ -335,6 +342,9 @@ export const ecosystems: readonly Ecosystem[] = [
   elixir,
   make,
 ];
+
+/** The folders below the home in which any program may keep a cache. The warm checkout has all of them. */
+export const sharedCacheFolders: readonly string[] = ['.cache', 'Library/Caches'];
 
 export const isTestFile = (path: string): boolean => ecosystems.some(({ testFiles }) => testFiles.test(path));
 

@@ -68,7 +68,7 @@ export class Mirrors {
   }
 
   has(url: string): boolean {
-    return existsSync(this.#dirOf(url));
+    return existsSync(this.dirOf(url));
   }
 
   /**
@@ -78,7 +78,7 @@ export class Mirrors {
    * @throws GitError and WorkspaceError.
    */
   refresh(remote: GitRemote, baseBranch: string | null, signal: AbortSignal): Promise<Mirror> {
-    const dir = this.#dirOf(remote.url);
+    const dir = this.dirOf(remote.url);
     return this.#runExclusive(dir, async () => {
       signal.throwIfAborted();
       const branchName = baseBranch ?? remote.defaultBranch ?? null;
@@ -101,7 +101,7 @@ export class Mirrors {
    * @throws GitError and WorkspaceError.
    */
   acquire(remote: GitRemote, signal: AbortSignal): Promise<MirrorHandle> {
-    const dir = this.#dirOf(remote.url);
+    const dir = this.dirOf(remote.url);
     return this.#runExclusive(dir, async () => {
       signal.throwIfAborted();
       await this.#updateOrCreate(dir, remote, null, signal);
@@ -111,7 +111,7 @@ export class Mirrors {
 
   /** Removes the mirror of `url`, unless it is in use. Call this if cloning from the mirror failed. */
   discard(url: string): Promise<void> {
-    const dir = this.#dirOf(url);
+    const dir = this.dirOf(url);
     return this.#runExclusive(dir, async () => {
       if (!this.#isInUse(dir)) await cleanUp(dir);
     });
@@ -252,7 +252,7 @@ export class Mirrors {
     this.#cleanedDirs.add(dir);
   }
 
-  #dirOf(url: string): string {
+  dirOf(url: string): string {
     return join(this.#folder, createHash('sha256').update(url).digest('hex').slice(0, 24));
   }
 }

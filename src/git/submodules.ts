@@ -42,6 +42,8 @@ export interface CloneSubmodulesRequest {
   readonly files: readonly GitFileEntry[];
   readonly remote: GitRemote;
   readonly mirrors: Mirrors;
+  /** Whether to replace a submodule that the clone has already. */
+  readonly hasFreshSubmodules?: boolean;
   readonly signal: AbortSignal;
 }
 
@@ -113,6 +115,7 @@ async function cloneSubmodule(
   }
   const mirror = await mirrors.acquire(remote, signal);
   results.mirrors.push(mirror);
+  if (request.hasFreshSubmodules) await removeFolder(folder);
   await cloneInto(folder, mirror.dir, submodule.commit, remote, signal);
   results.mirrorDirsByPath.set(path, mirror.dir);
   const files = await listTreeFiles(submodule.commit, { gitDir: mirror.dir, signal });

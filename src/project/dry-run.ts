@@ -3,8 +3,9 @@ import { mkdir, mkdtemp } from 'node:fs/promises';
 import { join } from 'node:path';
 import { cleanUp } from '../base/files/remove.ts';
 import { Tree } from '../ecosystems/tree.ts';
-import { Bases } from '../git/base/bases.ts';
+import { Bases, withAccess } from '../git/base/bases.ts';
 import { cloneFolderName } from '../git/clone.ts';
+import type { GitIdentity } from '../git/commit/commit.ts';
 import { listTreeFiles } from '../git/commit/staging/index-files.ts';
 import { freeBytesOf } from '../git/disk-space.ts';
 import type { GitRemote } from '../git/git.ts';
@@ -36,6 +37,7 @@ import type { Target } from './run/job.ts';
 import { CheckMemory } from './run/memory.ts';
 import type { Programs } from './run/programs.ts';
 import { predict } from './run/rehearse.ts';
+import { fingerprintSetup } from './run/setup/fingerprint.ts';
 import { createTestDeadline, type ShellEvent } from './run/shell/shell.ts';
 import { StartingCommit } from './run/starting-commit.ts';
 import type { ProjectSettings } from './settings.ts';
@@ -46,7 +48,11 @@ export interface DryRunRequest {
   readonly otherRemotes?: readonly OtherRemote[];
   readonly settings: ProjectSettings;
   readonly openSandbox: () => Sandbox;
-  readonly isConfined: boolean;
+  /** Null without a sandbox. */
+  readonly sandboxName: string | null;
+  /** The state folder. It gets the warm checkout, so that the first task does not install again. */
+  readonly stateDir: string;
+  readonly identity: GitIdentity;
   readonly hasPrivateNetwork: boolean;
   readonly programs: Programs;
   /** An existing folder in which the temporary clone is created. */
@@ -79,7 +85,7 @@ export interface DryRunResult {
  * @throws GitError or WorkspaceError.
  */
 export async function dryRun(request: DryRunRequest): Promise<DryRunResult> {
-  const { repository, remote, settings, limits, signal } = request;
+  const { repository, remote, settings, limits, signal, identity, sandboxName, stateDir } = request;
   const tempFolder = await mkdtemp(join(request.scratchFolder, 'rehearsal-'));
   const bases = new Bases(tempFolder, freeBytesOf, true);
   const tagPrefix = `rehearsal.${randomUUID()}.`;
@@ -101,7 +107,7 @@ export async function dryRun(request: DryRunRequest): Promise<DryRunResult> {
       remote,
       signal,
       trustedTip: commit,
-      identity: null,
+      identity,
       others,
     };
     const readFile = ({ path }: { path: string }) => readCommitFile(commit, path, { gitDir: mirrorDir, signal });
@@ -109,6 +115,7 @@ export async function dryRun(request: DryRunRequest): Promise<DryRunResult> {
     const changedPaths = tree.paths.filter((path) => !isInSideFolder(path));
     const pipeline = await readPipeline({
       ...request,
+      isConfined: sandboxName !== null,
       otherSlugs: others.map(({ slug }) => slug),
       baseBranch: branch,
       start: tree,
@@ -117,6 +124,8 @@ export async function dryRun(request: DryRunRequest): Promise<DryRunResult> {
       folder: '',
     });
     request.onRead(pipeline);
+    const fingerprint = withAccess(await fingerprintSetup(settings, sandboxName, identity), { remote, others, files });
+    const baseKey = { mirrorDir, branch, tip: commit, fingerprint, copies: copiesKeyOf(others) };
     const checkouts: Checkout[] = [];
     const withCheckout: Target['withCheckout'] = (_, action) =>
       withNewCheckout(
@@ -126,7 +135,7 @@ export async function dryRun(request: DryRunRequest): Promise<DryRunResult> {
           return action(checkout);
         },
         async (isCold, use) => {
-          const lease = bases.lease({ mirrorDir, branch, tip: commit, fingerprint: '', copies: copiesKeyOf(others) });
+          const lease = bases.lease(baseKey);
           await mkdir(root, { recursive: true });
           return withPristineClone(
             {
@@ -152,11 +161,13 @@ export async function dryRun(request: DryRunRequest): Promise<DryRunResult> {
       deadline,
     );
     const first = checkouts.find(({ setup }) => setup !== null);
-    const setup = first?.setup ?? (await withCheckout(deadline, (checkout) => checkout.setUp(deadline)));
+    const setup = first?.setup ?? (await withCheckout(deadline, (checkout) => checkout.setUpForChecks(deadline)));
     // In the job `test`, a linter would count as the tests.
     const way = pipeline.suites.flatMap((suite) =>
       chooseWay(suite, input).filter((run) => !(suite.firstWay.includes(run) && isOrdinaryCheck(suite, input))),
     );
+    // Without bubblewrap, installed files contain the path of this temporary clone.
+    if (request.hasPrivateNetwork) await bases.handOver(baseKey, stateDir, new Mirrors(stateDir).dirOf(remote.url));
     const failingIds = listSteps(input.start).flatMap(({ id, type }) => (type === 'failed' ? [id] : []));
     const unableJobIds = Object.entries(input.start).flatMap(([id, job]) => (findWhyUnable(job, tree.paths) ? id : []));
     const fullVerdict = await addOtherRepositories(verdict, { repository, url: remote.url, others, tree, pipeline });

@@ -135,7 +135,7 @@ export interface Service {
   readonly declaredIn: string;
 }
 
-/** `install` does what the warm checkout does in its own way. Only `test` and `check` make a job worth running. */
+/** `install` does what the peer's own install and build do in their way. Only `test` and `check` make a job worth running. */
 export type StepRole = 'install' | 'prepare' | 'check' | 'test';
 
 interface StepBase {
@@ -150,7 +150,7 @@ interface StepBase {
   readonly mayFail: boolean;
   /** Its `timeout-minutes`, or that of its job. */
   readonly timeoutMs?: number | undefined;
-  /** What the warm checkout must build first: the suite in that folder of that project. */
+  /** The detected builds that run first: that of the suite in that folder of that project. */
   readonly builds: readonly { readonly projectId: string; readonly folder: string }[];
 }
 
@@ -184,8 +184,8 @@ export interface ScriptStep extends StepBase {
   readonly isGate: boolean;
   /** In the agent's clone, `git checkout` or `git clean` would lose work. */
   readonly usesGit: boolean;
-  /** What it seems to leave behind. The warm checkout keeps a `build`. It never keeps `data`, which a second run adds to. */
-  readonly makes: 'build' | 'data' | 'unknown';
+  /** Whether it seems to build, and to write no data that a second run would add to. */
+  readonly seemsToBuild: boolean;
 }
 
 export type Step = CommandStep | ScriptStep;
@@ -204,6 +204,10 @@ export const laterRunner: RunnerValues = {
 };
 
 export const isChecking = ({ role }: Pick<Step, 'role'>): boolean => role === 'test' || role === 'check';
+
+/** Its time counts against no allowance, and the agent's next clone gets its output. */
+export const isBuildStep = (step: Step): boolean =>
+  step.type === 'script' && step.seemsToBuild && !isChecking(step) && !step.isBackground;
 
 export const stepIdsOf = (way: readonly TestRun[]): readonly string[] => way.flatMap(({ stepIds }) => stepIds);
 

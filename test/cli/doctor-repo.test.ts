@@ -1,9 +1,10 @@
-import { mkdirSync, readdirSync, writeFileSync } from 'node:fs';
+import { globSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import { shop, whyNoPostgres } from '../agents/testing/shop.ts';
 import { job, workflow } from '../project/support.ts';
 import { whyNoSandbox } from '../sandbox/support.ts';
+import { runCli } from '../support/cli.ts';
 import { makeBareRepository } from '../support/git/repository.ts';
 import { World } from './world.ts';
 
@@ -179,4 +180,20 @@ it.skipIf((await whyNoSandbox()) !== null)('leaves the jobs that cannot run here
   const { checksFile } = JSON.parse((await rehearse(repo, '--json')).stdout);
   expect(checksFile).toContain('sh -n a.sh');
   expect(checksFile).not.toContain('no-such-linter');
+});
+
+it.skipIf((await whyNoSandbox()) !== null)('leaves its install to the first task', async () => {
+  const manifest = { scripts: { test: 'echo ok 1' }, dependencies: { local: 'file:local' } };
+  const repo = repositoryWith({
+    '.npmrc': 'offline=true\naudit=false\nupdate-notifier=false\n',
+    '.gitignore': 'node_modules',
+    'package.json': JSON.stringify(manifest),
+    'local/package.json': '{"name": "local", "version": "1.0.0"}',
+  });
+  const env = { PEER_HOME: world.home };
+  await runCli(['doctor', '--repo', repo], env);
+  await runCli(['run', '--prompt', 'Add a file', '--repo', repo, '--command', 'echo b > b.txt'], env);
+  const logs = globSync(join(world.home, 'logs', '**', '*.log')).map((file) => readFileSync(file, 'utf8'));
+  expect(logs.join()).toContain('set up from an earlier task: npm install');
+  expect(logs.join()).not.toContain('setting up: npm install');
 });

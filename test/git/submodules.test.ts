@@ -7,6 +7,7 @@ import type { GitRemote } from '../../src/git/git.ts';
 import { Mirrors } from '../../src/git/mirror.ts';
 import { resolveSubmoduleRemote } from '../../src/git/submodules.ts';
 import type { Workspace } from '../../src/git/workspace/workspace.ts';
+import { Workspaces } from '../../src/git/workspace/workspaces.ts';
 import { type Files, makeRepository, person, personPushes, taskFor, useFolder } from '../agents/support.ts';
 import { startFakeGitHub } from '../support/fake-github/server.ts';
 import { type LocalServer, startGitServer } from '../support/git/git-server.ts';
@@ -58,6 +59,35 @@ describe('a submodule on the repository’s own server', () => {
     ]);
     expect(workspace.sandboxPaths.readableDirs).toHaveLength(3);
     expect(await workspace.takeSnapshot(signal)).toEqual({ type: 'unchanged' });
+  });
+
+  test('has nothing in a check that the setup has built in it', async () => {
+    const [main, lib] = [repository('main'), repository('lib')];
+    addSubmodule(main, 'lib', '../../lib/origin.git', lib);
+    const basePolicy = {
+      fingerprint: '',
+      isNeededFor: () => true,
+      watchedBranch: null,
+      isCold: false,
+      canBuildBesideAgent: true,
+      build: null,
+    };
+    const workspaces = new Workspaces(
+      join(folder.path, 'home'),
+      mirrors(),
+      () => 'open',
+      true,
+      async () => Infinity,
+    );
+    const workspace = await workspaces.open(requestFor(served(main), { remote: remote(main), basePolicy }));
+    runAgent(workspace.clone, 'touch built lib/built');
+    await workspace.view.save?.({ setup: null, lentFiles: [], hasRunCommands: true, signal });
+    const at = { ...(await workspace.getBaseline(signal)), isCold: false, signal };
+    const seen = await workspace.withView(at, async ({ sandboxPaths: { clone } }) =>
+      ['built', 'lib/a.txt', 'lib/built'].map((path) => existsSync(join(clone, path))),
+    );
+    await workspaces.bases.close();
+    expect(seen).toEqual([true, true, false]);
   });
 
   test('can be set to another commit that its server has', async () => {

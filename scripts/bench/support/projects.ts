@@ -3,7 +3,7 @@ export interface BenchProject {
   readonly name: string;
   /** Installs the dependencies in a new clone. */
   readonly install: string;
-  /** Builds and tests after a pull and a change. */
+  /** Builds from the start and tests, after a pull and a change. Dependencies and the caches of Go and ccache stay. */
   readonly test: string;
   /** The source files that somebody else and the agent change. Each gets a `//` comment. */
   readonly movedFile: string;
@@ -12,7 +12,11 @@ export interface BenchProject {
   readonly hasServices?: true;
 }
 
-export type GeneratedProject = BenchProject & { readonly files: Readonly<Record<string, string>> };
+export interface GeneratedProject extends BenchProject {
+  readonly files: Readonly<Record<string, string>>;
+  /** Makes the files that are not text, before the first commit. */
+  readonly pack?: string;
+}
 
 const range = (count: number): readonly number[] => Array.from({ length: count }, (_, i) => i);
 const npmrc = 'offline=true\naudit=false\nfund=false\nupdate-notifier=false\n';
@@ -28,14 +32,15 @@ export const generateProjects = (scale: number): readonly GeneratedProject[] => 
 function manyFiles(tracked: number, installed: number): GeneratedProject {
   const install = `const fs = require('node:fs');
     for (let p = 0; p < ${installed / 15}; p++) {
-      fs.mkdirSync('node_modules/p' + p, { recursive: true });
-      for (let f = 0; f < 15; f++) fs.writeFileSync('node_modules/p' + p + '/' + f + '.js', 'exports.n = ' + f + ';' + ' '.repeat(2000));
+      fs.mkdirSync('p' + p, { recursive: true });
+      for (let f = 0; f < 15; f++) fs.writeFileSync('p' + p + '/' + f + '.js', 'exports.n = ' + f + ';' + ' '.repeat(2000));
     }`;
   const sources = range(tracked).map((i) => [`src/${Math.floor(i / 20)}/${i}.js`, `exports.n = ${i};\n`]);
   return {
     name: `${tracked} + ${installed} files`,
     install: 'npm install --no-package-lock',
     test: 'npm test',
+    pack: 'tar czf large.tgz package && rm -r package',
     movedFile: 'src/0/0.js',
     editedFile: 'src/0/1.js',
     files: {
@@ -43,12 +48,12 @@ function manyFiles(tracked: number, installed: number): GeneratedProject {
       '.gitignore': 'node_modules\n',
       '.npmrc': npmrc,
       'package.json': JSON.stringify({
-        scripts: { install: 'test -d node_modules/p1 || node install.js', test: 'node --test a.test.js' },
-        dependencies: { local: 'file:./local' },
+        scripts: { test: 'node --test a.test.js' },
+        dependencies: { large: 'file:large.tgz' },
       }),
-      'local/package.json': JSON.stringify({ name: 'local', version: '1.0.0' }),
-      'install.js': install,
-      'a.test.js': `require('node:test')('it loads', () => ['p1/1.js', './src/0/1.js'].forEach(require));`,
+      'package/package.json': JSON.stringify({ name: 'large', version: '1.0.0', scripts: { install: 'node make.js' } }),
+      'package/make.js': install,
+      'a.test.js': `require('node:test')('it loads', () => ['large/p1/1.js', './src/0/1.js'].forEach(require));`,
     },
   };
 }
@@ -67,8 +72,12 @@ function cmake(units: number): GeneratedProject {
   ];
   return {
     name: `CMake, ${units} units`,
-    install: 'cmake -S . -B build',
-    test: 'cmake --build build --parallel "$(getconf _NPROCESSORS_ONLN)" && cd build && ctest',
+    install: 'true',
+    test: [
+      'export PATH=/usr/lib/ccache:$PATH CCACHE_NODIRECT=1 CCACHE_DIR=$PWD/.git/ccache',
+      'rm -rf build && cmake -S . -B build',
+      'cmake --build build --parallel "$(getconf _NPROCESSORS_ONLN)" && cd build && ctest',
+    ].join(' && '),
     movedFile: 'u0.c',
     editedFile: 'u1.c',
     files: {
@@ -93,7 +102,7 @@ function cargo(crates: number): GeneratedProject {
   return {
     name: `Cargo, ${crates} crates`,
     install: 'true',
-    test: 'cargo test --workspace',
+    test: 'rm -rf target && cargo test --workspace',
     movedFile: 'c1/src/lib.rs',
     editedFile: 'c2/src/lib.rs',
     files: {
@@ -106,7 +115,10 @@ function cargo(crates: number): GeneratedProject {
 
 /** All other packages depend on the first. */
 function monorepo(packages: number): GeneratedProject {
-  const scripts = { build: `node -e "fs.cpSync('src', 'dist', { recursive: true })"`, test: 'node dist/index.js' };
+  const scripts = {
+    build: `node -e "fs.cpSync('src', 'dist', { recursive: true })"`,
+    test: 'node dist/index.js && echo ok 1',
+  };
   const members = range(packages).flatMap((i) => {
     const dependencies = i === 0 ? {} : { p0: '1.0.0' };
     const manifest = { name: `p${i}`, version: '1.0.0', main: 'dist/index.js', dependencies, scripts };
@@ -117,8 +129,8 @@ function monorepo(packages: number): GeneratedProject {
   });
   return {
     name: `${packages} packages`,
-    install: 'npm install --no-package-lock && npm run build --workspaces',
-    test: 'npm run build -w p1 -w p2 && npm test -w p2',
+    install: 'npm install --no-package-lock',
+    test: 'rm -rf packages/*/dist && npm run build --workspaces && npm test -w p2',
     movedFile: 'packages/p1/src/index.js',
     editedFile: 'packages/p2/src/index.js',
     files: {

@@ -102,7 +102,8 @@ export class AgentEnvironment {
     for (const job of this.jobs) {
       const runner = await openJob(checkout, job, [], { head: 'HEAD', base: 'HEAD' }, deadline);
       const steps: StepResult[] = [];
-      for (const step of this.#preparingStepsOf(job)) steps.push(await runner.run(step, deadline, true));
+      for (const step of this.#preparingStepsOf(job))
+        steps.push(await checkout.prepareForAgent(step, () => runner.run(step, deadline, true)));
       await runner.restoreSources(deadline);
       this.#results[job.id] = {
         ...(await describeJob(checkout, runner, job, stepIdsOf(this.#way))),

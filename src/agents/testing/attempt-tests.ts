@@ -101,7 +101,7 @@ export class AttemptTests {
     const { lendResult, steps, builds } = await withSetupDeadline(this.#context, async (deadline) => {
       const setUp = async () => {
         // Checking out a few files again in the next task costs less than saving a large base.
-        const result = await this.checkout.setUp(deadline, { maxUnsavedFiles: 100 });
+        const result = await this.checkout.setUpForAgent(deadline, { maxUnsavedFiles: 100 });
         await this.#environment.prepare((await this.#reader.readStart()).tree, deadline);
         return result;
       };

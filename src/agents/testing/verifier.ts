@@ -1,5 +1,4 @@
 import { createHash } from 'node:crypto';
-import { addAbortListener } from 'node:events';
 import { join } from 'node:path';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { messageOf } from '../../base/exit.ts';
@@ -9,7 +8,7 @@ import { copiesKeyOf } from '../../git/other-repositories.ts';
 import type { ViewTarget } from '../../git/workspace/baseline.ts';
 import { noResult } from '../../project/judge/old-tests.ts';
 import { createVerdict, type Verdict } from '../../project/judge/verdict.ts';
-import type { Job, Pipeline, Step } from '../../project/pipeline.ts';
+import type { Job, Pipeline } from '../../project/pipeline.ts';
 import { isInSideFolder } from '../../project/read/projects.ts';
 import { findCheckEdits, listEditedPaths } from '../../project/read/test-edits.ts';
 import type { Checkout } from '../../project/run/checkout.ts';
@@ -58,8 +57,6 @@ export class Verifier {
   readonly #failedSuiteIds = new Set<string>();
   readonly #rehearsalAbort = new AbortController();
   #rehearsal = Promise.resolve();
-  /** Pending while the rehearsal makes the first build that the tests need. The checks would start it again from cold. */
-  #coldBuild = Promise.resolve();
   #start: StartingCommit | null = null;
 
   constructor(context: TestContext, agentCheckout: Checkout, reader: CommitReader) {
@@ -83,13 +80,9 @@ export class Verifier {
     // A new warm checkout lacks the caches of earlier rehearsals.
     if (workspace.view.built === null && canBecomeBase)
       for (const job of target.pipeline.jobs) start.remember(job, { isGreen: undefined });
-    const reachesTests = Promise.withResolvers<void>();
-    const onStep = ({ role }: Step): void => {
-      if (role === 'test') reachesTests.resolve();
-    };
     const run = (signal: AbortSignal, forVerdict: boolean): Promise<void> => {
       const jobs = listUnknownJobs(target.pipeline, start, forVerdict);
-      return rehearse(target, start, jobs, createTestDeadline(task.body.limits.idleMs, signal), onStep);
+      return rehearse(target, start, jobs, createTestDeadline(task.body.limits.idleMs, signal));
     };
     const signal = AbortSignal.any([this.#context.signal, this.#rehearsalAbort.signal]);
     const log = (line: string): void => onEvent(meshLogEvent(`the baseline run ${line}`));
@@ -100,15 +93,11 @@ export class Verifier {
       await run(signal, true);
       log('has ended');
     };
-    const [firstJob] = listUnknownJobs(target.pipeline, start, true);
-    if (firstJob === undefined) return;
+    if (listUnknownJobs(target.pipeline, start, true).length === 0) return;
     this.#rehearsal = rehearseBesideAgent().catch((error: unknown) => {
       if (signal.aborted) this.restOfRehearsal = (later) => run(later, false);
       log(signal.aborted ? 'was stopped' : `has failed: ${messageOf(error)}`);
     });
-    const firstTest = firstJob.steps.findIndex(({ role }) => role === 'test');
-    if (firstJob.steps.some((step, index) => index < firstTest && this.#agentCheckout.prepared.isCold(step)))
-      this.#coldBuild = Promise.race([reachesTests.promise, this.#rehearsal]);
   }
 
   /** No verdict waits for the rehearsal's checks. What it has learned so far stays. */
@@ -118,7 +107,6 @@ export class Verifier {
   }
 
   async verify(change: ChangeUnderTest, extraJobs: readonly Job[], deadline: Deadline): Promise<Verdict> {
-    await this.#waitForColdBuild(deadline.signal);
     await this.stopRehearsal();
     const { target, tree, changedPaths } = change;
     const { task, workspace, reportProgress } = this.#context;
@@ -164,12 +152,6 @@ export class Verifier {
       onNotice: reportProgress,
       deadline,
     });
-  }
-
-  async #waitForColdBuild(signal: AbortSignal): Promise<void> {
-    const listener = addAbortListener(signal, () => this.#rehearsalAbort.abort());
-    await this.#coldBuild;
-    listener[Symbol.dispose]();
   }
 
   async getStart(): Promise<StartingCommit> {

@@ -45,20 +45,19 @@ export async function createBasePolicy(
   const settings = projectSettingsFor(repository, context);
   const readPipelineOf = (branch: string) => (tree: Tree) =>
     readPipeline({ ...toPipelineRequest(context, branch), start: tree, tree, changedPaths: null, folder: '' });
-  const build: BasePolicy['build'] = (withView, at, branch) =>
+  const build: BasePolicy['build'] = (withView, at, branch, purpose) =>
     withSetupDeadline(context, (deadline) =>
       withCheckout(
         context,
         withView,
         { ...at, folder: '', logPrefix: 'the warm checkout, ', changedPaths: [], readPipeline: readPipelineOf(branch) },
         async (checkout) => {
-          await checkout.setUp(deadline);
+          await (purpose === 'agent' ? checkout.setUpForAgent(deadline) : checkout.installPackages(deadline));
         },
       ),
     );
   return {
-    // The base's git config has the identity.
-    fingerprint: [context.sandboxes.name, identity.name, identity.email, await fingerprintSetup(settings)].join('\n'),
+    fingerprint: await fingerprintSetup(settings, context.sandboxes.name, identity),
     isNeededFor: (files) => typeof settings.setup === 'string' || files.length >= manyFiles || hasProjectFiles(files),
     watchedBranch: base !== null && context.watchedBranchOf(repository) === base ? base : null,
     isCold,
@@ -83,7 +82,7 @@ export const toPipelineRequest = (context: ViewContext, baseBranch: string) => (
   hasPrivateNetwork: context.sandboxes.isInPlace !== true,
 });
 
-/** Runs `action` in a new view at a commit. `action` must call `checkout.setUp`. */
+/** Runs `action` in a new view at a commit. `action` must set the checkout up. */
 export function withCheckout<T>(
   context: ViewContext,
   withView: WorkspaceContext['withView'],

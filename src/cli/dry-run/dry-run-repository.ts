@@ -1,4 +1,5 @@
 import { mkdir, rmdir } from 'node:fs/promises';
+import { readGitIdentity } from '../../agents/publish/identity.ts';
 import { openPackages, projectSettingsFor } from '../../agents/testing/project-settings.ts';
 import { sanitizeLine } from '../../base/console-text.ts';
 import { usageError } from '../../base/exit.ts';
@@ -7,6 +8,7 @@ import { badFinding, type Check, goodFinding, warningFinding } from '../../daemo
 import { defaultIdleTimeoutMs, defaultTaskTimeoutMs, resolveRepository } from '../../daemon/requests/draft.ts';
 import { loadNormalizedConfig } from '../../daemon/startup/config.ts';
 import { resolveStartOptions, type StartFlags } from '../../daemon/startup/start-options.ts';
+import { findIdentitySource } from '../../daemon/work/user-clones.ts';
 import { forgeAddress, withServer } from '../../forge/http/address.ts';
 import { createForgeResolver, openForge } from '../../forge/open.ts';
 import { resolveOtherRepositories } from '../../forge/other-repositories.ts';
@@ -85,7 +87,9 @@ export async function dryRunRepository(
       otherRemotes,
       settings: projectSettingsFor(repository, options),
       openSandbox: () => sandboxes.open((detail) => err(`  ${sanitizeLine(detail)}`)),
-      isConfined: isSandboxed,
+      sandboxName: sandboxes.name,
+      stateDir: home.folder,
+      identity: await readGitIdentity(repository, options.signOff, await findIdentitySource(repository, env)),
       hasPrivateNetwork: sandboxes.isInPlace !== true,
       programs: new Programs(openPackages(home.folder, options.setup)),
       scratchFolder,

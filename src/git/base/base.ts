@@ -11,7 +11,7 @@ import { parseJsonAs } from '../../base/parse-json.ts';
 import { SecretMatcher } from '../../base/secrets/secret-matcher.ts';
 import { secrets } from '../../base/secrets/secrets.ts';
 import { minSecretLength } from '../../base/secrets/values.ts';
-import { ecosystems } from '../../ecosystems/table.ts';
+import { ecosystems, sharedCacheFolders } from '../../ecosystems/table.ts';
 import { type CommitId, commitIdSchema } from '../../protocol/values/ids.ts';
 import { isWithin } from '../../sandbox/files/visible-files.ts';
 import { type FreeSpaceReader, minFreeGibToKeepWarm } from '../disk-space.ts';
@@ -36,6 +36,8 @@ const stateSchema = z.object({
   /** The view that the base was last saved from. That view's record describes the base. */
   savedFrom: z.int(),
   bytes: z.number(),
+  /** The tracked files that the setup has edited. */
+  editedPaths: z.array(z.string()).readonly().default([]),
   /** What is installed and built. `src/project` reads and writes it. */
   setup: z.unknown(),
 });
@@ -45,6 +47,7 @@ export interface SaveRequest {
   readonly fingerprint: string;
   readonly commit: CommitId;
   readonly copies?: string;
+  readonly editedPaths?: readonly string[];
   readonly setup: unknown;
   /** The user's private files in the clone. They stay out of the base, and so does a clone that quotes one. */
   readonly lentFiles: readonly { readonly path: string; readonly privateContent: Buffer | null }[];
@@ -54,7 +57,7 @@ export interface SaveRequest {
   readonly hasRunCommands: boolean;
   /**
    * Set after steps of a job have run. The base then gets only these files and folders of the clone, and the caches of
-   * the home. It keeps its `setup` if that is null here.
+   * the home. It keeps its commit, and its `setup` if that is null here.
    */
   readonly onlyPaths?: readonly string[];
   readonly signal: AbortSignal;
@@ -139,11 +142,11 @@ export class BaseFolder {
   save(view: number, root: string, taken: BaseState | null, request: SaveRequest): Promise<BaseState | undefined> {
     return this.#runExclusive(async () => {
       if ((await this.readState())?.version !== taken?.version) return;
-      const { fingerprint, commit, copies = '', lentFiles, hasRunCommands, onlyPaths, signal } = request;
+      const { fingerprint, copies = '', lentFiles, hasRunCommands, onlyPaths, signal } = request;
       const paths = attemptPaths(root);
       const walk = new Walk(signal, !hasRunCommands);
       const previous = taken === null ? undefined : await this.#readRecord(view);
-      if (onlyPaths && !(previous && taken?.hasClone && taken.commit === commit && taken.copies === copies)) return;
+      if (onlyPaths && !(previous && taken?.hasClone && taken.copies === copies)) return;
       const lentPaths = new Set(lentFiles.map(({ path }) => join(paths.clone, path)));
       const isLentCopy = createCopyCheck(request);
       let hasLentCopy = false;
@@ -181,7 +184,9 @@ export class BaseFolder {
       if (!onlyPaths) await copyRegularFile(paths.viewIndex, join(this.#dir, 'index'), Infinity);
       await this.#writeRecord(view, record);
       const setup = onlyPaths ? (request.setup ?? taken?.setup) : request.setup;
-      const state: BaseState = { version, fingerprint, commit, copies, hasClone, savedFrom: view, bytes, setup };
+      const { commit, editedPaths = [] } = (onlyPaths && taken) ?? request;
+      const contents = { commit, copies, hasClone, editedPaths, setup };
+      const state: BaseState = { version, fingerprint, savedFrom: view, bytes, ...contents };
       await writeFileAtomic(join(this.#dir, 'base.json'), JSON.stringify(state));
       return state;
     });
@@ -306,7 +311,7 @@ function requirePart(record: ViewRecord, part: Part): FolderRecord {
 const totalBytesOf = (folders: readonly (FolderRecord | undefined)[]): number =>
   folders.reduce((sum, folder) => sum + (folder ? bytesOf(folder) : 0), 0);
 
-const cacheFolders = ecosystems.flatMap(({ homeCaches = [] }) => homeCaches);
+const cacheFolders = [...sharedCacheFolders, ...ecosystems.flatMap(({ homeCaches = [] }) => homeCaches)];
 
 /** Whether a base keeps this entry of a sandbox's home. A symlink in place of a cache folder could point anywhere. */
 const isCacheEntry = (path: string, isFolder: boolean): boolean =>

@@ -1,9 +1,11 @@
 import { createHash } from 'node:crypto';
-import { readdir } from 'node:fs/promises';
+import { mkdir, readdir, rename } from 'node:fs/promises';
 import { join } from 'node:path';
 import { spawnJob } from '../../base/supervisor.ts';
 import type { CommitId } from '../../protocol/values/ids.ts';
+import { type GitFileEntry, isGitlink } from '../commit/staging/index-files.ts';
 import { type FreeSpaceReader, minFreeGibToKeepWarm } from '../disk-space.ts';
+import type { GitRemote } from '../git.ts';
 import { isAncestor } from '../git-queries.ts';
 import { BaseFolder, type BaseState, type SaveRequest } from './base.ts';
 
@@ -25,6 +27,16 @@ export interface BaseKey {
   readonly fingerprint: string;
   /** The commits of the other repositories: see `copiesKeyOf`. */
   readonly copies?: string;
+}
+
+/** Adds to a fingerprint what the task may read. A base, with its caches, must not outlive the right to read that. */
+export function withAccess(
+  fingerprint: string,
+  { remote, others, files }: { remote: GitRemote; others: readonly { id: number }[]; files: readonly GitFileEntry[] },
+): string {
+  const limitsSubmodules = remote.findSubmoduleProblem && files.some(({ modeAndId }) => isGitlink(modeAndId));
+  const access = [...others.map(({ id }) => `with ${id}`).sort(), ...(limitsSubmodules ? ['public'] : [])];
+  return [fingerprint, ...access].join('\n');
 }
 
 /** The right to use one view of a base. */
@@ -136,6 +148,18 @@ export class Bases {
   /** Removes the base in this folder, unless it is in use. */
   evict(id: string): Promise<void> {
     return this.#folderOf(id).removeUnlessLeased();
+  }
+
+  /**
+   * Moves a base into another state folder, whose mirror of the repository is `mirrorDir`. Does nothing if that folder
+   * has a base already: a folder cannot be renamed to one with files. So a running peer may own the other state folder.
+   */
+  async handOver(key: BaseKey, stateDir: string, mirrorDir: string): Promise<void> {
+    await this.close();
+    if (!this.#sandboxRemapsClones || (await this.readCommit(key)) === null) return;
+    await mkdir(join(stateDir, 'downloads'), { recursive: true, mode: 0o700 });
+    const target = join(stateDir, 'downloads', idOf({ ...key, mirrorDir }));
+    await rename(join(this.#stateDir, 'downloads', idOf(key)), target).catch(() => {});
   }
 
   /** Stops the resets. The next process finishes them. */

@@ -13,6 +13,7 @@ import {
   type GitFileEntry,
   isGitlink,
   listIndexFiles,
+  listModifiedFiles,
   listTreeFiles,
   refreshIndex,
   withWorkTree,
@@ -31,6 +32,7 @@ import {
 import { type ClonedSubmodules, cloneSubmodules } from '../submodules.ts';
 import type { BaseState, SaveRequest } from './base.ts';
 import type { BaseLease } from './bases.ts';
+import { cleanClone } from './clean.ts';
 
 export interface ViewRequest {
   /** An attempt's folder that has no clone yet. */
@@ -39,6 +41,8 @@ export interface ViewRequest {
   readonly lease: BaseLease | null;
   /** Whether to take only the package managers' caches from the base. */
   readonly isCold: boolean;
+  /** Whether to clone the submodules again, without what the setup has built in them. */
+  readonly hasFreshSubmodules?: boolean;
   /** The tip of the trusted branch, if there is one. */
   readonly trustedTip: CommitId | null;
   readonly mirrorDir: string;
@@ -61,19 +65,26 @@ export interface ViewRequest {
   readonly signal: AbortSignal;
 }
 
+type ViewSaveRequest = Omit<SaveRequest, 'fingerprint' | 'commit' | 'copies' | 'editedPaths'>;
+
 /** A clone, with what the base has installed and built. */
 export interface View {
   /** The tracked files. */
   readonly files: readonly GitFileEntry[];
   /** The tracked files that the base was built from, and the result of its setup. Null in a fresh clone. */
   readonly built: { readonly files: readonly GitFileEntry[]; readonly setup: unknown } | null;
+  /**
+   * Removes what the setup has made, except for `keptPaths`. Call it before any command runs. Absent in a fresh clone,
+   * and in one with an agent's unpublished work.
+   */
+  readonly clean?: ((keptPaths: readonly string[]) => Promise<void>) | undefined;
   /** Whether the view holds only code of the trusted branch. */
   readonly isTrusted: boolean;
   /**
    * Makes this view the base. Call it after the setup, or with `onlyPaths` after steps of a job. Null unless the view is
    * trusted and at least as new as the base.
    */
-  readonly save: ((request: Omit<SaveRequest, 'fingerprint' | 'commit' | 'copies'>) => Promise<void>) | null;
+  readonly save: ((request: ViewSaveRequest) => Promise<void>) | null;
   /** Keeps the setup for the next view of this commit, and no other. Set in the views that check an agent's commit. */
   readonly saveChange?: View['save'];
 }
@@ -101,19 +112,29 @@ export async function openView(request: ViewRequest): Promise<View & { readonly 
   const files = warm?.files ?? (await checkOut(request));
   const isTrusted = !work && !source && trustedTip !== null && (await isAncestor(commit, trustedTip, options));
   const canSave = lease !== null && isTrusted && (base === null || (await isAncestor(base.commit, commit, options)));
-  const save: View['save'] = async (saveRequest) => {
+  const indexOptions = withWorkTree({ gitDir: source?.gitDir ?? mirrorDir, signal }, clone, viewIndex);
+  const saveWith = (store: BaseLease['save']) => async (saveRequest: ViewSaveRequest) => {
+    if (saveRequest.onlyPaths) return store(root, { ...saveRequest, commit, copies });
     // Otherwise git would read, in every later view, each file that it wrote in the same second as the index.
-    if (!saveRequest.onlyPaths) await refreshIndex(withWorkTree(options, clone, viewIndex));
-    await lease?.save(root, { ...saveRequest, commit, copies });
+    await refreshIndex(indexOptions);
+    await store(root, { ...saveRequest, commit, copies, editedPaths: await listModifiedFiles(indexOptions) });
+  };
+  // The agent's `.gitmodules` could name any repository that the peer's token can read.
+  const submodules = await cloneSubmodules({ ...request, clone, gitDir: mirrorDir, commit: source?.base ?? commit });
+  const clean: View['clean'] = (keptPaths) => {
+    const trackedPaths = new Set(files.map(({ path }) => path));
+    const editedPaths = (base?.editedPaths ?? []).filter((path) => trackedPaths.has(path));
+    const missingSubmodules = submodules.missing.map(({ path }) => path);
+    return cleanClone({ clone, indexOptions, editedPaths, missingSubmodules }, keptPaths);
   };
   return {
     files,
     built: warm?.built ?? null,
+    clean: warm && !work ? clean : undefined,
     isTrusted,
-    save: canSave ? save : null,
-    saveChange: lease && source ? (saveRequest) => lease.saveChange(root, { ...saveRequest, commit, copies }) : null,
-    // The agent's `.gitmodules` could name any repository that the peer's token can read.
-    submodules: await cloneSubmodules({ ...request, clone, gitDir: mirrorDir, commit: source?.base ?? commit }),
+    save: canSave ? saveWith(lease.save) : null,
+    saveChange: lease && source ? saveWith(lease.saveChange) : null,
+    submodules,
   };
 }
 

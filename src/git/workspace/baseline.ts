@@ -45,7 +45,7 @@ export async function withPristineClone<T>(
 ): Promise<T> {
   const { root, repositoryName, mirrorDir } = request;
   const { clone, sandboxDir: stateDir } = attemptPaths(root);
-  const view = await openView({ ...request, branch: 'peer/base' });
+  const view = await openView({ ...request, branch: 'peer/base', hasFreshSubmodules: true });
   const { mirrors } = view.submodules;
   try {
     const readableDirs = [mirrorDir, ...mirrors.map(({ dir }) => dir)];

@@ -8,7 +8,7 @@ import { cleanUp } from '../../base/files/remove.ts';
 import type { RetentionStatus } from '../../protocol/agent.ts';
 import { resultBranchOf, startBranchOf } from '../../protocol/task/branch-names.ts';
 import { type CommitId, shortTaskId, type TaskId } from '../../protocol/values/ids.ts';
-import { type BaseKey, type BaseLease, Bases } from '../base/bases.ts';
+import { type BaseKey, type BaseLease, Bases, withAccess } from '../base/bases.ts';
 import { openView } from '../base/view.ts';
 import { type SavedCheckpoint, unpackCheckpoint } from '../bundle.ts';
 import { cloneFolderName, resolveTaskFolder } from '../clone.ts';
@@ -16,7 +16,7 @@ import { isAttributesFile, usesLfs } from '../commit/checks/lfs.ts';
 import { readCheckTrailers } from '../commit/commit.ts';
 import { rethrowAsBadResult } from '../commit/import.ts';
 import { readCommitConventions } from '../commit/sign-off.ts';
-import { changedPaths, type GitFileEntry, isGitlink, listTreeFiles } from '../commit/staging/index-files.ts';
+import { changedPaths, type GitFileEntry, listTreeFiles } from '../commit/staging/index-files.ts';
 import { freeBytesOf } from '../disk-space.ts';
 import { attemptPaths, removeFolderInBackground } from '../folders.ts';
 import { GitError, type GitOptions, type GitRemote } from '../git.ts';
@@ -44,8 +44,13 @@ export interface BasePolicy extends Pick<BaseKey, 'fingerprint'> {
   /** False for the user's own setup command, which may need the ports or the database that the agent uses. */
   readonly canBuildBesideAgent: boolean;
   /** Runs the setup in a view of the trusted branch. Null if no agent will run. */
-  readonly build: ((withView: WorkspaceContext['withView'], at: Baseline, branch: string) => Promise<void>) | null;
+  readonly build:
+    | ((withView: WorkspaceContext['withView'], at: Baseline, branch: string, purpose: BasePurpose) => Promise<void>)
+    | null;
 }
+
+/** An agent needs a base that is built. The checks need only its packages. */
+type BasePurpose = 'agent' | 'checks';
 
 export interface OpenWorkspaceRequest extends Attempt {
   readonly remote: GitRemote;
@@ -178,7 +183,7 @@ export class Workspaces {
         const options = { gitDir: mirror.dir, signal };
         const startsFrom = savedWork && savedWork.commit !== savedWork.base ? savedWork.base : mirror.base.commit;
         const forkPoint = findMergeBase(startsFrom, trusted.tip, options).catch(() => null);
-        await this.#advanceBase(await forkPoint, trusted, withView, request);
+        await this.#advanceBase(await forkPoint, trusted, withView, request, 'agent');
       }
       folder = await this.#openFolder(`${shortTaskId(task.id)}-${attempt}`, trusted);
       const workspace = await this.#populate(folder, mirror, request, {
@@ -259,7 +264,7 @@ export class Workspaces {
   /** Where each view has a base of its own, a view that only checks the agent's commits would never get one. */
   async #catchUpBase(trusted: BaseKey, withView: WorkspaceContext['withView'], request: OpenWorkspaceRequest) {
     if (this.#sandboxRemapsClones) return;
-    await this.#advanceBase(await this.bases.readCommit(trusted, 1), trusted, withView, request);
+    await this.#advanceBase(await this.bases.readCommit(trusted, 1), trusted, withView, request, 'checks');
   }
 
   /** Builds the base of the next view up to a commit of the trusted branch, unless it has that commit. */
@@ -268,12 +273,13 @@ export class Workspaces {
     trusted: BaseKey,
     withView: WorkspaceContext['withView'],
     { basePolicy, signal }: OpenWorkspaceRequest,
+    purpose: BasePurpose,
   ): Promise<void> {
     if (!basePolicy?.build || commit === null) return;
     const options = { gitDir: trusted.mirrorDir, signal };
     const builtCommit = await this.bases.readCommit(trusted);
     if (builtCommit && (await isAncestor(commit, builtCommit, options).catch(() => false))) return;
-    await basePolicy.build(withView, { commit, files: await listTreeFiles(commit, options) }, trusted.branch);
+    await basePolicy.build(withView, { commit, files: await listTreeFiles(commit, options) }, trusted.branch, purpose);
   }
 
   async #populate(
@@ -393,10 +399,7 @@ async function findTrustedBranch(
   const tip = mirror.branches.get(branch);
   // These names hold an agent's work.
   if (tip === undefined || /^(?:peer|task)\//.test(branch)) return null;
-  // A base, with its caches, must not outlive the right to read a repository that it was built with.
-  const limitsSubmodules = remote.findSubmoduleProblem && files.some(({ modeAndId }) => isGitlink(modeAndId));
-  const access = [...others.map(({ id }) => `with ${id}`).sort(), ...(limitsSubmodules ? ['public'] : [])];
-  const fingerprint = [basePolicy.fingerprint, ...access].join('\n');
+  const fingerprint = withAccess(basePolicy.fingerprint, { remote, others, files });
   return { mirrorDir: mirror.dir, branch, tip, fingerprint, copies: copiesKeyOf(others) };
 }
 

@@ -2,7 +2,6 @@
 
 import { posix } from 'node:path';
 import type { ProjectCommand } from '../../ecosystems/ecosystem.ts';
-import type { ScriptStep } from '../pipeline.ts';
 import type { ScriptCommand } from './script.ts';
 
 /**
@@ -145,11 +144,10 @@ export const isOwnInstall = ({ words }: ScriptCommand): boolean =>
 
 export const isBuild = ({ words }: ScriptCommand): boolean => buildPattern.test(words.join(' '));
 
-/** Says what a whole script leaves behind. */
-export function guessOutput(script: string): ScriptStep['makes'] {
-  if (/migrat|seed|loaddata|fixture|sqlite|\b(?:db|database|ecto)\b/i.test(script)) return 'data';
-  return /build|compile|\b(?:c?make|tsc)\b/i.test(script) ? 'build' : 'unknown';
-}
+/** A script that also migrates or seeds a database is no build. */
+export const seemsToBuild = (script: string): boolean =>
+  /build|compile|\b(?:c?make|tsc)\b/i.test(script) &&
+  !/migrat|seed|loaddata|fixture|sqlite|\b(?:db|database|ecto)\b/i.test(script);
 
 /** Matches the well-known actions that only prepare a machine or keep its files. Any other may change what passes. */
 export const preparingActionPattern =

@@ -54,6 +54,10 @@ export const toSubject = ({ command, project }: OwnCommand): Subject => ({
   command,
 });
 
+/** A test command needs the build of its own suite. A linter or a type check may read the output of all. */
+const listBuilds = ({ id }: Project, commands: readonly OwnCommand['command'][]): Step['builds'] =>
+  [...new Set(commands.map(({ folder }) => folder))].map((folder) => ({ projectId: id, folder }));
+
 const toCommandStep = (
   { command, project }: Pick<OwnCommand, 'command' | 'project'>,
   role: Step['role'],
@@ -68,7 +72,7 @@ const toCommandStep = (
   env,
   mayFail: false,
   timeoutMs,
-  builds: project && role === 'test' ? [{ projectId: project.id, folder: command.folder }] : [],
+  builds: project ? listBuilds(project, role === 'test' ? [command] : [command, ...project.suites]) : [],
   command,
 });
 

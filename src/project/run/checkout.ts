@@ -3,7 +3,6 @@ import { messageOf } from '../../base/exit.ts';
 import { oneLine } from '../../base/lines.ts';
 import { parseJsonAs } from '../../base/parse-json.ts';
 import { createCommand, type ProjectCommand } from '../../ecosystems/ecosystem.ts';
-import { make } from '../../ecosystems/table.ts';
 import { Tree } from '../../ecosystems/tree.ts';
 import type { SaveRequest } from '../../git/base/base.ts';
 import type { View } from '../../git/base/view.ts';
@@ -11,21 +10,23 @@ import type { LentFile } from '../../git/commit/checks/leaks.ts';
 import type { GitFileEntry } from '../../git/commit/staging/index-files.ts';
 import type { PristineClone } from '../../git/workspace/baseline.ts';
 import { withOtherRepositories } from '../../sandbox/other-repositories.ts';
-import { noSandbox, type Sandbox } from '../../sandbox/sandbox.ts';
-import { jobsOf, type Pipeline, type Step, usualWayOf } from '../pipeline.ts';
-import { findProjects, findProjectsForFolder, type Project } from '../read/projects.ts';
-import type { CommandFailure } from '../results.ts';
+import { noSandbox, type Sandbox, sandboxHomeOf } from '../../sandbox/sandbox.ts';
+import { isBuildStep, jobsOf, type Pipeline, type Step, usualWayOf } from '../pipeline.ts';
+import { findProjects, type Project } from '../read/projects.ts';
+import type { CommandFailure, StepResult } from '../results.ts';
 import type { ProjectSettings } from '../settings.ts';
 import type { Programs } from './programs.ts';
-import { decidesTests } from './rewrites.ts';
 import { Services } from './services/services.ts';
-import { Builder } from './setup/builder.ts';
-import { Installer, type Installs, installsSchema, type SetupStep, WarmSetupError } from './setup/installer.ts';
+import { isWrapper } from './setup/builder.ts';
+import { type SetupStep, WarmSetupError } from './setup/installer.ts';
 import { type LendResult, lendFiles, removeLentFiles } from './setup/lend.ts';
 import { listCheckoutCommands } from './setup/other-checkouts.ts';
-import { isEdited, listCleanCaches } from './setup/outputs.ts';
-import { isBuildStep, PreparedOutputs, preparedSchema } from './setup/prepared.ts';
+import { listBuildCaches } from './setup/outputs.ts';
+import { runPreparingStep } from './setup/prepared.ts';
+import type { Installs } from './setup/record.ts';
+import { Setup } from './setup/setup.ts';
 import { canRun, type Deadline, Shell, type ShellOptions } from './shell/shell.ts';
+import { compilesC } from './tools/ccache.ts';
 import { type Toolchain, withToolchain } from './tools/toolchain.ts';
 
 export interface CheckoutOptions extends ShellOptions {
@@ -61,19 +62,11 @@ export interface SetupResult {
   readonly builds: readonly SetupStep[];
 }
 
-/** What a base remembers of its setup. `built` has project ids. */
-const baseSetupSchema = z.object({
-  installs: installsSchema,
-  built: z.array(z.string()),
-  outputs: z.record(z.string(), z.array(z.string())),
-  prepared: preparedSchema.default({}),
-});
-
 /** Runs `action`, which sets up a view. Runs it again with `isCold` if that setup needs a fresh clone. */
 export const retryCold = <T>(action: (isCold: boolean) => Promise<T>): Promise<T> =>
   action(false).catch((error: unknown) => (error instanceof WarmSetupError ? action(true) : Promise.reject(error)));
 
-/** Runs `action` in the view that `withView` opens, with a sandbox of its own. `action` must call `checkout.setUp`. */
+/** Runs `action` in the view that `withView` opens, with a sandbox of its own. `action` must set the checkout up. */
 export function withNewCheckout<T>(
   options: Omit<CheckoutOptions, 'sandbox' | 'paths' | 'view'> & { readonly openSandbox: () => Sandbox },
   action: (checkout: Checkout) => Promise<T>,
@@ -101,24 +94,22 @@ export class Checkout {
   readonly toolchain: Toolchain;
   readonly services: Services;
   readonly pipeline: Pipeline;
-  readonly prepared: PreparedOutputs;
   /** The installs and builds that have failed. */
   readonly setupFailures = new Map<CommandFailure, ProjectCommand>();
-  /** Set by `setUp`. */
+  /** Set by `setUpForAgent` and `setUpForChecks`. */
   setup: SetupResult | null = null;
+  /** How long the detected builds of the checks have taken. */
+  buildMs = 0;
   readonly #options: CheckoutOptions;
   readonly #projects: readonly Project[];
   readonly #builds = new Map<string, CommandFailure | null>();
-  readonly #installer: Installer;
-  readonly #builder: Builder;
+  readonly #setup: Setup;
   readonly #baseTree: Tree | null;
-  readonly #baseSetup: z.infer<typeof baseSetupSchema> | undefined;
-  /** Set once this view has been saved as the base. */
-  #savedSetup: object | undefined;
   readonly #customSetup: ProjectCommand | false | null;
+  /** Whether the warm checkout has this view's commit and setup. */
+  #isBase = false;
   #lentFiles: readonly LentFile[] = [];
   #lentAtMs = 0;
-  #setUpAtMs = 0;
 
   private constructor(
     options: CheckoutOptions,
@@ -144,23 +135,23 @@ export class Checkout {
     this.shell = new Shell({ ...options, sandbox: this.sandbox });
     const { files, built } = options.view;
     const { before } = options;
-    const canRunHere = (projectCommand: ProjectCommand) => this.canRun(projectCommand);
     const treeOf = (otherFiles = files) => (otherFiles === files ? tree : Tree.of(tree.clone, otherFiles));
     this.#baseTree = built && treeOf(built.files);
-    this.#installer = new Installer({
+    this.#setup = new Setup({
+      ...options,
       shell: this.shell,
+      tree,
+      projects,
+      baseTree: this.#baseTree,
+      home: sandboxHomeOf(options.paths),
+      scratchDir: options.paths.stateDir,
       customCommand: customSetup,
       baselineTree: treeOf(options.baselineFiles ?? before?.baselineFiles),
-      installedTree: this.#baseTree,
       baselineInstalls: before?.installs,
       toolFolders: toolchain.binFolders,
-      canRun: canRunHere,
+      failedInstalls: options.programs.failedInstalls,
+      canRun: (command) => this.canRun(command),
     });
-    this.#baseSetup = baseSetupSchema.safeParse(built?.setup).data;
-    const { built: ids = [], outputs = {}, prepared = {} } = this.#baseSetup ?? {};
-    const save = this.canBecomeBase ? (paths: readonly string[]) => this.#keepPrepared(paths) : null;
-    this.prepared = new PreparedOutputs({ tree, projects, known: prepared, save, onNotice: options.onNotice });
-    this.#builder = new Builder(this.shell, canRunHere, this.#baseTree && { tree: this.#baseTree, ids, outputs });
   }
 
   /** Detects the clone's projects and setup command, and provides its tools. Does not modify the clone. */
@@ -171,10 +162,10 @@ export class Checkout {
       options.readPipeline(tree),
       findCustomSetup(tree, options),
     ]);
-    const toolchain = await options.programs.provideTools(pipeline.tools, {
-      signal: options.signal,
-      onProgress: options.onNotice,
-    });
+    const { programs } = options;
+    const installOptions = { signal: options.signal, onProgress: options.onNotice };
+    const tools = await programs.provideTools(pipeline.tools, installOptions);
+    const toolchain = compilesC(tree) ? await programs.addCcache(tools, installOptions) : tools;
     return new Checkout(options, tree, projects, pipeline, toolchain, customSetup);
   }
 
@@ -183,9 +174,7 @@ export class Checkout {
     const { settings, view } = this.#options;
     const hasCommands =
       this.#customSetup === null
-        ? this.#relevantProjects.some(
-            ({ install, suites }) => install || suites.some((one) => one.prebuild ?? one.build),
-          )
+        ? this.#setup.projects.some(({ install, suites }) => install || suites.some((one) => one.prebuild ?? one.build))
         : this.#customSetup !== false;
     const hasCheckouts = this.#checkoutCommands.length > 0;
     return hasCommands || hasCheckouts || view.built !== null || Object.keys(settings.lend).length > 0;
@@ -196,7 +185,7 @@ export class Checkout {
   }
 
   get initialState(): StateBeforeChange {
-    return { baselineFiles: this.#options.baselineFiles, installs: this.#installer.installs };
+    return { baselineFiles: this.#options.baselineFiles, installs: this.#setup.record.installs };
   }
 
   /** The clone's path, as commands see it. */
@@ -212,82 +201,123 @@ export class Checkout {
     return this.#options.view.save !== null;
   }
 
-  /** The projects of the task's folder, and those that the base has installed, so that all of it stays current. */
-  get #relevantProjects(): readonly Project[] {
-    const ofFolder = findProjectsForFolder(this.#projects, this.#options.folder);
-    return this.#projects.filter((project) => ofFolder.includes(project) || this.#baseSetup?.installs[project.id]);
+  /**
+   * Installs and builds what the agent's view lacks, and saves the result as the base if the view is trusted. If no
+   * command had to run, the base may stay `maxUnsavedFiles` behind. Call it inside `retryCold`.
+   */
+  async setUpForAgent(deadline: Deadline, { maxUnsavedFiles = 0 } = {}): Promise<SetupResult> {
+    const { settings, view } = this.#options;
+    await this.#setup.cleanForAgent();
+    const lendResult = await this.#provideFiles(deadline);
+    const builds = await this.#withPublicAccess(async () => {
+      await this.#setup.installPackages(deadline);
+      // Other work may have outdated a tracked output. If the setup built it, it would count as an artifact, and stay
+      // unpublished.
+      return this.#setup.finishForAgent(deadline, settings.verify === null && view.isTrusted);
+    });
+    // The outputs of a preparing step can only be added to a base of the same commit.
+    const maxBehind = this.#testJobs.some((job) => job.steps.some(isBuildStep)) ? 0 : maxUnsavedFiles;
+    const isOutdated = this.shell.hasRunCommands || this.#behindCount > maxBehind;
+    if (this.#canSave(builds)) {
+      if (isOutdated) await this.#save({ setup: this.#setup.record, hasRunCommands: this.shell.hasRunCommands });
+      this.#isBase = isOutdated || this.#behindCount === 0;
+    }
+    return this.#finishSetup(lendResult, builds);
   }
 
   /**
-   * Copies the user's local files from the `lend` setting, such as `.env`, into the clone. Then installs and builds what
-   * the view lacks, and saves the result as the base if the view is trusted. If no command had to run, the base may
-   * stay `maxUnsavedFiles` behind. Call it inside `retryCold`.
+   * Leaves a check's view with what a fresh clone has after its install. The steps of the job build the rest. Call it
+   * inside `retryCold`.
    */
-  async setUp(deadline: Deadline, { shouldBuild = true, maxUnsavedFiles = 0 } = {}): Promise<SetupResult> {
-    const { paths, settings, sandbox, view, onNotice } = this.#options;
-    const lendResult = await lendFiles(paths.clone, settings.lend);
+  async setUpForChecks(deadline: Deadline): Promise<SetupResult> {
+    const { lendResult } = await this.installPackages(deadline);
+    // The base commit gets no public access here, because a change has none. Both must fail at the same download.
+    await this.#setup.finishForChecks(deadline);
+    return this.#finishSetup(lendResult, []);
+  }
+
+  /** The part of `setUpForChecks` that all jobs of a commit share. */
+  async installPackages(deadline: Deadline): Promise<Pick<SetupResult, 'lendResult'>> {
+    const { saveChange } = this.#options.view;
+    await this.#setup.cleanForChecks();
+    const lendResult = await this.#provideFiles(deadline);
+    await this.#withPublicAccess(() => this.#setup.installPackages(deadline));
+    const { record, baseRecord, freshIds } = this.#setup;
+    const request = { setup: record, hasRunCommands: this.shell.hasRunCommands };
+    // A warm checkout that is built is worth more to the next agent than one with a newer commit.
+    const isBuilt = baseRecord.built.length > 0 || Object.values(baseRecord.installs).some((one) => one.isRefreshed);
+    if (this.#canSave([]) && (freshIds.size > 0 || (this.#behindCount > 0 && !isBuilt))) await this.#save(request);
+    if (this.#canSave([]) && freshIds.size > 0 && saveChange) await this.#save(request, saveChange);
+    return { lendResult };
+  }
+
+  get #testJobs() {
+    return jobsOf(this.pipeline, this.pipeline.suites.flatMap(usualWayOf));
+  }
+
+  /** How many files the warm checkout is behind this view. */
+  get #behindCount(): number {
+    return this.#baseTree === null ? Infinity : this.tree.changedSince(this.#baseTree).length;
+  }
+
+  /** Copies the user's files from the `lend` setting, such as `.env`, into the clone, and links other repositories. */
+  async #provideFiles(deadline: Deadline): Promise<LendResult> {
+    const lendResult = await lendFiles(this.tree.clone, this.#options.settings.lend);
     this.#lentFiles = lendResult.files;
     // The clock of file times lags by up to 10 ms.
     this.#lentAtMs = Date.now() - 10;
-    const testJobs = jobsOf(this.pipeline, this.pipeline.suites.flatMap(usualWayOf));
     await Promise.all(
-      testJobs.flatMap((job) => job.services).map((one) => this.services.provide(one, deadline.signal)),
+      this.#testJobs.flatMap((job) => job.services).map((one) => this.services.provide(one, deadline.signal)),
     );
     for (const command of this.#checkoutCommands) await this.shell.run('prepare', command, deadline);
-    const run = () => this.#installAndBuild(deadline, shouldBuild);
+    return lendResult;
+  }
+
+  #withPublicAccess<T>(action: () => Promise<T>): Promise<T> {
+    const { settings, sandbox, view, onNotice } = this.#options;
     const access = view.isTrusted && settings.setupNetwork === 'public' ? sandbox.publicAccess : undefined;
-    const { steps, builds } = await (access?.during(run, (host) => onNotice(`the setup downloads from ${host}`)) ??
-      run());
-    const { installs } = this.#installer;
-    // A build that has failed by itself is resumed later, and so is a first install beside one that works. A command
-    // that was killed may have left half a file.
-    const firstInstalls = this.#projects.filter(({ id }) => !this.#baseSetup?.installs[id]).map((one) => one.install);
+    return access?.during(action, (host) => onNotice(`the setup downloads from ${host}`)) ?? action();
+  }
+
+  /**
+   * A build or an install script that has failed by itself is resumed later, and so is a first install beside one that
+   * works. A command that was killed may have left half a file.
+   */
+  #canSave(builds: readonly SetupStep[]): boolean {
+    const { steps, record, baseRecord, projects } = this.#setup;
+    const isFirstInstall = (step: SetupStep): boolean =>
+      projects.some(({ id, install }) => install === step.command && !(id in baseRecord.installs));
     const canResume = (step: SetupStep): boolean =>
-      builds.includes(step) || (Object.keys(installs).length > 0 && firstInstalls.includes(step.command));
-    const isComplete = [...steps, ...builds].every(
+      builds.includes(step) ||
+      projects.some(({ install }) => install?.ownScripts?.command === step.command) ||
+      (Object.keys(record.installs).length > 0 && isFirstInstall(step));
+    return [...steps, ...builds].every(
       (step) => step.type !== 'failed' || (step.failure.exitCode !== null && canResume(step)),
     );
-    const hasRunCommands = this.shell.hasRunCommands;
-    // The outputs of a preparing step can only be added to a base of the same commit.
-    const maxBehind = testJobs.some((job) => job.steps.some(isBuildStep)) ? 0 : maxUnsavedFiles;
-    const isBehind = this.#baseTree === null || this.tree.changedSince(this.#baseTree).length > maxBehind;
-    const setup = {
-      installs,
-      built: this.#builder.builtIds,
-      outputs: this.#builder.outputs,
-      prepared: this.prepared.record,
-    };
-    if (isComplete && (hasRunCommands || isBehind)) {
-      await this.#save({ setup, hasRunCommands });
-      this.#savedSetup = setup;
-    }
-    if (isComplete && this.#installer.freshIds.size > 0 && view.saveChange) {
-      // The outputs of builds are still those of the base.
-      await this.#save({ setup: { ...setup, built: [] }, hasRunCommands }, view.saveChange);
-    }
-    this.#setUpAtMs = Date.now();
+  }
+
+  #finishSetup(lendResult: LendResult, builds: readonly SetupStep[]): SetupResult {
+    const { steps } = this.#setup;
     for (const step of steps) if (step.type === 'failed') this.setupFailures.set(step.failure, step.command);
     this.setup = { lendResult, steps, builds };
     return this.setup;
   }
 
-  /**
-   * Adds to the warm checkout what the checks have left in caches. Tools trust the times of files, so a cache that was
-   * built from edited sources would look current once those are restored. Such a cache is not kept.
-   */
-  async keepCaches(): Promise<void> {
-    await this.shell.cleanUp();
-    const onlyPaths = listCleanCaches(this.#projects, this.#setUpAtMs);
-    await this.#save({ setup: null, hasRunCommands: true, onlyPaths });
+  /** Runs a preparing step of CI in the agent's clone. The warm checkout keeps what the step builds. */
+  async prepareForAgent(step: Step, run: () => Promise<StepResult>): Promise<StepResult> {
+    const { record } = this.#setup;
+    const { result, kept } = await runPreparingStep(this.tree, record.prepared, step, run);
+    if (kept === undefined || !this.#isBase) return result;
+    this.#setup.record = { ...record, prepared: { ...record.prepared, ...kept } };
+    const onlyPaths = [...Object.values(kept).flat(), ...listBuildCaches(this.#projects)];
+    await this.#save({ setup: this.#setup.record, hasRunCommands: true, onlyPaths });
+    return result;
   }
 
-  /** Like a cache, what a step has built from edited sources is not kept. */
-  async #keepPrepared(paths: readonly string[]): Promise<void> {
-    const saved = this.#savedSetup ?? this.#baseSetup;
-    const hasEdits = this.tree.paths.some((path) => decidesTests(path) && isEdited(this.tree, path, this.#setUpAtMs));
-    if (saved === undefined || hasEdits) return;
-    const onlyPaths = [...paths, ...listCleanCaches(this.#projects, this.#setUpAtMs)];
-    await this.#save({ setup: { ...saved, prepared: this.prepared.record }, hasRunCommands: true, onlyPaths });
+  /** Adds to the warm checkout what a baseline run has downloaded and compiled. A later check keeps the third-party part. */
+  async keepCaches(): Promise<void> {
+    await this.shell.cleanUp();
+    await this.#save({ setup: null, hasRunCommands: true, onlyPaths: listBuildCaches(this.#projects) });
   }
 
   async #save(
@@ -306,66 +336,35 @@ export class Checkout {
     });
   }
 
-  async #installAndBuild(deadline: Deadline, shouldBuild: boolean): Promise<Omit<SetupResult, 'lendResult'>> {
-    const { settings, view } = this.#options;
-    const projects = this.#relevantProjects;
-    await this.prepared.removeStale(this.#baseTree, this.pipeline.jobs);
-    // Nothing would update the outputs before the user's own test command.
-    await this.#builder.removeStaleOutputs(this.#projects, typeof settings.verify === 'string');
-    const steps = await this.#installer.setUp(projects, this.#baseSetup?.installs ?? {}, deadline, shouldBuild);
-    const [failure] = steps.flatMap((step) => (step.type === 'failed' ? [step.failure] : []));
-    // The user's command may fail on top of its own earlier result, as `mkdir build` does.
-    if (this.#customSetup && view.built !== null && failure && failure.exitCode !== null && failure.obstacle === null)
-      throw new WarmSetupError();
-    if (this.#customSetup === false || (this.#customSetup && failure) || !shouldBuild) return { steps, builds: [] };
-    const isReady = ({ id, install }: Project) => this.#customSetup || install === null || this.#installer.installs[id];
-    // A Makefile beside another project usually wraps that project's commands.
-    const isWrapper = ({ ecosystem, tree }: Project) =>
-      ecosystem === make &&
-      projects.some(
-        (other) => other.ecosystem !== make && other.suites.length > 0 && other.tree.folder === tree.folder,
-      );
-    // Nothing tells what the user's command has changed, so everything is built after it.
-    const freshIds = this.#customSetup ? new Set(projects.map(({ id }) => id)) : this.#installer.freshIds;
-    const toBuild = projects.filter((project) => isReady(project) && !isWrapper(project));
-    // Other work may have outdated a tracked output. If the setup built it, it would count as an artifact, and stay
-    // unpublished.
-    const options = { freshIds, buildsSuites: settings.verify === null && view.isTrusted, isTrusted: view.isTrusted };
-    return { steps, builds: await this.#builder.build(this.tree, toBuild, options, deadline) };
-  }
-
   async ensureInstalled(projectId: string, deadline: Deadline): Promise<CommandFailure | null> {
     const project = this.#projects.find(({ id }) => id === projectId);
-    const failure = project && (await this.#installer.ensureInstalled(project, deadline));
-    if (failure && project.install && !this.setupFailures.has(failure))
-      this.setupFailures.set(failure, project.install);
-    return failure ?? null;
+    const step = project && (await this.#setup.ensureInstalled(project, deadline));
+    if (step) this.setupFailures.set(step.failure, step.command);
+    return step?.failure ?? null;
   }
 
-  /** Builds what the warm checkout lacks for these suites, and returns the first failure. A shared build runs once. */
+  /** Runs the detected builds of these suites, each once. Returns the first failure that keeps a check from running. */
   async build(suites: Step['builds'], deadline: Deadline, activate = (command: ProjectCommand) => command) {
     for (const { projectId, folder } of suites) {
       const project = this.#projects.find(({ id }) => id === projectId);
       const installFailure = await this.ensureInstalled(projectId, deadline);
       if (project === undefined || installFailure !== null) return installFailure;
-      const all = await project.ecosystem.findSuites(project.tree, null, this.#builder.findUnbuiltPaths(project));
-      const suite = all.find((one) => one.folder === folder);
-      // Other tools build before they test, but `make test` need not depend on `make all`.
-      const isMake = project.ecosystem === make;
-      const command = isMake ? suite?.prebuild : suite?.build;
-      if (command === undefined) continue;
-      const key = `${command.folder} ${command.line}`;
-      const run = () =>
-        isMake
-          ? this.#builder.updateOutputs(project, activate(command), this.#setUpAtMs, deadline)
-          : this.shell.run('build', activate(command), deadline);
-      if (!this.#builds.has(key)) this.#builds.set(key, await run());
-      const failure = this.#builds.get(key);
-      if (!failure) continue;
-      this.setupFailures.set(failure, command);
-      return failure;
+      const suite = project.suites.find((one) => one.folder === folder);
+      if (suite?.build === undefined || isWrapper(project, this.#projects)) continue;
+      const failure = await this.#buildOnce(suite.build, activate, deadline);
+      if (failure !== null && !suite.runsAfterFailedBuild) return failure;
     }
     return null;
+  }
+
+  async #buildOnce(command: ProjectCommand, activate: (command: ProjectCommand) => ProjectCommand, deadline: Deadline) {
+    const key = `${command.folder} ${command.line}`;
+    const startedAt = performance.now();
+    if (!this.#builds.has(key)) this.#builds.set(key, await this.shell.run('build', activate(command), deadline));
+    this.buildMs += performance.now() - startedAt;
+    const failure = this.#builds.get(key) ?? null;
+    if (failure !== null) this.setupFailures.set(failure, command);
+    return failure;
   }
 
   /**
@@ -376,7 +375,7 @@ export class Checkout {
     if (this.shell.isConfined || !this.shell.hasServers) return action();
     await this.shell.cleanUp();
     const result = await action();
-    await this.#installer.rerunCustom(deadline);
+    await this.#setup.rerunCustom(deadline);
     return result;
   }
 

@@ -1,5 +1,6 @@
 import type { Tree } from '../../ecosystems/tree.ts';
 import {
+  isBuildStep,
   isChecking,
   type Job,
   jobsOf,
@@ -13,7 +14,7 @@ import {
 import type { JobResult, Results, StepResult } from '../results.ts';
 import type { Checkout } from './checkout.ts';
 import { watchFiles } from './rewrites.ts';
-import { type Deadline, limitDeadline } from './shell/shell.ts';
+import { type Deadline, limitDeadline, setupTimeoutMs } from './shell/shell.ts';
 import { StepRunner } from './step.ts';
 import { findTimeoutMs } from './time-limit.ts';
 
@@ -38,7 +39,7 @@ export interface Purpose {
 export interface JobRequest extends Omit<Purpose, 'signal'> {
   /** The steps that decide. They and those before them have the full time of a test command. */
   readonly testIds: readonly string[];
-  /** The time for the steps after those. With 0, they do not run. */
+  /** The time for the steps after those, without their builds. With 0, they do not run. */
   readonly restMs: number;
   /** The starting commit. */
   readonly base: string;
@@ -46,8 +47,6 @@ export interface JobRequest extends Omit<Purpose, 'signal'> {
   readonly baseDurationsMs?: Readonly<Record<string, number | undefined>>;
   readonly deadline: Deadline;
   readonly onSetUp?: () => void;
-  /** Called before each step. */
-  readonly onStep?: ((step: Step) => void) | undefined;
 }
 
 export interface JobRun {
@@ -66,17 +65,15 @@ export function runJob(target: Target, job: Job, request: JobRequest): Promise<J
   const { testIds, deadline, isRehearsal, label, base } = request;
   return target.withCheckout({ signal: deadline.signal, isRehearsal, label }, async (checkout) => {
     const findRewrittenPaths = await watchFiles(checkout.tree.clone, target.changedPaths);
-    // A view of the starting commit may become the warm checkout. In any other view, the steps build what they need.
-    const { steps: installs } = await checkout.setUp(deadline, { shouldBuild: checkout.canBecomeBase });
+    const setupDeadline = { ...deadline, remainingLimits: () => deadline.remainingLimits(setupTimeoutMs) };
+    const { steps: installs } = await checkout.setUpForChecks(setupDeadline);
     const rewrittenPaths = await findRewrittenPaths();
     request.onSetUp?.();
-    await checkout.prepared.removeOthers(job);
-    const runner = await openJob(checkout, job, target.changedPaths, { head: target.commit, base }, deadline);
+    const runner = await openJob(checkout, job, target.changedPaths, { head: target.commit, base }, setupDeadline);
     const whole = target.pipeline.jobs.find(({ id }) => id === job.id)?.steps ?? [];
     const throughTests = whole.slice(0, whole.findLastIndex(({ role }) => role === 'test') + 1);
     const durationsMs: Record<string, number> = {};
     const run = async (step: Step, limit: Deadline) => {
-      request.onStep?.(step);
       const timeoutMs = findTimeoutMs(step.timeoutMs, request.baseDurationsMs?.[step.id]);
       const stepDeadline = { ...limit, remainingLimits: () => limit.remainingLimits(timeoutMs) };
       const stepStartedAt = performance.now();
@@ -92,11 +89,19 @@ export function runJob(target: Target, job: Job, request: JobRequest): Promise<J
     const haveFailed =
       target.commit !== base && steps.some(({ id, type }) => type === 'failed' && testIds.includes(id));
     const rest = haveFailed || request.restMs <= 0 ? [] : job.steps.slice(tests.length);
-    const limited = limitDeadline(deadline, request.restMs);
+    // Every job builds from the start, which must not cost it the time for its checks.
+    const buildMs = () =>
+      rest.filter(isBuildStep).reduce((sum, { id }) => sum + (durationsMs[id] ?? 0), checkout.buildMs);
+    const restStartedAt = performance.now() - buildMs();
+    const usedMs = (): number => performance.now() - buildMs() - restStartedAt;
+    const limited: Deadline = {
+      ...deadline,
+      remainingLimits: (timeoutMs) => limitDeadline(deadline, request.restMs - usedMs()).remainingLimits(timeoutMs),
+    };
     const isOver = (): boolean => rest.length > 0 && limited.remainingLimits().wallMs <= 1;
-    for (const step of rest) if (!isOver()) steps.push(await run(step, limited));
+    for (const step of rest) if (!isOver()) steps.push(await run(step, isBuildStep(step) ? deadline : limited));
     const cause = isOver() ? ({ code: 'too-slow', subject: '' } as const) : null;
-    const restMs = rest.length === 0 ? null : performance.now() - startedAt - testsMs;
+    const restMs = rest.length === 0 ? null : usedMs();
     const install = installs.find(({ type }) => type !== 'lacks-program')?.command;
     const toSetup = ({ name, folder }: Pick<StepResult, 'name' | 'folder'>) =>
       ({ id: `${setupIdPrefix}${folder} ${name}`, name, folder, role: 'install', tests: null }) as const;
@@ -121,7 +126,7 @@ export async function openJob(
 ): Promise<StepRunner> {
   for (const id of job.projectIds) await checkout.ensureInstalled(id, deadline);
   await checkout.services.start(job.services, deadline.signal);
-  return new StepRunner(checkout, job, changedPaths, commits);
+  return new StepRunner(checkout, job, changedPaths, commits, deadline);
 }
 
 export async function describeJob(checkout: Checkout, runner: StepRunner, job: Job, testIds: readonly string[]) {
@@ -139,6 +144,14 @@ export function keepCommands(job: Job, isNeeded: (stepId: string) => boolean): J
   const lastCheck = job.steps.findLastIndex((step) => step.type === 'script' && isChecking(step));
   return { ...job, steps: job.steps.filter(({ id, type }, at) => type === 'script' || at < lastCheck || isNeeded(id)) };
 }
+
+/** A detected build has no step of its own. To run a failed one again, run the steps that need a build. */
+export const toRunnableIds = ({ steps }: Job, results: readonly StepResult[]): readonly string[] =>
+  results.flatMap((result) =>
+    result.id.startsWith(setupIdPrefix) && result.type === 'failed' && result.failure.stage === 'build'
+      ? steps.filter(({ builds }) => builds.length > 0).map(({ id }) => id)
+      : [result.id],
+  );
 
 /** Returns as much of the job as these steps need. */
 export const narrowJob = (job: Job, stepIds: readonly string[]): Job =>

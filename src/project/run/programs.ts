@@ -2,15 +2,21 @@ import type { Service, ToolRequest } from '../pipeline.ts';
 import type { Problem } from '../results.ts';
 import type { ServiceKind } from '../service-kinds.ts';
 import { provideServer, type ServerProgram } from './services/programs.ts';
+import type { FailedSetupStep } from './setup/installer.ts';
+import type { Activation } from './tools/activate.ts';
+import { provideCcache } from './tools/ccache.ts';
 import { InstallError, type InstallOptions } from './tools/micromamba.ts';
 import type { Packages } from './tools/packages.ts';
 import { provideTools, type Toolchain } from './tools/toolchain.ts';
 
 /** The tools and servers of one attempt. All its views get the same, and a failed install is tried once. */
 export class Programs {
+  /** By the hash of the files and the project. */
+  readonly failedInstalls = new Map<string, FailedSetupStep>();
   readonly #packages: Pick<Packages, 'install'>;
   readonly #toolchains = new Map<string, Toolchain>();
   readonly #servers = new Map<string, ServerProgram | Problem>();
+  #ccache: Activation | null | undefined;
 
   constructor(packages: Pick<Packages, 'install'>) {
     this.#packages = packages;
@@ -21,6 +27,18 @@ export class Programs {
     const toolchain = this.#toolchains.get(key) ?? (await provideTools(requests, this.#packages, options));
     this.#toolchains.set(key, toolchain);
     return toolchain;
+  }
+
+  /** Adds ccache to a toolchain, if it can be had. */
+  async addCcache(toolchain: Toolchain, options: InstallOptions): Promise<Toolchain> {
+    if (this.#ccache === undefined) this.#ccache = await provideCcache(this.#packages, options);
+    if (this.#ccache === null) return toolchain;
+    return {
+      tools: toolchain.tools,
+      binFolders: [...this.#ccache.binFolders, ...toolchain.binFolders],
+      variables: { ...toolchain.variables, ...this.#ccache.variables },
+      readablePaths: [...toolchain.readablePaths, ...this.#ccache.readablePaths],
+    };
   }
 
   async provideServer(

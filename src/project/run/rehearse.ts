@@ -4,7 +4,7 @@ import { findNeededRuns } from '../judge/suite.ts';
 import type { Verdict } from '../judge/verdict.ts';
 import { type Job, type Pipeline, stepIdsOf, usualWayOf } from '../pipeline.ts';
 import { isTimeout } from '../results.ts';
-import type { JobRequest, Target } from './job.ts';
+import type { Target } from './job.ts';
 import type { Deadline } from './shell/shell.ts';
 import type { StartingCommit } from './starting-commit.ts';
 import { allowanceMsFor, quickestFirst } from './verify.ts';
@@ -39,13 +39,7 @@ export function listUnknownJobs(pipeline: Pipeline, start: StartingCommit, forVe
   });
 }
 
-export async function rehearse(
-  target: Target,
-  start: StartingCommit,
-  jobs: readonly Job[],
-  deadline: Deadline,
-  onStep?: JobRequest['onStep'],
-) {
+export async function rehearse(target: Target, start: StartingCommit, jobs: readonly Job[], deadline: Deadline) {
   const { pipeline } = target;
   let [testsMs, usedMs] = [0, 0];
   for (const job of jobs) {
@@ -63,7 +57,7 @@ export async function rehearse(
       };
       continue;
     }
-    const run = await start.run(target, job, { testIds, restMs, deadline, isRehearsal: true, onStep });
+    const run = await start.run(target, job, { testIds, restMs, deadline, isRehearsal: true });
     [testsMs, usedMs] = [testsMs + run.testsMs, usedMs + (run.restMs ?? 0)];
     const { steps, cause } = run.result;
     const isGreen = steps.every((step) => step.type !== 'failed' || (cause !== null && isTimeout(step)));

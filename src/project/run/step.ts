@@ -48,6 +48,8 @@ export class StepRunner {
   readonly #job: Job;
   readonly #changedPaths: readonly string[];
   readonly #values: RunnerValues;
+  /** A detected build does not use up the time of the step that needs it. */
+  readonly #buildDeadline: Deadline;
   /** What earlier steps have written to `GITHUB_ENV` and `GITHUB_PATH`, and the context `steps`. */
   #env: Variables = {};
   #pathDirs: readonly string[] = [];
@@ -61,7 +63,9 @@ export class StepRunner {
     job: Job,
     changedPaths: readonly string[],
     commits: Pick<RunnerValues, 'head' | 'base'>,
+    buildDeadline: Deadline,
   ) {
+    this.#buildDeadline = buildDeadline;
     this.#checkout = checkout;
     this.#job = job;
     this.#changedPaths = changedPaths;
@@ -74,11 +78,9 @@ export class StepRunner {
   async run(step: Step, deadline: Deadline, keepsSources: boolean): Promise<StepResult> {
     const { id, name, folder, role } = step;
     if (role === 'test') await this.restoreSources(deadline);
-    return this.#checkout.prepared.run(step, async () => {
-      const ended =
-        step.type === 'command' ? this.#runCommand(step, deadline) : this.#runScript(step, deadline, keepsSources);
-      return { id, name, folder, role, tests: null, ...(await ended) };
-    });
+    const ended =
+      step.type === 'command' ? this.#runCommand(step, deadline) : this.#runScript(step, deadline, keepsSources);
+    return { id, name, folder, role, tests: null, ...(await ended) };
   }
 
   async restoreSources(deadline: Deadline): Promise<void> {
@@ -136,7 +138,7 @@ export class StepRunner {
     const activation = toActivationScript(await this.shellOf(step));
     const activate = (one: TestSuite): TestSuite => ({ ...one, line: activation + one.line });
     const findRewrittenPaths = await watchFiles(checkout.tree.clone, this.#changedPaths);
-    const buildFailure = await checkout.build(builds, deadline, activate);
+    const buildFailure = await checkout.build(builds, this.#buildDeadline, activate);
     const { failure, tests } = buildFailure
       ? { failure: buildFailure, tests: null }
       : await checkout.shell.runCheck(stages[role], activate(withNoTestsCheck(command)), deadline);
@@ -158,7 +160,7 @@ export class StepRunner {
       report('skipped', {});
       return { type: 'skipped' } as const;
     }
-    await checkout.build(step.builds, deadline);
+    await checkout.build(step.builds, this.#buildDeadline);
     const folder = posix.join(runnerFolder, randomUUID());
     const stepDir = posix.join(checkout.commandsCloneDir, folder);
     const plainLine = this.#toLine({ ...step, script, dir }, stepDir, evaluated);

@@ -25,7 +25,7 @@ import {
 } from '../pipeline.ts';
 import { listEditedPaths, type TestEdit } from '../read/test-edits.ts';
 import { findStep, isTimeout, type JobResult, type StepResult } from '../results.ts';
-import { keepCommands, mergeResults, narrowJob, runJob, runWay, type Target } from './job.ts';
+import { keepCommands, mergeResults, narrowJob, runJob, runWay, type Target, toRunnableIds } from './job.ts';
 import { type IdleMeter, JobQueue, type QueuedTask } from './job-queue.ts';
 import { findProof, type ProofRequest } from './proof.ts';
 import type { StartingCommit } from './starting-commit.ts';
@@ -225,14 +225,15 @@ class Verification {
       start.remember(job, result.cause ? { durationMs: 2 * restMs } : { durationMs: restMs, skipCount: 0 });
   }
 
-  async #compare({ id }: Job): Promise<void> {
+  async #compare(changedJob: Job): Promise<void> {
+    const { id } = changedJob;
     const { before, start, mustPass, deadline } = this.#request;
     const job = before.pipeline.jobs.find((one) => one.id === id);
     const mayFailBefore = (step: StepResult): boolean =>
       mustPass && step.role === 'test'
         ? step.type === 'failed' && (step.failure.obstacle !== null || step.failure.exitCode === commandNotFoundCode)
         : step.type !== 'passed' && step.type !== 'skipped';
-    const failedIds = (this.#results[id]?.steps ?? []).filter(mayFailBefore).map((step) => step.id);
+    const failedIds = toRunnableIds(changedJob, (this.#results[id]?.steps ?? []).filter(mayFailBefore));
     if (failedIds.length > 0) await this.#finishRunningCounts(id);
     // Without its service, the base commit must show whether the tests need that service.
     const hasPassedBefore = (stepId: string): boolean =>
@@ -267,10 +268,10 @@ class Verification {
     if (blamed.length > 0) start.remember(job, { whyUnable: undefined });
     // Tests that compete for the cores can fail on both commits.
     const crowdedIds = this.#queue.hasOverlapped ? this.#testIds : [];
-    const ids = steps
+    const failed = steps
       .filter((step) => blamed.includes(step) || (crowdedIds.includes(step.id) && step.tests?.failed))
-      .filter((step) => step.type === 'failed' && step.failure.stage !== 'install' && !isTimeout(step))
-      .map(({ id }) => id);
+      .filter((step) => step.type === 'failed' && step.failure.stage !== 'install' && !isTimeout(step));
+    const ids = toRunnableIds(job, failed);
     if (ids.every((id) => this.#repeatedIds.has(id))) return false;
     for (const id of ids) this.#repeatedIds.add(id);
     await this.#queue.stop();

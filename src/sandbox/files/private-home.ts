@@ -15,6 +15,8 @@ export async function populateHome(sandboxHome: string, userHome: string, regist
     ...registries.files,
     '.config/pnpm/rc': `${registries.files['.config/pnpm/rc'] ?? ''}store-dir=${pnpmStore}\n`,
     '.config/pnpm/config.yaml': `storeDir: ${JSON.stringify(pnpmStore)}\n`,
+    // With its default of 5 GB, the cache would outgrow the warm checkout that keeps it.
+    '.config/ccache/ccache.conf': 'max_size = 1G\n',
     '.gitconfig': await buildGitConfig(),
   };
   for (const [path, text] of Object.entries(files)) {

@@ -54,8 +54,9 @@ describe.skipIf(reason !== null)('in a sandbox', () => {
     expect(body).toContain('<details><summary>1 left to CI');
   });
 
-  test('the warm checkout keeps the caches of the rehearsal, and nothing else of it', async () => {
-    const check = 'ls litter 2>&1; ls -A .tox ~/.cache; mkdir -p .tox ~/.cache; touch .tox/env ~/.cache/tool litter';
+  test('the warm checkout keeps the downloads of the rehearsal, and nothing else of it', async () => {
+    const check =
+      'ls -d litter .tox/* ~/.cache/{pip,tool} 2> /dev/null | xargs -n 1 basename; mkdir -p .tox ~/.cache; touch .tox/env ~/.cache/{pip,tool} litter';
     pc.personPushes({ ...suite, 'tox.ini': '', ...workflow({ tox: job([`set +e; ${check}`]) }) });
     const task = pc.task();
     const { published, log } = pc.start('echo b > b.txt; until [ -e go ]; do sleep 0.1; done; rm go', jobFor(task), {
@@ -66,7 +67,7 @@ describe.skipIf(reason !== null)('in a sandbox', () => {
     writeTree(join(pc.home, 'work', `${shortTaskId(task.id)}-1`, 'clone'), { go: '' });
     await published();
     const text = await log();
-    expect(text).toMatch(/litter.*No such file[\s\S]*^\[tox] env$[\s\S]*^\[tox] tool$/m);
+    expect(text.match(/(?<=^\[tox] )(?:litter|env|pip|tool)$/gm)).toEqual(['pip']);
     expect(text).not.toContain('without the change');
   });
 

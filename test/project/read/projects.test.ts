@@ -77,7 +77,7 @@ describe('the tests of a repository', () => {
     ['phpunit', { 'composer.json': '{}', 'phpunit.xml.dist': '' }],
     ['dotnet test', { 'A.sln': '', 'test/A.Tests/A.Tests.csproj': 'Microsoft.NET.Test.Sdk' }],
     ['mix test', { 'mix.exs': '', 'test/a_test.exs': '' }],
-    ['make test', { Makefile: 'all:\n\nother test: all\n\ttrue\n' }],
+    ['make test', { Makefile: 'app:\n\nother test: app\n\ttrue\n' }],
     ['make check', { GNUmakefile: 'check:\n' }],
   ])('are `%s` with %j', async (name, files) => {
     expect(await commands(files)).toEqual([name]);
@@ -291,7 +291,9 @@ describe('the install', () => {
       'package.json': manifest({ prepare: 'node a.js' }, { workspaces: ['lib'] }),
       'lib/package.json': manifest({ postinstall: 'node b.js' }),
     });
-    expect(install?.refresh?.line).toBe("(cd './lib' && npm run postinstall) && (cd './' && npm run prepare)");
+    expect(install?.ownScripts?.command.line).toBe(
+      "(cd './lib' && npm run postinstall) && (cd './' && npm run prepare)",
+    );
   });
 
   test('covers the projects around the task’s folder', async () => {

@@ -1,6 +1,6 @@
-import { writeFileSync } from 'node:fs';
+import { existsSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { describe, expect, test } from 'vitest';
+import { describe, expect, test, vi } from 'vitest';
 import { $, job, workflow } from '../support.ts';
 import { lint, suite, useRepository } from './repository.ts';
 
@@ -210,3 +210,16 @@ test.each(['report --fail-under=90', 'coverage:check'])(
     expect((await verify(files, harmless)).rows).toEqual(['make test passed 2', 'ci passed']);
   },
 );
+
+test('the build of a job does not count against the time that the job gets', async ({ onTestFinished }) => {
+  const builtFile = join(folder.path, 'built');
+  const now = performance.now.bind(performance);
+  const clock = vi.spyOn(performance, 'now').mockImplementation(() => now() + (existsSync(builtFile) ? 600_000 : 0));
+  onTestFinished(() => clock.mockRestore());
+  const files = { ...suite, 'build.sh': `touch '${builtFile}'`, 'test.sh': 'echo ok 1' };
+  const jobs = { unit: job(['make test']), other: job(['sh build.sh', 'sh test.sh']) };
+  expect((await verify({ ...files, ...workflow(jobs) }, harmless)).rows).toEqual([
+    'make test passed 2',
+    'other passed 1',
+  ]);
+});

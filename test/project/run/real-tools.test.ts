@@ -1,8 +1,10 @@
 import { spawnSync } from 'node:child_process';
-import { existsSync, rmSync } from 'node:fs';
+import { existsSync, readdirSync, rmSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
 import { beforeEach, expect, test, vi } from 'vitest';
+import { removePaths } from '../../../src/git/base/clean.ts';
 import type { View } from '../../../src/git/base/view.ts';
+import { parentFoldersOf } from '../../../src/git/commit/staging/artifacts.ts';
 import type { StepResult } from '../../../src/project/results.ts';
 import { Checkout } from '../../../src/project/run/checkout.ts';
 import { openJob } from '../../../src/project/run/job.ts';
@@ -38,6 +40,11 @@ function prepare(files: Files) {
   const save: View['save'] = async ({ setup }) => {
     built = { files: entries, setup };
   };
+  const listUntracked = (): readonly string[] => {
+    const folders = new Set(['', ...Object.keys(files).flatMap(parentFoldersOf)]);
+    const paths = [...folders].flatMap((one) => readdirSync(join(clone, one)).map((name) => join(one, name)));
+    return paths.filter((path) => !folders.has(path) && !(path in files));
+  };
   /** An edit without a text deletes the file. */
   return async (edit?: { readonly path: string; readonly text?: string }) => {
     const output: string[] = [];
@@ -51,6 +58,7 @@ function prepare(files: Files) {
       view: {
         files: [...entries.filter(({ path }) => path !== edit?.path), ...edited],
         built,
+        clean: isWarm ? (keptPaths) => removePaths(clone, listUntracked(), keptPaths) : undefined,
         isTrusted: !edit,
         save: edit ? null : save,
       },
@@ -65,7 +73,7 @@ function prepare(files: Files) {
     });
     const runs: StepResult[] = [];
     try {
-      await checkout.setUp(deadline, { shouldBuild: checkout.canBecomeBase });
+      await (edit ? checkout.setUpForChecks(deadline) : checkout.setUpForAgent(deadline));
       for (const job of checkout.pipeline.jobs.filter(({ id }) => id === 'tests')) {
         const runner = await openJob(checkout, job, [], { head: '', base: '' }, deadline);
         for (const step of job.steps) runs.push(await runner.run(step, deadline, true));

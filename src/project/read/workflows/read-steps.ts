@@ -5,7 +5,7 @@ import { oneLine } from '../../../base/lines.ts';
 import { checksFile } from '../../../protocol/checks.ts';
 import { formatRepository } from '../../../protocol/task/repository.ts';
 import { type Cause, laterRunner, type OtherCheckout, type Service, type Variables } from '../../pipeline.ts';
-import { findPublishingCommand, findRole, guessOutput, preparingActionPattern } from '../commands.ts';
+import { findPublishingCommand, findRole, preparingActionPattern, seemsToBuild } from '../commands.ts';
 import { listCommands, toOpaqueCommand, withoutCommands } from '../script.ts';
 import { managesServices, readJobServices, readStartedServices } from './containers.ts';
 import { withForgeValues, withoutUnknowns, withRunner } from './events.ts';
@@ -303,7 +303,7 @@ function readScript(title: string, step: Step, scope: StepScope): CiStep {
     isBackground: scope.isDetached && !commands.some((command) => ['lint', 'test'].includes(findRole(command))),
     isGate: /\.outcome\b/.test(step.if ?? ''),
     usesGit: /(?:^|[\s;&|(`])git\s/.test(code),
-    makes: guessOutput(code),
+    seemsToBuild: seemsToBuild(code),
     commands,
     missingEnv: variables.flatMap(([name, value]) => (value instanceof Unknown && value !== later ? [name] : [])),
     leftOut: causes.find(Boolean) || null,

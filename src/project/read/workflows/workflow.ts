@@ -64,7 +64,7 @@ export const ciOnly = (name: string, code: Cause['code'], subject: string): CiSt
   isBackground: false,
   isGate: false,
   usesGit: false,
-  makes: 'unknown',
+  seemsToBuild: false,
   commands: [],
   missingEnv: [],
   leftOut: { code, subject },

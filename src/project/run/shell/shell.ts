@@ -68,7 +68,7 @@ export interface Deadline {
   readonly signal: AbortSignal;
 }
 
-const setupTimeoutMs = 10 * 60_000;
+export const setupTimeoutMs = 30 * 60_000;
 
 /** Returns a deadline that ends `limitMs` from now at the latest. It leaves at least 1 ms, even after its end. */
 export function limitDeadline(deadline: Deadline, limitMs: number): Deadline {

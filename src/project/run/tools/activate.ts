@@ -39,7 +39,7 @@ export async function activate(tool: Tool, prefix: string): Promise<Activation> 
   };
 }
 
-async function createLinks(folder: string, links: readonly Link[]): Promise<void> {
+export async function createLinks(folder: string, links: readonly Link[]): Promise<void> {
   for (const [name, target] of links) {
     if (existsSync(join(folder, name)) || !existsSync(target)) continue;
     await mkdir(dirname(join(folder, name)), { recursive: true });

@@ -46,7 +46,10 @@ valueOf() {
 }
 report() {
   echo "$output"
-  for file in "$(cd "$1" && pwd)/$output"/*; do name=\${file##*/}; echo "\${name%.*} $(valueOf "$file")"; done
+  for file in "$(cd "$1" && pwd)/$output"/*; do
+    name=\${file##*/}
+    [ -d "$file" ] || echo "\${name%.*} $(valueOf "$file")"
+  done
 }
 if report "$1" | diff "$here/expected.txt" -; then echo 'ok 1 output'; else echo 'not ok 1 output'; exit 1; fi
 `;

@@ -51,14 +51,14 @@ function toEditScript(before: Files, after: Files): string {
 
 /** Runs a task whose agent starts to work once the baseline run, if there is one, has filled the caches. */
 async function runTask(title: string, script: string) {
-  const command = new CommandExecutor(script);
+  const command: Executor = new CommandExecutor(script);
   const executor: Executor = {
     name: command.name,
     sessionFormat: command.sessionFormat,
-    coAuthor: command.coAuthor,
     checkUsability: () => command.checkUsability(),
     run: async (context, onEvent) => {
-      const isOver = async () => !/the baseline run has started(?![\s\S]*the baseline run has)/.test(await attempt.log());
+      const isOver = async () =>
+        !/the baseline run has started(?![\s\S]*the baseline run has)/.test(await attempt.log());
       await waitFor('the end of the baseline run', isOver, () => attempt.reports.all);
       return command.run(context, onEvent);
     },

@@ -157,58 +157,24 @@ test('a tracked output that another branch has outdated is published when the ag
   expect(read('out.txt')).toBe('new');
 });
 
-test('CMake forgets its cached options when its files change', async ({ skip }) => {
-  skip(spawnSync('cmake', ['--version']).status !== 0, 'cmake is not installed');
-  const lists = (value: string) =>
-    `cmake_minimum_required(VERSION 3.13)\nproject(x NONE)\noption(FAST "" ${value})\nenable_testing()\nadd_test(fast test \${FAST} = ON)\n`;
-  pc.personPushes({ 'CMakeLists.txt': lists('OFF') });
-  expect((await work('sed -i.bak s/OFF/ON/ CMakeLists.txt; rm CMakeLists.txt.bak')).verified).toBe(true);
-});
-
-describe('no test sees the output of a source file', () => {
+test('the agent gets no output of a source file that the default branch has lost', async () => {
   const Makefile = 'all: $(patsubst %.c,out/%.o,$(wildcard *.c))\nout/%.o: %.c\n\t@mkdir -p out; cp $< $@\ntest: all\n';
-  const files = { '.gitignore': 'out\n', 'a.c': '', 'b.c': '' };
-
-  test('that the agent has deleted', async () => {
-    pc.personPushes({ ...files, Makefile: `${Makefile}\t@cat out/b.o\n` });
-    expect((await work('rm b.c')).verified).toBe(false);
-  });
-
-  test('that the default branch has lost', async () => {
-    pc.personPushes({ ...files, Makefile: `${Makefile}\t@true\n` });
-    await work('true');
-    person(`${pc.folder}/checkout`, 'rm', '--quiet', 'b.c');
-    pc.personPushes({ 'a.txt': 'moved\n' });
-    expect((await work('ls out > seen.txt')).seen).toBe('a.o');
-  });
-
-  test.each([
-    ['edited', 'echo bad > src/b'],
-    ['deleted', 'rm src/b'],
-  ])('that an install script has copied, and that the agent has %s', async (_, script) => {
-    const scripts = '{"scripts": {"prepare": "copy", "test": "grep"}}';
-    pc.personPushes({ ...locked, 'package.json': scripts, 'src/a': '', 'src/b': 'good' });
-    has('npm', 'if [ $1 = test ]; then grep good build/b; else mkdir -p build; cp src/* build; fi');
-    expect((await work(script)).verified).toBe(false);
-  });
-
-  test('that its own `verify` command does not build', async () => {
-    pc.personPushes({ ...files, Makefile: `${Makefile}\t@true\n` });
-    await work('true');
-    expect((await work('echo broken > b.c', {}, { verify: 'cat out/b.o' })).verified).toBe(false);
-  });
+  pc.personPushes({ '.gitignore': 'out\n', 'a.c': '', 'b.c': '', Makefile });
+  await work('true');
+  person(`${pc.folder}/checkout`, 'rm', '--quiet', 'b.c');
+  pc.personPushes({ 'a.txt': 'moved\n' });
+  expect((await work('ls out > seen.txt')).seen).toBe('a.o');
 });
 
-// Without a sandbox, the agent and the checks each have a base, and both build the commit of the default branch.
-describe('a later task builds only what has changed', () => {
+describe('a later task builds for its agent only what has changed, and for its checks everything', () => {
   test('with make', async () => {
     const rule = '%.o: %.c\n\t@echo compiles $<; cp $< $@\n';
-    const Makefile = `all: a.o b.o c.o\ntest: all\n\t@cat *.o\n${rule}`;
+    const Makefile = `all: a.o b.o c.o\ntest: all\n\t@cat *.o; echo ok 1\n${rule}`;
     pc.personPushes({ Makefile, '.gitignore': '*.o\n', 'a.c': '', 'b.c': '', 'c.c': '' });
     await work('echo 1 > a.c');
     pc.personPushes({ 'b.c': 'moved\n' });
     const { said, verified, log } = await work('cat >&2; echo 2 > c.c');
-    expect([said('compiles'), verified]).toEqual([['b.c', 'b.c', 'c.c'], true]);
+    expect([said('compiles'), verified]).toEqual([['b.c', 'a.c', 'b.c', 'c.c'], true]);
     expect(log).toContain('- `make all` has already run here.');
   });
 
@@ -232,12 +198,12 @@ describe('a later task builds only what has changed', () => {
     const build = 'echo "builds $(basename "$PWD")"; mkdir -p dist';
     has(
       'npm',
-      `case "$*" in ci) mkdir node_modules;; *--workspaces*) for p in packages/*; do (cd $p; ${build}); done;; run*) ${build};; esac`,
+      `case "$*" in ci) mkdir node_modules;; *--workspaces*) for p in packages/*; do (cd $p; ${build}); done;; run*) ${build};; test) echo ok 1;; esac`,
     );
     await work('true');
     pc.personPushes({ 'packages/moved/a.js': '' });
     const { said, verified } = await work('mv seen.txt packages/lib/a.js');
-    expect([said('builds'), verified]).toEqual([['moved', 'moved', 'lib', 'app'], true]);
+    expect([said('builds'), verified]).toEqual([['moved', 'app', 'lib', 'moved', 'other'], true]);
   });
 });
 

@@ -23,19 +23,23 @@ const lacks = (sample: string): boolean =>
 const units = ['edited', 'moved', 'untouched'];
 const inEachUnit = (filesOf: (unit: string) => Files): Files => Object.assign({}, ...units.map(filesOf));
 
-/** Builds a base. Then the default branch changes one unit, and an agent another. Returns the log of that task. */
-async function runSecondTask(files: Files, sourceOf: (unit: string) => string, hasSandbox = true): Promise<string> {
+/** Builds a base. Then the default branch changes one unit, and an agent another. Returns the log of that task, which ends at `end`. */
+async function runSecondTask(
+  files: Files,
+  sourceOf: (unit: string) => string,
+  { hasSandbox = true, end = 'the agent has started' } = {},
+): Promise<string> {
   const options = hasSandbox ? { sandboxes: await sandboxesFor(pc.home) } : {};
   pc.personPushes(files);
   await work('true', options);
   pc.personPushes({ [sourceOf('moved')]: `${files[sourceOf('moved')]}\n// moved\n` });
   const { log, verified } = await work(`echo '// edited' >> ${sourceOf('edited')}`, options);
   expect(verified, log).not.toBe(false);
-  return log;
+  return log.split(end)[0] ?? '';
 }
 
-describe('a later task compiles only what has changed', () => {
-  test.skipIf(lacks('Go'))('with Go', async () => {
+describe('a later task compiles for its agent only what has changed', () => {
+  test.skipIf(lacks('Go'))('with Go, whose cache also serves the checks', async () => {
     // Go would replay a compiler's output from its cache, so the calls go to a file of the sandbox.
     has(
       'count',
@@ -44,7 +48,7 @@ describe('a later task compiles only what has changed', () => {
     has('go', `GOFLAGS=-toolexec=count ${pathOf('go')} "$@" && { [ $1 != test ] || cat /tmp/compiled; }`);
     const sourceOf = (unit: string) => `${unit}/a.go`;
     const sources = inEachUnit((unit) => ({ [sourceOf(unit)]: `package ${unit}\nfunc F() {}\n` }));
-    const log = await runSecondTask({ 'go.mod': 'module x\ngo 1.19\n', ...sources }, sourceOf);
+    const log = await runSecondTask({ 'go.mod': 'module x\ngo 1.19\n', ...sources }, sourceOf, { end: 'pushing' });
     // The setup's calls are in the agent's sandbox.
     expect(log.match(/(?<=^compiles )\w+/gm), log).toEqual(['edited']);
   });
@@ -69,7 +73,7 @@ describe('a later task compiles only what has changed', () => {
       '.mvn/maven.config': config,
     };
     const log = await runSecondTask(files, javaOf);
-    expect(log.match(/(?<=Compiling \d+ source files? to .*\/)\w+(?=\/target)/g), log).toEqual(['moved', 'edited']);
+    expect(log.match(/(?<=Compiling \d+ source files? to .*\/)\w+(?=\/target)/g), log).toEqual(['moved']);
   });
 
   test.skipIf(lacks('Gradle'))('with Gradle', async ({ skip }) => {
@@ -81,7 +85,7 @@ describe('a later task compiles only what has changed', () => {
       'build.gradle': `subprojects {\n${samples.Gradle?.files['build.gradle']}\n}`,
     };
     const log = await runSecondTask(files, javaOf);
-    expect(log.match(/(?<=:)\w+(?=:compile\w*Java$)/gm), log).toEqual(['moved', 'edited']);
+    expect(log.match(/(?<=:)\w+(?=:compile\w*Java$)/gm), log).toEqual(['moved']);
   });
 
   test("with TypeScript's build info, and without a sandbox", async () => {
@@ -94,8 +98,7 @@ describe('a later task compiles only what has changed', () => {
       'package.json': JSON.stringify({ type: 'module', scripts: { build: 'tsc', test: 'node dist/edited.js' } }),
       'tsconfig.json': JSON.stringify({ compilerOptions: { incremental: true, rootDir: 'src', outDir: 'dist' } }),
     };
-    const log = await runSecondTask(files, sourceOf, false);
-    // Without a sandbox, the agent and the checks each have a base.
-    expect(log.match(/(?<=TSFILE: .*\/dist\/)\w+(?=\.js)/g), log).toEqual(['moved', 'moved', 'edited']);
+    const log = await runSecondTask(files, sourceOf, { hasSandbox: false });
+    expect(log.match(/(?<=TSFILE: .*\/dist\/)\w+(?=\.js)/g), log).toEqual(['moved']);
   });
 });

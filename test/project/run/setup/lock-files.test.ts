@@ -8,7 +8,7 @@ afterEach(() => void vi.unstubAllEnvs());
 function pushCrate(lock: string): void {
   has(
     'cargo',
-    'case $* in *--no-run) mkdir -p target; cat Cargo.toml > Cargo.lock;; *) echo "tests $(cat Cargo.lock)";; esac',
+    'case $* in *--no-run) mkdir -p target; cat Cargo.toml > Cargo.lock;; *) echo "tests $(cat Cargo.lock)"; echo ok 1;; esac',
   );
   pc.personPushes({ 'Cargo.toml': '# 1.0\n', 'Cargo.lock': lock, '.gitignore': 'target\n' });
 }

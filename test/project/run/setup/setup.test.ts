@@ -89,7 +89,7 @@ describe('the setup', () => {
 
   test('runs once for the checks, while the agent works, and not again in the next task', async () => {
     pc.personPushes({ ...locked, 'package.json': JSON.stringify({ ...JSON.parse(manifest), scripts: { test: 'x' } }) });
-    has('npm', `echo "npm $*"; mkdir -p node_modules; echo >> ${pc.folder}/calls`);
+    has('npm', `echo "npm $*"; mkdir -p node_modules; echo >> ${pc.folder}/calls; [ $1 = ci ] || echo ok 1`);
     const agent = `until [ $(wc -l < ${pc.folder}/calls) -gt 1 ]; do sleep 0.1; done`;
     const [first, second] = [await work(agent), await work(agent)];
     // The first task also counts the tests of the starting commit.

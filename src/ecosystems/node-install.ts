@@ -1,0 +1,100 @@
+/** The part of a JavaScript install that depends on the repository's own code. */
+import { posix } from 'node:path';
+import { shellQuote } from '../base/console-text.ts';
+import { createCommand, type InstallCommand } from './ecosystem.ts';
+import { dependenciesOf, inDependencyOrder, type NodePackage, type PackageJson, readPackage } from './node-package.ts';
+
+export interface Workspace {
+  readonly root: NodePackage;
+  readonly members: readonly NodePackage[];
+  /** The program: `npm`, `pnpm`, `yarn` or `bun`. */
+  readonly manager: string;
+  /** Yarn 2 and later run fewer scripts, and no `pre` or `post` script of another. */
+  readonly isModernYarn: boolean;
+}
+
+/** Returns the scripts that an install runs, in their order. Any of them may read the sources. */
+export const findInstallScripts = ({ scripts }: PackageJson): readonly string[] =>
+  ['preinstall', 'install', 'postinstall', 'prepare'].filter((name) => scripts[name]);
+
+export const inPackage = (root: NodePackage, { tree }: NodePackage, line: string): string =>
+  `(cd ${shellQuote(`./${posix.relative(root.tree.folder, tree.folder)}`)} && ${line})`;
+
+export async function findOwnInstallParts(
+  workspace: Workspace,
+): Promise<Pick<InstallCommand, 'ownScripts' | 'mayGenerate' | 'copiedFolders'>> {
+  const { root, members, manager } = workspace;
+  const isSet = (name: string) => root.tree.anyContentMatches(['.npmrc'], new RegExp(`^${name}\\s*=\\s*true`, 'm'));
+  const local = await findFileDependencies(workspace);
+  // npm links the folder of a `file:` dependency, and runs its scripts there. The others copy the folder.
+  const areLinked = manager === 'npm' && !(await isSet('install-links'));
+  const isListed = ({ tree }: NodePackage) => [root, ...members].some((one) => one.tree.folder === tree.folder);
+  const linked = areLinked ? local.filter((one) => !isListed(one)) : [];
+  const packages = [...inDependencyOrder([...linked, ...members]), root];
+  const ownScripts = (await isSet('ignore-scripts')) ? null : await findOwnScripts(workspace, packages);
+  return {
+    ...(ownScripts && { ownScripts }),
+    ...(!packages.some(usesPrisma) && { mayGenerate: true }),
+    ...(!areLinked && local.length > 0 && { copiedFolders: local.map(({ tree }) => tree.folder) }),
+  };
+}
+
+/** Returns the packages of this repository that a manifest names by their path. */
+async function findFileDependencies({ root, members }: Workspace): Promise<readonly NodePackage[]> {
+  const folders = [root, ...members].flatMap(({ tree, manifest }) =>
+    Object.values(dependenciesOf(manifest)).flatMap((range) => {
+      const path = /^(?:file:|(?=\.\.?\/))(.+)/.exec(String(range))?.[1];
+      return path === undefined ? [] : [posix.join(tree.folder, path, '.').replace(/^\.$/, '')];
+    }),
+  );
+  const trees = [...new Set(folders)].map((folder) => root.tree.root.subtree(folder));
+  return Promise.all(trees.filter((tree) => tree.has('package.json')).map(readPackage));
+}
+
+const usesPrisma = ({ manifest }: NodePackage): boolean => '@prisma/client' in dependenciesOf(manifest);
+
+/** Until Prisma 7, an install script of this third-party package generates a client from the repository's schema. */
+const prismaCommand = {
+  name: 'prisma generate',
+  line: `{ ! grep -qs '"postinstall"' "$(node -p 'require.resolve("@prisma/client/package.json")' 2> /dev/null)" || npx --no prisma generate || true; }`,
+};
+
+function listCommands({ manager, isModernYarn }: Workspace, { tree, manifest }: NodePackage) {
+  const { scripts } = manifest;
+  // `run install` also runs `preinstall` and `postinstall`.
+  const isLeftOut = (name: string): boolean =>
+    isModernYarn ? name === 'prepare' : /^(?:pre|post)install$/.test(name) && Boolean(scripts.install);
+  const lines = findInstallScripts(manifest).flatMap((name) => (isLeftOut(name) ? [] : [`${manager} run ${name}`]));
+  const hasImplicitAddon = tree.has('binding.gyp') && !scripts.install && !scripts.preinstall;
+  return [
+    ...(usesPrisma({ tree, manifest }) ? [prismaCommand] : []),
+    ...(hasImplicitAddon ? [{ name: 'node-gyp rebuild', line: "npm exec --call 'node-gyp rebuild'" }] : []),
+    ...lines.map((line) => ({ name: line, line })),
+  ];
+}
+
+async function findOwnScripts(workspace: Workspace, packages: readonly NodePackage[]) {
+  const { root, manager } = workspace;
+  const commands = packages.flatMap((pkg) => listCommands(workspace, pkg).map((one) => ({ ...one, pkg })));
+  if (commands.length === 0) return null;
+  const lines = commands.map(({ pkg, line }) => {
+    // npm links a member's program only if its file exists, and the member's script may have just built that file.
+    const needsLink = manager === 'npm' && pkg !== root && pkg.manifest.bin !== undefined;
+    return `${inPackage(root, pkg, line)}${needsLink ? ' && npm rebuild --ignore-scripts > /dev/null' : ''}`;
+  });
+  const name = [...new Set(commands.map((one) => one.name))].join(' && ');
+  const manifests = await Promise.all(packages.map(toInertManifest));
+  return {
+    command: createCommand(root.tree, name, lines.join(' && ')),
+    inertManifests: Object.fromEntries(manifests.flat()),
+  };
+}
+
+/** `preinstall` stays, because the download of the dependencies may need it. */
+async function toInertManifest({ tree, manifest }: NodePackage): Promise<readonly (readonly [string, string])[]> {
+  const names = findInstallScripts(manifest).filter((name) => name !== 'preinstall');
+  if (names.length === 0) return [];
+  const scripts = { ...manifest.scripts, ...Object.fromEntries(names.map((name) => [name, 'true'])) };
+  const text = JSON.stringify({ ...JSON.parse(await tree.read('package.json')), scripts }, null, 2);
+  return [[posix.join(tree.folder, 'package.json'), `${text}\n`]];
+}

@@ -1,0 +1,78 @@
+/**
+ * The rule behind "Verified": third-party code stays, and everything that was made from the repository's own code is
+ * made again. So this module lists what stays, and all else is removed.
+ */
+import { globSync } from 'node:fs';
+import { join, posix } from 'node:path';
+import { listEntries } from '../../../base/files/inspect.ts';
+import { ecosystems, sharedCacheFolders } from '../../../ecosystems/table.ts';
+import type { Tree } from '../../../ecosystems/tree.ts';
+import { removePaths } from '../../../git/base/clean.ts';
+import type { View } from '../../../git/base/view.ts';
+import type { Project } from '../../read/projects.ts';
+import type { Install, SetupRecord } from './record.ts';
+
+/** Returns what the warm checkout remembers afterwards. `alsoKept` is for the agent, who may keep more than a check. */
+export async function cleanView(
+  view: Pick<View, 'clean'>,
+  tree: Tree,
+  projects: readonly Project[],
+  record: SetupRecord,
+  alsoKept: readonly string[] = [],
+): Promise<SetupRecord> {
+  const installs = Object.entries(record.installs);
+  const compiled = await Promise.all(projects.map(listCompiledPackages));
+  const packagePaths = installs.flatMap(([, install]) => [
+    ...install.packagePaths,
+    ...(hasStaleFiles(install, tree) ? [] : (install.generated?.paths ?? [])),
+  ]);
+  await view.clean?.([...packagePaths, ...compiled.flat(), ...record.customPaths, ...alsoKept]);
+  await removePaths(
+    tree.clone,
+    installs.flatMap(([, { ownPaths }]) => ownPaths),
+  );
+  const toCleaned = (install: Install): Install => ({ ...install, ownPaths: [], isRefreshed: false });
+  const cleaned = Object.fromEntries(installs.map(([id, install]) => [id, toCleaned(install)]));
+  return { ...record, installs: cleaned, built: [], prepared: {} };
+}
+
+const hasStaleFiles = ({ generated }: Install, tree: Tree): boolean =>
+  generated !== undefined && generated.treeHash !== tree.hash();
+
+/** Whether `cleanView` leaves the packages as a new install would. */
+export const survivesCleaning = (install: Install, tree: Tree): boolean =>
+  !install.hasEditedPackages && !hasStaleFiles(install, tree);
+
+async function listCompiledPackages({ ecosystem, tree }: Project): Promise<readonly string[]> {
+  return ((await ecosystem.listCompiledPackages?.(tree)) ?? []).map((path) => posix.join(tree.folder, path));
+}
+
+/** Removes what third-party install scripts have generated from the repository's code, such as Prisma's client. */
+export async function removeGeneratedFiles({ ecosystem, tree }: Project, packagePaths: readonly string[]) {
+  const { ownInstalledFiles } = ecosystem;
+  if (ownInstalledFiles === undefined) return;
+  const generated = packagePaths
+    .filter((folder) => listEntries(join(tree.clone, folder)).length > 0)
+    .flatMap((folder) =>
+      globSync(ownInstalledFiles, { cwd: join(tree.clone, folder) }).map((path) => `${folder}/${path}`),
+    );
+  await removePaths(tree.clone, generated);
+}
+
+/** Lists the entries of the cache folders that any program may use, relative to the sandbox's home. */
+export const listSharedCaches = (home: string): readonly string[] =>
+  sharedCacheFolders.flatMap((folder) => listEntries(join(home, folder)).map(({ name }) => `${folder}/${name}`));
+
+const knownCaches = sharedCacheFolders.flatMap((folder) =>
+  ecosystems.flatMap(({ sharedCaches = [] }) => sharedCaches.map((name) => `${folder}/${name}`)),
+);
+
+/** Leaves downloads, and the build caches of Go and ccache. `home` belongs to a sandbox, and is never the user's. */
+export async function cleanHome(home: string, { downloads }: SetupRecord): Promise<void> {
+  const glob = (pattern: string): readonly string[] => globSync(pattern, { cwd: home });
+  await removePaths(home, listSharedCaches(home), [...knownCaches, ...downloads]);
+  await removePaths(
+    home,
+    ecosystems.flatMap(({ findOwnHomeFiles }) => findOwnHomeFiles?.(glob) ?? []),
+  );
+}

@@ -1,0 +1,287 @@
+/**
+ * Installs and builds one view of the warm checkout, and keeps the record of what the view has.
+ *
+ * - The agent's clone keeps what the warm checkout has built, and brings it up to date.
+ * - A check's clone keeps only third-party code: see `clean.ts`. The steps of its job build what they need.
+ */
+import { createCommand, type ProjectCommand } from '../../../ecosystems/ecosystem.ts';
+import { ecosystems } from '../../../ecosystems/table.ts';
+import type { Tree } from '../../../ecosystems/tree.ts';
+import type { View } from '../../../git/base/view.ts';
+import { findProjectsForFolder, type Project } from '../../read/projects.ts';
+import type { Deadline } from '../shell/shell.ts';
+import { buildForAgent, isWrapper } from './builder.ts';
+import { cleanHome, cleanView, listSharedCaches, survivesCleaning } from './clean.ts';
+import {
+  type FailedSetupStep,
+  hasInstallOutput,
+  Installer,
+  type InstallerOptions,
+  type SetupStep,
+  WarmSetupError,
+} from './installer.ts';
+import { listBuildCaches, recordOutputs } from './outputs.ts';
+import { watchPackages } from './package-watch.ts';
+import { emptyRecord, type Install, type SetupRecord, setupRecordSchema } from './record.ts';
+
+export interface SetupOptions extends InstallerOptions {
+  readonly view: View;
+  readonly tree: Tree;
+  /** The files that the warm checkout was made from. Null in a fresh clone. */
+  readonly baseTree: Tree | null;
+  /** The sandbox's home. Without a sandbox it is empty, because commands use the user's own. */
+  readonly home: string;
+  readonly projects: readonly Project[];
+  /** The subfolder that the task is about. */
+  readonly folder: string;
+  /**
+   * The user's setup command, which replaces the detected install commands. Null uses those. False installs nothing
+   * before a check needs it.
+   */
+  readonly customCommand: ProjectCommand | false | null;
+  /** The installs that have failed in the other views of this attempt, by the files and the project. */
+  readonly failedInstalls: Map<string, FailedSetupStep>;
+  readonly onNotice: (text: string) => void;
+}
+
+export class Setup {
+  /** What the view has now. */
+  record: SetupRecord;
+  /** What the warm checkout had. */
+  readonly baseRecord: SetupRecord;
+  /** The ids of the projects whose packages were installed in this view. */
+  readonly freshIds = new Set<string>();
+  readonly #options: SetupOptions;
+  readonly #installer: Installer;
+  /** How the install of each project has ended, by project id. */
+  readonly #steps = new Map<string, SetupStep>();
+  /** Whether the view has nothing that was made from another commit. Only then would a failure come back. */
+  #isClean: boolean;
+
+  constructor(options: SetupOptions) {
+    this.#options = options;
+    this.#installer = new Installer(options);
+    this.baseRecord = setupRecordSchema.safeParse(options.view.built?.setup).data ?? emptyRecord;
+    this.record = this.baseRecord;
+    this.#isClean = options.baseTree === null;
+  }
+
+  get steps(): readonly SetupStep[] {
+    return [...this.#steps.values()];
+  }
+
+  /** The projects of the task's folder, and those that the base has installed, so that all of it stays current. */
+  get projects(): readonly Project[] {
+    const { projects, folder } = this.#options;
+    const ofFolder = findProjectsForFolder(projects, folder);
+    return projects.filter((project) => ofFolder.includes(project) || project.id in this.baseRecord.installs);
+  }
+
+  /** Removes everything that was made from the repository's own code. Call it before any command. */
+  async cleanForChecks(): Promise<void> {
+    await cleanHome(this.#options.home, this.record);
+    await this.#clean([]);
+  }
+
+  /** The agent keeps the build, unless that would leave it with the output of a deleted file or of an old package. */
+  async cleanForAgent(): Promise<void> {
+    const { tree, baseTree, view } = this.#options;
+    const hasLostFiles = baseTree !== tree && baseTree?.paths.some((path) => !tree.has(path));
+    const isOutdated = (project: Project): boolean => {
+      const known = this.record.installs[project.id];
+      return known !== undefined && !this.#installer.isCurrent(project, known);
+    };
+    if (view.isTrusted && (hasLostFiles || this.projects.some(isOutdated)))
+      await this.#clean(listBuildCaches(this.projects));
+  }
+
+  async #clean(alsoKept: readonly string[]): Promise<void> {
+    const { view, tree, projects } = this.#options;
+    if (view.clean === undefined) return;
+    // The packages of a project that is gone would still be found by those below its folder.
+    const installs = Object.entries(this.record.installs).filter(([id]) =>
+      projects.some((project) => project.id === id && project.install !== null),
+    );
+    const record = { ...this.record, installs: Object.fromEntries(installs) };
+    this.record = await cleanView(view, tree, projects, record, alsoKept);
+    this.#isClean = true;
+  }
+
+  /** Runs the user's setup command, or installs the third-party packages that the view lacks. */
+  async installPackages(deadline: Deadline): Promise<void> {
+    const { customCommand, home } = this.#options;
+    const caches = listSharedCaches(home);
+    if (customCommand) this.#steps.set('', await this.#runCustom(customCommand, deadline));
+    for (const project of customCommand === null ? this.projects : []) await this.#install(project, deadline);
+    const downloads = listSharedCaches(home).filter((path) => !caches.includes(path));
+    this.record = { ...this.record, downloads: [...new Set([...this.record.downloads, ...downloads])] };
+  }
+
+  /** It runs in every view, because it may have side effects such as starting a server. */
+  async #runCustom(command: ProjectCommand, deadline: Deadline): Promise<SetupStep> {
+    const { shell, canRun, tree, baseTree } = this.#options;
+    if (!(await canRun(command))) return { type: 'lacks-program', command };
+    const { result: failure, outputs } = await recordOutputs(tree, () => shell.run('install', command, deadline, true));
+    this.record = { ...this.record, customPaths: [...new Set([...this.record.customPaths, ...outputs])] };
+    if (failure === null) return { type: 'ran', command };
+    // It may fail on top of its own earlier result, as `mkdir build` does.
+    if (baseTree !== null && failure.exitCode !== null && failure.obstacle === null) throw new WarmSetupError();
+    return { type: 'failed', command, failure };
+  }
+
+  async rerunCustom(deadline: Deadline): Promise<void> {
+    const { customCommand, shell } = this.#options;
+    if (customCommand) await shell.run('install', customCommand, deadline, true);
+  }
+
+  async #install(project: Project, deadline: Deadline): Promise<void> {
+    const { id, install: command } = project;
+    if (command === null) return;
+    const known = this.record.installs[id];
+    const isUsable =
+      known &&
+      this.#installer.isCurrent(project, known) &&
+      (!this.#isClean || survivesCleaning(known, project.tree.root));
+    if (!(await this.#options.canRun(command))) this.#steps.set(id, { type: 'lacks-program', command });
+    else if (isUsable) this.#steps.set(id, { type: 'restored', command });
+    else {
+      this.#setInstall(id, undefined);
+      await this.#runOnce(project, async () => {
+        const { step, install } = await this.#installer.installPackages(project, command, known, deadline);
+        this.#setInstall(id, install);
+        if (install !== undefined) this.freshIds.add(id);
+        return step;
+      });
+    }
+  }
+
+  /** Runs a part of a project's install, unless the install has failed on the same files. */
+  async #runOnce({ id }: Project, run: () => Promise<SetupStep | null>): Promise<void> {
+    const { failedInstalls, tree, onNotice } = this.#options;
+    const keyOf = (): string => `${tree.hash()} ${id}`;
+    const earlier = failedInstalls.size === 0 ? undefined : failedInstalls.get(keyOf());
+    if (earlier) onNotice(`\`${earlier.command.name}\` has already failed on this commit, so it is not repeated`);
+    const step = earlier ?? (await run());
+    if (step === null) return;
+    this.#steps.set(id, step);
+    if (step.type !== 'failed' || !this.#isClean) return;
+    // A registry that was out of order may work again.
+    if (!step.failure.summary.hasFailedDownload || step.failure.obstacle !== null) failedInstalls.set(keyOf(), step);
+  }
+
+  #setInstall(id: string, install: Install | undefined): void {
+    const { [id]: _, ...others } = this.record.installs;
+    this.record = { ...this.record, installs: install === undefined ? others : { ...others, [id]: install } };
+  }
+
+  /** The projects whose packages are there, and whose install has not failed. */
+  #listInstalled(projects: readonly Project[]): readonly Project[] {
+    return projects.filter(({ id }) => ['ran', 'restored'].includes(this.#steps.get(id)?.type ?? ''));
+  }
+
+  /** Repeats the part of an earlier install that depends on the sources. A new install has just done that. */
+  async #refresh(project: Project, compiles: boolean, deadline: Deadline): Promise<void> {
+    const { install, ecosystem, tree, id } = project;
+    if (this.freshIds.has(id)) return;
+    const command = install?.isCompiling ? compiles && install : await ecosystem.findRefreshCommand?.(tree);
+    if (command) await this.#runOnce(project, () => this.#installer.refresh(project, command, deadline));
+  }
+
+  async #runOwnScripts(project: Project, deadline: Deadline): Promise<void> {
+    const command = project.install?.ownScripts?.command;
+    if (command) await this.#runOnce(project, () => this.#installer.refresh(project, command, deadline));
+  }
+
+  /** Makes again what the installs make from the repository's own code. The tests compile by themselves. */
+  async finishForChecks(deadline: Deadline): Promise<void> {
+    const { tree, shell, canRun } = this.#options;
+    for (const { expireResultsLine: line, markerFilePattern } of ecosystems) {
+      const hasProject =
+        line && tree.paths.some((path) => markerFilePattern.test(path.slice(path.lastIndexOf('/') + 1)));
+      if (!hasProject) continue;
+      // Outside of a module, so that a broken `go.mod` cannot make the command fail.
+      const command = createCommand(tree, line, `cd / && ${line}`);
+      if (await canRun(command)) await shell.run('prepare', command, deadline);
+    }
+    for (const project of this.#listInstalled(this.projects)) {
+      await this.#refresh(project, false, deadline);
+      await this.#runOwnScripts(project, deadline);
+    }
+  }
+
+  /** Brings the rest of the installs up to date, and with `builds` also the builds. Returns the steps of the builds. */
+  async finishForAgent(deadline: Deadline, builds: boolean): Promise<readonly SetupStep[]> {
+    const { tree, baseTree, view, shell, canRun, customCommand } = this.#options;
+    const isCurrent = baseTree !== null && tree.changedSince(baseTree).length === 0;
+    const outdated = this.#listInstalled(this.projects).filter(
+      ({ id }) => !(isCurrent && this.record.installs[id]?.isRefreshed),
+    );
+    for (const project of outdated) await this.#refresh(project, true, deadline);
+    // Only a view that becomes the warm checkout must know what the repository's own code does among the packages.
+    let finishWatch: (() => Promise<void>) | undefined;
+    const startWatch = async (): Promise<void> => {
+      if (view.save !== null) finishWatch ??= await this.#watchPackages(deadline.signal);
+    };
+    for (const project of outdated.filter(({ install }) => install?.ownScripts)) {
+      await startWatch();
+      await this.#runOwnScripts(project, deadline);
+    }
+    for (const { id } of outdated) this.#updateInstall(id, { isRefreshed: this.#steps.get(id)?.type !== 'failed' });
+    // Nothing tells what the user's command has changed, so everything is built after it.
+    const ids = customCommand ? [] : this.record.built.filter((id) => !this.freshIds.has(id));
+    const { steps, builtIds } = await buildForAgent({
+      projects: builds ? this.#listBuildable() : [],
+      built: baseTree && { ids, tree: baseTree },
+      canRun,
+      run: (command) => startWatch().then(() => shell.run('install', command, deadline)),
+    });
+    await finishWatch?.();
+    this.record = { ...this.record, built: builtIds };
+    return steps;
+  }
+
+  #listBuildable(): readonly Project[] {
+    const { customCommand } = this.#options;
+    const { projects } = this;
+    if (customCommand === false || this.#steps.get('')?.type === 'failed') return [];
+    const installed = this.#listInstalled(projects);
+    return projects.filter(
+      (project) =>
+        (customCommand || project.install === null || installed.includes(project)) && !isWrapper(project, projects),
+    );
+  }
+
+  async #watchPackages(signal: AbortSignal): Promise<() => Promise<void>> {
+    const watches = await Promise.all(
+      Object.entries(this.record.installs).map(async ([id, install]) => ({
+        id,
+        findChanges: await watchPackages(this.#options.tree, install, signal),
+      })),
+    );
+    return async () => {
+      for (const { id, findChanges } of watches) this.#updateInstall(id, await findChanges());
+    };
+  }
+
+  #updateInstall(id: string, changes: Partial<Install>): void {
+    const install = this.record.installs[id];
+    if (install !== undefined) this.#setInstall(id, { ...install, ...changes });
+  }
+
+  /** Installs a project before its checks, unless the setup has tried that. Returns the step if it has failed. */
+  async ensureInstalled(project: Project, deadline: Deadline): Promise<FailedSetupStep | null> {
+    const { install, id } = project;
+    // After the user's command, install only a project whose output folder is missing.
+    const isLeftToCustom =
+      this.#options.customCommand && (install?.outputPath === undefined || hasInstallOutput(project));
+    if (!this.#steps.has(id) && !isLeftToCustom) {
+      // The warm checkout is saved already, and has nothing of this install.
+      const { record } = this;
+      await this.#install(project, deadline);
+      for (const installed of this.#listInstalled([project])) await this.#runOwnScripts(installed, deadline);
+      this.record = record;
+    }
+    const step = this.#steps.get(id);
+    return step?.type === 'failed' ? step : null;
+  }
+}
