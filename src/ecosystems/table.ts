@@ -346,6 +346,10 @@ export const ecosystems: readonly Ecosystem[] = [
 /** The folders below the home in which any program may keep a cache. The warm checkout has all of them. */
 export const sharedCacheFolders: readonly string[] = ['.cache', 'Library/Caches'];
 
+/** Whether the file decides which packages are installed. The sources of an extension do not: each check compiles them. */
+export const isManifestOf = ({ inputs }: Ecosystem, path: string): boolean =>
+  inputs.test(path) && !/\.(?:c|cc|cpp|pyx|rs)$/.test(path);
+
 export const isTestFile = (path: string): boolean => ecosystems.some(({ testFiles }) => testFiles.test(path));
 
 /** Also true for a source file of a language that keeps tests beside the code. */

@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto';
 import { testSettingsPattern } from '../../ecosystems/check-settings.ts';
-import { ecosystems, mayHoldTests } from '../../ecosystems/table.ts';
+import { ecosystems, isManifestOf, mayHoldTests } from '../../ecosystems/table.ts';
 import { findFailedService, findWhyUnable } from '../judge/step.ts';
 import type { SuiteInput } from '../judge/suite.ts';
 import { type Job, type Pipeline, type Suite, stepIdsOf, type TestRun } from '../pipeline.ts';
@@ -11,7 +11,7 @@ import type { CheckMemory, JobMemory } from './memory.ts';
 /** Tests can begin to fail without a new commit, for example because of the date. */
 const maxPassAgeMs = 60 * 60_000;
 
-const isManifest = (path: string): boolean => ecosystems.some(({ inputs }) => inputs.test(path));
+const isManifest = (path: string): boolean => ecosystems.some((ecosystem) => isManifestOf(ecosystem, path));
 
 /**
  * The commit before the change. Only its runs in this attempt can excuse a failure. Memory never makes anything pass:

@@ -1,6 +1,7 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import type { InstallCommand, ProjectCommand } from '../../../ecosystems/ecosystem.ts';
+import { isManifestOf } from '../../../ecosystems/table.ts';
 import type { Tree } from '../../../ecosystems/tree.ts';
 import { removePaths } from '../../../git/base/clean.ts';
 import type { Project } from '../../read/projects.ts';
@@ -39,7 +40,8 @@ export interface InstallerOptions {
   readonly canRun: (command: ProjectCommand) => Promise<boolean>;
 }
 
-const hashInputs = ({ ecosystem, tree }: Project): string => tree.hash(ecosystem.inputs);
+const hashManifests = ({ ecosystem, tree }: Project): string =>
+  tree.hash({ test: (path) => isManifestOf(ecosystem, path) });
 
 const hashCopies = ({ tree, install }: Project): string =>
   (install?.copiedFolders ?? []).map((folder) => tree.root.subtree(folder).hash()).join();
@@ -56,7 +58,7 @@ export class Installer {
   }
 
   #keyOf(project: Project): string {
-    return [hashInputs(project), project.install?.line, ...this.#options.toolFolders].join('\n');
+    return [hashManifests(project), project.install?.line, ...this.#options.toolFolders].join('\n');
   }
 
   /** Whether the project's packages are those that its manifests ask for. */
@@ -116,10 +118,10 @@ export class Installer {
 
   async #runWithFallbacks(project: Project, command: InstallCommand, known: Install | undefined, deadline: Deadline) {
     const { shell, baselineTree, baselineInstalls } = this.#options;
+    const { tree, ecosystem } = project;
     // If the agent changed the manifests, allow only the fallbacks that the unmodified project needed. Further
     // fallbacks could mask a failure that the agent caused.
-    const isUnchanged =
-      baselineTree.subtree(project.tree.folder).hash(project.ecosystem.inputs) === hashInputs(project);
+    const isUnchanged = baselineTree.subtree(tree.folder).hash(ecosystem.inputs) === tree.hash(ecosystem.inputs);
     const before = known ?? baselineInstalls?.[project.id];
     const neededCount = before?.fallbackCount ?? 0;
     let { failure, outdatedLocks } = await this.#runGuarded(project, command, deadline);
