@@ -229,17 +229,20 @@ export class Checkout {
    * Leaves a check's view with what a fresh clone has after its install. The steps of the job build the rest. Call it
    * inside `retryCold`.
    */
-  async setUpForChecks(deadline: Deadline): Promise<SetupResult> {
-    const { lendResult } = await this.installPackages(deadline);
+  async setUpForChecks(deadline: Deadline, projectIds: readonly string[] = []): Promise<SetupResult> {
+    const { lendResult } = await this.installPackages(deadline, projectIds);
     // The base commit gets no public access here, because a change has none. Both must fail at the same download.
     await this.#setup.finishForChecks(deadline);
     return this.#finishSetup(lendResult, []);
   }
 
   /** The part of `setUpForChecks` that all jobs of a commit share. */
-  async installPackages(deadline: Deadline): Promise<Pick<SetupResult, 'lendResult'>> {
+  async installPackages(
+    deadline: Deadline,
+    projectIds: readonly string[] = [],
+  ): Promise<Pick<SetupResult, 'lendResult'>> {
     const { saveChange } = this.#options.view;
-    await this.#setup.cleanForChecks();
+    await this.#setup.cleanForChecks(projectIds);
     const lendResult = await this.#provideFiles(deadline);
     await this.#withPublicAccess(() => this.#setup.installPackages(deadline));
     const { record, baseRecord, freshIds } = this.#setup;

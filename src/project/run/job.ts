@@ -66,7 +66,7 @@ export function runJob(target: Target, job: Job, request: JobRequest): Promise<J
   return target.withCheckout({ signal: deadline.signal, isRehearsal, label }, async (checkout) => {
     const findRewrittenPaths = await watchFiles(checkout.tree.clone, target.changedPaths);
     const setupDeadline = { ...deadline, remainingLimits: () => deadline.remainingLimits(setupTimeoutMs) };
-    const { steps: installs } = await checkout.setUpForChecks(setupDeadline);
+    const { steps: installs } = await checkout.setUpForChecks(setupDeadline, job.projectIds);
     const rewrittenPaths = await findRewrittenPaths();
     request.onSetUp?.();
     const runner = await openJob(checkout, job, target.changedPaths, { head: target.commit, base }, setupDeadline);

@@ -57,6 +57,9 @@ export class Setup {
   readonly #steps = new Map<string, SetupStep>();
   /** Whether the view has nothing that was made from another commit. Only then would a failure come back. */
   #isClean: boolean;
+  #jobProjectIds: readonly string[] = [];
+  /** The projects for which the part of the install that depends on the sources has run. */
+  readonly #finishedIds = new Set<string>();
 
   constructor(options: SetupOptions) {
     this.#options = options;
@@ -70,15 +73,17 @@ export class Setup {
     return [...this.#steps.values()];
   }
 
-  /** The projects of the task's folder, and those that the base has installed, so that all of it stays current. */
+  /** The projects of the task's folder and of the job, and those that the base has installed, so that all stay current. */
   get projects(): readonly Project[] {
     const { projects, folder } = this.#options;
     const ofFolder = findProjectsForFolder(projects, folder);
-    return projects.filter((project) => ofFolder.includes(project) || project.id in this.baseRecord.installs);
+    const ids = [...this.#jobProjectIds, ...Object.keys(this.baseRecord.installs)];
+    return projects.filter((project) => ofFolder.includes(project) || ids.includes(project.id));
   }
 
   /** Removes everything that was made from the repository's own code. Call it before any command. */
-  async cleanForChecks(): Promise<void> {
+  async cleanForChecks(jobProjectIds: readonly string[]): Promise<void> {
+    this.#jobProjectIds = jobProjectIds;
     await cleanHome(this.#options.home, this.record);
     await this.#clean([]);
   }
@@ -194,7 +199,7 @@ export class Setup {
 
   /** Makes again what the installs make from the repository's own code. The tests compile by themselves. */
   async finishForChecks(deadline: Deadline): Promise<void> {
-    const { tree, shell, canRun } = this.#options;
+    const { tree, shell, canRun, projects, folder } = this.#options;
     for (const { expireResultsLine: line, markerFilePattern } of ecosystems) {
       const hasProject =
         line && tree.paths.some((path) => markerFilePattern.test(path.slice(path.lastIndexOf('/') + 1)));
@@ -203,15 +208,21 @@ export class Setup {
       const command = createCommand(tree, line, `cd / && ${line}`);
       if (await canRun(command)) await shell.run('prepare', command, deadline);
     }
-    for (const project of this.#listInstalled(this.projects)) {
-      await this.#refresh(project, false, deadline);
-      await this.#runOwnScripts(project, deadline);
-    }
+    // The install of any other project is finished when a step needs it.
+    for (const project of findProjectsForFolder(projects, folder)) await this.#finishInstall(project, deadline);
+  }
+
+  async #finishInstall(project: Project, deadline: Deadline): Promise<void> {
+    if (this.#finishedIds.has(project.id) || this.#listInstalled([project]).length === 0) return;
+    this.#finishedIds.add(project.id);
+    await this.#refresh(project, false, deadline);
+    await this.#runOwnScripts(project, deadline);
   }
 
   /** Brings the rest of the installs up to date, and with `builds` also the builds. Returns the steps of the builds. */
   async finishForAgent(deadline: Deadline, builds: boolean): Promise<readonly SetupStep[]> {
     const { tree, baseTree, view, shell, canRun, customCommand } = this.#options;
+    for (const id of this.#steps.keys()) this.#finishedIds.add(id);
     const isCurrent = baseTree !== null && tree.changedSince(baseTree).length === 0;
     const outdated = this.#listInstalled(this.projects).filter(
       ({ id }) => !(isCurrent && this.record.installs[id]?.isRefreshed),
@@ -278,9 +289,9 @@ export class Setup {
       // The warm checkout is saved already, and has nothing of this install.
       const { record } = this;
       await this.#install(project, deadline);
-      for (const installed of this.#listInstalled([project])) await this.#runOwnScripts(installed, deadline);
       this.record = record;
     }
+    await this.#finishInstall(project, deadline);
     const step = this.#steps.get(id);
     return step?.type === 'failed' ? step : null;
   }

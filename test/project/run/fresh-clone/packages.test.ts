@@ -5,7 +5,7 @@ import { describe, expect, test, vi } from 'vitest';
 import { cleanHome } from '../../../../src/project/run/setup/clean.ts';
 import { emptyRecord } from '../../../../src/project/run/setup/record.ts';
 import { sandboxesFor, whyNoSandbox } from '../../../sandbox/support.ts';
-import { writeTree } from '../../support.ts';
+import { job, workflow, writeTree } from '../../support.ts';
 import { useSetup } from '../setup/support.ts';
 
 const reason = await whyNoSandbox();
@@ -52,6 +52,20 @@ describe.skipIf(reason !== null)('a check of a later task', () => {
       0,
       ['binary', 'browser', 'change', 'change', 'index.js', 'own-change'],
     ]);
+  });
+
+  test('shares the install of a project that only a job needs', async () => {
+    const tools = Object.fromEntries(Object.entries(project()).map(([path, text]) => [`tools/lint/${path}`, text]));
+    const inTools = (run: string) => ({ run, 'working-directory': 'tools/lint' });
+    const jobs = {
+      one: job([inTools('npm ci'), inTools('npm test')]),
+      two: job([inTools('npm ci'), inTools('npm test -- -x')]),
+    };
+    pc.personPushes({ ...tools, ...workflow(jobs) });
+    hasManager('npm', { own: 'cp a.js built', test: 'cat built' });
+    await inSandbox('echo first > tools/lint/a.js');
+    const { said } = await inSandbox('echo second > tools/lint/a.js');
+    expect([said('install'), said('sees')]).toEqual([[], ['second', 'second']]);
   });
 
   const editing = { own: 'cat a.js >> node_modules/dep/index.js', test: 'cat node_modules/dep/index.js' };
