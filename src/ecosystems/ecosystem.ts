@@ -50,6 +50,8 @@ export interface TestSuite extends ProjectCommand {
    * A shell check that runs after the tests and succeeds if no tests exist. `$code` holds the exit code of the tests.
    */
   readonly noTestsCheck?: string;
+  /** Set if only the test files suggest this command. A job of CI that runs them knows better. */
+  readonly isImplied?: true;
 }
 
 /** All that the peer knows about one kind of project. Patterns match paths relative to the project. */

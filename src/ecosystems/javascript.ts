@@ -17,6 +17,7 @@ import {
   type NodePackage,
   readPackage,
 } from './node-package.ts';
+import { findImpliedSuites, hasTestsWithoutManifest } from './node-test-files.ts';
 
 const lockFiles = {
   npm: ['package-lock.json', 'npm-shrinkwrap.json'],
@@ -71,6 +72,7 @@ export const javascript: Ecosystem = {
     const memberFolders = await findMemberFolders(await readPackage(outer));
     return isPackage && !memberFolders.includes(posix.relative(outer.folder, inner.folder));
   },
+  isImplicitRootProject: hasTestsWithoutManifest,
   findLints: async (project) => findLints(await readPackage(project)),
   findUntestedFolders: async (project) => findUntestedMembers(await readPackage(project)),
   findInstallCommand: async (project) => findInstallCommand(await readPackage(project)),
@@ -211,9 +213,12 @@ async function findSuites(
   const suites: TestSuite[] = [];
   for (const pkg of [root, ...affectedMembers]) {
     const script = findTestScript(pkg);
+    const implied = script === undefined && rootScript === '' ? await findImpliedSuites(pkg, root, manager) : [];
+    if (script === undefined && implied.length === 0) continue;
+    const build = fullBuild !== null || pkg === root ? sharedBuild : await findOwnBuild(pkg);
+    suites.push(...implied.map((suite) => ({ ...suite, ...(build !== null && { build }) })));
     if (script === undefined) continue;
     const testCommand = script === 'test' && manager !== 'bun' ? `${manager} test` : `${manager} run ${script}`;
-    const build = fullBuild !== null || pkg === root ? sharedBuild : await findOwnBuild(pkg);
     const failsWithoutTests = /\b(?:jest|vitest|react-scripts test)\b/.test(pkg.manifest.scripts[script] ?? '');
     suites.push({
       ...createCommand(pkg.tree, testCommand, await toTestLine(root, pkg, script, testCommand)),

@@ -10,6 +10,7 @@ import {
 import { findMakeTestCommand } from './makefile.ts';
 import { findFoldersMatching } from './node-package.ts';
 import { findReinstallCommand } from './python-packages.ts';
+import { createPythonPathScript } from './python-path.ts';
 import { folderOf, type Tree } from './tree.ts';
 
 const testFilePattern = /(?:^|\/)(?:test_[^/]*|[^/]*_test|tests?)\.py$/;
@@ -316,7 +317,5 @@ async function findSuite(project: Tree): Promise<TestSuite | null> {
       ),
       noTestsCheck,
     };
-  // Put the clone first on PYTHONPATH, so the tests do not import another installed copy of the package.
-  const pythonPath = project.pathsMatching(/^src\//).length > 0 ? '$PWD/src:$PWD' : '$PWD';
-  return { ...runner, line: `export PYTHONPATH="${pythonPath}"; ${runner.line}`, noTestsCheck };
+  return { ...runner, line: (await createPythonPathScript(project, testFiles)) + runner.line, noTestsCheck };
 }

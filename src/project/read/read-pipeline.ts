@@ -7,9 +7,10 @@ import { checksFile } from '../../protocol/checks.ts';
 import { type Cause, isChecking, isProse, type Job, type Pipeline } from '../pipeline.ts';
 import type { ProjectSettings } from '../settings.ts';
 import { assignRoles, canRun, isFileTestJob, type PcFacts, type RoledJob, type RoledStep } from './ci-jobs.ts';
+import { ecosystemOf } from './commands.ts';
 import { findOwnCommands, type OwnCommand, type OwnCommands, withRemovedCommands } from './own-commands.ts';
 import { findProjects, findProjectsForFolder, type Project } from './projects.ts';
-import { findTestStep } from './test-job.ts';
+import { findTestStep, listTestSteps, toTestRuns } from './test-job.ts';
 import { findToolRequests } from './tools/requests.ts';
 import { readCiOnlyWays, readFileWays, readWays, toLintJob, toSubject, type Ways } from './ways.ts';
 import { readWorkflows } from './workflows/read-workflows.ts';
@@ -105,23 +106,35 @@ async function readOwnCommands(
 function chooseWays(
   { settings: { setup, lend, verify }, isConfined }: PipelineRequest,
   jobs: readonly RoledJob[],
-  { tests, sources }: OwnCommands,
+  own: OwnCommands,
   projects: readonly Project[],
   changedPaths: readonly string[],
 ): Ways {
   const hasFile = jobs.some(isFileTestJob);
   if (verify === null && isConfined && jobs.some((job) => isFileTestJob(job) && job.obstacle?.code !== 'ci-service'))
-    return readFileWays(jobs, tests, listAllTests(projects));
+    return readFileWays(jobs, own.tests, listAllTests(projects));
   // A `setup` with lent files is a whole environment, and CI's variables would override those files.
   const isOwnEnvironment = setup === false || (setup !== null && Object.keys(lend).length > 0);
   const usesSteps = isConfined && (hasFile || !isOwnEnvironment);
+  const tests = own.tests.filter((one) => !(usesSteps && one.command.isImplied && isTestedByCi(one, jobs)));
   const ways = readWays(jobs, tests, { usesSteps, isOnlyWay: verify !== null });
   if (!usesSteps) return ways;
   const touched = projects.filter((one) => changedPaths.some((path) => isInFolder(path, one.tree.folder)));
-  const untested = sources.filter(({ testedBy }) => !tests.some(({ project }) => testedBy.includes(project?.id ?? '')));
+  const untested = own.sources.filter(
+    ({ testedBy }) => !tests.some(({ project }) => testedBy.includes(project?.id ?? '')),
+  );
   const owners = touched.filter(({ id }) => untested.some(({ testedBy }) => testedBy.includes(id)));
   const leftToCi = tests.length > 0 ? owners : touched.length > 0 ? touched : [null];
   return { ...ways, suites: [...ways.suites, ...leftToCi.flatMap((project) => readCiOnlyWays(jobs, project))] };
+}
+
+/** Whether a job that can run here starts a test runner of the command's ecosystem, in the folder of its project. */
+function isTestedByCi(own: OwnCommand, jobs: readonly RoledJob[]): boolean {
+  const subject = toSubject(own);
+  const steps = listTestSteps(jobs, subject).filter(
+    ({ command }) => command.folder === own.project?.tree.folder && ecosystemOf(command) === subject.ecosystem,
+  );
+  return toTestRuns(steps).some(({ obstacle }) => obstacle === null);
 }
 
 /** Where the job `test` cannot run, the projects' own commands stand in only if it has nothing else. */
@@ -138,7 +151,7 @@ function findFileProblem(jobs: readonly RoledJob[], { tests }: OwnCommands, isCo
 }
 
 /** The same for every change, so that all views can share the warm checkout. */
-function readTools({ tree, folder }: PipelineRequest, projects: readonly Project[], jobs: readonly RoledJob[]) {
+async function readTools({ tree, folder }: PipelineRequest, projects: readonly Project[], jobs: readonly RoledJob[]) {
   const subjects = [
     ...listAllTests(projects).map(toSubject),
     ...(projects.every(({ suites }) => suites.length === 0) ? [{ ecosystem: make.name, folder: '' }] : []),
@@ -149,11 +162,17 @@ function readTools({ tree, folder }: PipelineRequest, projects: readonly Project
   );
   const folders = [folder, ...findProjectsForFolder(projects, folder).map((one) => one.tree.folder), ''];
   const source = { files: tree.paths, readFile: (path: string) => tree.read(path) };
-  return findToolRequests(
+  const requests = await findToolRequests(
     source,
     [...new Set(folders)],
     entries.flatMap(({ setupActions }) => setupActions),
   );
+  // Tests that import `bun:test` need Bun, whatever installs the packages.
+  const lacksBun =
+    listAllTests(projects).some(({ command }) => command.program === 'bun') &&
+    requests.every(({ name }) => name !== 'bun');
+  const bun = { name: 'bun', version: null, declaredIn: '', range: null, pin: null } as const;
+  return lacksBun ? [...requests, bun] : requests;
 }
 
 /** Files that ship or deploy a project, and the programs that run them. Passing tests say nothing about them. */

@@ -117,3 +117,59 @@ describe('a job installs each project in which one of its steps runs', () => {
     expect((await read(files, 'a.txt', { check: { steps: [step] } })).jobs).toMatchObject([{ projectIds }]);
   });
 });
+
+describe('test files without a script', () => {
+  const importing = (name: string): string => `import { test } from '${name}';`;
+  const linesOf = async (...args: Parameters<typeof read>) => {
+    const pipeline = await read(...args);
+    return jobsOf(pipeline, pipeline.suites.flatMap(usualWayOf))
+      .flatMap(({ steps }) => steps)
+      .map((step) => `${step.folder}: ${step.type === 'command' ? step.command.line : step.script}`);
+  };
+  const withVitest = { 'package.json': { devDependencies: { vitest: '*' } }, 'a.spec.ts': importing('vitest') };
+
+  test.each<[Files, readonly string[]]>([
+    [{ 'package.json': {}, 'src/a.test.ts': importing('bun:test') }, [': bun test']],
+    [withVitest, [': npx vitest run']],
+    [{ ...withVitest, 'pnpm-lock.yaml': '' }, [': pnpm exec vitest run']],
+    [
+      { 'package.json': {}, 'my a.spec.js': "require('node:test')", 'test/helper.js': '' },
+      [": node --test './my a.spec.js'"],
+    ],
+    [{ 'test/a.mjs': importing('node:test') }, [": node --test './test/a.mjs'"]],
+    [
+      { ...withVitest, 'b.test.js': importing('node:test'), 'test/fixtures/c.test.js': importing('node:test') },
+      [": node --test './b.test.js'", ": npx vitest run './a.spec.ts'"],
+    ],
+    [
+      {
+        'package.json': { workspaces: ['packages/*'] },
+        'packages/a/package.json': { name: 'a' },
+        'packages/a/a.test.ts': importing('bun:test'),
+      },
+      ['packages/a: bun test'],
+    ],
+    [
+      { ...withVitest, 'package.json': { scripts: { 'test:ui': 'vitest --ui', unit: 'vitest run --dir src' } } },
+      [': npm run unit'],
+    ],
+  ])('run with the runner that they import: %j', async (files, lines) => {
+    expect(await linesOf(files, 'a.js')).toEqual(lines);
+  });
+
+  test('get Bun although no manifest declares it', async () => {
+    const { tools } = await read({ 'package.json': {}, 'a.test.ts': importing('bun:test') }, 'a.js');
+    expect(tools.map(({ name }) => name)).toEqual(['node', 'bun']);
+  });
+
+  test('are left to whatever else runs them', async () => {
+    expect(await linesOf({ ...withVitest, ...withScripts({ test: './all' }) }, 'a.js')).toEqual([': npm test']);
+    expect(await linesOf({ ...withVitest, Makefile: 'test:\n\tnpx vitest' }, 'a.js')).toEqual([': make test']);
+    const ci = { unit: { steps: ['npx vitest run unit'] } };
+    expect(await linesOf(withVitest, 'a.js', ci)).toEqual([': npx vitest run unit']);
+  });
+
+  test('are not left to a Makefile that tests another language', async () => {
+    expect(await linesOf({ ...withVitest, Makefile: 'test:\n\tpytest' }, 'a.js')).toEqual([': npx vitest run']);
+  });
+});
