@@ -197,3 +197,13 @@ it.skipIf((await whyNoSandbox()) !== null)('leaves its install to the first task
   expect(logs.join()).toContain('set up from an earlier task: npm install');
   expect(logs.join()).not.toContain('setting up: npm install');
 });
+
+it('names the package in its last row if the install fails', async () => {
+  const repo = repositoryWith({
+    '.npmrc': 'offline=true\nupdate-notifier=false\n',
+    'package.json': JSON.stringify({ scripts: { test: 'node --test' }, dependencies: { gone: 'file:gone-1.0.0.tgz' } }),
+  });
+  const { stdout } = await rehearse(repo, '--json');
+  expect(JSON.parse(stdout).checks.at(-1).detail).toContain('gone-1.0.0.tgz');
+  expect(stdout).not.toContain('the sandbox may be the cause');
+});

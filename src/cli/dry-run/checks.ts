@@ -1,5 +1,6 @@
 import { describeNeededRepositories, describeResult, unverifiedReasonOf } from '../../agents/testing/verdict-text.ts';
 import { sanitizeLine } from '../../base/console-text.ts';
+import { inlineCode } from '../../base/lines.ts';
 import { mayBeDatabase } from '../../base/service-address.ts';
 import { badFinding, type Check, goodFinding, warningFinding } from '../../daemon/checks/finding.ts';
 import type { DryRunResult } from '../../project/dry-run.ts';
@@ -119,6 +120,7 @@ export function summarizeDryRun(
     };
   const broken = environment.find(({ state }) => state === 'broken');
   if (broken !== undefined) checks.push({ name: 'first fault', ...badFinding(sanitizeLine(broken.text)) });
+  const [setupError] = setup.steps.flatMap((step) => (step.type === 'failed' ? step.failure.summary.errors : []));
   // A test can miss a file of the system without naming it. Only a run outside would show that, and the user decides on it.
   if (
     isSandboxed &&
@@ -126,6 +128,7 @@ export function summarizeDryRun(
     environment.every(({ kind }) => kind !== 'service') &&
     broken === undefined &&
     verdict.missingProgram === undefined &&
+    setupError === undefined &&
     !verdict.failures.some(({ output }) => namesCause(output)) &&
     ['fails-on-base', 'not-comparable'].includes(verdict.problem?.code ?? '')
   )
@@ -135,7 +138,8 @@ export function summarizeDryRun(
         'if the checks pass in your own checkout, the sandbox may be the cause: compare with "sandbox": "off" in config.json',
       ),
     );
-  const prediction = `a harmless change would not be verified: ${unverifiedReasonOf(verdict, 'this PC')}`;
+  const detail = setupError === undefined ? '' : `. The install says: ${inlineCode(setupError, 200)}`;
+  const prediction = `a harmless change would not be verified: ${unverifiedReasonOf(verdict, 'this PC')}${detail}`;
   const whyNoTests = (pipeline.suites.some(({ doubt }) => doubt) && verdict.reason) || 'none were found';
   const summary =
     verdict.problem === null
