@@ -62,7 +62,7 @@ describe('the test command', () => {
       'its program is not here',
       { 'pytest.ini': '', 'uv.lock': '' },
       { isBare: true },
-      /`uv run pytest` needs a program that is not on/,
+      /`uv run pytest` needs `uv`, which is not on/,
     ],
   ])('is missing if %s, which is reported and is not a failure', async (_, files, set, said) => {
     if (Object.keys(files).length > 0) pc.personPushes(files as Readonly<Record<string, string>>);
