@@ -76,8 +76,8 @@ export class MeshComments {
   }
 
   /** Anybody can copy a marker. The mesh comments as a bot, or as a user with write access. */
-  async #isTrusted({ by }: Comment): Promise<boolean> {
-    if (by === null) return false;
+  async #isTrusted({ by, at }: Comment): Promise<boolean> {
+    if (by === null || (await this.#forge.isOwnAccount?.(by.login, at)) === false) return false;
     if (this.#trusts !== undefined) return this.#trusts(by.login);
     if (by.isBot || this.#trustedLogins.has(by.login.toLowerCase())) return true;
     const { server, tracker } = this.#forge;

@@ -63,6 +63,11 @@ export interface ForgeRepository {
   readonly host: CodeHost;
   readonly tracker: Tracker;
   readonly reviews: Reviews;
+  /**
+   * Set by a caller that knows the repository's watch. Returns false if a marker that this login has written at that time
+   * belongs to another mesh.
+   */
+  isOwnAccount?(login: string, at: number): Promise<boolean>;
 }
 
 export interface WebhookDelivery extends RepositoryName {

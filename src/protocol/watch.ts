@@ -60,9 +60,9 @@ export const watchSchema = extensible({
   label: z.string().min(1).max(Limits.label),
   /** Events before this time are ignored. The time is compared with GitHub's timestamps. */
   since: wallMsSchema,
-  /** The only bots that can start work by adding a label or a comment. */
+  /** The only bots that can start work by adding a label or a comment. `since` is as in `from`. */
   bots: z
-    .array(extensible({ login: botLoginSchema, id: z.int().positive() }))
+    .array(extensible({ login: botLoginSchema, id: z.int().positive(), since: wallMsSchema.optional() }))
     .max(Limits.botsPerWatch)
     .readonly(),
   /** Cost limit for an issue's task and all its follow-ups together. Null: no limit. */
@@ -90,6 +90,14 @@ export const watchSchema = extensible({
   maxOpen: maxOpenSchema.optional(),
   /** The CI checks that do not count, unless the forge requires them. */
   ignored: ignoredChecksSchema.readonly().optional(),
+  /** The logins that `--only-from` lists, each with the time from which its requests count. See `isRestricted`. */
+  from: z
+    .array(z.tuple([botLoginSchema, wallMsSchema]).readonly())
+    .max(100)
+    .readonly()
+    .optional(),
+  /** When the restriction was lifted. `from` stays, because it still says whose earlier requests count. */
+  liftedAt: wallMsSchema.optional(),
 });
 export type Watch = Readonly<z.infer<typeof watchSchema>>;
 
@@ -103,9 +111,17 @@ export function excessBytesOf({ owner, name, label, since, bots, budgetUsd, ...l
 
 /**
  * Whether a PC with this version of issue-mesh polls by older rules than this one. Before 0.3.0, a poller ignores
- * `ignored`, pushes to long-lived branches, and keeps an approval when the base branch changes.
+ * `ignored` and `from`, pushes to long-lived branches, and keeps an approval when the base branch changes.
  */
 export const pollsByOlderRules = (version: string): boolean => /^0\.[0-2]\./.test(version);
+
+/** Whether only the listed accounts and the allowed bots may start agents. */
+export const isRestricted = ({ from, liftedAt }: Pick<Watch, 'from' | 'liftedAt'>): boolean =>
+  from !== undefined && liftedAt === undefined;
+
+/** Returns the logins that `--only-from` lists, or none if the watch is not restricted. */
+export const listedLoginsOf = (watch: Pick<Watch, 'from' | 'liftedAt'>): readonly string[] =>
+  isRestricted(watch) ? (watch.from ?? []).map(([login]) => login) : [];
 
 export const watchKeyOf = ({ owner, name }: Pick<Watch, 'owner' | 'name'>): WatchKey =>
   `${owner}/${name}`.toLowerCase() as WatchKey;

@@ -33,6 +33,8 @@ export const reasonSchema = z.discriminatedUnion('type', [
   reason('part', { parent: z.int(), isParentStopped: z.boolean() }),
   /** The mesh follows this pull request. If `isMergeOnly`, it tests and merges it, and starts no agent. */
   reason('followed', { isMergeOnly: z.boolean(), merge: z.enum(['requested', 'possible', 'by-hand']) }),
+  /** A colleague's mesh has opened this pull request. */
+  reason('other-mesh', {}),
   reason('pull-ended', { state: z.enum(['merged', 'closed']) }),
 ]);
 export type Reason = Readonly<z.infer<typeof reasonSchema>>;
@@ -47,6 +49,8 @@ export const explanationSchema = z.object({
   labels: z.array(z.string()).readonly(),
   /** The label that starts work. */
   watchLabel: z.string(),
+  /** The only accounts that may start work. Absent if everybody with write access may. */
+  onlyFrom: z.array(z.string()).readonly().exactOptional(),
   /** Whether any PC polls the repository now. */
   isPolled: z.boolean(),
   reason: reasonSchema,

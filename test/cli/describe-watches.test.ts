@@ -22,6 +22,7 @@ test('the list of watches shows who polls, what was refused, and what is left of
   const watches = [
     watch({
       budgetUsd: 2,
+      onlyFrom: ['ann', 'bob'],
       poller: { peer: alpha, name: 'attic' },
       here: { lastLookAt: at, problem: null, refused: [refusal] },
     }),
@@ -32,6 +33,7 @@ test('the list of watches shows who polls, what was refused, and what is left of
       here: { lastLookAt: null, problem: 'GitHub refused the token', mergeProblem: 'not allowed', refused: [] },
     }),
   ];
+  const unrestricted = 'everybody with write access can start agents on your PCs; to limit that, use --only-from me';
   const rateLimit = { limit: 5_000, remaining: 4_990, resetAt: at };
   expect(describeWatches({ watches, rateLimit }, alpha, now).split('\n')).toEqual([
     'REPOSITORY    LABEL  BUDGET  POLLED BY     LAST POLL',
@@ -39,7 +41,10 @@ test('the list of watches shows who polls, what was refused, and what is left of
     'acme/other    agent  -       desk          run `peer watch` on desk',
     'acme/old      peer   -       nobody        -',
     '',
+    'acme/widgets: only ann, bob can start agents',
+    `acme/other: ${unrestricted}`,
     'acme/other: pull requests go to develop',
+    `acme/old: ${unrestricted}`,
     'acme/old: no auto-merge: not allowed',
     '',
     'this PC cannot poll acme/old: GitHub refused the token',

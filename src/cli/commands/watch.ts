@@ -4,7 +4,7 @@ import { parseList } from '../../base/user-input/list.ts';
 import { forgeAddress } from '../../forge/http/address.ts';
 import { slugOf } from '../../forge/names.ts';
 import type { WatchRequest } from '../../peer/control/watch-schemas.ts';
-import { createTextParser, parseUsdOption } from '../../peer/home/settings/flag-parsers.ts';
+import { createParser, createTextParser, parseUsdOption } from '../../peer/home/settings/flag-parsers.ts';
 import { Limits } from '../../protocol/values/limits.ts';
 import { connectToMesh } from '../connection.ts';
 import { type Context, clientOf } from '../context.ts';
@@ -20,6 +20,8 @@ interface WatchFlags {
   readonly label?: string;
   readonly backlog?: boolean;
   readonly allowBot?: readonly string[];
+  /** False for `--no-only-from`. */
+  readonly onlyFrom?: readonly string[] | false;
   readonly budgetUsd?: number;
   readonly base?: string;
   readonly autoMerge?: boolean;
@@ -37,6 +39,15 @@ const collectCheckName = (text: string, previous?: readonly string[] | false): r
   createTextParser(Limits.unknownFields)(text),
 ];
 
+/** An empty value, as from an unset variable, must not lift the restriction. */
+const parseLogins = createParser('expected a login, or `me`', (text) =>
+  parseList(text).length > 0 ? parseList(text) : null,
+);
+const collectLogins = (text: string, previous?: readonly string[] | false): readonly string[] => [
+  ...(previous || []),
+  ...parseLogins(text),
+];
+
 export function addWatchCommand(program: Command, context: Context): void {
   program
     .command('watch')
@@ -45,6 +56,12 @@ export function addWatchCommand(program: Command, context: Context): void {
     .option('--label <name>', 'the label that starts work (default: peer)', createTextParser(50))
     .option('--backlog', 'also submit the open issues that have the label now')
     .option('--allow-bot <login>', 'a bot that may start work too, such as renovate; may be repeated', parseCommaList)
+    .option(
+      '--only-from <login>',
+      "let only this account start agents; `me` is the token's account; may be repeated",
+      collectLogins,
+    )
+    .option('--no-only-from', 'let everybody with write access start agents (default)')
     .option(
       '--budget-usd <amount>',
       'the budget for each issue, including all work on its pull request',
@@ -76,6 +93,7 @@ Examples:
   peer watch                              # list
   peer watch --repo acme/widgets --budget-usd 2
   peer watch --repo acme/widgets --max-open 3
+  peer watch --repo acme/widgets --only-from me
   peer watch --repo acme/widgets --ignore-check upload
   peer watch --label agent --backlog      # in a clone of the repository
 
@@ -84,6 +102,7 @@ writes a comment with a line such as:
   /peer
   /peer backend: use the new client       # only on PCs with this specialty
   /peer stop                              # cancels it
+With --only-from, only the listed accounts start work.
 One PC polls GitHub every 30 s. If that PC goes offline, another PC takes over.`,
     )
     .action(async (flags: WatchFlags) => {
@@ -129,13 +148,14 @@ async function listWatches(context: Context, json: boolean): Promise<void> {
  */
 async function saveWatch(
   context: Context,
-  { repo, allowBot, with: otherTexts, ignoreCheck, json, backlog = false, ...watchOptions }: WatchFlags,
+  { repo, allowBot, with: otherTexts, ignoreCheck, onlyFrom, json, backlog = false, ...watchOptions }: WatchFlags,
 ): Promise<void> {
   const bots = allowBot === undefined ? {} : { bots: [...allowBot] };
   const request: WatchRequest = {
     ...watchOptions,
     ...bots,
     ...(otherTexts !== undefined && { with: await parseWithFlag(context, otherTexts || []) }),
+    ...(onlyFrom !== undefined && { onlyFrom: [...(onlyFrom || [])] }),
     ...(ignoreCheck !== undefined && { ignoredChecks: [...(ignoreCheck || [])] }),
     repo: await resolveHostedRepository(context, repo),
     backlog,

@@ -44,11 +44,12 @@ export function describeWatches(
 }
 
 /**
- * Describes a watch's former repository name and its non-default settings: allowed bots, base branch and auto-merge.
+ * Describes a watch's former repository name, who may start agents, and the settings that are not the default.
  */
 const settingLines = ({
   formerly,
   bots,
+  onlyFrom,
   base,
   maxOpen,
   autoMerge,
@@ -57,6 +58,9 @@ const settingLines = ({
   ignoredChecks,
 }: WatchJson): readonly string[] => [
   ...(formerly === undefined ? [] : [`renamed from ${formerly}`]),
+  onlyFrom === undefined
+    ? 'everybody with write access can start agents on your PCs; to limit that, use --only-from me'
+    : `only ${sanitizeLine(onlyFrom.join(', '))} can start agents`,
   ...(bots.length === 0 ? [] : [`${bots.join(', ')} can also start work`]),
   ...(others === undefined ? [] : [`agents and checks may also read ${formatOthers(others)}`]),
   ...(maxOpen === undefined
@@ -128,6 +132,7 @@ export function describeWatchReply({ watch, backlog, notes }: WatchReply): strin
   return [
     `watching ${formatWatchSummary(watch)}`,
     ...settings,
+    ...scheduleLines(watch),
     ...pollerProblemLines(watch),
     ...notes.map((note) => `note: ${sanitizeLine(note)}`),
     ...backlogLines,

@@ -13,7 +13,14 @@ import type { Log } from '../../peer/driver.ts';
 import type { PeerService } from '../../peer/service.ts';
 import { endTimeOf } from '../../protocol/state.ts';
 import { type WallMs, wallMs } from '../../protocol/values/ids.ts';
-import { excessBytesOf, serverHashOf, type Watch, type WatchKey, watchKeyOf } from '../../protocol/watch.ts';
+import {
+  excessBytesOf,
+  pollsByOlderRules,
+  serverHashOf,
+  type Watch,
+  type WatchKey,
+  watchKeyOf,
+} from '../../protocol/watch.ts';
 import { toIsoTime } from '../../view/text/cause-text.ts';
 import type { Clock } from '../../watch/clock.ts';
 import { submitBacklog } from '../../watch/intake/backlog.ts';
@@ -141,6 +148,7 @@ export function startWatching(
         }
         requireAgentInMesh(service);
         if (watchOptions.with?.length) requireNoOlderPoller(service);
+        if (watchOptions.onlyFrom?.length) requireCurrentMembers(service);
         const [owner = '', name = ''] = repo.split('/');
         return prepareWatch(openForge(context.env), { owner, name, ...watchOptions }, existing);
       }),
@@ -200,6 +208,22 @@ function requireNoOlderPoller(service: PeerService): void {
   if (older.length === 0) return;
   const problem = `--with needs a newer version of issue-mesh on ${older.join(', ')}, which could poll the repository`;
   throw new ControlError('conflict', `${problem}: update issue-mesh there, or on all PCs with \`peer update --all\``);
+}
+
+/** @throws ControlError if a PC may not know `--only-from`. Whenever it polled, it would start agents for everybody. */
+function requireCurrentMembers(service: PeerService): void {
+  const view = service.view();
+  const versions = new Map(view.versions());
+  const older = view.members().flatMap(({ peer, name, isMember }) => {
+    const version = versions.get(peer);
+    if (!isMember || peer === service.self) return [];
+    if (version === undefined) return `${name} (not seen lately, so its version is unknown)`;
+    return pollsByOlderRules(version) ? `${name} (${version})` : [];
+  });
+  if (older.length === 0) return;
+  const fix =
+    'update issue-mesh there and start the peer, or remove a PC that you no longer use with `peer remove NAME`';
+  throw new ControlError('conflict', `--only-from needs issue-mesh 0.3.0 or later on ${older.join(', ')}: ${fix}`);
 }
 
 /** Rethrows forge errors as control API errors. */

@@ -17,6 +17,8 @@ export const watchJsonSchema = z.object({
   since: timeSchema,
   /** The bots that may start work. */
   bots: z.array(z.string()),
+  /** The only people who may start agents. Absent if everybody with write access may. */
+  onlyFrom: z.array(z.string()).exactOptional(),
   /** Budget per issue. Null means no limit. */
   budgetUsd: budgetSchema.nullable(),
   /** The most issues that may be in progress or in review. Absent if there is no limit. */
@@ -30,7 +32,7 @@ export const watchJsonSchema = z.object({
   /** The other repositories that tasks may read. `repository` is null if this PC cannot look up the name. */
   with: z.array(z.object({ id: z.int(), repository: z.string().nullable() })).exactOptional(),
   /**
-   * The files in `.peer/schedules`, in the list of watches only. Absent if this PC cannot read them. `next` is a time in
+   * The files in `.peer/schedules`, in the list of watches, and for a watch with `onlyFrom`. Absent if this PC cannot read them. `next` is a time in
    * `timezone`, such as `2026-12-28 09:00`. `restsFor` is the number of an open pull request, which delays that run.
    */
   schedules: z
@@ -90,6 +92,8 @@ export const watchRequestSchema = z.strictObject({
   label: z.string().trim().min(1).max(50).exactOptional(),
   /** Bots that may start work too, such as `renovate[bot]` or just `renovate`. */
   bots: z.array(z.string().min(1).max(100)).max(Limits.botsPerWatch).exactOptional(),
+  /** The only people who may start agents. `me` is the token's account. Replaces the list. An empty list allows everybody. */
+  onlyFrom: z.array(z.string().trim().min(1).max(100)).max(100).exactOptional(),
   /** Budget per issue, covering its task and all follow-ups on its pull request. */
   budgetUsd: budgetSchema.exactOptional(),
   /** The most issues that may be in progress or in review. 0 removes the limit. */

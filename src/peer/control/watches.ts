@@ -1,5 +1,5 @@
 import type { Watch, WatchKey } from '../../protocol/watch.ts';
-import { pollsByOlderRules, watchKeyOf } from '../../protocol/watch.ts';
+import { isRestricted, listedLoginsOf, pollsByOlderRules, watchKeyOf } from '../../protocol/watch.ts';
 import type { WatchView } from '../core/step/io.ts';
 import type { PeerService } from '../service.ts';
 import { waitUntil } from '../wait-until.ts';
@@ -78,8 +78,9 @@ function findPollerProblem(
 ): Pick<WatchJson, 'pollerProblem'> {
   const version = poller && new Map(service.view().versions()).get(poller.peer);
   if (!version || poller.peer === service.self || !pollsByOlderRules(version)) return {};
-  const settings = watch.ignored ? ' and without --ignore-check' : '';
-  const problem = `${poller.name} polls ${watch.owner}/${watch.name} with issue-mesh ${version}, so it merges by older rules${settings}`;
+  const flags = [watch.ignored && '--ignore-check', isRestricted(watch) && '--only-from'].filter(Boolean);
+  const settings = flags.length === 0 ? '' : ` and without ${flags.join(' and ')}`;
+  const problem = `${poller.name} polls ${watch.owner}/${watch.name} with issue-mesh ${version}, so it works by older rules${settings}`;
   return { pollerProblem: `${problem}: update issue-mesh there, or on all PCs with \`peer update --all\`` };
 }
 
@@ -92,6 +93,7 @@ const watchJson = (
   label: watch.label,
   since: new Date(watch.since).toISOString(),
   bots: watch.bots.map(({ login }) => login),
+  ...(isRestricted(watch) && { onlyFrom: [...listedLoginsOf(watch)] }),
   budgetUsd: watch.budgetUsd,
   ...(watch.formerly !== undefined && { formerly: watch.formerly }),
   ...(watch.maxOpen && { maxOpen: watch.maxOpen }),
@@ -149,6 +151,11 @@ async function addWatch(service: PeerService, watchService: WatchService, reques
   await waitUntil(service, () => findWatch(service, repo)?.poller != null, pollerTimeoutMs);
   const backlogResult = request.backlog ? await watchService.submitBacklog(watch) : { backlog: [], notes: [] };
   const view = findWatch(service, repo) ?? { key: watchKeyOf(watch), watch, poller: null };
-  const json = { ...watchJson(service, view, watchService), ...(await watchService.nameOthers?.(view.watch)) };
+  const schedules = isRestricted(watch) ? await watchService.listSchedules(watch) : {};
+  const json = {
+    ...schedules,
+    ...watchJson(service, view, watchService),
+    ...(await watchService.nameOthers?.(view.watch)),
+  };
   return { watch: json, ...backlogResult, notes: [...notes, ...backlogResult.notes] };
 }

@@ -18,7 +18,7 @@ export const formatCommand = ({ by, at, source }: CommandFacts, formatTime: Time
   `the ${source === 'label' ? 'label' : 'comment'}${by === null ? '' : ` from ${by}`} (${formatTime(at)})`;
 
 export function describeReason(explanation: Explanation, formatTime: TimeFormatter): ReasonText {
-  const { reason, repository, number, isPull, isOpen, isPolled, watchLabel } = explanation;
+  const { reason, repository, number, isPull, isOpen, isPolled, watchLabel, onlyFrom } = explanation;
   const subject = isPull ? 'pull request' : 'issue';
   const reopen = isOpen ? '' : `reopen the ${subject}, and `;
   const start = isPull
@@ -33,7 +33,7 @@ export function describeReason(explanation: Explanation, formatTime: TimeFormatt
     case 'not-allowed':
       return {
         why: 'All requests came from accounts that are not allowed to start work.',
-        next: `${start} You need write access to ${repository}.`,
+        next: `${start} ${onlyFrom ? `This mesh takes requests only from ${joinWords(onlyFrom, 'and')}.` : `You need write access to ${repository}.`}`,
       };
     case 'too-old': {
       const backlog = ` To start all labelled issues, run \`peer watch --repo ${repository} --backlog\`.`;
@@ -107,6 +107,11 @@ export function describeReason(explanation: Explanation, formatTime: TimeFormatt
             why: `No PC is polling ${repository}, so nothing happens on #${number}.`,
             next: 'Run `peer watch` to see why.',
           };
+    case 'other-mesh':
+      return {
+        why: "A colleague's mesh has opened the pull request, so this mesh does not work on it.",
+        next: 'To have that mesh merge the pull request, comment `/peer merge` on it.',
+      };
     case 'pull-ended':
       return {
         why: `The pull request is ${reason.state}.`,

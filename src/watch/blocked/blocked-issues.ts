@@ -67,10 +67,14 @@ const isMeshPullFor = (issue: IssueName, rounds: readonly IssueRound[], pull: Cl
   isSameRepository(pull.repository, issue.repository) &&
   (rounds.some((round) => round.pull === pull.number) || isBranchForIssue(issue.number, pull.branch ?? ''));
 
-/** Whether the merge of a mesh's pull request for the issue has closed it last. @throws ForgeError */
+/** Whether the merge of this mesh's pull request for the issue has closed it last. @throws ForgeError */
 export async function isClosedByOwnMerge(forge: ForgeRepository, number: number, rounds: readonly IssueRound[]) {
   const closer = await nullIfRefused(forge.tracker.findCloser(number));
-  return closer !== null && isMeshPullFor({ repository: forge.name, number }, rounds, closer);
+  if (closer === null || !isMeshPullFor({ repository: forge.name, number }, rounds, closer)) return false;
+  if (forge.isOwnAccount === undefined || rounds.some((round) => round.pull === closer.number)) return true;
+  // A colleague's mesh uses the same branch names.
+  const pull = await nullIfRefused(forge.reviews.fetchPull(closer.number));
+  return pull === null || forge.isOwnAccount(pull.author, pull.openedAt);
 }
 
 /** Returns the open issues that must be closed first: the issue's dependencies and sub-issues. */

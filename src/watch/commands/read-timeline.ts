@@ -4,7 +4,7 @@ import { markerPrefix } from '../../forge/text/marker.ts';
 import type { Comment } from '../../forge/tracker.ts';
 import type { Watch } from '../../protocol/watch.ts';
 import { readAnswers } from './answers.ts';
-import { findRefusalReason } from './authorization.ts';
+import { findRefusal, type Refusal } from './authorization.ts';
 import type { Command, GivenCommand, Grammar } from './command.ts';
 import { Refusals } from './refusals.ts';
 import { buildTimeline, type ForbiddenCommand, type History, listCommands, type Timeline } from './timeline.ts';
@@ -14,6 +14,13 @@ export interface TimelineDeps extends Pick<Grammar, 'isSpecialty'> {
   readonly forge: ForgeRepository;
   readonly writers: Pick<Writers, 'has'>;
   watch(): Watch;
+}
+
+interface ReadContext {
+  /** The login of the person whom an agent has asked. */
+  readonly asked?: string | undefined;
+  /** Whether the history is that of a pull request that this mesh has opened. */
+  readonly isOwnPull?: boolean;
 }
 
 /** Turns histories into timelines. It asks the forge only who may write, and what the mesh has refused before. */
@@ -28,34 +35,37 @@ export class TimelineReader {
     this.refusals = new Refusals(deps.forge, deps.writers);
   }
 
-  /** `asked` is the login of the person whom an agent has asked. @throws ForgeError */
-  async read(history: History, asked?: string): Promise<Timeline> {
-    const { watch, isSpecialty } = this.#deps;
+  /** @throws ForgeError */
+  async read(history: History, { asked, isOwnPull = false }: ReadContext = {}): Promise<Timeline> {
+    const { watch, writers, isSpecialty } = this.#deps;
     const meshComments = await this.#meshComments.filter(history.comments, markerPrefix);
     const answers = readAnswers(meshComments);
     const allowed: Command[] = [];
     const forbidden: ForbiddenCommand[] = [];
     for (const command of listCommands(history, { label: watch().label, isSpecialty }, asked)) {
       const comment = history.comments.find(({ id }) => id === command.comment && !answers.has(id));
-      const refusal = await this.#withEarlierRefusal(await this.#findRefusal(command), command, comment);
+      const refusal = await this.#withEarlierRefusal(
+        await findRefusal(command, watch(), writers, isOwnPull),
+        command,
+        comment,
+      );
       if (refusal === null) allowed.push(command);
-      else if (command.type !== 'reply') forbidden.push({ ...command, refusal });
+      else if (command.type !== 'reply') forbidden.push({ ...command, ...refusal });
     }
     return buildTimeline(history, allowed, forbidden, meshComments);
   }
 
-  /** A bot is left out, because `--allow-bot` is meant to let its refused command through. */
-  async #withEarlierRefusal(refusal: string | null, { type, by }: GivenCommand, unanswered: Comment | undefined) {
-    if (unanswered === undefined || type === 'reply' || by?.isBot) return refusal;
+  /** A bot is left out, because `--allow-bot` is meant to let its refused command through. So is a request that a listed account may still pass on. */
+  async #withEarlierRefusal(
+    refusal: Refusal | null,
+    { type, by }: GivenCommand,
+    unanswered: Comment | undefined,
+  ): Promise<Refusal | null> {
+    if (unanswered === undefined || type === 'reply' || by?.isBot || refusal?.isSilent) return refusal;
     if (refusal !== null) this.refusals.remember(unanswered.id);
     const isStillRefused = refusal === null && (await this.refusals.read(unanswered, type === 'stop'));
-    return isStillRefused ? `the mesh has refused this comment before: ${by?.login} can post it again` : refusal;
-  }
-
-  async #findRefusal({ type, source, by }: GivenCommand): Promise<string | null> {
-    // The forge lets only an issue's author and the maintainers close it.
-    if (source === 'closed') return null;
-    if (type === 'merge' && by?.isBot) return 'only a person can ask for a merge';
-    return findRefusalReason(by, this.#deps.watch(), this.#deps.writers);
+    return isStillRefused
+      ? { refusal: `the mesh has refused this comment before: ${by?.login} can post it again` }
+      : refusal;
   }
 }

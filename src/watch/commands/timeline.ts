@@ -14,6 +14,8 @@ export interface History {
 export interface ForbiddenCommand extends Command {
   /** Why its author may not give it. */
   readonly refusal: string;
+  /** Set if the command may be meant for another mesh. It then gets no reaction. */
+  readonly isSilent?: true;
 }
 
 export interface Timeline {

@@ -9,7 +9,8 @@ import { type Command, parseCommand, withoutText } from '../commands/command.ts'
 import type { Histories } from '../commands/histories.ts';
 import { afterExpiry, type Horizon } from '../commands/horizon.ts';
 import type { TimelineReader } from '../commands/read-timeline.ts';
-import { byTime } from '../commands/timeline.ts';
+import { isListedAt, type Restriction } from '../commands/restriction.ts';
+import { byTime, type Timeline } from '../commands/timeline.ts';
 import { findWish, joinWithParent, type Wish } from '../commands/wish.ts';
 import type { Writers } from '../commands/writers.ts';
 import { listAllEntries } from '../parts/read-family.ts';
@@ -40,6 +41,7 @@ interface WatchDeps extends RequestDeps {
   readonly timelines: TimelineReader;
   isTrusted(login: string | null): Promise<boolean>;
   horizon(): Horizon;
+  watch(): Restriction;
 }
 
 /** For a person who asks in a terminal. That request is newer than any stop. */
@@ -58,8 +60,11 @@ export function watchedCommands(deps: WatchDeps): CommandSource {
   return {
     ...requests,
     readWish: async (tracked, pull, tasks) => {
-      const reading = { deps, pull, from: startOf(tracked, pull, tasks) };
-      const onPull = [...(await readCommands(reading, pull.number)), ...(await readReviewCommands(requests, pull))];
+      const restriction = deps.watch();
+      const isOwnPull = tracked.task !== null || tracked.expiredAt !== undefined;
+      const reading = { deps, pull, isOwnPull, from: startOf(tracked, pull, tasks) };
+      const timeline = await readTimeline(reading, pull.number);
+      const onPull = [...timeline.commands, ...(await readReviewCommands(requests, pull, restriction))];
       const { issue } = tracked;
       const onIssue = issue === null ? [] : await readIssueCommands(reading, issue.number, issue.askedAt);
       const commands = withoutRepeatedRecords([...onIssue, ...onPull].sort(byTime));
@@ -68,16 +73,23 @@ export function watchedCommands(deps: WatchDeps): CommandSource {
       const wish = parent === null ? own : joinWithParent(own, parent);
       const refusedIds = pull.relatedComments.map(({ id }) => id).filter((id) => deps.timelines.refusals.has(id));
       const horizon = afterExpiry(deps.horizon(), tracked.expiredAt);
-      return toPullWish({ tracked, commands, own, wish, refusedIds, horizon });
+      const unlisted = timeline.forbidden.filter(({ isSilent }) => isSilent);
+      return toPullWish({ tracked, commands, own, wish, refusedIds, horizon, restriction, unlisted });
     },
-    versionOf: ({ number, issue }) =>
-      [number, issue?.number ?? [], issue?.parent ?? []].flat().map((place) => deps.histories.versionOf(place)),
+    versionOf: ({ number, issue }) => {
+      const { from, liftedAt } = deps.watch();
+      const versions = [number, issue?.number ?? [], issue?.parent ?? []]
+        .flat()
+        .map((place) => deps.histories.versionOf(place));
+      return from === undefined ? versions : [versions, from, liftedAt];
+    },
   };
 }
 
 interface Reading {
   readonly deps: WatchDeps;
   readonly pull: OpenPull;
+  readonly isOwnPull: boolean;
   /** Older events do not matter. */
   readonly from: number;
 }
@@ -86,17 +98,18 @@ interface Reading {
 const startOf = ({ task, issue }: TrackedPull, { openedAt }: OpenPull, tasks: readonly FollowUpTask[]): number =>
   task === null ? Math.min(...tasks.map(({ createdAt = Infinity }) => createdAt)) : (issue?.askedAt ?? openedAt);
 
-async function readCommands({ deps, pull, from }: Reading, place: number): Promise<readonly Command[]> {
+async function readTimeline({ deps, pull, isOwnPull, from }: Reading, place: number): Promise<Timeline> {
   const events = await deps.histories.readEvents(place, from);
   const comments = pull.relatedComments.filter(({ issue }) => issue === place);
-  return (await deps.timelines.read({ events, comments, isPull: place === pull.number })).commands;
+  const isPull = place === pull.number;
+  return deps.timelines.read({ events, comments, isPull }, { isOwnPull: isPull && isOwnPull });
 }
 
 /** Leaves out what came before the pull request's task, and a closing by the merge of the mesh's own pull request. */
 async function readIssueCommands(reading: Reading, issue: number, askedAt: WallMs): Promise<readonly Command[]> {
   const { forge, mesh } = reading.deps;
   const rounds = mesh.rounds(issueKey(forge.name, issue));
-  const commands = (await readCommands(reading, issue))
+  const commands = (await readTimeline(reading, issue)).commands
     .filter(
       (command) => command.at > askedAt && !(command.source === 'closed' && isClosedByKnownMerge(command, rounds)),
     )
@@ -109,12 +122,16 @@ async function readIssueCommands(reading: Reading, issue: number, askedAt: WallM
 }
 
 /** Reviews and line comments are in no feed. */
-async function readReviewCommands({ canRequestWork }: CommandSource, pull: OpenPull): Promise<readonly Command[]> {
+async function readReviewCommands(
+  { canRequestWork }: CommandSource,
+  pull: OpenPull,
+  restriction: Restriction,
+): Promise<readonly Command[]> {
   const commands: Command[] = [];
   for (const { id, by, at, body, place } of pull.posts) {
     const { type } =
       ((place === 'review' || place === 'line') && parseCommand(body, { isSpecialty: () => false })) || {};
-    if ((type === 'start' || type === 'stop') && (await canRequestWork(by)))
+    if (((type === 'start' && isListedAt(restriction, by, at)) || type === 'stop') && (await canRequestWork(by)))
       commands.push({ ...withoutText, type, source: 'review', issue: pull.number, by: { login: by }, at, comment: id });
   }
   return commands;
@@ -134,7 +151,7 @@ async function readParentWish(reading: Reading, parent: number, askedAt: WallMs)
   const comments = pull.relatedComments.filter(({ issue }) => issue === parent);
   const commands = [
     ...toCommands(parent, await listAllEntries(deps, comments)),
-    ...(await readCommands(reading, parent)),
+    ...(await readTimeline(reading, parent)).commands,
   ]
     .filter(({ at }) => at > askedAt)
     .sort((a, b) => a.at - b.at);

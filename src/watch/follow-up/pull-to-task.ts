@@ -58,6 +58,8 @@ export interface FollowUpContext {
   hasReply(reviewId: number): boolean;
   /** Whether this user is authorized to give the mesh work. */
   canRequestWork(login: string): boolean;
+  /** Whether `--only-from` lets this post of such a user start an agent. */
+  isAdmitted(post: LineComment | PullFeedback): boolean;
   /** The number of consecutive commits that the mesh has made to fix checks. */
   readonly checkFixCount: number;
 }
@@ -82,8 +84,10 @@ export function findNeed(pull: OpenPull, context: FollowUpContext): FollowUpNeed
 /** Lists the threads in which a comment waits for the mesh's answer. */
 function listThreadRequests(pull: OpenPull, context: FollowUpContext) {
   const isForOtherBot = createBotMentionMatcher(otherBotNames(pull));
-  const isTrusted = (comment: AuthoredComment): boolean =>
-    !isForOtherBot(comment) && isTrustedComment(comment, context);
+  const isTrusted = (comment: LineComment): boolean =>
+    !isForOtherBot(comment) &&
+    isTrustedComment(comment, context) &&
+    (isMeshReply(comment) || context.isAdmitted(comment));
   return groupIntoThreads(pull.comments, isTrusted).flatMap((thread) => {
     const request = findOpenRequest(thread, isTrusted);
     const isExhausted = thread.comments.filter(isMeshReply).length >= maxRepliesPerThread;
@@ -103,7 +107,7 @@ export function listOpenRequests(pull: OpenPull, context: FollowUpContext) {
     .slice(0, Limits.reviewThreads);
   const reviews = pull.reviews
     .filter((comment) => !isNonActionable(comment.body) && !isMeshPullComment(comment.body) && !isForOtherBot(comment))
-    .filter(({ id, by }) => context.canRequestWork(by) && !context.hasReply(id))
+    .filter((review) => context.canRequestWork(review.by) && context.isAdmitted(review) && !context.hasReply(review.id))
     .slice(0, Limits.reviewThreads);
   return { threadRequests, reviews };
 }
@@ -172,10 +176,7 @@ const createBotMentionMatcher =
     bots.has(/^\s*@([\w-]+)/.exec(body)?.[1]?.toLowerCase() ?? '');
 
 /** Returns the latest comment that requests work and follows the mesh's last reply. No other reply settles it. */
-function findOpenRequest(
-  { comments }: ReviewThread,
-  isTrusted: (comment: AuthoredComment) => boolean,
-): LineComment | null {
+function findOpenRequest({ comments }: ReviewThread, isTrusted: (comment: LineComment) => boolean): LineComment | null {
   const firstUnansweredIndex = comments.findLastIndex(isMeshReply) + 1;
   const request = comments.findLast((comment, index) => {
     const previous = comments[index - 1];
@@ -193,7 +194,7 @@ const isMeshReply = ({ body }: Pick<LineComment, 'body'>): boolean => isMeshPull
  */
 function groupIntoThreads(
   comments: readonly LineComment[],
-  isTrusted: (comment: AuthoredComment) => boolean,
+  isTrusted: (comment: LineComment) => boolean,
 ): readonly ReviewThread[] {
   const threads = Map.groupBy(comments, ({ thread }) => thread);
   return [...threads].flatMap(([id, threadComments]) => {

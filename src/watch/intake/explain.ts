@@ -3,7 +3,7 @@ import type { ForgeRepository } from '../../forge/server.ts';
 import { visibleText, visibleTitle } from '../../forge/text/issue-text.ts';
 import type { WallMs } from '../../protocol/values/ids.ts';
 import { Limits } from '../../protocol/values/limits.ts';
-import type { Watch } from '../../protocol/watch.ts';
+import { isRestricted, listedLoginsOf, type Watch } from '../../protocol/watch.ts';
 import type { Explanation } from '../../view/reason.ts';
 import { factsOf } from './decide/facts.ts';
 import type { WatcherMesh } from './mesh.ts';
@@ -43,6 +43,7 @@ export async function explainIssue(
     isOpen: state === 'open',
     labels,
     watchLabel: watch.label,
+    ...(isRestricted(watch) && { onlyFrom: listedLoginsOf(watch) }),
     reason: reason.type === 'answered' ? { ...reason, answer: visibleText(reason.answer).trim() } : reason,
     refused: [...lastByAccount.values()].map((command) => ({ ...factsOf(command), refusal: command.refusal })),
   };

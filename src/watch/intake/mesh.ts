@@ -2,12 +2,13 @@ import type { RepositoryName } from '../../forge/names.ts';
 import type { TaskId, TaskKey } from '../../protocol/values/ids.ts';
 import type { Watch, WatchKey } from '../../protocol/watch.ts';
 import type { Command } from '../commands/command.ts';
+import type { Restriction } from '../commands/restriction.ts';
 import type { ExpiredPull, FollowUpMesh } from '../follow-up/pull-mesh.ts';
 import type { PartsMesh, PreparedTask } from '../parts/mesh.ts';
 import type { IssueRound } from '../tasks/rounds.ts';
 import type { StartRequest } from './decide/facts.ts';
 
-export type WatchedRepository = Pick<Watch, 'owner' | 'name' | 'label' | 'budgetUsd' | 'base'>;
+export type WatchedRepository = Pick<Watch, 'owner' | 'name' | 'label' | 'budgetUsd' | 'base'> & Restriction;
 
 /** The submitted task, or the reason for the refusal. If `isFull`, a retry can succeed once other tasks have ended. */
 export type SubmitOutcome = { readonly task: TaskId } | { readonly refused: string; readonly isFull?: boolean };

@@ -93,7 +93,7 @@ export class Performer {
         await this.#react(action.command, null);
         break;
       case 'ignore':
-        await this.#react(action.command, action.command.refusal);
+        await this.#react(action.command, action.command.refusal, action.command.isSilent);
         break;
     }
     this.#remember(idOf(action));
@@ -130,8 +130,8 @@ export class Performer {
     await nullIfRefused(this.#comments.ensure(issue, comment, this.#sources.histories.get(issue).comments));
   }
 
-  /** Tells the command's author and the owner of the mesh, once. */
-  async #react(command: Command, refusal: string | null): Promise<void> {
+  /** Tells the command's author and the owner of the mesh, once. If `isSilent`, only the owner hears of it. */
+  async #react(command: Command, refusal: string | null, isSilent = false): Promise<void> {
     const { forge, watch } = this.#sources;
     const { issue, source, comment, by, at } = command;
     const id = `react ${nameOf(command)} ${refusal}`;
@@ -143,7 +143,7 @@ export class Performer {
       const rejected = { issue, event: source, by: by?.login ?? null, at, reason: refusal };
       this.refusals = [rejected, ...this.refusals].sort((a, b) => b.at - a.at).slice(0, maxRefusals);
     }
-    await nullIfFailed(forge.tracker.react(issue, comment, refusal === null ? 'eyes' : 'confused'));
+    if (!isSilent) await nullIfFailed(forge.tracker.react(issue, comment, refusal === null ? 'eyes' : 'confused'));
   }
 
   #remember(id: string | null): void {

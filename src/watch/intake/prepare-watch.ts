@@ -1,9 +1,12 @@
+import { setTimeout as delay } from 'node:timers/promises';
 import { ForgeError, nullIfRefused } from '../../forge/errors.ts';
 import { type RepositoryName, slugOf } from '../../forge/names.ts';
 import { resolveOtherRepositories } from '../../forge/other-repositories.ts';
 import type { ForgeRepository, ForgeServer } from '../../forge/server.ts';
+import { wallMs } from '../../protocol/values/ids.ts';
 import { defaultLabel, excessBytesOf, planLabelOf, serverHashOf, type Watch } from '../../protocol/watch.ts';
-import { requireWriteAccess } from '../commands/writers.ts';
+import { changeRestriction } from '../commands/restriction.ts';
+import { requireWriteAccess, Writers } from '../commands/writers.ts';
 import { listLabelledIssues } from '../labelled-issues.ts';
 
 /** A user's request to watch a repository. If it is already watched, omitted settings keep their current values. */
@@ -21,6 +24,8 @@ export interface WatchOptions extends RepositoryName {
   readonly with?: readonly string[];
   /** The names of the CI checks and workflows that do not count. Replaces the list. */
   readonly ignoredChecks?: readonly string[];
+  /** The logins of the only people who may start agents, or `me`. Replaces the list. An empty list allows everybody. */
+  readonly onlyFrom?: readonly string[];
   /** Whether to also submit the issues that already have the label. */
   readonly backlog?: boolean;
 }
@@ -44,6 +49,7 @@ export async function prepareWatch(
     maxOpen,
     with: otherSlugs,
     ignoredChecks,
+    onlyFrom,
     backlog = false,
   }: WatchOptions,
   watchWithSameName: Watch | null,
@@ -65,6 +71,9 @@ export async function prepareWatch(
   if (base !== undefined && (await forge.host.findBranch(base))?.name !== base)
     throw invalidError(`${slug} has no branch ${base}`, 'check --base');
   const others = otherSlugs && (await resolveOtherRepositories(forge, otherSlugs.map(parseSlug)));
+  const people = onlyFrom && (await resolvePeople(forge, onlyFrom));
+  // A forge tells the time in whole seconds, and a request from earlier in this second must not count.
+  const nextSecond = wallMs(info.readAt + 1_000);
   const watch = {
     // Preserve unknown fields, which a newer version of issue-mesh may have written.
     ...existingWatch,
@@ -78,7 +87,7 @@ export async function prepareWatch(
     id: info.id,
     ...(serverHash && { server: serverHash }),
     label: effectiveLabel,
-    bots: allowedBots,
+    ...changeRestriction(existingWatch ?? {}, people, allowedBots, nextSecond),
     budgetUsd: budgetUsd ?? existingWatch?.budgetUsd ?? null,
     // If the label changed, ignore earlier events: adding the new label was not yet a request to start work.
     since: isSameLabel ? existingWatch.since : info.readAt,
@@ -89,6 +98,9 @@ export async function prepareWatch(
   notes.push(...(await ensureLabel(forge, planLabelOf(effectiveLabel), 'Starts work with a plan to approve')));
   if (ignoredChecks?.length)
     notes.push(...(await findRequiredNotes(forge, watch.base ?? info.defaultBranch, ignoredChecks)));
+  if (people?.length) notes.push(...(await listRestrictionNotes(forge, people)));
+  // The user's next request must count.
+  if (existingWatch?.from !== undefined && (onlyFrom ?? bots) !== undefined) await delay(1_000);
   const backlogIssues = isSameLabel || backlog ? [] : await listLabelledIssues(forge.tracker, effectiveLabel);
   if (backlogIssues.length > 0) notes.push(formatBacklogNotice(backlogIssues.length));
   return { watch, notes };
@@ -102,11 +114,15 @@ function parseSlug(slug: string): RepositoryName {
 function requireRoomFor(watch: Watch): void {
   const excessBytes = excessBytesOf(watch);
   if (excessBytes === 0) return;
+  const remedies = [
+    watch.ignored && 'fewer or shorter --ignore-check names (that of a workflow covers all its jobs)',
+    watch.from && 'fewer --only-from accounts',
+    watch.base && 'a --base branch with a shorter name',
+    watch.with && 'fewer --with repositories',
+  ].filter(Boolean);
   const fix =
     watch.formerly === undefined
-      ? watch.ignored
-        ? 'give --ignore-check fewer or shorter names: the name of a workflow covers all its jobs'
-        : 'use a --base branch with a shorter name, or fewer --with repositories'
+      ? `use ${remedies.join(', or ')}`
       : `the settings include the former name ${watch.formerly}: run \`peer unwatch\`, and watch the repository again`;
   throw invalidError(`the settings for ${slugOf(watch)} are ${excessBytes} bytes too large to share between PCs`, fix);
 }
@@ -139,6 +155,32 @@ async function resolveBot({ server, tracker }: ForgeRepository, input: string): 
   }
   const fix = 'people need no permission here, only write access to the repository';
   throw invalidError(`${server.name} has no bot ${login}`, fix);
+}
+
+async function resolvePeople(
+  { server, tracker }: ForgeRepository,
+  inputs: readonly string[],
+): Promise<readonly string[]> {
+  const logins = new Set<string>();
+  for (const input of inputs.map((text) => text.replace(/^@/, ''))) {
+    const login = input.toLowerCase() === 'me' ? await server.fetchLoginName() : input;
+    const account = await tracker.findAccount(login);
+    if (account === null) throw invalidError(`${server.name} has no account ${login}`, 'check --only-from');
+    if (account.isBot)
+      throw invalidError(`${login} is a bot`, 'give --only-from the login of a person, and use --allow-bot for bots');
+    logins.add(account.login);
+  }
+  return [...logins];
+}
+
+async function listRestrictionNotes(forge: ForgeRepository, logins: readonly string[]): Promise<readonly string[]> {
+  const writers = new Writers(forge);
+  const notes = [
+    'list an account or a bot in one mesh only, and have everybody who runs a mesh on this repository set --only-from',
+  ];
+  for (const login of logins)
+    if (!(await writers.has(login))) notes.push(`${login} has no write access, and cannot start work without it`);
+  return notes;
 }
 
 /** Creates the label if it is missing. Returns notices for the user. */

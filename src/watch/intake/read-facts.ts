@@ -1,8 +1,11 @@
 /** Reads what the deciders need to know about an issue or a pull request. The async functions throw ForgeError. */
 import { nullIfNotFound } from '../../forge/errors.ts';
+import type { Pull } from '../../forge/reviews.ts';
+import { isByMesh } from '../../forge/text/replies.ts';
 import { issueKey, pullKeyPrefix } from '../../protocol/values/task-key.ts';
 import { isClosedByOwnMerge } from '../blocked/blocked-issues.ts';
 import { afterExpiry } from '../commands/horizon.ts';
+import { restrictedUntil } from '../commands/restriction.ts';
 import type { Timeline } from '../commands/timeline.ts';
 import { findPushObstacle } from '../follow-up/open-pull.ts';
 import type { ExpiredPull, TrackedPull } from '../follow-up/pull-mesh.ts';
@@ -73,10 +76,19 @@ export interface ReadOptions {
 export async function readDecision(sources: Sources, number: number, options: ReadOptions): Promise<Reading> {
   const { isPull, pulls, isBacklog = false } = options;
   const known = readMeshFacts(sources, number, isPull, pulls);
-  const timeline = await readTimeline(sources, number, isPull, known.rounds);
+  const isOwnPull = known.isPull && (known.own !== null || known.expiredAt !== undefined);
+  const timeline = await readTimeline(sources, number, { isPull, isOwnPull }, known.rounds);
   const shared =
-    known.sharedPull === undefined ? null : await readTimeline(sources, known.sharedPull, true, known.rounds);
-  const common = { number, timeline, now: sources.now(), horizon: afterExpiry(sources.horizon(), known.expiredAt) };
+    known.sharedPull === undefined
+      ? null
+      : await readTimeline(sources, known.sharedPull, { isPull: true, isOwnPull: true }, known.rounds);
+  const common = {
+    number,
+    timeline,
+    now: sources.now(),
+    horizon: afterExpiry(sources.horizon(), known.expiredAt),
+    restrictedUntil: restrictedUntil(sources.watch()),
+  };
   const issueFacts = { label: sources.watch().label, pullCommands: shared?.commands ?? [], isBacklog };
   for (let { lookups = {} } = options; ; ) {
     const decision = known.isPull
@@ -98,12 +110,13 @@ export async function readDecision(sources: Sources, number: number, options: Re
 async function readTimeline(
   { histories, timelines }: Sources,
   number: number,
-  isPull: boolean,
+  { isPull, isOwnPull }: { readonly isPull: boolean; readonly isOwnPull: boolean },
   rounds: readonly IssueRound[],
 ): Promise<Timeline> {
   const alive = rounds.filter(({ endedAt, needsPerson }) => endedAt === null || needsPerson);
   const asked = isPull ? undefined : findOpenQuestion(rounds)?.askedLogin;
-  const read = async (from: number) => timelines.read({ ...(await histories.read(number, from)), isPull }, asked);
+  const read = async (from: number) =>
+    timelines.read({ ...(await histories.read(number, from)), isPull }, { asked, isOwnPull });
   const timeline = await read(Math.min(...alive.map(({ requestedAt, createdAt = requestedAt }) => createdAt)));
   return timeline.waitNotice !== null &&
     !timeline.commands.some(({ type, source }) => type === 'start' && source === 'label')
@@ -144,7 +157,14 @@ export async function readPullState({ forge }: Sources, number: number, { follow
       endedAt: pull.endedAt,
       isInFork: pull.fork !== null,
       pushObstacle: findPushObstacle(pull),
+      ...(!followed.some((own) => own.number === number) &&
+        (await isOfOtherMesh(forge, pull)) && { isOfOtherMesh: true }),
     };
   // Only the mesh remembers when a deleted pull request ended.
   return { ...ended, state: 'closed', endedAt: status?.state === 'closed' ? (status.endedAt ?? status.at) - 1 : null };
+}
+
+/** A person may remove the markers from a description, and a rule of the repository may demand another branch name. */
+async function isOfOtherMesh(forge: Sources['forge'], { body, branch, author, openedAt }: Pull): Promise<boolean> {
+  return (isByMesh(body) || branch.startsWith('peer/')) && !(await forge.isOwnAccount(author, openedAt));
 }

@@ -158,7 +158,8 @@ export class Reconciler {
     const { histories, watch } = this.#sources;
     const facts = readMeshFacts(this.#sources, number, histories.get(number).isPull, pulls);
     const versions = [number, facts.sharedPull ?? []].flat().map((one) => histories.versionOf(one));
-    return JSON.stringify([facts, versions, watch().bots, watch().maxOpen]);
+    const { bots, maxOpen, from, liftedAt } = watch();
+    return JSON.stringify([facts, versions, bots, maxOpen, from, liftedAt]);
   }
 
   async #tryToLook(number: number, pulls: MeshPulls, mayTakeSlot = false): Promise<boolean> {

@@ -50,7 +50,7 @@ export class RepositoryWatcher {
     this.#performer = new Performer(sources, onTrigger);
     this.#reconciler = new Reconciler(sources, this.#performer);
     this.#pullRequestFollower = new Follower({
-      forge,
+      forge: sources.forge,
       mesh,
       now,
       commands: watchedCommands(sources),
@@ -59,7 +59,7 @@ export class RepositoryWatcher {
       mayStillMerge: (numbers, repository) =>
         this.#mayStillMerge([...numbers, ...sources.families.parentsOf(numbers)], repository),
     });
-    this.#expiredPulls = new ExpiredPulls(forge);
+    this.#expiredPulls = new ExpiredPulls(sources.forge);
   }
 
   /** Recently refused commands, newest first. */

@@ -5,13 +5,14 @@ import { Blockers } from '../blocked/blocked-issues.ts';
 import { Histories } from '../commands/histories.ts';
 import { findHorizon, type Horizon } from '../commands/horizon.ts';
 import { TimelineReader } from '../commands/read-timeline.ts';
+import { withOwnAccounts } from '../commands/restriction.ts';
 import { Writers } from '../commands/writers.ts';
 import { Families, trustOf } from '../parts/families.ts';
 import type { WatcherMesh } from './mesh.ts';
 
 /** All that the decisions about one watched repository are read from. Each part may keep a cache, and nothing else. */
 export interface Sources {
-  readonly forge: ForgeRepository;
+  readonly forge: Required<ForgeRepository>;
   readonly mesh: WatcherMesh;
   readonly writers: Writers;
   readonly histories: Histories;
@@ -24,7 +25,13 @@ export interface Sources {
   horizon(): Horizon;
 }
 
-export function openSources(forge: ForgeRepository, mesh: WatcherMesh, now: () => WallMs, watch: () => Watch): Sources {
+export function openSources(
+  repository: ForgeRepository,
+  mesh: WatcherMesh,
+  now: () => WallMs,
+  watch: () => Watch,
+): Sources {
+  const forge = withOwnAccounts(repository, watch);
   const writers = new Writers(forge, now);
   const isTrusted = trustOf(forge, writers, watch);
   return {

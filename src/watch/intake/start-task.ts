@@ -7,6 +7,7 @@ import { issueKey } from '../../protocol/values/task-key.ts';
 import type { Watch } from '../../protocol/watch.ts';
 import { toTrigger } from '../commands/command.ts';
 import { parseMessage } from '../commands/grammar.ts';
+import { withOwnAccounts } from '../commands/restriction.ts';
 import { fetchIssue } from '../issue-text/read-issue.ts';
 import { isAboutPlan, listRounds, needsPlan } from '../tasks/issue-rounds.ts';
 import { findLatestTask, type TaskLookup } from '../tasks/known-task.ts';
@@ -47,11 +48,16 @@ export async function readTaskAnswer(
 export async function readNewTask(
   forge: ForgeRepository,
   lookup: TaskLookup,
-  { label, budgetUsd, base }: WatchedRepository,
+  watch: WatchedRepository,
   request: StartRequest,
 ) {
+  const { label, budgetUsd, base } = watch;
   const { type, source, specialties } = request;
-  const issue = await fetchIssue(forge, request.issue, { trigger: toTrigger(request) });
+  const issue = await fetchIssue(
+    withOwnAccounts(forge, () => watch),
+    request.issue,
+    { trigger: toTrigger(request) },
+  );
   if (issue.state === 'closed') return null;
   const lastTask = findLatestTask(lookup, issueKey(forge.name, request.issue));
   const flags = {

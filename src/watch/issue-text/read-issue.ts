@@ -71,7 +71,7 @@ export async function fetchIssue(
       'give the number of an issue',
       null,
     );
-  const forge = requested.server.repository(repository);
+  const forge = { ...requested, ...requested.server.repository(repository) };
   // Start this request now, to run concurrently. Await it last, so that errors about the issue take precedence.
   const branchPromise = forge.host.findAlternativeBranch?.(issue.number);
   branchPromise?.catch(() => {});

@@ -78,7 +78,7 @@ export class FamilyKeeper {
     const work = mesh.parts.listWork(forge.name);
     const [number, base] = [this.#number, watch().base ?? defaultBranch];
     const workOf = (issue: number) => work.get(issue) ?? [];
-    const family = await readFamily(this.#deps, { number, base, workOf, created: this.#created });
+    const family = await readFamily(this.#deps, { number, base, restriction: watch(), workOf, created: this.#created });
     const wasDeleted = family === null && this.family !== null;
     // Without its record, as when the parent is deleted, nothing is approved any more. What runs is stopped.
     this.family = wasDeleted ? withoutParent(this.family as ReadFamily, workOf) : family;

@@ -1,12 +1,14 @@
+import { MeshComments } from '../../forge/comments.ts';
 import { nullIfNotFound, nullIfRefused } from '../../forge/errors.ts';
 import { isSameRepository } from '../../forge/names.ts';
 import type { Pull } from '../../forge/reviews.ts';
 import type { ForgeRepository } from '../../forge/server.ts';
 import { isMeshComment, partsMarkerPrefix } from '../../forge/text/marker.ts';
-import type { Comment, Issue } from '../../forge/tracker.ts';
+import { type Comment, type Issue, loginOf } from '../../forge/tracker.ts';
 import type { Part } from '../../protocol/parts/sections.ts';
 import type { Work } from '../../view/work.ts';
 import { parsePeerCommand } from '../commands/grammar.ts';
+import { isListedAt, type Restriction } from '../commands/restriction.ts';
 import { isPartEdited } from './comment-text.ts';
 import type { Family, PartFacts } from './decide.ts';
 import { type Entry, type PartsRecord, parseEntries, parseRecord, partMarker } from './record.ts';
@@ -37,6 +39,7 @@ interface ReadInput {
   readonly number: number;
   /** The watch's base branch, or else the default one. */
   readonly base: string;
+  readonly restriction: Restriction;
   readonly workOf: (issue: number) => readonly Work[];
   /** The issues that this PC has just created. A forge's list may lack them. */
   readonly created: readonly number[];
@@ -51,10 +54,15 @@ export async function filterTrusted(
   return trusted;
 }
 
+/** Lists the comments with this mesh's records and their entries. */
+function listOwnRecords({ forge, isTrusted }: ReadDeps, comments: readonly Comment[]): Promise<readonly Comment[]> {
+  const marked = comments.filter(({ body }) => body.startsWith(partsMarkerPrefix));
+  return new MeshComments(forge, isTrusted).filter(marked, partsMarkerPrefix);
+}
+
 /** Finds the record of the issue's newest plan. Of two comments with the same record, the oldest counts. */
 export async function findRecord(deps: ReadDeps, comments: readonly Comment[]) {
-  const marked = comments.filter(({ body }) => body.startsWith(partsMarkerPrefix));
-  const trusted = await filterTrusted(deps, marked);
+  const trusted = await listOwnRecords(deps, comments);
   const records = trusted.flatMap((comment) => {
     const record = parseRecord(comment);
     return record === null ? [] : { record, comment };
@@ -67,8 +75,7 @@ export async function findRecord(deps: ReadDeps, comments: readonly Comment[]) {
 
 /** Lists the entries of all of the issue's records. The parts of an earlier plan may still have pull requests. */
 export async function listAllEntries(deps: ReadDeps, comments: readonly Comment[]): Promise<readonly Entry[]> {
-  const marked = comments.filter(({ body }) => body.startsWith(partsMarkerPrefix));
-  const trusted = await filterTrusted(deps, marked);
+  const trusted = await listOwnRecords(deps, comments);
   const ids = new Set(trusted.flatMap((comment) => parseRecord(comment)?.id ?? []));
   return [...ids].flatMap((id) => parseEntries(id, trusted));
 }
@@ -106,7 +113,7 @@ async function fetchOwnIssue({ forge }: ReadDeps, number: number): Promise<Issue
 
 async function readPart(
   deps: ReadDeps,
-  { number: parent, base, workOf }: ReadInput,
+  { number: parent, base, restriction, workOf }: ReadInput,
   record: PartsRecord,
   part: Part,
   issues: readonly Issue[],
@@ -142,7 +149,10 @@ async function readPart(
   const isSettled = known.isDone === true && (isUnchanged || record.progress.isLastStarted === true);
   const isIdle = !isSettled && work.every(({ waitsFor }) => waitsFor === null);
   const comments = isIdle && found?.commentCount ? await listWritersComments(deps, number) : [];
-  const commands = comments.flatMap(({ body }) => parsePeerCommand(body, () => false) ?? []);
+  const commands = comments.flatMap(({ body, by, at }) => {
+    const command = parsePeerCommand(body, () => false);
+    return command !== null && (command.type === 'stop' || isListedAt(restriction, loginOf(by), at)) ? command : [];
+  });
   const pull = isSettled ? null : await readPull(deps, found, pulls, base);
   const mayBeDoneByHand = !known.isDone && found?.state === 'closed' && pull?.state !== 'merged';
   return {

@@ -10,6 +10,7 @@ import { setBounded } from '../../protocol/values/set-bounded.ts';
 import { watchKeyOf } from '../../protocol/watch.ts';
 import { isEnded } from '../../view/text/task-text.ts';
 import type { Clock } from '../clock.ts';
+import { withOwnAccounts } from '../commands/restriction.ts';
 import type { ReportedTask } from './progress-text.ts';
 import { listWantedComments, type WantedComment, type WatchedRepository } from './wanted-comments.ts';
 
@@ -25,6 +26,7 @@ const maxPerIssueRequests = 3;
 interface RepositoryState {
   readonly forge: ForgeRepository;
   readonly comments: MeshComments;
+  watch: WatchedRepository;
   /**
    * What this PC last made sure of, by issue and marker. A null `version` means that another PC may have written.
    * `at` is the time of this PC's last write.
@@ -67,6 +69,7 @@ export class ProgressComments {
   report(repository: WatchedRepository, tasks: readonly ReportedTask[], nameOf: (peer: string) => string) {
     const state = this.#repositories.get(watchKeyOf(repository)) ?? this.#createState(repository);
     const now = this.#clock.now();
+    state.watch = repository;
     const isCatchingUp = now < this.#startedAt + catchUpMs;
     state.wanted = listWantedComments(repository, tasks, nameOf, now).filter(
       ({ work: { current } }) =>
@@ -92,7 +95,8 @@ export class ProgressComments {
     const forge = this.#server.repository(repository);
     const state: RepositoryState = {
       forge,
-      comments: new MeshComments(forge),
+      comments: new MeshComments(withOwnAccounts(forge, () => state.watch)),
+      watch: repository,
       ensured: new Map(),
       wanted: [],
       info: null,

@@ -12,6 +12,7 @@ import type { TaskJson } from '../../view/task-json.ts';
 import { isEnded } from '../../view/text/task-text.ts';
 import { lastChangeTimeOf, piecesOfWork, type Work } from '../../view/work.ts';
 import { maxCommandAgeMs } from '../commands/horizon.ts';
+import type { Restriction } from '../commands/restriction.ts';
 import {
   type Answer,
   formatFindings,
@@ -21,7 +22,7 @@ import {
   type ReportedTask,
 } from './progress-text.ts';
 
-export type WatchedRepository = RepositoryName & Pick<Watch, 'since'>;
+export type WatchedRepository = RepositoryName & Pick<Watch, 'since'> & Restriction;
 
 export interface WantedComment {
   readonly issue: number;

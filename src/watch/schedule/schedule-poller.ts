@@ -3,7 +3,7 @@ import { scheduleBranchOf } from '../../protocol/task/branch-names.ts';
 import type { ScheduledRun } from '../../protocol/task/source.ts';
 import type { TaskKey } from '../../protocol/values/ids.ts';
 import { promptKey } from '../../protocol/values/task-key.ts';
-import type { Watch } from '../../protocol/watch.ts';
+import { isRestricted, type Watch } from '../../protocol/watch.ts';
 import {
   type BrokenSchedule,
   findDueSlot,
@@ -20,6 +20,9 @@ const folder = '.peer/schedules';
 const maxSchedules = 20;
 /** How often to look for changed schedules, and for slots that had to wait. */
 const pollIntervalMs = 5 * 60_000;
+
+/** Anybody with write access can add a schedule, and each colleague's mesh would run it. */
+const restrictedReason = 'a watch with --only-from runs no schedules';
 
 export interface ScheduleMesh {
   listRuns(keyPrefix: string): readonly KnownRun[];
@@ -51,7 +54,7 @@ export class SchedulePoller {
   async poll(watch: Watch, now: number): Promise<void> {
     const isNewInterval = Math.floor(now / pollIntervalMs) !== Math.floor(this.#polledAt / pollIntervalMs);
     const hasNewSlot = this.#cache?.schedules.some((one) => 'cron' in one && hasSlotBetween(one, this.#polledAt, now));
-    if (!(isNewInterval || hasNewSlot) || watch.id === undefined) return;
+    if (!(isNewInterval || hasNewSlot) || watch.id === undefined || isRestricted(watch)) return;
     this.#polledAt = now;
     for (const schedule of await this.#read(watch)) {
       if ('mistake' in schedule) continue;
@@ -68,7 +71,7 @@ export class SchedulePoller {
     const describe = async (schedule: Schedule): Promise<ScheduleStatus> => {
       const { name, timezone } = schedule;
       const runs = this.#mesh.listRuns(keyOf(watch, name));
-      const mistake = findRestReason(schedule, runs);
+      const mistake = isRestricted(watch) ? restrictedReason : findRestReason(schedule, runs);
       if (mistake !== null) return { name, mistake };
       return { name, next: formatNextSlot(schedule, runs, now), timezone, restsFor: await this.#findOpenPull(name) };
     };
@@ -87,7 +90,8 @@ export class SchedulePoller {
     // Another repository may have taken over the name.
     const base = id === (watch.id ?? id) ? await host.findBranch(watch.base ?? defaultBranch) : null;
     if (base === null) return [];
-    const version = `${base.commit} ${watch.since}`;
+    const since = Math.max(watch.since, watch.liftedAt ?? 0);
+    const version = `${base.commit} ${since}`;
     if (this.#cache?.version === version) return this.#cache.schedules;
     const allFiles = (await host.listFolder(folder, base.name)).filter(({ name }) => !name.startsWith('.'));
     const { files = [], others = [] } = Object.groupBy(allFiles, ({ name }) =>
@@ -100,7 +104,7 @@ export class SchedulePoller {
     for (const [index, file] of files.entries()) {
       const name = file.name.slice(0, -'.md'.length);
       const content = index < maxSchedules ? await file.read() : null;
-      const schedule = content && parseSchedule(name, content.bytes, Math.max(content.changedAt, watch.since));
+      const schedule = content && parseSchedule(name, content.bytes, Math.max(content.changedAt, since));
       schedules.push(schedule ?? { name, mistake: `a repository may have at most ${maxSchedules} schedules` });
     }
     this.#cache = { version, schedules };

@@ -183,6 +183,25 @@ test('`--max-open` takes a whole number from 0 to 100, and stays until it is giv
   expect(world.stdout.pop()).not.toContain('at most');
 });
 
+test('`--only-from` prints the logins, and stays until `--no-only-from`', async () => {
+  const said = async (flags: string) => ((await watch(flags)) === 0 ? world.stdout.pop() : world.stderr.pop());
+  expect(await said('--budget-usd 2')).toMatch(/everybody with write access can start agents.*--only-from me/);
+  expect(await said('--only-from me --only-from @bob')).toMatch(
+    /only mesh-bot, bob can start agents.*in one mesh only/s,
+  );
+  expect(await said('--budget-usd 3')).toContain('only mesh-bot, bob can start agents');
+  expect(await said('--only-from=,')).toContain('expected a login');
+  expect(await said('--only-from renovate[bot]')).toContain('use --allow-bot');
+  expect(await said('--only-from eve')).toMatch(/eve has no write access|has no account eve/);
+  expect(await said('--no-only-from')).toContain('everybody with write access');
+});
+
+test('`--backlog` with `--only-from` starts only what a listed account has labelled', async () => {
+  setup.github.label(7, 'peer', 'bob');
+  expect(await watch('--backlog --only-from me')).toBe(0);
+  expect([submitted(), world.stdout.pop()]).toEqual([[], expect.stringContaining('#7: bob is not listed')]);
+});
+
 test('`--ignore-check` may be repeated, keeps commas, and stays until `--no-ignore-check`', async () => {
   for (const flags of ['--ignore-check upload --ignore-check test(eu,20)', '--budget-usd 2']) {
     expect(await watch(flags)).toBe(0);

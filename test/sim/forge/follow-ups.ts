@@ -70,6 +70,7 @@ export class FollowUps implements Observer {
       isHandled: (key) => this.#isKnown(name, key),
       hasReply: () => false,
       canRequestWork: () => true,
+      isAdmitted: () => true,
       checkFixCount: 0,
     });
     if (need === null) return;

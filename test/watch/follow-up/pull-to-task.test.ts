@@ -79,6 +79,7 @@ const known = (changes: Partial<FollowUpContext> = {}): FollowUpContext => ({
   isHandled: () => false,
   hasReply: () => false,
   canRequestWork: (login) => login === 'ann',
+  isAdmitted: () => true,
   checkFixCount: 0,
   ...changes,
 });

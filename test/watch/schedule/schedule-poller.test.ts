@@ -61,3 +61,18 @@ it('starts a slot at its minute, also between two polls', async () => {
   }
   expect(counts).toEqual([0, 0, 1, 1]);
 });
+
+it('runs nothing for a watch with --only-from, and makes up for no slot once that is lifted', async () => {
+  const submitRun = vi.fn();
+  const poller = new SchedulePoller(forgeWith('deps.md'), { listRuns: () => [], submitRun });
+  const restricted = { ...watch, from: [['anna', wallMs(0)] as const] };
+  const minute = (count: number) => wallMs(start + count * 60_000);
+  await poller.poll(restricted, minute(2));
+  expect(await poller.list(restricted, minute(2))).toEqual([
+    { name: 'deps', mistake: expect.stringContaining('--only-from') },
+  ]);
+  await poller.poll({ ...restricted, liftedAt: minute(3) }, minute(10));
+  expect(submitRun).not.toHaveBeenCalled();
+  await poller.poll({ ...restricted, liftedAt: minute(3) }, minute(61));
+  expect(submitRun).toHaveBeenCalledOnce();
+});

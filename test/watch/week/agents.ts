@@ -27,6 +27,8 @@ export interface AgentWorld {
   readonly forge: MemoryForge;
   readonly server: ForgeServer;
   readonly random: Random;
+  /** Tells this mesh's commits from those of another mesh on the same forge. */
+  readonly secret?: string;
   /** How the next agents end. Dice decide once the list is empty. */
   readonly fates: Fate[];
   /** The words of all requests that an agent has read, such as `wish7`. */
@@ -106,7 +108,7 @@ export class Attempt {
     const [{ forge }, random] = [this.#world, this.#random];
     const { task, attempt } = this.#job;
     const target = existingBranchOf(task.body);
-    const event = `${task.body.key}/${task.body.round}`;
+    const event = `${this.#world.secret ?? ''}${task.body.key}/${task.body.round}`;
     const publisher = this.#createPublisher(event);
     const earlier = await publisher.findEarlierPush();
     const pushed = earlier && forge.branches.get(earlier.branch);

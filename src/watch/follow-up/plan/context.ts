@@ -7,6 +7,7 @@ import { hasPeerCommand } from '../../commands/grammar.ts';
 import type { OpenPull } from '../open-pull.ts';
 import type { FollowUpTask } from '../pull-mesh.ts';
 import { type FollowUpContext, type FollowUpNeed, findNeed } from '../pull-to-task.ts';
+import { isAdmitted } from './admission.ts';
 import { hasEditedRequest, hasOldText, wasWithdrawn } from './posts.ts';
 import type { PlanInput } from './state.ts';
 
@@ -40,6 +41,7 @@ export function buildFollowUpContext(input: PlanInput): FollowUpContext {
     hasReply: (reviewId) =>
       trackedPull.acknowledgedCommentIds?.includes(reviewId) || tasks.some((task) => hasAnswered(task, reviewId)),
     canRequestWork: (login) => writers.has(login),
+    isAdmitted: (post) => isAdmitted(input, post),
     checkFixCount: countCommitsThatFixChecks(tasks, pull.head),
   };
 }

@@ -13,6 +13,7 @@ import {
   toPullSource,
 } from '../pull-to-task.ts';
 import { planAfterQueueRemoval, triageFailedChecks } from './checks.ts';
+import { planColleagueComment } from './colleagues.ts';
 import { buildFollowUpContext, findWaitingRequest, isHeadTrusted, withoutHandledComments } from './context.ts';
 import { planMerge, planTakeBack } from './merge/actions.ts';
 import { findLongLivedHead } from './merge/branches.ts';
@@ -59,7 +60,9 @@ export function planPullStep(input: PlanInput, decision: MergeDecision): PullSte
 
 function planWork(input: PlanInput, decision: MergeDecision): PullStep | null {
   const step =
-    (input.isMergeOnly ? planCancel(input) : (planWithdrawal(input) ?? planRemarkNote(input))) ??
+    (input.isMergeOnly
+      ? planCancel(input)
+      : (planWithdrawal(input) ?? planRemarkNote(input) ?? planColleagueComment(input))) ??
     planRequirementComment(input) ??
     planMerge(input, decision) ??
     (input.isMergeOnly ? null : planFollowUp(input, buildFollowUpContext(input)));

@@ -4,6 +4,7 @@ import { hasPeerCommand, isOnlyCommand, toNoteText } from '../../commands/gramma
 import { isComment, type OpenPull, type Post } from '../open-pull.ts';
 import type { FollowUpTask } from '../pull-mesh.ts';
 import { isNonActionable } from '../pull-to-task.ts';
+import { isAdmitted } from './admission.ts';
 import type { PullSnapshot } from './state.ts';
 
 /** Lists what people with write access have said, beyond bare commands and the thanks in an approval. */
@@ -22,8 +23,8 @@ const isPlainApproval = ({ id, place, body }: Post, { decisions }: OpenPull): bo
 export function listRemarks(snapshot: PullSnapshot): readonly Post[] {
   const lastStep = snapshot.work?.steps.findLast((step) => !isRecheck(step) && step.state === 'done');
   const readAt = lastStep === undefined ? 0 : Date.parse(lastStep.createdAt) - timeResolutionMs;
-  const isRequest = ({ id, body }: Post): boolean =>
-    hasPeerCommand(body) || snapshot.pull.reviews.some((request) => request.id === id);
+  const isRequest = (post: Post): boolean =>
+    (hasPeerCommand(post.body) || snapshot.pull.reviews.some(({ id }) => id === post.id)) && isAdmitted(snapshot, post);
   return listWords(snapshot).filter((post) => post.place !== 'line' && post.editedAt > readAt && !isRequest(post));
 }
 
@@ -45,8 +46,10 @@ export function hasOldText(task: FollowUpTask, post: Post): boolean {
   return isInPrompt === true && editedAt > (task.readUntil ?? editedAt);
 }
 
-export const hasEditedRequest = (task: FollowUpTask, { pull, writers }: PullSnapshot): boolean =>
-  pull.posts.some((post) => writers.has(post.by) && hasOldText(task, post));
+export const hasEditedRequest = (task: FollowUpTask, snapshot: PullSnapshot): boolean =>
+  snapshot.pull.posts.some(
+    (post) => snapshot.writers.has(post.by) && isAdmitted(snapshot, post) && hasOldText(task, post),
+  );
 
 export function hasDeletedRequest(task: FollowUpTask, { posts }: OpenPull): boolean {
   const { key, commentIds = [], notes = [], threadIds = [] } = task;

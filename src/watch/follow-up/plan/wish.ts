@@ -2,6 +2,8 @@
 import type { WallMs } from '../../../protocol/values/ids.ts';
 import type { Command } from '../../commands/command.ts';
 import type { Horizon } from '../../commands/horizon.ts';
+import { type Restriction, restrictedUntil } from '../../commands/restriction.ts';
+import type { ForbiddenCommand } from '../../commands/timeline.ts';
 import { isStart, type Wish } from '../../commands/wish.ts';
 import type { TrackedPull } from '../pull-mesh.ts';
 
@@ -21,7 +23,10 @@ export interface PullWish {
   readonly resumedAt: WallMs | null;
   /** When a person last wrote `/peer` or added the label. */
   readonly askedAt: WallMs | null;
-  /** The comments whose command the mesh has answered or refused. They ask for nothing any more. */
+  readonly restriction: Restriction;
+  /** The last `/peer` by a person who may start agents. See `admission.ts`. */
+  readonly goAhead: Pick<Command, 'at' | 'comment'> | null;
+  /** The comments whose command the mesh has answered or refused, or that may ask another mesh for a merge. */
   readonly answeredIds: readonly number[];
   /** The comments whose command is older than the horizon. */
   readonly expiredIds: readonly number[];
@@ -34,6 +39,8 @@ export const runningWish: PullWish = {
   unrecordedStop: null,
   resumedAt: null,
   askedAt: null,
+  restriction: {},
+  goAhead: null,
   answeredIds: [],
   expiredIds: [],
 };
@@ -48,24 +55,37 @@ interface WishFacts {
   /** The comments that were refused because their author had no write access. */
   readonly refusedIds: readonly number[];
   readonly horizon: Horizon;
+  readonly restriction: Restriction;
+  /** The commands on the pull request that may be meant for another mesh. */
+  readonly unlisted: readonly ForbiddenCommand[];
 }
 
-export function toPullWish({ tracked, commands, own, wish, refusedIds, horizon }: WishFacts): PullWish {
+export function toPullWish(facts: WishFacts): PullWish {
+  const { tracked, commands, own, wish, refusedIds, horizon, restriction, unlisted } = facts;
   const pending = wish.standing.filter(({ at, answer }) => at >= horizon.at && answer === undefined);
   const runsAgents = tracked.task === null ? pending.some(isStart) : !wish.isStopped;
   const wantsMerge = pending.some(({ type, issue }) => type === 'merge' && issue === tracked.number);
   const stop = own.isStopped && own.lastStop?.answer === undefined ? own.lastStop : null;
-  const idsOf = (matches: (command: Command) => boolean): readonly number[] =>
-    commands.flatMap((command) => (command.source === 'comment' && matches(command) ? (command.comment ?? []) : []));
+  const idsOf = (some: readonly Command[]): readonly number[] =>
+    some.flatMap(({ source, comment }) => (source === 'comment' ? (comment ?? []) : []));
+  const isGoAhead = ({ type, comment, by }: Command): boolean =>
+    type === 'start' && comment !== null && !restriction.bots?.some(({ login }) => login === by?.login);
+  // Without `--only-from`, a comment gets an answer in any case.
+  const isSilentStop = own.isRepeatedStop && (stop?.comment === null || (stop?.at ?? 0) < restrictedUntil(restriction));
   return {
     isStopped: !runsAgents && !wantsMerge,
     isMergeOnly: !runsAgents && wantsMerge,
     lastStop: wish.lastStop,
-    // A comment gets an answer in any case.
-    unrecordedStop: own.isRepeatedStop && stop?.comment === null ? null : stop,
+    unrecordedStop: isSilentStop ? null : stop,
     resumedAt: wish.resumedAt,
     askedAt: (wish.startedAt ?? 0) >= horizon.at ? wish.startedAt : null,
-    answeredIds: [...idsOf(({ answer }) => answer !== undefined), ...refusedIds],
-    expiredIds: idsOf(({ at }) => at < horizon.at),
+    restriction,
+    goAhead: commands.findLast(isGoAhead) ?? null,
+    answeredIds: [
+      ...idsOf(commands.filter(({ answer }) => answer !== undefined)),
+      ...idsOf(unlisted.filter(({ type }) => type === 'merge')),
+      ...refusedIds,
+    ],
+    expiredIds: idsOf([...commands, ...unlisted].filter(({ at }) => at < horizon.at)),
   };
 }

@@ -14,6 +14,8 @@ export interface PullState {
   readonly isInFork: boolean;
   /** Why the mesh cannot push to its branch. */
   readonly pushObstacle: string | null;
+  /** Set if a colleague's mesh has opened it. Only a watch with `--only-from` can tell. */
+  readonly isOfOtherMesh?: true;
 }
 
 /** Facts that cost a request. A decider asks for each by returning a `Query`. */
@@ -35,6 +37,8 @@ export interface Facts extends Lookups {
   readonly number: number;
   readonly now: WallMs;
   readonly horizon: Horizon;
+  /** Up to this time, a command may have been meant for another mesh. See `commands/restriction.ts`. */
+  readonly restrictedUntil?: number;
   readonly timeline: Timeline;
   /** The tasks of the issue, or the follow-ups of the pull request. */
   readonly rounds: readonly IssueRound[];
@@ -127,6 +131,9 @@ export const isRecent = ({ at }: Command, { now, horizon }: Facts): boolean =>
 /** Whether the command may still start or approve something. */
 export const isPending = (command: Command, { horizon }: Facts): boolean =>
   command.answer === undefined && command.at >= horizon.at;
+
+/** Whether the command was given while the watch had `--only-from`. A stop that ends nothing then gets no answer. */
+export const wasRestrictedAt = ({ at }: Command, { restrictedUntil = 0 }: Facts): boolean => at < restrictedUntil;
 
 export const wasOpenAt = ({ state, endedAt }: PullState, at: WallMs): boolean =>
   state === 'open' || (endedAt ?? 0) >= at;

@@ -29,6 +29,7 @@ import {
   isQuery,
   isRecent,
   type Query,
+  wasRestrictedAt,
 } from './facts.ts';
 import { decideParent } from './parent.ts';
 import { isRequest, isWaiting, routeRequests } from './requests.ts';
@@ -125,7 +126,11 @@ function planStop(stop: Command, { standing }: Wish, facts: IssueFacts): readonl
     (round.wasCancelled === true && !hasEndedBefore(stop.at, round)) || (round.dismissedAt ?? 0) >= stop.at;
   const hasEffect = isAlive || isWaiting(facts) || (isRecent(stop, facts) && earlier.some(hasEnded));
   // The follower of a pull request records the stops that end its work.
-  const isUnanswered = stop.source === 'comment' && stop.issue === facts.number && facts.followedPulls.length === 0;
+  const isUnanswered =
+    stop.source === 'comment' &&
+    stop.issue === facts.number &&
+    facts.followedPulls.length === 0 &&
+    !wasRestrictedAt(stop, facts);
   const isLatest = earlier.length === facts.rounds.length;
   const needsRecord = hasEffect || (isUnanswered && isLatest && isRecent(stop, facts));
   if (needsRecord) return [...actions, { type: 'record-stop', command: stop, hasEffect }];

@@ -20,11 +20,25 @@ import {
   type PullState,
   type Query,
   wasOpenAt,
+  wasRestrictedAt,
 } from './facts.ts';
 
 const isRequest = ({ type }: Command): boolean => type === 'start' || type === 'merge';
 
 export function decidePull(facts: PullFacts): Decision | Query {
+  const { number, timeline, own } = facts;
+  const pull = facts.pulls?.[number];
+  const isAmbiguous = (command: Command): boolean => wasRestrictedAt(command, facts);
+  if (pull === undefined && own === null && timeline.commands.some((one) => isAmbiguous(one) && isPending(one, facts)))
+    return { topic: 'pull', pull: number };
+  if (!pull?.isOfOtherMesh) return decideCommands(facts);
+  // Even a listed account's `/peer merge` is meant for the mesh that has opened the pull request.
+  const commands = timeline.commands.filter((command) => !isAmbiguous(command));
+  if (commands.length === 0) return { actions: [], reason: { type: 'other-mesh' } };
+  return decideCommands({ ...facts, timeline: { ...timeline, commands } });
+}
+
+function decideCommands(facts: PullFacts): Decision | Query {
   const { commands } = facts.timeline;
   const wish = findWish(commands);
   const others = [...answerUnclear(commands, facts), ...ignoreForbidden(facts)];
@@ -53,7 +67,7 @@ export function decidePull(facts: PullFacts): Decision | Query {
 
 /** The follower records the stops that end its work. */
 function planStop(stop: Command, isFollowed: boolean, facts: PullFacts): readonly Action[] {
-  if (!isFollowed && stop.source !== 'comment') return [];
+  if (!isFollowed && (stop.source !== 'comment' || wasRestrictedAt(stop, facts))) return [];
   const needsAnswer = !isFollowed && isRecent(stop, facts);
   return [needsAnswer ? { type: 'record-stop', command: stop, hasEffect: false } : { type: 'accept', command: stop }];
 }

@@ -89,7 +89,7 @@ async function readFacts(items: readonly Item[], isPull: boolean, { rounds = [],
     events: items.filter((item) => 'type' in item),
     comments: items.filter((item) => 'body' in item),
   };
-  const timeline = await reader.read(history, findOpenQuestion(rounds)?.askedLogin);
+  const timeline = await reader.read(history, { asked: findOpenQuestion(rounds)?.askedLogin });
   return { number: 7, now, horizon: findHorizon(watch, now, 0), timeline, rounds };
 }
 

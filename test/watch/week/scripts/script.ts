@@ -4,7 +4,7 @@ import { plainSettings, type Settings } from '../settings.ts';
 import { inWorld, type Outcome, type Tampering, type World } from '../world.ts';
 
 /** With these dice, agents and CI succeed, nothing lags and nothing conflicts. */
-class Steady extends Random {
+export class Steady extends Random {
   override readonly next = (): number => 0.45;
 
   override fork(): Random {

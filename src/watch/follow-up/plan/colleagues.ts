@@ -1,0 +1,29 @@
+import { listedLoginsOf } from '../../../protocol/watch.ts';
+import { joinWords } from '../../../view/text/cause-text.ts';
+import { listOpenRequests } from '../pull-to-task.ts';
+import { isAdmitted } from './admission.ts';
+import { buildFollowUpContext, withoutHandledComments } from './context.ts';
+import { commentOnce, type PlanInput, type PullAction } from './state.ts';
+
+/**
+ * Says that a colleague's request waits, once until the next `/peer`. On somebody else's pull request, the request may be
+ * meant for another mesh.
+ */
+export function planColleagueComment(input: PlanInput): PullAction | null {
+  const { restriction, goAhead, trackedPull } = input;
+  const logins = listedLoginsOf(restriction);
+  if (logins.length === 0 || (trackedPull.task === null && trackedPull.expiredAt === undefined)) return null;
+  const context = { ...buildFollowUpContext(input), isAdmitted: () => true };
+  const { threadRequests, reviews } = listOpenRequests(withoutHandledComments(input), context);
+  const requests = [
+    ...threadRequests.map(({ request }) => request),
+    ...reviews.filter(({ issue }) => issue === undefined),
+  ];
+  if (requests.every((request) => isAdmitted(input, request))) return null;
+  const owners = joinWords(
+    logins.map((login) => `@${login}`),
+    'or',
+  );
+  const text = `**issue-mesh** starts agents only for ${owners}. To have an agent address the requests above, ${owners} can comment \`/peer\`.`;
+  return commentOnce(input, `waits for a listed account after ${goAhead?.comment ?? 0}`, text);
+}
