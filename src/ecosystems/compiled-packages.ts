@@ -48,6 +48,11 @@ export async function listCompiledMixDependencies(project: Tree): Promise<readon
   return globInProject(project, ['_build/*/lib/*']).filter((path) => fetched.has(basename(path)));
 }
 
-/** FetchContent's stamps tell CMake whether the sources are those that the project asks for. */
-export const listFetchedCMakeSources = async (project: Tree, buildFolder: string): Promise<readonly string[]> =>
-  globInProject(project, [`${buildFolder}/_deps/*-{src,subbuild}`, `${buildFolder}/CMakeFiles/fc-{stamp,tmp}`]);
+/** FetchContent's stamps tell CMake whether the sources are those that the project asks for. They miss a new patch. */
+export async function listFetchedCMakeSources(project: Tree, buildFolder: string): Promise<readonly string[]> {
+  const scripts = await Promise.all(
+    project.pathsMatching(/CMakeLists\.txt$|\.cmake$/).map((path) => project.read(path)),
+  );
+  if (scripts.some((script) => /^[^#\n]*\bPATCH_COMMAND\b(?!\s+"")/m.test(script))) return [];
+  return globInProject(project, [`${buildFolder}/_deps/*-{src,subbuild}`, `${buildFolder}/CMakeFiles/fc-{stamp,tmp}`]);
+}

@@ -93,8 +93,10 @@ export interface Ecosystem {
   readonly homeCaches?: readonly string[];
   /** The same for the folders in `sharedCacheFolders`, by their name. */
   readonly sharedCaches?: readonly string[];
-  /** Returns what was made from the repository's own code in those caches. `glob` searches the home folder. */
-  readonly findOwnHomeFiles?: (glob: (pattern: string) => readonly string[]) => readonly string[];
+  /** Returns what was made from the repository's own code in those caches, relative to the home folder. */
+  readonly findOwnHomeFiles?: (home: string) => readonly string[];
+  /** Returns the variables that make its build cache notice the files that the cache's keys leave out. */
+  readonly findCacheVariables?: (project: Tree) => Readonly<Record<string, string>>;
   /** The command that makes its tool forget the results of earlier tests. */
   readonly expireResultsLine?: string;
   /** Whether the repository root is a project even without a marker file. */
@@ -109,8 +111,10 @@ export interface Ecosystem {
    * folder in its manifest.
    */
   readonly testsAllProjects?: true;
-  /** The names of the files and folders in which an install puts third-party packages. The checks keep them. */
+  /** Where an install puts third-party packages, relative to the project. `**` stands for any folder. Checks keep them. */
   readonly installed?: readonly string[];
+  /** Matches the files among those that the package manager writes anew whenever it runs. */
+  readonly managerFiles?: RegExp;
   /** Globs for what third-party packages generate from the repository's code, relative to an `installed` folder. */
   readonly ownInstalledFiles?: readonly string[];
   /** The folders of a project that its tool builds in. The agent gets what a baseline run leaves there. */

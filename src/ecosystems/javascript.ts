@@ -32,7 +32,7 @@ export const javascript: Ecosystem = {
   name: 'JavaScript',
   markerFilePattern: /^package\.json$/,
   sources: /\.(?:[cm]?[jt]sx?|vue|svelte)$/,
-  // The pattern also matches the sources of native addons, because the install command compiles them.
+  // The pattern also matches the sources of native addons, so that this project's tests count for them.
   inputs:
     /(?:^|\/)(?:package\.json|package-lock\.json|npm-shrinkwrap\.json|pnpm-(?:lock|workspace)\.yaml|yarn\.lock|bun\.lockb?|\.npmrc|\.yarnrc(?:\.yml)?|bunfig\.toml|\.pnpmfile\.cjs)$|\.(?:patch|tgz|gyp|cc)$/,
   testFiles: testFilePattern,
@@ -62,7 +62,8 @@ export const javascript: Ecosystem = {
     /^(?<failed>\d+) (?:failing|(?:tests? )?failed|fail)$/,
     /^Tests:? (?<failed>\d+) failed/,
   ],
-  installed: ['node_modules', '.yarn', '.pnp.cjs', '.pnp.loader.mjs', ...Object.values(lockFiles).flat()],
+  installed: ['**/node_modules', '.yarn', '.pnp.cjs', '.pnp.loader.mjs', ...Object.values(lockFiles).flat()],
+  managerFiles: /\/?node_modules\/\.[^/]+$/,
   ownInstalledFiles: ['.prisma', '.{pnpm,bun}/@prisma+client*/node_modules/.prisma'],
   isSeparateProject: async (inner, outer) => {
     const { manifest } = await readPackage(inner);

@@ -1,6 +1,8 @@
 /** The part of a JavaScript install that depends on the repository's own code. */
 import { posix } from 'node:path';
+import { z } from 'zod';
 import { shellQuote } from '../base/console-text.ts';
+import { parseJsonAs } from '../base/parse-json.ts';
 import { createCommand, type InstallCommand } from './ecosystem.ts';
 import { dependenciesOf, inDependencyOrder, type NodePackage, type PackageJson, readPackage } from './node-package.ts';
 
@@ -59,42 +61,55 @@ const prismaCommand = {
   line: `{ ! grep -qs '"postinstall"' "$(node -p 'require.resolve("@prisma/client/package.json")' 2> /dev/null)" || npx --no prisma generate || true; }`,
 };
 
-function listCommands({ manager, isModernYarn }: Workspace, { tree, manifest }: NodePackage) {
-  const { scripts } = manifest;
+const hasImplicitAddon = ({ tree, manifest: { scripts } }: NodePackage): boolean =>
+  tree.has('binding.gyp') && !scripts.install && !scripts.preinstall;
+
+function listCommands(workspace: Workspace, pkg: NodePackage) {
+  const { manager, isModernYarn } = workspace;
+  const { scripts } = pkg.manifest;
   // `run install` also runs `preinstall` and `postinstall`.
   const isLeftOut = (name: string): boolean =>
     isModernYarn ? name === 'prepare' : /^(?:pre|post)install$/.test(name) && Boolean(scripts.install);
-  const lines = findInstallScripts(manifest).flatMap((name) => (isLeftOut(name) ? [] : [`${manager} run ${name}`]));
-  const hasImplicitAddon = tree.has('binding.gyp') && !scripts.install && !scripts.preinstall;
+  const runsPrepublish = scripts.prepublish && (manager === 'npm' || (manager === 'yarn' && !isModernYarn));
+  const names = findInstallScripts(pkg.manifest).filter((name) => !isLeftOut(name));
+  if (runsPrepublish) names.splice(names.includes('prepare') ? -1 : names.length, 0, 'prepublish');
   return [
-    ...(usesPrisma({ tree, manifest }) ? [prismaCommand] : []),
-    ...(hasImplicitAddon ? [{ name: 'node-gyp rebuild', line: "npm exec --call 'node-gyp rebuild'" }] : []),
-    ...lines.map((line) => ({ name: line, line })),
+    ...(usesPrisma(pkg) ? [prismaCommand] : []),
+    ...(hasImplicitAddon(pkg) ? [{ name: 'node-gyp rebuild', line: "npm exec --call 'node-gyp rebuild'" }] : []),
+    ...names.map((name) => ({ name: `${manager} run ${name}`, line: `${manager} run ${name}` })),
+    ...listLinkCommands(workspace, pkg),
   ];
 }
 
-async function findOwnScripts(workspace: Workspace, packages: readonly NodePackage[]) {
-  const { root, manager } = workspace;
-  const commands = packages.flatMap((pkg) => listCommands(workspace, pkg).map((one) => ({ ...one, pkg })));
-  if (commands.length === 0) return null;
-  const lines = commands.map(({ pkg, line }) => {
-    // npm links a member's program only if its file exists, and the member's script may have just built that file.
-    const needsLink = manager === 'npm' && pkg !== root && pkg.manifest.bin !== undefined;
-    return `${inPackage(root, pkg, line)}${needsLink ? ' && npm rebuild --ignore-scripts > /dev/null' : ''}`;
+/** An install makes a member's programs executable and links them, if their files exist. A script may build those. */
+function listLinkCommands({ root, isModernYarn }: Workspace, { tree, manifest: { name, bin } }: NodePackage) {
+  if (isModernYarn || tree.folder === root.tree.folder) return [];
+  const binDir = posix.join(posix.relative(tree.folder, root.tree.folder), 'node_modules/.bin');
+  return Object.entries(typeof bin === 'string' ? { [name]: bin } : bin).map(([program, path]) => {
+    const [file, link] = [`./${path}`, `${binDir}/${posix.basename(program)}`].map(shellQuote);
+    const createLink = `{ [ -e ${link} ] || { mkdir -p ${shellQuote(binDir)} && ln -sf "$PWD"/${file} ${link}; }; }`;
+    return { name: `chmod +x ${path}`, line: `if [ -f ${file} ]; then chmod +x ${file} && ${createLink}; fi` };
   });
-  const name = [...new Set(commands.map((one) => one.name))].join(' && ');
-  const manifests = await Promise.all(packages.map(toInertManifest));
-  return {
-    command: createCommand(root.tree, name, lines.join(' && ')),
-    inertManifests: Object.fromEntries(manifests.flat()),
-  };
 }
 
-/** `preinstall` stays, because the download of the dependencies may need it. */
-async function toInertManifest({ tree, manifest }: NodePackage): Promise<readonly (readonly [string, string])[]> {
-  const names = findInstallScripts(manifest).filter((name) => name !== 'preinstall');
-  if (names.length === 0) return [];
+async function findOwnScripts(workspace: Workspace, packages: readonly NodePackage[]) {
+  const { root } = workspace;
+  const commands = packages.flatMap((pkg) => listCommands(workspace, pkg).map((one) => ({ ...one, pkg })));
+  if (commands.length === 0) return null;
+  const name = [...new Set(commands.map((one) => one.name))].join(' && ');
+  const line = commands.map((one) => inPackage(root, one.pkg, one.line)).join(' && ');
+  const manifests = await Promise.all(packages.map(toInertManifest));
+  return { command: createCommand(root.tree, name, line), inertManifests: Object.fromEntries(manifests.flat()) };
+}
+
+async function toInertManifest(pkg: NodePackage): Promise<readonly (readonly [string, string])[]> {
+  const { tree, manifest } = pkg;
+  const names = Object.keys(manifest.scripts).filter((name) =>
+    /^(?:(?:pre|post)?(?:install|prepare)|prepublish)$/.test(name),
+  );
+  if (hasImplicitAddon(pkg)) names.push('install');
+  const fields = parseJsonAs(z.looseObject({}), await tree.read('package.json'));
+  if (names.length === 0 || !fields) return [];
   const scripts = { ...manifest.scripts, ...Object.fromEntries(names.map((name) => [name, 'true'])) };
-  const text = JSON.stringify({ ...JSON.parse(await tree.read('package.json')), scripts }, null, 2);
-  return [[posix.join(tree.folder, 'package.json'), `${text}\n`]];
+  return [[posix.join(tree.folder, 'package.json'), `${JSON.stringify({ ...fields, scripts }, null, 2)}\n`]];
 }

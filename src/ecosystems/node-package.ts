@@ -21,7 +21,7 @@ const manifestSchema = z.object({
   workspaces: z.union([globsSchema, packagesFieldSchema]).catch([]),
   main: z.string().catch(''),
   exports: z.unknown().optional(),
-  bin: z.unknown().optional(),
+  bin: z.union([z.string(), z.record(z.string(), z.string())]).catch({}),
 });
 
 export type PackageJson = z.infer<typeof manifestSchema>;

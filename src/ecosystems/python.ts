@@ -1,3 +1,4 @@
+import { globSync } from 'node:fs';
 import { z } from 'zod';
 import { shellQuote } from '../base/console-text.ts';
 import {
@@ -22,9 +23,9 @@ export const python: Ecosystem = {
   name: 'Python',
   markerFilePattern: /^(?:pyproject\.toml|setup\.(?:py|cfg)|requirements[\w.-]*\.txt|pytest\.ini|tox\.ini|manage\.py)$/,
   sources: /\.pyi?$/,
-  // Includes the sources of native extensions, because the install compiles them.
+  // Includes the sources of native extensions, so that this project's tests count for them.
   inputs:
-    /(?:^|\/)(?:pyproject\.toml|setup\.(?:py|cfg)|(?:uv|poetry|pdm)\.lock|\.python-version)$|requirements.*\.txt$|\.(?:pyx|c|cpp|rs)$/,
+    /(?:^|\/)(?:pyproject\.toml|setup\.(?:py|cfg)|(?:uv|poetry|pdm)\.lock|\.python-version)$|(?:requirements|constraints).*\.txt$|\.(?:whl|pyx|c|cpp|rs)$/,
   testFiles: testFilePattern,
   lockFiles: {
     'poetry.lock': 'pyproject.toml',
@@ -47,7 +48,7 @@ export const python: Ecosystem = {
   homeCaches: ['.local/share/uv/python'],
   sharedCaches: ['pip', 'uv', 'pypoetry', 'pdm', 'pre-commit'],
   // uv keys the wheel of a local package by its manifest.
-  findOwnHomeFiles: (glob) => glob('{.cache,Library/Caches}/uv/sdists-*/{path,editable}'),
+  findOwnHomeFiles: (cwd) => globSync('{.cache,Library/Caches}/uv/sdists-*/{path,editable}', { cwd }),
   summaryLines: [
     // pytest; unittest, which reports the tests that did not pass on a second line
     /^[= ]*(?:\d+ \w+, )*?(?:(?<tests>\d+) passed.*|\d+ (?:x?failed|skipped|deselected)(?:, \d+ warnings?)?) in [\d.]+s/,

@@ -1,6 +1,8 @@
+import { globSync } from 'node:fs';
 import { posix } from 'node:path';
 import { z } from 'zod';
 import { shellQuote } from '../base/console-text.ts';
+import { lstatOrNull, readFileOrEmpty } from '../base/files/inspect.ts';
 import { listCompiledCrates, listCompiledMixDependencies, listFetchedCMakeSources } from './compiled-packages.ts';
 import { createCommand, type Ecosystem, type InstallCommand, type ProjectCommand } from './ecosystem.ts';
 import { javascript } from './javascript.ts';
@@ -48,6 +50,8 @@ const rust: Ecosystem = {
   ],
 };
 
+const cgoFilePattern = /\.(?:[ach]|cc|cpp|hpp|inc)$/;
+
 const go: Ecosystem = {
   name: 'Go',
   markerFilePattern: /^go\.mod$/,
@@ -57,6 +61,11 @@ const go: Ecosystem = {
   homeCaches: ['go/pkg/mod'],
   // The keys of the build cache are the content. That of a test's result misses the programs that the test starts.
   sharedCaches: ['go-build'],
+  // For cgo, the key has only the C files in the package's own folder, but it has the compiler's flags.
+  findCacheVariables: ({ root }) =>
+    root.pathsMatching(cgoFilePattern).length === 0
+      ? {}
+      : { CGO_CPPFLAGS: `-DPEER_C_FILES_${root.hash(cgoFilePattern).slice(0, 16)}` },
   expireResultsLine: 'go clean -testcache',
   // A Makefile or a job may run `go test` without `-json`.
   summaryLines: [/^--- (?:PASS: (?<tests>)|SKIP: )/],
@@ -114,7 +123,8 @@ const maven: Ecosystem = {
   testFiles: jvmTestPattern,
   homeCaches: ['.m2/repository', '.m2/wrapper'],
   // `mvn install` writes this file. A download writes one with the name of its remote repository.
-  findOwnHomeFiles: (glob) => glob('.m2/repository/**/maven-metadata-local.xml').map((path) => posix.dirname(path)),
+  findOwnHomeFiles: (cwd) =>
+    globSync('.m2/repository/**/maven-metadata-local.xml', { cwd }).map((path) => posix.dirname(path)),
   summaryLines: [
     /Tests run: (?<tests>\d+), Failures: (?<failed>\d+), Errors: (?<errors>\d+), Skipped: (?<skipped>\d+)(?:, Flakes: \d+)?$/,
   ],
@@ -136,7 +146,7 @@ const gradle: Ecosystem = {
   testFiles: jvmTestPattern,
   ignored: ['.gradle'],
   homeCaches: ['.gradle/caches', '.gradle/jdks', '.gradle/wrapper'],
-  findOwnHomeFiles: (glob) => glob('.gradle/caches/build-cache-*'),
+  findOwnHomeFiles: (cwd) => globSync('.gradle/caches/build-cache-*', { cwd }),
   uncountedLine: /^(?:> Task )?\S*:test(?: FAILED| UP-TO-DATE| FROM-CACHE)?$/,
   failedRunLine: /^BUILD FAILED in /,
   caches: ['.gradle'],
@@ -225,9 +235,6 @@ const ruby: Ecosystem = {
   },
 };
 
-const createComposerInstall = (project: Tree): ProjectCommand =>
-  createCommand(project, 'composer install', 'composer install --no-interaction');
-
 const php: Ecosystem = {
   name: 'PHP',
   markerFilePattern: /^composer\.json$/,
@@ -242,9 +249,16 @@ const php: Ecosystem = {
   sharedCaches: ['composer'],
   installed: ['vendor', 'composer.lock'],
   isSeparateProject: async (inner) => inner.has('composer.lock'),
-  findInstallCommand: async (project) => ({ ...createComposerInstall(project), outputPath: 'vendor' }),
-  // With all packages in place, it only writes the map of classes and runs the project's scripts.
-  findRefreshCommand: async (project) => createComposerInstall(project),
+  managerFiles: /vendor\/(?:autoload\.php|(?:composer|bin)\/[^/]+)$/,
+  findInstallCommand: async (project) => ({
+    ...createCommand(project, 'composer install', 'composer install --no-interaction --no-scripts'),
+    outputPath: 'vendor',
+    // With all packages in place, it only writes the map of classes and runs the project's scripts.
+    ownScripts: {
+      command: createCommand(project, 'composer install', 'composer install --no-interaction'),
+      inertManifests: {},
+    },
+  }),
   findSuites: async (project) => {
     if (await project.anyContentMatches(['composer.json'], /"test"\s*:\s*["[]/))
       return [createCommand(project, 'composer test', 'composer run-script --timeout=0 --no-interaction test')];
@@ -265,6 +279,15 @@ const dotnet: Ecosystem = {
   inputs: /\.(?:slnx?|[cf]sproj|props|targets)$|(?:^|\/)(?:global\.json|packages\.lock\.json|nuget\.config)$/i,
   testFiles: /Tests?(?:\/.*)?\.[cf]s$/,
   homeCaches: ['.nuget/packages'],
+  // A package from a local feed may have been packed from the repository.
+  findOwnHomeFiles: (cwd) =>
+    globSync('.nuget/packages/*/*/.nupkg.metadata', { cwd })
+      .filter(
+        (path) =>
+          lstatOrNull(posix.join(cwd, path))?.isFile() &&
+          /"source":\s*"\//.test(readFileOrEmpty(posix.join(cwd, path))),
+      )
+      .map((path) => posix.dirname(path)),
   summaryLines: [/! +- Failed: +\d+, Passed: +(?<tests>\d+)/],
   skipLines: [/! +- Failed: .* Skipped: +(?<skipped>\d+)/],
   failLines: [/! +- Failed: +(?<failed>\d+)/],

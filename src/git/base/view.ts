@@ -117,7 +117,9 @@ export async function openView(request: ViewRequest): Promise<View & { readonly 
     if (saveRequest.onlyPaths) return store(root, { ...saveRequest, commit, copies });
     // Otherwise git would read, in every later view, each file that it wrote in the same second as the index.
     await refreshIndex(indexOptions);
-    await store(root, { ...saveRequest, commit, copies, editedPaths: await listModifiedFiles(indexOptions) });
+    // A package manager makes the programs of its packages executable, which belongs to the install.
+    const editedPaths = await listModifiedFiles({ ...indexOptions, settings: [['core.fileMode', 'false']] });
+    await store(root, { ...saveRequest, commit, copies, editedPaths });
   };
   // The agent's `.gitmodules` could name any repository that the peer's token can read.
   const submodules = await cloneSubmodules({ ...request, clone, gitDir: mirrorDir, commit: source?.base ?? commit });

@@ -7,7 +7,7 @@ import { Tree } from '../../ecosystems/tree.ts';
 import type { SaveRequest } from '../../git/base/base.ts';
 import type { View } from '../../git/base/view.ts';
 import type { LentFile } from '../../git/commit/checks/leaks.ts';
-import type { GitFileEntry } from '../../git/commit/staging/index-files.ts';
+import { type GitFileEntry, isGitlink } from '../../git/commit/staging/index-files.ts';
 import type { PristineClone } from '../../git/workspace/baseline.ts';
 import { withOtherRepositories } from '../../sandbox/other-repositories.ts';
 import { noSandbox, type Sandbox, sandboxHomeOf } from '../../sandbox/sandbox.ts';
@@ -146,6 +146,8 @@ export class Checkout {
       home: sandboxHomeOf(options.paths),
       scratchDir: options.paths.stateDir,
       customCommand: customSetup,
+      isCustomByUser: typeof options.settings.setup === 'string',
+      submodulePaths: files.filter(({ modeAndId }) => isGitlink(modeAndId)).map(({ path }) => path),
       baselineTree: treeOf(options.baselineFiles ?? before?.baselineFiles),
       baselineInstalls: before?.installs,
       toolFolders: toolchain.binFolders,
@@ -166,7 +168,12 @@ export class Checkout {
     const installOptions = { signal: options.signal, onProgress: options.onNotice };
     const tools = await programs.provideTools(pipeline.tools, installOptions);
     const toolchain = compilesC(tree) ? await programs.addCcache(tools, installOptions) : tools;
-    return new Checkout(options, tree, projects, pipeline, toolchain, customSetup);
+    const variables = Object.assign(
+      {},
+      toolchain.variables,
+      ...projects.map((one) => one.ecosystem.findCacheVariables?.(one.tree)),
+    );
+    return new Checkout(options, tree, projects, pipeline, { ...toolchain, variables }, customSetup);
   }
 
   /** Whether the clone has, or will get, files that git does not track. */
@@ -247,9 +254,11 @@ export class Checkout {
     await this.#withPublicAccess(() => this.#setup.installPackages(deadline));
     const { record, baseRecord, freshIds } = this.#setup;
     const request = { setup: record, hasRunCommands: this.shell.hasRunCommands };
-    // A warm checkout that is built is worth more to the next agent than one with a newer commit.
+    const hasNewPackages = [...freshIds].some((id) => record.installs[id]?.key !== baseRecord.installs[id]?.key);
+    // A warm checkout that is built is worth more to the next agent than a clean one with the same packages.
     const isBuilt = baseRecord.built.length > 0 || Object.values(baseRecord.installs).some((one) => one.isRefreshed);
-    if (this.#canSave([]) && (freshIds.size > 0 || (this.#behindCount > 0 && !isBuilt))) await this.#save(request);
+    if (this.#canSave([]) && (hasNewPackages || (!isBuilt && (freshIds.size > 0 || this.#behindCount > 0))))
+      await this.#save(request);
     if (this.#canSave([]) && freshIds.size > 0 && saveChange) await this.#save(request, saveChange);
     return { lendResult };
   }

@@ -69,10 +69,9 @@ const knownCaches = sharedCacheFolders.flatMap((folder) =>
 
 /** Leaves downloads, and the build caches of Go and ccache. `home` belongs to a sandbox, and is never the user's. */
 export async function cleanHome(home: string, { downloads }: SetupRecord): Promise<void> {
-  const glob = (pattern: string): readonly string[] => globSync(pattern, { cwd: home });
   await removePaths(home, listSharedCaches(home), [...knownCaches, ...downloads]);
   await removePaths(
     home,
-    ecosystems.flatMap(({ findOwnHomeFiles }) => findOwnHomeFiles?.(glob) ?? []),
+    ecosystems.flatMap(({ findOwnHomeFiles }) => findOwnHomeFiles?.(home) ?? []),
   );
 }

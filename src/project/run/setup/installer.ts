@@ -1,5 +1,6 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
+import { lstatOrNull } from '../../../base/files/inspect.ts';
 import type { InstallCommand, ProjectCommand } from '../../../ecosystems/ecosystem.ts';
 import { isManifestOf } from '../../../ecosystems/table.ts';
 import type { Tree } from '../../../ecosystems/tree.ts';
@@ -31,6 +32,7 @@ export interface InstallerOptions {
   readonly shell: Shell;
   /** A folder beside the clone that commands cannot write to. */
   readonly scratchDir: string;
+  readonly submodulePaths: readonly string[];
   /** The tracked files before the agent's changes. */
   readonly baselineTree: Tree;
   /** What the projects needed before the agent's changes, if no base says so. */
@@ -40,11 +42,14 @@ export interface InstallerOptions {
   readonly canRun: (command: ProjectCommand) => Promise<boolean>;
 }
 
+/** Tools write these for themselves, and do without them. */
+const toolCachePattern = /(?:^|\/)\.(?:nx|turbo|npm|pnpm-store|[\w-]*cache)$/;
+
 const hashManifests = ({ ecosystem, tree }: Project): string =>
   tree.hash({ test: (path) => isManifestOf(ecosystem, path) });
 
 const hashCopies = ({ tree, install }: Project): string =>
-  (install?.copiedFolders ?? []).map((folder) => tree.root.subtree(folder).hash()).join();
+  [tree.hash(/\.patch$/), ...(install?.copiedFolders ?? []).map((folder) => tree.root.subtree(folder).hash())].join();
 
 export const hasInstallOutput = ({ tree, install }: Project): boolean =>
   install?.outputPath !== undefined && existsSync(join(tree.clone, tree.folder, install.outputPath));
@@ -76,6 +81,9 @@ export class Installer {
   ): Promise<{ readonly step: SetupStep; readonly install?: Install }> {
     const { clone, root } = project.tree;
     if (known !== undefined) await removeUnusablePackages(project, known);
+    const stampSubmodules = () =>
+      this.#options.submodulePaths.map((path) => lstatOrNull(join(clone, path))?.mtimeMs).join();
+    const submodulesBefore = stampSubmodules();
     const manifests = command.ownScripts?.inertManifests ?? {};
     const { result, outputs } = await recordOutputs(root, () =>
       withInertManifests({ clone, scratchDir: this.#options.scratchDir }, manifests, () =>
@@ -92,12 +100,11 @@ export class Installer {
       return { step: { type: 'failed', command, failure } };
     }
     await removeGeneratedFiles(project, packagePaths);
-    // Hidden ones are the caches of tools, such as `.nx`.
-    const generatedPaths = outputs.filter(
-      (path) => command.mayGenerate && !packagePaths.includes(path) && !/(?:^|\/)\./.test(path),
-    );
+    const paths = outputs.filter((path) => !packagePaths.includes(path) && !toolCachePattern.test(path));
+    // Each check gets fresh submodules, so what an install has written there is valid for no commit.
+    const treeHash = stampSubmodules() === submodulesBefore ? root.hash() : '';
     const install = {
-      ...(generatedPaths.length > 0 && { generated: { paths: generatedPaths, treeHash: root.hash() } }),
+      ...(command.mayGenerate && (paths.length > 0 || treeHash === '') && { generated: { paths, treeHash } }),
       key: this.#keyOf(project),
       copiesHash: hashCopies(project),
       fallbackCount,
@@ -151,7 +158,10 @@ async function removeUnusablePackages(project: Project, known: Install): Promise
   if (install?.outputPath === 'target' && !hasInstallOutput(project)) throw new WarmSetupError();
   // pip and Poetry keep a package that the manifests no longer name.
   const isUnusable =
-    install?.outputPath === '.venv' || known.hasEditedPackages || known.copiesHash !== hashCopies(project);
+    install?.outputPath === '.venv' ||
+    known.hasEditedPackages ||
+    known.generated !== undefined ||
+    known.copiesHash !== hashCopies(project);
   const isOwn = (path: string): boolean => !tree.root.has(path) && tree.root.subtree(path).paths.length === 0;
   if (isUnusable) await removePaths(tree.clone, known.packagePaths.filter(isOwn));
 }

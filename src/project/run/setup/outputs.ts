@@ -14,16 +14,14 @@ export async function recordOutputs<T>(root: Tree, action: () => Promise<T>) {
 /** Returns the untracked files and folders in which the project's install has put packages, relative to the clone. */
 export function listPackagePaths({ tree, ecosystem: { installed = [] } }: Project): readonly string[] {
   if (installed.length === 0) return [];
-  // With a tracked `.yarn/releases`, the untracked path is `.yarn/cache`. Without a tracked `vendor`, it is `vendor`.
-  return listUntracked(tree.root)
-    .filter((path) => isInFolder(path, tree.folder))
-    .flatMap((path) =>
-      installed.flatMap((name) => {
-        if (`/${path.slice(tree.folder.length)}/`.includes(`/${name}/`)) return [path];
-        const inner = posix.join(posix.dirname(path), name);
-        return isInFolder(inner, path) && lstatOrNull(posix.join(tree.clone, inner)) ? [inner] : [];
-      }),
-    );
+  const untracked = listUntracked(tree.root).filter((path) => isInFolder(path, tree.folder));
+  return installed.flatMap((name) => {
+    if (name.startsWith('**/')) return untracked.filter((path) => posix.basename(path) === name.slice('**/'.length));
+    const path = posix.join(tree.folder, name);
+    // With a tracked `.yarn/releases`, the untracked paths are inside of `.yarn`.
+    if (tree.has(name) || tree.subtree(name).paths.length > 0) return untracked.filter((one) => isInFolder(one, path));
+    return lstatOrNull(posix.join(tree.clone, path)) === null ? [] : [path];
+  });
 }
 
 /** Returns the folders that the projects' tools build in, relative to the clone. */

@@ -2,30 +2,28 @@
 import { lstatSync, readlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { listEntries } from '../../../base/files/inspect.ts';
-import { folderOf, type Tree } from '../../../ecosystems/tree.ts';
+import { folderOf } from '../../../ecosystems/tree.ts';
 import { Walk } from '../../../git/base/file-sync.ts';
+import type { Project } from '../../read/projects.ts';
 import type { Install } from './record.ts';
 
 /** By path: a text that changes with the file's content. It is empty for a folder. */
 type Listing = ReadonlyMap<string, string>;
 
 /** Remembers the packages of an install. Returns a function that adds to the install what has changed since. */
-export async function watchPackages(root: Tree, install: Install, signal: AbortSignal) {
+export async function watchPackages({ tree: { root }, ecosystem }: Project, install: Install, signal: AbortSignal) {
   const before = await listPackages(root.clone, install, signal);
   return async (): Promise<Pick<Install, 'ownPaths' | 'hasEditedPackages'>> => {
     const after = await listPackages(root.clone, install, signal);
     // patch-package applies tracked patches. Those are inputs of the install, so their result belongs to the packages.
     const patches = (await Promise.all(root.pathsMatching(/\.patch$/).map((path) => root.read(path)))).join('\n');
     const isPatched = (path: string): boolean => patches.includes(path.replace(/^.*?(?=node_modules\/)/, ' b/'));
-    // Such as `node_modules/.package-lock.json`, which a script writes by calling the package manager.
-    const isManagerState = (path: string): boolean =>
-      install.packagePaths.includes(folderOf(path)) && path.includes('/.', folderOf(path).length);
     const added = [...after.keys()].filter((path) => !before.has(path) && before.has(folderOf(path)));
     const edited = [...before].filter(([path, version]) => after.get(path) !== version);
     return {
       ownPaths: [...install.ownPaths, ...added.filter((path) => !isPatched(path))],
       hasEditedPackages:
-        install.hasEditedPackages || edited.some(([path]) => !isPatched(path) && !isManagerState(path)),
+        install.hasEditedPackages || edited.some(([path]) => !isPatched(path) && !ecosystem.managerFiles?.test(path)),
     };
   };
 }

@@ -6,7 +6,7 @@ const pathsSchema = z.array(z.string()).readonly();
 const installSchema = z.object({
   /** Describes everything that the install depended on. */
   key: z.string(),
-  /** Hash of the repository's folders that the install has copied among the packages. */
+  /** Hash of what the install has put among the packages from the repository: patches and copied folders. */
   copiesHash: z.string(),
   fallbackCount: z.int(),
   /** The lock files that the install would rewrite. */

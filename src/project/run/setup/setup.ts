@@ -39,6 +39,8 @@ export interface SetupOptions extends InstallerOptions {
    * before a check needs it.
    */
   readonly customCommand: ProjectCommand | false | null;
+  /** Only the user's own command runs on top of its previous result, and not one that the repository has declared. */
+  readonly isCustomByUser: boolean;
   /** The installs that have failed in the other views of this attempt, by the files and the project. */
   readonly failedInstalls: Map<string, FailedSetupStep>;
   readonly onNotice: (text: string) => void;
@@ -107,7 +109,8 @@ export class Setup {
     const installs = Object.entries(this.record.installs).filter(([id]) =>
       projects.some((project) => project.id === id && project.install !== null),
     );
-    const record = { ...this.record, installs: Object.fromEntries(installs) };
+    const customPaths = this.#options.isCustomByUser ? this.record.customPaths : [];
+    const record = { ...this.record, installs: Object.fromEntries(installs), customPaths };
     this.record = await cleanView(view, tree, projects, record, alsoKept);
     this.#isClean = true;
   }
@@ -187,7 +190,8 @@ export class Setup {
   /** Repeats the part of an earlier install that depends on the sources. A new install has just done that. */
   async #refresh(project: Project, compiles: boolean, deadline: Deadline): Promise<void> {
     const { install, ecosystem, tree, id } = project;
-    if (this.freshIds.has(id)) return;
+    // On top of earlier packages, an installer leaves the repository's own ones as they are.
+    if (this.freshIds.has(id) && (install?.isCompiling || !(id in this.baseRecord.installs))) return;
     const command = install?.isCompiling ? compiles && install : await ecosystem.findRefreshCommand?.(tree);
     if (command) await this.#runOnce(project, () => this.#installer.refresh(project, command, deadline));
   }
@@ -264,10 +268,12 @@ export class Setup {
 
   async #watchPackages(signal: AbortSignal): Promise<() => Promise<void>> {
     const watches = await Promise.all(
-      Object.entries(this.record.installs).map(async ([id, install]) => ({
-        id,
-        findChanges: await watchPackages(this.#options.tree, install, signal),
-      })),
+      this.projects.flatMap((project) => {
+        const install = this.record.installs[project.id];
+        return install
+          ? [watchPackages(project, install, signal).then((findChanges) => ({ id: project.id, findChanges }))]
+          : [];
+      }),
     );
     return async () => {
       for (const { id, findChanges } of watches) this.#updateInstall(id, await findChanges());

@@ -5,6 +5,7 @@ import { describe, expect, test, vi } from 'vitest';
 import { cleanHome } from '../../../../src/project/run/setup/clean.ts';
 import { emptyRecord } from '../../../../src/project/run/setup/record.ts';
 import { sandboxesFor, whyNoSandbox } from '../../../sandbox/support.ts';
+import { isLongRun } from '../../../support/vitest/long-run.ts';
 import { job, workflow, writeTree } from '../../support.ts';
 import { useSetup } from '../setup/support.ts';
 
@@ -86,6 +87,52 @@ describe.skipIf(reason !== null)('a check of a later task', () => {
     pc.personPushes({ ...project(), 'patches/dep.patch': '+++ b/node_modules/dep/index.js\n' });
     hasManager('npm', { ...editing, own: 'echo patched > node_modules/dep/index.js' });
     expect(await runSecondTask()).toEqual({ installCount: 0, seen: ['patched'] });
+  });
+
+  test('has no trace of a patch that the change has deleted', async () => {
+    const { 'package-lock.json': _, ...files } = project();
+    pc.personPushes({ ...files, 'yarn.lock': '', 'patches/dep.patch': '+++ b/node_modules/dep/patched\n' });
+    hasManager('yarn', {
+      own: '[ ! -e patches/dep.patch ] || touch node_modules/dep/patched',
+      test: 'ls node_modules/dep',
+    });
+    expect((await runSecondTask('rm patches/dep.patch')).seen).toEqual(['index.js']);
+  });
+
+  test('keeps nothing that the command of `.cursor/environment.json` has built', async () => {
+    const environment = JSON.stringify({ install: '[ -e dist ] || cp a.js dist' });
+    const Makefile = 'test:\n\t@echo sees $$(cat dist); echo ok 1\n';
+    pc.personPushes({ '.cursor/environment.json': environment, Makefile, 'a.js': 'base' });
+    expect((await runSecondTask()).seen).toEqual(['change']);
+  });
+
+  test('runs every install script of a workspace again, and links the program that one builds', async () => {
+    const scripts = {
+      preinstall: 'cp -r src node_modules/client',
+      test: 'echo sees $(ls node_modules/client) $(tool); echo ok 1',
+    };
+    const tool = { name: 'tool', version: '1.0.0', bin: 'cli', scripts: { prepare: 'cp ../program cli' } };
+    pc.personPushes({
+      '.npmrc': 'offline=true\naudit=false\nupdate-notifier=false\n',
+      '.gitignore': 'node_modules\ncli',
+      'package.json': JSON.stringify({ scripts, workspaces: ['tool'] }),
+      'tool/package.json': JSON.stringify(tool),
+      'src/old.js': '',
+      program: '#!/bin/sh\necho base\n',
+    });
+    const { seen } = await runSecondTask('mv src/old.js src/new.js; sed -i s/base/change/ program');
+    expect(seen).toEqual(['new.js change']);
+  });
+
+  test.skipIf(lacks('go', 'cc') || !isLongRun)('notices a header that cgo includes from another folder', async () => {
+    pc.personPushes({
+      'go.mod': 'module shop\ngo 1.19\n',
+      'include/rate.h': '#define RATE 19\n',
+      'rate/rate.go': 'package rate\n// #include "../include/rate.h"\nimport "C"\nconst Rate = C.RATE\n',
+      'rate/rate_test.go':
+        'package rate\nimport "testing"\nfunc TestRate(t *testing.T) { if Rate != 19 { t.Fail() } }\n',
+    });
+    expect((await inSandbox('sed -i s/19/7/ include/rate.h')).verified).toBe(false);
   });
 
   test('gets a new copy of a `file:` package that has changed', async () => {
