@@ -18,7 +18,21 @@ export function selectCountedChecks(checks: readonly PullCheck[], selection: Che
     const jobs = checks.filter((job) => job !== run && job.workflowId === run.workflowId && job.state === 'waiting');
     return run.obstacle === 'approval' && run.state === 'waiting' && jobs.length > 0 && jobs.every(isExempt);
   };
-  return checks.filter((check) => !isExempt(check) && !waitsForExemptJobs(check));
+  const counted = checks.filter((check) => !isExempt(check) && !waitsForExemptJobs(check));
+  return [...counted, ...listUnfinishedRuns(checks, counted)];
+}
+
+/**
+ * A run with a running job has no check of its own. If that job is ignored, the run must still count as running, because
+ * a job that `needs` one of the counted jobs may not have appeared yet.
+ */
+function listUnfinishedRuns(all: readonly PullCheck[], counted: readonly PullCheck[]): readonly PullCheck[] {
+  const running = all.filter((job) => job.state === 'running' && job.workflowId !== undefined && !job.isAuxiliary);
+  return [...new Map(running.map((job) => [job.workflowId, job])).values()].flatMap((job) => {
+    const others = counted.filter(({ workflowId }) => workflowId === job.workflowId);
+    const isHidden = others.length > 0 && others.every(({ state }) => state !== 'running');
+    return isHidden ? { ...job, name: job.workflowName ?? job.name, jobId: null } : [];
+  });
 }
 
 const isRequired = ({ name }: PullCheck, { requiredChecks, requiredPatterns = [] }: CheckSelection): boolean =>

@@ -10,6 +10,9 @@ import type { ForgeRepository } from './server.ts';
 
 export type LongLivedCause = 'default' | 'watch-base' | 'protected' | 'integration';
 
+/** If the forge hides a protection rule, it counts as one with a wildcard only for a branch with such a name. */
+const topicBranchPattern = /^(?:peer|renovate|dependabot|feat(?:ure)?|(?:bug|hot)?fix|chore|docs|task|issue|users)\//i;
+
 /** Whether other pull requests were merged into the branch, as into `develop`. A single one may be a stacked branch. */
 export const isIntegrationBranch = async (reviews: Reviews, branch: string): Promise<boolean> =>
   (await reviews.countMergesInto(branch)) >= 2;
@@ -25,9 +28,8 @@ export async function findLongLivedCause(
 ): Promise<LongLivedCause | null> {
   if (branch === (await host.fetchInfo()).defaultBranch) return 'default';
   if (branch === watchBase) return 'watch-base';
-  // A rule that the forge hides probably names `staging`, but covers `feature/login` with a wildcard.
   const namesBranch = (pattern: string | null): boolean =>
-    pattern === null ? !branch.includes('/') : pattern === branch;
+    pattern === null ? !topicBranchPattern.test(branch) : pattern === branch;
   if ((await host.listProtectionPatterns(branch)).some(namesBranch)) return 'protected';
   return (await isIntegrationBranch(reviews, branch)) ? 'integration' : null;
 }

@@ -238,8 +238,11 @@ export interface QueueRemoval {
 export interface Reviews {
   /** Throws `not-found` if the number is not that of a pull request. */
   fetchPull(number: number): Promise<Pull>;
-  /** Lists the pull requests from this branch of the repository itself, in any state and to any base, newest first. */
-  listPullsFrom(branch: string): Promise<readonly Pull[]>;
+  /**
+   * Lists the pull requests from this branch of the repository itself, in any state and to any base, newest first.
+   * Unless `isThorough`, it may miss those that ended long ago.
+   */
+  listPullsFrom(branch: string, isThorough?: boolean): Promise<readonly Pull[]>;
   /** Lists the open pull requests from branches of the repository itself. */
   listOpenPulls(): Promise<readonly Pull[]>;
   /** Counts the merged ones among the last few closed pull requests into this branch. */

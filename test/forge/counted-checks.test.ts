@@ -51,6 +51,7 @@ describe('a run that a review has started', () => {
     [event, 'startup_failure', {}],
     [event, 'skipped', { answer: 'skipped' }],
     ['issue_comment', 'cancelled', {}],
+    [event, 'cancelled', { answer: 'cancelled' }],
   ])('does not count without a job that has run: %s %s', (started, state, jobs = {}) => {
     expect(count(checksOf([[started, state, jobs]]))).toEqual([]);
   });
@@ -114,6 +115,13 @@ describe('--ignore-check', () => {
     const ignoredChecks = ['CI'];
     expect(count(onGitHub, { ignoredChecks, requiredChecks: new Set(['uploader']) })).toEqual(['uploader passed']);
     expect(count(onGitea, { ignoredChecks, requiredPatterns: [/^CI \/ .*$/] })).toHaveLength(2);
+  });
+
+  test('does not let an ignored job stand in for a run whose next job may be yet to appear', () => {
+    const checks = checksOf([['pull_request', 'in_progress', { build: 'success', upload: 'in_progress' }]]);
+    expect(count(checks, { ignoredChecks: ['upload'] })).toEqual(['build passed', 'CI running']);
+    expect(count(checks, { ignoredChecks: ['CI'] })).toEqual([]);
+    expect(count(checks, { ignoredChecks: ['build', 'upload'] })).toEqual([]);
   });
 
   test('covers a run that waits only for the approval of ignored jobs', () => {

@@ -83,11 +83,13 @@ export class GiteaReviews implements Reviews {
     return { ...ownPull, fork };
   }
 
-  /** Gitea cannot filter by branch. Of the closed pull requests, this reads only the 100 that changed last. */
-  async listPullsFrom(branch: string): Promise<readonly Pull[]> {
+  /** Gitea cannot filter by branch. Of the closed pull requests, this reads the 100 that changed last, or else 2,000. */
+  async listPullsFrom(branch: string, isThorough = false): Promise<readonly Pull[]> {
     // In this order, no pull request is missed that is closed between the two requests.
     const pulls = [...(await this.#listPulls({ state: 'open' })), ...(await this.#listClosedPulls({}, 2))];
-    const fromBranch = pulls.filter((pull) => hasOwnBranch(pull) && pull.head.label === branch);
+    const isFromBranch = (pull: GiteaPull): boolean => hasOwnBranch(pull) && pull.head.label === branch;
+    if (isThorough && !pulls.some(isFromBranch)) pulls.push(...(await this.#listClosedPulls({}, 40)));
+    const fromBranch = pulls.filter(isFromBranch);
     const byNumber = new Map(fromBranch.map((pull) => [pull.number, this.#toPull(pull)]));
     return [...byNumber.values()].sort((a, b) => b.number - a.number);
   }

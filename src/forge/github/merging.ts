@@ -6,7 +6,7 @@ import { loginOf } from '../tracker.ts';
 import type { Checks } from './checks.ts';
 import type { RepositoryClient } from './client.ts';
 import { dequeueMutation, enqueueMutation, lastRemovalQuery, mergeMutation, mergeStateQuery } from './queries.ts';
-import { chooseMergeMethod, fetchMergeRules, fetchRequiredApprovals } from './rulesets.ts';
+import { assertSurvivesMerge, chooseMergeMethod, fetchMergeRules, fetchRequiredApprovals } from './rulesets.ts';
 import { apiPullSchema, eventSchema, pullNodeSchema, reviewSchema } from './schemas.ts';
 
 /** `BEHIND` hides what else is missing. The mesh then updates the branch, and asks again. */
@@ -47,7 +47,8 @@ export async function merge(
   head: CommitId,
   isLongLived: boolean,
 ): Promise<boolean> {
-  const { node_id: id, base } = await client.get(pullNodeSchema, `/pulls/${number}`);
+  const { node_id: id, base, head: source } = await client.get(pullNodeSchema, `/pulls/${number}`);
+  if (isLongLived) await assertSurvivesMerge(client, source.ref);
   const how = (await chooseMergeMethod(client, number, base.ref, isLongLived)).toUpperCase();
   const { isMergeQueueEnabled, mergeStateStatus } = await client.query(mergeStateQuery, { number });
   if (!mergeableStates.includes(mergeStateStatus) || mergeStateStatus === 'BEHIND') return false;

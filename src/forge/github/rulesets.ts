@@ -65,6 +65,19 @@ export async function listProtectionPatterns(
   return patterns;
 }
 
+/**
+ * A merge has no option to keep its branch. Restoring the branch would not help either, because GitHub gives the pull
+ * requests into it another base. @throws ForgeError
+ */
+export async function assertSurvivesMerge(client: RepositoryClient, branch: string): Promise<void> {
+  const settings = await client.get(repositorySchema, '');
+  if (!settings.delete_branch_on_merge || branch === settings.default_branch) return;
+  const [rules, protection] = await Promise.all([fetchBranchRules(client, branch), fetchProtection(client, branch)]);
+  if (protection?.enabled || rules.some(({ type }) => type === 'deletion')) return;
+  const fix = `GitHub would delete the long-lived branch ${branch} after the merge, so protect that branch, or turn off "Automatically delete head branches"`;
+  throw new ForgeError('invalid', 'the repository deletes merged branches', fix, null);
+}
+
 /** Of classic protection, only a pull request's `reviewDecision` shows this. */
 export async function fetchRequiredApprovals(client: RepositoryClient, branch: string): Promise<number> {
   const rules = parseRuleParameters(await fetchBranchRules(client, branch), 'pull_request', pullRuleSchema);

@@ -36,6 +36,7 @@ export const repositorySchema = repositoryNameSchema.extend({
   allow_merge_commit: z.boolean().default(true),
   allow_squash_merge: z.boolean().default(true),
   allow_rebase_merge: z.boolean().default(true),
+  delete_branch_on_merge: z.boolean().default(false),
   permissions: z.object({ push: z.boolean() }).optional(),
   parent: z.object({ full_name: z.string() }).optional(),
 });
@@ -174,7 +175,9 @@ export const apiPullSchema = z.object({
 });
 
 /** GraphQL knows a pull request by its `node_id`. */
-export const pullNodeSchema = apiPullSchema.pick({ draft: true, base: true }).extend({ node_id: z.string() });
+export const pullNodeSchema = apiPullSchema
+  .pick({ draft: true, base: true, head: true })
+  .extend({ node_id: z.string() });
 
 function forkOf({ head, base, maintainer_can_modify: isWritable }: z.infer<typeof apiPullSchema>): Pull['fork'] {
   if (head.repo == null) return 'deleted';

@@ -14,8 +14,10 @@ export const copilotReviewName = 'copilot-pull-request-reviewer';
 /** Whether a run belongs to a review: Copilot's own, or one that a comment or a review has started, until it runs a job. */
 export function isAuxiliaryRun(run: WorkflowRun, jobs: readonly CheckRun[]): boolean {
   if (run.event === 'dynamic') return run.path.includes(copilotReviewName);
+  // A job that was cancelled in the queue looks like one that was cancelled later.
   const hasRun = ({ status, conclusion }: CheckRun): boolean =>
-    status === 'in_progress' || (status === 'completed' && conclusion !== 'skipped');
+    status === 'in_progress' ||
+    (status === 'completed' && !['skipped', 'cancelled', 'action_required'].includes(conclusion));
   return isStartedByComment(run) && !jobs.some(hasRun);
 }
 

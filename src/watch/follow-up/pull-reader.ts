@@ -267,7 +267,7 @@ export class PullReader {
   async #findEndedPullFrom(branch: string, watchBase: string | undefined): Promise<number | null> {
     const { forge } = this.#deps;
     if ((await findLongLivedCause(forge, branch, watchBase)) !== null) return null;
-    const pulls = await forge.reviews.listPullsFrom(branch);
+    const pulls = await forge.reviews.listPullsFrom(branch, true);
     return pulls.some(({ state }) => state === 'open') ? null : (pulls[0]?.number ?? null);
   }
 

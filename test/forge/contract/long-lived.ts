@@ -12,7 +12,7 @@ export function longLivedContract(start: () => Promise<ForgeWorld>): void {
   test('is the default branch, the base of a watch, or one that a rule names without a wildcard', async () => {
     await using world = await start();
     const causeOf = (branch: string, watchBase?: string) => findLongLivedCause(world.forge, branch, watchBase);
-    for (const branch of ['staging', 'feature/login']) await world.commit(branch);
+    for (const branch of ['staging', 'feature/login', 'release/1.x']) await world.commit(branch);
     expect([await causeOf('main'), await causeOf('staging'), await causeOf('staging', 'staging')]).toEqual([
       'default',
       null,
@@ -22,6 +22,8 @@ export function longLivedContract(start: () => Promise<ForgeWorld>): void {
     expect(await causeOf('feature/login')).toBeNull();
     await world.protect('staging');
     expect(await causeOf('staging')).toBe('protected');
+    await world.protect('release/1.x');
+    expect(await causeOf('release/1.x')).toBe('protected');
   });
 
   test('is not pushed to, updated or deleted', async () => {

@@ -1,7 +1,8 @@
 import { expect, test } from 'vitest';
 import { findLongLivedCause } from '../../../src/forge/long-lived.ts';
+import { toMergeRefusal } from '../../../src/forge/merge-refusal.ts';
 import { git } from '../../support/git/repository.ts';
-import { Setup } from './setup.ts';
+import { branch, Setup } from './setup.ts';
 
 test.each([
   ['names the branch', { only: 'release/1.0' }, 'protected'],
@@ -17,6 +18,7 @@ test.each([
   ['write', '*', 'topic', null],
   // GitHub hides the pattern from an administrator whose token may not read the settings.
   ['admin', 'staging', 'staging', 'protected'],
+  ['admin', 'release/1.0', 'release/1.0', 'protected'],
   ['admin', '**', 'peer/issue-7', null],
 ] as const)('with %s access, the classic protection of %s makes %s: %s', async (access, pattern, branch, cause) => {
   await using setup = await Setup.start({ people: { 'mesh-bot': access }, requiresLinearHistory: true });
@@ -35,4 +37,22 @@ test.each([
   const { pullRequest } = await setup.forge().openPullRequest(await setup.pushed(commit));
   expect(await setup.repository().reviews.merge(pullRequest?.number ?? 0, commit, isLongLived)).toBe(true);
   expect(setup.github.pulls()).toMatchObject([{ mergeMethod: method }]);
+});
+
+test.each([
+  ['is not merged', {}, 'open'],
+  ['is merged if a rule keeps it', { rules: [{ type: 'deletion', only: branch }] }, 'merged'],
+])('a long-lived branch that GitHub would delete after the merge %s', async (_, rules, state) => {
+  const settings = { delete_branch_on_merge: true };
+  await using setup = await Setup.start({ requiredChecks: [], settings, allowsDeletions: true, ...rules });
+  const commit = setup.publisher.commit();
+  const { pullRequest } = await setup.forge().openPullRequest(await setup.pushed(commit));
+  const outcome = await setup
+    .repository()
+    .reviews.merge(pullRequest?.number ?? 0, commit, true)
+    .catch(toMergeRefusal);
+  expect(outcome).toEqual(
+    state === 'merged' || { kind: 'fixable', reason: expect.stringMatching(/would delete .* protect/) },
+  );
+  expect(setup.github.pulls()).toMatchObject([{ state }]);
 });

@@ -61,6 +61,8 @@ export interface FakeRepository {
   readonly branchRule?: { readonly operator: string; readonly pattern: string };
   /** More rules. Without `only`, they apply to every branch. */
   readonly rules?: readonly { readonly type: string; readonly parameters?: object; readonly only?: string }[];
+  /** Whether the ruleset for all branches lacks its usual rule against deleting them. */
+  readonly allowsDeletions?: boolean;
   /** Whether the logins may bypass them. */
   readonly mayBypass?: boolean;
   /** How the names of branches begin that people may create. Default: all may be created. */

@@ -120,6 +120,7 @@ export class RepositoryState {
   readonly forkOf: string | null;
   readonly lacksRules: boolean;
   readonly requiresLinearHistory: boolean;
+  readonly allowsDeletions: boolean;
   /** The branches that the older kind of protection covers. */
   protectionPattern = '**';
   readonly isStrict: boolean;
@@ -151,6 +152,7 @@ export class RepositoryState {
     this.codeOwners = given.codeOwners ?? [];
     this.forkOf = given.forkOf ?? null;
     this.lacksRules = given.lacksRules ?? given.isOnFreePlan === true;
+    this.allowsDeletions = given.allowsDeletions === true;
     this.requiresLinearHistory = given.requiresLinearHistory === true;
     this.hasMergeQueue = given.hasMergeQueue === true;
     this.usualMergeMethod = given.usualMergeMethod ?? 'MERGE';

@@ -198,7 +198,8 @@ function getRules({ repository, params }: RepositoryCall): Answer {
   const parameters = { required_status_checks: checks, strict_required_status_checks_policy: false };
   return ok([
     // GitHub proposes these for every new ruleset.
-    ...[{ type: 'deletion' }, { type: 'non_fast_forward' }],
+    ...(repository.allowsDeletions ? [] : [{ type: 'deletion' }]),
+    { type: 'non_fast_forward' },
     ...(params.branch?.startsWith(newBranches) ? [] : [{ type: 'creation' }]),
     ...(branchRule === undefined ? [] : [{ type: 'branch_name_pattern', parameters: branchRule }]),
     ...(checks.length === 0 ? [] : [{ type: 'required_status_checks', parameters }]),
