@@ -31,6 +31,14 @@ export class ProcessTree {
     this.#listProcesses = list;
   }
 
+  /**
+   * Adds a command that may have exited before any scan saw it. Its session then identifies what it has left running.
+   * The tag alone does not, because a process shows no environment while it is in `exec`.
+   */
+  addExitedLeader(pid: number): void {
+    if (!this.#startTimes.has(pid)) this.#startTimes.set(pid, '');
+  }
+
   /** Returns the pids of the live members. */
   scan(): readonly number[] {
     return [...this.scanMembers().keys()];

@@ -131,6 +131,7 @@ class Run {
     child.once('exit', (code, signal) => {
       // A process that could not be killed has ended after all.
       if (current !== this) return;
+      if (child.pid !== undefined) this.#tree.addExitedLeader(child.pid);
       const isKilled = signal === 'SIGKILL' || code === killedExitCode;
       // Always call `checkForHostOomKill`, because it also logs OOM kills of the command's other processes.
       const isCasualty = this.#monitor?.checkForHostOomKill() === true && isKilled && !this.#isEnding;

@@ -28,6 +28,13 @@ test('what a member has left in its process group is found after its end', () =>
   expect(found).toEqual([[agent], [server], [server]]);
 });
 
+test('a server without a readable tag is found if its command has exited before the first scan', () => {
+  const tree = new ProcessTree('mark', () => [living(shell), serverOf(agent)]);
+  expect(tree.scan()).toEqual([]);
+  tree.addExitedLeader(agent);
+  expect(tree.scan()).toEqual([server]);
+});
+
 test('a stranger is left alone, although the leader of its process group had the pid of a member that has ended', () => {
   const [nothing, another] = [[living(shell)], [living(shell), serverOf(agent)]];
   expect(scans(agentRuns, nothing, nothing, another)).toEqual([[agent], [], [], []]);
