@@ -21,9 +21,9 @@ export interface InstallCommand extends ProjectCommand {
   readonly outputPath?: string;
   /**
    * More lenient commands to try if the install fails even on the unmodified repository, for example because of an
-   * outdated lock file.
+   * outdated lock file. One that `installsNothing` relies on the packages of the PC.
    */
-  readonly fallbacks?: readonly ProjectCommand[];
+  readonly fallbacks?: readonly (ProjectCommand & { readonly installsNothing?: true })[];
   /** Set if the install also compiles the project. That part is incremental, and the tests do it by themselves. */
   readonly isCompiling?: true;
   /**
@@ -101,6 +101,8 @@ export interface Ecosystem {
   readonly expireResultsLine?: string;
   /** Whether the repository root is a project even without a marker file. */
   readonly isImplicitRootProject?: (root: Tree) => boolean;
+  /** Matches a test file that makes a project of its group's folder, if no marker file is in or above that folder. */
+  readonly implicitProjectPattern?: RegExp;
   /**
    * Whether a nested folder with a marker file is a separate project. By default, the `outer` project builds and tests
    * the `inner` folder.

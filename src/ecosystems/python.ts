@@ -12,7 +12,7 @@ import { findMakeTestCommand } from './makefile.ts';
 import { findFoldersMatching } from './node-package.ts';
 import { findReinstallCommand } from './python-packages.ts';
 import { createPythonPathScript } from './python-path.ts';
-import { folderOf, type Tree } from './tree.ts';
+import { folderOf, isInFolder, type Tree } from './tree.ts';
 
 const testFilePattern = /(?:^|\/)(?:test_[^/]*|[^/]*_test|tests?)\.py$/;
 const requirementsFilePattern =
@@ -64,6 +64,7 @@ export const python: Ecosystem = {
   installed: ['.venv', '.pdm-python'],
   caches: ['.tox', '.nox', '.mypy_cache', '.ruff_cache'],
   isImplicitRootProject: (root) => root.pathsMatching(/^(?:tests?\/)?test_[^/]*\.py$/).length > 0,
+  implicitProjectPattern: /^(.+?)\/tests?\/test_[^/]*\.py$/,
   isSeparateProject: async (inner) => inner.has('pyproject.toml', 'setup.py'),
   findInstallCommand,
   findRefreshCommand: (project) => findReinstallCommand(project, project.pathsMatching(requirementsFilePattern)),
@@ -248,7 +249,7 @@ function createPipInstall(
     program: 'uv',
     substituteCheck: canCreateVenvCheck,
     outputPath: '.venv',
-    fallbacks: [...dependenciesOnlyFallbacks, systemPackagesCheck],
+    fallbacks: [...dependenciesOnlyFallbacks, { ...systemPackagesCheck, installsNothing: true }],
   };
 }
 
@@ -278,11 +279,21 @@ async function findCustomRunner(project: Tree, testFiles: readonly string[]): Pr
   if (makeCommand?.name === 'make test')
     return (await usesUv(project)) ? makeCommand : { ...makeCommand, line: `${pythonShim}; make test` };
   if (!(await project.anyContentMatches(testFiles, /\bunittest\b/))) return null;
-  // unittest discovery descends only into packages, so a test folder without __init__.py must be named explicitly.
-  const folder = ['tests', 'test'].find(
-    (name) => testFiles.some((path) => path.startsWith(`${name}/`)) && !project.has(`${name}/__init__.py`),
+  return createUnittestCommand(project, testFiles);
+}
+
+/** unittest discovery descends only into packages, so a test folder without __init__.py needs a run of its own. */
+async function createUnittestCommand(project: Tree, testFiles: readonly string[]): Promise<ProjectCommand> {
+  const folders = ['tests', 'test'].filter(
+    (name) => testFiles.some((path) => isInFolder(path, name)) && !project.has(`${name}/__init__.py`),
   );
-  return createCommand(project, `python3 -m unittest${folder === undefined ? '' : ` discover -s ${folder}`}`);
+  const filesFromRoot = testFiles.filter(
+    (path) => /(?:^|\/)test[^/]*$/.test(path) && (!path.includes('/') || project.has(`${folderOf(path)}/__init__.py`)),
+  );
+  const otherFiles = filesFromRoot.filter((path) => !folders.some((folder) => isInFolder(path, folder)));
+  const needsRoot = folders.length === 0 || (await project.anyContentMatches(otherFiles, /\bunittest\b/));
+  const options = [...(needsRoot ? [''] : []), ...folders.map((folder) => ` discover -s ${folder}`)];
+  return createCommand(project, options.map((option) => `python3 -m unittest${option}`).join(' && '));
 }
 
 /**
@@ -309,14 +320,10 @@ async function findSuite(project: Tree): Promise<TestSuite | null> {
   const runner = customRunner ?? { ...createCommand(project, 'pytest'), substituteCheck: canCreateVenvCheck };
   // pytest, and unittest since Python 3.12, exit with code 5 if they find no tests.
   const noTestsCheck = '[ $code = 5 ]';
-  if (await usesUv(project))
-    return {
-      ...createCommand(
-        project,
-        `uv run ${runner.name}`,
-        `uv run --no-sync ${customRunner === null ? '--with pytest ' : ''}${runner.line}`,
-      ),
-      noTestsCheck,
-    };
+  if (await usesUv(project)) {
+    const prefixEach = (prefix: string, line: string): string => line.replaceAll(/^|(?<= && )/g, prefix);
+    const line = prefixEach(`uv run --no-sync ${customRunner === null ? '--with pytest ' : ''}`, runner.line);
+    return { ...createCommand(project, prefixEach('uv run ', runner.name), line), noTestsCheck };
+  }
   return { ...runner, line: (await createPythonPathScript(project, testFiles)) + runner.line, noTestsCheck };
 }

@@ -57,7 +57,19 @@ const ancestorsOf = (path: string): readonly string[] =>
 
 /** Whether a repository may have a project, judged by the names of its files. */
 export const hasProjectFiles = (files: readonly GitFileEntry[]): boolean =>
-  files.some(({ path }) => ecosystems.some(({ markerFilePattern }) => markerFilePattern.test(posix.basename(path))));
+  files.some(({ path }) => isMarkerFile(path));
+
+const isMarkerFile = (path: string): boolean =>
+  ecosystems.some(({ markerFilePattern }) => markerFilePattern.test(posix.basename(path)));
+
+/** Finds the folders of scripts that have tests, but no manifest. Tests within a project may need its build. */
+function findImplicitFolders({ implicitProjectPattern }: Ecosystem, paths: readonly string[]): readonly string[] {
+  const folders = new Set(paths.flatMap((path) => implicitProjectPattern?.exec(path)?.[1] ?? []));
+  const markerFiles = folders.size === 0 ? [] : paths.filter(isMarkerFile);
+  return [...folders].filter(
+    (folder) => !markerFiles.some((path) => isInFolder(path, folder) || isInFolder(`${folder}/`, folderOf(path))),
+  );
+}
 
 async function findEcosystemProjects(
   ecosystem: Ecosystem,
@@ -69,7 +81,7 @@ async function findEcosystemProjects(
     .map(folderOf);
   const folders = new Set([
     ...(ecosystem.isImplicitRootProject?.(root) ? [''] : []),
-    ...markerFolders.toSorted((a, b) => a.length - b.length),
+    ...[...markerFolders, ...findImplicitFolders(ecosystem, paths)].toSorted((a, b) => a.length - b.length),
   ]);
   const projects: Project[] = [];
   for (const folder of [...folders].slice(0, maxProjectFolders)) {
