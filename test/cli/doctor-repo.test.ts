@@ -144,7 +144,7 @@ it('names sources that no test covers', async () => {
 
 it('says that a repository without tests cannot be verified', async () => {
   const { code, stdout } = await rehearse(repositoryWith({ 'a.md': '' }));
-  expect([code, stdout]).toEqual([0, expect.stringMatching(/! +test +none were found/)]);
+  expect([code, stdout]).toEqual([0, expect.stringMatching(/! +test +no test command was found/)]);
 });
 
 it.skipIf((await whyNoSandbox()) !== null)(
@@ -158,6 +158,11 @@ it.skipIf((await whyNoSandbox()) !== null)(
   },
 );
 
+it("names the failed install in its last row if the PC's own Python packages do not suffice", async () => {
+  const repo = repositoryWith({ 'requirements.txt': './gone\n', 'test_a.py': 'import unittest, gone\n' });
+  expect(JSON.parse((await rehearse(repo, '--json')).stdout).checks.at(-1).detail).toMatch(/The install says: .*gone/);
+});
+
 it('does not take a linter for the tests, nor print a file that would', async () => {
   const repo = repositoryWith({ Makefile: 'check:\n\tnode --check a.js\n', 'a.js': '' });
   const { stdout } = await rehearse(repo, '--json');
@@ -169,6 +174,7 @@ it.each([
   ['sh: 1: bun: not found', 127, /needs `bun`.* add the step `uses: oven-sh\/setup-bun@v2` to the job `test`/],
   ['sh: 1: protoc: not found', 127, /needs `protoc`, which is not on this PC$/],
   ['not ok 1 - Cannot connect to the Docker daemon', 1, /Docker is not available/],
+  ['not ok 1 - Error: no DATABASE_URL', 1, /\. First error: `.*no DATABASE_URL`$/],
 ])('names what is missing in its last row: %s', async (output, code, row) => {
   const repo = repositoryWith({ Makefile: `test:\n\t@echo "${output}"; exit ${code}\n` });
   expect(JSON.parse((await rehearse(repo, '--json')).stdout).checks.at(-1).detail).toMatch(row);

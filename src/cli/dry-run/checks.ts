@@ -7,6 +7,8 @@ import type { DryRunResult } from '../../project/dry-run.ts';
 import { oldFailuresOf, type Verdict } from '../../project/judge/verdict.ts';
 import { formatWithFolder, jobsOf, type Pipeline, type TestRun } from '../../project/pipeline.ts';
 import { findSetupStep, findToolWithProgram, tools } from '../../project/read/tools/table.ts';
+import type { CommandFailure } from '../../project/results.ts';
+import type { SetupStep } from '../../project/run/setup/installer.ts';
 import type { TestProblem } from '../../protocol/causes.ts';
 import { checksFile } from '../../protocol/checks.ts';
 import { describeOldFailures } from '../../view/text/checks/check-text.ts';
@@ -59,6 +61,11 @@ export const findErrorLine = (output: string): string | undefined =>
 /** A failed assertion shows only a symptom. */
 const namesCause = (output: string): boolean => findErrorLine(output)?.startsWith('Assertion') === false;
 
+function failureOf(step: SetupStep): CommandFailure | undefined {
+  if (step.type === 'failed') return step.failure;
+  return step.type === 'ran' ? step.installFailure : undefined;
+}
+
 /** Puts the environment between the clone and the commands. A way that the other one has replaced is not bad. */
 export function orderChecks(
   checks: readonly Check[],
@@ -106,8 +113,9 @@ export function summarizeDryRun(
   const advice = verdict && describeNeededRepositories(verdict);
   // What the sandbox denies after another step has failed first is only a fact beside that.
   const hasEarlierFault = verdict?.problem?.code === 'fails-on-base';
-  const causes =
-    hasEarlierFault || advice ? [] : [verdict?.problem, ...(verdict?.checks ?? []).map(({ cause }) => cause)];
+  const checkCauses = hasEarlierFault ? [] : [verdict?.problem, ...(verdict?.checks ?? []).map(({ cause }) => cause)];
+  const installCauses = verdict?.type === 'passed' ? [] : setup.steps.map((step) => failureOf(step)?.obstacle);
+  const causes = advice ? [] : [...installCauses, ...checkCauses];
   const settings = [...new Set(causes.flatMap((cause) => (cause && suggestedSettingFor(cause)) ?? []))];
   if (settings.length === 0 && hasSetupFailed && !advice)
     settings.push(`"setup": { ${JSON.stringify(repository)}: "YOUR COMMAND" }`);
@@ -120,7 +128,9 @@ export function summarizeDryRun(
     };
   const broken = environment.find(({ state }) => state === 'broken');
   if (broken !== undefined) checks.push({ name: 'first fault', ...badFinding(sanitizeLine(broken.text)) });
-  const [setupError] = setup.steps.flatMap((step) => (step.type === 'failed' ? step.failure.summary.errors : []));
+  const [setupError] = setup.steps.flatMap((step) => failureOf(step)?.summary.errors ?? []);
+  // These two problems say only that a command fails.
+  const isUnexplained = ['fails-on-base', 'not-comparable'].includes(verdict.problem?.code ?? '');
   // A test can miss a file of the system without naming it. Only a run outside would show that, and the user decides on it.
   if (
     isSandboxed &&
@@ -130,7 +140,7 @@ export function summarizeDryRun(
     verdict.missingProgram === undefined &&
     setupError === undefined &&
     !verdict.failures.some(({ output }) => namesCause(output)) &&
-    ['fails-on-base', 'not-comparable'].includes(verdict.problem?.code ?? '')
+    isUnexplained
   )
     checks.push(
       warn(
@@ -138,13 +148,22 @@ export function summarizeDryRun(
         'if the checks pass in your own checkout, the sandbox may be the cause: compare with "sandbox": "off" in config.json',
       ),
     );
-  const detail = setupError === undefined ? '' : `. The install says: ${inlineCode(setupError, 200)}`;
+  const oldFailures = oldFailuresOf(verdict);
+  const testError = isUnexplained && verdict.missingProgram === undefined ? oldFailures?.firstError : null;
+  const detail =
+    setupError !== undefined
+      ? `. The install says: ${inlineCode(setupError, 200)}`
+      : testError
+        ? `. First error: ${inlineCode(testError, 300)}`
+        : '';
   const prediction = `a harmless change would not be verified: ${unverifiedReasonOf(verdict, 'this PC')}${detail}`;
-  const whyNoTests = (pipeline.suites.some(({ doubt }) => doubt) && verdict.reason) || 'none were found';
+  const whyNoTests = (pipeline.suites.some(({ doubt }) => doubt) && verdict.reason) || 'no test command was found';
   const summary =
     verdict.problem === null
       ? warn('test', `${whyNoTests}, so no change can be verified`)
       : { name: 'cause', ...badFinding(sanitizeLine(prediction + adviseOnProgram(verdict, pipeline, isSandboxed))) };
-  const facts = describeOldFailures(oldFailuresOf(verdict)).map((line) => warn('tests', line));
+  const facts = describeOldFailures(oldFailures && testError ? { ...oldFailures, firstError: null } : oldFailures).map(
+    (line) => warn('tests', line),
+  );
   return { checks: [...checks, ...facts, summary, ...(advice ? [warn('with', advice)] : [])], settings };
 }

@@ -19,7 +19,9 @@ import type { Install, Installs } from './record.ts';
  * its executable is not installed.
  */
 export type SetupStep = { readonly command: ProjectCommand } & (
-  | { readonly type: 'ran' | 'restored' | 'lacks-program' }
+  | { readonly type: 'restored' | 'lacks-program' }
+  // `installFailure` is why a fallback has run that installs nothing.
+  | { readonly type: 'ran'; readonly installFailure?: CommandFailure }
   | { readonly type: 'failed'; readonly failure: CommandFailure }
 );
 
@@ -90,7 +92,7 @@ export class Installer {
         this.#runWithFallbacks(project, command, known, deadline),
       ),
     );
-    const { failure, fallbackCount, outdatedLocks } = result;
+    const { failure, firstFailure, fallbackCount, outdatedLocks } = result;
     const packagePaths = listPackagePaths(project);
     if (failure !== null) {
       await removePaths(clone, outputs, [
@@ -114,7 +116,9 @@ export class Installer {
       hasEditedPackages: false,
       isRefreshed: false,
     };
-    return { step: { type: 'ran', command: command.fallbacks?.[fallbackCount - 1] ?? command }, install };
+    const fallback = command.fallbacks?.[fallbackCount - 1];
+    const details = fallback?.installsNothing && firstFailure && { installFailure: firstFailure };
+    return { step: { type: 'ran', command: fallback ?? command, ...details }, install };
   }
 
   /** Runs a command that repeats a part of the install. */
@@ -132,6 +136,7 @@ export class Installer {
     const before = known ?? baselineInstalls?.[project.id];
     const neededCount = before?.fallbackCount ?? 0;
     let { failure, outdatedLocks } = await this.#runGuarded(project, command, deadline);
+    const firstFailure = failure;
     let fallbackCount = 0;
     for (const [index, fallback] of (command.fallbacks ?? [])
       .slice(0, isUnchanged ? undefined : neededCount)
@@ -143,7 +148,7 @@ export class Installer {
     }
     const outdatedByChange = isUnchanged ? [] : outdatedLocks.filter((path) => !before?.outdatedLocks.includes(path));
     if (outdatedByChange.length > 0) failure ??= toLockFailure(command, outdatedByChange);
-    return { failure, fallbackCount, outdatedLocks };
+    return { failure, firstFailure, fallbackCount, outdatedLocks };
   }
 
   #runGuarded(project: Project, command: ProjectCommand, deadline: Deadline) {

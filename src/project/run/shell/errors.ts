@@ -5,14 +5,19 @@ const errorPatterns = [
   /^(?:error Couldn't find |➤ YN00(?:35|82): |ERROR: No matching distribution|╰─▶ Because ).*/,
   // pytest marks them, because its tracebacks also quote source code.
   /(?<=^E )(?:[\w.]+: |assert ).*/,
-  /^thread .* panicked at .*/,
+  /^(?:thread .* panicked|CMake Error) at .*/,
   // An exception, or the error of a compiler or another tool
   /^.*(?:Error|Exception|\berror(?:\[\w+\]| [A-Z]+\d+)?)(?: \[\w+\])?: \S.*/,
   // A message of a Go test
   /^[\w./-]+\.go:\d+: \S.*/,
-  // Other errors of pnpm, npm, Yarn and uv. Their last lines are advice.
-  /^(?:ERR_PNPM_\w+ |4\d\d \w[\w ]* - GET |ERESOLVE |error [A-Z]|× Failed to ).*/,
+  // Other errors of pnpm, npm, Yarn, uv and pip. Their last lines are advice.
+  /^(?:ERR_PNPM_\w+ |4\d\d \w[\w ]* - GET |ERESOLVE |error [A-Z]|× Failed to |ERROR: [A-Z]).*/,
 ];
+
+/** Rust and CMake print the message of an error on the line after its location. */
+const locationLinePattern = / panicked at \S+:$|^CMake Error at .*:$/;
+/** unittest says this before the traceback that has the cause. */
+const wrapperPattern = /^ImportError: Failed to import test module/;
 
 const npmPrefixPattern = /^npm (?:error|ERR!)(?: |$)/;
 /** What npm says around each of its errors. */
@@ -26,7 +31,7 @@ export class ErrorCollector {
   /** For each pattern, the distinct errors before and after the first failure. Tests that pass may log errors too. */
   readonly #found = errorPatterns.map((pattern) => ({ pattern, before: new Set<string>(), after: new Set<string>() }));
   #hasFailure = false;
-  #panicLine = '';
+  #locationLine = '';
   /** The first line of npm's own error. */
   #npmError: string | undefined;
   /** The dependency that npm's error is about, and whether its install script has failed. */
@@ -36,10 +41,9 @@ export class ErrorCollector {
   /** `line` has no control characters and no prefix, and single spaces. */
   push(line: string, isFailure: boolean): void {
     this.#hasFailure ||= isFailure;
-    // Rust prints the message of a panic on the next line.
-    const text = this.#panicLine + this.#readNpmLine(line);
-    this.#panicLine = / panicked at \S+:$/.test(line) ? `${line} ` : '';
-    if (this.#panicLine !== '') return;
+    const text = this.#locationLine + this.#readNpmLine(line);
+    this.#locationLine = locationLinePattern.test(line) ? `${line} ` : '';
+    if (this.#locationLine !== '' || wrapperPattern.test(line)) return;
     for (const { pattern, before, after } of this.#found) {
       const [errors, error] = [this.#hasFailure ? after : before, pattern.exec(text)?.[0]];
       if (error !== undefined && errors.size < maxErrors) errors.add(error);

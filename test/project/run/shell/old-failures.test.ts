@@ -35,6 +35,12 @@ test.each([
     ['TestUpload', 's3_test.go:9: no MinIO'],
   ],
   [
+    'unittest, with a module that does not load',
+    ['ERROR: test_a (unittest.loader._FailedTest)', 'ImportError: Failed to import test module: test_a', 'KeyError: 1'],
+    'Ran 20 tests in 0.1s\nFAILED (errors=1)',
+    ['test_a (unittest.loader._FailedTest)', 'KeyError: 1'],
+  ],
+  [
     'Maven',
     ['[ERROR] shop.RateTest.loads -- Time elapsed: 0.1 s <<< ERROR!', 'java.net.UnknownHostException: rates.test'],
     '[ERROR] Tests run: 20, Failures: 0, Errors: 1, Skipped: 0',
@@ -45,6 +51,17 @@ test.each([
     problem: { code: 'fails-on-base' },
     oldFailures: { passed: 19, failed: 1, names: [name], errors: [error] },
   });
+});
+
+test("CMake's error is its message, and not its call stack", async () => {
+  const { oldFailures } = await printing([
+    'not ok 1 - configures',
+    'CMake Error at CMakeLists.txt:3 (message):',
+    '  Could NOT find ZLIB',
+    'Call Stack (most recent call first):',
+    '  FetchContent.cmake:1756:EVAL:2 (populate)',
+  ]);
+  expect(oldFailures?.errors).toEqual(['CMake Error at CMakeLists.txt:3 (message): Could NOT find ZLIB']);
 });
 
 test('failures that cannot be compared show their first error, such as a missing browser', async () => {
