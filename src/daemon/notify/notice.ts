@@ -1,10 +1,11 @@
 import { sanitizeLine } from '../../base/console-text.ts';
 import { clip } from '../../base/lines.ts';
-import { isRecheck } from '../../protocol/values/task-key.ts';
+import { isRecheck, parsePullKey } from '../../protocol/values/task-key.ts';
 import { followUpGoalOf, taskSubjectOf } from '../../view/follow-ups.ts';
 import type { TaskJson } from '../../view/task-json.ts';
 import { verdictText } from '../../view/text/checks/verdict-text.ts';
 import { rowOf } from '../../view/text/merge-table.ts';
+import { polledReasonOf } from '../../view/text/merge-text.ts';
 import { findEndedPart } from '../../view/text/parts-text.ts';
 import { formatWaitReason } from '../../view/text/wait-reason.ts';
 import { findMergeReason, holdCauseOf, isBad, isRequested, type Work } from '../../view/work.ts';
@@ -104,7 +105,8 @@ export function newsOf(work: Work): News | null {
           title: `${subject} needs you: ${verdictText(head)}`,
           ...(isRecheck(step) && { mayPass: true }),
         };
-      if (waitsFor === 'review') return { ...news, title: `${subject} ${readinessOf(work)}` };
+      if (waitsFor === 'review')
+        return { ...news, title: `${subject} ${readinessOf(work)}`, ...(awaitsPoll(work, step) && { mayPass: true }) };
       const title = `${subject} needs you: CI fails`;
       return { ...about(current), topic: `ci ${head?.commit}`, event: 'failed', title, mayPass: true };
     }
@@ -131,6 +133,13 @@ const formatSpecialtyHint = ({ id, requires }: TaskJson, firstCause: string | un
   firstCause === 'requires'
     ? `: start a PC that does, or \`peer start --specialties ${requires.join(',')}\` on one of them; \`peer cancel ${id.slice(0, 8)}\` gives the task up`
     : '';
+
+/** A follow-up's commit may have cancelled an approval, which only the next poll shows. */
+function awaitsPoll({ pull }: Work, step: TaskJson): boolean {
+  if (pull === null || pull.unknownSince !== undefined || parsePullKey(step.key) === null) return false;
+  const reason = polledReasonOf(pull);
+  return reason === null || reason === 'agent-working';
+}
 
 /** A notification is sent once, so it leaves out the waits that end by themselves. */
 function readinessOf(work: Work): string {

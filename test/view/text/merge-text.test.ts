@@ -66,6 +66,13 @@ test.each(mergeReasonTypes)('status and notification agree on who must act for t
   expect(newsOf(work)?.title).toMatch(actor === 'you' && !isReady ? /waits for you: / : /is ready$/);
 });
 
+test('the news of a follow-up waits for the poll that says whether the approval still stands', () => {
+  const newsWith = (pull: Partial<PullJson>) => newsOf(workOf(first, followUp('review:1', 2, checked({}, pull))));
+  expect(newsWith({})).toMatchObject({ mayPass: true });
+  const polled = newsWith({ merge: 'consent', mergeReason: 'newer-request' });
+  expect([polled?.title, polled?.mayPass]).toEqual(['A pull request waits for you: on hold', undefined]);
+});
+
 test('a reason that only a newer PC knows is read by its released value', () => {
   expect(pullStateText(pushed(1, true, { merge: 'draft', mergeReason: 'new' }).result.pullRequest)).toContain('draft');
 });
