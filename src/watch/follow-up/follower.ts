@@ -184,8 +184,9 @@ export class Follower {
       },
       onEnded: async (end, read) => {
         state.hasTurn = false;
-        // It may be reopened.
-        state.cache = withoutVolatileResults(state.cache);
+        // It may be reopened, and others may be stacked on it.
+        const stacked = [...this.#states.values()].filter(({ base }) => read !== undefined && base === read.branch);
+        for (const one of [state, ...stacked]) one.cache = withoutVolatileResults(one.cache);
         const work = read ? mesh.findWork(repository, read.number, read.head) : null;
         if (tasks.some(({ hasEnded }) => !hasEnded) || findOpenRecheck(work))
           await mesh.cancelFollowUps(prefix, `the pull request was ${end}`);

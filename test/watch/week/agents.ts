@@ -18,7 +18,7 @@ import { planQuestion } from '../../../src/protocol/task/plan.ts';
 import { existingBranchOf, isPlanning } from '../../../src/protocol/task/source.ts';
 import { isRecheck, recheckedHeadOf } from '../../../src/protocol/values/task-key.ts';
 import type { Random } from '../../sim/random.ts';
-import { type MemoryForge, repository } from './forge.ts';
+import { type MemoryForge, repository, type Tip } from './forge.ts';
 
 const fateWeights = { passed: 10, failed: 4, 'not-run': 1, crashes: 2, quits: 2, asks: 1, declines: 1 };
 export type Fate = keyof typeof fateWeights;
@@ -88,6 +88,10 @@ export class Attempt {
     this.#world.tell(`agent ${id.slice(0, 8)} (${body.key.replace(/^.*widgets/, '').slice(0, 20)}) ${text}`);
   }
 
+  #baseTip(): Tip {
+    return this.#world.forge.tipOf(this.#job.task.body.base);
+  }
+
   #read(text: string): void {
     for (const wish of wishesIn(text)) this.#world.heard.add(wish);
     this.#tell(`reads ${wishesIn(text).join(', ') || 'its task'}`);
@@ -96,7 +100,7 @@ export class Attempt {
   async #recheck(): Promise<AttemptResult> {
     const [{ forge }, random] = [this.#world, this.#random];
     const { task } = this.#job;
-    const [head, tip] = [forge.branches.get(existingBranchOf(task.body)?.branch ?? ''), forge.main];
+    const [head, tip] = [forge.branches.get(existingBranchOf(task.body)?.branch ?? ''), this.#baseTip()];
     await sleep(random.whole(2_000, 60_000));
     this.#abort.signal.throwIfAborted();
     if (head === undefined || head.id !== recheckedHeadOf(task.body)) return failedResult('another head', null, true);
@@ -113,7 +117,7 @@ export class Attempt {
     const earlier = await publisher.findEarlierPush();
     const pushed = earlier && forge.branches.get(earlier.branch);
     if (earlier && pushed) {
-      const verdict = forge.check(pushed);
+      const verdict = forge.check(pushed, this.#baseTip());
       return withVerdict(
         { ...(await publisher.adoptCommit(earlier, { verdict })), costUsd: null } as AttemptResult,
         verdict,
@@ -144,7 +148,7 @@ export class Attempt {
       return withSummary({ ...outcome, costUsd: null } as AttemptResult, summary);
     }
     const commit = forge.commit(start, fate, { task: task.id, attempt, event });
-    const verdict = forge.check(commit);
+    const verdict = forge.check(commit, this.#baseTip());
     const outcome = await publisher.publish({
       commit: commit.id,
       workspace: { publishDir: '', tipAtStart: start?.id } as PublishRequest['workspace'],

@@ -3,12 +3,21 @@ import { ForgeError } from '../../../src/forge/errors.ts';
 import type { Pull, PullCheck, PullFingerprint, Reviews } from '../../../src/forge/reviews.ts';
 import type { ForgeRepository, ForgeServer } from '../../../src/forge/server.ts';
 import type { Comment, Issue, IssueEvent, Tracker } from '../../../src/forge/tracker.ts';
-import { anna, bert, historyOf, type MemoryForge, meshAccount, repository, type StoredPull } from './forge.ts';
+import {
+  anna,
+  historyOf,
+  longLivedBranches,
+  type MemoryForge,
+  meshAccount,
+  repository,
+  type StoredPull,
+} from './forge.ts';
 import { maxDelayMs, type Wire } from './network.ts';
 
 /** What was true when this PC last looked. It cannot know what happens while its request to merge is on the way. */
 interface Seen {
-  tip: { readonly id: string; readonly at: number } | null;
+  readonly tips: Map<string, { readonly id: string; readonly at: number }>;
+  readonly wrongBases: Map<number, string | null>;
   readonly objections: Map<number, string | null>;
   readonly holds: Map<number, string | null>;
   readonly ruleWaits: Map<number, string | null>;
@@ -32,7 +41,13 @@ export function openMemoryForge(forge: MemoryForge, wire: Wire): ForgeServer {
     Object.fromEntries(
       Object.entries(api).map(([name, method]) => [name, (...args: unknown[]) => wire(name, () => method(...args))]),
     ) as Api;
-  const seen: Seen = { tip: null, objections: new Map(), holds: new Map(), ruleWaits: new Map() };
+  const seen: Seen = {
+    tips: new Map(),
+    wrongBases: new Map(),
+    objections: new Map(),
+    holds: new Map(),
+    ruleWaits: new Map(),
+  };
   const server: ForgeServer = {
     name: 'GitHub',
     url,
@@ -82,15 +97,15 @@ const hostOf = (forge: MemoryForge, seen: Seen): CodeHost => ({
   }),
   gitAuthorization: async () => null,
   findBranch: async (name) => {
-    const tip = forge.branches.get(name);
-    if (name !== 'main') return tip === undefined ? null : { name, commit: tip.id };
-    seen.tip = { id: forge.main.id, at: performance.now() };
-    return { name, commit: forge.main.id };
+    if (!forge.branches.has(name) && !longLivedBranches.includes(name)) return null;
+    const { id } = forge.tipOf(name);
+    seen.tips.set(name, { id, at: performance.now() });
+    return { name, commit: id };
   },
   // CI never fails on main, so any of its commits will do.
   findMergeBase: async () => forge.main.id,
   findParent: async () => null,
-  listProtectionPatterns: async () => [],
+  listProtectionPatterns: async (branch) => longLivedBranches.filter((name) => name === branch),
   deleteBranch: async (name) => {
     forge.branches.delete(name);
     forge.noteWrite(`deletes the branch ${name}`);
@@ -141,7 +156,7 @@ function trackerOf(forge: MemoryForge): Omit<Tracker, 'react'> {
         .sort((a, b) => a.editedAt - b.editedAt)
         .map(show),
     listEditorsSince: async () => [],
-    hasWriteAccess: async (login) => [anna, bert, meshAccount].some((account) => account.login === login),
+    hasWriteAccess: async (login) => [...forge.writers].some((account) => account.login === login),
     listBlockers: async (number) => forge.issues.get(number)?.blockedBy.map(toIssue) ?? [],
     listClosingPulls: async (number) =>
       forge
@@ -152,7 +167,10 @@ function trackerOf(forge: MemoryForge): Omit<Tracker, 'react'> {
       const { closer } = found(forge.issues.get(number));
       return closer && toClosing(closer);
     },
-    listReactions: async () => [],
+    listReactions: async ({ id }) =>
+      ['eyes', 'confused']
+        .filter((content) => forge.reactions.has(`reacts to ${id} with ${content}`))
+        .map((content) => ({ content, by: forge.shown(meshAccount) })),
     findClosingCommit: async () => null,
     postComment: async (issue, body) => {
       const id = forge.comment(requirePlace(issue), meshAccount, body);
@@ -202,7 +220,6 @@ function reviewsOf(forge: MemoryForge, seen: Seen): Reviews {
     url: `${page}/pull/${pull.number}`,
     author: pull.author?.login ?? forge.meshLogin,
     head: (pull.lagging ?? pull).head.id,
-    base: 'main',
     fork: null,
     isMergeable: !(pull.lagging ?? pull).hasConflict,
     isBehind: false,
@@ -226,16 +243,18 @@ function reviewsOf(forge: MemoryForge, seen: Seen): Reviews {
       hasConflict,
       pull.isDraft,
       pull.labels,
+      pull.resets.length,
     ];
-    return { state, head: head.id, baseTip: forge.main.id, value, coversChecks: true };
+    return { state, head: head.id, baseTip: forge.tipOf(pull.base).id, value, coversChecks: true };
   };
   return {
     fetchPull: async (number) => {
       seen.objections.set(number, forge.findObjection(pullOf(number)));
       seen.holds.set(number, forge.findHold(pullOf(number)));
+      seen.wrongBases.set(number, forge.findWrongBase(pullOf(number)));
       return toPull(pullOf(number));
     },
-    findLastReset: async () => null,
+    findLastReset: async (number) => pullOf(number).resets.at(-1) ?? null,
     listPushes: async ({ number }) => [...pullOf(number).pushes],
     listPullsFrom: async (branch) =>
       existing()
@@ -272,11 +291,11 @@ function reviewsOf(forge: MemoryForge, seen: Seen): Reviews {
       new Map(
         existing().flatMap((pull) => (numbers.includes(pull.number) ? [[pull.number, toFingerprint(pull)]] : [])),
       ),
-    createPull: async ({ branch, title, body, isDraft }) => {
+    createPull: async ({ branch, base, title, body, isDraft }) => {
       const head = forge.branches.get(branch);
       if (head === undefined || forge.openPulls().some((pull) => pull.branch === branch))
         throw new ForgeError('invalid', 'the branch is gone, or has a pull request', 'look there', 422);
-      const pull = forge.openPull({ branch, title, body, isDraft }, head, null);
+      const pull = forge.openPull({ branch, base, title, body, isDraft }, head, null);
       forge.noteWrite(`opens ${isDraft ? 'the draft ' : ''}#${pull.number} from ${branch}: ${body}`);
       return toPull(pull);
     },
@@ -302,7 +321,8 @@ function reviewsOf(forge: MemoryForge, seen: Seen): Reviews {
       const pull = pullOf(number);
       if (!forge.canMerge(pull) || pull.head.id !== head)
         throw new ForgeError('invalid', 'the pull request has changed', 'try again', 409);
-      const tip = seen.tip && performance.now() - seen.tip.at <= maxDelayMs ? seen.tip : forge.main;
+      const seenTip = seen.tips.get(pull.base);
+      const tip = seenTip && performance.now() - seenTip.at <= maxDelayMs ? seenTip : forge.tipOf(pull.base);
       const isCommanded = forge
         .commentsOn(number)
         .some(({ by, body }) => by === anna && body.startsWith('/peer merge'));
@@ -315,6 +335,8 @@ function reviewsOf(forge: MemoryForge, seen: Seen): Reviews {
       forge.badMerges.push(...faults.flatMap((fault) => (fault ? `#${number} was merged, although ${fault}` : [])));
       const hold = seen.holds.get(number) && forge.findHold(pull);
       if (hold) forge.hastyMerges.push(`#${number} was merged, although ${hold}`);
+      const wrongBase = seen.wrongBases.get(number) && forge.findWrongBase(pull);
+      if (wrongBase) forge.strayMerges.push(`#${number} was merged into ${pull.base}, although ${wrongBase}`);
       forge.onMergedByMesh(pull);
       forge.noteWrite(`merges #${number} at ${head.slice(0, 7)}`);
       forge.decide('merge', number, head.slice(0, 7));

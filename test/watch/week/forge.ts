@@ -1,5 +1,14 @@
 import { hash } from 'node:crypto';
-import type { LineComment, NewPull, Pull, PullCheck, Push, Review, RuleState } from '../../../src/forge/reviews.ts';
+import type {
+  LineComment,
+  NewPull,
+  Pull,
+  PullCheck,
+  PullReset,
+  Push,
+  Review,
+  RuleState,
+} from '../../../src/forge/reviews.ts';
 import type { Account, Comment, IssueEvent } from '../../../src/forge/tracker.ts';
 import { createVerdict, type Verdict } from '../../../src/project/judge/verdict.ts';
 import { type CommitId, type TaskId, type WallMs, wallMs } from '../../../src/protocol/values/ids.ts';
@@ -18,6 +27,12 @@ export const mallory: Account = { login: 'mallory', id: 3, isBot: false };
 export const bert: Account = { login: 'bert', id: 4, isBot: false };
 /** The watch does not allow this bot to give commands. */
 export const updater: Account = { login: 'renovate[bot]', id: 5, isBot: true };
+
+/** She gives commands before she may write. */
+export const carol: Account = { login: 'carol', id: 6, isBot: false };
+
+/** A protection rule names each of these. `staging` always has the same commit as `main`. */
+export const longLivedBranches = ['main', 'staging', 'develop'];
 
 export interface Commit {
   readonly id: CommitId;
@@ -87,6 +102,8 @@ export type StoredPull = { -readonly [Field in MutablePullFields]: Pull[Field] }
   /** The issue that its merge closes, or NaN. */
   readonly closes: number;
   readonly branch: string;
+  base: string;
+  readonly resets: Required<PullReset>[];
   readonly openedAt: WallMs;
   readonly reviews: Review[];
   lineComments: LineComment[];
@@ -124,6 +141,7 @@ export class MemoryForge {
   readonly changes: Change[] = [];
   readonly comments = new Map<number, Comment>();
   readonly reactions = new Set<string>();
+  readonly writers = new Set([anna, bert, meshAccount]);
   /** Every write of the mesh, in words. */
   readonly writes: string[] = [];
   main: Tip = { id: 'a'.repeat(40) as CommitId, version: 1, isBroken: false };
@@ -135,6 +153,10 @@ export class MemoryForge {
   readonly badMerges: string[] = [];
   /** The merges that came without a yes, after later words, or with a red or running check. */
   readonly hastyMerges: string[] = [];
+  /** The merges into a branch that nobody had approved, or whose own pull request had ended. */
+  readonly strayMerges: string[] = [];
+  /** Says why the pull request must not be merged into its present base branch. */
+  findWrongBase: (pull: StoredPull) => string | null = () => null;
   /** Says why a person does not want this merged now. */
   findObjection: (pull: StoredPull) => string | null = () => null;
   /** Says what is missing for a yes that stands, and for green checks. */
@@ -263,7 +285,7 @@ export class MemoryForge {
     return number;
   }
 
-  openPull({ branch, title, body, isDraft }: Omit<NewPull, 'base'>, head: Commit, author: Account | null): StoredPull {
+  openPull({ branch, base, title, body, isDraft }: NewPull, head: Commit, author: Account | null): StoredPull {
     const [number, closes] = [this.nextNumber(), Number(/^Closes #(\d+)/.exec(body)?.[1])];
     const pull: StoredPull = {
       number,
@@ -271,6 +293,8 @@ export class MemoryForge {
       issue: author === null ? closes : number,
       closes,
       branch,
+      base,
+      resets: [],
       title,
       body,
       isDraft,
@@ -291,6 +315,21 @@ export class MemoryForge {
     };
     this.pulls.set(number, pull);
     return pull;
+  }
+
+  /** Reopens the pull request, or gives it another base branch. */
+  reset(pull: StoredPull, changes: Pick<StoredPull, 'base'> | Pick<StoredPull, 'state' | 'endedAt'>): void {
+    // A closed pull request does not follow its branch.
+    const head = this.branches.get(pull.branch) ?? pull.head;
+    if (head !== pull.head) pull.pushes.push({ commit: head.id, at: this.now() });
+    Object.assign(pull, changes, { head });
+    pull.resets.push({ type: 'base' in changes ? 'retargeted' : 'reopened', at: this.now(), sequence: this.nextId() });
+    this.noteActivity(null);
+  }
+
+  /** The branch of another pull request is as sound as main. */
+  tipOf(base: string | null): Tip {
+    return { ...this.main, id: this.branches.get(base ?? 'main')?.id ?? this.main.id };
   }
 
   setLabel(number: number, label: string, isOn: boolean, by: Account): void {
@@ -425,6 +464,8 @@ export class MemoryForge {
     Object.assign(pull, { endedAt: this.now(), mergedBy: mergedBy?.login ?? null });
     if (mergedBy !== meshAccount) this.noteActivity(null);
     if (mergedBy === null) return;
+    const below = this.branches.get(pull.base);
+    if (below !== undefined) return this.push(pull.base, this.commit(below, pull.head.quality));
     this.moveMain({ version: this.main.version + Number(pull.head.renames) });
     const issue = this.issues.get(pull.closes);
     if (issue !== undefined) this.closeIssue(issue, mergedBy, pull);

@@ -5,6 +5,7 @@ import * as retry from '../../../src/base/retry.ts';
 import * as config from '../../../src/daemon/startup/config.ts';
 import * as branches from '../../../src/forge/git/branches.ts';
 import * as cleanMerges from '../../../src/forge/git/clean-merges.ts';
+import * as undoneChange from '../../../src/forge/git/undone-change.ts';
 import * as open from '../../../src/forge/open.ts';
 import type { ForgeServer } from '../../../src/forge/server.ts';
 import * as gitQueries from '../../../src/git/git-queries.ts';
@@ -64,6 +65,8 @@ export function useMemoryForIo(forge: MemoryForge): Disposable {
         history.flatMap(({ id, parent, isCleanMerge }) => (isCleanMerge && parent ? [[id, parent.id]] : [])),
       );
     }),
+    // The commits of the week have no files.
+    vi.spyOn(undoneChange, 'findUndoneFile').mockResolvedValue(null),
     vi.spyOn(branches, 'removeBranch').mockImplementation(async (_remote, branch) => forge.branches.delete(branch)),
   ];
   return {

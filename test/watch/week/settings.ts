@@ -33,6 +33,8 @@ export interface Settings {
   readonly hasOthersPulls: boolean;
   /** A stranger and a bot give commands. */
   readonly hasStrangers: boolean;
+  /** Pull requests are retargeted, reopened and stacked, and come from `develop`. A newcomer gets write access. */
+  readonly hasBranches: boolean;
   /** Anna sends requests and remarks by e-mail, with a quote and a signature. */
   readonly hasEmails: boolean;
   /** She also sends `/peer`, `/peer stop` and `/peer merge` that way. */
@@ -67,6 +69,7 @@ export function drawSettings(random: Random): Settings {
     maxOpen: has('limit', 0.25) ? random.fork('slots').pick([1, 1, 2]) : null,
     hasOthersPulls: has('pulls', 0.3),
     hasStrangers: has('strangers', 0.3),
+    hasBranches: has('branches', 0.35),
     hasEmails: has('e-mails', 0.3),
     hasBareEmails: has('bare e-mails', 0.2),
     hasDeletions: has('deletions', 0.25),
@@ -99,6 +102,7 @@ export const plainSettings: Settings = {
   maxOpen: null,
   hasOthersPulls: false,
   hasStrangers: false,
+  hasBranches: false,
   hasEmails: false,
   hasBareEmails: false,
   hasDeletions: false,

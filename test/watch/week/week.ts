@@ -20,8 +20,9 @@ export function simulateWeek(seed: number, chosen: Partial<Settings> = {}, tampe
   return inWorld(settings, random, (world) => live(world, settings, random), tampering);
 }
 
-async function live(world: World, { hasParts, hasRestarts, hasWorkflow }: Settings, random: Random): Promise<void> {
-  const { forge, person, others, plans, consent } = world;
+async function live(world: World, settings: Settings, random: Random): Promise<void> {
+  const { hasParts, hasRestarts, hasWorkflow, hasBranches } = settings;
+  const { forge, person, others, branches, plans, consent } = world;
   const planner = new Planner({
     forge,
     plans,
@@ -31,7 +32,13 @@ async function live(world: World, { hasParts, hasRestarts, hasWorkflow }: Settin
     tell: world.tellDeed,
   });
   const act = async (dice: Random): Promise<unknown> =>
-    hasParts ? planner.act(dice) : doOne(dice, { ...person.listDeeds(dice), ...others.listDeeds(dice) });
+    hasParts
+      ? planner.act(dice)
+      : doOne(dice, {
+          ...person.listDeeds(dice),
+          ...others.listDeeds(dice),
+          ...(hasBranches && branches.listDeeds(dice, settings)),
+        });
   const deedCount = random.fork('deeds').whole(6, 16) * (hasParts ? 2 : 1);
   for (let deed = 0; deed < deedCount; deed += 1) {
     forge.skipIds();

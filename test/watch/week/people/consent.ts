@@ -25,6 +25,9 @@ export class Consent {
   /** The head at each yes, by the id of its post. */
   readonly #heads = new Map<number, Commit>();
 
+  /** The base branch at the newest yes, by the number of its pull request. */
+  readonly #bases = new Map<number, string>();
+
   constructor(forge: MemoryForge, watch: Watch, parentOf: (issue: number) => number | undefined) {
     this.#parentOf = parentOf;
     this.#forge = forge;
@@ -36,7 +39,8 @@ export class Consent {
     return this.#watch.since;
   }
 
-  note(id: number, { head }: StoredPull): void {
+  note(id: number, { number, head, base }: StoredPull): void {
+    this.#bases.set(number, base);
     this.#heads.set(id, head);
   }
 
@@ -61,8 +65,18 @@ export class Consent {
     };
     const lastWordsAt = Math.max(0, ...this.#listWordTimes(pull).filter((at) => at <= until));
     const stoppedAt = Math.max(0, ...this.#listStopTimes(pull).filter((at) => at <= until));
-    const stands = (yes: Yes): boolean => lastWordsAt <= yes.at && (yes.id === 0 || stoppedAt < yes.at);
+    const resetId = pull.resets.findLast(({ at }) => at <= until)?.sequence ?? -1;
+    const stands = (yes: Yes): boolean =>
+      lastWordsAt <= yes.at && (yes.id === 0 || stoppedAt < yes.at) && resetId < yes.id;
     return yeses.sort((a, b) => a.id - b.id).findLast((yes) => stands(yes) && isCovered(yes));
+  }
+
+  /** Where no yes is needed, the mesh has opened the pull request for main. */
+  findWrongBase({ number, base }: StoredPull): string | null {
+    const approved = this.#bases.get(number) ?? 'main';
+    if (base !== approved) return `it was approved for ${approved}`;
+    const below = [...this.#forge.pulls.values()].find(({ branch, isDeleted }) => branch === base && !isDeleted);
+    return below === undefined || below.state === 'open' ? null : `#${below.number} is ${below.state}`;
   }
 
   /** Whether a `/peer merge` has come after the last stop. */

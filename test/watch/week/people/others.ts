@@ -60,15 +60,18 @@ export class Others {
       });
   }
 
-  openPull(author: Account, closes?: number): StoredPull {
+  openPull(author: Account, closes?: number, branches: Partial<Pick<StoredPull, 'branch' | 'base'>> = {}): StoredPull {
     const forge = this.#forge;
     const number = forge.nextNumber();
-    const branch = `${author.login.replace('[bot]', '')}/change-${number}`;
-    const head = forge.commit(null, forge.streamOf(branch).chance(0.7) ? 'passed' : 'failed');
+    const { branch = `${author.login.replace('[bot]', '')}/change-${number}`, base = 'main' } = branches;
+    const head = forge.commit(
+      forge.branches.get(branch) ?? null,
+      forge.streamOf(branch).chance(0.7) ? 'passed' : 'failed',
+    );
     forge.push(branch, head);
     const body = closes === undefined ? 'Updates a package.' : `Closes #${closes}`;
-    this.#tell(number, `${author.login} opens #${number} (${head.quality}): ${body}`);
-    return forge.openPull({ branch, title: `Change ${number}`, body, isDraft: false }, head, author);
+    this.#tell(number, `${author.login} opens #${number} from ${branch} into ${base} (${head.quality}): ${body}`);
+    return forge.openPull({ branch, base, title: `Change ${number}`, body, isDraft: false }, head, author);
   }
 
   say(place: number, by: Account, body: string): void {

@@ -32,9 +32,11 @@ export class MergeTimes {
   }
 
   noteMerge({ number, head }: StoredPull): void {
-    // After a night, a run of a few minutes looks overdue, and Anna may override it.
+    // After a night, a run of a few minutes looks overdue, and Anna may accept that like any other warning.
     const comments = this.#forge.commentsOn(number);
-    const notice = comments.find(({ by, body }) => by === meshAccount && body.includes('has waited an hour'));
+    const notice = comments.find(
+      ({ by, body }) => by === meshAccount && /has waited an hour|waiting for approval|without any job/.test(body),
+    );
     const isOverridden = comments.some(
       ({ id, body }) => id > (notice?.id ?? Infinity) && body.startsWith('/peer merge'),
     );

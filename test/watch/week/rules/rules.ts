@@ -9,10 +9,19 @@ import { mergeWaitText } from '../../../../src/view/text/merge-text.ts';
 import { isRequested, type Work } from '../../../../src/view/work.ts';
 import { wishesIn } from '../agents.ts';
 import type { Decision } from '../decisions.ts';
-import { type Commit, ciOf, historyOf, type MemoryForge, meshAccount, type StoredPull } from '../forge.ts';
+import {
+  type Commit,
+  ciOf,
+  historyOf,
+  longLivedBranches,
+  type MemoryForge,
+  meshAccount,
+  type StoredPull,
+} from '../forge.ts';
 import type { Plans } from '../parts/plans.ts';
 import type { Consent } from '../people/consent.ts';
 import type { Person } from '../people/person.ts';
+import { listDisagreements } from './actors.ts';
 import type { Limit } from './limit.ts';
 import type { MergeTimes } from './merge-times.ts';
 import type { Starts } from './starts.ts';
@@ -254,6 +263,19 @@ const onePollerKeepsTheLimit: Rule = ({ limit }) => limit.exceeded;
 
 const noLabelWaitsForAFreeSlot: Rule = ({ limit, rows }) => limit.listNeedlessWaits(rows);
 
+const nothingIsMergedIntoAnotherBranch: Rule = ({ forge }) => forge.strayMerges;
+
+const noLongLivedBranchIsChanged: Rule = ({ forge }) =>
+  forge.writes
+    .filter((line) => longLivedBranches.includes(/^(?:pushes .* to|deletes the branch) (\S+)$/.exec(line)?.[1] ?? ''))
+    .map((line) => `the mesh ${line}`);
+
+const allAgreeOnWhoMustAct: Rule = ({ forge, consent, rows }) =>
+  forge.openPulls().flatMap((pull) => {
+    const row = rows.find((one) => one.pull?.number === pull.number);
+    return row === undefined ? [] : listDisagreements(forge, consent, pull, row);
+  });
+
 /** See `parts/plans.ts`. */
 const rulesForParts = [0, 1, 2].map(
   (index): Rule =>
@@ -283,6 +305,9 @@ const rules = [
   greenWorkIsMergedOrExplainedInTime,
   onePollerKeepsTheLimit,
   noLabelWaitsForAFreeSlot,
+  nothingIsMergedIntoAnotherBranch,
+  noLongLivedBranchIsChanged,
+  allAgreeOnWhoMustAct,
 ];
 
 export const findViolations = (week: QuietWeek): readonly string[] =>

@@ -4,12 +4,12 @@ import { isPlanning } from '../../../../src/protocol/task/source.ts';
 import { isRecheck } from '../../../../src/protocol/values/task-key.ts';
 import { nameOf } from '../agents.ts';
 import { numberOf } from '../decisions.ts';
-import { anna, type MemoryForge, mallory, updater } from '../forge.ts';
+import { anna, carol, type MemoryForge, mallory, updater } from '../forge.ts';
 import type { Mesh } from '../mesh.ts';
 import type { Person } from '../people/person.ts';
 import { isQueued } from './limit.ts';
 
-const strangers = [mallory.login, updater.login];
+const strangers = [mallory.login, updater.login, carol.login];
 
 /** Asks at each new task who has wanted it. */
 export class Starts {
