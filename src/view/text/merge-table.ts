@@ -53,6 +53,11 @@ export interface MergeRow<Reason = MergeReason> {
    * the first hour after a push.
    */
   readonly isPolled?: 'always' | 'first-hour';
+  /**
+   * Each base branch merges one pull request at a time. The pull request `takes` the turn, because only the mesh's own
+   * step is missing. Or it keeps a turn that it has: `while-ci-runs`, or `briefly`.
+   */
+  readonly turn?: 'takes' | 'while-ci-runs' | 'briefly';
   /** The usual remedy is a new commit on the pull request's branch. */
   readonly needsPush?: true;
   /** The mesh takes the pull request out of the merge queue, "because …". */
@@ -71,7 +76,7 @@ const onHold = {
   wire: 'consent',
   label: 'On hold',
   comment: 'always',
-  dequeue: 'a newer comment, a label or a commit blocks the merge',
+  dequeue: 'it needs a new approval, or a label blocks the merge',
 } as const;
 const unapproved = { kind: 'approval', actor: 'you', comment: 'on-command', inRow: 'no' } as const;
 const ready = { ...unapproved, wire: 'person', label: 'Ready', isReady: true } as const;
@@ -167,6 +172,7 @@ export const mergeTable: MergeTable = {
   },
   'checks-running': {
     ...wait,
+    turn: 'while-ci-runs',
     actor: 'CI',
     wire: 'ci',
     label: 'Checks pending',
@@ -182,6 +188,7 @@ export const mergeTable: MergeTable = {
   },
   updating: {
     ...wait,
+    turn: 'takes',
     needsPush: true,
     wire: 'update',
     label: 'Behind base',
@@ -189,12 +196,14 @@ export const mergeTable: MergeTable = {
   },
   rechecking: {
     ...wait,
+    turn: 'takes',
     wire: 'recheck',
     label: 'Recheck pending',
     text: 'the checks are running again with the latest base branch',
   },
   'forge-pending': {
     ...wait,
+    turn: 'briefly',
     wire: 'forge',
     label: 'Pending',
     text: 'GitHub or Gitea is still checking whether the pull request can be merged',
@@ -313,6 +322,7 @@ export const mergeTable: MergeTable = {
   },
   'check-failed': {
     ...repairable,
+    turn: 'while-ci-runs',
     needsPush: true,
     wire: 'ci',
     label: 'CI fails',
@@ -434,6 +444,7 @@ export const mergeTable: MergeTable = {
   },
   'base-too-busy': {
     ...blocker,
+    turn: 'takes',
     wire: 'outrun',
     label: 'Base moves too fast',
     text: 'the base branch changes before the checks can finish, so pause pushes to that branch or merge the pull request yourself',
@@ -482,8 +493,9 @@ export const mergeTable: MergeTable = {
   },
   'long-lived-head': {
     ...blocker,
-    wire: 'fix',
+    wire: 'rules',
     label: 'Needs your fix',
+    needs: () => 'your own update or repair, because its branch is long-lived',
     text: 'the pull request comes from a long-lived branch, so you must update or repair it yourself',
     explain: ({ branch }, { code }) =>
       `The pull request needs an update or a repair, but the mesh never changes a long-lived branch such as ${code(branch)}. Make the change yourself, or open the pull request from a copy of that branch.`,
@@ -498,7 +510,7 @@ export const mergeTable: MergeTable = {
     text: 'the pull request of the base branch was merged or closed, so choose another base branch',
     needs: ({ pull }) => `another base branch, because #${pull} was merged or closed`,
     explain: ({ base, pull }, { code }) =>
-      `Its base branch ${code(base)} belongs to #${pull}, which was merged or closed, so the change would get no further than that branch. Change the base branch, and then comment \`/peer merge\` again.`,
+      `Its base branch ${code(base)} belongs to #${pull}, which was merged or closed, so the change might get no further than that branch. Change the base branch, and then comment \`/peer merge\` again. If that branch is still in use, merge the pull request yourself.`,
     comment: 'always',
     dequeue: 'the pull request of its base branch has ended',
   },
@@ -507,6 +519,8 @@ export const mergeTable: MergeTable = {
     wire: 'refused',
     label: 'Behind base',
     text: 'the server has not updated the branch from the base branch, so update the branch yourself',
+    needs: () => 'update the branch yourself',
+    phrase: (advice) => `the server has not updated the branch, so ${advice}`,
     comment: 'always',
     isPolled: 'always',
   },

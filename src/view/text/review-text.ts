@@ -69,8 +69,9 @@ function listPullFacts(pull: PullJson): readonly Fact[] {
 
 function reasonFactOf(type: MergeReasonType | null, waitsFor: string | undefined): Fact {
   const row = type && rowOf(type);
-  if (row === null || row.isReady || row.phrase) return null;
+  if (row === null || row.isReady || (row.inRow === 'first' && row.needs)) return null;
   // With a row that has no `needs`, `waitsFor` names a requirement that comes afterwards.
-  if (waitsFor !== undefined && (row.needs || !row.isPolled)) return plain(`needs ${sanitizeLine(waitsFor)}`);
+  if (waitsFor !== undefined && !row.phrase && (row.needs || !row.isPolled))
+    return plain(`needs ${sanitizeLine(waitsFor)}`);
   return row.inRow === 'last' && plain(row.label.toLowerCase());
 }

@@ -76,6 +76,33 @@ describe('what was refused stays refused', () => {
     expect(await mesh.reason()).toBe('merged');
   });
 
+  test.each([
+    ['ended', 'cancelled-earlier'],
+    ['ci', 'older-rules'],
+  ])('a `/peer merge` with the answer `%s`, also where `--auto-merge` needs no approval', async (topic, reason) => {
+    await using mesh = await startWithPull();
+    const id = await mesh.say('/peer merge');
+    await mesh.say(`Not merged.\n\n<!-- issue-mesh: not merged ${id} ${topic} -->`, 'mesh-bot');
+    mesh.passCi();
+    expect(await mesh.reason()).toBe(reason);
+    await mesh.say('/peer merge');
+    expect(await mesh.reason()).toBe('merged');
+  });
+
+  test('an approving review that an older PC has held for CI without a comment', async () => {
+    await using mesh = await startWithPull({ requiredChecks: [] }, 'any-branch');
+    await mesh.settle();
+    mesh.approve();
+    await mesh.clock.pass(60_000);
+    const first = mesh.service.tasks()[0] ?? expect.unreachable();
+    const { reason, digest, ...status } = first.pull ?? expect.unreachable();
+    mesh.service.change({ ...first, pull: { ...status, merge: 'ci', checks: 'failed', at: mesh.clock.now() } });
+    expect([await mesh.reason(), mesh.notices()]).toEqual([
+      'cancelled-earlier',
+      [expect.stringContaining('because an older version')],
+    ]);
+  });
+
   test('an approval that a comment has cancelled, once that comment is deleted', async () => {
     await using mesh = await start();
     await mesh.say('/peer merge');

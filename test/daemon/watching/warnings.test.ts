@@ -30,6 +30,18 @@ test.each([
   expect([await mesh.reason(), mesh.submitted()]).toEqual(['merged', []]);
 });
 
+test('a job that waits for the approval of its environment is one warning with its run', async () => {
+  await using mesh = await start();
+  mesh.github.discussion().workflowRun(mesh.head(), { id: 1, status: 'waiting' });
+  mesh.github
+    .discussion()
+    .check(mesh.head(), [{ name: 'deploy', log: '', conclusion: null, status: 'waiting', run: 1 }]);
+  await mesh.say('/peer merge');
+  expect(await mesh.reason()).toBe('run-needs-approval');
+  await mesh.say('/peer merge');
+  expect(await mesh.reason()).toBe('merged');
+});
+
 test('one comment lists the warnings of a repair and of CI, and one `/peer merge` accepts them all', async () => {
   await using mesh = await start();
   const lint = (conclusion: 'failure' | 'success') => [{ name: 'lint', log: null, conclusion }];

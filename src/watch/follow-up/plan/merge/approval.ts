@@ -110,11 +110,20 @@ export const endTopicOf = ({ id }: Approval): string => `not merged ${id} ended`
 function findEarlierRefusal(input: PlanInput, approval: Approval): EndOfApproval | null {
   const { notices, pull } = input;
   const commandId = findMergeCommand(input)?.id ?? 0;
-  const blocked = new RegExp(`^not merged ${approval.id} (?:ci|(?:approval|startup|cancelled) ${pull.head})$`);
+  // What has held a person's approval has held the implied one too.
+  const prefix = `^not merged ${approval.type === 'implied' ? '\\d+' : approval.id}`;
+  const blocked = new RegExp(`${prefix} (?:ci|(?:approval|startup|cancelled) ${pull.head})$`);
   const overdue = new RegExp(`^(?:silence|missing-checks) ${pull.head} `);
-  if (notices.some(({ id, topic }) => blocked.test(topic) || (id > commandId && overdue.test(topic))))
-    return { type: 'older-rules' };
-  return notices.some(({ topic }) => topic === endTopicOf(approval)) ? { type: 'cancelled-earlier' } : null;
+  const wasHeld = notices.some(({ id, topic }) => blocked.test(topic) || (id > commandId && overdue.test(topic)));
+  if (wasHeld || wasHeldInSilence(input, approval)) return { type: 'older-rules' };
+  return notices.some(({ topic }) => new RegExp(`${prefix} ended$`).test(topic)) ? { type: 'cancelled-earlier' } : null;
+}
+
+/** Those versions answered only `/peer merge`. For other approvals, their last status, which has no `reason`, shows a hold. */
+function wasHeldInSilence({ trackedPull, pull }: PlanInput, approval: Approval): boolean {
+  const { merge, reason, checks, head, at = 0 } = trackedPull.lastStatus ?? {};
+  const wasHeld = merge === 'ci' && reason === undefined && checks !== 'running' && checks !== null;
+  return wasHeld && head === pull.head && approval.at < at && pull.checks.every(({ state }) => state !== 'failed');
 }
 
 const momentOf = ({ type, id, at }: Approval): TimelineEvent => ({ at, ...(type === 'command' && { sequence: id }) });

@@ -139,12 +139,18 @@ function toStuckRun({ pull }: PlanInput, check: PullCheck): OpenCheck {
 const legacyAcceptanceTimeOf = (input: PlanInput, state: ApprovalState, topic: RegExp): number =>
   listAnsweredNotices(input, state).findLast((notice) => topic.test(notice.topic))?.at ?? 0;
 
+/** A job that waits for the approval of its environment is listed beside its run, which has the warning. */
+const waitsWithItsRun = ({ pull, mergeRules }: PlanInput, { name, state, workflowId }: PullCheck): boolean =>
+  state === 'waiting' &&
+  !mergeRules.requiredChecks.has(name) &&
+  pull.checks.some((run) => run.obstacle === 'approval' && run.workflowId === workflowId);
+
 /** The checks are overdue together, once none of them has reported for an hour. */
 function listRunningChecks(input: PlanInput, state: ApprovalState): readonly OpenCheck[] {
   const { pull, mergeRules, now } = input;
   const [pushedAt, acceptedAt] = [pushTimeOf(input), legacyAcceptanceTimeOf(input, state, /^silence /)];
   const running = pull.checks
-    .filter((check) => isUnfinished(check) && !check.hasNoResult)
+    .filter((check) => isUnfinished(check) && !check.hasNoResult && !waitsWithItsRun(input, check))
     .filter(({ name, heardAt = pushedAt }) => heardAt >= acceptedAt || mergeRules.requiredChecks.has(name));
   const isOverdue = running.every(({ heardAt = pushedAt }) => now - heardAt >= runningCheckTimeoutMs);
   return running.map((check) => ({

@@ -54,8 +54,7 @@ export function planReasonComment(input: PlanInput, decision: MergeDecision, isA
   const flawComment = planFlawComment(input, approval);
   if (flawComment !== null || approval === undefined || reason === null) return flawComment;
   if (decision.warnings !== undefined) return planWarningList(input, decision.warnings, approval);
-  // Older versions named the topic after the released value. They have said what there is to say.
-  if (input.notices.some(({ topic }) => topic === `not merged ${approval.id} ${rowOf(reason.type).wire}`)) return null;
+  if (hasOlderVersionSaid(input, reason, approval)) return null;
   if (!isCommentDue(input, reason, approval, isAtRest)) return null;
   const { needsPush, hint } = rowOf(reason.type);
   const needsAgent = input.isMergeOnly && needsPush;
@@ -69,7 +68,7 @@ function planWarningList(input: PlanInput, warnings: readonly KeyedWarning[], ap
   if (areListed(input, warnings)) return null;
   const items = groupWarnings(warnings).map((warning) => `- ${explain(input, warning)}`);
   const these = items.length === 1 ? 'this warning' : 'these warnings';
-  const text = `${notMerged} Read ${these} first:\n\n${items.join('\n')}\n\nTo accept ${these} and merge, comment \`/peer merge\`.`;
+  const text = `${notMerged} Read ${these} first:\n\n${items.join('\n')}\n\nTo accept ${these}, comment \`/peer merge\`.`;
   return commentOnce(input, toListTopic(warnings, approval), text);
 }
 
@@ -77,6 +76,12 @@ function planWarningList(input: PlanInput, warnings: readonly KeyedWarning[], ap
 function topicOf({ pull }: PlanInput, reason: MergeReason): string {
   if ('check' in reason || 'checks' in reason) return `${reason.type} ${pull.head}`;
   return reason.type;
+}
+
+/** Versions up to 0.2 named the topic after the released value. Only a sentence without details is sure to be the same. */
+function hasOlderVersionSaid({ notices }: PlanInput, { type }: MergeReason, { id }: Approval): boolean {
+  const { wire, needs, explain } = rowOf(type);
+  return !needs && !explain && notices.some(({ topic }) => topic === `not merged ${id} ${wire}`);
 }
 
 function isCommentDue({ cache }: PlanInput, { type }: MergeReason, approval: Approval, isAtRest: boolean): boolean {

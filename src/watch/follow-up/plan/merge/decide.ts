@@ -127,7 +127,7 @@ function findResultWarnings(input: PlanInput, approval: ApprovalState): Finding 
   if (warnings.length === 0) return null;
   if (approval.type !== 'given') return { type: 'warnings', warnings };
   const ci = judgeCi(input, approval);
-  return 'type' in ci ? ci : { type: 'warnings', warnings: [...warnings, ...ci.warnings] };
+  return 'type' in ci ? ci : (ci.blocker ?? { type: 'warnings', warnings: [...warnings, ...ci.warnings] });
 }
 
 function findQueueReason({ queueState, work, askedAt }: PlanInput, approval: ApprovalState): Finding {

@@ -10,17 +10,19 @@ import { countBlockingThreads, findMissingChecks, isHeadNew } from './requiremen
 /** Whether only the mesh's own steps stand between the pull request and its merge. The others then wait. */
 export function isInLine(input: PlanInput, { reason, approval }: MergeDecision): boolean {
   if (approval?.type !== 'given') return false;
-  if (reason === null || reason.type === 'updating') return true;
-  return (reason.type === 'rechecking' || reason.type === 'base-too-busy') && canRecheck(input);
+  if (reason === null) return true;
+  const { turn, needsPush } = rowOf(reason.type);
+  // The step is an update of the branch, or else a recheck.
+  return turn === 'takes' && (needsPush === true || canRecheck(input));
 }
 
 /** Whether a pull request that had its turn keeps it. Otherwise every branch would be updated after every merge. */
 export function keepsTurn(input: PlanInput, { reason }: MergeDecision, inLineAt: number): boolean {
-  if (reason?.type === 'forge-pending') return input.now - inLineAt < retryDelayMs.max;
+  const turn = reason && rowOf(reason.type).turn;
+  if (turn === 'briefly') return input.now - inLineAt < retryDelayMs.max;
   const states = input.pull.checks.map(({ state }) => state);
-  // A failed check is run again once, in case it is flaky.
-  if (reason?.type === 'check-failed') return states.includes('running');
-  return reason?.type === 'checks-running' && (states.includes('running') || isHeadNew(input));
+  const mayStart = isHeadNew(input) && !states.includes('failed');
+  return turn === 'while-ci-runs' && (states.includes('running') || mayStart);
 }
 
 /**
