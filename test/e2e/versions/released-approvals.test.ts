@@ -15,7 +15,7 @@ it.skipIf(whyNotReleased !== null)(
     await using scene = await Scene.start(
       starts.map((start) => ({ ...start, program: releasedProgram('eighth') })),
       'cat > /dev/null; echo "I cannot repair this."',
-      { now: () => Date.now() - ageMs },
+      { requiredChecks: [], now: () => Date.now() - ageMs },
     );
     const [{ github }, alpha] = [scene, scene.peer('alpha')];
     const ci = github.discussion();
