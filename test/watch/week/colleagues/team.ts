@@ -122,7 +122,7 @@ export class Team {
     const head = forge.commit(null, forge.streamOf(branch).chance(0.6) ? 'passed' : 'failed');
     forge.push(branch, head);
     this.tell(`${by.login} opens #${forge.nextNumber()}`);
-    return forge.openPull({ branch, title: 'Change it', body: 'My text.', isDraft: false }, head, by);
+    return forge.openPull({ branch, base: 'main', title: 'Change it', body: 'My text.', isDraft: false }, head, by);
   }
 
   #note(deed: Omit<Deed, 'at' | 'meantFor'>): void {
