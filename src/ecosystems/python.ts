@@ -25,7 +25,7 @@ export const python: Ecosystem = {
   sources: /\.pyi?$/,
   // Includes the sources of native extensions, so that this project's tests count for them.
   inputs:
-    /(?:^|\/)(?:pyproject\.toml|setup\.(?:py|cfg)|(?:uv|poetry|pdm)\.lock|\.python-version)$|(?:requirements|constraints).*\.txt$|\.(?:whl|pyx|c|cpp|rs)$/,
+    /(?:^|\/)(?:pyproject\.toml|setup\.(?:py|cfg)|(?:uv|poetry|pdm)\.lock|\.python-version)$|(?:requirements|constraints).*\.txt$|\.(?:whl|pyx|pxd|c|cpp|h|hpp|rs)$/,
   testFiles: testFilePattern,
   lockFiles: {
     'poetry.lock': 'pyproject.toml',

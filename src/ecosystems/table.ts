@@ -371,7 +371,7 @@ export const sharedCacheFolders: readonly string[] = ['.cache', 'Library/Caches'
 
 /** Whether the file decides which packages are installed. The sources of an extension do not: each check compiles them. */
 export const isManifestOf = ({ inputs }: Ecosystem, path: string): boolean =>
-  inputs.test(path) && !/\.(?:c|cc|cpp|pyx|rs)$/.test(path);
+  inputs.test(path) && !/\.(?:c|cc|cpp|h|hpp|pyx|pxd|rs)$/.test(path);
 
 export const isTestFile = (path: string): boolean => ecosystems.some(({ testFiles }) => testFiles.test(path));
 
