@@ -44,7 +44,7 @@ const slow = [
   'test/project/run/tools/{packages,real-packages}.test.ts',
   'test/watch/parts/{building,corrections,prompts,steering}.test.ts',
   'test/watch/week/{months,restarts,week}.test.ts',
-  'test/watch/week/{colleagues,parts}/week.test.ts',
+  'test/watch/week/{colleagues,parts,updates}/week.test.ts',
   'test/watch/week/scripts/{cases,limit,planted}.test.ts',
   'test/cli/service/{install,other-folder}.test.ts',
   'test/cli/start/{background,damaged-files,full-disk,last-options,owner,read-only,removed,systems}.test.ts',
@@ -55,7 +55,7 @@ const slow = [
   'test/cli/{run,process,follow,logs,secrets,completion,doctor-repo}.test.ts',
   'test/agents/executors/{acp,*/executor}.test.ts',
   'test/agents/executors/anthropic/{history,contract}.test.ts',
-  'test/daemon/watching/{any-pull,approval-scope,auto-merge,ci-before-merge,hearing,ignored-checks,old-failures,quota,request-counts,warnings,watch,yes}.test.ts',
+  'test/daemon/watching/{any-pull,approval-scope,auto-merge,ci-before-merge,hearing,ignored-checks,merge-label,old-failures,quota,request-counts,warnings,watch,yes}.test.ts',
   'test/watch/{intake/watcher,schedule/seeded}.test.ts',
   'test/sandbox/{bubblewrap,home,network,planted}.test.ts',
   'test/peer/{hostile-member,core/growth,network/processes}.test.ts',
@@ -70,7 +70,7 @@ const selectFrom = (globs: string[]): string[] =>
   process.env.SLOW_FILES?.split(' ').filter((file) => globs.some((glob) => matchesGlob(file, glob))) ?? globs;
 
 const containers = ['test/containers/podman.test.ts'];
-const onDemand = [...containers, ...testsIn('soak', 'claude-code', 'codex', 'acp', 'sandbox-runtime')];
+const onDemand = [...containers, ...testsIn('soak', 'claude-code', 'codex', 'acp', 'sandbox-runtime', 'renovate')];
 
 /** These modules spawn our own programs. Tests use the built ones, which start two to three times as fast. */
 const spawners = ['sandbox/processes/supervised.ts', 'sandbox/bubblewrap.ts', 'agents/executors/anthropic/executor.ts'];
@@ -175,6 +175,7 @@ export default defineConfig({
       thirdParty('codex', 'claude-code'),
       thirdParty('acp'),
       thirdParty('sandbox-runtime'),
+      thirdParty('renovate'),
     ],
   },
 });

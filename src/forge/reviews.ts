@@ -114,6 +114,8 @@ export interface PullCheck {
    * forge does not say whether an invalid file or a policy has kept it from starting.
    */
   readonly hasNoResult?: true;
+  /** The account that has set a commit status. GitHub's combined status does not name it. */
+  readonly setBy?: string;
   /** The check belongs to a review and not to CI. See `counted-checks.ts`. */
   readonly isAuxiliary?: true;
 }
@@ -220,6 +222,10 @@ export interface TimelineEvent {
 /** `commit` became the tip of a branch, at `at` or a little earlier. */
 export interface Push extends TimelineEvent {
   readonly commit: CommitId;
+  /** The account that has pushed. Unlike a commit's author, it cannot be forged. Absent if the forge does not say. */
+  readonly by?: string;
+  /** The push has created the branch, or was a force push. */
+  readonly replacesBranch?: boolean;
 }
 
 /** The pull request was reopened, or got another base branch. */

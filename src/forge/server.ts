@@ -44,6 +44,8 @@ export interface ForgeOptions {
 export interface ForgeServer extends ForgeAddress {
   /** Tells a user what to do if the forge rejects the login. */
   readonly renewalAdvice: string;
+  /** Set if a bot uses an ordinary account. Only `--allow-bot` then tells it from a person. */
+  readonly lacksBotAccounts?: true;
   /** Whether this PC has credentials, valid or not. Sends no request to the forge. */
   hasLogin(): Promise<boolean>;
   /** The last known reason why this PC cannot use the forge. All clients of one environment share this knowledge. */

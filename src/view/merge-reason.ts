@@ -27,7 +27,9 @@ export type EndOfApproval =
   | { readonly type: 'newer-comment'; readonly by: string }
   | { readonly type: 'newer-commit'; readonly commit: string }
   | { readonly type: 'change-undone'; readonly path: string }
-  | WithoutDetails<'newer-stop' | 'newer-request' | 'reopened' | 'retargeted' | 'cancelled-earlier' | 'older-rules'>;
+  | WithoutDetails<
+      'newer-stop' | 'newer-request' | 'reopened' | 'retargeted' | 'cancelled-earlier' | 'older-rules' | 'not-only-bot'
+    >;
 
 /** What a person must have seen before the merge. */
 export type Warning =
@@ -41,6 +43,9 @@ type OtherReason =
       | 'request-waiting'
       | 'draft'
       | 'conflict'
+      | 'bot-rebases'
+      | 'update-unverified'
+      | 'label-removed'
       | 'tests-failed'
       | 'changes-requested'
       | 'edits-checks-file'
@@ -65,6 +70,8 @@ type OtherReason =
       | 'base-too-busy'
       | 'no-pc-for-recheck'
     >
+  /** `pull` has made the same change, and was merged. */
+  | { readonly type: 'update-reverted'; readonly pull: number }
   | { readonly type: 'hold-label'; readonly label: string }
   | { readonly type: 'check-not-inherited'; readonly check: NamedCheck; readonly base: string }
   | { readonly type: 'required-run-stuck'; readonly check: NamedCheck }

@@ -5,7 +5,7 @@ import { download } from '../http/http.ts';
 import type { FailureDetails, PullCheck } from '../reviews.ts';
 import { extractStepLog } from '../text/step-log.ts';
 import type { GiteaApi } from './api.ts';
-import { listOf, timeSchema } from './schemas.ts';
+import { accountSchema, listOf, timeSchema } from './schemas.ts';
 
 /** A job is pending while it runs, and while it waits for a runner. After this time, it probably waits. */
 const longJobMs = 3_600_000;
@@ -20,6 +20,7 @@ const statusSchema = z.object({
   status: z.string(),
   description: z.string(),
   target_url: z.string(),
+  creator: accountSchema,
   updated_at: timeSchema,
 });
 type Status = z.infer<typeof statusSchema>;
@@ -47,6 +48,7 @@ export async function listChecks(api: GiteaApi, path: string, commit: CommitId):
       heardAt: updatedAt,
       jobId: null,
       annotatedRunId: null,
+      ...(status.creator !== null && { setBy: status.creator.login }),
       ...(workflowName !== undefined && { workflowName }),
       ...(state === 'running' && { pendingSince }),
       // Older servers report a skipped job as a success.

@@ -34,7 +34,7 @@ const isAboutAutoMerge = ({ type }: { readonly type: string }): boolean => type.
 
 const commitSchema = z.object({ commit: z.object({ message: z.string() }) });
 const comparisonSchema = z.object({ total_commits: z.int() });
-const pushSchema = z.object({ commit_ids: z.array(commitIdSchema) });
+const pushSchema = z.object({ commit_ids: z.array(commitIdSchema), is_force_push: z.boolean().default(false) });
 
 /** The setting that allows each style, in the order in which Gitea offers them. */
 const styleSettings = {
@@ -110,9 +110,13 @@ export class GiteaReviews implements Reviews {
   }
 
   async listPushes({ number }: Pick<Pull, 'number'>): Promise<readonly Push[]> {
-    return (await this.#fetchTimeline(number)).flatMap(({ id: sequence, type, body, created_at: at }) => {
-      const commit = type === 'pull_push' ? parseJsonAs(pushSchema, body)?.commit_ids.at(-1) : undefined;
-      return commit === undefined ? [] : { commit, at, sequence };
+    const entries = (await this.#fetchTimeline(number)).filter(({ type }) => type === 'pull_push');
+    // The first entry lists the commits with which the pull request was opened, under the name of its author.
+    return entries.flatMap(({ id: sequence, user, body, created_at: at }, index) => {
+      const push = parseJsonAs(pushSchema, body);
+      const commit = push?.commit_ids.at(-1);
+      const replacesBranch = index === 0 || push?.is_force_push === true;
+      return commit === undefined ? [] : { commit, at, sequence, replacesBranch, ...(user && { by: user.login }) };
     });
   }
 

@@ -14,6 +14,7 @@ export function openGitea(address: ForgeAddress, env: Environment, options: Forg
   const server: ForgeServer = {
     ...address,
     renewalAdvice: tokenFix,
+    lacksBotAccounts: true,
     hasLogin: async () => api.token !== null,
     loginProblem: () => {
       if (api.token === null) return { code: 'no-token', server: address.id };

@@ -1,6 +1,7 @@
 import { z } from 'zod';
 import { nullIfInaccessible, nullIfNotFound } from '../errors.ts';
 import type { Pull, Push, Reviews, ThreadStatus } from '../reviews.ts';
+import { loginOf } from '../tracker.ts';
 import { Checks } from './checks.ts';
 import { pageSize, type RepositoryClient } from './client.ts';
 import { haveChecksExpired } from './expired-checks.ts';
@@ -117,8 +118,15 @@ async function listPushes(
     activities?.find(({ activity_type: type, timestamp }) => type === 'branch_creation' && timestamp <= openedAt)
       ?.timestamp ?? 0;
   const pushes = activities?.filter((one) => one.activity_type !== 'branch_deletion' && one.timestamp >= createdAt);
-  return pushes?.map(({ after: commit, timestamp: at }) => ({ commit, at })).reverse() ?? null;
+  return pushes?.map(toPush).reverse() ?? null;
 }
+
+const toPush = ({ after, timestamp, activity_type: type, actor }: z.infer<typeof activitySchema>): Push => ({
+  commit: after,
+  at: timestamp,
+  ...(actor !== null && { by: loginOf(actor) }),
+  replacesBranch: type === 'branch_creation' || type === 'force_push',
+});
 
 async function fetchThreadStatus(client: RepositoryClient, number: number): Promise<ThreadStatus> {
   let page = await client.query(threadsQuery, { number, after: null });

@@ -212,7 +212,12 @@ export const pullSchema = apiPullSchema.transform(
   }),
 );
 
-export const activitySchema = z.object({ after: commitIdSchema, timestamp: timeSchema, activity_type: z.string() });
+export const activitySchema = z.object({
+  after: commitIdSchema,
+  timestamp: timeSchema,
+  activity_type: z.string(),
+  actor: actorSchema,
+});
 
 const verdicts: Readonly<Record<string, Review['verdict']>> = {
   APPROVED: 'approved',

@@ -19,7 +19,7 @@ export interface MergeRow<Reason = MergeReason> {
    */
   readonly kind: 'wait' | 'warning' | 'blocker' | 'approval';
   /** Who must act. */
-  readonly actor: 'you' | 'CI' | 'the mesh';
+  readonly actor: 'you' | 'CI' | 'the mesh' | 'the bot';
   /** The released value of the field `merge`, which older PCs read too. */
   readonly wire: MergeWait;
   /** For a badge or a heading. */
@@ -34,7 +34,7 @@ export interface MergeRow<Reason = MergeReason> {
    * When the mesh comments on an approved pull request.
    *
    * - `always`, because the forge does not show the cause. The progress comment on the issue then names the cause too.
-   * - `on-command`: only after `/peer merge`, which asks for an answer.
+   * - `on-command`: only after `/peer merge` or the merge label, which ask for an answer.
    * - `after-repairs`: like `on-command`, but not before the agents have done what they can.
    */
   readonly comment: 'always' | 'on-command' | 'after-repairs' | 'never';
@@ -154,6 +154,35 @@ export const mergeTable: MergeTable = {
     ...cancelled,
     text: 'a version before 0.3.0 has held the merge because of CI, so comment `/peer merge` again',
     needs: () => 'a new `/peer merge`, because an older version of issue-mesh held it for CI',
+  },
+  'not-only-bot': {
+    ...cancelled,
+    label: 'Needs your review',
+    text: 'the merge label covers only the bot’s own commits, so review the others and comment `/peer merge`',
+    needs: () => 'a `/peer merge`, because not all its commits are the bot’s',
+    explain: () =>
+      'The merge label covers only commits that the server lists as pushed by the bot, and this pull request has another commit, such as a repair. Review the changes. Then comment `/peer merge`.',
+  },
+  'update-unverified': {
+    ...cancelled,
+    label: 'Not verified',
+    text: 'the merge label needs a verified result, so check the update yourself and comment `/peer merge`',
+    needs: () => 'a `/peer merge`, because the update is not verified',
+    explain: () =>
+      'The merge label needs the result “Verified”, or a passing build or type check in a project without tests. The test result says what is missing. To merge without that, comment `/peer merge`.',
+  },
+  'update-reverted': {
+    ...cancelled,
+    text: 'the same update was merged before and then reverted, so close the pull request or comment `/peer merge`',
+    needs: ({ pull }) => `a \`/peer merge\`, because #${pull} was reverted`,
+    explain: ({ pull }) =>
+      `#${pull} has made the same change, which was then reverted, so the bot’s own merge label does not count. Close this pull request, or comment \`/peer merge\` to merge the update again.`,
+  },
+  'label-removed': {
+    ...cancelled,
+    text: 'the merge label was removed while the pull request was in the merge queue',
+    comment: 'never',
+    dequeue: 'the merge label was removed',
   },
 
   'agent-working': {
@@ -311,6 +340,14 @@ export const mergeTable: MergeTable = {
     wire: 'conflict',
     label: 'Conflict',
     text: 'resolve the merge conflict, unless an agent resolves it first',
+  },
+  'bot-rebases': {
+    ...wait,
+    actor: 'the bot',
+    wire: 'conflict',
+    label: 'Conflict',
+    text: 'the pull request has a conflict, and the bot has a day to rebase it',
+    inRow: 'first',
   },
   'tests-failed': {
     ...repairable,

@@ -6,10 +6,11 @@ import type { MarkedComment } from '../../forge/comments.ts';
 import { answerMarker, onceMarker } from '../../forge/text/marker.ts';
 import type { Comment } from '../../forge/tracker.ts';
 import { wallMs } from '../../protocol/values/ids.ts';
-import { type Command, keyOf, withoutText } from './command.ts';
+import { type Command, isMergeLabel, keyOf, withoutText } from './command.ts';
 
-/** The refusal of a label names the label's time. */
-const labelMarker = (at: number): string => onceMarker(`refused label ${at}`);
+/** The refusal of a label names the label's time. A bot adds the merge label in the same second as the watch's own. */
+const labelMarker = (command: Command): string =>
+  onceMarker(`refused ${isMergeLabel(command) ? 'merge label' : 'label'} ${command.at}`);
 const stopMarker = (stop: Command): string => onceMarker(`stop ${stop.source} ${keyOf(stop)} ${stop.at}`);
 
 const stopPattern = /^<!-- issue-mesh: stop (label|comment|closed|review) (\d+) (\d+) -->/;
@@ -17,8 +18,12 @@ const stopPattern = /^<!-- issue-mesh: stop (label|comment|closed|review) (\d+) 
 const answerPattern =
   /^<!-- issue-mesh:(?:answer to (\d+)| refused label (\d+)| no yes (\d+)| not merged (\d+) stopped) -->/;
 
-export function toAnswer({ comment, at }: Command, text: string): MarkedComment {
-  const marker = comment === null ? labelMarker(at) : answerMarker(comment);
+export const findLabelAnswer = (label: Command, comments: readonly Comment[]): string | undefined =>
+  comments.find(({ body }) => body.startsWith(labelMarker(label)))?.body;
+
+export function toAnswer(command: Command, text: string): MarkedComment {
+  const { comment } = command;
+  const marker = comment === null ? labelMarker(command) : answerMarker(comment);
   const intro = comment === null ? '' : `About [this comment](#issuecomment-${comment}): `;
   return { marker, body: `${marker}\n${intro}${text}`, isFinal: true };
 }

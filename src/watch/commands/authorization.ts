@@ -24,9 +24,9 @@ export async function findRefusal(
   if (source === 'closed') return null;
   const isMeantForUs =
     (type === 'merge' && isOwnPull) || (by ? isListedAt(watch, by.login, at) : at >= restrictedUntil(watch));
-  const isStop = type === 'stop' || type === 'drop-plan';
+  const isStop = type === 'stop' || type === 'drop-plan' || type === 'drop-merge';
   const refusal =
-    (type === 'merge' && by?.isBot
+    (type === 'merge' && source !== 'label' && by?.isBot
       ? 'only a person can ask for a merge'
       : await findRefusalReason(by, watch, writers)) ??
     (by === null || isMeantForUs || isStop ? null : describeUnlisted(by.login, watch));

@@ -2,7 +2,7 @@ import { isByMesh } from '../../forge/text/replies.ts';
 import type { Account, Comment, IssueEvent } from '../../forge/tracker.ts';
 import type { Trigger } from '../../protocol/task/source.ts';
 import type { WallMs } from '../../protocol/values/ids.ts';
-import { hasLabel, hasPlanLabel } from '../../protocol/watch.ts';
+import { hasLabel, hasPlanLabel, mergeLabelOf } from '../../protocol/watch.ts';
 import {
   hasApprovalLine,
   hasCommandBelowMail,
@@ -15,7 +15,8 @@ import {
 /**
  * - `start` and `stop`: the watch's label is added or removed, a `/peer` line says so, or the issue is closed.
  * - `plan` and `drop-plan`: a label such as `peer:plan` is added or removed.
- * - `approve` and `merge`: the lines `/peer approve` and `/peer merge`.
+ * - `approve` and `merge`: the lines `/peer approve` and `/peer merge`. A label such as `peer:merge` is a `merge` too,
+ *   and its removal a `drop-merge`.
  * - `unclear-start` and `unclear-stop`: a line that may only show a command, as one in backticks does.
  * - `below-mail`: a `/peer` line below the headers of a pasted mail, which only gets an answer.
  * - `reply`: a comment without `/peer` by the person whom an agent has asked.
@@ -27,6 +28,7 @@ export type CommandType =
   | 'drop-plan'
   | 'approve'
   | 'merge'
+  | 'drop-merge'
   | 'unclear-start'
   | 'unclear-stop'
   | 'below-mail'
@@ -37,7 +39,7 @@ export interface Command {
   readonly source: 'label' | 'comment' | 'closed' | 'review';
   /** The issue or pull request on which it was given. */
   readonly issue: number;
-  readonly by: Pick<Account, 'login'> | null;
+  readonly by: (Pick<Account, 'login'> & Partial<Pick<Account, 'isBot'>>) | null;
   /** By the forge's clock. Editing a comment does not change it. */
   readonly at: WallMs;
   /** The id of its comment. */
@@ -68,12 +70,17 @@ export const withoutText = { comment: null, text: '', hasInstructions: false, sp
 /** Names a command on its issue. Older versions have written this key into the records of parts. */
 export const keyOf = ({ comment, at }: Pick<Command, 'comment' | 'at'>): number => comment ?? at;
 
+export const isMergeLabel = ({ type, source }: Pick<Command, 'type' | 'source'>): boolean =>
+  type === 'merge' && source === 'label';
+
 export function commandOfEvent(event: IssueEvent, { label }: Grammar, isPull: boolean): GivenCommand | null {
   const common = { ...withoutText, issue: event.issue, by: event.by, at: event.at };
   if (event.type === 'closed') return isPull ? null : { ...common, type: 'stop', source: 'closed' };
   if (event.type === 'reopened') return null;
   const isAdded = event.type === 'labeled';
   if (hasLabel([event.label], label)) return { ...common, type: isAdded ? 'start' : 'stop', source: 'label' };
+  if (hasLabel([event.label], mergeLabelOf(label)))
+    return { ...common, type: isAdded ? 'merge' : 'drop-merge', source: 'label' };
   // Follow-ups have no plan, so on a pull request that label would start changes without an approval.
   if (isPull || !hasPlanLabel([event.label], label)) return null;
   return { ...common, type: isAdded ? 'plan' : 'drop-plan', source: 'label' };

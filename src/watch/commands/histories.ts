@@ -97,7 +97,8 @@ export class Histories {
   }
 
   /** Reads the whole history, which a feed may show only later. */
-  async reread(issue: number): Promise<void> {
+  async reread(issue: number, isPull?: true): Promise<void> {
+    if (isPull) this.#touch({ issue, isPull }, this.#now());
     await this.#rereadEvents(issue);
     await this.rereadComments(issue);
   }

@@ -5,7 +5,8 @@ import type { Comment } from '../../forge/tracker.ts';
 import type { Watch } from '../../protocol/watch.ts';
 import { readAnswers } from './answers.ts';
 import { findRefusal, type Refusal } from './authorization.ts';
-import type { Command, GivenCommand, Grammar } from './command.ts';
+import { markBot } from './bots.ts';
+import { type Command, type GivenCommand, type Grammar, isMergeLabel } from './command.ts';
 import { Refusals } from './refusals.ts';
 import { buildTimeline, type ForbiddenCommand, type History, listCommands, type Timeline } from './timeline.ts';
 import type { Writers } from './writers.ts';
@@ -42,7 +43,10 @@ export class TimelineReader {
     const answers = readAnswers(meshComments);
     const allowed: Command[] = [];
     const forbidden: ForbiddenCommand[] = [];
-    for (const command of listCommands(history, { label: watch().label, isSpecialty }, asked)) {
+    for (const given of listCommands(history, { label: watch().label, isSpecialty }, asked)) {
+      // The merge label has no horizon, so the start of the watch is its only limit.
+      if (isMergeLabel(given) && given.at < watch().since) continue;
+      const command = markBot(given, watch());
       const comment = history.comments.find(({ id }) => id === command.comment && !answers.has(id));
       const refusal = await this.#withEarlierRefusal(
         await findRefusal(command, watch(), writers, isOwnPull),

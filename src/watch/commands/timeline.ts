@@ -1,8 +1,16 @@
 /** A timeline is the list of commands on an issue or a pull request. Everything in this file is pure. */
 import { isBlockedComment, progressMarker } from '../../forge/text/marker.ts';
 import type { Comment, IssueEvent } from '../../forge/tracker.ts';
-import { readAnswers, readStops } from './answers.ts';
-import { type Command, commandOfComment, commandOfEvent, type GivenCommand, type Grammar, keyOf } from './command.ts';
+import { findLabelAnswer, readAnswers, readStops } from './answers.ts';
+import {
+  type Command,
+  commandOfComment,
+  commandOfEvent,
+  type GivenCommand,
+  type Grammar,
+  isMergeLabel,
+  keyOf,
+} from './command.ts';
 
 /** What has happened on one issue or pull request, oldest first. */
 export interface History {
@@ -58,7 +66,9 @@ export function buildTimeline(
   const withAnswer = (command: Command): Command => {
     const isLabelRemoval = command.type === 'stop' && command.comment === null;
     const record = records.find((one) => isRecordOf(one, command));
-    const answer = record?.answer ?? (isLabelRemoval ? undefined : answers.get(keyOf(command)));
+    const answer = isMergeLabel(command)
+      ? findLabelAnswer(command, meshComments)
+      : (record?.answer ?? (isLabelRemoval ? undefined : answers.get(keyOf(command))));
     return answer === undefined ? command : { ...command, answer };
   };
   const lostStops = records.filter((record) => !allowed.some((command) => isRecordOf(record, command)));

@@ -29,7 +29,8 @@ export function findWish(commands: readonly Command[]): Wish {
   return {
     lastStop: commands[stopIndex] ?? null,
     isStopped: switches.at(-1)?.type === 'stop',
-    isRepeatedStop: commands[stopIndex - 1]?.type === 'stop',
+    isRepeatedStop:
+      commands.slice(0, Math.max(stopIndex, 0)).findLast(({ type }) => type !== 'drop-merge')?.type === 'stop',
     standing,
     startedAt: switches.findLast(isStart)?.at ?? null,
     resumedAt: resume?.at ?? null,

@@ -6,20 +6,23 @@ import { setBounded } from '../../protocol/values/set-bounded.ts';
 const cacheTtlMs = 5 * 60_000;
 const maxCachedLogins = 1_000;
 
-/** Knows which users have write access to a repository. */
+/** Knows which people have write access to a repository. On Gitea, `isBot` tells their accounts from those of bots. */
 export class Writers {
   readonly #forge: ForgeRepository;
   readonly #now: () => number;
   readonly #cache = new Map<string, { readonly isWriter: boolean; readonly at: number }>();
+  readonly #isBot: (login: string) => boolean;
   #isDenied = false;
 
-  constructor(forge: ForgeRepository, now: () => number = Date.now) {
+  constructor(forge: ForgeRepository, now: () => number = Date.now, isBot: (login: string) => boolean = () => false) {
+    this.#isBot = isBot;
     this.#forge = forge;
     this.#now = now;
   }
 
   /** @throws ForgeError, also if the forge does not tell this login. */
   async has(login: string): Promise<boolean> {
+    if (this.#isBot(login)) return false;
     const key = login.toLowerCase();
     if (key === this.#forge.name.owner.toLowerCase()) return true;
     const cached = this.#cache.get(key);

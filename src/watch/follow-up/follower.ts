@@ -62,6 +62,7 @@ interface FollowState {
   inLineAt?: number;
   /** The head that the mesh has merged, or has added to the merge queue. */
   mergedHead?: string;
+  isByBot?: boolean;
 }
 
 /** Follows the open pull requests of one repository: reacts to reviews, failed checks and conflicts. */
@@ -169,6 +170,7 @@ export class Follower {
         const times = [...pull.conversation, ...pull.comments].map(({ at }) => at);
         this.activeAt = Math.max(this.activeAt, read.openedAt, pull.reviewedAt ?? 0, ...times);
         state.base = pull.base;
+        state.isByBot = snapshot.bot !== null;
         const { isIdle, decision } = await runPlan(snapshot, state, now(), {
           runQuery: (query) => this.#reader.runQuery(pull, query, repository.base),
           perform: (action) => this.#perform(repository, snapshot, state, action),
@@ -194,7 +196,7 @@ export class Follower {
         // The merge may have taken the commit of a task that has yet to reply.
         if (work?.steps.some((step) => step.state === 'publishing')) return false;
         await nullIfRefused(this.#reportDroppedRequests(tracked, read, mesh.listFollowUps(prefix)));
-        if (end === 'merged' && state.mergedHead === read.head && tracked.task !== null)
+        if (end === 'merged' && state.mergedHead === read.head && (tracked.task !== null || state.isByBot))
           await nullIfRefused(deleteMergedBranch(this.#deps.forge, read, repository.base));
         return true;
       },
@@ -223,7 +225,8 @@ export class Follower {
   /** Changes when a wait may have ended that no fingerprint shows. Another PC may have polled since this one did. */
   #wakeUpStateOf({ number, lastStatus }: TrackedPull, { reason, base, hasTurn }: FollowState): unknown {
     const waits = [reason && rowOf(reason).wire, lastStatus?.merge];
-    if (waits.includes('unprotected')) return Math.floor(this.#deps.now() / (2 * rulesTtlMs));
+    if (waits.includes('unprotected') || reason === 'bot-rebases')
+      return Math.floor(this.#deps.now() / (2 * rulesTtlMs));
     return hasTurn || (waits.includes('turn') && !this.#isAnotherPullNext(number, base));
   }
 
@@ -242,9 +245,11 @@ export class Follower {
     const mayBeLeftOver = repository?.autoMerge === false && work?.origin.result?.base === undefined;
     const mayHaveOrdered = repository?.autoMerge || mayBeLeftOver || (repository && queueState.type === 'queued');
     const isOwn = trackedPull.task !== null;
-    // On somebody else's pull request, the mesh gives no order but a place in the queue, after a `/peer merge`.
+    // On somebody else's pull request, the mesh gives no order but a place in the queue, after an approval to merge.
     const mayHaveQueued =
-      repository && queueState.type === 'queued' && pull.posts.some(({ body }) => isMergeCommand(body));
+      repository &&
+      queueState.type === 'queued' &&
+      (facts.hadMergeLabel || pull.posts.some(({ body }) => isMergeCommand(body)));
     const orderedBy = (isOwn ? mayHaveOrdered : mayHaveQueued) ? ownerOfOrder(facts) : null;
     return {
       ...facts,

@@ -2,7 +2,7 @@ import { deleteHeadBranch } from '../../forge/long-lived.ts';
 import type { Pull } from '../../forge/reviews.ts';
 import type { ForgeRepository } from '../../forge/server.ts';
 
-/** Deletes the branch of a pull request that the mesh has opened and merged, unless someone still uses it. @throws ForgeError */
+/** Deletes the branch of a pull request that the mesh has merged, unless someone still uses it. @throws ForgeError */
 export async function deleteMergedBranch(
   forge: ForgeRepository,
   { branch, head, fork }: Pull,

@@ -4,10 +4,13 @@ import { isByMesh } from '../../forge/text/replies.ts';
 import type { Comment } from '../../forge/tracker.ts';
 import type { TaskKey, WallMs } from '../../protocol/values/ids.ts';
 import { issueKey } from '../../protocol/values/task-key.ts';
+import { hasLabel, mergeLabelOf, type Watch } from '../../protocol/watch.ts';
 import { isClosedByOwnMerge } from '../blocked/blocked-issues.ts';
+import { findBotAuthor } from '../commands/bots.ts';
 import { type Command, parseCommand, withoutText } from '../commands/command.ts';
 import type { Histories } from '../commands/histories.ts';
 import { afterExpiry, type Horizon } from '../commands/horizon.ts';
+import { findMergeLabel, mayCarryMergeLabel } from '../commands/merge-label.ts';
 import type { TimelineReader } from '../commands/read-timeline.ts';
 import { isListedAt, type Restriction } from '../commands/restriction.ts';
 import { byTime, type Timeline } from '../commands/timeline.ts';
@@ -41,7 +44,7 @@ interface WatchDeps extends RequestDeps {
   readonly timelines: TimelineReader;
   isTrusted(login: string | null): Promise<boolean>;
   horizon(): Horizon;
-  watch(): Restriction;
+  watch(): Watch;
 }
 
 /** For a person who asks in a terminal. That request is newer than any stop. */
@@ -74,7 +77,11 @@ export function watchedCommands(deps: WatchDeps): CommandSource {
       const refusedIds = pull.relatedComments.map(({ id }) => id).filter((id) => deps.timelines.refusals.has(id));
       const horizon = afterExpiry(deps.horizon(), tracked.expiredAt);
       const unlisted = timeline.forbidden.filter(({ isSilent }) => isSilent);
-      return toPullWish({ tracked, commands, own, wish, refusedIds, horizon, restriction, unlisted });
+      const bot = isOwnPull ? null : findBotAuthor(pull, restriction);
+      // Deleting a label from the repository leaves no event.
+      const label = hasLabel(pull.labels, mergeLabelOf(restriction.label)) ? findMergeLabel(timeline) : null;
+      const mergeLabel = label !== null && pull.fork === null && mayCarryMergeLabel(label, bot) ? label : null;
+      return toPullWish({ bot, mergeLabel, tracked, commands, own, wish, refusedIds, horizon, restriction, unlisted });
     },
     versionOf: ({ number, issue }) => {
       const { from, liftedAt } = deps.watch();

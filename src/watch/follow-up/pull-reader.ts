@@ -55,6 +55,8 @@ export const rulesTtlMs = 5 * 60_000;
 const conflictLagMs = 2 * 60_000;
 /** A release adds a commit or two with `[skip ci]` to the base branch. */
 const maxUncheckedCommits = 2;
+/** A bot proposes the newest version, so a reverted update was among the last ones from its branch. */
+const maxEarlierUpdates = 5;
 
 /** Reads from the forge what the planner needs to know about a pull request. All methods throw ForgeError. */
 export class PullReader {
@@ -162,6 +164,8 @@ export class PullReader {
         return reviews.findLastReset(number);
       case 'approvedChange':
         return this.#judgeRepairs(pull, commits);
+      case 'sameUpdate':
+        return this.#findSameUpdate(pull);
       case 'isHeadLongLived':
         return (await findLongLivedCause(this.#deps.forge, pull.branch, watchBase)) !== null;
       case 'endedBasePull':
@@ -261,6 +265,26 @@ export class PullReader {
       if (!(error instanceof CodedError)) throw error;
       mesh.warnAutoMergeProblem(forge.name, `#${pull.number}: ${error.message}`);
       return { type: 'unknown', isTransient: isTransient(error) };
+    }
+  }
+
+  async #findSameUpdate({ number, branch, base, head }: OpenPull): Promise<PullQueryResults['sameUpdate']> {
+    const { forge, mesh } = this.#deps;
+    const pulls = await forge.reviews.listPullsFrom(branch);
+    const merged = pulls.filter((pull) => pull.state === 'merged' && pull.base === base).slice(0, maxEarlierUpdates);
+    if (merged.length === 0) return null;
+    const mergeBase = await forge.host.findMergeBase(base, head);
+    if (mergeBase === null) return 'unknown';
+    try {
+      const same = await new PullRequestForge(forge).findHeadWithUpdate(
+        { head, mergeBase },
+        merged.map((pull) => pull.head),
+      );
+      return merged.find((pull) => pull.head === same)?.number ?? null;
+    } catch (error) {
+      if (!(error instanceof CodedError)) throw error;
+      mesh.warnAutoMergeProblem(forge.name, `#${number}: ${error.message}`);
+      return 'unknown';
     }
   }
 

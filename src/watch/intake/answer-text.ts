@@ -1,7 +1,7 @@
 /** What the mesh writes on the forge about a command that it does not simply carry out. `label` is the watch's label. */
 import { oneLine } from '../../base/lines.ts';
 import { sanitizeSummary } from '../../forge/text/summary.ts';
-import { planLabelOf } from '../../protocol/watch.ts';
+import { mergeLabelOf, planLabelOf } from '../../protocol/watch.ts';
 import type { Command } from '../commands/command.ts';
 import type { Answer } from './decide/facts.ts';
 
@@ -11,7 +11,8 @@ type Wording = { readonly refusal: string } | { readonly hint: string };
 export function formatAnswer(answer: Answer, { type, source }: Command, label: string): string {
   const wording = wordingOf(answer, label);
   if ('hint' in wording) return wording.hint;
-  const subject = source === 'label' ? ` for the label \`${type === 'plan' ? planLabelOf(label) : label}\`` : '';
+  const name = type === 'plan' ? planLabelOf(label) : type === 'merge' ? mergeLabelOf(label) : label;
+  const subject = source === 'label' ? ` for the label \`${name}\`` : '';
   return `**issue-mesh** did not ${type === 'merge' ? 'merge anything' : 'start work'}${subject}, because ${wording.refusal}.`;
 }
 
@@ -62,6 +63,15 @@ function wordingOf(answer: Answer, label: string): Wording {
       };
     case 'merge-fork':
       return { refusal: 'this pull request comes from a fork. Merge the pull request yourself' };
+    case 'merge-label-misplaced':
+      return {
+        refusal:
+          'that label works only on a pull request that a bot has opened. To merge another pull request, comment `/peer merge` on it. On Gitea, an account is a bot only after `peer watch --allow-bot`',
+      };
+    case 'merge-label-of-other-bot':
+      return {
+        refusal: 'a bot may add that label only to its own pull requests. Remove the label, and add it yourself',
+      };
     case 'merge-own-checks':
       return { refusal: 'this pull request changes the checks that issue-mesh runs. Merge the pull request yourself' };
     case 'was-closed':

@@ -4,7 +4,14 @@ import { type RepositoryName, slugOf } from '../../forge/names.ts';
 import { resolveOtherRepositories } from '../../forge/other-repositories.ts';
 import type { ForgeRepository, ForgeServer } from '../../forge/server.ts';
 import { wallMs } from '../../protocol/values/ids.ts';
-import { defaultLabel, excessBytesOf, planLabelOf, serverHashOf, type Watch } from '../../protocol/watch.ts';
+import {
+  defaultLabel,
+  excessBytesOf,
+  mergeLabelOf,
+  planLabelOf,
+  serverHashOf,
+  type Watch,
+} from '../../protocol/watch.ts';
 import { changeRestriction } from '../commands/restriction.ts';
 import { requireWriteAccess, Writers } from '../commands/writers.ts';
 import { listLabelledIssues } from '../labelled-issues.ts';
@@ -96,6 +103,10 @@ export async function prepareWatch(
   // Keep all validation above this point, because `ensureLabel` may change the repository.
   const notes = await ensureLabel(forge, effectiveLabel, 'Starts work on an issue');
   notes.push(...(await ensureLabel(forge, planLabelOf(effectiveLabel), 'Starts work with a plan to approve')));
+  if (bots?.length)
+    notes.push(
+      ...(await ensureLabel(forge, mergeLabelOf(effectiveLabel), 'Merges a bot’s update if it passes untouched')),
+    );
   if (ignoredChecks?.length)
     notes.push(...(await findRequiredNotes(forge, watch.base ?? info.defaultBranch, ignoredChecks)));
   if (people?.length) notes.push(...(await listRestrictionNotes(forge, people)));
@@ -151,9 +162,15 @@ async function resolveBot({ server, tracker }: ForgeRepository, input: string): 
   const login = input.replace(/^@/, '');
   for (const username of [login, `${login}[bot]`]) {
     const account = await tracker.findAccount(username);
-    if (account?.isBot) return { login: account.login, id: account.id };
+    if (account === null || !(account.isBot || server.lacksBotAccounts)) continue;
+    // The agents' commits would count as the bot's.
+    if (!account.isBot && account.login === (await server.fetchLoginName()))
+      throw invalidError(`${login} is the account that issue-mesh uses`, 'give the bot an account of its own');
+    return { login: account.login, id: account.id };
   }
-  const fix = 'people need no permission here, only write access to the repository';
+  const fix = server.lacksBotAccounts
+    ? 'check --allow-bot'
+    : 'people need no permission here, only write access to the repository';
   throw invalidError(`${server.name} has no bot ${login}`, fix);
 }
 

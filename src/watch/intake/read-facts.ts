@@ -4,6 +4,7 @@ import type { Pull } from '../../forge/reviews.ts';
 import { isByMesh } from '../../forge/text/replies.ts';
 import { issueKey, pullKeyPrefix } from '../../protocol/values/task-key.ts';
 import { isClosedByOwnMerge } from '../blocked/blocked-issues.ts';
+import { findBotAuthor } from '../commands/bots.ts';
 import { afterExpiry } from '../commands/horizon.ts';
 import { restrictedUntil } from '../commands/restriction.ts';
 import type { Timeline } from '../commands/timeline.ts';
@@ -144,7 +145,11 @@ async function lookUp(
   }
 }
 
-export async function readPullState({ forge }: Sources, number: number, { followed }: MeshPulls): Promise<PullState> {
+export async function readPullState(
+  { forge, watch }: Sources,
+  number: number,
+  { followed }: MeshPulls,
+): Promise<PullState> {
   const status = followed.find((pull) => pull.number === number)?.lastStatus;
   const ended = { isInFork: false, pushObstacle: null };
   // A merge is final.
@@ -157,6 +162,7 @@ export async function readPullState({ forge }: Sources, number: number, { follow
       endedAt: pull.endedAt,
       isInFork: pull.fork !== null,
       pushObstacle: findPushObstacle(pull),
+      botAuthor: findBotAuthor(pull, watch()),
       ...(!followed.some((own) => own.number === number) &&
         (await isOfOtherMesh(forge, pull)) && { isOfOtherMesh: true }),
     };

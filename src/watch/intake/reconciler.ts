@@ -7,20 +7,23 @@
  * no request. If it has something to do, the comments are read from the forge, and only a second decision is carried out.
  */
 import { isTransient } from '../../base/retry.ts';
-import { ForgeError, nullIfNotFound } from '../../forge/errors.ts';
+import { ForgeError, nullIfInaccessible, nullIfNotFound } from '../../forge/errors.ts';
 import { isSameRepository } from '../../forge/names.ts';
 import { isBlockedComment, progressMarker } from '../../forge/text/marker.ts';
 import type { Comment } from '../../forge/tracker.ts';
 import type { WallMs } from '../../protocol/values/ids.ts';
 import { pullKeyPrefix } from '../../protocol/values/task-key.ts';
+import { hasLabel, mergeLabelOf } from '../../protocol/watch.ts';
 import type { Reason } from '../../view/reason.ts';
-import { maxCommandAgeMs } from '../commands/horizon.ts';
+import { feedStartOf, maxCommandAgeMs } from '../commands/horizon.ts';
 import type { ExpiredPull, TrackedPull } from '../follow-up/pull-mesh.ts';
 import { findLabelTime, listLabelledIssues } from '../labelled-issues.ts';
 import { type Action, hasFreeSlot } from './decide/facts.ts';
 import type { Performer } from './performer.ts';
 import { findExpiry, listPulls, type MeshPulls, readDecision, readMeshFacts, readSlots } from './read-facts.ts';
 import type { Sources } from './sources.ts';
+
+const dayMs = 24 * 3_600_000;
 
 interface Look {
   /** What the last decision was made from. Null if the issue must be decided again. */
@@ -40,7 +43,10 @@ export class Reconciler {
   readonly #mentioned = new Set<number>();
   /** When a person last asked the mesh to follow or merge somebody else's pull request. */
   readonly #adoptedAt = new Map<number, WallMs>();
-  #hasScanned = false;
+  /** The open pull requests that have the merge label. */
+  readonly #withMergeLabel = new Set<number>();
+  /** Null until the labelled issues and pull requests have been read. */
+  #reconciledAt: WallMs | null = null;
 
   constructor(sources: Sources, performer: Performer) {
     this.#sources = sources;
@@ -57,8 +63,13 @@ export class Reconciler {
 
   /** Looks at what has changed. Returns false if the forge has failed for an issue, which the next poll then repeats. */
   async reconcile(): Promise<boolean> {
-    const { mesh, watch, histories } = this.#sources;
-    if (!this.#hasScanned) await this.#scanLabelledIssues();
+    const { mesh, watch, histories, now } = this.#sources;
+    // Another PC may have polled for longer than the feeds go back.
+    if (this.#reconciledAt === null || now() - this.#reconciledAt >= maxCommandAgeMs) {
+      await this.#scanLabelledIssues();
+      await this.#scanLabelledPulls();
+    }
+    this.#reconciledAt = now();
     for (const issue of this.#mentioned) {
       await nullIfNotFound(histories.reread(issue));
       this.#mentioned.delete(issue);
@@ -97,9 +108,9 @@ export class Reconciler {
     }
   }
 
-  /** An issue may wait for a blocker or a slot for longer than the feeds go back. */
+  /** An issue may wait for a blocker or a slot for longer than the feeds go back, and a pull request for its merge. */
   isWaiting(issue: number): boolean {
-    return isHeld(this.#looks.get(issue));
+    return isHeld(this.#looks.get(issue)) || this.#withMergeLabel.has(issue);
   }
 
   countQueued(): number {
@@ -109,7 +120,9 @@ export class Reconciler {
   /** Returns other people's pull requests that the mesh follows, including those that a person has since stopped. */
   listAdoptedPulls(): readonly TrackedPull[] {
     const { mesh, watch, horizon } = this.#sources;
-    const adopted = [...this.#adoptedAt].filter(([, askedAt]) => askedAt >= horizon().at);
+    const adopted = [...this.#adoptedAt].filter(
+      ([number, askedAt]) => askedAt >= horizon().at || this.#withMergeLabel.has(number),
+    );
     const expired = adopted.length === 0 ? [] : mesh.listExpiredPulls(watch());
     return adopted.map(([number, askedAt]) => ({
       number,
@@ -124,7 +137,8 @@ export class Reconciler {
   listExpiredPulls(): readonly ExpiredPull[] {
     const { mesh, watch, now } = this.#sources;
     const adopted = [...this.#adoptedAt].map(([number, at]) => ({ number, expiredAt: at + maxCommandAgeMs }));
-    const isFollowed = (pull: number) => adopted.some(({ number, expiredAt }) => number === pull && expiredAt >= now());
+    const isFollowed = (pull: number) =>
+      this.#withMergeLabel.has(pull) || adopted.some(({ number, expiredAt }) => number === pull && expiredAt >= now());
     return [...mesh.listExpiredPulls(watch()), ...adopted].filter(({ number }) => !isFollowed(number));
   }
 
@@ -140,7 +154,18 @@ export class Reconciler {
       await families.lookForRecord(comments);
       if (comments.some(({ body }) => isBlockedComment(body))) this.notice([{ issue: number }]);
     }
-    this.#hasScanned = true;
+  }
+
+  /** A merge label may be older than the feeds. */
+  async #scanLabelledPulls(): Promise<void> {
+    const { forge, watch, histories, now } = this.#sources;
+    const feedStart = feedStartOf(watch(), now());
+    if (feedStart === watch().since) return;
+    for (const { number, labels, openedAt } of (await nullIfInaccessible(forge.reviews.listOpenPulls())) ?? []) {
+      if (openedAt > feedStart || !hasLabel(labels, mergeLabelOf(watch().label))) continue;
+      await nullIfNotFound(histories.reread(number, true));
+      this.notice([{ issue: number }]);
+    }
   }
 
   /** The oldest request starts first. An issue that is new to this PC counts from its last label or comment. */
@@ -159,7 +184,10 @@ export class Reconciler {
     const facts = readMeshFacts(this.#sources, number, histories.get(number).isPull, pulls);
     const versions = [number, facts.sharedPull ?? []].flat().map((one) => histories.versionOf(one));
     const { bots, maxOpen, from, liftedAt } = watch();
-    return JSON.stringify([facts, versions, bots, maxOpen, from, liftedAt]);
+    // No event says that a pull request has ended, so one with an old merge label is read once a day.
+    const isOld = this.#withMergeLabel.has(number) && (this.#adoptedAt.get(number) ?? 0) < this.#sources.horizon().at;
+    const day = isOld ? Math.floor(this.#sources.now() / dayMs) : null;
+    return JSON.stringify([facts, versions, bots, maxOpen, from, liftedAt, day]);
   }
 
   async #tryToLook(number: number, pulls: MeshPulls, mayTakeSlot = false): Promise<boolean> {
@@ -210,6 +238,8 @@ export class Reconciler {
         wantsSlot: true,
       });
     this.#updateAdoption(number, adoptedAt);
+    if (decision.hasMergeLabel) this.#withMergeLabel.add(number);
+    else this.#withMergeLabel.delete(number);
     let isSettled = true;
     for (const action of decision.actions.filter(isNew))
       isSettled = (await this.#performer.perform(number, isPull, action)) && isSettled;

@@ -2,6 +2,7 @@ import type { ForgeRepository } from '../../forge/server.ts';
 import type { WallMs } from '../../protocol/values/ids.ts';
 import type { Watch } from '../../protocol/watch.ts';
 import { Blockers } from '../blocked/blocked-issues.ts';
+import { isAllowedBot } from '../commands/bots.ts';
 import { Histories } from '../commands/histories.ts';
 import { findHorizon, type Horizon } from '../commands/horizon.ts';
 import { TimelineReader } from '../commands/read-timeline.ts';
@@ -32,7 +33,11 @@ export function openSources(
   watch: () => Watch,
 ): Sources {
   const forge = withOwnAccounts(repository, watch);
-  const writers = new Writers(forge, now);
+  const writers = new Writers(
+    forge,
+    now,
+    (login) => forge.server.lacksBotAccounts === true && isAllowedBot(watch(), login),
+  );
   const isTrusted = trustOf(forge, writers, watch);
   return {
     forge,

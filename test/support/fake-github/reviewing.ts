@@ -24,13 +24,19 @@ export const reviewing: Readonly<Record<string, Operation>> = {
       return page(call, commits, (sha) => call.shapes.pullCommit(call.repository, sha));
     }),
   'repos/list-activities': ({ repository, query, shapes }) => {
-    const pushes = repository.pulls.flatMap(({ head, pushes }) => (`refs/heads/${head}` === query.ref ? pushes : []));
-    const activities = pushes.map(({ commit, at }, index) =>
+    const pushes = repository.pulls.flatMap(({ head, author, pushes }) =>
+      `refs/heads/${head}` === query.ref
+        ? pushes.map((push, index) => ({ ...push, by: index === 0 ? author : undefined }))
+        : [],
+    );
+    const activities = pushes.map(({ commit, at, by }, index) =>
       fill(shapes.description, 'activity', {
         ref: query.ref,
         before: pushes[index - 1]?.commit ?? '0'.repeat(40),
         after: commit,
         timestamp: at,
+        // The fake knows only who has pushed the first commit.
+        actor: by === undefined ? null : fill(shapes.description, 'nullable-simple-user', accountOf(by)),
         activity_type: index === 0 ? 'branch_creation' : 'push',
       }),
     );

@@ -8,6 +8,7 @@ import type { OpenPull } from '../open-pull.ts';
 import type { FollowUpTask } from '../pull-mesh.ts';
 import { type FollowUpContext, type FollowUpNeed, findNeed } from '../pull-to-task.ts';
 import { isAdmitted } from './admission.ts';
+import { findRetryTime } from './bot-updates.ts';
 import { hasEditedRequest, hasOldText, wasWithdrawn } from './posts.ts';
 import type { PlanInput } from './state.ts';
 
@@ -26,7 +27,8 @@ export function buildFollowUpContext(input: PlanInput): FollowUpContext {
     let key = wasStopped(firstKey) ? addTimestampToKey(firstKey, resumeTime) : firstKey;
     for (const task of tasks.toSorted((a, b) => (a.endedAt ?? 0) - (b.endedAt ?? 0)))
       if (task.key === key && task.endedAt && isOutdated(task)) key = addTimestampToKey(firstKey, task.endedAt);
-    return key;
+    const retriedAt = findRetryTime(input, key);
+    return retriedAt === null ? key : addTimestampToKey(firstKey, retriedAt);
   };
   const hasAnswered = (task: FollowUpTask, id: number): boolean =>
     task.answeredCommentIds.includes(id) && !pull.posts.some((post) => post.id === id && hasOldText(task, post));

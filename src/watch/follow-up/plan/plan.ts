@@ -12,6 +12,7 @@ import {
   maxRepliesPerThread,
   toPullSource,
 } from '../pull-to-task.ts';
+import { gateRepair, planRebaseComment } from './bot-updates.ts';
 import { planAfterQueueRemoval, triageFailedChecks } from './checks.ts';
 import { planColleagueComment } from './colleagues.ts';
 import { buildFollowUpContext, findWaitingRequest, isHeadTrusted, withoutHandledComments } from './context.ts';
@@ -64,6 +65,7 @@ function planWork(input: PlanInput, decision: MergeDecision): PullStep | null {
       ? planCancel(input)
       : (planWithdrawal(input) ?? planRemarkNote(input) ?? planColleagueComment(input))) ??
     planRequirementComment(input) ??
+    planRebaseComment(input) ??
     planMerge(input, decision) ??
     (input.isMergeOnly ? null : planFollowUp(input, buildFollowUpContext(input)));
   if (step !== null && step.type !== 'wait') return step;
@@ -174,6 +176,9 @@ function planStepForNeed(input: PlanInput, need: FollowUpNeed): PullStep | null 
   // A new commit would remove the pull request from the merge queue. Only a reviewer's request for changes justifies
   // that.
   if (input.queueState.type === 'queued') return null;
+  if (input.pull.isEmpty) return null;
+  const gate = gateRepair(input);
+  if (gate !== 'allowed') return gate;
   if (need.kind === 'conflict' || need.recheckReport !== undefined) return planSubmit(input, need);
   const triageResult = triageFailedChecks(input, need);
   return triageResult?.type === 'fixable' ? planSubmit(input, triageResult.need, triageResult.failures) : triageResult;

@@ -92,6 +92,8 @@ export interface PullQueryResults {
     | { readonly type: 'kept' }
     | { readonly type: 'undone'; readonly path: string }
     | { readonly type: 'unknown'; readonly isTransient: boolean };
+  /** A merged pull request from the same branch that has made the same change. */
+  readonly sameUpdate: number | 'unknown' | null;
   readonly isHeadLongLived: boolean;
   /** The merged or closed pull request from the base branch. Null if there is an open one, or the branch is long-lived. */
   readonly endedBasePull: number | null;
@@ -160,6 +162,8 @@ export interface PullCache {
   readonly base?: string;
   /** The head commit, and when it was first seen. */
   readonly head: { readonly commit: string; readonly since: WallMs } | null;
+  /** When this PC first saw that the head has a conflict. */
+  readonly conflictSince?: WallMs | undefined;
   readonly queryResults: { readonly [Topic in keyof PullQueryResults]?: CachedResult<PullQueryResults[Topic]> };
   /** The forge has not merged or updated this head, first at `since` and last `at`. It may have given no reason. */
   readonly refusal?: {
@@ -179,11 +183,18 @@ export const emptyPullCache: PullCache = { pollCount: 0, head: null, queryResult
  */
 const maxRecordedActions = 1_000;
 
-export const recordPoll = (cache: PullCache, { head: commit, base }: OpenPull, now: WallMs): PullCache => ({
+export const recordPoll = (
+  cache: PullCache,
+  { head: commit, base, isMergeable }: OpenPull,
+  now: WallMs,
+): PullCache => ({
   ...cache,
   base,
   queryResults: cache.base === base ? cache.queryResults : {},
   pollCount: cache.pollCount + 1,
+  conflictSince:
+    (cache.head?.commit === commit && isMergeable !== true ? cache.conflictSince : undefined) ??
+    (isMergeable === false ? now : undefined),
   head: cache.head?.commit === commit ? cache.head : { commit, since: now },
 });
 

@@ -1,6 +1,6 @@
 /** What people want of one pull request. */
 import type { WallMs } from '../../../protocol/values/ids.ts';
-import type { Command } from '../../commands/command.ts';
+import { type Command, isMergeLabel } from '../../commands/command.ts';
 import type { Horizon } from '../../commands/horizon.ts';
 import { type Restriction, restrictedUntil } from '../../commands/restriction.ts';
 import type { ForbiddenCommand } from '../../commands/timeline.ts';
@@ -11,7 +11,7 @@ export interface PullWish {
   /** If set, the mesh starts nothing and merges nothing. */
   readonly isStopped: boolean;
   /**
-   * Set if only a `/peer merge` stands, after a stop or on somebody else's pull request. The mesh then tests and merges.
+   * Set if only a `/peer merge` or the merge label stands, after a stop or on somebody else's pull request. The mesh then tests and merges.
    * No agent runs, and no comment is a request.
    */
   readonly isMergeOnly: boolean;
@@ -26,6 +26,12 @@ export interface PullWish {
   readonly restriction: Restriction;
   /** The last `/peer` by a person who may start agents. See `admission.ts`. */
   readonly goAhead: Pick<Command, 'at' | 'comment'> | null;
+  /** The bot that has opened the pull request. */
+  readonly bot: string | null;
+  /** The event that has set the merge label, if that label is there and may be. */
+  readonly mergeLabel: Pick<Command, 'at' | 'by'> | null;
+  /** Whether the pull request is a bot's, and has had the merge label at any time. */
+  readonly hadMergeLabel: boolean;
   /** The comments whose command the mesh has answered or refused, or that may ask another mesh for a merge. */
   readonly answeredIds: readonly number[];
   /** The comments whose command is older than the horizon. */
@@ -41,11 +47,15 @@ export const runningWish: PullWish = {
   askedAt: null,
   restriction: {},
   goAhead: null,
+  bot: null,
+  mergeLabel: null,
+  hadMergeLabel: false,
   answeredIds: [],
   expiredIds: [],
 };
 
-interface WishFacts {
+interface WishFacts extends Pick<PullWish, 'bot'> {
+  readonly mergeLabel: Command | null;
   readonly tracked: TrackedPull;
   /** The commands on the pull request and its issue, and what they say. */
   readonly commands: readonly Command[];
@@ -61,10 +71,12 @@ interface WishFacts {
 }
 
 export function toPullWish(facts: WishFacts): PullWish {
-  const { tracked, commands, own, wish, refusedIds, horizon, restriction, unlisted } = facts;
+  const { tracked, commands, own, wish, refusedIds, horizon, restriction, unlisted, bot, mergeLabel } = facts;
   const pending = wish.standing.filter(({ at, answer }) => at >= horizon.at && answer === undefined);
   const runsAgents = tracked.task === null ? pending.some(isStart) : !wish.isStopped;
-  const wantsMerge = pending.some(({ type, issue }) => type === 'merge' && issue === tracked.number);
+  const wantsMerge =
+    pending.some((one) => one.type === 'merge' && !isMergeLabel(one) && one.issue === tracked.number) ||
+    (mergeLabel !== null && wish.standing.includes(mergeLabel));
   const stop = own.isStopped && own.lastStop?.answer === undefined ? own.lastStop : null;
   const idsOf = (some: readonly Command[]): readonly number[] =>
     some.flatMap(({ source, comment }) => (source === 'comment' ? (comment ?? []) : []));
@@ -81,6 +93,9 @@ export function toPullWish(facts: WishFacts): PullWish {
     askedAt: (wish.startedAt ?? 0) >= horizon.at ? wish.startedAt : null,
     restriction,
     goAhead: commands.findLast(isGoAhead) ?? null,
+    bot,
+    mergeLabel,
+    hadMergeLabel: bot !== null && commands.some(isMergeLabel),
     answeredIds: [
       ...idsOf(commands.filter(({ answer }) => answer !== undefined)),
       ...idsOf(unlisted.filter(({ type }) => type === 'merge')),

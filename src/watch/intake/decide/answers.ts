@@ -1,5 +1,5 @@
 /** The commands that start and stop nothing wherever they stand. Each gets an answer or a reaction. */
-import type { Command } from '../../commands/command.ts';
+import { type Command, isMergeLabel } from '../../commands/command.ts';
 import { hasEndedBefore } from '../../tasks/rounds.ts';
 import { type Action, answer, type Facts, isPending } from './facts.ts';
 
@@ -19,5 +19,8 @@ export const ignoreForbidden = ({ timeline, rounds, horizon }: Facts): readonly 
   timeline.forbidden.flatMap((command) => {
     const isRequest = command.type === 'start' || command.type === 'plan';
     const isMoot = isRequest && rounds.some((round) => !hasEndedBefore(command.at, round));
-    return command.at < horizon.at || isMoot || command.type === 'drop-plan' ? [] : { type: 'ignore', command };
+    if (command.at < horizon.at || isMoot || command.type === 'drop-plan' || command.type === 'drop-merge') return [];
+    // Without a record, the label would count once its author has write access. No stranger can add a label.
+    const needsRecord = isMergeLabel(command) && !command.isSilent && !command.by?.isBot;
+    return needsRecord ? answer(command, { type: 'problem', problem: command.refusal }) : { type: 'ignore', command };
   });

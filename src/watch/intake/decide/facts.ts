@@ -1,7 +1,7 @@
 /** What `decideIssue` and `decidePull` know, and what they return. Everything in this folder is pure. */
 import type { WallMs } from '../../../protocol/values/ids.ts';
 import type { Reason } from '../../../view/reason.ts';
-import type { Command } from '../../commands/command.ts';
+import { type Command, isMergeLabel } from '../../commands/command.ts';
 import type { Horizon } from '../../commands/horizon.ts';
 import type { ForbiddenCommand, Timeline } from '../../commands/timeline.ts';
 import type { ExpiredPull, TrackedPull } from '../../follow-up/pull-mesh.ts';
@@ -14,6 +14,8 @@ export interface PullState {
   readonly isInFork: boolean;
   /** Why the mesh cannot push to its branch. */
   readonly pushObstacle: string | null;
+  /** The bot that has opened it, if any. */
+  readonly botAuthor?: string | null;
   /** Set if a colleague's mesh has opened it. Only a watch with `--only-from` can tell. */
   readonly isOfOtherMesh?: true;
 }
@@ -76,6 +78,7 @@ export interface PullFacts extends Facts {
 export type Answer =
   | { readonly type: 'unclear' | 'no-plan' | 'missed' | 'at-work' | 'was-closed' | 'parts-run' | 'words-for-parts' }
   | { readonly type: 'below-mail' | 'label-removed' | 'merge-fork' | 'merge-own-checks' }
+  | { readonly type: 'merge-label-misplaced' | 'merge-label-of-other-bot' }
   | { readonly type: 'merge-on-issue'; readonly pull: number | null }
   | { readonly type: 'pull-is-open' | 'pull-expired' | 'plan-beside-pull'; readonly pull: number }
   | { readonly type: 'pull-ended'; readonly pull: number; readonly state: 'merged' | 'closed' }
@@ -116,6 +119,8 @@ export interface Decision {
   readonly takesSlot?: true;
   /** Set for somebody else's pull request: when a person last asked the mesh to follow or to merge it. */
   readonly adoptedAt?: WallMs;
+  /** Set for an open pull request with the merge label, which the mesh follows without a time limit. */
+  readonly hasMergeLabel?: true;
 }
 
 export const isQuery = (result: object): result is Query => 'topic' in result;
@@ -128,9 +133,9 @@ const maxCourtesyAgeMs = 24 * 3_600_000;
 export const isRecent = ({ at }: Command, { now, horizon }: Facts): boolean =>
   at >= horizon.at && now - at <= maxCourtesyAgeMs;
 
-/** Whether the command may still start or approve something. */
+/** Whether the command may still start or approve something. The merge label does not expire. */
 export const isPending = (command: Command, { horizon }: Facts): boolean =>
-  command.answer === undefined && command.at >= horizon.at;
+  command.answer === undefined && (command.at >= horizon.at || isMergeLabel(command));
 
 /** Whether the command was given while the watch had `--only-from`. A stop that ends nothing then gets no answer. */
 export const wasRestrictedAt = ({ at }: Command, { restrictedUntil = 0 }: Facts): boolean => at < restrictedUntil;

@@ -14,7 +14,7 @@ import { wallMs } from '../../../protocol/values/ids.ts';
 import { hasLabel, hasPlanLabel } from '../../../protocol/watch.ts';
 import type { Reason } from '../../../view/reason.ts';
 import { toQueueNotice } from '../../blocked/wait-notice.ts';
-import type { Command } from '../../commands/command.ts';
+import { type Command, isMergeLabel } from '../../commands/command.ts';
 import { findWish, type Wish } from '../../commands/wish.ts';
 import { hasEndedBefore, type IssueRound, latestOf } from '../../tasks/rounds.ts';
 import { answerUnclear, ignoreForbidden } from './answers.ts';
@@ -147,7 +147,14 @@ function endedAtStop(round: IssueRound, stop: Command | null): IssueRound {
 const answerMerges = (commands: readonly Command[], facts: IssueFacts): readonly Action[] =>
   commands
     .filter((command) => command.type === 'merge' && command.issue === facts.number && isPending(command, facts))
-    .map((command) => answer(command, { type: 'merge-on-issue', pull: facts.followedPulls.at(-1) ?? null }));
+    .map((command) =>
+      answer(
+        command,
+        isMergeLabel(command)
+          ? { type: 'merge-label-misplaced' }
+          : { type: 'merge-on-issue', pull: facts.followedPulls.at(-1) ?? null },
+      ),
+    );
 
 /** Says why nothing starts. */
 function explainRest({ lastStop, isStopped, standing }: Wish, facts: IssueFacts): Reason {

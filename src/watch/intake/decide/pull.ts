@@ -2,9 +2,11 @@
  * The rules for the commands on a pull request. `decidePull` answers them, and says whether the mesh takes on somebody
  * else's pull request. The follower reads the same timeline, and starts, stops and merges.
  */
+import { wallMs } from '../../../protocol/values/ids.ts';
 import type { Reason } from '../../../view/reason.ts';
-import type { Command } from '../../commands/command.ts';
+import { type Command, isMergeLabel } from '../../commands/command.ts';
 import { isMergeCommand } from '../../commands/grammar.ts';
+import { findMergeLabel, mayCarryMergeLabel } from '../../commands/merge-label.ts';
 import { findWish, type Wish } from '../../commands/wish.ts';
 import { hasNote, isInstructionDuring } from '../../tasks/rounds.ts';
 import { answerUnclear, ignoreForbidden } from './answers.ts';
@@ -49,7 +51,13 @@ function decideCommands(facts: PullFacts): Decision | Query {
     if (requests.length > 0 || stop?.source === 'comment') return { topic: 'pull', pull: facts.number };
     return { actions: others, reason: explain(wish, [], facts) };
   }
-  const accepted = requests.filter((request) => pull.state === 'open' && findObstacle(request, pull, facts) === null);
+  const label = findMergeLabel(facts.timeline);
+  const accepted = requests.filter(
+    (request) =>
+      pull.state === 'open' &&
+      findObstacle(request, pull, facts) === null &&
+      (request === label || !isMergeLabel(request)),
+  );
   const isFollowed = pull.state === 'open' && (facts.own !== null || accepted.length > 0);
   const actions = [
     ...requests.filter((request) => wish.standing.includes(request)).flatMap((one) => planRequest(one, pull, facts)),
@@ -57,12 +65,16 @@ function decideCommands(facts: PullFacts): Decision | Query {
     ...others,
   ];
   // The follower must see the end of a pull request, to cancel its tasks and to tell the other PCs.
-  const adoptedAt = requests.findLast(
+  const adopting = requests.filter(
     (request) => wasOpenAt(pull, request.at) && findObstacle(request, pull, facts) === null,
-  )?.at;
+  );
+  const hasMergeLabel = label !== null && adopting.includes(label);
+  // A merge label may be older than the horizon by the time the pull request ends.
+  const adoptedAt = hasMergeLabel && pull.endedAt !== null ? wallMs(pull.endedAt) : adopting.at(-1)?.at;
   const reason: Reason =
     pull.state === 'open' ? explain(wish, accepted, facts) : { type: 'pull-ended', state: pull.state };
-  return { actions, reason, ...(facts.own === null && adoptedAt !== undefined && { adoptedAt }) };
+  if (facts.own !== null || adoptedAt === undefined) return { actions, reason };
+  return { actions, reason, adoptedAt, ...(hasMergeLabel && pull.state === 'open' && { hasMergeLabel }) };
 }
 
 /** The follower records the stops that end its work. */
@@ -72,11 +84,14 @@ function planStop(stop: Command, isFollowed: boolean, facts: PullFacts): readonl
   return [needsAnswer ? { type: 'record-stop', command: stop, hasEffect: false } : { type: 'accept', command: stop }];
 }
 
-function findObstacle({ type, at }: Command, pull: PullState, { number, own }: PullFacts): Answer | null {
+function findObstacle(request: Command, pull: PullState, { number, own }: PullFacts): Answer | null {
+  const { type, at } = request;
   if (pull.state !== 'open')
     return wasOpenAt(pull, at) ? null : { type: 'pull-ended', pull: number, state: pull.state };
   if (type === 'start') return pull.pushObstacle === null ? null : { type: 'problem', problem: pull.pushObstacle };
   if (pull.isInFork) return { type: 'merge-fork' };
+  if (isMergeLabel(request) && !mayCarryMergeLabel(request, pull.botAuthor ?? null))
+    return { type: pull.botAuthor ? 'merge-label-of-other-bot' : 'merge-label-misplaced' };
   return own?.needsPerson ? { type: 'merge-own-checks' } : null;
 }
 
@@ -85,7 +100,7 @@ function planRequest(request: Command, pull: PullState, facts: PullFacts): reado
   if (obstacle !== null) return [answer(request, obstacle)];
   if (pull.state !== 'open') return [];
   // The follower says why a `/peer merge` with other words does not count.
-  if (request.type === 'merge' && !isMergeCommand(request.text)) return [];
+  if (request.type === 'merge' && !isMergeLabel(request) && !isMergeCommand(request.text)) return [];
   const isNote = facts.rounds.some(
     (round) => round.endedAt === null && isInstructionDuring(request, round) && !hasNote(round, request),
   );
@@ -99,7 +114,7 @@ function explain({ lastStop, isStopped, standing }: Wish, accepted: readonly Com
   const merge = types.includes('merge') ? 'requested' : isByHand ? 'by-hand' : 'possible';
   const runsAgents = types.includes('start') || (own !== null && !isStopped);
   if (runsAgents || merge === 'requested') return { type: 'followed', isMergeOnly: !runsAgents, merge };
-  const request = standing.findLast(isRequest);
+  const request = standing.findLast((one) => isRequest(one) && (!isMergeLabel(one) || one.answer !== undefined));
   if (request?.answer !== undefined) return { type: 'answered', ...factsOf(request), answer: request.answer };
   if (request !== undefined)
     return request.at < horizon.at

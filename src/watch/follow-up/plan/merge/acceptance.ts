@@ -5,7 +5,7 @@
 import { createHash } from 'node:crypto';
 import type { Warning } from '../../../../view/merge-reason.ts';
 import type { Notice, PlanInput } from '../state.ts';
-import { type Approval, type ApprovalState, findMergeCommand } from './approval.ts';
+import { type Approval, type ApprovalState, findMergeCommand, isStanding } from './approval.ts';
 
 export interface KeyedWarning {
   readonly warning: Warning;
@@ -35,7 +35,7 @@ export const areListed = ({ notices }: PlanInput, warnings: readonly KeyedWarnin
 
 /** Returns the mesh's comments that a `/peer merge` has followed. A person's approval must still stand. */
 export function listAnsweredNotices(input: PlanInput, state: ApprovalState): readonly Notice[] {
-  if (state.type !== 'given' || state.approval.type === 'implied') return [];
+  if (state.type !== 'given' || isStanding(state.approval)) return [];
   const commandId = findMergeCommand(input)?.id ?? 0;
   return input.notices.filter(({ id }) => id < commandId);
 }

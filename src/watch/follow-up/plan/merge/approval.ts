@@ -12,11 +12,22 @@ import { buildFollowUpContext, withoutHandledComments } from '../context.ts';
 import { hasReceived, listWords, wasWithdrawn } from '../posts.ts';
 import { endOf } from '../recheck.ts';
 import { type PlanInput, type PullQuery, queryIfStale } from '../state.ts';
-import { findHeadAt, gitRetryMs, isBefore, isPushListLagging, planPushesQuery, traceRepairs } from './heads.ts';
+import {
+  findHeadAt,
+  gitRetryMs,
+  isBefore,
+  isPushedByBot,
+  isPushListLagging,
+  planPushesQuery,
+  traceRepairs,
+} from './heads.ts';
 
 export interface Approval {
-  /** `command` is `/peer merge`. With `--auto-merge`, one is `implied` from the opening on if the branch requires only checks. */
-  readonly type: 'command' | 'review' | 'implied';
+  /**
+   * `command` is `/peer merge`, and `label` is `peer:merge`. With `--auto-merge`, one is `implied` from the opening on if
+   * the branch requires only checks.
+   */
+  readonly type: 'command' | 'review' | 'implied' | 'label';
   readonly id: number;
   readonly at: WallMs;
   readonly by?: string;
@@ -35,6 +46,9 @@ export type ApprovalState =
 /** Also returns an approval that has ended. */
 export const approvalOf = (state: ApprovalState | undefined): Approval | undefined =>
   state !== undefined && 'approval' in state ? state.approval : undefined;
+
+/** A standing approval does not show that anybody has looked at the pull request, so it accepts no warning. */
+export const isStanding = ({ type }: Approval): boolean => type === 'implied' || type === 'label';
 
 export const listDecisions = ({ pull, writers }: PlanInput, verdict: Review['verdict']): readonly Review[] =>
   pull.decisions.filter((review) => review.verdict === verdict && writers.has(review.by));
@@ -79,6 +93,21 @@ export function judgeApprovals(input: PlanInput, demand: RuleState['demand'] | n
   if (demand !== 'checks' || (state !== undefined && state.type !== 'ended')) return state ?? { type: 'missing' };
   const implied = judgeApproval(input, { type: 'implied', id: 0, at: input.pull.openedAt });
   return implied.type === 'given' ? implied : (state ?? implied);
+}
+
+/** A bot's label counts from the opening on, so that only a person can renew an approval that has ended. */
+export function findLabelApproval({ mergeLabel, mayMerge, pull }: PlanInput): Approval | undefined {
+  if (mergeLabel === null || !mayMerge) return undefined;
+  const at = mergeLabel.by?.isBot ? pull.openedAt : mergeLabel.at;
+  return { type: 'label', id: at, at };
+}
+
+/** The merge label decides if no other approval stands, for example because the bot has pushed since a `/peer merge`. */
+export function withLabelApproval(input: PlanInput, state: ApprovalState | PullQuery): ApprovalState | PullQuery {
+  const label = findLabelApproval(input);
+  if (label === undefined || (state.type !== 'missing' && state.type !== 'ended')) return state;
+  const judged = judgeApproval(input, label);
+  return judged.type === 'ended' && state.type === 'ended' && state.approval.at >= label.at ? state : judged;
 }
 
 /** A pull request may be closed and reopened between two polls. The mesh also asks right before it merges. */
@@ -131,6 +160,7 @@ const momentOf = ({ type, id, at }: Approval): TimelineEvent => ({ at, ...(type 
 /** An approval covers the head that the person saw, the mesh's repairs of it, and clean merges of the base branch. */
 function judgeCommits(input: PlanInput, approval: Approval): ApprovalState | PullQuery {
   if (approval.type === 'implied') return { type: 'given', approval, repairs: [] };
+  if (approval.type === 'label') return judgeBotCommits(input, approval);
   const query = planPushesQuery(input);
   if (query !== null) return query;
   const commit = approval.commit || findHeadAt(input, momentOf(approval));
@@ -141,6 +171,15 @@ function judgeCommits(input: PlanInput, approval: Approval): ApprovalState | Pul
   return mayStand
     ? { type: 'unknown' }
     : { type: 'ended', approval, reason: { type: 'newer-commit', commit: input.pull.head } };
+}
+
+/** The merge label covers all that the bot pushes, and clean merges of the base branch. It covers no repair. */
+function judgeBotCommits(input: PlanInput, approval: Approval): ApprovalState | PullQuery {
+  const isCovered = isPushedByBot(input, true);
+  if (typeof isCovered !== 'boolean') return isCovered ?? { type: 'unknown' };
+  return isCovered
+    ? { type: 'given', approval, repairs: [] }
+    : { type: 'ended', approval, reason: { type: 'not-only-bot' } };
 }
 
 /** A repair of somebody else's pull request must leave the approved change in place. */
@@ -173,6 +212,7 @@ function isAfter(post: Post, approval: Approval): boolean {
   if (approval.type === 'review' && post.reviewId === approval.id)
     return post.editedAt > approval.at + reviewCommentLagMs;
   if (post.editedAt !== approval.at) return post.editedAt > approval.at;
+  if (approval.type === 'label') return true;
   if (approval.type === 'review') return isComment(post) || post.by !== approval.by;
   return !isComment(post) || post.editedAt !== post.at || post.id > approval.id;
 }

@@ -167,6 +167,15 @@ function listRunningChecks(input: PlanInput, state: ApprovalState): readonly Ope
 const isExpected = ({ isSkipped, workflowId }: PullCheck, { pull }: PlanInput): boolean =>
   !isSkipped && (workflowId === undefined || !pull.checks.some((check) => check.workflowId === workflowId));
 
+/**
+ * A bot sets its statuses only on its own commits, and some only to report a failure, such as `renovate/artifacts`.
+ * GitHub does not say who has set a status, so the name decides there.
+ */
+function isPastBotStatus({ name, setBy, state }: PullCheck, input: PlanInput): boolean {
+  const isSetByBot = input.bot !== null && (setBy === undefined ? name.startsWith('renovate/') : setBy === input.bot);
+  return isSetByBot && (state === 'failed' || listHeads(input).at(-1)?.by !== input.bot);
+}
+
 /** Lists the checks of the previous head that have not appeared on this one. */
 function listMissingChecks(input: PlanInput, state: ApprovalState): readonly OpenCheck[] | PullQuery {
   const heads = listHeads(input);
@@ -182,6 +191,7 @@ function listMissingChecks(input: PlanInput, state: ApprovalState): readonly Ope
   if (query !== null) return query;
   const { commit, checks = [] } = input.cache.queryResults.earlierChecks?.value ?? {};
   return checks
+    .filter((earlier) => !isPastBotStatus(earlier, input))
     .filter((earlier) => isExpected(earlier, input) && !input.pull.checks.some(({ name }) => name === earlier.name))
     .map((check) => ({
       ...withKey({ type: 'check-missing', checks: [check] }, commit, check.name),

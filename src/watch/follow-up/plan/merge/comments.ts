@@ -14,6 +14,7 @@ import {
   type CommandFlaw,
   endTopicOf,
   findFlaw,
+  findLabelApproval,
   findMergeCommand,
   listMergeCommands,
 } from './approval.ts';
@@ -50,7 +51,7 @@ export const planRequirementComment = (input: PlanInput): PullAction | null =>
 /** Says once for each approval what a person must do. `isAtRest`: the mesh has nothing else to try. */
 export function planReasonComment(input: PlanInput, decision: MergeDecision, isAtRest: boolean): PullAction | null {
   const { reason } = decision;
-  const approval = approvalOf(decision.approval) ?? findMergeCommand(input);
+  const approval = approvalOf(decision.approval) ?? findMergeCommand(input) ?? findLabelApproval(input);
   const flawComment = planFlawComment(input, approval);
   if (flawComment !== null || approval === undefined || reason === null) return flawComment;
   if (decision.warnings !== undefined) return planWarningList(input, decision.warnings, approval);
@@ -85,9 +86,11 @@ function hasOlderVersionSaid({ notices }: PlanInput, { type }: MergeReason, { id
 }
 
 function isCommentDue({ cache }: PlanInput, { type }: MergeReason, approval: Approval, isAtRest: boolean): boolean {
+  // `planRequirementComment` has said all there is to say.
+  if (type === 'no-changes') return false;
   // The forge may refuse once because the base branch has just moved.
   if (type === 'merge-refused' && cache.refusal?.at === cache.refusal?.since) return false;
-  const isCommand = approval.type === 'command';
+  const isCommand = approval.type === 'command' || approval.type === 'label';
   return { always: true, 'on-command': isCommand, 'after-repairs': isCommand && isAtRest, never: false }[
     rowOf(type).comment
   ];

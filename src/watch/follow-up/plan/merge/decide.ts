@@ -9,6 +9,7 @@ import type { MergeReason } from '../../../../view/merge-reason.ts';
 import { rowOf } from '../../../../view/text/merge-table.ts';
 import { isEnded } from '../../../../view/text/task-text.ts';
 import { hasRunChecks } from '../../../../view/work.ts';
+import { isLeftToBot } from '../bot-updates.ts';
 import { findWaitingRequest } from '../context.ts';
 import { canRecheck, endOf, findOpenRecheck, isBaseTooBusy, isVerdictCurrent } from '../recheck.ts';
 import { type PlanInput, type PullQuery, queryIfStale } from '../state.ts';
@@ -22,9 +23,11 @@ import {
   findMergeCommand,
   judgeApprovals,
   listDecisions,
+  withLabelApproval,
 } from './approval.ts';
 import { findEndedBase, findLongLivedHead } from './branches.ts';
 import { isHeadSilent, judgeCi } from './ci.ts';
+import { findLabelObstacle } from './label-evidence.ts';
 import { listRequirements } from './requirements.ts';
 import { areOldFailuresAccepted, listResultWarnings, mayAcceptOldFailures } from './result-warnings.ts';
 
@@ -76,13 +79,14 @@ function applyRules(input: PlanInput): MergeDecision {
   if (objection !== null) return toDecision(objection);
   const rules = input.autoMerge === 'off' ? null : readRules(input);
   if (rules !== null && 'type' in rules) return toDecision(rules);
-  const approval = judgeApprovals(input, rules?.demand ?? null);
+  const approval = withLabelApproval(input, judgeApprovals(input, rules?.demand ?? null));
   if (approval.type === 'ask') return toDecision(approval);
   const finding =
     findChecksFileEdit(input, approval) ??
     findHold(input, approval) ??
     (approval.type === 'given' ? findEndedBase(input) : null) ??
     findResultWarnings(input, approval) ??
+    findLabelObstacle(input, approval) ??
     findQueueReason(input, approval) ??
     listRequirements(input)[0] ??
     (approval.type === 'given'
@@ -92,16 +96,23 @@ function applyRules(input: PlanInput): MergeDecision {
 }
 
 /** Returns what holds the merge, with or without an approval. */
-function findObjection(input: PlanInput): MergeReason | null {
+function findObjection(input: PlanInput): Finding {
   const { pull, work, tasks, baseTip } = input;
   if (input.isStopped) return { type: 'stopped' };
   const hasOpenStep = work !== null && !isRecheck(work.current) && !isEnded(work.current);
   if (tasks.some(({ hasEnded }) => !hasEnded) || hasOpenStep) return { type: 'agent-working' };
   if (findWaitingRequest(input) !== null) return { type: 'request-waiting' };
   if (pull.isDraft) return { type: 'draft' };
-  if (pull.isMergeable === false) return { type: 'conflict' };
+  if (pull.isMergeable === false) return explainConflict(input);
+  // An empty pull request has the failures of its base branch, or old ones. Nobody needs to fix those here.
+  if (pull.isEmpty) return { type: 'no-changes', base: pull.base };
   if (isVerdictCurrent(work, baseTip) && isHeld(input) && !mayAcceptOldFailures(input)) return { type: 'tests-failed' };
   return listDecisions(input, 'changes-requested').length > 0 ? { type: 'changes-requested' } : null;
+}
+
+function explainConflict(input: PlanInput): Finding {
+  const isLeft = isLeftToBot(input);
+  return typeof isLeft === 'boolean' ? { type: isLeft ? 'bot-rebases' : 'conflict' } : isLeft;
 }
 
 /** A pull request could otherwise choose its own checks. The mesh's agents cannot publish a change to that file. */
@@ -130,9 +141,10 @@ function findResultWarnings(input: PlanInput, approval: ApprovalState): Finding 
   return 'type' in ci ? ci : (ci.blocker ?? { type: 'warnings', warnings: [...warnings, ...ci.warnings] });
 }
 
-function findQueueReason({ queueState, work, askedAt }: PlanInput, approval: ApprovalState): Finding {
+function findQueueReason({ queueState, work, askedAt, hadMergeLabel }: PlanInput, approval: ApprovalState): Finding {
   if (queueState.type === 'none') return null;
-  if (queueState.type === 'queued') return { type: 'in-queue' };
+  if (queueState.type === 'queued')
+    return { type: hadMergeLabel && approval.type === 'missing' ? 'label-removed' : 'in-queue' };
   const lastPush = work?.steps.findLast((step) => !isRecheck(step) && hasRunChecks(step));
   const renewedAt = Math.max(approvalOf(approval)?.at ?? 0, askedAt ?? 0, endOf(lastPush));
   return renewedAt < queueState.at ? { type: 'left-queue' } : null;

@@ -49,6 +49,30 @@ export function findHeadAt(input: PlanInput, moment: TimelineEvent): CommitId | 
   return listHeads(input).findLast((push) => isBefore(push, moment))?.commit ?? first;
 }
 
+/**
+ * Whether the bot that has opened the pull request has pushed all of it. With `allowsCleanMerges`, anybody may have merged
+ * the base branch into it. Returns null if that is not known yet.
+ */
+export function isPushedByBot(input: PlanInput, allowsCleanMerges: boolean): boolean | null | PullQuery {
+  const { bot, pull, cache } = input;
+  const query = planPushesQuery(input);
+  if (query !== null) return query;
+  const listed = cache.queryResults.pushes?.value ?? [];
+  if (listed.at(-1)?.commit !== pull.head) return isPushListLagging(input) ? null : false;
+  const start = listed.findLastIndex(({ by, replacesBranch }) => by === bot && replacesBranch);
+  if (start < 0) return false;
+  const pushes = listed.slice(start);
+  if (pushes.every(({ by }) => by === bot)) return true;
+  if (!allowsCleanMerges) return false;
+  const cleanMerges = cache.queryResults.cleanMerges?.value;
+  return (
+    queryIfStale(input, 'cleanMerges', pull.head, cleanMerges ? Infinity : gitRetryMs) ??
+    (cleanMerges
+      ? pushes.every(({ by, commit }, index) => by === bot || cleanMerges.get(commit) === pushes[index - 1]?.commit)
+      : null)
+  );
+}
+
 export const hasNote = ({ history }: TaskJson): boolean => history.some(({ event }) => event === 'note');
 
 /** Returns the commit that the step has repaired, unless a person had a say in that step. */

@@ -9,7 +9,7 @@ import { findOpeningStep, hasRunChecks } from '../../../../view/work.ts';
 import { endOf, isVerdictCurrent } from '../recheck.ts';
 import type { PlanInput, PullQuery } from '../state.ts';
 import { isAccepted, type KeyedWarning, withKey } from './acceptance.ts';
-import { type ApprovalState, judgeApprovals, listDecisions } from './approval.ts';
+import { type ApprovalState, isStanding, judgeApprovals, listDecisions } from './approval.ts';
 
 /** Lists the warnings that nobody has seen or accepted. */
 export function listResultWarnings(input: PlanInput, state: ApprovalState): readonly KeyedWarning[] | PullQuery {
@@ -61,7 +61,7 @@ function findReportTime({ work }: PlanInput): number {
 /** Whether a step has left work out, and no person has approved the merge since. */
 function hasUnseenOmission({ work }: PlanInput, state: ApprovalState): boolean {
   if (state.type !== 'given') return false;
-  const unseenSteps = state.approval.type === 'implied' ? (work?.steps ?? []) : state.repairs;
+  const unseenSteps = isStanding(state.approval) ? (work?.steps ?? []) : state.repairs;
   return unseenSteps.some(({ result }) => result?.incomplete);
 }
 
@@ -73,7 +73,7 @@ function hasUnseenTestEdits(input: PlanInput, state: ApprovalState): boolean {
   if (repairs.some((result) => needsApproval(result?.oldTests) && !result?.hasSameTests)) return true;
   // A later step may not run the old tests at all. That does not undo what they have said.
   if (!needsApproval(input.work?.steps.findLast(({ result }) => result?.oldTests)?.result?.oldTests)) return false;
-  return given === null || given.approval.type === 'implied' || repairs.some((result) => !result?.verified);
+  return given === null || isStanding(given.approval) || repairs.some((result) => !result?.verified);
 }
 
 const couldNotRun = ({ result }: TaskJson): boolean =>

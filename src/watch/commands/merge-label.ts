@@ -1,0 +1,25 @@
+/** The label `peer:merge` is a standing approval for what a bot pushes to its own pull request. This file is pure. */
+import { loginOf } from '../../forge/tracker.ts';
+import { type Command, isMergeLabel } from './command.ts';
+import type { Timeline } from './timeline.ts';
+
+/** A person may set the label on any bot's pull request, and a bot only on its own. */
+export const mayCarryMergeLabel = ({ by }: Command, botAuthor: string | null): boolean =>
+  botAuthor !== null &&
+  (!by?.isBot || loginOf({ id: 0, login: by.login, isBot: botAuthor.endsWith('[bot]') }) === botAuthor);
+
+/**
+ * Returns the event that has set the label, however old it is. Returns null if the label is gone, if the mesh has refused
+ * it, or if a bot has put it back after a person removed it.
+ */
+export function findMergeLabel({ commands, forbidden }: Timeline): Command | null {
+  const events = [...commands, ...forbidden]
+    .filter((command) => isMergeLabel(command) || command.type === 'drop-merge')
+    .sort((a, b) => a.at - b.at);
+  const last = events.at(-1);
+  if (last?.type !== 'merge' || last.answer !== undefined || !commands.includes(last)) return null;
+  const isWithdrawn =
+    events.findLast((event) => !event.by?.isBot && (event.type === 'drop-merge' || commands.includes(event)))?.type ===
+    'drop-merge';
+  return isWithdrawn ? null : last;
+}

@@ -1,0 +1,49 @@
+/** Nobody looks at an update that the merge label approves. So it needs more evidence than one that a person approves. */
+
+import type { MergeReason } from '../../../../view/merge-reason.ts';
+import type { TaskJson } from '../../../../view/task-json.ts';
+import { isVerdictCurrent } from '../recheck.ts';
+import { type PlanInput, type PullQuery, queryIfStale } from '../state.ts';
+import type { ApprovalState } from './approval.ts';
+import { gitRetryMs } from './heads.ts';
+
+export function findLabelObstacle(input: PlanInput, state: ApprovalState): MergeReason | PullQuery | null {
+  if (state.type !== 'given' || state.approval.type !== 'label') return null;
+  return findRevertedUpdate(input) ?? findMissingEvidence(input);
+}
+
+/** After a revert, a bot may propose the same update again. A person who adds the label wants that. */
+function findRevertedUpdate(input: PlanInput): MergeReason | PullQuery | null {
+  if (!input.mergeLabel?.by?.isBot) return null;
+  const pull = input.cache.queryResults.sameUpdate?.value ?? null;
+  const query = queryIfStale(input, 'sameUpdate', input.pull.head, pull === 'unknown' ? gitRetryMs : Infinity);
+  if (query !== null || pull === null) return query;
+  return pull === 'unknown' ? { type: 'forge-pending' } : { type: 'update-reverted', pull };
+}
+
+function findMissingEvidence({ work, baseTip }: PlanInput): MergeReason | null {
+  const result = work?.head?.checkedBy?.result;
+  if (!result || result.verified || isBuiltWithoutTests(result)) return null;
+  // A recheck may get past a failure or a failed download. It is not worth a run after each merge to look for new tests.
+  return isVerdictCurrent(work, baseTip) || lacksTests(result) ? { type: 'update-unverified' } : null;
+}
+
+type Result = NonNullable<TaskJson['result']>;
+
+const lacksTests = ({ verified, testProblem }: Result): boolean =>
+  verified === null && (testProblem?.code ?? 'no-tests') === 'no-tests';
+
+/** The commands that the mesh detects. The name of a CI job such as `build` does not say what the job does. */
+const buildPattern = /^(?:(?:p?npm|yarn|bun) run|make) (?:build|type-?check)(?: |$)/;
+
+/** If any test has passed, the project has tests, and they do not cover what the update changes. */
+function isBuiltWithoutTests(result: Result): boolean {
+  const checks = result.checks ?? [];
+  return (
+    lacksTests(result) &&
+    checks.every(
+      (check) => check.tests === undefined && ['passed', 'no-tests', 'ci-only', 'untouched'].includes(check.result),
+    ) &&
+    checks.some((check) => check.result === 'passed' && buildPattern.test(check.command))
+  );
+}
