@@ -150,12 +150,15 @@ describe.skipIf(lacksGitea)(onGitea('twelve updates by Renovate'), () => {
     for (const { number } of renamed)
       await waitUntil(`the merge of #${number}`, async () => (await repository.pull(number)).merged);
 
-    const pulls = await repository.pulls();
+    const [pulls, clone] = [await repository.pulls(), repository.clone()];
     const branchesOf = (some: readonly GiteaPull[]) => some.map(({ head }) => head.ref).toSorted();
     expect([pulls.length, branchesOf(pulls.filter(({ merged }) => !merged))]).toEqual([12, branchesOf(buggy)]);
     const agentTasks = (await tasks()).filter((task) => !isRecheck(task));
     expect(agentTasks.map(({ continues }) => continues?.branch).toSorted()).toEqual(branchesOf([...renamed, ...buggy]));
-    const clone = repository.clone();
+    // Renovate can still replace the buggy version, because nobody else has pushed.
+    expect(pulls.find(({ merged }) => !merged)?.head.sha).toBe(
+      git(clone, 'rev-list', '-1', '--author=Renovate', `origin/${buggy[0]?.head.ref}`),
+    );
     for (const commit of git(clone, 'rev-list', '--first-parent', 'main').split('\n')) {
       git(clone, 'checkout', '--quiet', commit);
       await npm(clone, 'ci');

@@ -51,6 +51,7 @@ import { createBasePolicy, type ViewContext } from '../testing/views.ts';
 import { budgetExhaustedReason } from './agent-runs.ts';
 import { downloadAttachments } from './attachments.ts';
 import { Delivery } from './delivery.ts';
+import { isFutileMerge } from './futile-merge.ts';
 import { confirmGrant, openGrant, withoutEndedGrants } from './grant.ts';
 import type { AttemptResources, JobDeps } from './job-deps.ts';
 import { Notes } from './notes.ts';
@@ -315,6 +316,7 @@ export class JobRun {
       return { ...failedResult(outcome.reason, this.#costUsd), diedAtOnce: true };
     }
     if (outcome.type !== 'finished') return toUnfinishedResult(outcome, this.#costUsd);
+    if (await isFutileMerge(this.#job.task, workspace, outcome)) return delivery.endWithoutChanges(outcome.summary);
     const commit = await delivery.addResultTrailers(outcome);
     await saveVerdict({ ...this.#viewContext, workspace }, commit, outcome.verdict);
     await saveStrandedWork(workspace.outputDir, outcome.strandedWork);
