@@ -43,6 +43,9 @@ it.each([
   ['open 7', issueUrl],
   ['open 7 --print', issueUrl],
   ['open 8', pullRequest.url],
+  ['open 7 --repo acme/shop', issueUrl],
+  ['open --repo https://github.com/acme/shop 8', pullRequest.url],
+  ['open acme/shop#7 --repo acme/tools', issueUrl],
   [`open ${pullRequest.url}`, pullRequest.url],
   [`open ${followUp.task.id}`, pullRequest.url],
 ])('without a terminal, `peer %s` prints the address', async (line, url) => {
@@ -50,6 +53,16 @@ it.each([
   expect(await world.run(line.split(' '))).toBe(0);
   expect(world.stdout).toEqual([url]);
 });
+
+it.each(['task', 'logs', 'diff', 'checkout', 'open', 'answer', 'cancel', 'retry', 'dismiss', 'adopt'])(
+  '`peer %s 7 --repo` does not take the issue of another repository',
+  async (command) => {
+    expect(await world.run([command, '7', ...(command === 'answer' ? ['yes'] : []), '--repo', 'acme/tools'])).not.toBe(
+      0,
+    );
+    expect(world.stderr.splice(0).join()).toContain('acme/tools#7');
+  },
+);
 
 it('a task that has neither a pull request nor an issue cannot be opened, and the error says so', async () => {
   const short = prompt.task.id.slice(0, 8);

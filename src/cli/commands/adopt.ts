@@ -6,6 +6,7 @@ import { stallText } from '../../view/text/cause-text.ts';
 import { taskName } from '../../view/text/task-name.ts';
 import { hasLostMajority, isEnded } from '../../view/text/task-text.ts';
 import { type Context, clientOf } from '../context.ts';
+import { applyRepoOption, repoOption } from '../forge/repo-option.ts';
 import { resolveTaskArgument } from '../forge/resolve-task-argument.ts';
 import { parseTaskReference, taskArgumentHelp } from '../option-parsers.ts';
 import { print } from '../output/print.ts';
@@ -21,6 +22,8 @@ export function addAdoptCommand(program: Command, context: Context): void {
     .command('adopt')
     .description('continue a task after most of the PCs that store it are permanently gone')
     .argument('<id>', taskArgumentHelp, parseTaskReference)
+    .option(...repoOption)
+    .hook('preAction', applyRepoOption(context))
     .option('--yes', 'do not ask for confirmation')
     .option('--json', 'as JSON')
     .addHelpText('after', '\nExamples:\n  peer adopt 3f9a\n  peer adopt 3f9a --yes')

@@ -7,6 +7,7 @@ import { isEnded } from '../../view/text/task-text.ts';
 import { connectToMesh } from '../connection.ts';
 import type { Context } from '../context.ts';
 import { toExitReport } from '../errors.ts';
+import { applyRepoOption, repoOption } from '../forge/repo-option.ts';
 import { resolveTaskArgument } from '../forge/resolve-task-argument.ts';
 import { collectTaskReferences, taskArgumentHelp } from '../option-parsers.ts';
 import type { JsonOutput } from '../output/json-output.ts';
@@ -21,6 +22,8 @@ export function addCancelCommand(program: Command, context: Context): void {
     .command('cancel')
     .description('cancel tasks, except those whose result is already being published')
     .argument('<id...>', taskArgumentHelp, collectTaskReferences)
+    .option(...repoOption)
+    .hook('preAction', applyRepoOption(context))
     .option('--json', 'as JSON, one line for each task')
     .addHelpText('after', '\nExamples:\n  peer cancel 3f9a\n  peer cancel 12 14 15')
     .action((ids: readonly string[], flags: Flags) => forEachTask(context, ids, 'cancel', flags, cancel));
@@ -31,6 +34,8 @@ export function addDismissCommand(program: Command, context: Context): void {
     .command('dismiss')
     .description('give up on tasks that failed or asked a question, and remove them from "Needs you"')
     .argument('<id...>', taskArgumentHelp, collectTaskReferences)
+    .option(...repoOption)
+    .hook('preAction', applyRepoOption(context))
     .option('--json', 'as JSON, one line for each task')
     .addHelpText('after', '\nExamples:\n  peer dismiss 3f9a\n  peer dismiss 12 14')
     .action((ids: readonly string[], flags: Flags) => forEachTask(context, ids, 'dismiss', flags, dismiss));

@@ -4,6 +4,7 @@ import type { LogChunkJson } from '../../peer/control/schemas.ts';
 import { connectToRead } from '../connection.ts';
 import type { Context } from '../context.ts';
 import { LogStream } from '../follow/log-stream.ts';
+import { applyRepoOption, repoOption } from '../forge/repo-option.ts';
 import { resolveTaskArgument } from '../forge/resolve-task-argument.ts';
 import { parseAttemptNumber, parseTaskReference, taskArgumentHelp } from '../option-parsers.ts';
 import type { JsonOutput } from '../output/json-output.ts';
@@ -19,6 +20,8 @@ export function addLogsCommand(program: Command, context: Context): void {
     .command('logs')
     .description('show what an agent printed, on any PC')
     .argument('<id>', taskArgumentHelp, parseTaskReference)
+    .option(...repoOption)
+    .hook('preAction', applyRepoOption(context))
     .option('--attempt <n>', 'which attempt (default: the latest)', parseAttemptNumber)
     .option('-f, --follow', 'keep printing until the task has ended, including later attempts')
     .option('--json', 'as JSON, one object a line')

@@ -14,6 +14,7 @@ import { addsToBranch, placeOf } from '../../view/work.ts';
 import { connectToMesh } from '../connection.ts';
 import type { Context } from '../context.ts';
 import { exitCodeHelp, followOption } from '../follow/help.ts';
+import { applyRepoOption, repoOption } from '../forge/repo-option.ts';
 import { resolveTaskArgument } from '../forge/resolve-task-argument.ts';
 import { parseModelName, parseTaskReference, taskArgumentHelp } from '../option-parsers.ts';
 import { printSubmission } from '../output/print-submission.ts';
@@ -36,6 +37,8 @@ export function addRetryCommand(program: Command, context: Context): void {
     .description('continue a failed task, or repeat a finished one')
     .argument('<id>', taskArgumentHelp, parseTaskReference)
     .argument('[words...]', 'a hint for the agent, or - for standard input')
+    .option(...repoOption)
+    .hook('preAction', applyRepoOption(context))
     .option('--allow-workflows', 'also publish changes to CI workflows, which then run before anyone reviews them')
     .option('--model <name>', 'continue with another model, such as opus', parseModelName)
     .option('--budget-usd <amount>', 'the budget for the retry (default: the same as before)', parseUsdOption)
@@ -81,6 +84,8 @@ export function addAnswerCommand(program: Command, context: Context): void {
     .description("answer an agent's question, or send it a message during or after its work")
     .argument('<id>', taskArgumentHelp, parseTaskReference)
     .argument('[text...]', 'what to tell the agent, or - for standard input')
+    .option(...repoOption)
+    .hook('preAction', applyRepoOption(context))
     .option('--approve', "approve the agent's plan (without this flag, any text except `approve` is a correction)")
     .option(...followOption)
     .option('--json', 'as JSON')

@@ -8,6 +8,7 @@ import { createNameLookup, latestWebUrlOf, statusWord } from '../../view/text/ta
 import { connectToRead } from '../connection.ts';
 import type { Context } from '../context.ts';
 import { explainReference } from '../forge/explain-reference.ts';
+import { applyRepoOption, repoOption } from '../forge/repo-option.ts';
 import { resolveTaskArgument } from '../forge/resolve-task-argument.ts';
 import { parseTaskReference, taskArgumentHelp } from '../option-parsers.ts';
 import { describeTasks } from '../output/describe-tasks.ts';
@@ -48,6 +49,8 @@ export function addTaskCommand(program: Command, context: Context): void {
     .command('task')
     .description('show what happened to a task, an issue or a pull request, why, and what you can do')
     .argument('<id>', taskArgumentHelp, parseTaskReference)
+    .option(...repoOption)
+    .hook('preAction', applyRepoOption(context))
     .option('--verbose', 'also show its key, its bids, its checkpoints, and the PCs that store it')
     .option('--json', 'as JSON')
     .addHelpText('after', '\nExamples:\n  peer task 7\n  peer task acme/shop#7\n  peer task 3f9a --json')
@@ -79,6 +82,8 @@ export function addOpenCommand(program: Command, context: Context): void {
     .command('open')
     .description("open a task's pull request in the browser, or its issue if it has none yet")
     .argument('<id>', taskArgumentHelp, parseTaskReference)
+    .option(...repoOption)
+    .hook('preAction', applyRepoOption(context))
     .option('--print', 'print the URL instead')
     .option('--json', 'print the URL as JSON')
     .addHelpText('after', '\nExamples:\n  peer open 7\n  peer open 7 --print')

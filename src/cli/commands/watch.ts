@@ -1,13 +1,13 @@
 import type { Command } from 'commander';
 import { usageError } from '../../base/exit.ts';
 import { parseList } from '../../base/user-input/list.ts';
-import { forgeAddress } from '../../forge/http/address.ts';
 import { slugOf } from '../../forge/names.ts';
 import type { WatchRequest } from '../../peer/control/watch-schemas.ts';
 import { createParser, createTextParser, parseUsdOption } from '../../peer/home/settings/flag-parsers.ts';
 import { Limits } from '../../protocol/values/limits.ts';
 import { connectToMesh } from '../connection.ts';
 import { type Context, clientOf } from '../context.ts';
+import { resolveHostedRepository } from '../forge/hosted-repository.ts';
 import { isWatched } from '../forge/is-watched.ts';
 import { parseCommaList, parseMaxOpen, withOption } from '../option-parsers.ts';
 import { printBilling } from '../output/billing.ts';
@@ -178,29 +178,4 @@ async function saveWatch(
 async function parseWithFlag(context: Context, texts: readonly string[]): Promise<string[]> {
   const { parseOtherRepositories } = await import('../forge/other-repositories.ts');
   return (await parseOtherRepositories(context, texts)).map(slugOf);
-}
-
-/** Resolves `repo` to `owner/name`. If `repo` is absent or is the path of a clone, uses the clone's origin. */
-async function resolveHostedRepository(context: Context, repo: string | undefined): Promise<string> {
-  const { resolveRepository } = await import('../../daemon/requests/draft.ts');
-  const fix = 'go to your clone, or add --repo OWNER/NAME';
-  const noCloneMessage = (): string => `no repository was given: ${fix}`;
-  const noOriginMessage = (path: string): string =>
-    `${path} was not cloned from GitHub, so it cannot be watched: ${fix}`;
-  const resolved = await resolveRepository(
-    context,
-    { repo },
-    { 'not-a-repository': noCloneMessage, 'no-origin': noCloneMessage },
-  );
-  const repository =
-    resolved.type === 'path'
-      ? await resolveRepository(
-          { ...context, cwd: resolved.path },
-          {},
-          { 'no-origin': () => noOriginMessage(resolved.path) },
-        )
-      : resolved;
-  if (repository.type === 'github') return `${repository.owner}/${repository.name}`;
-  const { url: serverUrl } = forgeAddress(context.env);
-  throw usageError(`only repositories on ${serverUrl} can be watched: ${fix}`);
 }

@@ -5,6 +5,7 @@ import type { TaskJson } from '../../view/task-json.ts';
 import { taskName } from '../../view/text/task-name.ts';
 import { connectToMesh, connectToRead } from '../connection.ts';
 import type { Context } from '../context.ts';
+import { applyRepoOption, repoOption } from '../forge/repo-option.ts';
 import { resolveTaskArgument } from '../forge/resolve-task-argument.ts';
 import { parseTaskReference, taskArgumentHelp } from '../option-parsers.ts';
 import type { JsonOutput } from '../output/json-output.ts';
@@ -16,6 +17,8 @@ export function addDiffCommand(program: Command, context: Context): void {
     .command('diff')
     .description('show what an agent has changed, while it works and afterwards')
     .argument('<id>', taskArgumentHelp, parseTaskReference)
+    .option(...repoOption)
+    .hook('preAction', applyRepoOption(context))
     .option('--stat', 'only the files, and how much of each has changed')
     .option('--json', 'as JSON')
     .addHelpText('after', '\nExamples:\n  peer diff 7\n  peer diff 3f9a --stat\n  peer diff 7 | git apply')
@@ -78,6 +81,8 @@ export function addCheckoutCommand(program: Command, context: Context): void {
     .command('checkout')
     .description("check out a task's work as a branch in this clone")
     .argument('<id>', taskArgumentHelp, parseTaskReference)
+    .option(...repoOption)
+    .hook('preAction', applyRepoOption(context))
     .option('--take', 'take over the task: the agent saves its work and stops')
     .option('--json', 'as JSON')
     .addHelpText(
