@@ -2,6 +2,7 @@ import { render } from 'preact';
 import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { pluralize } from '../base/console-text.ts';
 import { formatUsd } from '../protocol/values/money.ts';
+import { workTitleOf } from '../view/follow-ups.ts';
 import { createNameLookup } from '../view/text/task-text.ts';
 import { piecesOfWork, workWithStep } from '../view/work.ts';
 import { canAct, signIn } from './api.ts';
@@ -39,7 +40,7 @@ function App() {
   const work = task && workWithStep(pieces ?? [], task.duplicateOf ?? task.id);
   const news = useNews(pieces, work);
   useFocus(path, work?.id);
-  document.title = work?.origin.title ?? status?.mesh ?? 'issue-mesh';
+  document.title = (work && workTitleOf(work.origin)) ?? status?.mesh ?? 'issue-mesh';
   if (status === null || pieces === null)
     return (
       <main class="gate">

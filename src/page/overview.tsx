@@ -1,7 +1,7 @@
 import { formatElapsed } from '../base/console-text.ts';
 import type { StatusJson } from '../peer/control/schemas.ts';
 import { formatUsd } from '../protocol/values/money.ts';
-import { taskSubjectOf } from '../view/follow-ups.ts';
+import { workSubjectOf, workTitleOf } from '../view/follow-ups.ts';
 import { groupHeadings, groupWork, rowsOf, type WorkRow } from '../view/groups.ts';
 import { isInParts, totalCostOf } from '../view/parts.ts';
 import type { Status } from '../view/statuses.ts';
@@ -57,7 +57,7 @@ export function Facts({ work }: { work: Work }) {
   return (
     <span class="facts">
       <span class={`badge ${tone}`}>{text}</span>
-      <span class="clipped">{taskSubjectOf(work.origin).replace(/^.*\/(?=.)/, '')}</span>
+      <span class="clipped">{workSubjectOf(work.origin).replace(/^.*\/(?=.)/, '')}</span>
       {costUsd !== null && <span>{formatUsd(costUsd)}</span>}
       <span>{ago(work.changedAt)}</span>
     </span>
@@ -138,7 +138,7 @@ export function WorkList({ status, pieces, news, openId }: WorkListProps) {
     <a key={work.id} id={work.id} href={`#/tasks/${work.id}`} class="card" aria-current={work.id === openId}>
       <strong>
         {news.has(work.id) && <span class="new">New</span>}
-        <Line text={work.origin.title} />
+        <Line text={workTitleOf(work.origin)} />
       </strong>
       {isUpForReview(work) ? (
         <ReviewFacts work={work} nameOf={nameOf} />

@@ -5,7 +5,7 @@ import { messageOf } from '../base/exit.ts';
 import type { RouteReply } from '../peer/control/routes.ts';
 import type { CheckRow } from '../protocol/checks.ts';
 import { formatUsd } from '../protocol/values/money.ts';
-import { followUpGoalOf } from '../view/follow-ups.ts';
+import { followUpGoalOf, workTitleOf } from '../view/follow-ups.ts';
 import type { TaskJson } from '../view/task-json.ts';
 import {
   checkResultText,
@@ -19,7 +19,7 @@ import { testProblemText } from '../view/text/checks/test-problem-text.ts';
 import { verdictText } from '../view/text/checks/verdict-text.ts';
 import { describeProposal, findEndedPart, steeringHint } from '../view/text/parts-text.ts';
 import { isEnded, type PeerNameLookup, stepStatusWord } from '../view/text/task-text.ts';
-import { type Head, lastChangeTimeOf, summaryOf, type Work } from '../view/work.ts';
+import { findOpeningStep, type Head, lastChangeTimeOf, summaryOf, type Work } from '../view/work.ts';
 import { call, canAct } from './api.ts';
 import { TaskActions } from './forms.tsx';
 import { pause } from './live.ts';
@@ -35,7 +35,7 @@ export function WorkPage({ work, parent, nameOf }: { work: Work; parent: Work | 
   return (
     <>
       <h2 tabIndex={-1}>
-        <Line text={origin.title} />
+        <Line text={workTitleOf(origin)} />
       </h2>
       <Facts work={work} />
       {parent && (
@@ -66,7 +66,13 @@ export function WorkPage({ work, parent, nameOf }: { work: Work; parent: Work | 
       {question && <AgentText title={current.plan ? 'The plan' : 'The agent asks'} text={question} />}
       {summary && (
         <AgentText
-          title={!published ? 'The answer' : summary === origin.summary ? 'What it does' : 'The latest change'}
+          title={
+            !published
+              ? 'The answer'
+              : summary === findOpeningStep(work)?.summary
+                ? 'What it does'
+                : 'The latest change'
+          }
           text={summary}
         />
       )}
@@ -198,6 +204,9 @@ function Checks({ head }: { head: Head }) {
   );
 }
 
+/** A reviewer reads the source first. */
+const isLockFile = ({ to = '' }: parseDiff.File): boolean => /(?:[.-]lock(?:\.(?:json|ya?ml))?|\bgo\.sum)$/.test(to);
+
 function Diff({ id, commit, summary }: { id: string; commit: string; summary: string }) {
   const [{ diff, note, description }, setState] = useState<Omit<RouteReply<'diff'>, 'truncated'> & { note: string }>({
     diff: '',
@@ -210,7 +219,10 @@ function Diff({ id, commit, summary }: { id: string; commit: string; summary: st
     );
   }, [id, commit]);
   const files = useMemo(
-    () => parseDiff(visible(diff)).map((file) => <FileDiff key={`${file.from} ${file.to}`} file={file} />),
+    () =>
+      parseDiff(visible(diff))
+        .toSorted((a, b) => Number(isLockFile(a)) - Number(isLockFile(b)))
+        .map((file) => <FileDiff key={`${file.from} ${file.to}`} file={file} />),
     [diff],
   );
   // The summary of a branch without a pull request has the description's text, but not its pictures.
@@ -228,7 +240,8 @@ function Diff({ id, commit, summary }: { id: string; commit: string; summary: st
   );
 }
 
-function FileDiff({ file: { from, to, additions, deletions, chunks } }: { file: parseDiff.File }) {
+function FileDiff({ file }: { file: parseDiff.File }) {
+  const { from, to, additions, deletions, chunks } = file;
   const title = (
     <>
       {[...new Set([from, to])].filter((path) => path !== '/dev/null').join(' → ')}{' '}
@@ -237,7 +250,7 @@ function FileDiff({ file: { from, to, additions, deletions, chunks } }: { file: 
   );
   const lines = chunks.flatMap(({ content, changes }) => [{ type: 'quiet', content }, ...changes]);
   return (
-    <Fold title={title} isOpen={lines.length < 400}>
+    <Fold title={title} isOpen={lines.length < 400 && !isLockFile(file)}>
       <pre class="diff">
         {lines.length === 0 && 'No lines changed. The file is binary or empty, or only its name or mode changed.'}
         {lines.map(({ type, content }, index) => (

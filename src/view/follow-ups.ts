@@ -10,12 +10,12 @@ const followUpLabels = {
 
 const followUpGoals = {
   review: 'answering comments',
-  checks: 'fixing CI',
+  checks: 'fixing failed checks',
   conflict: 'resolving a conflict',
   recheck: 'checking again',
 } as const;
 
-/** Returns what a follow-up is for, such as `fixing CI`. Null for other tasks. */
+/** Returns what a follow-up is for, such as `resolving a conflict`. Null for other tasks. */
 export function followUpGoalOf({ key }: Pick<TaskJson, 'key'>): string | null {
   const followUp = parsePullKey(key);
   return followUp && followUpGoals[followUp.event.kind];
@@ -29,6 +29,21 @@ export function taskSubjectOf({ key, repository }: Pick<TaskJson, 'key' | 'repos
   const followUp = parsePullKey(key);
   if (followUp === null) return formatTaskKey(key) ?? repository;
   return `${followUp.repository} PR #${followUp.number}: ${followUpLabels[followUp.event.kind]}`;
+}
+
+/** Like `taskSubjectOf`, for the work that `origin` names. What its first follow-up was for may be long past. */
+export function workSubjectOf(origin: Pick<TaskJson, 'key' | 'repository'>): string {
+  const followUp = parsePullKey(origin.key);
+  return followUp === null ? taskSubjectOf(origin) : `${followUp.repository} PR #${followUp.number}`;
+}
+
+/**
+ * Returns the title of the work that `origin` names. For somebody else's pull request, that is the pull request's own
+ * title, which every version has put after `#5: ` in the title of a follow-up.
+ */
+export function workTitleOf({ key, title }: Pick<TaskJson, 'key' | 'title'>): string {
+  const followUp = parsePullKey(key);
+  return followUp === null ? title : title.replace(new RegExp(`^[^#]*#${followUp.number}: `), '');
 }
 
 export const recheckHint = 'For a recheck without an agent, comment `/peer retry` on a watched pull request';

@@ -122,7 +122,10 @@ export const workWithStep = (pieces: readonly Work[], id: string): Work | undefi
 export function summaryOf({ steps, current, origin }: Work): string | undefined {
   const pushes = steps.filter(({ result }) => result !== null && !result.nothingToDo);
   const changes = pushes.filter((step, index) => step.result?.commit !== pushes[index - 1]?.result?.commit);
-  const step = changes.findLast(({ summary }) => summary) ?? [current, origin].find(({ result }) => result);
+  // The summary of a recheck only repeats its result.
+  const described = changes.filter(({ summary }) => summary);
+  const step =
+    described.findLast((one) => !isRecheck(one)) ?? described.at(-1) ?? [current, origin].find(({ result }) => result);
   return step?.summary;
 }
 

@@ -128,9 +128,15 @@ it('a pull request has one row, named by its issue, whatever its follow-ups do',
   const rowsOf = (...tasks: readonly TaskJson[]) => [namesIn(...tasks), ...notesIn(...tasks)];
   const issue = step('issue', 1, pushed(1, true));
   const fix = (more: Partial<TaskJson>) => followUp(`checks:${commit(1)}`, 2, more);
-  expect(rowsOf(issue, fix({}))).toEqual([{ waiting: ['issue'] }, 'PR #2 · fixing CI · looking for a PC']);
-  expect(rowsOf(issue, fix({ state: 'assigned' }))).toEqual([{ working: ['issue'] }, 'PR #2 · fixing CI · desktop']);
-  expect(rowsOf(issue, fix(failed))).toEqual([{ person: ['issue'] }, 'PR #2 · fixing CI · failed: the agent gave up']);
+  expect(rowsOf(issue, fix({}))).toEqual([{ waiting: ['issue'] }, 'PR #2 · fixing failed checks · looking for a PC']);
+  expect(rowsOf(issue, fix({ state: 'assigned' }))).toEqual([
+    { working: ['issue'] },
+    'PR #2 · fixing failed checks · desktop',
+  ]);
+  expect(rowsOf(issue, fix(failed))).toEqual([
+    { person: ['issue'] },
+    'PR #2 · fixing failed checks · failed: the agent gave up',
+  ]);
   expect(rowsOf(issue, fix(pushed(2, true)))).toEqual([{ review: ['issue'] }, 'PR #2 · verified']);
   const merged = pushed(1, true, { state: 'merged' });
   expect(namesIn(step('issue', 1, merged), fix(merged))).toEqual({ merged: ['issue'] });
