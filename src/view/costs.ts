@@ -19,6 +19,8 @@ export const costRowSchema = z.object({
   agent: z.string().nullable(),
   /** Total cost. Null if no run has a price, as with a subscription plan. */
   costUsd: costUsdSchema,
+  /** The part of `costUsd` that went into other people's pull requests. Absent if none did. */
+  othersUsd: z.number().nonnegative().optional(),
   /** The number of agent runs. An attempt and its review each count as one run. */
   runs: z.int().nonnegative(),
   /** The number of runs without a price. */
@@ -48,6 +50,8 @@ export const costsJsonSchema = z.object({
   knownFrom: z.iso.date().optional(),
   /** What became of the mesh's pull requests. An older peer omits the field. */
   outcomes: z.array(outcomeRowSchema).optional(),
+  /** The same for other people's pull requests that the mesh has tested or repaired, by the day of its first result. */
+  othersOutcomes: z.array(outcomeRowSchema).optional(),
   /** The first day for which this PC knows all pull requests. Absent if it has missed none. */
   outcomesFrom: z.iso.date().optional(),
   /** PC names by peer id. */
@@ -82,16 +86,24 @@ function attemptRows({ repository }: TaskJson, attempt: TaskJson['attempts'][num
 }
 
 /** Returns the costs of all agents' attempts. One that still runs counts for today. A recheck runs no agent. */
-export const allCosts = (tasks: readonly TaskJson[], nowMs: number): readonly CostRow[] =>
+export const allCosts = (
+  tasks: readonly TaskJson[],
+  nowMs: number,
+  isOnOthersPull: (key: string) => boolean = () => false,
+): readonly CostRow[] =>
   sumRows(
     tasks.flatMap((task) =>
       task.attempts.flatMap((attempt) =>
         isRecheck(task) || wasRefusedBeforeStart(attempt)
           ? []
-          : attemptRows(task, attempt, attempt.endedAt?.slice(0, 10) ?? dayText(nowMs)),
+          : attemptRows(task, attempt, attempt.endedAt?.slice(0, 10) ?? dayText(nowMs)).map((row) =>
+              isOnOthersPull(task.key) ? chargeToOthers(row) : row,
+            ),
       ),
     ),
   );
+
+export const chargeToOthers = (row: CostRow): CostRow => (row.costUsd ? { ...row, othersUsd: row.costUsd } : row);
 
 type RowKeyFunction = (row: CostRow) => string;
 
@@ -108,6 +120,7 @@ export function sumRows(
 const addRows = (a: CostRow, b: CostRow): CostRow => ({
   ...a,
   costUsd: a.costUsd === null || b.costUsd === null ? (a.costUsd ?? b.costUsd) : addUsd(a.costUsd, b.costUsd),
+  ...(b.othersUsd !== undefined && { othersUsd: addUsd(a.othersUsd ?? 0, b.othersUsd) }),
   runs: a.runs + b.runs,
   unpriced: a.unpriced + b.unpriced,
 });

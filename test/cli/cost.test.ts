@@ -116,6 +116,19 @@ The cost per merged pull request includes failed, closed and unfinished work.`);
   expect(describeOutcomes({ costs: [local], outcomes: [] }, '2026-03-01')).toBeNull();
 });
 
+it('other people’s pull requests have a row of their own, which pays for their repairs', () => {
+  const costs = [{ ...row('2026-03-04', 5, 'claude-code'), othersUsd: 3 }];
+  const [own, others] = [
+    { ...outcome, merged: 1, closed: 0 },
+    { ...outcome, agent: null, merged: 6, closed: 0 },
+  ];
+  const text = describeOutcomes({ costs, outcomes: [own], othersOutcomes: [others] }, '2026-03-01');
+  expect(text).toContain('6 pull requests by others tested or repaired: 6 merged');
+  expect(text).toMatch(
+    /^acme\/shop, by others +6 +0 +0 +\$0\.50\nacme\/shop +1 +0 +0 +\$2\.00$.*^claude-code +1 +0 +0 +\$2\.00$/ms,
+  );
+});
+
 it('`peer cost` counts outcomes, and their cost, from the first day for which it knows them', async () => {
   await using world = new World();
   const readCosts = () => ({ costs: [...rows], outcomes, outcomesFrom: '2026-03-03' });

@@ -232,6 +232,39 @@ it("other people's pull requests are no outcomes of the mesh", async () => {
   expect(await outcomesOn(1, service)).toEqual([]);
 });
 
+it("other people's pull requests are counted apart, with the cost of their repairs", async () => {
+  const onPull = (number: number, kind: string): TaskView => {
+    const view = published(`${kind} ${number}`, 0, number, 'merged');
+    return {
+      ...view,
+      task: { ...view.task, body: { ...view.task.body, key: `github:acme/widgets!${number}:${kind}:a` as TaskKey } },
+    };
+  };
+  const views = [
+    published('own', 0, 1, 'merged'),
+    onPull(1, 'checks'),
+    onPull(2, 'recheck'),
+    onPull(3, 'recheck'),
+    onPull(3, 'checks'),
+  ];
+  const repository = { type: 'github', owner: 'acme', name: 'widgets' } as const;
+  const service = new FakeService(
+    ...views.map((view) => ({ ...view, task: { ...view.task, body: { ...view.task.body, repository } } })),
+  );
+  const expected = {
+    costs: [{ costUsd: 3, othersUsd: 1 }],
+    outcomes: [{ merged: 1 }],
+    othersOutcomes: [{ merged: 2 }],
+  };
+  for (const [day, source] of [
+    [1, service],
+    [90, new FakeService()],
+  ] as const) {
+    await using book = await bookOf(source, day);
+    expect(book.read()).toMatchObject(expected);
+  }
+});
+
 it("an older version's book knows the outcomes only as far back as the tombstones go", async () => {
   const packed = brotliCompressSync(JSON.stringify({ seenAt: start, gaps: [], rows: [], added: {} }));
   await writeFile(join(folder, 'costs'), packed.toString('base64'));

@@ -1,4 +1,5 @@
 import { pluralize } from '../../base/console-text.ts';
+import { remainingUsd } from '../../protocol/values/money.ts';
 import { type CostRow, type Costs, type OutcomeRow, sumRows } from '../../view/costs.ts';
 import { costText } from '../../view/text/task-text.ts';
 import { formatTable, joinSections, wrapLines } from '../output/table.ts';
@@ -9,18 +10,30 @@ type LabelOf = (row: Pick<CostRow, 'repository' | 'agent'>) => string;
 
 /** Says what the money has bought in the days since `from`. Returns null if no agent has worked on a forge. */
 export function describeOutcomes(
-  { costs: allCosts, outcomes: allOutcomes, outcomesFrom = '' }: Costs,
+  { costs: allCosts, outcomes: allOutcomes, othersOutcomes = [], outcomesFrom = '' }: Costs,
   from: string,
   columns: number | null = null,
 ): string | null {
   // A peer that still runs an older version.
   if (allOutcomes === undefined) return null;
-  const costs = allCosts.filter(({ day, repository }) => day >= outcomesFrom && isOnForge(repository));
+  const forgeCosts = allCosts.filter(({ day, repository }) => day >= outcomesFrom && isOnForge(repository));
+  const costs = forgeCosts.flatMap((row) => {
+    const costUsd = row.othersUsd === undefined ? row.costUsd : remainingUsd(row.costUsd ?? 0, row.othersUsd);
+    return costUsd === 0 && row.othersUsd ? [] : { ...row, costUsd };
+  });
+  const othersCosts = forgeCosts.flatMap((row) => (row.othersUsd ? asOthers({ ...row, costUsd: row.othersUsd }) : []));
+  const others = othersOutcomes.filter(({ day }) => day >= outcomesFrom).map(asOthers);
   const outcomes = allOutcomes.filter(({ day }) => day >= outcomesFrom);
   const limitNote = outcomesFrom > from && `This PC has no data on pull requests before ${outcomesFrom}.`;
-  if (costs.length + outcomes.length === 0) return limitNote || null;
-  const total = sumCounts(outcomes);
-  const breakdownBy = (heading: string, labelOf: LabelOf): readonly string[] => {
+  if (forgeCosts.length + outcomes.length + others.length === 0) return limitNote || null;
+  const total = sumCounts([...outcomes, ...others]);
+  const breakdownBy = (
+    heading: string,
+    labelOf: LabelOf,
+    outcomes: readonly OutcomeRow[],
+    costs: readonly CostRow[],
+  ): readonly string[] => {
+    if (outcomes.length + costs.length === 0) return [];
     const usdByLabel = new Map(sumRows(costs, labelOf).map((row) => [labelOf(row), row.costUsd]));
     const rows = [...new Set([...outcomes.map(labelOf), ...usdByLabel.keys()])]
       .map((label) => ({ label, ...sumCounts(outcomes.filter((row) => labelOf(row) === label)) }))
@@ -46,18 +59,28 @@ export function describeOutcomes(
     limitNote && `${limitNote} The cost per merged pull request counts from that day too.`,
   ];
   return joinSections(
-    [wrapLines(formatHeadline(total), columns)],
-    breakdownBy('REPOSITORY', ({ repository }) => repository),
-    breakdownBy('AGENT', ({ agent }) => agent ?? unknownAgentLabel),
+    [
+      wrapLines(formatHeadline(sumCounts(outcomes), 'opened in this period'), columns),
+      ...(others.length === 0
+        ? []
+        : [wrapLines(formatHeadline(sumCounts(others), 'by others tested or repaired'), columns)]),
+    ],
+    breakdownBy('REPOSITORY', ({ repository }) => repository, [...outcomes, ...others], [...costs, ...othersCosts]),
+    breakdownBy('AGENT', ({ agent }) => agent ?? unknownAgentLabel, outcomes, costs),
     notes.flatMap((note) => (note ? wrapLines(note, columns) : [])),
   );
 }
 
-function formatHeadline({ merged, closed, open, unknown }: Counts): string {
-  const opened = pluralize(merged + closed + open + unknown, 'pull request');
+function formatHeadline({ merged, closed, open, unknown }: Counts, which: string): string {
+  const count = pluralize(merged + closed + open + unknown, 'pull request');
   const rest = unknown === 0 ? '' : `, ${unknown} unknown`;
-  return `${opened} opened in this period: ${merged} merged, ${closed} closed, ${open} open${rest}`;
+  return `${count} ${which}: ${merged} merged, ${closed} closed, ${open} open${rest}`;
 }
+
+const asOthers = <Row extends { readonly repository: string }>(row: Row): Row => ({
+  ...row,
+  repository: `${row.repository}, by others`,
+});
 
 /** Work in a local folder or on a plain git server ends in a branch, and never in a pull request. */
 const isOnForge = (repository: string): boolean => /^[\w.-]+\/[\w.-]+$/.test(repository);

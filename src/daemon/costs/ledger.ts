@@ -7,10 +7,18 @@ import { tasksJson } from '../../peer/control/json.ts';
 import type { View } from '../../peer/core/view.ts';
 import type { Tombstone } from '../../protocol/tombstone.ts';
 import { isRecheck } from '../../protocol/values/task-key.ts';
-import { allCosts, type CostRow, type Costs, costRowSchema, dayText, sumRows } from '../../view/costs.ts';
+import {
+  allCosts,
+  type CostRow,
+  type Costs,
+  chargeToOthers,
+  costRowSchema,
+  dayText,
+  sumRows,
+} from '../../view/costs.ts';
 import type { TaskJson } from '../../view/task-json.ts';
 import { isEnded } from '../../view/text/task-text.ts';
-import { countOutcomes, pullRowSchema, updatePulls } from './outcomes.ts';
+import { countOutcomes, createOthersPullTest, pullRowSchema, updateOthersPulls, updatePulls } from './outcomes.ts';
 
 const dayMs = 24 * 3_600_000;
 const retentionMs = 366 * dayMs;
@@ -27,6 +35,8 @@ export const ledgerSchema = z.object({
   knownFrom: z.iso.date().optional(),
   /** The mesh's pull requests. Older versions omit them. */
   pulls: z.array(pullRowSchema).optional(),
+  /** Other people's pull requests. Older versions omit them. */
+  othersPulls: z.array(pullRowSchema).optional(),
   /** The first day for which `pulls` is complete, if tasks were forgotten before this version first ran. */
   pullsFrom: z.iso.date().optional(),
   /** The time of the last update. */
@@ -51,10 +61,14 @@ export function updateLedger(stored: Ledger, view: LedgerView, nowMs: number): L
   const isNew = (id: string): boolean => !addedIds.has(id.slice(0, idDigits));
   const newTasks = tasks.filter(({ id }) => isNew(id));
   const newTombstones = tombstones.filter(({ task, endedAt }) => isNew(task) && !isImported(ledger, endedAt));
+  const pulls = updatePulls(stored.pulls ?? [], view);
+  const isOnOthersPull = createOthersPullTest(pulls);
   const rows = sumRows([
     ...ledger.rows,
-    ...allCosts(withoutImported(ledger, newTasks), nowMs),
-    ...newTombstones.flatMap(tombstoneCosts),
+    ...allCosts(withoutImported(ledger, newTasks), nowMs, isOnOthersPull),
+    ...newTombstones.flatMap((one) =>
+      isOnOthersPull(one.key) ? tombstoneCosts(one).map(chargeToOthers) : tombstoneCosts(one),
+    ),
   ]);
   const firstDay = dayText(nowMs - retentionMs);
   const forgottenUntil = view.forgottenUntil();
@@ -70,7 +84,8 @@ export function updateLedger(stored: Ledger, view: LedgerView, nowMs: number): L
     rows: rows.filter(({ day }) => day >= firstDay).sort((a, b) => a.day.localeCompare(b.day)),
     added: keepIds(ledger.added ?? {}, known, dayText(forgottenUntil)),
     ...(hasMissedTasks && { knownFrom: dayText(forgottenUntil + dayMs) }),
-    pulls: updatePulls(stored.pulls ?? [], view).filter(({ day }) => day >= firstDay),
+    pulls: pulls.filter(({ day }) => day >= firstDay),
+    othersPulls: updateOthersPulls(stored.othersPulls ?? [], view, isOnOthersPull).filter(({ day }) => day >= firstDay),
     ...(stored.pulls === undefined && forgottenUntil > 0 && { pullsFrom: dayText(forgottenUntil + dayMs) }),
     // Never move backwards: with a dead hardware clock, the time may be months in the past.
     seenAt: Math.max(ledger.seenAt, nowMs),
@@ -80,13 +95,17 @@ export function updateLedger(stored: Ledger, view: LedgerView, nowMs: number): L
 /** Returns the costs of an updated ledger, with those of the tasks that go on. */
 export function listCosts(ledger: Ledger, view: LedgerView, nowMs: number): Costs {
   const openTasks = tasksJson(view).filter((task) => !isEnded(task));
-  const costs = sumRows([...ledger.rows, ...allCosts(withoutImported(ledger, openTasks), nowMs)]);
-  const { knownFrom, pullsFrom, pulls = [] } = ledger;
+  const { knownFrom, pullsFrom, pulls = [], othersPulls = [] } = ledger;
+  const costs = sumRows([
+    ...ledger.rows,
+    ...allCosts(withoutImported(ledger, openTasks), nowMs, createOthersPullTest(pulls)),
+  ]);
   const outcomesFrom = findLatestDay(knownFrom, pullsFrom);
   return {
     costs: [...costs],
     ...(knownFrom !== undefined && { knownFrom }),
     outcomes: countOutcomes(pulls, nowMs),
+    ...(othersPulls.length > 0 && { othersOutcomes: countOutcomes(othersPulls, nowMs) }),
     ...(outcomesFrom !== undefined && { outcomesFrom }),
   };
 }

@@ -33,14 +33,19 @@ interface Pull extends Pick<PullRow, 'day' | 'repository' | 'agent'> {
 
 type EndedTask = Pick<Tombstone, 'key' | 'repository' | 'endedAt' | 'end' | 'resolution' | 'agent'>;
 
-const idOf = ({ repository, number }: Pull): string => `${repository.toLowerCase()}!${number}`;
+const idOf = ({ repository, number }: Pick<Pull, 'repository' | 'number'>): string =>
+  `${repository.toLowerCase()}!${number}`;
 
 /** Adds the new pull requests, and updates the states of the others. */
-export function updatePulls(rows: readonly PullRow[], view: Pick<View, 'tasks' | 'tombstones'>): PullRow[] {
+export function updatePulls(
+  rows: readonly PullRow[],
+  view: Pick<View, 'tasks' | 'tombstones'>,
+  findPull = findOwnPull,
+): PullRow[] {
   const pulls = new Map(rows.flatMap(splitRow).map((pull) => [idOf(pull), pull]));
   const tasks = [...view.tombstones(), ...listEndedTasks(view)].sort((a, b) => a.endedAt - b.endedAt);
   for (const task of tasks) {
-    const pull = findOwnPull(task);
+    const pull = findPull(task);
     if (pull === null) continue;
     const known = pulls.get(idOf(pull)) ?? pull;
     // A merge is final. A closed pull request may be reopened, but a tombstone without a resolution does not say so.
@@ -49,6 +54,23 @@ export function updatePulls(rows: readonly PullRow[], view: Pick<View, 'tasks' |
   }
   return joinRows([...pulls.values()]);
 }
+
+/** Returns a test for whether a task's key is that of a follow-up on a pull request that is not among `ownRows`. */
+export function createOthersPullTest(ownRows: readonly PullRow[]): (key: string) => boolean {
+  const ownIds = new Set(ownRows.flatMap(splitRow).map(idOf));
+  return (key) => {
+    const pull = parsePullKey(key);
+    return pull !== null && !ownIds.has(idOf(pull));
+  };
+}
+
+/** Like `updatePulls`, for the pull requests that the mesh has only tested or repaired. */
+export const updateOthersPulls = (
+  rows: readonly PullRow[],
+  view: Pick<View, 'tasks' | 'tombstones'>,
+  isOnOthersPull: (key: string) => boolean,
+): PullRow[] =>
+  updatePulls(rows, view, (task) => (isOnOthersPull(task.key) ? toPull({ ...task, agent: undefined }) : null));
 
 /** The mesh follows a pull request for two weeks. What happens to it after that is unknown. */
 export function countOutcomes(rows: readonly PullRow[], nowMs: number): OutcomeRow[] {
@@ -77,9 +99,13 @@ const listEndedTasks = (view: Pick<View, 'tasks'>): readonly EndedTask[] =>
     };
   });
 
-function findOwnPull({ key, repository, endedAt, end, resolution, agent }: EndedTask): Pull | null {
+function findOwnPull(task: EndedTask): Pull | null {
+  const { key, end } = task;
+  return end.name === 'done' && parsePullKey(key) === null && isOwnBranch(key, end.result.branch) ? toPull(task) : null;
+}
+
+function toPull({ repository, endedAt, end, resolution, agent }: EndedTask): Pull | null {
   if (end.name !== 'done' || end.result.pullRequest === null) return null;
-  if (parsePullKey(key) !== null || !isOwnBranch(key, end.result.branch)) return null;
   const { number, state: stateAtEnd } = end.result.pullRequest;
   const state = resolution === 'merged' || resolution === 'closed' ? resolution : stateAtEnd;
   return { day: dayText(endedAt), repository, agent: agent ?? null, number, state };

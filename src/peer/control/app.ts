@@ -71,7 +71,8 @@ export function createControlApp(service: PeerService, onStop: OnStop, deps: Con
       const all: Costs = readCosts?.() ?? { costs: [...allCosts(tasksJson(service.view()), Date.now())] };
       const isWanted = ({ day }: { readonly day: string }): boolean => day >= from && day <= to;
       const outcomes = all.outcomes && { outcomes: all.outcomes.filter(isWanted) };
-      return { ...all, costs: all.costs.filter(isWanted), ...outcomes, names: peersJson(service).names };
+      const others = all.othersOutcomes && { othersOutcomes: all.othersOutcomes.filter(isWanted) };
+      return { ...all, costs: all.costs.filter(isWanted), ...outcomes, ...others, names: peersJson(service).names };
     },
     events: createEventStreamHandler(service),
     metrics: (_, c) => c.text(formatMetrics(service, new Date()), 200, { 'content-type': metricsContentType }),
