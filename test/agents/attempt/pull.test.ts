@@ -57,6 +57,17 @@ describe('more work on a pull request', () => {
     expect(parentsOf(`${branch}~1`)).toEqual([tip, main]);
   });
 
+  test('pushes no bare merge of the base branch to somebody else’s pull request whose checks still fail', async () => {
+    pc.opensPullRequests();
+    const tip = pc.personPushes({ 'broken.txt': 'first\n' }, branch);
+    person(`${pc.folder}/checkout`, 'reset', '--quiet', '--hard', 'HEAD~1');
+    pc.personPushes({ 'newer.txt': 'of main\n' });
+    const task = pc.task({ ...pullTask({ adopted: true }).body, verify: 'test ! -f broken.txt' });
+    const { reports } = pc.start('echo The new version has a bug.', jobFor(task));
+    expect((await reports.wait('failed')).reason).toContain('The new version has a bug.');
+    expect(person(pc.origin, 'rev-parse', branch)).toBe(tip);
+  });
+
   test.each([
     ['passes', 'echo b > b.txt', 'passed', null],
     ['fails its checks', 'echo b > broken.txt', 'failed', /exit code 1/],
