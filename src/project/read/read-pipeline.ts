@@ -3,7 +3,7 @@ import { oneLine } from '../../base/lines.ts';
 import { createCommand } from '../../ecosystems/ecosystem.ts';
 import { ecosystems, isTestFile, make } from '../../ecosystems/table.ts';
 import { isInFolder, type Tree } from '../../ecosystems/tree.ts';
-import { checksFile } from '../../protocol/checks.ts';
+import { checksFile, isBuildCommand } from '../../protocol/checks.ts';
 import { type Cause, isChecking, isProse, type Job, type Pipeline } from '../pipeline.ts';
 import type { ProjectSettings } from '../settings.ts';
 import { assignRoles, canRun, isFileTestJob, type PcFacts, type RoledJob, type RoledStep } from './ci-jobs.ts';
@@ -49,7 +49,11 @@ export async function readPipeline(request: PipelineRequest): Promise<Pipeline> 
     runs.some(({ jobId }) => jobId === id) ||
     (steps.length + leftOut.length > 0 && started.some((one) => one.id === id));
   const runsCi = isConfined && ciJobs.some(({ steps }) => steps.some(canRun));
-  const jobs = [...ways.jobs.filter(isWanted), ...(runsCi ? [] : own.lints.map(toLintJob))];
+  // Without tests, only the build shows that a dependency update works. A build step of CI gives no result of its own.
+  const lints = own.lints.filter(
+    ({ command }) => !runsCi || (ways.suites.length === 0 && isBuildCommand(command.name)),
+  );
+  const jobs = [...ways.jobs.filter(isWanted), ...lints.map(toLintJob)];
   const otherCheckouts = ciJobs
     .filter(({ steps }) => isConfined && steps.some(isChecking))
     .flatMap((job) => job.otherCheckouts ?? []);

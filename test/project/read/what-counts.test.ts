@@ -173,3 +173,16 @@ describe('test files without a script', () => {
     expect(await linesOf({ ...withVitest, Makefile: 'test:\n\tpytest' }, 'a.js')).toEqual([': npx vitest run']);
   });
 });
+
+test.each<[scripts: object, isBuilt: boolean]>([
+  [{ build: 'vite build', lint: 'eslint .' }, true],
+  [{ build: 'vite build', test: 'vitest' }, false],
+])('beside CI, the detected build is a check only if there are no tests: %j', async (scripts, isBuilt) => {
+  const files = {
+    ...withScripts(scripts),
+    '.github/workflows/ci.yml':
+      'on: pull_request\njobs:\n  build:\n    runs-on: ubuntu-latest\n    steps:\n      - run: npm ci\n      - run: npm run build\n',
+  };
+  const names = (await read(files, 'package-lock.json')).jobs.map(({ name }) => name);
+  expect([names.includes('npm run build'), names.includes('npm run lint')]).toEqual([isBuilt, false]);
+});

@@ -1,5 +1,6 @@
 /** Nobody looks at an update that the merge label approves. So it needs more evidence than one that a person approves. */
 
+import { isBuildCommand } from '../../../../protocol/checks.ts';
 import type { MergeReason } from '../../../../view/merge-reason.ts';
 import type { TaskJson } from '../../../../view/task-json.ts';
 import { isVerdictCurrent } from '../recheck.ts';
@@ -33,9 +34,6 @@ type Result = NonNullable<TaskJson['result']>;
 const lacksTests = ({ verified, testProblem }: Result): boolean =>
   verified === null && (testProblem?.code ?? 'no-tests') === 'no-tests';
 
-/** The commands that the mesh detects. The name of a CI job such as `build` does not say what the job does. */
-const buildPattern = /^(?:(?:p?npm|yarn|bun) run|make) (?:build|type-?check)(?: |$)/;
-
 /** If any test has passed, the project has tests, and they do not cover what the update changes. */
 function isBuiltWithoutTests(result: Result): boolean {
   const checks = result.checks ?? [];
@@ -44,6 +42,6 @@ function isBuiltWithoutTests(result: Result): boolean {
     checks.every(
       (check) => check.tests === undefined && ['passed', 'no-tests', 'ci-only', 'untouched'].includes(check.result),
     ) &&
-    checks.some((check) => check.result === 'passed' && buildPattern.test(check.command))
+    checks.some((check) => check.result === 'passed' && isBuildCommand(check.command))
   );
 }
