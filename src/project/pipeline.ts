@@ -25,6 +25,8 @@ export type ToolName = (typeof toolNames)[number];
 export type Variables = Readonly<Record<string, string>>;
 
 export interface Pipeline {
+  /** Set for a change to nothing but dependencies: the steps that build its projects or check their types. */
+  readonly updateBuildIds?: readonly string[];
   readonly tools: readonly ToolRequest[];
   /** Without a private network, the port of a service would be that of the person's own database. */
   readonly servicesStartedBy: 'peer' | 'setup' | 'nobody';

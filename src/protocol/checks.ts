@@ -115,7 +115,3 @@ export const unpackChecks = (result: {
 
 /** The workflow that a repository writes for the mesh. It replaces those of its CI. */
 export const checksFile = '.peer/checks.yml';
-
-/** Whether a detected command builds a project or checks its types. The name of a CI job does not say what it does. */
-export const isBuildCommand = (command: string): boolean =>
-  /^(?:(?:p?npm|yarn|bun) run|make) (?:build|type-?check)(?: |$)/.test(command);

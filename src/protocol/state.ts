@@ -68,6 +68,8 @@ export const resultSchema = extensible({
   sameTests: z.literal(true).optional(),
   /** Set if a recheck has found that the commit conflicts with the base branch. No check has run. */
   conflicts: z.literal(true).optional(),
+  /** See `isUpdateBuilt` in `project/judge/verdict.ts`. */
+  built: z.literal(true).optional(),
   /** Set if the tests had a database, which began without rows. */
   emptyDb: z.literal(true).optional(),
   /**

@@ -45,6 +45,7 @@ type OtherReason =
       | 'conflict'
       | 'bot-rebases'
       | 'update-unverified'
+      | 'update-not-compared'
       | 'label-removed'
       | 'tests-failed'
       | 'changes-requested'

@@ -260,6 +260,8 @@ export const taskJsonSchema = z.object({
       hasSameTests: z.literal(true).exactOptional(),
       /** Set if a recheck has found a conflict with the base branch, and so has run no check. */
       hasConflict: z.literal(true).exactOptional(),
+      /** Set if there are no tests, the change only updates dependencies, and the build or type check has passed. */
+      isUpdateBuilt: z.literal(true).exactOptional(),
       /** Set if the tests had a database. It began empty, so no migration has met a row. */
       hasEmptyDatabase: z.literal(true).exactOptional(),
       /** Set if the agent left work in a stash, a branch or a worktree. The merge then needs a person's approval. */

@@ -30,6 +30,7 @@ export function withVerdict(attemptResult: AttemptResult, verdict: Verdict): Att
   const { forkPoint, size, ...required } = {
     ...attemptResult.result,
     ...(problem !== null && { testProblem: problem }),
+    ...(verdict.isUpdateBuilt && { built: verdict.isUpdateBuilt }),
     ...(base && { base: base.commit.slice(0, baseDigits) }),
     ...(oldTests && { oldTests: OldTestResults.indexOf(oldTests.result) }),
   };

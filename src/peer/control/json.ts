@@ -395,6 +395,7 @@ const resultJson = (
     sameTests,
     conflicts,
     emptyDb,
+    built,
     secondLook,
   }: TaskResult,
   endedAt: WallMs | null,
@@ -416,6 +417,7 @@ const resultJson = (
   ...(oldTests !== undefined && { oldTests: OldTestResults[oldTests] ?? 'unknown' }),
   ...(sameTests && { hasSameTests: sameTests }),
   ...(conflicts && { hasConflict: conflicts }),
+  ...(built && { isUpdateBuilt: built }),
   ...(emptyDb && { hasEmptyDatabase: emptyDb }),
   ...(secondLook !== undefined && { secondLook: { by: secondLook.by, remarks: secondLook.remarks } }),
 });

@@ -74,7 +74,10 @@ function decide(suites: readonly SuiteJudgement[], input: JudgeInput): Verdict {
     return createVerdict(hold?.type ?? 'not-run', { problem: pipeline.problem });
   if (hold !== undefined) return createVerdict(hold.type, hold);
   const passedIds = suites.filter((one) => one.hasPassed).map(({ suite }) => suite.id);
-  if (passedIds.length === 0) return describeNoTests(suites, input);
+  if (passedIds.length === 0) {
+    const isBuilt = pipeline.updateBuildIds?.every((id) => hasPassed(findStep(change, id)));
+    return { ...describeNoTests(suites, input), ...(isBuilt && { isUpdateBuilt: true }) };
+  }
   // Tests of one project do not vouch for another.
   const untested = pipeline.sources.find(({ suiteIds }) => !suiteIds.some((id) => passedIds.includes(id)));
   if (untested !== undefined)

@@ -90,6 +90,8 @@ export const verdictSchema = z.object({
   /** The test jobs that a verified change has not passed, because they cannot run here. */
   testsLeftToCi: texts.optional(),
   environment: z.array(environmentRowSchema).readonly().optional(),
+  /** Set if there are no tests, the change only updates dependencies, and their projects pass a build or a type check. */
+  isUpdateBuilt: z.literal(true).optional(),
   /** Set if the tests had a database. It has no rows that a migration could fail on. */
   hasEmptyDatabase: z.literal(true).optional(),
 });

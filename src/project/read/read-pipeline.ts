@@ -3,9 +3,10 @@ import { oneLine } from '../../base/lines.ts';
 import { createCommand } from '../../ecosystems/ecosystem.ts';
 import { ecosystems, isTestFile, make } from '../../ecosystems/table.ts';
 import { isInFolder, type Tree } from '../../ecosystems/tree.ts';
-import { checksFile, isBuildCommand } from '../../protocol/checks.ts';
+import { checksFile } from '../../protocol/checks.ts';
 import { type Cause, isChecking, isProse, type Job, type Pipeline } from '../pipeline.ts';
 import type { ProjectSettings } from '../settings.ts';
+import { isBuildCheck, listUpdateBuildIds } from './build-checks.ts';
 import { assignRoles, canRun, isFileTestJob, type PcFacts, type RoledJob, type RoledStep } from './ci-jobs.ts';
 import { ecosystemOf } from './commands.ts';
 import { findOwnCommands, type OwnCommand, type OwnCommands, withRemovedCommands } from './own-commands.ts';
@@ -49,16 +50,16 @@ export async function readPipeline(request: PipelineRequest): Promise<Pipeline> 
     runs.some(({ jobId }) => jobId === id) ||
     (steps.length + leftOut.length > 0 && started.some((one) => one.id === id));
   const runsCi = isConfined && ciJobs.some(({ steps }) => steps.some(canRun));
-  // Without tests, only the build shows that a dependency update works. A build step of CI gives no result of its own.
-  const lints = own.lints.filter(
-    ({ command }) => !runsCi || (ways.suites.length === 0 && isBuildCommand(command.name)),
-  );
+  // A step of CI that only builds gives no result of its own.
+  const lints = own.lints.filter((lint) => !runsCi || (ways.suites.length === 0 && isBuildCheck(lint)));
+  const updateBuildIds = listUpdateBuildIds(lints, projects, changedPaths);
   const jobs = [...ways.jobs.filter(isWanted), ...lints.map(toLintJob)];
   const otherCheckouts = ciJobs
     .filter(({ steps }) => isConfined && steps.some(isChecking))
     .flatMap((job) => job.otherCheckouts ?? []);
   return {
     ...(otherCheckouts.length > 0 && { otherCheckouts }),
+    ...(updateBuildIds.length > 0 && { updateBuildIds }),
     tools: await readTools(request, projects, ciJobs),
     servicesStartedBy,
     suites: ways.suites.map(({ projectIds: _, ...suite }) => suite),

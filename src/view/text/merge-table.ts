@@ -178,6 +178,11 @@ export const mergeTable: MergeTable = {
     explain: ({ pull }) =>
       `#${pull} has made the same change, which was then reverted, so the bot’s own merge label does not count. Close this pull request, or comment \`/peer merge\` to merge the update again.`,
   },
+  'update-not-compared': {
+    ...cancelled,
+    text: 'the mesh cannot tell whether the same update was reverted before, so comment `/peer merge`',
+    needs: () => 'a `/peer merge`, because git cannot compare it with earlier updates',
+  },
   'label-removed': {
     ...cancelled,
     text: 'the merge label was removed while the pull request was in the merge queue',

@@ -274,7 +274,7 @@ export class PullReader {
     const merged = pulls.filter((pull) => pull.state === 'merged' && pull.base === base).slice(0, maxEarlierUpdates);
     if (merged.length === 0) return null;
     const mergeBase = await forge.host.findMergeBase(base, head);
-    if (mergeBase === null) return 'unknown';
+    if (mergeBase === null) return 'not-comparable';
     try {
       const same = await new PullRequestForge(forge).findHeadWithUpdate(
         { head, mergeBase },
@@ -284,7 +284,7 @@ export class PullReader {
     } catch (error) {
       if (!(error instanceof CodedError)) throw error;
       mesh.warnAutoMergeProblem(forge.name, `#${number}: ${error.message}`);
-      return 'unknown';
+      return isTransient(error) ? 'unknown' : 'not-comparable';
     }
   }
 

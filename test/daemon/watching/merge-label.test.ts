@@ -12,26 +12,17 @@ async function startWithLabel(rules: Parameters<typeof startWithOthersPull>[1] =
   return mesh;
 }
 
-const passed = (command: string) => packCheck(command, 'passed');
-const withoutTests = (...checks: NonNullable<TaskResult['checks']>): Partial<TaskResult> => ({
-  verified: null,
-  checks,
-});
-
 test.each<[string, Partial<TaskResult>, string]>([
   ['is verified', {}, 'merged'],
-  ['has no tests, and builds', withoutTests(passed('npm run build')), 'merged'],
-  ['has no tests, and passes its type check', withoutTests(passed('pnpm run typecheck in web')), 'merged'],
-  ['only passes a linter', withoutTests(passed('npm run lint')), 'update-unverified'],
-  ['only passes a job that is called “build”', withoutTests(passed('build')), 'update-unverified'],
+  ['has no tests, and builds', { verified: null, built: true }, 'merged'],
   [
-    'builds, but could not run a job',
-    withoutTests(passed('npm run build'), packCheck('e2e', 'not-run')),
+    'has no tests, and only passes other checks',
+    { verified: null, checks: [packCheck('npm run build', 'passed')] },
     'update-unverified',
   ],
   [
-    'only passes the tests of another project',
-    { ...withoutTests(passed('pytest'), passed('npm run build')), testCounts: [3] },
+    'builds, but could not run a job',
+    { verified: null, built: true, checks: [packCheck('e2e', 'not-run')] },
     'update-unverified',
   ],
   ['edits tests that then fail', { oldTests: 1 }, 'edited-tests'],

@@ -186,3 +186,17 @@ test.each<[scripts: object, isBuilt: boolean]>([
   const names = (await read(files, 'package-lock.json')).jobs.map(({ name }) => name);
   expect([names.includes('npm run build'), names.includes('npm run lint')]).toEqual([isBuilt, false]);
 });
+
+test.each([
+  ['package-lock.json', true],
+  ['tools/package-lock.json', false],
+  ['Dockerfile', false],
+  ['requirements.txt', false],
+])('the build of the root is evidence for an update of %s: %s', async (path, isEvidence) => {
+  const files = {
+    ...withScripts({ build: 'vite build' }),
+    'tools/package.json': { dependencies: { a: '1' } },
+    'tools/package-lock.json': '{}',
+  };
+  expect((await read(files, path)).updateBuildIds).toEqual(isEvidence ? [' npm run build'] : undefined);
+});

@@ -37,8 +37,12 @@ export function planRebaseComment(input: PlanInput): PullAction | null {
 }
 
 /** A repair without a change reports the head that it has found, which the bot has pushed. */
-function isFruitless({ key, hasEnded, cancelledAt, commit }: FollowUpTask, { bot, cache }: PlanInput): boolean {
-  if (bot === null || !hasEnded || cancelledAt !== null || isRequested({ key })) return false;
+function isFruitless(
+  { key, hasEnded, startedAt, cancelledAt, commit }: FollowUpTask,
+  { bot, cache, resumedAt }: PlanInput,
+): boolean {
+  if (bot === null || !hasEnded || isRequested({ key })) return false;
+  if (cancelledAt !== null) return startedAt !== undefined && (resumedAt ?? 0) < cancelledAt;
   const isBots = cache.queryResults.pushes?.value?.some((push) => push.commit === commit && push.by === bot);
   return commit === null || commit === parsePullKey(key)?.event.id || isBots === true;
 }

@@ -92,8 +92,8 @@ export interface PullQueryResults {
     | { readonly type: 'kept' }
     | { readonly type: 'undone'; readonly path: string }
     | { readonly type: 'unknown'; readonly isTransient: boolean };
-  /** A merged pull request from the same branch that has made the same change. */
-  readonly sameUpdate: number | 'unknown' | null;
+  /** A merged pull request from the same branch that has made the same change. `unknown` is worth another try. */
+  readonly sameUpdate: number | 'unknown' | 'not-comparable' | null;
   readonly isHeadLongLived: boolean;
   /** The merged or closed pull request from the base branch. Null if there is an open one, or the branch is long-lived. */
   readonly endedBasePull: number | null;

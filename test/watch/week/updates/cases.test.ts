@@ -250,6 +250,50 @@ describe('the label', () => {
   );
 });
 
+test(
+  '“Update branch” does not take the label past a pending status of the bot',
+  play(async (world) => {
+    const pull = world.bot.open('a', 2, 'passed', ['peer:merge']);
+    const { id } = pull.head;
+    const status = {
+      name: 'renovate/stability-days',
+      state: 'waiting',
+      url: null,
+      jobId: null,
+      annotatedRunId: null,
+      outputText: '',
+    } as const;
+    world.forge.workflow.listChecks = (commit) => (commit === id ? [status] : []);
+    await world.settle();
+    world.push(pull, true);
+    await world.pass(10 * 60_000);
+    expect([await outcomeOf(world, pull), world.noticesOn(pull.number)]).toEqual([
+      ['open', 0],
+      [saying('renovate/stability-days')],
+    ]);
+  }),
+);
+
+test(
+  'a repair that a person has cancelled does not come back with the next rebase',
+  play(async (world) => {
+    const pull = world.bot.open('a', 2, 'failed', both);
+    const findRunning = () => world.agentTasksOn(pull).find(({ state }) => state.attempts.length > 0);
+    for (let seconds = 0; seconds < 600 && !findRunning(); seconds += 1) await world.pass(1_000);
+    void world.mesh.sendCommand({
+      type: 'cancel',
+      reason: 'by a person',
+      task: findRunning()?.task.id ?? expect.unreachable(),
+    });
+    await world.settle();
+    world.bot.rebase(pull);
+    expect([await outcomeOf(world, pull), world.agentTasksOn(pull)[0]?.state.phase.name]).toEqual([
+      ['open', 1],
+      'cancelled',
+    ]);
+  }),
+);
+
 describe('a conflict', () => {
   async function startConflict(world: UpdateWorld, labels = both): Promise<StoredPull> {
     const pull = Object.assign(world.bot.open('a', 2, 'passed', labels), { hasConflict: true });

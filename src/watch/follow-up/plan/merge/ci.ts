@@ -3,7 +3,7 @@ import { failsAlike, hasFailed, isSameCheck, type PullCheck } from '../../../../
 import type { MergeReason } from '../../../../view/merge-reason.ts';
 import { type PlanInput, type PullQuery, queryIfStale } from '../state.ts';
 import { isAccepted, type KeyedWarning, listAnsweredNotices, withKey } from './acceptance.ts';
-import type { ApprovalState } from './approval.ts';
+import { type ApprovalState, approvalOf } from './approval.ts';
 import { listHeads, planPushesQuery } from './heads.ts';
 import { findMissingChecks, missingCheckTimeoutMs } from './requirements.ts';
 
@@ -171,9 +171,12 @@ const isExpected = ({ isSkipped, workflowId }: PullCheck, { pull }: PlanInput): 
  * A bot sets its statuses only on its own commits, and some only to report a failure, such as `renovate/artifacts`.
  * GitHub does not say who has set a status, so the name decides there.
  */
-function isPastBotStatus({ name, setBy, state }: PullCheck, input: PlanInput): boolean {
+function isPastBotStatus({ name, setBy, state }: PullCheck, input: PlanInput, approval: ApprovalState): boolean {
   const isSetByBot = input.bot !== null && (setBy === undefined ? name.startsWith('renovate/') : setBy === input.bot);
-  return isSetByBot && (state === 'failed' || listHeads(input).at(-1)?.by !== input.bot);
+  if (!isSetByBot) return false;
+  if (listHeads(input).at(-1)?.by === input.bot) return state === 'failed';
+  // "Update branch" must not take the merge label past a release that is too new, or a lock file that is not updated.
+  return state === 'passed' || approvalOf(approval)?.type !== 'label';
 }
 
 /** Lists the checks of the previous head that have not appeared on this one. */
@@ -191,7 +194,7 @@ function listMissingChecks(input: PlanInput, state: ApprovalState): readonly Ope
   if (query !== null) return query;
   const { commit, checks = [] } = input.cache.queryResults.earlierChecks?.value ?? {};
   return checks
-    .filter((earlier) => !isPastBotStatus(earlier, input))
+    .filter((earlier) => !isPastBotStatus(earlier, input, state))
     .filter((earlier) => isExpected(earlier, input) && !input.pull.checks.some(({ name }) => name === earlier.name))
     .map((check) => ({
       ...withKey({ type: 'check-missing', checks: [check] }, commit, check.name),

@@ -1,6 +1,5 @@
 /** Nobody looks at an update that the merge label approves. So it needs more evidence than one that a person approves. */
 
-import { isBuildCommand } from '../../../../protocol/checks.ts';
 import type { MergeReason } from '../../../../view/merge-reason.ts';
 import type { TaskJson } from '../../../../view/task-json.ts';
 import { isVerdictCurrent } from '../recheck.ts';
@@ -19,7 +18,8 @@ function findRevertedUpdate(input: PlanInput): MergeReason | PullQuery | null {
   const pull = input.cache.queryResults.sameUpdate?.value ?? null;
   const query = queryIfStale(input, 'sameUpdate', input.pull.head, pull === 'unknown' ? gitRetryMs : Infinity);
   if (query !== null || pull === null) return query;
-  return pull === 'unknown' ? { type: 'forge-pending' } : { type: 'update-reverted', pull };
+  if (typeof pull === 'number') return { type: 'update-reverted', pull };
+  return { type: pull === 'unknown' ? 'forge-pending' : 'update-not-compared' };
 }
 
 function findMissingEvidence({ work, baseTip }: PlanInput): MergeReason | null {
@@ -34,14 +34,7 @@ type Result = NonNullable<TaskJson['result']>;
 const lacksTests = ({ verified, testProblem }: Result): boolean =>
   verified === null && (testProblem?.code ?? 'no-tests') === 'no-tests';
 
-/** If any test has passed, the project has tests, and they do not cover what the update changes. */
-function isBuiltWithoutTests(result: Result): boolean {
-  const checks = result.checks ?? [];
-  return (
-    lacksTests(result) &&
-    checks.every(
-      (check) => check.tests === undefined && ['passed', 'no-tests', 'ci-only', 'untouched'].includes(check.result),
-    ) &&
-    checks.some((check) => check.result === 'passed' && isBuildCommand(check.command))
-  );
-}
+/** Every other check that the mesh can run must have passed too. */
+const isBuiltWithoutTests = ({ isUpdateBuilt, checks = [] }: Result): boolean =>
+  isUpdateBuilt === true &&
+  checks.every(({ result }) => ['passed', 'no-tests', 'ci-only', 'untouched'].includes(result));
