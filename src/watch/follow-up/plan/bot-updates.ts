@@ -1,8 +1,5 @@
 /** When an agent may repair a bot's pull request. The bot resolves most conflicts itself, at no cost. */
-import type { TaskKey, WallMs } from '../../../protocol/values/ids.ts';
-import { parsePullKey } from '../../../protocol/values/task-key.ts';
-import { isRequested } from '../../../view/work.ts';
-import type { FollowUpTask } from '../pull-mesh.ts';
+import { isFruitless } from './fruitless-repairs.ts';
 import { findMergeCommand } from './merge/approval.ts';
 import { isPushedByBot, listHeads, planPushesQuery } from './merge/heads.ts';
 import { commentOnce, type PlanInput, type PullAction, type PullQuery } from './state.ts';
@@ -34,26 +31,6 @@ export function planRebaseComment(input: PlanInput): PullAction | null {
   const then = isMergeOnly ? '' : ' If the conflict is still there after a day, an agent resolves it.';
   const text = `**issue-mesh** is waiting for the bot to rebase this pull request, which has a conflict.${then} To have an agent resolve the conflict now, comment \`/peer\`.`;
   return commentOnce(input, conflictTopicOf(input), text);
-}
-
-/** A repair without a change reports the head that it has found, which the bot has pushed. */
-function isFruitless(
-  { key, hasEnded, startedAt, cancelledAt, commit }: FollowUpTask,
-  { bot, cache, resumedAt }: PlanInput,
-): boolean {
-  if (bot === null || !hasEnded || isRequested({ key })) return false;
-  if (cancelledAt !== null) return startedAt !== undefined && (resumedAt ?? 0) < cancelledAt;
-  const isBots = cache.queryResults.pushes?.value?.some((push) => push.commit === commit && push.by === bot);
-  return commit === null || commit === parsePullKey(key)?.event.id || isBots === true;
-}
-
-/** Returns the time of a bare `/peer` that asks to repeat the repair with this key, or null. */
-export function findRetryTime(input: PlanInput, key: TaskKey): WallMs | null {
-  const { tasks, goAhead } = input;
-  if (goAhead === null || tasks.some(({ commentIds }) => commentIds?.includes(goAhead.comment ?? 0))) return null;
-  return tasks.some((task) => task.key === key && isFruitless(task, input) && (task.endedAt ?? 0) < goAhead.at)
-    ? goAhead.at
-    : null;
 }
 
 /**

@@ -8,7 +8,7 @@ import type { OpenPull } from '../open-pull.ts';
 import type { FollowUpTask } from '../pull-mesh.ts';
 import { type FollowUpContext, type FollowUpNeed, findNeed } from '../pull-to-task.ts';
 import { isAdmitted } from './admission.ts';
-import { findRetryTime } from './bot-updates.ts';
+import { findRetryTime } from './fruitless-repairs.ts';
 import { hasEditedRequest, hasOldText, wasWithdrawn } from './posts.ts';
 import type { PlanInput } from './state.ts';
 
