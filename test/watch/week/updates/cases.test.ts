@@ -294,6 +294,26 @@ test(
   }),
 );
 
+test(
+  'a comment that has cancelled a `/peer merge` has cancelled the label too, even once it is deleted',
+  play(async (world) => {
+    const pull = world.bot.open('a', 2, 'passed', ['peer:merge']);
+    const release = hold(world, pull);
+    for (const text of ['/peer merge', 'Wait.']) {
+      await world.settle();
+      world.say(pull, text);
+    }
+    await world.settle();
+    world.forge.deleteComment(
+      world.forge.commentsOn(pull.number).find(({ body }) => body === 'Wait.') ?? expect.unreachable(),
+      anna,
+    );
+    release();
+    await world.restart();
+    expect(await outcomeOf(world, pull)).toEqual(['open', 0]);
+  }),
+);
+
 describe('a conflict', () => {
   async function startConflict(world: UpdateWorld, labels = both): Promise<StoredPull> {
     const pull = Object.assign(world.bot.open('a', 2, 'passed', labels), { hasConflict: true });

@@ -11,7 +11,7 @@ import { listExhaustedThreads, listOpenRequests } from '../../pull-to-task.ts';
 import { buildFollowUpContext, withoutHandledComments } from '../context.ts';
 import { hasReceived, listWords, wasWithdrawn } from '../posts.ts';
 import { endOf } from '../recheck.ts';
-import { type PlanInput, type PullQuery, queryIfStale } from '../state.ts';
+import { type Notice, type PlanInput, type PullQuery, queryIfStale } from '../state.ts';
 import {
   findHeadAt,
   gitRetryMs,
@@ -145,7 +145,11 @@ function findEarlierRefusal(input: PlanInput, approval: Approval): EndOfApproval
   const overdue = new RegExp(`^(?:silence|missing-checks) ${pull.head} `);
   const wasHeld = notices.some(({ id, topic }) => blocked.test(topic) || (id > commandId && overdue.test(topic)));
   if (wasHeld || wasHeldInSilence(input, approval)) return { type: 'older-rules' };
-  return notices.some(({ topic }) => new RegExp(`${prefix} ended$`).test(topic)) ? { type: 'cancelled-earlier' } : null;
+  // The mesh reports only the newest approval as cancelled, and does so only if an older merge label has ended too.
+  const endsLabel = ({ topic, at }: Notice): boolean =>
+    approval.type === 'label' && at > approval.at && /^not merged \d+ ended$/.test(topic);
+  const hasEnded = notices.some((notice) => new RegExp(`${prefix} ended$`).test(notice.topic) || endsLabel(notice));
+  return hasEnded ? { type: 'cancelled-earlier' } : null;
 }
 
 /** Those versions answered only `/peer merge`. For other approvals, their last status, which has no `reason`, shows a hold. */
