@@ -19,6 +19,9 @@ const locationLinePattern = / panicked at \S+:$|^CMake Error at .*:$/;
 /** unittest says this before the traceback that has the cause. */
 const wrapperPattern = /^ImportError: Failed to import test module/;
 
+/** The default format of Python's `logging` resembles the heading of a failed test. */
+const logRecordPattern = /^ERROR:[\w.]+:/;
+
 const npmPrefixPattern = /^npm (?:error|ERR!)(?: |$)/;
 /** What npm says around each of its errors. */
 const npmFramePattern =
@@ -40,7 +43,7 @@ export class ErrorCollector {
 
   /** `line` has no control characters and no prefix, and single spaces. */
   push(line: string, isFailure: boolean): void {
-    this.#hasFailure ||= isFailure;
+    this.#hasFailure ||= isFailure && !logRecordPattern.test(line);
     const text = this.#locationLine + this.#readNpmLine(line);
     this.#locationLine = locationLinePattern.test(line) ? `${line} ` : '';
     if (this.#locationLine !== '' || wrapperPattern.test(line)) return;

@@ -41,6 +41,12 @@ test.each([
     ['test_a (unittest.loader._FailedTest)', 'KeyError: 1'],
   ],
   [
+    'unittest, after a passing test has logged an exception',
+    ['ERROR:shop:retrying', 'ConnectError: expected', 'ERROR: test_a (test_shop.Cart)', 'KeyError: 1'],
+    'Ran 20 tests in 0.1s\nFAILED (errors=1)',
+    ['test_a (test_shop.Cart)', 'KeyError: 1'],
+  ],
+  [
     'Maven',
     ['[ERROR] shop.RateTest.loads -- Time elapsed: 0.1 s <<< ERROR!', 'java.net.UnknownHostException: rates.test'],
     '[ERROR] Tests run: 20, Failures: 0, Errors: 1, Skipped: 0',
