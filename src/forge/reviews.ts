@@ -296,9 +296,10 @@ export interface Reviews {
    * Merges `head` now, in a way that the repository allows, or adds it to the merge queue. It may bypass rules, so call
    * it only if they are met. Returns false if the forge is not ready yet, or if the pull request turns out to be behind.
    * A branch that `isLongLived` gets a merge commit if that is allowed: after a squash or a rebase, its next pull request
-   * would contain the same commits again, and conflict.
+   * would contain the same commits again, and conflict. Also returns false if the base branch is no longer
+   * `approvedBase`. No forge can make that a condition of the merge, so it is the last thing that is read.
    */
-  merge(pull: number, head: CommitId, isLongLived?: boolean): Promise<boolean>;
+  merge(pull: number, head: CommitId, isLongLived?: boolean, approvedBase?: string): Promise<boolean>;
   disableAutoMerge(pull: number): Promise<void>;
   /** Runs failed jobs again, unless they have run twice. Returns whether it started any. */
   rerunChecks?(checks: readonly PullCheck[]): Promise<boolean>;

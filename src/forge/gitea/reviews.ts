@@ -229,9 +229,11 @@ export class GiteaReviews implements Reviews {
     };
   }
 
-  async merge(number: number, head: CommitId, isLongLived = false): Promise<boolean> {
+  async merge(number: number, head: CommitId, isLongLived = false, approvedBase?: string): Promise<boolean> {
     const allowed = await this.#api.get(mergeStylesSchema, this.#path);
     const styles = isLongLived && allowed.includes('merge') ? ['merge'] : allowed;
+    if (approvedBase && (await this.#api.get(pullSchema, `${this.#path}/pulls/${number}`)).base.label !== approvedBase)
+      return false;
     for (const style of styles) {
       try {
         return await this.#mergeInStyle(number, head, style, isLongLived);

@@ -46,12 +46,14 @@ export async function merge(
   number: number,
   head: CommitId,
   isLongLived: boolean,
+  approvedBase?: string,
 ): Promise<boolean> {
   const { node_id: id, base, head: source } = await client.get(pullNodeSchema, `/pulls/${number}`);
   if (isLongLived) await assertSurvivesMerge(client, source.ref);
   const how = (await chooseMergeMethod(client, number, base.ref, isLongLived)).toUpperCase();
   const { isMergeQueueEnabled, mergeStateStatus } = await client.query(mergeStateQuery, { number });
   if (!mergeableStates.includes(mergeStateStatus) || mergeStateStatus === 'BEHIND') return false;
+  if (approvedBase && (await client.get(pullNodeSchema, `/pulls/${number}`)).base.ref !== approvedBase) return false;
   if (isMergeQueueEnabled) await client.query(enqueueMutation, { id, head });
   else await client.query(mergeMutation, { id, head, how }).catch(rethrowWorkflowRefusal);
   return true;

@@ -100,7 +100,7 @@ export function createReviews(client: RepositoryClient): Reviews {
         .catch(rethrowWorkflowRefusal);
     },
     fetchRuleState: (pull) => fetchRuleState(client, checks, pull),
-    merge: (pull, head, isLongLived = false) => merge(client, pull, head, isLongLived),
+    merge: (pull, head, isLongLived = false, approvedBase) => merge(client, pull, head, isLongLived, approvedBase),
     disableAutoMerge: (pull) => mutate(pull, disableAutoMergeMutation),
     listMissingCodeOwners: (pull) => listMissingCodeOwners(client, pull),
     mergeQueue: createMergeQueue(client),

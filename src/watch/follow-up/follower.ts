@@ -394,7 +394,7 @@ export class Follower {
     const baseTip = (await forge.host.findBranch(read.base))?.commit ?? null;
     const { head } = snapshot.pull;
     if (decide({ work: mesh.findWork(repository, number, head), baseTip }).reason !== null) return;
-    if (await forge.reviews.merge(number, head, isLongLived)) state.mergedHead = head;
+    if (await forge.reviews.merge(number, head, isLongLived, read.base)) state.mergedHead = head;
     else state.cache = recordRefusal(state.cache, head, null, now());
   }
 }

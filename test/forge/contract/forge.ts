@@ -364,6 +364,7 @@ function reviewsContract(start: () => Promise<ForgeWorld>): void {
     await world.setStatus(head, 'test', 'success');
     expect(await reviews.fetchRuleState(number)).toEqual({ demand: 'checks', wait: null });
     await waitFor('the search for conflicts', async () => (await reviews.fetchPull(number)).isMergeable === true);
+    expect(await reviews.merge(number, head, false, 'staging')).toBe(false);
     await expect(reviews.merge(number, 'f'.repeat(40) as CommitId)).rejects.toMatchObject({ name: 'ForgeError' });
     expect(await reviews.merge(number, head)).toBe(true);
     expect(await reviews.fetchPull(number)).toMatchObject({ state: 'merged' });

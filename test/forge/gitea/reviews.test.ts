@@ -43,6 +43,12 @@ describe.skipIf(lacksGitea)(onGitea('pull requests on Gitea'), () => {
     expect(await repository.pull(number)).toMatchObject({ draft: true });
   });
 
+  test('a merge into the approved base branch succeeds', async () => {
+    const { reviews, number, head, untilMergeable } = await start();
+    await untilMergeable();
+    expect(await reviews.merge(number, head, false, 'main')).toBe(true);
+  });
+
   test('the timeline tells the order of a push, a comment, a new base branch and a reopening', async () => {
     const { repository, reviews, number } = await start();
     const { tracker } = clientOf(gitea, repository, gitea.bot);
