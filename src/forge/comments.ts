@@ -57,7 +57,11 @@ export class MeshComments {
     }
     // Two PCs may post at the same time. Both keep the oldest comment.
     const [oldest, ...duplicates] = found;
-    for (const { id } of duplicates) await nullIfNotFound(tracker.deleteComment(id));
+    for (const { id, by } of duplicates) {
+      // Another account may be a colleague's mesh. If it is a PC of this mesh, that PC deletes its own duplicate.
+      const mayDelete = by?.login === oldest?.by?.login || by?.login === (await this.#fetchLogin());
+      if (mayDelete) await nullIfNotFound(tracker.deleteComment(id));
+    }
     if (oldest === undefined || isFinal || isSameText(oldest.body, body)) return isMissing;
     await tracker.editComment(oldest.id, body);
     return true;
@@ -75,14 +79,19 @@ export class MeshComments {
     return own.sort((a, b) => a.id - b.id);
   }
 
+  async #fetchLogin(): Promise<string> {
+    this.#login ??= await this.#forge.server.fetchLoginName();
+    return this.#login;
+  }
+
   /** Anybody can copy a marker. The mesh comments as a bot, or as a user with write access. */
   async #isTrusted({ by, at }: Comment): Promise<boolean> {
     if (by === null || (await this.#forge.isOwnAccount?.(by.login, at)) === false) return false;
     if (this.#trusts !== undefined) return this.#trusts(by.login);
     if (by.isBot || this.#trustedLogins.has(by.login.toLowerCase())) return true;
-    const { server, tracker } = this.#forge;
-    this.#login ??= await server.fetchLoginName();
-    if (by.login !== this.#login && !(await nullOn(['forbidden'], tracker.hasWriteAccess(by.login)))) return false;
+    const { tracker } = this.#forge;
+    if (by.login !== (await this.#fetchLogin()) && !(await nullOn(['forbidden'], tracker.hasWriteAccess(by.login))))
+      return false;
     this.#trustedLogins.add(by.login.toLowerCase());
     return true;
   }

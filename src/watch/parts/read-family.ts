@@ -26,7 +26,7 @@ export interface ReadFamily extends Family {
   readonly parent: Issue | null;
   /** The comments that hold the record, oldest first. Two pollers may have written it at once. */
   readonly copies: readonly Comment[];
-  /** What writers have said on the parent since the approval. */
+  /** What those who may start work have said on the parent since the approval. */
   readonly said: readonly Comment[];
   readonly parts: readonly ReadPart[];
 }
@@ -82,7 +82,7 @@ export async function listAllEntries(deps: ReadDeps, comments: readonly Comment[
 
 /** Returns null if the issue has no record. @throws ForgeError */
 export async function readFamily(deps: ReadDeps, input: ReadInput): Promise<ReadFamily | null> {
-  const { number, workOf, created } = input;
+  const { number, restriction, workOf, created } = input;
   const { tracker } = deps.forge;
   const comments = (await nullIfNotFound(tracker.listComments(number))) ?? [];
   const found = await findRecord(deps, comments);
@@ -93,7 +93,9 @@ export async function readFamily(deps: ReadDeps, input: ReadInput): Promise<Read
   const fetched = await Promise.all(unlisted.map((issue) => fetchOwnIssue(deps, issue)));
   const issues = [...listed, ...fetched.filter((issue) => issue !== null)];
   const parts = await Promise.all(record.parts.map((part) => readPart(deps, input, record, part, issues)));
-  const later = comments.filter(({ at, body }) => at >= record.at && !isMeshComment(body));
+  const later = comments.filter(
+    ({ by, at, body }) => at >= record.at && !isMeshComment(body) && isListedAt(restriction, loginOf(by), at),
+  );
   const tasks = workOf(number).flatMap(({ steps, origin }) => steps.filter(({ key }) => key === origin.key));
   return {
     ...found,

@@ -253,3 +253,31 @@ test(
     expect([workOf(ofAlice), workOf(ofBob), ofBob.writes]).toEqual([['issue 1', 'issue 2'], [], []]);
   }),
 );
+
+test(
+  "on a third person's pull request, `/peer` does not repeat what a colleague has asked of his own mesh",
+  play(async (team, ofAlice, ofBob) => {
+    team.openPull(carol);
+    team.say(1, bob, '/peer add wish1');
+    await team.settle();
+    team.say(1, alice, '/peer');
+    await team.settle();
+    expect([workOf(ofAlice), workOf(ofBob)]).toEqual([[], ['reviews 1']]);
+  }),
+);
+
+test(
+  "a colleague's request on a parent does not reach the agents of the parts",
+  play(async (team, ofAlice) => {
+    team.file(alice, largeTitle);
+    await team.settle();
+    team.say(1, alice, '/peer approve');
+    await team.settle();
+    team.say(1, carol, '/peer add wish1');
+    team.say(1, alice, '/peer add wish2');
+    await team.settle();
+    for (const pull of team.forge.openPulls()) team.forge.end(pull, carol);
+    await team.settle();
+    expect([...ofAlice.heard]).toEqual(['wish2']);
+  }),
+);
