@@ -31,8 +31,8 @@ function commitChecksFile({ bare }: Mesh, branch: string): void {
 }
 
 describe('`/peer merge` on somebody else’s pull request', () => {
-  test('tests and merges it at any age, and leaves its description and its branch alone', async () => {
-    await using mesh = await startWithOthersPull();
+  test('tests and merges it at any age, and leaves its description and a person’s branch alone', async () => {
+    await using mesh = await startWithOthersPull(false, {}, 'bert');
     mesh.github.pulls();
     await mesh.clock.pass(40 * dayMs);
     await mesh.say('/peer merge');

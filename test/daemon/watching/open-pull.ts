@@ -27,6 +27,7 @@ export const updateBranch = 'renovate/left-pad';
 export async function startWithOthersPull(
   autoMerge: boolean | 'any-branch' = false,
   rules: Partial<FakeRepository> = {},
+  author = 'renovate[bot]',
 ) {
   const mesh = await watchedMesh([], undefined, autoMerge, { requiredChecks: [], ...rules });
   git(mesh.bare, 'update-ref', `refs/heads/${updateBranch}`, mesh.commit);
@@ -35,7 +36,7 @@ export async function startWithOthersPull(
     body: 'My text.',
     head: updateBranch,
     base: 'main',
-    author: 'renovate[bot]',
+    author,
   };
   return follow(mesh, mesh.github.openPull(pull), updateBranch);
 }
