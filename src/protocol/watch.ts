@@ -46,6 +46,9 @@ export const maxOpenSchema = z.int().min(0).max(Limits.maxOpen);
 /** The names of checks or workflows. `excessBytesOf` limits them further. */
 export const ignoredChecksSchema = z.array(z.string().trim().min(1).max(Limits.unknownFields)).max(100);
 
+/** No peer sends a larger list, and the bound keeps all watches within one frame. */
+const fitsUnknownFields = (list: readonly unknown[]): boolean => encodeCbor(list).length <= Limits.unknownFields;
+
 export const watchKeySchema = z
   .string()
   .max(201)
@@ -89,11 +92,12 @@ export const watchSchema = extensible({
   /** The most issues that may be in progress or in review at once. Absent or 0: no limit. */
   maxOpen: maxOpenSchema.optional(),
   /** The CI checks that do not count, unless the forge requires them. */
-  ignored: ignoredChecksSchema.readonly().optional(),
+  ignored: ignoredChecksSchema.refine(fitsUnknownFields).readonly().optional(),
   /** The logins that `--only-from` lists, each with the time from which its requests count. See `isRestricted`. */
   from: z
     .array(z.tuple([botLoginSchema, wallMsSchema]).readonly())
     .max(100)
+    .refine(fitsUnknownFields)
     .readonly()
     .optional(),
   /** When the restriction was lifted. `from` stays, because it still says whose earlier requests count. */

@@ -28,8 +28,13 @@ export function largest(schema: z.core.$ZodType): unknown {
       const unknown = def.catchall === undefined ? {} : { '?': 'x'.repeat(Limits.unknownFields - 5) };
       return { ...Object.fromEntries(known), ...unknown };
     }
-    case 'array':
-      return new Array(mostIn(def)).fill(largest(def.element));
+    case 'array': {
+      const full = new Array(mostIn(def)).fill(largest(def.element));
+      if (isValid(full) || !def.checks?.some(({ _zod }) => _zod.def.check === 'custom')) return full;
+      // A refinement limits the bytes of the whole list.
+      const shorter = full.map((_, length) => full.slice(0, length));
+      return larger([...shorter, ['x'.repeat(Limits.unknownFields - 3)]].filter(isValid));
+    }
     case 'tuple':
       return def.items.map(largest);
     case 'union':
