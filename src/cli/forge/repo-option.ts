@@ -1,6 +1,7 @@
 /** `--repo` for the commands whose first argument may be the number of an issue or a pull request. */
 import type { Command } from 'commander';
 import type { Context } from '../context.ts';
+import { resolveHostedRepository } from './hosted-repository.ts';
 
 export const repoOption = ['--repo <repository>', "owner/name or a URL (default: the current clone's origin)"] as const;
 
@@ -10,7 +11,6 @@ export const applyRepoOption =
   async (command: Command): Promise<void> => {
     const { repo } = command.opts<{ repo?: string }>();
     if (repo === undefined) return;
-    const { resolveHostedRepository } = await import('./hosted-repository.ts');
     const slug = await resolveHostedRepository(context, repo, 'given with a number');
     const qualify = (reference: string): string => (/^\d{1,7}$/.test(reference) ? `${slug}#${reference}` : reference);
     const [references] = command.processedArgs as [string | readonly string[]];
