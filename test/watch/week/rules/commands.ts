@@ -48,8 +48,11 @@ export class Commands {
     const [decisionCount, changeCount, lastId] = [decisions.length, forge.changes.length, forge.lastId];
     const [tasksBefore, pullsBefore] = [listTasks(), forge.openPulls().filter(({ number }) => isHere(number))];
     await waitForPolls();
-    const isOvertaken =
-      this.#lastByTimeline.get(timeline) !== event || pullsBefore.some(({ state }) => state !== 'open');
+    const hasClosedPull = pullsBefore.some(
+      ({ state, resets }) =>
+        state !== 'open' || resets.some(({ type, sequence }) => type === 'reopened' && sequence > lastId),
+    );
+    const isOvertaken = this.#lastByTimeline.get(timeline) !== event || hasClosedPull;
     const hasAction = decisions
       .slice(decisionCount)
       .some(({ kind, number }) => !['deed', 'refusal'].includes(kind) && isHere(number));
