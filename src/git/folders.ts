@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto';
-import { mkdir, rename } from 'node:fs/promises';
+import { mkdir, mkdtemp, rename } from 'node:fs/promises';
 import { join } from 'node:path';
-import { cleanUpInChildProcess, removeFolder } from '../base/files/remove.ts';
+import { cleanUp, cleanUpInChildProcess, removeFolder } from '../base/files/remove.ts';
 import { launch } from '../base/processes/launcher.ts';
 import { spawnJob } from '../base/supervisor.ts';
 import { sandboxHomeOf } from '../sandbox/sandbox.ts';
@@ -111,4 +111,18 @@ export async function moveToTrash(path: string, trashDir: string): Promise<() =>
     return async () => {};
   }
   return () => cleanUpInChildProcess(trashedPath);
+}
+
+/** Runs `action` with a temporary folder in `root`, whose name the agent cannot guess. */
+export async function withTempDir<T>(
+  root: string,
+  prefix: string,
+  action: (scratch: string) => Promise<T>,
+): Promise<T> {
+  const scratch = await mkdtemp(join(root, prefix));
+  try {
+    return await action(scratch);
+  } finally {
+    await cleanUp(scratch);
+  }
 }

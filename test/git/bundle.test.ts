@@ -197,7 +197,7 @@ describe('an attempt that continues from a checkpoint', () => {
     personPushes(folder.path);
     const next = await goOn(progress);
     expect(next.base.commit).toBe(workspace.base.commit);
-    expect(await next.takeSnapshot(signal)).toMatchObject({ type: 'commit' });
+    expect(await next.commits.takeSnapshot(signal)).toMatchObject({ type: 'commit' });
   });
 });
 

@@ -158,14 +158,14 @@ describe('the agent is told about', () => {
   ])('%s', async (_, script, complaint) => {
     const workspace = await at.open();
     agent(workspace, script);
-    expect(await workspace.takeSnapshot(signal)).toMatchObject({ type: 'complaint', complaint });
+    expect(await workspace.commits.takeSnapshot(signal)).toMatchObject({ type: 'complaint', complaint });
   });
 
   test('an old commit that it looked at', async () => {
     personPushes(at.folder, { 'b.txt': 'b\n' });
     const workspace = await at.open();
     agent(workspace, 'git switch -q --detach HEAD~1');
-    expect(await workspace.takeSnapshot(signal)).toMatchObject({
+    expect(await workspace.commits.takeSnapshot(signal)).toMatchObject({
       type: 'complaint',
       complaint: { code: 'other-commit' },
     });
@@ -175,7 +175,7 @@ describe('the agent is told about', () => {
 test('a clone that the agent has deleted is reported in plain words', async () => {
   const workspace = await at.open();
   agent(workspace, 'rm -rf "$PWD"');
-  await expect(workspace.takeSnapshot(signal)).rejects.toThrow(/^the agent deleted its clone$/);
+  await expect(workspace.commits.takeSnapshot(signal)).rejects.toThrow(/^the agent deleted its clone$/);
 });
 
 test('conflict markers are published if `.gitattributes` says that they belong there', async () => {

@@ -31,7 +31,7 @@ describe('an agent that refers to the objects of another repository on this PC',
 
   const takesNothing = async (reason: RegExp): Promise<void> => {
     const message = expect.stringMatching(reason);
-    await expect(workspace.takeSnapshot(signal)).rejects.toMatchObject({ code: 'bad-result', message });
+    await expect(workspace.commits.takeSnapshot(signal)).rejects.toMatchObject({ code: 'bad-result', message });
     await expect(
       workspace.packWork(
         { hasSession: false, commit: null, isFinished: false, whileSuspended: (read) => read() },

@@ -43,7 +43,7 @@ describe('a submodule is published as it was', () => {
 
   test('and another commit of it alone is not a change', async () => {
     agent(`${commitInside('sub')} ${all}`);
-    expect(await workspace.takeSnapshot(signal)).toEqual({ type: 'unchanged' });
+    expect(await workspace.commits.takeSnapshot(signal)).toEqual({ type: 'unchanged' });
     expect(await workspace.close(false)).toBeNull();
   });
 
@@ -59,7 +59,7 @@ test.each([
 ])('a nested repository that the agent has %s is refused, because nobody could fetch it', async (_, script) => {
   agent(`git init -q nested; ${commitInside('nested')} ${script}`);
   const complaint = { code: 'nested-repositories', folders: ['nested'] };
-  expect(await workspace.takeSnapshot(signal)).toEqual({ type: 'complaint', complaint });
+  expect(await workspace.commits.takeSnapshot(signal)).toEqual({ type: 'complaint', complaint });
 });
 
 test.each([

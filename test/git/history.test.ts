@@ -150,6 +150,6 @@ describe('the agent’s history is published', () => {
   test('is nothing if it has only looked at newer commits', async () => {
     const workspace = await open();
     agent(workspace, 'git reset -q --hard origin/newer');
-    expect(await workspace.takeSnapshot(signal)).toEqual({ type: 'unchanged' });
+    expect(await workspace.commits.takeSnapshot(signal)).toEqual({ type: 'unchanged' });
   });
 });

@@ -80,7 +80,7 @@ describe('a hostile clone runs nothing in the peer’s name', () => {
       f=.git/objects/$(git rev-parse HEAD:b.txt | sed 's,^..,&/,'); chmod u+w $f
       printf 'blob 2\\0x\\n' | python3 -c 'import sys,zlib;sys.stdout.buffer.write(zlib.compress(sys.stdin.buffer.read()))' > $f`,
     );
-    await expect(workspace.takeSnapshot(signal)).rejects.toMatchObject({ name: 'GitError' });
+    await expect(workspace.commits.takeSnapshot(signal)).rejects.toMatchObject({ name: 'GitError' });
   });
 
   test('links in place of .git and its files', async () => {

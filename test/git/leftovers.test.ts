@@ -14,7 +14,7 @@ async function openWith(files: Files): Promise<Workspace> {
 /** The files that the agent's work changes, and what the pull request says is missing. */
 async function published(workspace: Workspace, script: string) {
   agent(workspace, script);
-  await workspace.makeReadable();
+  await workspace.tree.makeReadable();
   const commit = await committed(workspace);
   const { strayPaths } = await describeWork(workspace, commit, taskFor(at.origin), signal);
   const changes = show(workspace, 'diff-tree', '-r', '--name-only', '--no-commit-id', workspace.base.commit, commit);
@@ -109,7 +109,7 @@ describe('a lock file', () => {
   test('alone is no reason for a pull request if the agent has not committed it', async () => {
     const workspace = await openWith(npm);
     agent(workspace, 'echo {} > package-lock.json');
-    expect(await workspace.takeSnapshot(signal)).toEqual({ type: 'unchanged' });
+    expect(await workspace.commits.takeSnapshot(signal)).toEqual({ type: 'unchanged' });
   });
 });
 
@@ -176,12 +176,12 @@ describe('another repository', () => {
     const workspace = await at.open();
     agent(workspace, 'git clone -q "$(git config remote.origin.url)" lib; echo "import lib" > b.txt');
     const complaint = { code: 'nested-repositories', folders: ['lib'] };
-    expect(await workspace.takeSnapshot(signal)).toEqual({ type: 'complaint', complaint });
+    expect(await workspace.commits.takeSnapshot(signal)).toEqual({ type: 'complaint', complaint });
   });
 
   test('does not count as work if nothing else has changed', async () => {
     const workspace = await at.open();
     agent(workspace, `${worktree} git worktree add -q ../other 2>/dev/null`);
-    expect(await workspace.takeSnapshot(signal)).toEqual({ type: 'unchanged' });
+    expect(await workspace.commits.takeSnapshot(signal)).toEqual({ type: 'unchanged' });
   });
 });

@@ -49,7 +49,7 @@ describe('a repository with files in Git LFS', () => {
     ['takes one out of LFS', 'rm assets/.gitattributes; echo plain > assets/logo.png'],
   ])('can be changed by an agent that %s', async (_, script) => {
     agent(script);
-    expect(await workspace.takeSnapshot(signal)).toMatchObject({ type: 'commit' });
+    expect(await workspace.commits.takeSnapshot(signal)).toMatchObject({ type: 'commit' });
   });
 
   test.each([
@@ -59,7 +59,7 @@ describe('a repository with files in Git LFS', () => {
     ['was a plain file before', 'echo "*.txt filter=lfs" > .gitattributes; echo b > a.txt'],
   ])('is not published if a file in LFS %s', async (_, script) => {
     agent(script);
-    expect(await workspace.takeSnapshot(signal)).toMatchObject({
+    expect(await workspace.commits.takeSnapshot(signal)).toMatchObject({
       type: 'complaint',
       complaint: { code: 'lfs-changes' },
     });
@@ -78,7 +78,7 @@ test('a file that is too large for GitHub goes back to the agent, and may be rem
   workspace = await workspacesIn(join(folder.path, 'home')).open(requestFor(origin, { task }));
   agent('truncate -s 101M model.bin; echo b > b.txt; git add -A; git commit -qm "Add b"');
   const complaint = { code: 'large-files', files: ['model.bin'] };
-  expect(await workspace.takeSnapshot(signal)).toMatchObject({ type: 'complaint', complaint });
+  expect(await workspace.commits.takeSnapshot(signal)).toMatchObject({ type: 'complaint', complaint });
   agent('git rm -q model.bin; git commit -qm "Remove the model"');
-  expect(await workspace.takeSnapshot(signal)).toMatchObject({ type: 'commit' });
+  expect(await workspace.commits.takeSnapshot(signal)).toMatchObject({ type: 'commit' });
 });

@@ -37,7 +37,7 @@ test.each([
 test('an agent may change them if that is its only change, or its task', async () => {
   const only = await opened();
   agent(only, `sed -i 's/\\r$//' windows.cs`);
-  expect(await only.takeSnapshot(signal)).toMatchObject({ type: 'commit' });
+  expect(await only.commits.takeSnapshot(signal)).toMatchObject({ type: 'commit' });
   const asked = await opened({ prompt: 'The CRLF in windows.cs breaks the build.' });
   agent(asked, change);
   expect(show(asked, 'diff', '--numstat', base(), await committed(asked), '--', 'windows.cs')).toMatch(/^9\t9\t/);

@@ -6,7 +6,7 @@ import { agent, committed, show, signal, useWorkspaces } from './support.ts';
 const at = useWorkspaces();
 
 const setUp = (workspace: Workspace, script: string) =>
-  workspace.runSetup(async () => ({ output: agent(workspace, script), lendResult: { files: [] } }), signal);
+  workspace.tree.runSetup(async () => ({ output: agent(workspace, script), lendResult: { files: [] } }), signal);
 
 test('what was prepared before the agent started is published only if the agent changes it', async () => {
   personPushes(at.folder, { 'package.json': '{}\n', 'package-lock.json': '{}\n', 'b.txt': 'b\n' });
@@ -31,5 +31,5 @@ test.each([
 ])('a setup that runs `%s` is no work', async (script) => {
   const workspace = await at.open();
   await setUp(workspace, script);
-  expect(await workspace.takeSnapshot(signal)).toEqual({ type: 'unchanged' });
+  expect(await workspace.commits.takeSnapshot(signal)).toEqual({ type: 'unchanged' });
 });

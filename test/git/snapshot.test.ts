@@ -142,7 +142,7 @@ Signed-off-by: x`;
   ])('is not made if %s', async (_, script) => {
     const workspace = await at.open();
     agent(workspace, script);
-    expect(await workspace.takeSnapshot(signal)).toEqual({ type: 'unchanged' });
+    expect(await workspace.commits.takeSnapshot(signal)).toEqual({ type: 'unchanged' });
   });
 
   test('has the files even if the clone’s .git is gone', async () => {

@@ -12,7 +12,7 @@ const inWorktree = (args: string, script: string): string =>
 async function strandedBy(script: string) {
   const workspace = await at.open();
   agent(workspace, `${script}; echo own >> a.txt; git commit -qm Own a.txt`);
-  const snapshot = await workspace.takeSnapshot(signal);
+  const snapshot = await workspace.commits.takeSnapshot(signal);
   if (snapshot.type !== 'commit') throw new Error(JSON.stringify(snapshot));
   return { workspace, places: snapshot.strandedWork };
 }

@@ -58,7 +58,7 @@ describe('a submodule on the repository’s own server', () => {
       '`vendor/lib/deep` is a submodule: you can check out another commit that its server has, but changes in it are not published.',
     ]);
     expect(workspace.sandboxPaths.readableDirs).toHaveLength(3);
-    expect(await workspace.takeSnapshot(signal)).toEqual({ type: 'unchanged' });
+    expect(await workspace.commits.takeSnapshot(signal)).toEqual({ type: 'unchanged' });
   });
 
   test('has nothing in a check that the setup has built in it', async () => {
@@ -82,7 +82,7 @@ describe('a submodule on the repository’s own server', () => {
     const workspace = await workspaces.open(requestFor(served(main), { remote: remote(main), basePolicy }));
     runAgent(workspace.clone, 'touch built lib/built');
     await workspace.view.save?.({ setup: null, lentFiles: [], hasRunCommands: true, signal });
-    const at = { ...(await workspace.getBaseline(signal)), isCold: false, signal };
+    const at = { ...(await workspace.target.getBaseline(signal)), isCold: false, signal };
     const seen = await workspace.withView(at, async ({ sandboxPaths: { clone } }) =>
       ['built', 'lib/a.txt', 'lib/built'].map((path) => existsSync(join(clone, path))),
     );

@@ -40,14 +40,14 @@ export const runAgent = (cwd: string, script: string): string =>
 export const agent = ({ cwd }: Workspace, script: string): string => runAgent(cwd, script);
 
 export async function committed(workspace: Workspace): Promise<SnapshotCommit> {
-  const snapshot = await workspace.takeSnapshot(signal);
+  const snapshot = await workspace.commits.takeSnapshot(signal);
   if (snapshot.type !== 'commit') throw new Error(`nothing was committed: ${JSON.stringify(snapshot)}`);
   return snapshot.commit;
 }
 
 /** Runs a script as a check would, in a view of the commit. */
 export async function check(workspace: Workspace, commit: SnapshotCommit, script: string): Promise<string> {
-  const at = { ...(await workspace.toViewTarget(commit, signal)), isCold: false, signal };
+  const at = { ...(await workspace.target.toViewTarget(commit, signal)), isCold: false, signal };
   return workspace.withView(at, async ({ sandboxPaths }) => runAgent(sandboxPaths.clone, script));
 }
 

@@ -8,7 +8,8 @@ import { agent, committed, show, signal, useWorkspaces } from './support.ts';
 const at = useWorkspaces();
 const ci = '.github/workflows/ci.yml';
 
-const publishable = async (workspace: Workspace) => workspace.removeWorkflowChanges(await committed(workspace), signal);
+const publishable = async (workspace: Workspace) =>
+  workspace.commits.removeWorkflowChanges(await committed(workspace), signal);
 
 /** The changes of a commit, one file per line. */
 const changesOf = (workspace: Workspace, commit: string | null): string =>
@@ -44,7 +45,7 @@ describe('changes to workflows', () => {
       `echo b > a.txt; echo 'on: push' > ${ci}; echo x > Jenkinsfile; head -c 99 /dev/zero > .travis.yml`,
     );
     const work = await committed(workspace);
-    const { commit, excludedChanges } = await workspace.removeWorkflowChanges(work, signal);
+    const { commit, excludedChanges } = await workspace.commits.removeWorkflowChanges(work, signal);
     const reviewer = join(at.folder, 'reviewer');
     person(at.folder, 'clone', '--quiet', '--no-checkout', workspace.publishDir, reviewer);
     person(reviewer, 'fetch', '--quiet', 'origin', `${commit}`, work);
@@ -89,7 +90,7 @@ describe('changes to workflows', () => {
     mkdirSync(join(outside, 'workflows'), { recursive: true });
     for (const name of ['ci.yml', 'new.yml']) writeFileSync(join(outside, 'workflows', name), 'mine');
     agent(workspace, `rm -r .github; ln -s '${outside}' .github`);
-    await workspace.removeWorkflowChanges(work, signal);
+    await workspace.commits.removeWorkflowChanges(work, signal);
     for (const name of ['ci.yml', 'new.yml']) {
       expect(readFileSync(join(outside, 'workflows', name), 'utf8')).toBe('mine');
     }

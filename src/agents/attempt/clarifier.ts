@@ -62,7 +62,7 @@ export class Clarifier {
     const { nothingToDo, question } = readLastMessage(outcome.summary);
     if (nothingToDo === null || (nothingToDo === 'first' && question === null && mayCallOff)) return outcome;
     const { workspace, signal, canRunAgent } = this.#deps;
-    const snapshot = await workspace.takeSnapshot(signal);
+    const snapshot = await workspace.commits.takeSnapshot(signal);
     if (question === null && !(await this.#hasChange(snapshot))) return outcome;
     const summary = withoutMarkers(outcome.summary);
     const fallback: ExecutorOutcome =
@@ -118,7 +118,7 @@ export class Clarifier {
   }
 
   #takeSnapshot(): Promise<WorkSnapshot> {
-    return this.#deps.workspace.takeSnapshot(this.#deps.signal);
+    return this.#deps.workspace.commits.takeSnapshot(this.#deps.signal);
   }
 
   /** An edit of the pull request's description is a change too. */
@@ -179,7 +179,7 @@ export class Clarifier {
   /** A program may ignore the request for a plan and do its usual work, so only the files that its plan names count. */
   async #findUnshownFiles(plan: string): Promise<readonly TextFile[]> {
     const { workspace, signal, isProgram } = this.#deps;
-    const files = await workspace.readNewTextFiles(signal);
+    const files = await workspace.tree.readNewTextFiles(signal);
     return files.filter(({ path, text }) => !plan.includes(text) && (!isProgram || plan.includes(path)));
   }
 }

@@ -33,8 +33,8 @@ export class Delivery {
    */
   async addResultTrailers({ commit, verdict }: Pick<FinishedWork, 'commit' | 'verdict'>): Promise<SnapshotCommit> {
     const { workspace, signal } = this.#context;
-    if (verdict.checks.length === 0 && workspace.reviewTrailer === null) return commit;
-    return workspace.recreateCommit(commit, toVerifiedFlag(verdict), signal);
+    if (verdict.checks.length === 0 && workspace.tree.reviewTrailer === null) return commit;
+    return workspace.commits.recreateCommit(commit, toVerifiedFlag(verdict), signal);
   }
 
   /**
@@ -44,7 +44,7 @@ export class Delivery {
   async publishSavedWork({ attempt }: Checkpoint): Promise<AttemptResult> {
     const { workspace, signal, reportProgress } = this.#context;
     reportProgress(`publishing the work that attempt ${attempt} finished`);
-    const snapshot = await workspace.takeSnapshot(signal);
+    const snapshot = await workspace.commits.takeSnapshot(signal);
     if (snapshot.type === 'unchanged') return this.endWithoutChanges(null);
     if (snapshot.type === 'complaint') return failedResult(describeWorkProblem(snapshot.complaint), this.#getCostUsd());
     const fetchResult = await workspace.refreshMirror(signal);
@@ -52,11 +52,18 @@ export class Delivery {
       (await loadVerdict(this.#context, snapshot.commit)) ??
       (await checkMerge(
         this.#context,
-        (await workspace.removeWorkflowChanges(snapshot.commit, signal)).commit ?? snapshot.commit,
+        (await workspace.commits.removeWorkflowChanges(snapshot.commit, signal)).commit ?? snapshot.commit,
       ));
     const commit = await this.addResultTrailers({ commit: snapshot.commit, verdict });
     const strandedWork = await loadStrandedWork(workspace.outputDir);
-    return this.publish({ commit, fetchResult, summary: null, verdict, review: workspace.reviewTrailer, strandedWork });
+    return this.publish({
+      commit,
+      fetchResult,
+      summary: null,
+      verdict,
+      review: workspace.tree.reviewTrailer,
+      strandedWork,
+    });
   }
 
   /** Completes the publication of a commit that an earlier attempt has pushed. */

@@ -2,7 +2,7 @@ import { gitOutput } from '../../git/git-queries.ts';
 import type { Workspace } from '../../git/workspace/workspace.ts';
 import type { Task } from '../../protocol/record.ts';
 import { existingBranchOf } from '../../protocol/task/source.ts';
-import type { FinishedOutcome } from './work-loop.ts';
+import type { FinishedOutcome } from './work-loop/outcome.ts';
 
 /**
  * A repair starts from the merge with the base branch. Returns whether the agent has added nothing to that merge on

@@ -58,7 +58,8 @@ import { Notes } from './notes.ts';
 import { type OpenedWorkspace, openWorkspace } from './open-workspace.ts';
 import { preparePromptContext } from './prompt-context.ts';
 import { AttemptReporter } from './reporting/attempt-reporter.ts';
-import { WorkLoop, type WorkOutcome } from './work-loop.ts';
+import type { WorkOutcome } from './work-loop/outcome.ts';
+import { WorkLoop } from './work-loop/work-loop.ts';
 
 /** If an agent fails within this time, its installation on this PC is probably broken. */
 const immediateFailureMs = 10_000;
@@ -132,7 +133,7 @@ export class JobRun {
   get #hadSecrets(): boolean {
     const { saved, task } = this.#job;
     const hadEarlier = [saved, task.body.savedSession].some((work) => work?.checkpoint.hadSecrets);
-    return hadEarlier || this.#workspace?.hasLentFiles === true || this.#deps.sandboxes.passesSecrets === true;
+    return hadEarlier || this.#workspace?.tree.hasLentFiles === true || this.#deps.sandboxes.passesSecrets === true;
   }
 
   get #costUsd(): number | null {

@@ -30,7 +30,7 @@ export async function preparePromptContext(deps: PromptDeps): Promise<PromptCont
     outputDir: workspace.outputDir,
     textDuty: await prepareTextDuty(deps),
     screenshotCommand: await findScreenshotCommand(sandbox),
-    merge: await workspace.describeMerge(signal),
+    merge: await workspace.target.describeMerge(signal),
     mayHaveParts: deps.mayHaveParts,
     checkCommands: deps.job.task.body.writesChecks ? [] : tests.commandLines,
     hints: [

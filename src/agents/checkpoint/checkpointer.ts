@@ -88,7 +88,7 @@ export class Checkpointer {
 
   async #pollHead(): Promise<void> {
     if (this.#saveInFlight !== null) return;
-    const head = await this.#deps.workspace.readHeadCommit().catch(() => null);
+    const head = await this.#deps.workspace.tree.readHeadCommit().catch(() => null);
     if (head === null || head === this.#lastSeenHead || this.#saveInFlight !== null) return;
     this.#lastSeenHead = head;
     this.#saveInBackground();

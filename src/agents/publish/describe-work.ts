@@ -15,7 +15,7 @@ import { labelsOf, toRepositoryStyleTitle } from './title.ts';
 /** Collects the details of a commit for its pull request: the title, the changed files, and any deleted tests. */
 export async function describeWork(workspace: Workspace, commit: CommitId, task: Task, signal: AbortSignal) {
   const { parents, remoteBase, commitConventions, title, rewrittenBranch, excludedLeftovers } =
-    workspace.describeCommit(commit);
+    workspace.commits.describeCommit(commit);
   const options = { gitDir: workspace.publishDir, signal };
   const [base = remoteBase, ...mergedCommits] = parents;
   const listSubjects = async (head: CommitId, excluded: readonly CommitId[]): Promise<readonly string[]> =>
@@ -25,7 +25,7 @@ export async function describeWork(workspace: Workspace, commit: CommitId, task:
   // Tests that an earlier commit took out of the mesh's pull request are still missing.
   const isOwnBranch = existingBranchOf(task.body)?.isAdopted === false;
   const forkPoint = isOwnBranch
-    ? await findMergeBase(commit, (await workspace.getBaseline(signal)).commit, options)
+    ? await findMergeBase(commit, (await workspace.target.getBaseline(signal)).commit, options)
     : null;
   const listMergedFiles = async (merged: CommitId): Promise<readonly string[]> =>
     pathsChangedFromAllParents([(await findMergeBase(remoteBase, merged, options)) ?? remoteBase], merged, options);

@@ -6,7 +6,8 @@ import type { StrandedPaths } from '../../git/commit/stranded-work.ts';
 import { createWorkflowsOnlyError } from '../../git/commit/workflows.ts';
 import { countChangedLines, findMergeBase } from '../../git/git-queries.ts';
 import { readBranchTip } from '../../git/mirror.ts';
-import type { FetchResult, Workspace } from '../../git/workspace/workspace.ts';
+import type { Workspace } from '../../git/workspace/workspace.ts';
+import type { FetchResult } from '../../git/workspace/workspace-context.ts';
 import type { Task } from '../../protocol/record.ts';
 import type { CommitId } from '../../protocol/values/ids.ts';
 import type { Review } from '../review/review.ts';
@@ -48,10 +49,10 @@ export async function publishWork(
   { task, workspace, forge, publisher, preflight, signal, reportProgress }: PublishWorkDeps,
   { commit: agentCommit, fetchResult, summary, verdict, review, strandedWork }: FinishedWork,
 ): Promise<PublishOutcome> {
-  const { commit, excludedChanges } = await workspace.prepareToPublish(agentCommit, fetchResult, signal);
+  const { commit, excludedChanges } = await workspace.commits.prepareToPublish(agentCommit, fetchResult, signal);
   if (commit === null) throw createWorkflowsOnlyError(task.id);
   reportProgress(`publishing ${commit.slice(0, 10)}`);
-  const baseBranch = await workspace.findTargetBranch(signal);
+  const baseBranch = await workspace.target.findName(signal);
   // Only a pull request shows the details of a new branch.
   const needsDetails = forge.opensPullRequests || !publisher.isNewWork;
   const pendingDetails = needsDetails ? describeWork(workspace, commit, task, signal) : Promise.resolve({});
@@ -89,7 +90,7 @@ export async function publishWork(
   if (outcome.type !== 'done' || outcome.result.commit === null) return outcome;
   const { commit: head, pullRequest } = outcome.result;
   // The base of its checkpoint says the same for new work that has neither moved nor merged anything.
-  const isOnItsBase = head === agentCommit && workspace.describeCommit(commit).parents.length === 1;
+  const isOnItsBase = head === agentCommit && workspace.commits.describeCommit(commit).parents.length === 1;
   const needsForkPoint = !(publisher.isNewWork && isOnItsBase);
   if (!needsForkPoint && pullRequest !== null) return outcome;
   const forkPoint = await findForkPoint(workspace, head, baseBranch, signal).catch(() => null);

@@ -106,7 +106,7 @@ export class AttemptTests {
         return result;
       };
       const writesFiles = this.checkout.needsSetup || this.#environment.jobs.length > 0;
-      return writesFiles ? workspace.runSetup(setUp, signal) : setUp();
+      return writesFiles ? workspace.tree.runSetup(setUp, signal) : setUp();
     });
     for (const line of formatSetupLogLines(lendResult, [...steps, ...builds])) reportProgress(line);
     const setupNotes = formatSetupNotes(workspace.clone, lendResult, [...steps, ...builds]);
@@ -133,12 +133,12 @@ export class AttemptTests {
     const line = `${findHookScript}\n${stage} && { git diff --cached --quiet || "$hook"; }`;
     const failure = await this.checkout.shell.run('check', toHookCommand(line), deadline);
     this.#hasHookFailed = failure !== null && failure.obstacle === null && failure.exitCode !== commandNotFoundCode;
-    await this.#context.workspace.makeReadable();
+    await this.#context.workspace.tree.makeReadable();
   }
 
   /** The checks run on `merge`, a commit in the workspace's `publishDir`. */
   async readChange(merge: CommitId, signal: AbortSignal): Promise<ChangeUnderTest> {
-    const target = await this.#context.workspace.toViewTarget(merge, signal);
+    const target = await this.#context.workspace.target.toViewTarget(merge, signal);
     const tree = this.#reader.toTree(target);
     const changedPaths = tree.changedSince((await this.#reader.readStart()).tree);
     const pipeline = await this.#reader.readPipeline(tree, changedPaths);

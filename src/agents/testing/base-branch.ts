@@ -36,7 +36,7 @@ export async function bringInBaseBranch(
   const newCommits = await listNewCommits({ publishDir: workspace.publishDir, signal }, commit, base.commit, conflicts);
   const run = async (script: string): Promise<boolean> =>
     (await tests.checkout.shell.run('check', createCommand({ folder: '' }, 'git merge', script), deadline)) === null;
-  const isMerged = await workspace.mergeIntoFiles(run, signal);
+  const isMerged = await workspace.target.mergeIntoFiles(run, signal);
   return [
     `The base branch has moved. Your change must work together with ${describeBase(base)}.`,
     isMerged

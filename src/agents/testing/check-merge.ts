@@ -9,8 +9,8 @@ import type { TestContext } from './verifier.ts';
 /** Checks a commit without an agent, merged with the newest tip of its base branch. A conflict has no `base`. */
 export async function checkMerge(context: TestContext, commit: CommitId, mustTest = false): Promise<Verdict> {
   const { task, workspace, signal, reportProgress } = context;
-  const base = await workspace.advanceBaseline({ isCurrent: true }, signal);
-  const merge = await workspace.mergeWithBaseline(commit, signal);
+  const base = await workspace.target.advanceBaseline({ isCurrent: true }, signal);
+  const merge = await workspace.target.mergeWithBaseline(commit, signal);
   if (merge.type === 'conflict') return createConflictVerdict(base, merge);
   reportProgress(`checking the merge with ${base.branch} at ${base.commit.slice(0, 10)}`);
   const tests = await AttemptTests.open(context);

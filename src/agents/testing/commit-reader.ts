@@ -46,13 +46,13 @@ export class CommitReader {
 
   /** The starting commit moves if the base branch does. */
   async readStart(): Promise<ViewTarget & { readonly tree: Tree }> {
-    const baseline = await this.#context.workspace.getBaseline(this.#context.signal);
+    const baseline = await this.#context.workspace.target.getBaseline(this.#context.signal);
     return { ...baseline, tree: this.toTree(baseline) };
   }
 
   async readPipeline(tree: Tree, changedPaths: readonly string[] | null, start?: Tree): Promise<Pipeline> {
     const { workspace, signal } = this.#context;
-    this.#baseBranch ??= workspace.findTargetBranch(signal).catch(() => workspace.base.branch);
+    this.#baseBranch ??= workspace.target.findName(signal).catch(() => workspace.base.branch);
     return readPipeline({
       ...toPipelineRequest(this.#context, await this.#baseBranch),
       defaultBranch: workspace.defaultBranch,
@@ -77,6 +77,6 @@ export class CommitReader {
       const id = await gitOutput(['hash-object', '-w', '--no-filters', '--stdin'], options);
       files.set(path, { path, modeAndId: `100644 ${id}` });
     }
-    return workspace.withOnlyPaths({ ...target, files: [...files.values()] }, [...keptPaths], signal);
+    return workspace.target.withOnlyPaths({ ...target, files: [...files.values()] }, [...keptPaths], signal);
   }
 }

@@ -145,7 +145,7 @@ export class Verifier {
       mustPass: task.body.verify !== null && !isRecheck(task.body),
       failedSuiteIds: this.#failedSuiteIds,
       withOnlyPaths: async (paths) =>
-        open(await workspace.withOnlyPaths(target, paths, deadline.signal), 'with only the tests, '),
+        open(await workspace.target.withOnlyPaths(target, paths, deadline.signal), 'with only the tests, '),
       withoutEdits: async (undone) =>
         open(await this.#reader.commitWithoutEdits(target, changedPaths, undone), 'with the old tests, '),
       idleMeter: this.#canRunBeside ? measureIdleCores : null,

@@ -95,6 +95,12 @@ export interface WorkspaceContext extends TitledAttempt {
   readonly restoredWork: RestoredWork | null;
 }
 
+/** The result of `refreshMirror`. Steps that need a recent fetch take it as proof. */
+export interface FetchResult {
+  /** False if the fetch failed. */
+  readonly isCurrent: boolean;
+}
+
 /** The saved work that a workspace continues from. */
 export interface RestoredWork extends CommitChecks {
   /**

@@ -33,7 +33,7 @@ test.each([true, false])('a view of the agent’s commit has the base’s output
   const workspace = await workspaces.open(requestFor(peer.origin, { basePolicy }));
   await setUp(workspace);
   agent(workspace, 'echo new > a.txt; echo by the agent > built.pyc; mkdir junk; touch junk/x');
-  const at = { ...(await workspace.toViewTarget(await committed(workspace), signal)), isCold: false, signal };
+  const at = { ...(await workspace.target.toViewTarget(await committed(workspace), signal)), isCold: false, signal };
   for (const _ of ['first', 'again']) {
     await workspace.withView(at, async ({ sandboxPaths: { clone }, view }) => {
       expect(runAgent(clone, 'git status --porcelain; cat a.txt built.pyc')).toBe('new\nby the setup');

@@ -1,0 +1,132 @@
+import { awaitAll } from '../../base/await-all.ts';
+import type { CommitId } from '../../protocol/values/ids.ts';
+import { type GitFileEntry, isGitlink, listTreeFiles } from '../commit/staging/index-files.ts';
+import { attemptPaths } from '../folders.ts';
+import { hasCommit, isAncestor } from '../git-queries.ts';
+import { type Base, readBranchTip, readDefaultBase } from '../mirror.ts';
+import { type Baseline, findBaseline, type ViewTarget } from './baseline.ts';
+import { buildMergeScript, commitOnlyPaths, createTrialMerge, listNewCommits, type TrialMerge } from './trial-merge.ts';
+import type { WorkCommits } from './work-commits.ts';
+import type { WorkingTree } from './working-tree.ts';
+import type { FetchResult, WorkspaceContext } from './workspace-context.ts';
+
+export interface PendingMerge extends Base {
+  readonly conflicts: readonly string[];
+  /** The id and subject of each commit that came in. */
+  readonly newCommits: readonly string[];
+}
+
+interface TargetBranchDeps {
+  readonly tree: WorkingTree;
+  readonly commits: WorkCommits;
+  /** Called when the clone holds a new merge, which must be known after a restart. */
+  readonly onMerged: () => Promise<void>;
+}
+
+/**
+ * The branch that the work aims at. Keeps the baseline, which is the commit that the work is compared with, and merges
+ * it with the work: on trial for the checks, or into the clone's files for the agent.
+ */
+export class TargetBranch {
+  readonly #context: WorkspaceContext;
+  readonly #deps: TargetBranchDeps;
+  #baseline: Baseline | null = null;
+
+  constructor(context: WorkspaceContext, deps: TargetBranchDeps) {
+    this.#context = context;
+    this.#deps = deps;
+  }
+
+  /** Returns the name of the branch that the work aims at. */
+  async findName(signal: AbortSignal): Promise<string> {
+    const { task, point, remote } = this.#context;
+    return (
+      point.target?.branch ?? task.body.base ?? remote.defaultBranch ?? (await readDefaultBase(remote, signal)).branch
+    );
+  }
+
+  /** Describes what the peer has merged into the files before the agent's start, without a commit. Null if nothing. */
+  async describeMerge(signal: AbortSignal): Promise<PendingMerge | null> {
+    const { point, conflicts, mirror } = this.#context;
+    const { conflicting } = point;
+    const commit = conflicting === null ? point.merged : mirror.base.commit;
+    if (commit === null) return null;
+    const branch = commit === mirror.base.commit ? this.#deps.tree.base.branch : await this.findName(signal);
+    const since = conflicting?.base ?? point.base;
+    const newCommits = await listNewCommits({ publishDir: mirror.dir, signal }, since, commit, conflicts).catch(
+      () => [],
+    );
+    return { branch, commit, conflicts, newCommits };
+  }
+
+  /** Returns the commit before the agent's change, for comparing test results. */
+  async getBaseline(signal: AbortSignal): Promise<Baseline> {
+    this.#baseline ??= await findBaseline(this.#context, () => this.findName(signal), signal);
+    return this.#baseline;
+  }
+
+  /**
+   * Makes the tip of the base branch the commit that the work is compared with, and returns it. After a force push the
+   * old commit stays, and `prepareToPublish` moves the work.
+   */
+  async advanceBaseline(_: FetchResult, signal: AbortSignal): Promise<Base> {
+    const { commit } = await this.getBaseline(signal);
+    const branch = await this.findName(signal);
+    const tip = await readBranchTip(this.#context.mirror, branch, signal);
+    const options = { gitDir: this.#context.mirror.dir, signal };
+    if (tip === null || tip === commit || !(await isAncestor(commit, tip, options))) return { branch, commit };
+    this.#baseline = { commit: tip, files: await listTreeFiles(tip, options) };
+    return { branch, commit: tip };
+  }
+
+  /** Merges a commit in `publishDir` with the baseline. */
+  async mergeWithBaseline(commit: CommitId, signal: AbortSignal): Promise<TrialMerge> {
+    const { commit: tip } = await this.getBaseline(signal);
+    if (this.#deps.commits.buildsOn(tip)) return { type: 'needless', commit };
+    return this.#deps.commits.withMergeContext(signal, (context) => createTrialMerge(context, commit, tip));
+  }
+
+  /**
+   * Merges the baseline into the clone's files, so that the work's next commit contains it. `runInSandbox` says whether
+   * its script has succeeded. Returns false if the files are as before.
+   */
+  async mergeIntoFiles(runInSandbox: (script: string) => Promise<boolean>, signal: AbortSignal): Promise<boolean> {
+    const { tree, commits, onMerged } = this.#deps;
+    const { merged } = tree.pending;
+    // The clone can hold only one merge, and the baseline does not contain a colleague's push.
+    if (merged !== null && merged !== this.#context.point.target?.commit) return false;
+    const { commit: tip } = await this.getBaseline(signal);
+    const head = await tree.readHeadCommit();
+    const isMerged = head !== null && (await runInSandbox(buildMergeScript(tip, merged, commits.excludedLeftovers)));
+    await tree.makeReadable();
+    if (!isMerged) return false;
+    // `start` marks the agent's commits so far. If it has only fast-forwarded, HEAD is somebody else's.
+    const isOwnHead = !(await hasCommit(head, { gitDir: this.#context.mirror.dir, signal }));
+    tree.pending = { start: isOwnHead ? head : tree.pending.start, merged: tip };
+    tree.mergedTarget = { branch: await this.findName(signal), commit: tip };
+    await onMerged();
+    return true;
+  }
+
+  /** Returns the baseline with only some paths of a change. */
+  async withOnlyPaths(change: ViewTarget, paths: readonly string[], signal: AbortSignal): Promise<ViewTarget> {
+    const { commit: start } = await this.getBaseline(signal);
+    const commit = await this.#deps.commits.withMergeContext(signal, (context) =>
+      commitOnlyPaths(context, start, change, paths),
+    );
+    return this.toViewTarget(commit, signal);
+  }
+
+  /** Describes a commit in `publishDir` for `withView`. Its view never becomes the base. */
+  async toViewTarget(commit: CommitId, signal: AbortSignal): Promise<ViewTarget> {
+    const gitDir = attemptPaths(this.#context.root).publishDir;
+    const [files, baseline] = await awaitAll([listTreeFiles(commit, { gitDir, signal }), this.getBaseline(signal)]);
+    // A view gets the submodules of this commit.
+    const base =
+      describeSubmodules(files) === describeSubmodules(baseline.files) ? baseline.commit : this.#deps.tree.base.commit;
+    return { commit, files, source: { gitDir, base } };
+  }
+}
+
+const describeSubmodules = (files: readonly GitFileEntry[]): string =>
+  JSON.stringify(files.filter(({ path, modeAndId }) => path === '.gitmodules' || isGitlink(modeAndId)));

@@ -1,0 +1,161 @@
+import { rename } from 'node:fs/promises';
+import { join } from 'node:path';
+import { removeFolder } from '../../base/files/remove.ts';
+import type { CommitId } from '../../protocol/values/ids.ts';
+import { type MergeContext, rebaseWork } from '../commit/merge.ts';
+import { recreateCommit, type SnapshotCommit, takeSnapshot, type WorkSnapshot } from '../commit/snapshot.ts';
+import type { CommittedWork } from '../commit/work.ts';
+import { excludeWorkflowChanges, type PublishableCommit } from '../commit/workflows.ts';
+import { WorkspaceError } from '../errors.ts';
+import { attemptPaths, withTempDir } from '../folders.ts';
+import { type Base, findForcePushedTip } from '../mirror.ts';
+import { createOutdatedHandoverError } from './start-point.ts';
+import type { WorkingTree } from './working-tree.ts';
+import type { CommitProvenance, FetchResult, WorkspaceContext } from './workspace-context.ts';
+
+/** Commits the agent's work to the bare repository in `publishDir`, and rewrites those commits until they can be pushed. */
+export class WorkCommits {
+  readonly #context: WorkspaceContext;
+  readonly #tree: WorkingTree;
+  readonly #publishDir: string;
+  /** The base commit, and any remote commits that were merged into the work. */
+  #parents: readonly CommitId[];
+  /** The name of the base branch if its history was rewritten while the agent worked. Null otherwise. */
+  #rewrittenBranch: string | null = null;
+  /** Paths that were kept out of the commits because they look like the agent's scratch files. */
+  #excludedLeftovers: readonly string[] = [];
+  /** The latest commit that is known to change no CI workflow. */
+  #workflowFreeCommit: CommitId | null = null;
+
+  constructor(context: WorkspaceContext, tree: WorkingTree) {
+    this.#context = context;
+    this.#tree = tree;
+    this.#publishDir = attemptPaths(context.root).publishDir;
+    this.#parents = [context.point.base];
+  }
+
+  get excludedLeftovers(): readonly string[] {
+    return this.#excludedLeftovers;
+  }
+
+  /** Whether the work has this commit as its base, or has merged it. */
+  buildsOn(commit: CommitId): boolean {
+    return this.#parents.includes(commit);
+  }
+
+  /** Commits the agent's work to `publishDir`. Leaves `publishDir` unchanged if there is nothing to commit. */
+  async takeSnapshot(signal: AbortSignal): Promise<WorkSnapshot> {
+    const isMirrorCurrent = await this.#tree.syncMirror(signal);
+    return withTempDir(this.#context.root, 'snapshot-', async (scratch) => {
+      const request = this.#tree.snapshotRequest(scratch, signal);
+      const snapshot = await takeSnapshot(request, isMirrorCurrent);
+      if (snapshot.type !== 'commit') return snapshot;
+      // Replace `publishDir` instead of reusing it. The agent could have planted a repository there whose config runs a
+      // command.
+      await removeFolder(this.#publishDir);
+      await rename(request.publishDir, this.#publishDir);
+      this.#parents = snapshot.parents;
+      this.#workflowFreeCommit = snapshot.changesWorkflows ? null : snapshot.commit;
+      this.#excludedLeftovers = snapshot.excludedPaths;
+      return snapshot;
+    });
+  }
+
+  /**
+   * Moves the work onto the new history of the branch that it aims at, if that branch was force-pushed. Publishing the
+   * work as it is would bring back the removed commits. Then calls `removeWorkflowChanges`.
+   *
+   * @throws WorkspaceError `base-rewritten` or `handover-outdated`.
+   */
+  async prepareToPublish(commit: SnapshotCommit, _: FetchResult, signal: AbortSignal): Promise<PublishableCommit> {
+    let moved = commit;
+    for (const target of [this.#context.point.target, this.#tree.mergedTarget])
+      if (target !== null) moved = await this.#followForcePush(moved, target, signal);
+    return this.removeWorkflowChanges(moved, signal);
+  }
+
+  async #followForcePush(commit: SnapshotCommit, target: Base, signal: AbortSignal): Promise<SnapshotCommit> {
+    const { task, point, mirror } = this.#context;
+    const { branch, commit: oldTip } = target;
+    const newTip = await findForcePushedTip(oldTip, branch, mirror, signal);
+    if (newTip === null) return commit;
+    if (point.base !== point.remoteBase) throw createOutdatedHandoverError(task, branch);
+    const movedWork = await this.withMergeContext(signal, (context) =>
+      rebaseWork(context, this.toCommittedWork(commit), oldTip, newTip),
+    );
+    if (movedWork === null) {
+      const message = `\`${branch}\` was rewritten meanwhile, and the work conflicts with it: the next attempt resolves that`;
+      throw new WorkspaceError('base-rewritten', message);
+    }
+    this.#parents = movedWork.parents;
+    if (oldTip === point.base) {
+      this.#tree.base = { branch, commit: newTip };
+      this.#tree.remoteBase = newTip;
+    }
+    this.#rewrittenBranch = branch;
+    return movedWork.commit as SnapshotCommit;
+  }
+
+  /** Returns the commit without its CI workflow changes, unless the task allows them. */
+  async removeWorkflowChanges(commit: SnapshotCommit, signal: AbortSignal): Promise<PublishableCommit> {
+    if (this.#context.task.body.allowWorkflows || commit === this.#workflowFreeCommit)
+      return { commit, excludedChanges: null };
+    const result = await withTempDir(this.#context.root, 'workflows-', (scratch) =>
+      excludeWorkflowChanges(
+        { ...this.#tree.snapshotRequest(scratch, signal), publishDir: this.#publishDir },
+        this.toCommittedWork(commit),
+        this.#context.task.body.writesChecks,
+      ),
+    );
+    if (result.excludedChanges === null) this.#workflowFreeCommit = result.commit;
+    return result;
+  }
+
+  /**
+   * Recreates the commit with trailers for the test and review results. Uses a fresh `publishDir`, because the tests or
+   * the reviewer may have tampered with the old one.
+   */
+  async recreateCommit(
+    commit: SnapshotCommit,
+    testsPassed: boolean | null,
+    signal: AbortSignal,
+  ): Promise<SnapshotCommit> {
+    return withTempDir(this.#context.root, 'retake-', async (scratch) => {
+      const oldGitDir = join(scratch, 'from.git');
+      await rename(this.#publishDir, oldGitDir);
+      const request = {
+        ...this.#tree.snapshotRequest(scratch, signal),
+        publishDir: this.#publishDir,
+        verified: testsPassed,
+      };
+      return recreateCommit(request, this.toCommittedWork(commit), oldGitDir);
+    });
+  }
+
+  /** Describes how the work was produced. */
+  describeCommit(commit: CommitId): CommitProvenance {
+    const { commitConventions, title } = this.#context;
+    const rewrittenBranch = this.#rewrittenBranch;
+    const excludedLeftovers = this.#excludedLeftovers;
+    return {
+      ...this.toCommittedWork(commit),
+      remoteBase: this.#tree.remoteBase,
+      commitConventions,
+      title,
+      rewrittenBranch,
+      excludedLeftovers,
+    };
+  }
+
+  toCommittedWork(commit: CommitId): CommittedWork {
+    return { commit, parents: this.#parents };
+  }
+
+  /** Runs `action` with what it needs to merge commits in `publishDir`. */
+  withMergeContext<T>(signal: AbortSignal, action: (context: MergeContext) => Promise<T>): Promise<T> {
+    const { identity } = this.#context;
+    return withTempDir(this.#context.root, 'merge-', (scratch) =>
+      action({ publishDir: this.#publishDir, scratch, identity, signal }),
+    );
+  }
+}

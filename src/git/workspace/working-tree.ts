@@ -1,0 +1,159 @@
+import { chmod, mkdtemp } from 'node:fs/promises';
+import { join } from 'node:path';
+import { awaitAll } from '../../base/await-all.ts';
+import type { CommitId } from '../../protocol/values/ids.ts';
+import type { LentFile } from '../commit/checks/leaks.ts';
+import { findUnpublishedFiles, listUntrackedFiles } from '../commit/checks/unpublished.ts';
+import { hasFetched, readHead } from '../commit/clone-refs.ts';
+import type { ReviewTrailer } from '../commit/commit.ts';
+import { findArtifactsSince, readNewTextFiles, readWork, type TextFile } from '../commit/snapshot.ts';
+import { noArtifacts } from '../commit/staging/artifacts.ts';
+import { watchClone } from '../commit/staging/stage.ts';
+import type { SnapshotRequest } from '../commit/work.ts';
+import { attemptPaths, findSkippableFolders, makeReadableForGit, withTempDir } from '../folders.ts';
+import type { Base } from '../mirror.ts';
+import { writeArtifacts } from './attempt-record.ts';
+import { hasMerge, type StartPoint } from './start-point.ts';
+import { commitMetadataOf, type WorkspaceContext } from './workspace-context.ts';
+
+/**
+ * The files in the agent's clone. Knows which commit they build on, and which of them are not the agent's work. Every
+ * snapshot of the clone starts from `snapshotRequest`.
+ */
+export class WorkingTree {
+  /**
+   * The branch that the attempt starts from, and the commit that the agent's commits build on.
+   * `WorkCommits.prepareToPublish` updates the commit if someone force-pushed the branch.
+   */
+  base: Base;
+  /** The last commit below the work that the remote has. Equals the base, unless a person has handed over commits. */
+  remoteBase: CommitId;
+  /** The result of the review. Later snapshots carry it as a git trailer. */
+  reviewTrailer: ReviewTrailer | null;
+  /** As in the start point, until `TargetBranch.mergeIntoFiles`. */
+  pending: Pick<StartPoint, 'start' | 'merged'>;
+  /** Set once `TargetBranch.mergeIntoFiles` has made the work contain a newer commit of the base branch. */
+  mergedTarget: Base | null = null;
+  readonly #context: WorkspaceContext;
+  readonly #clone: string;
+  /** Files that the setup has changed. Commits exclude these files, because they are not the agent's work. */
+  #artifacts = noArtifacts;
+  /**
+   * The user's private files, such as `.env`, that were copied into the clone for the agent to use. Never published.
+   */
+  #lentFiles: readonly LentFile[] = [];
+  /** Untracked files that existed before the agent started. */
+  #preexistingFiles: ReadonlySet<string> = new Set();
+
+  constructor(context: WorkspaceContext) {
+    const { point, mirror } = context;
+    this.#context = context;
+    this.#clone = attemptPaths(context.root).clone;
+    this.base = { branch: mirror.base.branch, commit: point.base };
+    this.remoteBase = point.remoteBase;
+    this.reviewTrailer = context.restoredWork?.review ?? null;
+    this.pending = { start: point.start, merged: point.merged };
+  }
+
+  get hasLentFiles(): boolean {
+    return this.#lentFiles.length > 0;
+  }
+
+  get artifacts(): SnapshotRequest['artifacts'] {
+    return this.#artifacts;
+  }
+
+  /** Returns the clone's HEAD commit, or null if it cannot be read. */
+  async readHeadCommit(): Promise<CommitId | null> {
+    return (await readHead(this.#clone)).commit;
+  }
+
+  /** Makes the clone and the session readable for the peer again: a command in the clone can change their modes. */
+  async makeReadable(): Promise<void> {
+    const { root, view } = this.#context;
+    const { clone, sessionDir, outputDir } = attemptPaths(root);
+    // Ignore errors: if the agent removed the folder, the next read reports the error.
+    await chmod(root, 0o700).catch(() => {});
+    await makeReadableForGit([clone, sessionDir, outputDir], findSkippableFolders(view.files));
+  }
+
+  /**
+   * Runs the setup, before the agent starts. Its lent files are never published. Nor are files that it or the base's
+   * setup has changed, unless the agent changes them later. `action` must terminate all processes that it starts.
+   */
+  runSetup<T extends { readonly lendResult: { readonly files: readonly LentFile[] } }>(
+    action: () => Promise<T>,
+    signal: AbortSignal,
+  ): Promise<T> {
+    return withTempDir(this.#context.root, 'setup-', async (scratch) => {
+      const request = this.snapshotRequest(scratch, signal);
+      const { point, root, mirror } = this.#context;
+      // Only the result of a merge is in no commit.
+      const merged = hasMerge(point) ? await readWork(request) : null;
+      const isUntouched = merged ? async () => false : await watchClone(request, this.#context.view.files);
+      const result = await action();
+      await this.makeReadable();
+      this.#lentFiles = result.lendResult.files;
+      const savedWorkDir = point.saved === point.base ? null : attemptPaths(root).savedWorkDir;
+      const markArtifacts = async () => {
+        if (await isUntouched()) return;
+        const [since, gitDir] = merged ? [merged.tree, request.publishDir] : [point.saved, savedWorkDir];
+        const afterSetup = this.snapshotRequest(await mkdtemp(join(scratch, 'after-')), signal);
+        this.#artifacts = await findArtifactsSince(afterSetup, since, gitDir, attemptPaths(root).originalsPackPrefix);
+        await writeArtifacts(root, this.#artifacts);
+      };
+      [this.#preexistingFiles] = await awaitAll([
+        listUntrackedFiles({ ...request, gitDir: mirror.dir, commit: point.base }),
+        markArtifacts(),
+      ]);
+      return result;
+    });
+  }
+
+  /** Returns the text files that the agent has created. A plan publishes none of them. */
+  readNewTextFiles(signal: AbortSignal): Promise<readonly TextFile[]> {
+    return withTempDir(this.#context.root, 'new-files-', (scratch) =>
+      readNewTextFiles(this.snapshotRequest(scratch, signal)),
+    );
+  }
+
+  /** Returns the new files that git ignores, but that the base seems to need. For an agent that changed nothing else. */
+  findNeededIgnoredFiles(signal: AbortSignal): Promise<readonly string[]> {
+    const { commit } = this.base;
+    const options = { clone: this.#clone, gitDir: this.#context.mirror.dir, base: commit, commit, signal };
+    const preexistingFiles = this.#preexistingFiles;
+    return withTempDir(this.#context.root, 'ignored-', (scratch) =>
+      findUnpublishedFiles({ ...options, scratch, preexistingFiles }),
+    );
+  }
+
+  /**
+   * Fetches what the agent may have fetched and merged, so that those commits are not mistaken for its own. Returns false
+   * if the fetch failed.
+   */
+  async syncMirror(signal: AbortSignal): Promise<boolean> {
+    return !(await hasFetched(this.#clone)) || this.#context.refreshMirror(signal);
+  }
+
+  /** Builds a snapshot request whose `publishDir` is inside `scratch`. Some callers override that path. */
+  snapshotRequest(scratch: string, signal: AbortSignal): SnapshotRequest {
+    const { mirror, point, files, submodules } = this.#context;
+    return {
+      ...commitMetadataOf(this.#context),
+      clone: this.#clone,
+      mirrorDir: mirror.dir,
+      publishDir: join(scratch, 'repository.git'),
+      scratch,
+      base: this.base.commit,
+      remoteBase: this.remoteBase,
+      baseFiles: this.base.commit === point.base ? files : undefined,
+      ...this.pending,
+      submodules: submodules.mirrorDirsByPath,
+      review: this.reviewTrailer,
+      trustsCommits: this.#context.trustsCommits === true,
+      artifacts: this.#artifacts,
+      lentFiles: this.#lentFiles,
+      signal,
+    };
+  }
+}
