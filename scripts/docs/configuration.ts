@@ -68,10 +68,10 @@ const stateFolder: Readonly<Record<Exclude<keyof Home, 'folder'>, string>> = {
   log: 'The log of a peer that was started with `--background`.',
   apiToken: 'The token for the [HTTP API](api.md#authentication). Delete it to get a new one.',
   signInSalt:
-    'A value that `peer status --sign-out` changes. If you delete this file, sign-ins from before the first sign-out become valid again.',
+    'A value that `peer status --sign-out` changes to sign all devices out. Do not delete this file, or devices that you have signed out may get access again.',
   costs: 'The costs of the last year.',
   store:
-    "The peer's votes and tasks. `store.writes` shows whether the store is complete. `store.damaged-*` is a store that could not be read.",
+    "The peer's database, which holds its tasks. The peer uses `store.writes` to detect lost data, and renames a database that it cannot read to `store.damaged-*`.",
   clones:
     'The paths of your own clones, from which the peer reads the [commit author](../guides/commits.md#who-is-the-commit-author).',
   mirrors: 'Cached copies of repositories. You can delete them while no peer is running.',
@@ -80,13 +80,14 @@ const stateFolder: Readonly<Record<Exclude<keyof Home, 'folder'>, string>> = {
   checks:
     '[Cached information](test-results.md#cached-information-about-checks) about the checks of each repository. You can delete this folder.',
   workspaces: 'The clones in which agents work. `kept-*` folders hold unpublished work.',
-  agentLogs: 'The output of agents from the last 30 days, up to 1 GiB.',
+  agentLogs: 'The [recent](limits.md#how-long-data-is-kept) output of agents.',
   service:
     'The files from `peer service install`: the start script, and `environment`, which contains your tokens and keys.',
   programs: 'The versions that `peer update` has installed, and a record of which version is active.',
   undeletable:
     'Files that the peer could not delete, such as those of a container that ran as root. Delete this folder with `sudo`.',
-  storeLoss: 'Exists after the store was lost, until the watches are back. Delete it to dismiss the warning.',
+  storeLoss:
+    'A record that the database in `store` was lost. The peer warns you until the same repositories are watched again. Delete this file to dismiss the warning.',
   watchedNames: internal,
   pauseMarker: internal,
   sandboxMarker: internal,

@@ -37,7 +37,7 @@ interface Lookup {
   readonly ageMs: () => number;
 }
 
-const maxImageBytes = 5 * 1024 ** 2;
+export const maxImageBytes = 5 * 1024 ** 2;
 /** The magic bytes of each image type, as Latin-1. A file name may be wrong, and models reject a mislabelled image. */
 const imageSignatures = { png: /^\x89PNG/, jpeg: /^\xFF\xD8\xFF/, gif: /^GIF8/, webp: /^RIFF.{4}WEBP/s };
 

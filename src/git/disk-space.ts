@@ -22,12 +22,12 @@ export const freeBytesOf: FreeSpaceReader = (folder) => freeBytesOn(folder, syst
 
 const gib = 1024 ** 3;
 /** Minimum free space to start an attempt. Agents need room for builds and dependencies. */
-const minFreeBytesToStart = gib;
+export const minFreeBytesToStart = gib;
 /**
  * A running agent is stopped if free space falls below this limit. On a full disk, the peer's database could not write
  * and the peer would exit.
  */
-const minFreeBytesToRun = gib / 2;
+export const minFreeBytesToRun = gib / 2;
 /** Free space that must remain beside a warm checkout. */
 export const minFreeGibToKeepWarm = 5;
 /** Bounds of the interval between two checks of the free space. */

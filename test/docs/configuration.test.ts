@@ -2,12 +2,17 @@ import { globSync, readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
 import { withRequestTable } from '../../scripts/docs/api.ts';
 import { configurationPage, environmentVariables } from '../../scripts/docs/configuration.ts';
+import { limitsPage } from '../../scripts/docs/limits.ts';
 import { withReasonTable } from '../../scripts/docs/merge-rules.ts';
 import { configSchema } from '../../src/peer/home/config.ts';
 import { blocksOf, documents, root } from './markdown.ts';
 
 it('docs/reference/configuration.md is up to date: `npm run docs` writes it', () => {
   expect(readFileSync(`${root}docs/reference/configuration.md`, 'utf8')).toBe(configurationPage());
+});
+
+it('docs/reference/limits.md is up to date: `npm run docs` writes it', () => {
+  expect(readFileSync(`${root}docs/reference/limits.md`, 'utf8')).toBe(limitsPage());
 });
 
 it('docs/reference/api.md has the current requests: `npm run docs` writes them', () => {

@@ -7,14 +7,15 @@ import { type Document, documents, proseOf, root } from './markdown.ts';
 const all = documents();
 const textOf = (path: string): string => readFileSync(`${root}${path}`, 'utf8');
 
-/** As GitHub makes them of headings. */
+/** As GitHub makes it. */
+const anchorOf = (heading: string): string =>
+  heading
+    .toLowerCase()
+    .replaceAll(/[^\p{L}\p{N}\s_-]/gu, '')
+    .replaceAll(/\s/g, '-');
+
 const anchorsIn = (text: string): readonly string[] => [
-  ...[...proseOf(text).matchAll(/^#{1,6} (.+)$/gm)].map(([, heading = '']) =>
-    heading
-      .toLowerCase()
-      .replaceAll(/[^\p{L}\p{N}\s_-]/gu, '')
-      .replaceAll(/\s/g, '-'),
-  ),
+  ...[...proseOf(text).matchAll(/^#{1,6} (.+)$/gm)].map(([, heading = '']) => anchorOf(heading)),
   ...[...text.matchAll(/<a id="([^"]+)">/g)].map(([, id = '']) => id),
 ];
 
@@ -24,11 +25,36 @@ function exists(target: string): boolean {
   return existsSync(`${root}${path}`) && (anchor === undefined || anchorsIn(textOf(path)).includes(anchor));
 }
 
+const resolve = (path: string, target: string): string =>
+  target.startsWith('#') ? `${path}${target}` : posix.join(posix.dirname(path), target);
+
 /** The targets of a document's links and images within the repository, as paths from its root. */
 const linksOf = ({ path, text }: Document): readonly string[] =>
   [...proseOf(text).matchAll(/(?:\]\(|src=")(?!https?:|mailto:)([^)"\s]+)/g)].map(([, target = '']) =>
-    target.startsWith('#') ? `${path}${target}` : posix.join(posix.dirname(path), target),
+    resolve(path, target),
   );
+
+/** The text from the target's heading to the next heading, or the whole page if the target has no anchor. */
+function sectionOf(target: string): string {
+  const [path = '', anchor] = target.split('#');
+  if (anchor === undefined) return textOf(path);
+  const sections = proseOf(textOf(path)).split(/^#{1,6} /m);
+  return sections.find((section) => anchorOf(section.split('\n', 1).join()) === anchor) ?? '';
+}
+
+/** Finds `$15`, `20` and `14 days`. */
+const figuresIn = (text: string): readonly string[] =>
+  text.replaceAll(/\s+/g, ' ').match(/\$?\d+(?:[.,]\d+)*(?: (?:second|minute|hour|day|[KMG]iB))?/g) ?? [];
+
+it('a figure in the text of a link is also in the section that the link leads to', () => {
+  const quoted = all.flatMap(({ path, text }) =>
+    [...proseOf(text).matchAll(/(?<!!)\[([^\]]+)\]\((?!https?:)([^)\s]+)\)/g)].flatMap(([, label = '', target = '']) =>
+      figuresIn(label).map((figure) => ({ path, figure, target: resolve(path, target) })),
+    ),
+  );
+  expect(quoted.filter(({ figure, target }) => !figuresIn(sectionOf(target)).includes(figure))).toEqual([]);
+  expect(quoted.length).toBeGreaterThan(40);
+});
 
 it('every link within the repository leads somewhere', () => {
   const broken = all.flatMap((document) =>

@@ -6,7 +6,7 @@ import { findImageIds, replaceImagePlaceholders } from '../../forge/text/images.
 import type { Task } from '../../protocol/record.ts';
 
 /** Maximum number of images to download. The same limit applies separately to other files. */
-const maxAttachments = 10;
+export const maxAttachments = 10;
 
 /**
  * Downloads the images and files attached to an issue or pull request into `folder`. Returns the task with local paths

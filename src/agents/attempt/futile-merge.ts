@@ -15,7 +15,7 @@ export async function isFutileMerge(
 ): Promise<boolean> {
   const target = existingBranchOf(body);
   if (!target?.isAdopted || target.followUp?.why !== 'checks' || verdict.type !== 'failed') return false;
-  // A merge commit contains only the merge (B3 in docs/reference/publishing.md).
+  // A merge commit contains only the merge (B3 in docs/internals/glossary.md).
   const parents = (await gitOutput(['log', '-1', '--format=%P', commit], { gitDir: publishDir })).split(' ');
   return parents.length === 2 && parents[0] === remoteBase;
 }

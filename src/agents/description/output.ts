@@ -13,7 +13,7 @@ import { findLinks } from '../../forge/text/rewrite.ts';
 
 export const textFileName = 'pull-request.md';
 export const maxPictures = 6;
-const maxPictureBytes = 5 * 1024 ** 2;
+export const maxPictureBytes = 5 * 1024 ** 2;
 const maxTextBytes = 1024 ** 2;
 
 export interface AgentOutput {

@@ -10,7 +10,7 @@ import type { AskForReview } from './ports.ts';
 import { buildReviewPrompt, parseRemarks, reviewerSpecialist as specialist } from './remarks.ts';
 import type { Review } from './review.ts';
 
-const reviewTimeoutMs = 15 * 60_000;
+export const reviewTimeoutMs = 15 * 60_000;
 
 export interface ReviewChangeDeps {
   readonly reviewer: Reviewer;

@@ -14,7 +14,7 @@ import type { LoadedSpecialist, SpecialistOrigin, SpecialistProblem, SpecialistR
  * KiB.
  */
 export const maxSpecialistFileBytes = 64 * 1024;
-const maxFiles = 1_000;
+export const maxFiles = 1_000;
 /** Maximum number of directory entries to visit. A symlink could otherwise lead the walk across a whole disk. */
 const maxEntries = 10_000;
 

@@ -133,7 +133,7 @@ function describeCopies(holders: readonly string[], { type }: Repository): strin
 
 /**
  * Builds the draft. Work that came from a task keeps that task's key, so its issue and its ids still lead to it (B5 in
- * docs/reference/publishing.md). `again` is then implied.
+ * docs/internals/glossary.md). `again` is then implied.
  */
 async function draftHandover(
   { request, earlierTask, continues, target, isDefaultTarget }: HandoverPlan,

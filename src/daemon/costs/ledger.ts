@@ -21,7 +21,7 @@ import { isEnded } from '../../view/text/task-text.ts';
 import { countOutcomes, createOthersPullTest, pullRowSchema, updateOthersPulls, updatePulls } from './outcomes.ts';
 
 const dayMs = 24 * 3_600_000;
-const retentionMs = 366 * dayMs;
+export const retentionMs = 366 * dayMs;
 /** Of a task's id. With 6,000 known tasks, about one task in 700,000 looks as if it had been added. */
 const idDigits = 8;
 

@@ -10,7 +10,7 @@ import { compareStrings } from '../../protocol/values/ids.ts';
 import type { Rollout } from '../updater/rollout.ts';
 import type { MeshFileWriter } from './mesh-file-writer.ts';
 
-const invitationTtlMs = 15 * 60_000;
+export const invitationTtlMs = 15 * 60_000;
 
 /** Creates a single-use join code that is valid for 15 minutes. */
 export function createInvitation(service: PeerService): string {

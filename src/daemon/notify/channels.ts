@@ -6,7 +6,7 @@ import { type RunResult, run } from '../../base/processes/run.ts';
 import { isMac } from '../../base/systems/macos.ts';
 import type { Notice } from './notice.ts';
 
-const deliveryTimeoutMs = 10_000;
+export const deliveryTimeoutMs = 10_000;
 
 /** Delivers a notification. Returns an error message, or null on success. */
 export type Channel = (notice: Notice, signal: AbortSignal) => Promise<string | null>;

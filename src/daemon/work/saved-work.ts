@@ -35,7 +35,7 @@ export interface CurrentWork extends WorkJson {
 }
 
 /**
- * Requests the newest state of a task's work (B5 in docs/reference/publishing.md) from the local peer, which first
+ * Requests the newest state of a task's work (B5 in docs/internals/glossary.md) from the local peer, which first
  * downloads the checkpoint to this PC. People may have pushed to published work, so the result names the branch's tip.
  */
 export async function requestWork(

@@ -28,7 +28,7 @@ export function createProxyAwareFetch(env: Environment): Fetch {
 const withScheme = (proxy: string): string => (proxy === '' || proxy.includes('://') ? proxy : `http://${proxy}`);
 
 const downloadTimeoutMs = 60_000;
-const maxDownloadBytes = 25 * 1024 ** 2;
+export const maxDownloadBytes = 25 * 1024 ** 2;
 
 /**
  * Downloads a file. Returns null if the file is missing or too large. A redirect cannot leak the token to another

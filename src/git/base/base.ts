@@ -20,7 +20,7 @@ import { bytesOf, type FolderRecord, rescanEntry, restoreFolder, scanFolder, sto
 
 const gib = 1024 ** 3;
 const maxSearchedBytes = 64 * 1024 ** 2;
-const maxBaseBytes = 4 * gib;
+export const maxBaseBytes = 4 * gib;
 
 /** The content of `base.json`. The file is absent while the base changes, so a killed peer leaves no partial base. */
 const stateSchema = z.object({

@@ -14,7 +14,7 @@ import { BaseFolder, type BaseState, type SaveRequest } from './base.ts';
  * that is kept between attempts, and reset to the base after each. `view.ts` is the entry point.
  */
 
-const maxTotalBytes = 20 * 1024 ** 3;
+export const maxTotalBytes = 20 * 1024 ** 3;
 export const maxUnusedMs = 30 * 24 * 60 * 60_000;
 
 /** Names a base. */

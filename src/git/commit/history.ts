@@ -8,7 +8,7 @@ import type { BranchHistory, Commit } from './work.ts';
  * Maximum number of commits to attribute to the agent. A longer history is squashed: it probably comes from merging a
  * branch that the remote repository does not have.
  */
-const maxCommits = 100;
+export const maxCommits = 100;
 
 type HistoryRequest = Pick<ReadWorkRequest, 'base' | 'start' | 'merged' | 'mirrorDir' | 'signal'>;
 

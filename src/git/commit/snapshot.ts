@@ -39,7 +39,7 @@ import { writeHistory } from './write-history.ts';
  * 6. `write-history.ts`, `merge.ts`: write the commits.
  * 7. `work-problem.ts`: check them for secrets and for files that cannot be pushed.
  *
- * A checkpoint takes only steps 1 to 3, and 6. The steps keep rules B1 to B3 of docs/reference/publishing.md.
+ * A checkpoint takes only steps 1 to 3, and 6. The steps keep rules B1 to B3 of docs/internals/glossary.md.
  */
 
 declare const snapshotBrand: unique symbol;

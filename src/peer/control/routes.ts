@@ -46,23 +46,27 @@ const post = <const More extends Omit<Route, 'method' | 'path'>>(path: string, m
 export const routes = {
   health: get('/health', {
     access: 'public',
-    summary: 'Whether the peer is up. Needs no token.',
+    summary: 'Says whether the peer is running. Needs no token.',
     response: { Health: schemas.healthSchema },
   }),
   status: get('/api/cluster/status', {
     access: 'read',
-    summary: 'The mesh as this peer sees it.',
+    summary: 'Returns the PCs and the tasks of the mesh, as this peer sees them.',
     response: { Status: schemas.statusJsonSchema },
   }),
   peers: get('/api/peers', {
     access: 'read',
-    summary: 'The same without the tasks.',
+    summary: 'Returns the status of the mesh without its tasks.',
     response: { Peers: schemas.peersJsonSchema },
   }),
-  node: get('/api/node/info', { access: 'token', summary: 'This peer.', response: { Node: schemas.nodeJsonSchema } }),
+  node: get('/api/node/info', {
+    access: 'token',
+    summary: 'Returns information about this peer.',
+    response: { Node: schemas.nodeJsonSchema },
+  }),
   tasks: get('/api/tasks', {
     access: 'token',
-    summary: 'All tasks that this peer knows.',
+    summary: 'Lists all tasks that this peer knows.',
     response: { Tasks: z.array(taskJsonSchema) },
   }),
   submit: post('/api/tasks', {
@@ -73,21 +77,21 @@ export const routes = {
     response: { Submitted: schemas.submitReplySchema },
     successStatuses: [200, 201],
   }),
-  task: get('/api/tasks/{id}', { access: 'token', summary: 'One task.', response: { Task: taskJsonSchema } }),
+  task: get('/api/tasks/{id}', { access: 'token', summary: 'Returns one task.', response: { Task: taskJsonSchema } }),
   log: get('/api/tasks/{id}/log', {
     access: 'read',
-    summary: 'What the agent printed, in pieces: continue at `nextOffset`.',
+    summary: "Returns a chunk of the agent's output. `nextOffset` is the offset of the next chunk.",
     query: schemas.logQuerySchema,
     response: { Log: schemas.logReplySchema },
   }),
   diff: get('/api/tasks/{id}/diff', {
     access: 'read',
-    summary: "The task's saved or published work, as the output of `git diff`.",
+    summary: "Returns the task's saved or published work, in the format of `git diff`.",
     response: { Diff: schemas.diffReplySchema },
   }),
   costs: get('/api/costs', {
     access: 'token',
-    summary: 'What agents have cost, by day, repository, PC and agent. Days are in UTC.',
+    summary: 'Returns what agents have cost, by day, repository, PC and agent. Days are in UTC.',
     query: costsQuerySchema,
     response: { Costs: costsJsonSchema },
   }),
@@ -98,7 +102,8 @@ export const routes = {
   }),
   retry: post('/api/tasks/{id}/retry', {
     access: 'write',
-    summary: 'Starts the next round of a task that has ended, or passes words on to the agent that works on it.',
+    summary:
+      'Continues a task that has ended. If an agent is still working on the task, sends it your message instead.',
     pageFields: ['answer', 'approve'],
     body: { Retry: schemas.retryRequestSchema },
     response: { Submitted: schemas.submitReplySchema },
@@ -106,65 +111,73 @@ export const routes = {
   }),
   adopt: post('/api/tasks/{id}/adopt', {
     access: 'token',
-    summary: 'Continues a task after most of its electors are gone for good.',
+    summary: 'Continues a task after most of the PCs that store it are permanently gone.',
     response: { Adopted: schemas.adoptReplySchema },
   }),
   dismiss: post('/api/tasks/{id}/dismiss', {
     access: 'write',
-    summary: 'Nothing more is to be done about a task that has failed or asks a question.',
+    summary: 'Gives up on a task that has failed or has asked a question.',
     response: { Dismissed: schemas.dismissReplySchema },
   }),
   watches: get('/api/watches', {
     access: 'token',
-    summary: 'The repositories whose issues start work by themselves.',
+    summary: 'Lists the watched repositories.',
     response: { Watches: watch.watchesJsonSchema },
   }),
   watch: post('/api/watches', {
     access: 'token',
-    summary: 'Watches a repository, or changes how. Nothing is changed if this PC cannot watch it.',
+    summary: 'Watches a repository, or changes its options. Changes nothing if this PC cannot watch the repository.',
     body: { WatchRequest: watch.watchRequestSchema },
     response: { Watched: watch.watchReplySchema },
   }),
   unwatch: post('/api/unwatch', {
     access: 'token',
-    summary: 'Ends the watch of a repository. Tasks that it started continue.',
+    summary: 'Stops watching a repository. Tasks that have already started continue.',
     body: { UnwatchRequest: watch.unwatchRequestSchema },
     response: { Unwatched: watch.unwatchReplySchema },
   }),
   pause: post('/api/pause', {
     access: 'token',
-    summary: 'This PC takes no more work.',
+    summary: 'Stops this PC from taking new tasks.',
     body: { PauseRequest: schemas.pauseRequestSchema },
     response: { Work: schemas.pauseReplySchema },
   }),
   resume: post('/api/resume', {
     access: 'token',
-    summary: 'This PC takes work again.',
+    summary: 'Lets this PC take new tasks again.',
     response: { Work: schemas.pauseReplySchema },
   }),
   stop: post('/api/stop', {
     access: 'token',
-    summary: 'Hands over what runs on this PC, then ends the peer.',
+    summary: "Hands this PC's running tasks over to other PCs, and then stops the peer.",
     response: { Stopping: schemas.stopReplySchema },
     successStatuses: [202],
   }),
   restart: post('/api/restart', {
     access: 'token',
-    summary: 'Hands over what runs on this PC, then starts the peer again with the same options.',
+    summary: "Hands this PC's running tasks over to other PCs, and then restarts the peer with the same options.",
     response: { Stopping: schemas.stopReplySchema },
     successStatuses: [202],
   }),
   events: get('/api/events', {
     access: 'read',
     summary:
-      'Changes as server-sent events. After `hello`, load the state. No later event is missed. `task` carries a Task.',
+      'Streams changes as server-sent events. Load the current state after the event `hello`, and you miss no change. The event `task` contains a Task.',
     headers: {
       'Last-Event-ID': 'The last event that you received. You get what followed, or `hello` if it was too much.',
     },
     response: 'text/event-stream',
   }),
-  metrics: get('/metrics', { access: 'token', summary: "Metrics in Prometheus' text format.", response: 'text/plain' }),
-  openApi: get('/api/openapi.json', { access: 'token', summary: 'This document.', response: 'application/json' }),
+  metrics: get('/metrics', {
+    access: 'token',
+    summary: "Returns metrics in Prometheus' text format.",
+    response: 'text/plain',
+  }),
+  openApi: get('/api/openapi.json', {
+    access: 'token',
+    summary: 'Returns the OpenAPI description of this API.',
+    response: 'application/json',
+  }),
 
   // These move work between a user's clone and the mesh. They name local files, and take only whole task ids.
   work: get('/api/tasks/{id}/work', { response: { SavedWork: work.workJsonSchema } }),

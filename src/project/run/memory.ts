@@ -6,7 +6,7 @@ import { parseJsonAs } from '../../base/parse-json.ts';
 import { CheckReasons } from '../../protocol/checks.ts';
 
 /** What did not work last week may work today, for reasons that the peer cannot see. */
-const maxAgeMs = 7 * 24 * 60 * 60_000;
+export const maxAgeMs = 7 * 24 * 60 * 60_000;
 
 /** What a job has done on a starting commit. It holds while `key` is the same: the job, the PC's settings and tools. */
 const entrySchema = z.object({

@@ -9,7 +9,7 @@ import { type JobRequest, type JobRun, mergeResults, runJob, type Target } from 
 import type { CheckMemory, JobMemory } from './memory.ts';
 
 /** Tests can begin to fail without a new commit, for example because of the date. */
-const maxPassAgeMs = 60 * 60_000;
+export const maxPassAgeMs = 60 * 60_000;
 
 const isManifest = (path: string): boolean => ecosystems.some((ecosystem) => isManifestOf(ecosystem, path));
 

@@ -1,6 +1,6 @@
 import { testTimeoutMs } from './shell/shell.ts';
 
-const maxTimeoutMs = 2 * 60 * 60_000;
+export const maxTimeoutMs = 2 * 60 * 60_000;
 
 /**
  * Returns the time limit of a step. `declaredMs` is its `timeout-minutes`, which can only extend the default.

@@ -144,7 +144,7 @@ export interface ExistingBranch extends Pick<ContinuedBranch, 'branch' | 'pull'>
 }
 
 /**
- * Decides where a task's work goes (B4 in docs/reference/publishing.md). Returns null for new work, which gets a new
+ * Decides where a task's work goes (B4 in docs/internals/glossary.md). Returns null for new work, which gets a new
  * branch.
  */
 export function existingBranchOf({ source }: { readonly source: TaskSource }): ExistingBranch | null {

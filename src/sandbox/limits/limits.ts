@@ -33,7 +33,7 @@ export interface LimitViolation {
 
 const gib = 1024 ** 3;
 /** Safety margin, because memory can fill up between two checks. */
-const minFreeBytes = 2 * gib;
+export const minFreeBytes = 2 * gib;
 /** A command that uses less than this fraction of the PC's memory is not blamed for a shortage. */
 const minMemoryFractionToBlame = 1 / 4;
 

@@ -65,7 +65,7 @@ export interface FollowUpContext {
 }
 
 /** How long a loose line comment waits, because reviewers often write several in a row. */
-const lineCommentDebounceMs = 30_000;
+export const lineCommentDebounceMs = 30_000;
 /** Maximum number of the mesh's replies in one thread. After that, a user must decide. */
 export const maxRepliesPerThread = 5;
 /** Maximum number of consecutive commits to fix checks. After that, a user must step in. */

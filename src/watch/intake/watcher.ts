@@ -10,7 +10,7 @@ import { RepositoryWatcher } from './repository-watcher.ts';
 
 export const pollIntervalMs = 30_000;
 /** For `activePeriodMs` after activity in a repository, a person is probably there, and waits for the mesh. */
-const activePollIntervalMs = 5_000;
+export const activePollIntervalMs = 5_000;
 const activePeriodMs = 10 * 60_000;
 /** More active repositories share the polls of this many, because GitHub also limits the requests of each minute. */
 const maxFastRepositories = 3;

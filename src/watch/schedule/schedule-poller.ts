@@ -17,7 +17,7 @@ import {
 
 const folder = '.peer/schedules';
 /** Reading one costs three requests, after each push to the base. */
-const maxSchedules = 20;
+export const maxSchedules = 20;
 /** How often to look for changed schedules, and for slots that had to wait. */
 const pollIntervalMs = 5 * 60_000;
 

@@ -12,9 +12,9 @@ export const maxLogBytes = 20 * 1024 * 1024;
 const maxChunkBytes = 1024 * 1024;
 
 /** How long a log is retained. Matches how long the peer retains a finished task. */
-const retentionMs = 30 * 24 * 60 * 60_000;
+export const retentionMs = 30 * 24 * 60 * 60_000;
 /** Maximum total size of all logs. */
-const maxTotalLogBytes = 1024 * 1024 * 1024;
+export const maxTotalLogBytes = 1024 * 1024 * 1024;
 
 /**
  * Stores the output of every attempt on this PC in `logs/<task>/<attempt>.log` under the peer's state folder. A sidecar

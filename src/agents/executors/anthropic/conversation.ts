@@ -10,7 +10,7 @@ import { loadSession, type Session, saveSession } from './session-file.ts';
 const minElidedLength = 500;
 const elidedResultText = '[left out: this is long past, and the conversation had become too long]';
 /** In a request with more images, the API accepts only 2,000 pixels a side, and rejects most full-page screenshots. */
-const maxImages = 20;
+export const maxImages = 20;
 const droppedImageText = '[An older image was removed from this conversation. Read its file again if you need it.]';
 const interruptedResultText = 'interrupted: the result is unknown. Check before you repeat it.';
 const newInstructionsText = 'Your instructions have changed. From now on, these replace the earlier ones:';

@@ -50,7 +50,7 @@ export async function findLfsChanges(scanOptions: CommitScanOptions): Promise<re
 }
 
 /** GitHub's size limit for a file outside Git LFS. GitHub rejects a push that exceeds it. */
-const maxFileBytes = 100 * 1024 ** 2;
+export const maxFileBytes = 100 * 1024 ** 2;
 
 /** Returns the files that are too large for GitHub, including any that a later commit deletes. */
 export async function findLargeFiles({ gitDir, parents, commit, signal }: Omit<CommitScanOptions, 'scratch'>) {

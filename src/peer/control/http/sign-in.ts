@@ -2,7 +2,7 @@ import { createHmac, randomBytes } from 'node:crypto';
 import { isSameToken } from '../../../base/secrets/values.ts';
 
 /** Lifetime of a sign-in code: long enough to type the sign-in link into a phone. */
-const codeTtlMs = 10 * 60_000;
+export const codeTtlMs = 10 * 60_000;
 /** Maximum number of sign-in codes that are valid at the same time. */
 const maxCodes = 20;
 export const signInTtlMs = 90 * 24 * 3_600_000;

@@ -7,7 +7,7 @@ import type { View } from '../../core/view.ts';
 /** The tasks of one piece of work, oldest first: its rounds, and all that added to its branch or pull request. */
 export interface Lineage {
   readonly tasks: readonly TaskView[];
-  /** The task that every name of the work means (B5 in docs/reference/publishing.md). */
+  /** The task that every name of the work means (B5 in docs/internals/glossary.md). */
   readonly newest: TaskView;
   /** The branch on which the work goes on. Null if it is not published, or was merged or closed. */
   readonly openBranch: ContinuedBranch | null;

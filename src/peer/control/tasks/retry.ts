@@ -29,7 +29,7 @@ export interface RetryResult {
 }
 
 /**
- * Lets the work go on, in whatever state it is (B4 in docs/reference/publishing.md):
+ * Lets the work go on, in whatever state it is (B4 in docs/internals/glossary.md):
  *
  * - An open task gets the user's text as a note.
  * - A failed task gets its next round, which continues the saved work. So does a task that has only answered.

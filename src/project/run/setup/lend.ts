@@ -7,7 +7,7 @@ import type { LentFile } from '../../../git/commit/checks/leaks.ts';
 import { gitOutput } from '../../../git/git-queries.ts';
 
 /** Size limit of each copied file. Ample for any config or key file. */
-const maxFileBytes = 1024 * 1024;
+export const maxFileBytes = 1024 * 1024;
 
 /** The result of lending, which means copying the user's local files into a clone for the duration of an attempt. */
 export interface LendResult {

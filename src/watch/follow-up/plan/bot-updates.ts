@@ -5,7 +5,7 @@ import { isPushedByBot, listHeads, planPushesQuery } from './merge/heads.ts';
 import { commentOnce, type PlanInput, type PullAction, type PullQuery } from './state.ts';
 
 /** Many bots run once a day. */
-const rebaseTimeoutMs = 24 * 3_600_000;
+export const rebaseTimeoutMs = 24 * 3_600_000;
 /** Most bots rebase sooner than this, and then nobody needs a comment. */
 const quietMs = 3_600_000;
 

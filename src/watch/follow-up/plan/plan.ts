@@ -39,7 +39,7 @@ import { planVerdict } from './verdict.ts';
  * Maximum number of follow-ups per pull request. Otherwise a bot that reviews every commit would cause an endless,
  * costly loop.
  */
-const maxFollowUps = 20;
+export const maxFollowUps = 20;
 
 /** Returns the next step for an open pull request. This function is pure. */
 export function planPullStep(input: PlanInput, decision: MergeDecision): PullStep {

@@ -21,7 +21,7 @@ interface OpenCheck extends KeyedWarning {
   readonly isOverdue: boolean;
 }
 
-const runningCheckTimeoutMs = 3_600_000;
+export const runningCheckTimeoutMs = 3_600_000;
 /** A head may have been replaced before any check saw it. */
 const maxEarlierHeads = 3;
 /** A check on an earlier head may still be running, or may be run again. */

@@ -1,0 +1,163 @@
+import { maxAttachments } from '../../src/agents/attempt/attachments.ts';
+import { retentionMs as logRetentionMs, maxTotalLogBytes } from '../../src/agents/attempt/reporting/attempt-log.ts';
+import { maxPictureBytes, maxPictures } from '../../src/agents/description/output.ts';
+import { maxTextLength as maxDescriptionLength } from '../../src/agents/description/section.ts';
+import { maxImages } from '../../src/agents/executors/anthropic/conversation.ts';
+import { defaultAttemptBudgetUsd, defaultTaskBudgetUsd } from '../../src/agents/executors/executor.ts';
+import { reviewTimeoutMs } from '../../src/agents/review/review-change.ts';
+import { maxSpecialistFileBytes, maxFiles as maxSpecialists } from '../../src/agents/specialists/read-specialists.ts';
+import { retentionMs as costRetentionMs } from '../../src/daemon/costs/ledger.ts';
+import { invitationTtlMs } from '../../src/daemon/mesh/routes.ts';
+import { deliveryTimeoutMs } from '../../src/daemon/notify/channels.ts';
+import { defaultIdleTimeoutMs, defaultTaskTimeoutMs } from '../../src/daemon/requests/draft.ts';
+import { maxDownloadBytes } from '../../src/forge/http/http.ts';
+import { maxImageBytes } from '../../src/forge/pull-request-forge.ts';
+import { maxBaseBytes } from '../../src/git/base/base.ts';
+import { maxTotalBytes as maxTotalBaseBytes, maxUnusedMs } from '../../src/git/base/bases.ts';
+import { maxFileBytes as maxPublishedFileBytes } from '../../src/git/commit/checks/lfs.ts';
+import { maxCommits } from '../../src/git/commit/history.ts';
+import { minFreeBytesToRun, minFreeBytesToStart } from '../../src/git/disk-space.ts';
+import { codeTtlMs as signInLinkTtlMs, signInTtlMs } from '../../src/peer/control/http/sign-in.ts';
+import { settings } from '../../src/peer/home/settings/table.ts';
+import { maxAgeMs as maxCheckCacheAgeMs } from '../../src/project/run/memory.ts';
+import { maxFileBytes as maxLentFileBytes } from '../../src/project/run/setup/lend.ts';
+import { setupTimeoutMs, testTimeoutMs } from '../../src/project/run/shell/shell.ts';
+import { maxPassAgeMs } from '../../src/project/run/starting-commit.ts';
+import { maxTimeoutMs as maxTestTimeoutMs } from '../../src/project/run/time-limit.ts';
+import { allowanceMsFor } from '../../src/project/run/verify.ts';
+import { AttemptLimits } from '../../src/protocol/state.ts';
+import { defaultTiming } from '../../src/protocol/timing.ts';
+import { Limits } from '../../src/protocol/values/limits.ts';
+import { minFreeBytes as minFreeMemoryBytes } from '../../src/sandbox/limits/limits.ts';
+import { attentionPeriodMs, pullTrackingMs } from '../../src/view/groups.ts';
+import { maxCommandAgeMs } from '../../src/watch/commands/horizon.ts';
+import { rebaseTimeoutMs } from '../../src/watch/follow-up/plan/bot-updates.ts';
+import { runningCheckTimeoutMs } from '../../src/watch/follow-up/plan/merge/ci.ts';
+import { missingCheckTimeoutMs } from '../../src/watch/follow-up/plan/merge/requirements.ts';
+import { maxFollowUps } from '../../src/watch/follow-up/plan/plan.ts';
+import { lineCommentDebounceMs, maxCheckFixes, maxRepliesPerThread } from '../../src/watch/follow-up/pull-to-task.ts';
+import { activePollIntervalMs, pollIntervalMs } from '../../src/watch/intake/watcher.ts';
+import { maxSchedules } from '../../src/watch/schedule/schedule-poller.ts';
+
+/**
+ * docs/reference/limits.md. A value links to the section that explains its rule, and test/docs/links.test.ts checks that
+ * the section has the same figures.
+ */
+export const limitsPage = (): string => `<!-- Written by \`npm run docs\` from the code. Do not edit. -->
+# Limits
+
+This page lists the limits and timeouts of issue-mesh. Follow a link to read the rule behind a limit. You can change a
+limit only if its row names a setting.
+
+## Tasks and agents
+
+| Limit | Value | Setting |
+| --- | --- | --- |
+| Tasks that one PC runs at the same time | ${settings.capacity.default} | \`--capacity\` |
+| Failed attempts before a task fails | [${AttemptLimits.maxFailures}](agents.md#failed-attempts) | |
+| Time that an agent can work in one attempt | [${duration(defaultTaskTimeoutMs)}](../guides/issues.md#change-the-agents-timeout) | \`--timeout\` |
+| Time that an agent can run without printing anything | [${duration(defaultIdleTimeoutMs)}](../guides/issues.md#change-the-agents-timeout) | |
+| Cost of an attempt | [$${defaultAttemptBudgetUsd}](../guides/costs.md#what-does-an-issue-cost) | \`--budget-usd\` or a daily budget |
+| Cost of a task | [$${defaultTaskBudgetUsd}](../guides/costs.md#what-does-an-issue-cost) | \`--budget-usd\` or a daily budget |
+| Cost per day | No limit | \`dailyBudgetUsd\`, \`meshDailyBudgetUsd\` |
+| Chances for an agent to fix failing checks, in each attempt | [${settings.maxFixes.default}](test-results.md#how-the-checks-run) | \`maxFixes\` |
+| Time for a review by a second agent | [${duration(reviewTimeoutMs)}](../guides/agents.md#have-a-second-agent-review-each-change) | |
+| Messages that you can send to a working agent | ${Limits.notes} for each task | |
+| Unfinished tasks submitted from one PC | ${Limits.openTasks} | |
+| Parts in a plan | [2 to ${Limits.parts}](../guides/parts.md#split-an-issue-into-several-pull-requests) | |
+| Schedules in one repository | [${maxSchedules}](../guides/schedules.md#how-schedules-run) | |
+| Shortest time between two runs of a schedule | [1 hour](../guides/schedules.md#how-schedules-run) | |
+
+## Pull requests
+
+| Limit | Value |
+| --- | --- |
+| Time for which the mesh follows a pull request, unless you renew it with \`/peer\` | [${duration(pullTrackingMs)}](comments-and-labels.md#how-long-the-mesh-follows-a-pull-request) |
+| Follow-ups on one pull request | [${maxFollowUps}](../guides/costs.md#what-does-an-issue-cost), one at a time |
+| Repairs of CI in a row, before the mesh waits for a commit from you | [${maxCheckFixes}](../guides/pull-requests.md#when-ci-fails) |
+| Replies from the mesh in one review thread | ${maxRepliesPerThread} |
+| Delay between your last line comment and the start of an agent | [${duration(lineCommentDebounceMs)}](../guides/pull-requests.md#ask-for-changes) |
+| Time that the mesh waits for an expected CI check to start | [${duration(missingCheckTimeoutMs)}](merge-rules.md#checks-that-have-not-started) |
+| Time before the mesh warns about a CI check that is still running | [${duration(runningCheckTimeoutMs)}](merge-rules.md#warnings) |
+| Time that a bot gets to resolve a conflict in its own pull request | [${duration(rebaseTimeoutMs)}](merge-rules.md#pull-requests-from-bots) |
+| Commits from an agent, before the peer squashes them | [${maxCommits}](publishing.md#what-happens-to-commits) |
+
+## Setup and tests
+
+| Limit | Value | Setting |
+| --- | --- | --- |
+| Time for installing and building | [${duration(setupTimeoutMs)}](setup.md#detected-commands) | |
+| Time for each test command | [${duration(testTimeoutMs)}](test-results.md#time-limits) | \`timeout-minutes\`, up to [${duration(maxTestTimeoutMs)}](test-results.md#time-limits) |
+| Time for all other jobs together, such as linters | As long as the tests took, and at least [${duration(allowanceMsFor(0))}](test-results.md#how-the-checks-run) | |
+| Time for which the peer remembers that the base commit has passed its tests | [${duration(maxPassAgeMs)}](test-results.md#cached-information-about-checks) | |
+| Processes and threads | [4,096, or 512 per core](sandbox.md#memory-process-and-disk-limits) if that is more | \`agentLimits\` |
+| Free memory below which the peer stops the largest program | [${size(minFreeMemoryBytes)}](sandbox.md#memory-process-and-disk-limits), or less on a small PC | \`agentLimits\` |
+| Free disk space below which the peer stops an attempt | [${size(minFreeBytesToRun)}](sandbox.md#memory-process-and-disk-limits) | \`agentLimits\` |
+| Free disk space needed to start an attempt | [${size(minFreeBytesToStart)}](sandbox.md#memory-process-and-disk-limits), or more for a large repository | |
+
+## Sizes
+
+| Limit | Value |
+| --- | --- |
+| A prompt, or the text of an issue with its comments | [${size(Limits.prompt)}](forges.md#what-agents-read) |
+| A message to an agent | ${count(Limits.answer)} characters |
+| A plan or a reply from an agent | ${count(Limits.plan)} characters |
+| The description of a pull request | ${count(maxDescriptionLength)} characters |
+| Attachments of an issue | ${maxAttachments} images of ${size(maxImageBytes)} each, and ${maxAttachments} other files of ${size(maxDownloadBytes)} each |
+| Images in a conversation of the \`anthropic\` agent | ${maxImages}. The agent removes the oldest images to make room for new ones. |
+| Images that an agent adds to its pull request | ${maxPictures} PNG or JPEG files of ${size(maxPictureBytes)} each |
+| One file that you provide with \`lend\` | ${size(maxLentFileBytes)} |
+| One file in an agent's commit | ${size(maxPublishedFileBytes)} |
+| Work that you hand over with \`--here\` | ${size(Limits.checkpoint)} |
+| A checkpoint of an agent's work | [${size(Limits.checkpoint)}, or ${size(Limits.finishedCheckpoint)}](agents.md#checkpoints) for finished work |
+| Specialist files | ${count(maxSpecialists)} files of ${size(maxSpecialistFileBytes)} each. The peer sends only files of up to [${size(Limits.specialist)}](../guides/specialists.md#add-your-own-specialist) to other PCs. |
+| Warm checkouts | [${size(maxBaseBytes)} each, and ${size(maxTotalBaseBytes)} in total](setup.md#disk-space) |
+
+## How long data is kept
+
+| Data | Retention |
+| --- | --- |
+| A failed task or a question under "Needs you" | [${duration(attentionPeriodMs)}](../guides/monitoring.md#see-all-work) |
+| Cached information about checks | [${duration(maxCheckCacheAgeMs)}](test-results.md#cached-information-about-checks) |
+| An agent's saved work and conversation | ${duration(defaultTiming.savedWorkRetentionMs)} |
+| Agent logs | ${duration(logRetentionMs)}, and at most ${size(maxTotalLogBytes)} |
+| Unused warm checkouts and installed tools | ${duration(maxUnusedMs)} |
+| Costs | ${duration(costRetentionMs)} |
+
+## Mesh, forge and API
+
+| Limit | Value |
+| --- | --- |
+| PCs that store each task | [${Limits.electors}](../getting-started/several-pcs.md#what-happens-when-a-pc-goes-offline) |
+| PCs in a mesh, including removed PCs | ${Limits.members} |
+| Specialties of one PC | ${Limits.specialties} |
+| Watched repositories | ${Limits.watches} |
+| Allowed bots for each watched repository | ${Limits.botsPerWatch} |
+| Largest value of \`--max-open\` | ${Limits.maxOpen} |
+| Other repositories that a task can read with \`--with\` | ${Limits.otherRepositories} |
+| Size of the options of one watched repository | ${Limits.unknownFields} bytes. The values of \`--base\`, \`--with\`, \`--ignore-check\` and \`--only-from\` share about 150 of these bytes. Each login for \`--only-from\` takes its own length, plus up to 12 bytes. |
+| Length of the branch name for \`peer watch --base\` | ${Limits.baseBranchName} bytes, if the name also fits into the size of the options |
+| Time between two polls of a repository | [${duration(pollIntervalMs)}, or ${duration(activePollIntervalMs)}](forges.md#polling) after activity |
+| Age of a label or a comment that can still start work | [${duration(maxCommandAgeMs)}](comments-and-labels.md#old-commands), or less if [${count(Limits.tombstones)} tasks](comments-and-labels.md#old-commands) end in that time |
+| Validity of a join code | One use, within [${duration(invitationTtlMs)}](../getting-started/several-pcs.md#2-add-another-pc) |
+| Validity of a sign-in link for the web page | One use, within [${duration(signInLinkTtlMs)}](api.md#signing-in-to-the-web-page) |
+| Duration of a sign-in | [${duration(signInTtlMs)}](api.md#signing-in-to-the-web-page) |
+| Requests to the HTTP API | [50 a second, with a body of up to 1 MiB](api.md#errors-and-limits) |
+| Time for a \`notify\` command | [${duration(deliveryTimeoutMs)}](../guides/monitoring.md#get-notifications) |
+`;
+
+const count = (value: number): string => value.toLocaleString('en-US');
+
+/** Uses the largest unit that gives a whole number. */
+function inLargestUnit(value: number, units: Readonly<Record<string, number>>): string {
+  const unit = Object.entries(units).find(([, factor]) => value % factor === 0);
+  if (unit === undefined) throw new Error(`${value} is no whole number of ${Object.keys(units).join(', ')}`);
+  return `${count(value / unit[1])} ${unit[0]}`;
+}
+
+const size = (bytes: number): string => inLargestUnit(bytes, { GiB: 1024 ** 3, MiB: 1024 ** 2, KiB: 1024 });
+
+function duration(ms: number): string {
+  const text = inLargestUnit(ms, { day: 24 * 3_600_000, hour: 3_600_000, minute: 60_000, second: 1_000 });
+  return text.startsWith('1 ') ? text : `${text}s`;
+}
