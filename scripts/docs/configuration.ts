@@ -89,6 +89,7 @@ const stateFolder: Readonly<Record<Exclude<keyof Home, 'folder'>, string>> = {
   storeLoss:
     'A record that the database in `store` was lost. The peer warns you until the same repositories are watched again. Delete this file to dismiss the warning.',
   watchedNames: internal,
+  updateTime: internal,
   pauseMarker: internal,
   sandboxMarker: internal,
   sentNotifications: internal,

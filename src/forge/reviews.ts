@@ -240,6 +240,18 @@ export interface QueueRemoval {
   readonly testedCommit: CommitId | null;
 }
 
+export interface CommitChecks {
+  /** The latest run of each check, and each workflow run whose state its jobs do not show. */
+  readonly checks: readonly PullCheck[];
+  /** False if this login may not read some kinds of checks. */
+  readonly isComplete: boolean;
+  /**
+   * The time of the earliest check or run that has not passed and does not count, but that counted before version 0.3.0:
+   * one that belongs to a review, or a newer run for which an older one stands.
+   */
+  readonly excusedSince?: WallMs | undefined;
+}
+
 /** A repository's pull requests. See `server.ts` for the rules of all methods. */
 export interface Reviews {
   /** Throws `not-found` if the number is not that of a pull request. */
@@ -262,11 +274,7 @@ export interface Reviews {
   /** Oldest first. */
   listLineComments(pull: number): Promise<readonly LineComment[]>;
   fetchThreadStatus(pull: number): Promise<ThreadStatus>;
-  /**
-   * Lists the latest run of each check, and each workflow run whose state its jobs do not show. `isComplete` is false if
-   * this login may not read some kinds of checks.
-   */
-  listChecks(commit: CommitId): Promise<{ readonly checks: readonly PullCheck[]; readonly isComplete: boolean }>;
+  listChecks(commit: CommitId): Promise<CommitChecks>;
   /** Call it if the head has no checks. Returns whether it may have had some, which the forge has deleted for their age. */
   haveChecksExpired?(pull: Pick<Pull, 'number' | 'branch' | 'base' | 'head' | 'openedAt'>): Promise<boolean>;
   fetchFailureDetails(check: PullCheck): Promise<FailureDetails>;

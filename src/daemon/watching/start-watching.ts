@@ -66,12 +66,13 @@ export function startWatching(
   service: PeerService,
   catalogue: SpecialistCatalogue,
   log: Log,
+  updatedAt = wallMs(0),
 ): RunningWatcher {
   // Failed polls are not retried: the next one follows soon.
   const server = openForge(context.env, { isPolling: true, retryDelaysMs: [] });
   const hasLogin = (): boolean => server.loginProblem()?.code !== 'no-token';
   const clock = supervisedClock('watching repositories');
-  const watchedIssues = new WatchedIssues(context, service, catalogue, log);
+  const watchedIssues = new WatchedIssues(context, service, catalogue, log, updatedAt);
   const createWatcher = (): Watcher =>
     new Watcher({
       server,

@@ -51,12 +51,20 @@ import { alsoUnderFormerNames, type TaskLookup, underCurrentNames } from './rena
 /** Connects `src/watch` to this peer: it reads the peer's tasks, builds drafts, and sends commands. */
 export class WatchedIssues implements WatcherMesh {
   readonly parts: PartsTasks;
+  readonly updatedAt: number;
   readonly #requestOrigin: SubmissionContext;
   readonly #service: PeerService;
   readonly #log: Log;
   readonly #specialists: ReadonlyMap<string, unknown>;
 
-  constructor({ env }: ProcessContext, service: PeerService, { specialists }: SpecialistCatalogue, log: Log) {
+  constructor(
+    { env }: ProcessContext,
+    service: PeerService,
+    { specialists }: SpecialistCatalogue,
+    log: Log,
+    updatedAt = 0,
+  ) {
+    this.updatedAt = updatedAt;
     this.#log = log;
     // Discard per-issue warnings: a background submission has no terminal to print them to.
     this.#requestOrigin = { env, cwd: '/', warn: () => {} };

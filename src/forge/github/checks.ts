@@ -1,7 +1,8 @@
 import { z } from 'zod';
 import { stripControlCharacters } from '../../base/lines.ts';
+import { type WallMs, wallMs } from '../../protocol/values/ids.ts';
 import { nullIfInaccessible, nullIfNotFound, nullOn } from '../errors.ts';
-import type { FailureDetails, PullCheck } from '../reviews.ts';
+import type { CommitChecks, FailureDetails, PullCheck } from '../reviews.ts';
 import { visibleText } from '../text/issue-text.ts';
 import { extractStepLog } from '../text/step-log.ts';
 import type { RepositoryClient } from './client.ts';
@@ -14,7 +15,14 @@ import {
   type WorkflowRun,
   workflowRunSchema,
 } from './schemas.ts';
-import { copilotReviewName, hasRunPassed, isAuxiliaryRun, keepNewestRuns, toRunCheck } from './workflow-runs.ts';
+import {
+  copilotReviewName,
+  hasRunPassed,
+  isAuxiliaryRun,
+  keepNewestRuns,
+  listPassedOverRuns,
+  toRunCheck,
+} from './workflow-runs.ts';
 
 /** How long to wait before retrying a request that GitHub denied. The user may grant the permission in the meantime. */
 const forbiddenRetryMs = 3_600_000;
@@ -101,9 +109,15 @@ export function toChecks(checkRuns: readonly CheckRun[], workflowRuns: readonly 
   return [...ofWorkflows, ...keepLatestSuites(others).map((run) => fromCheckRun(run))];
 }
 
-interface CheckList {
-  readonly checks: readonly PullCheck[];
-  readonly isComplete: boolean;
+function findExcusedSince(checks: readonly PullCheck[], workflowRuns: readonly WorkflowRun[]): WallMs | undefined {
+  const times = [
+    ...checks.filter(({ isAuxiliary, state }) => isAuxiliary && state !== 'passed').map(({ heardAt }) => heardAt),
+    ...listPassedOverRuns(workflowRuns).map(({ updated_at }) => updated_at),
+  ];
+  return times.length === 0 ? undefined : wallMs(Math.min(...times.map((time) => time ?? 0)));
+}
+
+interface CheckList extends CommitChecks {
   /** Whether all that the token can read has passed, also the workflow runs that newer ones have replaced. */
   readonly hasAllPassed: boolean;
 }
@@ -133,7 +147,12 @@ export class Checks {
     );
     const checks = [...toChecks(runsOrJobs, workflowRuns), ...(statuses ?? [])];
     const hasAllPassed = workflowRuns.every(hasRunPassed) && checks.every(({ state }) => state === 'passed');
-    return { checks, isComplete: runs !== null && statuses !== null, hasAllPassed };
+    return {
+      checks,
+      isComplete: runs !== null && statuses !== null,
+      hasAllPassed,
+      excusedSince: findExcusedSince(checks, workflowRuns),
+    };
   }
 
   async fetchFailureDetails({ jobId, annotatedRunId }: PullCheck): Promise<FailureDetails> {

@@ -36,10 +36,18 @@ function rankOf(run: WorkflowRun): number {
   return conclusion === 'cancelled' ? 1 : 2;
 }
 
+const seriesOf = ({ workflow_id, event }: WorkflowRun): string => `${workflow_id} ${event}`;
+
 /** Keeps one run of each workflow for each event: the newest that says something about the commit. */
 export function keepNewestRuns(runs: readonly WorkflowRun[]): readonly WorkflowRun[] {
   const sorted = runs.toSorted((a, b) => rankOf(a) - rankOf(b) || a.id - b.id);
-  return [...new Map(sorted.map((run) => [`${run.workflow_id} ${run.event}`, run])).values()];
+  return [...new Map(sorted.map((run) => [seriesOf(run), run])).values()];
+}
+
+/** Lists the runs that have not passed, and in whose place `keepNewestRuns` keeps an older run. */
+export function listPassedOverRuns(runs: readonly WorkflowRun[]): readonly WorkflowRun[] {
+  const keptIds = new Map(keepNewestRuns(runs).map((run) => [seriesOf(run), run.id]));
+  return runs.filter((run) => !hasRunPassed(run) && run.id > (keptIds.get(seriesOf(run)) ?? run.id));
 }
 
 type Outcome = Pick<PullCheck, 'state' | 'obstacle' | 'hasNoResult'>;

@@ -63,6 +63,8 @@ export interface Home {
   readonly watchedNames: string;
   /** Exists from a loss of the store until the lost data is back. */
   readonly storeLoss: string;
+  /** Holds the time at which this PC was updated from a version before 0.3.0. */
+  readonly updateTime: string;
 }
 
 /**
@@ -126,6 +128,7 @@ export function locateHome(env: Environment): Home {
     undeletable: join(folder, 'undeletable'),
     watchedNames: join(folder, 'watched.json'),
     storeLoss: join(folder, 'store-loss.json'),
+    updateTime: join(folder, 'updated-at'),
   };
 }
 

@@ -260,6 +260,7 @@ export class Follower {
         ((isOwn && orderedBy === pull.author) || orderedBy === (await forge.server.fetchLoginName())),
       areChecksInFingerprint: fingerprint?.coversChecks === true,
       isMeshFull: mesh.isFull(),
+      updatedAt: mesh.updatedAt,
       mayMerge: repository !== undefined && !trackedPull.needsPerson && read.fork === null,
       autoMerge: this.#autoMergeOf(trackedPull, repository),
       isAnotherPullNext: this.#isAnotherPullNext(pull.number, pull.base),

@@ -64,6 +64,8 @@ export interface OpenPull extends Pick<Pull, PullFacts | PullFlags | 'openedAt'>
   /** Only those that count. */
   readonly checks: readonly PullCheck[];
   readonly areChecksComplete: boolean;
+  /** See `CommitChecks`. */
+  readonly excusedSince?: WallMs;
   /** Set if the head has no checks, but may have had some that the forge has deleted for their age. */
   readonly haveChecksExpired?: true;
   /** The latest decision of each reviewer. */
@@ -116,7 +118,7 @@ export async function readOpenPull(
     ...allReviews.map((one) => ({ ...one, editedAt: one.at, place: 'review' as const })),
     ...lineComments.map((one) => ({ ...one, place: 'line' as const })),
   ];
-  const { checks, isComplete, hasCi } = await readChecks(reviews, pull.head, now, selection);
+  const { checks, isComplete, hasCi, excusedSince } = await readChecks(reviews, pull.head, now, selection);
   const haveChecksExpired = !hasCi && (await reviews.haveChecksExpired?.(pull));
   return {
     ...pull,
@@ -137,6 +139,7 @@ export async function readOpenPull(
     reviewDecision: reviewDecisionOf(allReviews),
     checks,
     areChecksComplete: isComplete,
+    ...(excusedSince !== undefined && { excusedSince }),
     ...(haveChecksExpired && { haveChecksExpired }),
   };
 }
@@ -148,7 +151,7 @@ export async function readChecks(
   now: WallMs,
   selection: CheckSelection = defaultCheckSelection,
 ) {
-  const { checks, isComplete } = await reviews.listChecks(commit);
+  const { checks, isComplete, excusedSince } = await reviews.listChecks(commit);
   const stateOf = ({ name, state, pendingSince = now }: PullCheck): PullCheck['state'] => {
     // Only a user can sign off a commit, so no agent may try to fix that check.
     if (state === 'failed' && /\bDCO\b|\bsign(?:ed)?[ -]?off\b/i.test(name)) return 'stopped';
@@ -158,6 +161,7 @@ export async function readChecks(
   return {
     checks: counted.map((check) => ({ ...check, state: stateOf(check) })),
     isComplete,
+    excusedSince,
     hasCi: checks.some(({ isAuxiliary }) => !isAuxiliary),
   };
 }

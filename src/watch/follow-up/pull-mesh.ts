@@ -74,6 +74,8 @@ export interface FollowUpDraft {
 export type FollowedRepository = Pick<Watch, 'owner' | 'name' | 'budgetUsd' | 'autoMerge' | 'anyBranch' | 'base'>;
 
 export interface FollowUpMesh {
+  /** When this PC was updated from a version before 0.3.0. */
+  readonly updatedAt?: number;
   /** Returns the pull requests that the mesh opened in a repository and that may still be open. */
   listMeshPulls(repository: RepositoryName): readonly TrackedPull[];
   /** Whether the mesh has reached its limit of open tasks. */

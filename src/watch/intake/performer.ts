@@ -132,18 +132,25 @@ export class Performer {
 
   /** Tells the command's author and the owner of the mesh, once. If `isSilent`, only the owner hears of it. */
   async #react(command: Command, refusal: string | null, isSilent = false): Promise<void> {
-    const { forge, watch } = this.#sources;
-    const { issue, source, comment, by, at } = command;
+    const { issue, source, comment } = command;
     const id = `react ${nameOf(command)} ${refusal}`;
     if (this.#performed.has(id)) return;
-    this.#remember(id);
-    this.#onTrigger(watch(), command, refusal);
-    if (source !== 'label' && source !== 'comment') return;
-    if (refusal !== null) {
-      const rejected = { issue, event: source, by: by?.login ?? null, at, reason: refusal };
-      this.refusals = [rejected, ...this.refusals].sort((a, b) => b.at - a.at).slice(0, maxRefusals);
+    if (!isSilent && (source === 'label' || source === 'comment')) {
+      const { tracker } = this.#sources.forge;
+      // The reaction is the only record of a stranger's refusal, so the next poll repeats a request that has failed.
+      if (refusal === null) await nullIfFailed(tracker.react(issue, comment, 'eyes'));
+      else await nullIfRefused(tracker.react(issue, comment, 'confused'));
     }
-    if (!isSilent) await nullIfFailed(forge.tracker.react(issue, comment, refusal === null ? 'eyes' : 'confused'));
+    this.#remember(id);
+    this.#tellOwner(command, refusal);
+  }
+
+  #tellOwner(command: Command, refusal: string | null): void {
+    const { issue, source, by, at } = command;
+    this.#onTrigger(this.#sources.watch(), command, refusal);
+    if (refusal === null || (source !== 'label' && source !== 'comment')) return;
+    const rejected = { issue, event: source, by: by?.login ?? null, at, reason: refusal };
+    this.refusals = [rejected, ...this.refusals].sort((a, b) => b.at - a.at).slice(0, maxRefusals);
   }
 
   #remember(id: string | null): void {

@@ -14,6 +14,15 @@ function retarget(mesh: Mesh, base: string): void {
   mesh.github.retargetPull(mesh.number, base);
 }
 
+const endRun = (
+  mesh: Mesh,
+  event: 'pull_request' | 'pull_request_review',
+  conclusion: 'cancelled' | 'action_required',
+) => mesh.github.discussion().workflowRun(mesh.head(), { id: 9, event, status: 'completed', conclusion });
+
+const awaitApprovalOfReviewRun = (mesh: Mesh): void => endRun(mesh, 'pull_request_review', 'action_required');
+const cancelNewerTwin = (mesh: Mesh): void => endRun(mesh, 'pull_request', 'cancelled');
+
 function closeAndReopen({ github, number }: Mesh): void {
   github.closePull(number);
   github.reopenPull(number);
@@ -92,6 +101,7 @@ describe('what was refused stays refused', () => {
   test('an approving review that an older PC has held for CI without a comment', async () => {
     await using mesh = await startWithPull({ requiredChecks: [] }, 'any-branch');
     await mesh.settle();
+    awaitApprovalOfReviewRun(mesh);
     mesh.approve();
     await mesh.clock.pass(60_000);
     const first = mesh.service.tasks()[0] ?? expect.unreachable();
@@ -101,6 +111,52 @@ describe('what was refused stays refused', () => {
       'cancelled-earlier',
       [expect.stringContaining('because an older version')],
     ]);
+  });
+
+  /** The PC restarts with a new version, so it has no status from the older one. Returns the pull request's state. */
+  async function pollAfterUpdate(mesh: Mesh, updatedAt: number) {
+    const poll = mesh.start('alpha', updatedAt);
+    for (const _ of [1, 2]) await poll();
+    return mesh.pull().state;
+  }
+
+  describe.each([
+    ['a review’s run that waits for approval', awaitApprovalOfReviewRun],
+    ['a cancelled run whose older twin has passed', cancelNewerTwin],
+  ])('`--auto-merge` with %s', (_, addRun) => {
+    test('if the only PC was updated since', async () => {
+      await using mesh = await startWithPull();
+      mesh.passCi();
+      addRun(mesh);
+      await mesh.clock.pass(60_000);
+      const updatedAt = mesh.clock.now();
+      expect([await pollAfterUpdate(mesh, updatedAt), mesh.notices()]).toEqual([
+        'open',
+        [expect.stringContaining('because an older version')],
+      ]);
+      await mesh.say('/peer merge');
+      expect(await pollAfterUpdate(mesh, updatedAt)).toBe('merged');
+    });
+
+    test('but not if the run is newer than the update', async () => {
+      await using mesh = await startWithPull();
+      const updatedAt = mesh.clock.now();
+      await mesh.clock.pass(60_000);
+      mesh.passCi();
+      addRun(mesh);
+      expect(await pollAfterUpdate(mesh, updatedAt)).toBe('merged');
+    });
+  });
+
+  test('a stranger’s `/peer merge`, if the first attempt to react to it has failed', async () => {
+    await using mesh = await start();
+    mesh.github.plan('reactions/create-for-issue-comment', { type: 'answer', status: 502 });
+    await mesh.say('/peer merge', 'eve');
+    await mesh.settle();
+    mesh.github.setAccess('eve', 'write');
+    const pollElsewhere = mesh.start('beta');
+    for (const _ of [1, 2]) await pollElsewhere();
+    expect(mesh.pull().state).toBe('open');
   });
 
   test('an approval that a comment has cancelled, once that comment is deleted', async () => {

@@ -84,10 +84,10 @@ export async function watchedMesh(
     return number;
   };
 
-  /** A peer that has just started on the PC of this name. Returns its poll, which takes 30 seconds. */
-  const start = (pc: string) => {
+  /** A peer that has just started on the PC of this name, after an update at `updatedAt`. Returns its poll, which takes 30 seconds. */
+  const start = (pc: string, updatedAt = 0) => {
     const env = setup.env();
-    const mesh = new WatchedIssues(world.context(env), service, noSpecialists, () => {});
+    const mesh = new WatchedIssues(world.context(env), service, noSpecialists, () => {}, updatedAt);
     const watcher = new RepositoryWatcher(
       watch,
       pollingForge(env, clock.now).repository(watch),

@@ -81,3 +81,36 @@ it.skipIf(whyNotReleased !== null)(
     expect(github.violations()).toEqual([]);
   },
 );
+
+it.skipIf(whyNotReleased !== null)(
+  whyNotReleased ?? 'an update of the only PC merges nothing that the eighth release has held without a comment',
+  async () => {
+    const webhooks = await Webhooks.create();
+    const starts = webhooks.starts().slice(0, 1);
+    await using scene = await Scene.start(
+      starts.map((start) => ({ ...start, program: releasedProgram('eighth') })),
+      'cat > /dev/null; echo hello > greeting.txt',
+      { requiredChecks: ['test'] },
+    );
+    const [{ github }, alpha] = [scene, scene.peer('alpha')];
+    const pull = () => github.pulls()[0];
+    const until = (what: string, condition: () => boolean | Promise<boolean>) =>
+      waitFor(what, () => webhooks.send('alpha', examples['check_suite completed']).then(condition), pull);
+    await alpha.json(['watch', '--repo', slug, '--auto-merge']);
+    github.addIssue({ number: 7, title: 'Greet people' });
+    await alpha.json(['submit', '--repo', slug, '--issue', '7']);
+    await until('the pull request', () => pull() !== undefined);
+    const { number, head: branch } = pull() ?? expect.unreachable();
+    const head = git(scene.bare, 'rev-parse', branch);
+    const ci = github.discussion();
+    ci.workflowRun(head, { id: 9, event: 'pull_request_review', status: 'completed', conclusion: 'action_required' });
+    ci.check(head, [{ name: 'test', step: 'Run', log: '', conclusion: 'success' }]);
+
+    await alpha.update();
+    const isAnswered = () => github.comments(number).some(({ body }) => body.includes('because an older version'));
+    await until('an answer or a merge', () => isAnswered() || pull()?.state === 'merged');
+    expect(pull()?.state).toBe('open');
+    github.comment(number, 'acme', '/peer merge');
+    await until('the new rules apply to a new approval', () => pull()?.state === 'merged');
+  },
+);

@@ -52,6 +52,8 @@ export interface PullSnapshot extends PullWish {
   readonly areChecksInFingerprint: boolean;
   /** Whether the mesh has reached its limit of open tasks. */
   readonly isMeshFull: boolean;
+  /** When this PC was updated from a version before 0.3.0. */
+  readonly updatedAt?: number | undefined;
   /** False if only a person may merge this pull request. */
   readonly mayMerge: boolean;
   /** Where `--auto-merge` applies. See `anyBranch` in `protocol/watch.ts`. */

@@ -152,11 +152,16 @@ function findEarlierRefusal(input: PlanInput, approval: Approval): EndOfApproval
   return hasEnded ? { type: 'cancelled-earlier' } : null;
 }
 
-/** Those versions answered only `/peer merge`. For other approvals, their last status, which has no `reason`, shows a hold. */
-function wasHeldInSilence({ trackedPull, pull }: PlanInput, approval: Approval): boolean {
-  const { merge, reason, checks, head, at = 0 } = trackedPull.lastStatus ?? {};
-  const wasHeld = merge === 'ci' && reason === undefined && checks !== 'running' && checks !== null;
-  return wasHeld && head === pull.head && approval.at < at && pull.checks.every(({ state }) => state !== 'failed');
+/**
+ * Those versions commented only on a `/peer merge`. They held any approval while the head had a check that is now excused.
+ * They have polled until this PC was updated, or until the last status that has no `reason`.
+ */
+function wasHeldInSilence(
+  { trackedPull: { lastStatus }, pull, updatedAt = 0 }: PlanInput,
+  approval: Approval,
+): boolean {
+  const polledUntil = Math.max(updatedAt, lastStatus?.merge && lastStatus.reason === undefined ? lastStatus.at : 0);
+  return approval.at < polledUntil && (pull.excusedSince ?? Infinity) <= polledUntil;
 }
 
 const momentOf = ({ type, id, at }: Approval): TimelineEvent => ({ at, ...(type === 'command' && { sequence: id }) });
