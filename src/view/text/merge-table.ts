@@ -381,7 +381,7 @@ export const mergeTable: MergeTable = {
   },
   'check-hidden': {
     ...ciBlocker,
-    text: 'a check that the mesh’s token cannot read has not passed within an hour',
+    text: 'after an hour, CI has still not passed because of a check that the mesh’s token cannot read',
     needs: () => 'a result from a check that the mesh cannot see or skip',
     comment: 'after-repairs',
   },
