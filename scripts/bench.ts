@@ -44,7 +44,8 @@ const parts: readonly (readonly [string, () => Promise<readonly Figure[]>])[] = 
   ['one task at a time', () => latencies(quick ? 40 : 200)],
   ['all tasks at once', () => throughput(quick ? 200 : 1_000)],
   ['a real task', () => realTask(quick ? 3 : 10, quick ? null : { rounds: 3, commits: 10 })],
-  ['beside the release: a task', () => taskBesideRelease(quick ? 5 : 15)],
+  ['beside the release: a task', () => taskBesideRelease(quick ? 5 : 15, 'command')],
+  ['beside the release: Claude Code', () => taskBesideRelease(quick ? 5 : 15, 'claude-code')],
   ['beside the release: three PCs', () => idleBesideRelease(quick ? 3 : 10, quick ? 15 : 60)],
   ['beside the release: failover', () => failoverBesideRelease(quick ? 2 : 7)],
   ['a tested task', () => testedTasks(quick ? 2 : 5, quick ? 0.1 : 1, values.project)],
@@ -80,7 +81,7 @@ for (const [name, measure] of parts.filter(([part]) => part.includes(values.only
   for (const one of await measure()) {
     figures.push(one);
     const aim = one.aim === null ? '' : `   (aim ${one.aim})`;
-    say(`  ${one.name.padEnd(44)} ${String(one.value).padStart(9)} ${one.unit}${aim}\n`);
+    say(`  ${one.name.padEnd(56)} ${String(one.value).padStart(9)} ${one.unit}${aim}\n`);
   }
 }
 if (values.json === true) console.log(JSON.stringify({ node: process.version, figures }));

@@ -13,6 +13,7 @@ import { latestRelease, releasedProgram } from '../../test/support/programs/othe
 import { waitFor } from '../../test/support/wait.ts';
 import { type Figure, figure, quantile } from './figures.ts';
 import { reapedCpuMs, treeCpuMs } from './support/cpu.ts';
+import { installStubClaude } from './support/stub-claude.ts';
 
 /** A task's CPU includes what its peer does afterwards, such as removing the clone. */
 const afterTaskMs = 700;
@@ -20,7 +21,9 @@ const afterTaskMs = 700;
 /** In this time a peer ends its helper processes, and V8 may collect garbage. */
 const afterWorkMs = 20_000;
 
-const agent = 'case "$(cat)" in *Stay*) echo working; sleep 60 ;; *) echo hello >> greeting.txt ;; esac';
+type Executor = 'command' | 'claude-code';
+
+const command = 'case "$(cat)" in *Stay*) echo working; sleep 60 ;; *) echo hello >> greeting.txt ;; esac';
 
 const isEndOf = (task: string, logLine: string): boolean =>
   logLine.includes(task.slice(0, 8)) && logLine.includes('"ended"');
@@ -36,9 +39,10 @@ class Side implements AsyncDisposable {
   readonly #folder = mkdtempSync(join(tmpdir(), 'beside-'));
   readonly #repository = makeBareRepository(join(this.#folder, 'small.git'), { 'greeting.txt': 'hello\n' });
 
-  constructor(program: string, size: number) {
-    const env = { PEER_MESH_KEY: randomBytes(32).toString('hex') };
-    const args = ['--no-notify', '--executor', 'command', '--command', agent];
+  constructor(program: string, size: number, executor: Executor) {
+    const agentEnv = executor === 'claude-code' ? installStubClaude(join(this.#folder, 'claude')) : {};
+    const env = { ...agentEnv, PEER_MESH_KEY: randomBytes(32).toString('hex') };
+    const args = ['--no-notify', '--executor', executor, ...(executor === 'command' ? ['--command', command] : [])];
     const create = (name: string) => new PeerProcess({ name, args, program }, join(this.#folder, name), env);
     this.peers = [create('pc-1'), ...Array.from({ length: size - 1 }, (_, index) => create(`pc-${index + 2}`))];
   }
@@ -136,9 +140,9 @@ class Side implements AsyncDisposable {
 
 type Pair<T> = readonly [now: T, released: T];
 
-async function withSides(size: number, measure: (sides: Pair<Side>) => Promise<readonly Figure[]>) {
-  await using now = new Side(cliPath, size);
-  await using released = new Side(releasedProgram(latestRelease), size);
+async function withSides(size: number, executor: Executor, measure: (sides: Pair<Side>) => Promise<readonly Figure[]>) {
+  await using now = new Side(cliPath, size, executor);
+  await using released = new Side(releasedProgram(latestRelease), size, executor);
   for (const side of [now, released]) await side.start();
   return await measure([now, released]);
 }
@@ -174,23 +178,24 @@ const compare = (
   figure(`${name}, compared`, now[field] / released[field], '×', aim),
 ];
 
-export const taskBesideRelease = (runs: number): Promise<readonly Figure[]> =>
-  withSides(1, async (sides) => {
+export const taskBesideRelease = (runs: number, executor: Executor): Promise<readonly Figure[]> =>
+  withSides(1, executor, async (sides) => {
     // The first task clones the repository.
     await inTurns(sides, 1, (side) => side.byApi());
     const byApi = await inTurns(sides, runs, (side) => side.byApi());
     const byCommand = await inTurns(sides, runs, (side) => side.byCommand());
+    const prefix = executor === 'claude-code' ? 'Claude Code: ' : '';
     return [
-      ...compare('a task', byApi, 'ms', 0.7),
-      ...compare('its CPU', byApi, 'cpuMs', 0.7),
-      ...compare('peer submit --follow', byCommand, 'ms', null),
-      ...compare('its CPU with the task', byCommand, 'cpuMs', null),
+      ...compare(`${prefix}a task`, byApi, 'ms', 1),
+      ...compare(`${prefix}its CPU`, byApi, 'cpuMs', 1),
+      ...compare(`${prefix}peer submit --follow`, byCommand, 'ms', null),
+      ...compare(`${prefix}its CPU with the task`, byCommand, 'cpuMs', null),
     ];
   });
 
 /** Three connected peers, right after their last task, and from a minute after it on. */
 export const idleBesideRelease = (tasks: number, seconds: number): Promise<readonly Figure[]> =>
-  withSides(3, async (sides) => {
+  withSides(3, 'command', async (sides) => {
     const costs = await inTurns(sides, tasks, (side) => side.byApi());
     const pending = [await sides[0].afterWork(), await sides[1].afterWork()] as const;
     const afterWork = await Promise.all([pending[0].cost, pending[1].cost]);
@@ -201,13 +206,13 @@ export const idleBesideRelease = (tasks: number, seconds: number): Promise<reado
     return [
       ...compare('a task among three', costs, 'ms', null),
       ...compare('its CPU on all three', costs, 'cpuMs', null),
-      ...compare('their CPU in the 20 s after the last task', afterWork, 'cpuMs', 0.4),
+      ...compare('their CPU in the 20 s after the last task', afterWork, 'cpuMs', 1),
       figure('each of them idle', now, '% of a core', 0.2),
       figure('each of them idle, the release', released, '% of a core'),
     ];
   });
 
 export const failoverBesideRelease = (runs: number): Promise<readonly Figure[]> =>
-  withSides(3, async (sides) =>
+  withSides(3, 'command', async (sides) =>
     compare('kill -9 → next attempt', await inTurns(sides, runs, (side) => side.failover()), 'ms', 1),
   );

@@ -75,7 +75,7 @@ async function run(): Promise<void> {
   }, 100);
 }
 
-function helpOf({ lacks }: StandInPlan): string {
+export function helpOf({ lacks }: Pick<StandInPlan, 'lacks'>): string {
   const lines = listed.filter((one) => !lacks.includes(one)).map((one) => `  ${one} <value>  What it does\n`);
   return `Usage: claude [options]\n${lines.join('')}`;
 }
