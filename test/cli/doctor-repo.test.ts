@@ -4,8 +4,9 @@ import { afterEach, beforeEach, expect, it } from 'vitest';
 import { shop, whyNoPostgres } from '../agents/testing/shop.ts';
 import { job, workflow } from '../project/support.ts';
 import { whyNoSandbox } from '../sandbox/support.ts';
-import { runCli } from '../support/cli.ts';
+import { CliRun, runCli } from '../support/cli.ts';
 import { makeBareRepository } from '../support/git/repository.ts';
+import { waitFor } from '../support/wait.ts';
 import { World } from './world.ts';
 
 let world: World;
@@ -128,6 +129,20 @@ it('shows the pipeline, and prints it as a file that gives the same verdict', as
   const withFile = makeBareRepository(join(world.folder, 'other.git'), { ...files, '.peer/checks.yml': checksFile });
   const { stdout: both } = await rehearse(withFile);
   expect(both).toMatch(/ok +verdict +a harmless change would be verified/);
+});
+
+it.each(['SIGTERM', 'SIGINT'] as const)('ends the running step at %s, and leaves nothing', async (signal) => {
+  const repo = repositoryWith({ Makefile: "test:\n\ttrap '' TERM INT; touch started; sleep 3600\n" });
+  const run = new CliRun(['doctor', '--repo', repo], { PEER_HOME: world.home });
+  const scratch = join(world.home, 'tmp');
+  await waitFor(
+    'the tests run',
+    () => globSync(join(scratch, '**', 'started')).length > 0,
+    () => run.stderr,
+  );
+  await run.end(signal);
+  expect(run.stderr).toMatch(/stopping, and deleting the temporary clone …\n.*the test run was stopped/);
+  expect(readdirSync(scratch)).toEqual([]);
 });
 
 it('does not call a suite without tests ok', async () => {

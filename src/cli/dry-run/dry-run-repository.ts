@@ -77,7 +77,11 @@ export async function dryRunRepository(
     ? await createVisibleFolder(home.folder, 'rehearsals', ownScratch)
     : ownScratch;
   const abortController = new AbortController();
-  const onSignal = (): void => abortController.abort(usageError('the test run was stopped'));
+  const onSignal = (): void => {
+    // Deleting the installed packages of a large project takes a while.
+    err('stopping, and deleting the temporary clone …');
+    abortController.abort(usageError('the test run was stopped'));
+  };
   process.once('SIGINT', onSignal).once('SIGTERM', onSignal);
   try {
     err(`cloning ${sanitizeLine(formatRepository(repository))} …`);
