@@ -55,7 +55,12 @@ export async function holdPull(
   const isDisabled = autoMergeBy !== null && (await nullIfRefused(reviews.disableAutoMerge(number))) !== null;
   const isDrafted = needsDraft ? (await nullIfRefused(reviews.markDraft(number))) !== null : wasCutShort && isDraft;
   if (autoMergeBy !== null && !isDisabled && !isDraft && !isDrafted)
-    throw new ForgeError('invalid', `auto-merge would take a bad commit into #${number}`, 'turn it off', null);
+    throw new ForgeError(
+      'invalid',
+      `auto-merge is on for #${number}, and could merge a commit that is not ready`,
+      'turn off auto-merge',
+      null,
+    );
   // These words must stay true after the hold has ended.
   const steps = [
     isDisabled && 'turned off auto-merge',

@@ -36,7 +36,7 @@ export async function findLongLivedCause(
 
 const descriptions: Readonly<Record<LongLivedCause, string>> = {
   default: 'is the default branch',
-  'watch-base': 'is the base branch of the watch',
+  'watch-base': 'is the base branch of `peer watch`',
   protected: 'is a protected branch',
   integration: 'is a branch that other pull requests are merged into',
 };

@@ -26,8 +26,8 @@ export async function resolveOtherRepositories(
   if (wanted.length === 0) return [];
   const distinct = [...new Map(wanted.map((one) => [describe(one).toLowerCase(), one])).values()];
   if (distinct.length > Limits.otherRepositories) {
-    const fix = `name at most ${Limits.otherRepositories}`;
-    throw new GrantError(`--with names ${distinct.length} repositories`, fix);
+    const fix = `list at most ${Limits.otherRepositories}`;
+    throw new GrantError(`--with lists ${distinct.length} repositories`, fix);
   }
   const [own, found] = await Promise.all([
     repository.host.fetchInfo(),
@@ -48,7 +48,7 @@ async function lookUp({ server, host }: ForgeRepository, wanted: RepositoryName 
   );
   if (info !== null) return info;
   throw new GrantError(
-    `--with names ${describe(wanted)}, which does not exist on ${server.name}, or which this PC's token cannot read`,
+    `--with lists ${describe(wanted)}, which does not exist on ${server.name}, or which this PC's token cannot read`,
     'give the token read access to that repository, or correct --with',
   );
 }
@@ -63,18 +63,24 @@ const privacyOf = ({ isPrivate, needsSignIn }: RepositoryInfo): number => (isPri
 function checkPair(own: RepositoryInfo, other: RepositoryInfo, earlier: readonly RepositoryInfo[]): void {
   const slug = slugOf(other);
   if (other.id === own.id)
-    throw new GrantError(`--with names ${slug}, which is the repository that the agent works in`, 'leave it out');
+    throw new GrantError(
+      `--with lists ${slug}, which is the repository that the agent works in`,
+      'remove it from --with',
+    );
   if (privacyOf(other) > privacyOf(own)) {
     throw new GrantError(
       `${slug} is private and ${slugOf(own)} is public, so the agent could publish private code`,
-      `leave ${slug} out of --with`,
+      `remove ${slug} from --with`,
     );
   }
   // macOS ignores the case of folder names.
   const folder = folderNameOf(other);
   const rival = [own, ...earlier].find((one) => folderNameOf(one).toLowerCase() === folder.toLowerCase());
   if (rival !== undefined)
-    throw new GrantError(`${slugOf(rival)} and ${slug} would both be in the folder ../${folder}`, `leave ${slug} out`);
+    throw new GrantError(
+      `${slugOf(rival)} and ${slug} would both be in the folder ../${folder}`,
+      `remove ${slug} from --with`,
+    );
 }
 
 /** Returns why a public repository must not get the submodule at this URL, or null if it may. */

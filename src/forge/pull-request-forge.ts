@@ -103,16 +103,19 @@ export class PullRequestForge implements Forge {
     const { info, host } = await this.#current();
     const slug = slugOf(info);
     if (info.isArchived) {
-      const fix = 'unarchive it in its settings';
+      const fix = 'unarchive the repository in its settings';
       throw new RefusalError(`${slug} is archived, so nobody can push to it`, { by: 'person', fix });
     }
     if (!info.hasPulls)
-      throw new RefusalError(`${slug} takes no pull requests`, { by: 'person', fix: 'enable them in its settings' });
+      throw new RefusalError(`${slug} has pull requests turned off`, {
+        by: 'person',
+        fix: 'turn on pull requests in the repository’s settings',
+      });
     if (!info.mayPush)
-      throw new ForgeError('forbidden', `this login may not push to ${slug}`, 'log in with an account that may', 403);
+      throw new ForgeError('forbidden', `this account cannot push to ${slug}`, 'use an account with write access', 403);
     const permission = await host.findMissingPublishPermission?.();
     if (permission)
-      throw new ForgeError('forbidden', `this login may not publish in ${slug}`, `give it ${permission}`, 403);
+      throw new ForgeError('forbidden', `a permission to publish in ${slug} is missing`, `grant ${permission}`, 403);
   }
 
   /** The owner of a fork has allowed pushes to the pull request's branch, which is often the fork's `main`. */
@@ -297,7 +300,7 @@ export class PullRequestForge implements Forge {
     const existing = await findPullOfTask(current, spec);
     if (existing !== null) return existing;
     if (lookup.ageMs() > maxLookupAgeMs)
-      throw new ForgeError('network', `${name} answers too slowly`, 'try again later', null);
+      throw new ForgeError('network', `${name} responded too slowly`, 'try again later', null);
     const { branch, base, title, body, isDraft } = spec;
     try {
       return await createPull(current, { branch, base: base ?? current.info.defaultBranch, title, body, isDraft });
@@ -307,7 +310,12 @@ export class PullRequestForge implements Forge {
       const concurrentPull = await findPullOfTask(current, spec);
       if (concurrentPull !== null) return concurrentPull;
       if (workaroundFor(error) !== 'wait-for-head' || (await this.fetchTip(branch)) === null) throw error;
-      throw new ForgeError('network', `${name}'s API does not know the branch ${branch} yet`, 'try again later', 422);
+      throw new ForgeError(
+        'network',
+        `${name}'s API does not list the new branch ${branch} yet`,
+        'try again later',
+        422,
+      );
     }
   }
 
@@ -328,16 +336,18 @@ export class PullRequestForge implements Forge {
       const needsSso = cause instanceof GitError && /SAML SSO/.test(cause.stderr);
       const fix = needsSso
         ? 'authorize the token for the organization, which uses single sign-on'
-        : 'give the token the right to write contents';
-      throw new ForgeError(code, `${server.name} refuses git access to ${slugOf(name)}`, fix, 403, { cause });
+        : 'give the token write access to contents';
+      throw new ForgeError(code, `${server.name} denied git access to ${slugOf(name)}`, fix, 403, { cause });
     }
     if (code === 'auth') {
       const fix = server.loginProblem()?.code === 'no-token' ? server.loginAdvice : server.renewalAdvice;
-      throw new ForgeError('unauthorized', `${server.name} wants a login for ${slugOf(name)}`, fix, 401, { cause });
+      throw new ForgeError('unauthorized', `${server.name} requires valid credentials for ${slugOf(name)}`, fix, 401, {
+        cause,
+      });
     }
     if (code !== 'not-found') throw cause;
-    const fix = 'check its name, and that the token may read it';
-    throw new ForgeError(code, `${server.name} shows no ${slugOf(name)}`, fix, 404, { cause });
+    const fix = 'check the name, and that the token has read access';
+    throw new ForgeError(code, `${server.name} cannot find ${slugOf(name)}`, fix, 404, { cause });
   }
 }
 

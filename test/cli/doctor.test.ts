@@ -259,7 +259,7 @@ describe('peer doctor', () => {
     expect(told.filter((line) => line.includes('GitHub rights'))).toEqual([
       expect.stringMatching(new RegExp(`^! +GitHub rights +acme/widgets: the token ${needs.source}`)),
       expect.stringMatching(new RegExp(`^BAD +GitHub rights +acme/tools: the token ${needs.source}.*no PC watches it`)),
-      expect.stringMatching(/^! +GitHub rights +acme\/gone: GitHub shows no acme\/gone/),
+      expect.stringMatching(/^! +GitHub rights +acme\/gone: GitHub cannot find acme\/gone/),
     ]);
   });
 

@@ -59,7 +59,7 @@ describe('the login of the running peer', () => {
     await servePeer({ GITHUB_TOKEN: 'expired' });
     expect(await run(`submit ${line}`)).toBe(code);
     expect(world.stderr[0]).toMatch(
-      /GitHub refused the token .*set GITHUB_TOKEN to a valid one where the peer runs, then run `peer stop` and `peer start`$/,
+      /GitHub refused the token .*set GITHUB_TOKEN to a valid token where the peer runs, then run `peer stop` and `peer start`$/,
     );
   });
 

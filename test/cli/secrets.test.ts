@@ -32,7 +32,7 @@ test.each([
   await world.run(['start', '--check'], { LOG_LEVEL: secret });
   expect(printed()).not.toContain(part);
   expect(printed()).toContain('GITHUB_APP_PRIVATE_KEY_FILE is not an absolute path');
-  expect(printed()).toContain('GITHUB_API_URL is not an address');
+  expect(printed()).toContain('GITHUB_API_URL is not a valid URL');
   expect(printed()).toContain('LOG_LEVEL is not a level');
 });
 

@@ -75,7 +75,7 @@ describe('a contributor with a fork learns what works', () => {
   it("the project's issue is submitted, with a note that a fork is not enough", async () => {
     expect(await submit('acme/widgets#7', { GITHUB_TOKEN: 'of-a-contributor' })).toBe(0);
     expect(world.stderr[0]).toMatch(
-      /^note: this login may not push to acme\/widgets, .* cannot publish through a fork/,
+      /^note: this account cannot push to acme\/widgets, .* cannot publish through a fork/,
     );
   });
 });
@@ -274,9 +274,9 @@ describe('a task is submitted', () => {
   it.each([
     [
       'acme/gadgets',
-      /^(?:note|peer): GitHub shows no acme\/gadgets \(404\): check its name, and that the token may read it/,
+      /^(?:note|peer): GitHub cannot find acme\/gadgets \(404\): check the name, and that the token has read access/,
     ],
-    ['GIT/s.git', /^(?:note|peer): http.*s\.git shows no repository: check its address/],
+    ['GIT/s.git', /^(?:note|peer): there is no repository at http.*s\.git: check the URL/],
   ])('with a note if this PC has no access to %s, unless there is no other peer', async (repo, reason) => {
     await using git = await startGitServer({ root: world.folder });
     const line = `--prompt x --repo ${repo.replace('GIT', git.origin)}`;

@@ -20,7 +20,7 @@ describe.each([
       .host.fetchInfo()
       .catch((reason: unknown) => reason);
     const reason = expect.stringContaining(
-      `${forge}'s answer to GET /repos/acme/widgets does not fit at \`owner.login\``,
+      `${forge}'s response to GET /repos/acme/widgets has an unexpected format at \`owner.login\``,
     );
     expect(errorToAttemptResult(error, null)).toMatchObject({ type: 'failed', final: true, reason });
     expect(requestCount).toBe(1);
@@ -34,7 +34,7 @@ describe.each([
   test('a list in which nothing fits is not taken for an empty one', async () => {
     await using server = await listenLocally(async (_, response) => void response.end('[{"hello":"world"}]'));
     const listing = open(server.origin).tracker.listCommentsSince(wallMs(0));
-    await expect(listing).rejects.toThrow(/issues\/comments does not fit at `\[0\]\.\w+`/);
+    await expect(listing).rejects.toThrow(/issues\/comments has an unexpected format at `\[0\]\.\w+`/);
   });
 
   test('a write stays a write after the redirect to a new name', async () => {

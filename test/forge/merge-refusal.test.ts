@@ -23,6 +23,6 @@ test.each([
 
 test('a server error is brief, and a setting of the repository can be fixed', () => {
   expect(toMergeRefusal(new ForgeError('network', 'Gitea fails', 'wait', 500)).kind).toBe('brief');
-  const error = new ForgeError('invalid', 'the repository allows no way to merge', 'allow one in its settings', null);
-  expect(toMergeRefusal(error)).toEqual({ kind: 'fixable', reason: 'allow one in its settings' });
+  const error = new ForgeError('invalid', 'the repository allows no merge method', 'allow a merge method', null);
+  expect(toMergeRefusal(error)).toEqual({ kind: 'fixable', reason: 'allow a merge method' });
 });

@@ -93,7 +93,7 @@ async function checkForgeTarget(
 function describeForkLimits({ parent, mayPush, ...name }: RepositoryInfo): string | null {
   const slug = slugOf(name);
   if (!mayPush)
-    return `this login may not push to ${slug}, and the mesh cannot publish through a fork. The task waits for a PC that may push. To work in your fork instead, give a prompt there`;
+    return `this account cannot push to ${slug}, and the mesh cannot publish through a fork. The task waits for a PC with write access. To work in your fork instead, submit a prompt for the fork`;
   if (parent === null) return null;
   return `${slug} is a fork, so the pull request opens there. The mesh cannot open one from it in ${parent}`;
 }
@@ -130,7 +130,7 @@ function classifyCheckError(
   if (!(error instanceof GitError || error instanceof ForgeError)) throw error;
   const reason = formatError(error);
   return error.code === 'not-found' && repository.type === 'git'
-    ? { type: 'hidden', reason: `${repository.url} shows no repository: check its address` }
+    ? { type: 'hidden', reason: `there is no repository at ${repository.url}: check the URL` }
     : { type: 'unasked', reason };
 }
 

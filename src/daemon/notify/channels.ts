@@ -77,10 +77,10 @@ const createWebhookChannel =
         signal: AbortSignal.any([signal, AbortSignal.timeout(deliveryTimeoutMs)]),
       });
       await response.body?.cancel();
-      return response.ok ? null : `${host} answered with HTTP status ${response.status}`;
+      return response.ok ? null : `${host} responded with HTTP status ${response.status}`;
     } catch (error) {
       const isTimeout = error instanceof Error && error.name === 'TimeoutError';
-      return isTimeout ? `${host} did not answer within ${deliveryTimeoutMs / 1_000} s` : `${host} cannot be reached`;
+      return isTimeout ? `${host} did not respond within ${deliveryTimeoutMs / 1_000} s` : `${host} cannot be reached`;
     }
   };
 
@@ -97,7 +97,7 @@ function basicAuthHeaders(address: string): Readonly<Record<string, string>> {
 }
 
 function describeFailure({ failed, timedOut, reason, stderr }: RunResult): string | null {
-  if (timedOut) return `it took longer than ${deliveryTimeoutMs / 1_000} s`;
+  if (timedOut) return `it timed out after ${deliveryTimeoutMs / 1_000} s`;
   if (!failed) return null;
   const lastStderrLine = oneLine(lastLine(stderr), 200);
   return lastStderrLine === '' ? reason : `${reason}: ${lastStderrLine}`;

@@ -19,8 +19,8 @@ export type NoticeEvent = (typeof NoticeEvents)[number];
 
 /**
  * A notification about a piece of work. Its strings contain no control characters. No string begins with untrusted text, because
- * a command could parse such text as an option. Webhooks and commands receive `title` and `text` as released fields, so
- * their wording does not follow that of the terminal.
+ * a command could parse such text as an option. Users' scripts may filter by `title`, so a title keeps its
+ * wording from one version to the next.
  */
 export interface Notice {
   readonly event: NoticeEvent;
@@ -62,7 +62,7 @@ export function newsOf(work: Work): News | null {
   const reason = clip(sanitizeLine(current.question ?? current.reason ?? ''), maxReasonLength);
   const failure = (title: string, hint: string): News => {
     const text = [followUpGoalOf(current) ?? [], reason].flat().join(': ');
-    const detail = `${text}${/[.?!]$/.test(text) ? '' : ';'} ${hint}`;
+    const detail = `${text}${/[.?!]$/.test(text) ? '' : '.'} ${hint}`;
     return { ...about(current), event: 'failed', title, detail };
   };
   switch (waitsFor) {
@@ -74,11 +74,11 @@ export function newsOf(work: Work): News | null {
       if (part === undefined) return null;
       const topic = `${work.id} part ${part.number} ${part.work?.origin.id ?? ''}`;
       const task = part.work === null ? '' : ` (task ${part.work.current.id.slice(0, 8)})`;
-      const detail = `part ${part.number}${task} has ended without a merge; the issue asks whether to try part ${part.number} again, or to continue without it`;
+      const detail = `part ${part.number}${task} ended without being merged. See the issue to retry part ${part.number}, or to continue without it.`;
       return { step: current, topic, detail, event: 'failed', title: 'A part needs you', mayPass: true };
     }
     case 'retry':
-      return failure('A task has failed', `see \`peer task ${current.id.slice(0, 8)}\``);
+      return failure('A task has failed', `For details, run \`peer task ${current.id.slice(0, 8)}\`.`);
     case 'help': {
       const { waiting } = current;
       // A user has paused a PC on purpose, or has switched PCs off.
@@ -124,14 +124,14 @@ export function newsOf(work: Work): News | null {
 function formatAnswerHint({ id, plan }: TaskJson): string {
   const shortId = id.slice(0, 8);
   return plan === undefined
-    ? `\`peer answer ${shortId} TEXT\` answers`
-    : `\`peer task ${shortId}\` shows the plan; \`peer answer ${shortId} TEXT\` corrects it; \`peer answer ${shortId} --approve\` approves it`;
+    ? `To answer, run \`peer answer ${shortId} TEXT\`.`
+    : `Read the plan with \`peer task ${shortId}\`. Approve it with \`peer answer ${shortId} --approve\`, or request changes with \`peer answer ${shortId} TEXT\`.`;
 }
 
 /** If even the first group of declining PCs lacks a specialty, no PC offers all that the task requires. */
 const formatSpecialtyHint = ({ id, requires }: TaskJson, firstCause: string | undefined): string =>
   firstCause === 'requires'
-    ? `: start a PC that does, or \`peer start --specialties ${requires.join(',')}\` on one of them; \`peer cancel ${id.slice(0, 8)}\` gives the task up`
+    ? `. Start a peer with \`peer start --specialties ${requires.join(',')}\`, or cancel the task with \`peer cancel ${id.slice(0, 8)}\`.`
     : '';
 
 /** A follow-up's commit may have cancelled an approval, which only the next poll shows. */

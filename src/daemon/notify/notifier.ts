@@ -66,7 +66,7 @@ export async function startNotifier(
       work.origin.submitter === service.self ? desktop?.(notice, shutdown.signal) : null,
       custom?.(notice, shutdown.signal),
     ]);
-    if (desktopError) log('debug', 'notify', { reason: `no notification on the desktop: ${desktopError}` });
+    if (desktopError) log('debug', 'notify', { reason: `could not show a desktop notification: ${desktopError}` });
     if (!customChannelError) return;
     log('warn', 'notify', { reason: `"notify" in config.json failed: ${customChannelError}` });
     // Skip the retry if a newer notification on its topic has superseded this one.

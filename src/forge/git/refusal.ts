@@ -39,9 +39,10 @@ export class RefusalError extends Error {
 }
 
 /** Instruction for the user when the server requires signed commits. */
-export const signingFix = 'let git sign on that PC without a password: set `commit.gpgsign` and `user.signingkey`';
+export const signingFix =
+  'set up commit signing without a password prompt on that PC, with `commit.gpgsign` and `user.signingkey`';
 /** Instruction for the user when the server rejects a commit's email address. */
-export const emailFix = 'set an allowed address on that PC with `git config --global user.email`';
+export const emailFix = 'set an allowed email address on that PC with `git config --global user.email`';
 
 /** GitHub's refusal of a changed workflow says what kind of token it got. Each kind gets the permission differently. */
 const workflowFixes = [
@@ -82,7 +83,7 @@ const pushRules: readonly RefusalRule[] = [
     /GH001|file (?:path|extension|size).{0,40}(?:restrict|exceed)/i,
     {
       by: 'agent',
-      fix: 'Do without these files, also in your commits. In your summary, say what a person has to add.',
+      fix: 'Remove these files, also from your commits. In your summary, say what a person has to add.',
     },
   ],
 ];
@@ -91,7 +92,7 @@ const apiRules: readonly RefusalRule[] = [
   [/one pending review/i, { by: 'peer', workaround: 'conversation', fix: 'submit or delete your pending review' }],
   [
     /Draft pull requests are not supported/i,
-    { by: 'peer', workaround: 'no-draft', fix: 'allow drafts in the repository' },
+    { by: 'peer', workaround: 'no-draft', fix: 'allow draft pull requests in the repository' },
   ],
   [/"field":"base"|invalid base/i, { by: 'peer', workaround: 'other-base', fix: 'restore the base branch' }],
   [/"field":"head"/, { by: 'peer', workaround: 'wait-for-head', fix: 'restore the branch' }],
@@ -99,7 +100,10 @@ const apiRules: readonly RefusalRule[] = [
   [/was archived/i, { by: 'person', fix: 'unarchive the repository' }],
   [
     /No commits between/i,
-    { by: 'person', fix: 'look whether the base branch has this change already, and if not, restore it' },
+    {
+      by: 'person',
+      fix: 'check whether the base branch already contains this change, and restore the change if it does not',
+    },
   ],
 ];
 
@@ -111,7 +115,7 @@ export function remedyFor(error: unknown): Remedy | null {
   const rules = code === 'rejected' ? pushRules : code === 'invalid' || code === 'forbidden' ? apiRules : [];
   const [, remedy] = rules.find(([pattern]) => pattern.test(messageOf(error))) ?? [];
   const needsPerson = code === 'rejected' || code === 'invalid' || code === 'malformed';
-  return remedy ?? (needsPerson ? { by: 'person', fix: 'remove the cause' } : null);
+  return remedy ?? (needsPerson ? { by: 'person', fix: 'fix the cause of this error' } : null);
 }
 
 /** Returns the peer's workaround for this error, or null if there is none. */
@@ -130,8 +134,8 @@ const maxMessageLength = 1_600;
 export function formatRefusal(error: unknown, remedy: Exclude<Remedy, { by: 'time' }>): string {
   const message = clip(messageOf(error), maxMessageLength).replace(/\.$/, '');
   return remedy.by === 'agent'
-    ? `${message}. The agent of the next attempt is told to fix that`
-    : `${message}. To go on, ${remedy.fix}, then run \`peer retry\`: finished work is published without an agent`;
+    ? `${message}. The next attempt will ask the agent to fix this`
+    : `${message}. To continue, ${remedy.fix}, then run \`peer retry\`. The retry publishes finished work without running an agent again`;
 }
 
 /**
@@ -153,5 +157,5 @@ export function parsePushRejection({ stdout, stderr }: Pick<GitError, 'stdout' |
   const remoteMessages = [...stderr.matchAll(/^remote:(.*)$/gm)]
     .map(([, text = '']) => text.trim())
     .filter((text) => text !== '');
-  return `the server refuses the push (${reason})${remoteMessages.length === 0 ? '' : `: ${remoteMessages.join(' ')}`}`;
+  return `the server rejected the push (${reason})${remoteMessages.length === 0 ? '' : `: ${remoteMessages.join(' ')}`}`;
 }

@@ -80,7 +80,12 @@ export class GiteaApi extends ForgeApi {
   protected async attempt(request: ApiRequest): Promise<Answer> {
     const { token } = this;
     if (token !== null && !/^[\w.-]+$/.test(token))
-      throw new ForgeError('unauthorized', 'GITEA_TOKEN contains characters that no token has', tokenFix, null);
+      throw new ForgeError(
+        'unauthorized',
+        'GITEA_TOKEN contains characters that are not valid in a token',
+        tokenFix,
+        null,
+      );
     const answer = await this.exchange(request, token === null ? {} : { authorization: `token ${token}` });
     this.answeredAt = wallMs(Date.parse(answer.headers.get('date') ?? '') || Date.now());
     if (answer.status === 401) rejectedLogins.add(this.#env);
@@ -91,8 +96,8 @@ export class GiteaApi extends ForgeApi {
   protected advise(code: 'unauthorized' | 'forbidden' | 'not-found'): string {
     return {
       unauthorized: tokenFix,
-      forbidden: 'check the rights of the login, and the scopes of GITEA_TOKEN',
-      'not-found': 'check its name, and that GITEA_TOKEN may read it',
+      forbidden: 'check the account’s permissions, and the scopes of GITEA_TOKEN',
+      'not-found': 'check the name, and that GITEA_TOKEN has read access',
     }[code];
   }
 }

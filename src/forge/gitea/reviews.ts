@@ -179,7 +179,7 @@ export class GiteaReviews implements Reviews {
   async createPull({ branch: head, base, title, body, isDraft }: NewPull): Promise<Pull> {
     // Gitea's answer would not say which branch is missing.
     if ((await this.#findBranch(base)) === null)
-      throw new ForgeError('invalid', `invalid base: there is no branch ${base}`, 'restore it', null);
+      throw new ForgeError('invalid', `invalid base: there is no branch ${base}`, 'restore the branch', null);
     const pull = { head, base, body, title: withDraftPrefix(title, isDraft) };
     return this.#toPull(await this.#api.post(pullSchema, `${this.#path}/pulls`, pull));
   }
@@ -245,8 +245,11 @@ export class GiteaReviews implements Reviews {
     }
     const [problem, fix] =
       styles.length === 0
-        ? ['the repository allows no way to merge', 'allow one in its settings']
-        : ['Gitea cannot rebase the branch', 'rebase it yourself, or allow squash merging in the settings'];
+        ? ['the repository allows no merge method', 'allow a merge method in the repository’s settings']
+        : [
+            'Gitea cannot rebase the branch',
+            'rebase the branch yourself, or allow squash merging in the repository’s settings',
+          ];
     throw new ForgeError('invalid', problem, fix, null);
   }
 

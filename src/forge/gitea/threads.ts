@@ -113,9 +113,15 @@ export class Threads {
     const reviews = await this.#fetchReviews();
     // The mesh may use a person's token. Its new review would then publish what that person has not submitted.
     if (reviews.some(({ state }) => state === 'PENDING'))
-      throw new ForgeError('invalid', 'a login can have only one pending review', 'submit or delete it', null);
+      throw new ForgeError(
+        'invalid',
+        'an account can have only one pending review',
+        'submit or delete that review',
+        null,
+      );
     const [first] = (await this.list(reviews)).find(([{ id }]) => id === threadId) ?? [];
-    if (first === undefined) throw new ForgeError('not-found', `the thread ${threadId} is gone`, 'comment again', null);
+    if (first === undefined)
+      throw new ForgeError('not-found', `the thread ${threadId} no longer exists`, 'post the comment again', null);
     const isCurrent = reviews.find(({ id }) => id === first.pull_request_review_id)?.commit_id === head;
     const { by, position } = toLineComment(first, threadId);
     const quote = toQuote(`${oneLine(first.body, 300)} (${by}, on ${position} of an earlier commit)`);

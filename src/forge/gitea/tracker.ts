@@ -120,8 +120,8 @@ export class GiteaTracker implements Tracker {
     }
     // An administrator gets no answer only for an unknown account.
     if (!isAssignable && (await this.findAccount(login)) === null) return false;
-    const problem = `Gitea does not tell this login who may write, because the team ${readers.name} may only read`;
-    throw new ForgeError('forbidden', problem, 'make the login an administrator of the repository', null);
+    const problem = `Gitea does not show this account who has write access, because the team ${readers.name} has only read access`;
+    throw new ForgeError('forbidden', problem, 'make the account an administrator of the repository', null);
   }
 
   findAccount(login: string): Promise<Account | null> {

@@ -37,8 +37,8 @@ function queryAbout<T>(
       repository(owner: $owner, name: $name) { ${kind}(number: $number) { ${fields} } }
     }`,
     schema: z.object({ repository: z.record(z.literal(kind), schema) }).transform(({ repository }) => repository[kind]),
-    problem: `GitHub does not say ${problem}`,
-    fix: `let the token read ${kind === 'issue' ? 'issues and pull requests' : 'pull requests'}`,
+    problem: `GitHub did not report ${problem}`,
+    fix: `give the token read access to ${kind === 'issue' ? 'issues and pull requests' : 'pull requests'}`,
   };
 }
 
@@ -87,7 +87,7 @@ export const closingPullsQuery = queryAbout(
   {
     name: 'Solutions',
     fields: `closedByPullRequestsReferences(first: 10) { nodes { ${linkedPullFields} } }`,
-    problem: 'which pull requests solve the issue',
+    problem: 'which pull requests close the issue',
   },
   z.object({ closedByPullRequestsReferences: nodes(linkedPullSchema) }),
 );
@@ -156,7 +156,7 @@ export const lastRemovalQuery = queryAbout(
     fields: `timelineItems(last: 1, itemTypes: [REMOVED_FROM_MERGE_QUEUE_EVENT, PULL_REQUEST_COMMIT, HEAD_REF_FORCE_PUSHED_EVENT]) {
       nodes { ... on RemovedFromMergeQueueEvent { reason beforeCommit { oid } } }
     }`,
-    problem: 'why the merge queue has removed the pull request',
+    problem: 'why the merge queue removed the pull request',
   },
   z.object({
     timelineItems: nodes(
@@ -207,7 +207,7 @@ export const fingerprintsQuery = (numbers: readonly number[]) => ({
     commits(last: 1) { nodes { commit { statusCheckRollup { state } } } }
   }`,
   schema: z.object({ repository: z.record(z.string(), fingerprintSchema.nullable().catch(null)) }),
-  problem: 'GitHub shows no overview',
+  problem: 'GitHub did not return the state of the pull requests',
   fix: 'try again later',
   isPartial: true,
 });
@@ -224,20 +224,23 @@ export const templatesQuery = {
         .nullable(),
     }),
   }),
-  problem: 'GitHub does not show the templates for pull requests',
-  fix: 'let the token read contents',
+  problem: 'GitHub did not return the pull request templates',
+  fix: 'give the token read access to contents',
 };
 
 const pullMutation = (mutation: string, action: string): GraphqlQuery<unknown> => ({
   text: `mutation ($id: ID!) { ${mutation}(input: { pullRequestId: $id }) { pullRequest { isDraft } } }`,
   schema: z.unknown(),
-  problem: `GitHub does not ${action}`,
-  fix: 'let the token write pull requests',
+  problem: `GitHub refused to ${action}`,
+  fix: 'give the token write access to pull requests',
 });
 
-export const markReadyMutation = pullMutation('markPullRequestReadyForReview', 'mark the pull request as ready');
-export const markDraftMutation = pullMutation('convertPullRequestToDraft', 'make the pull request a draft');
-export const disableAutoMergeMutation = pullMutation('disablePullRequestAutoMerge', 'switch off auto-merge');
+export const markReadyMutation = pullMutation(
+  'markPullRequestReadyForReview',
+  'mark the pull request as ready for review',
+);
+export const markDraftMutation = pullMutation('convertPullRequestToDraft', 'convert the pull request to a draft');
+export const disableAutoMergeMutation = pullMutation('disablePullRequestAutoMerge', 'turn off auto-merge');
 
 export const mergeStateQuery = queryAbout(
   'pullRequest',
@@ -258,7 +261,7 @@ export const linearHistoryQuery = {
     {
       name: 'LinearHistory',
       fields: 'baseRef { refUpdateRule { requiresLinearHistory } branchProtectionRule { requiresLinearHistory } }',
-      problem: 'whether the base branch takes merge commits',
+      problem: 'whether the base branch allows merge commits',
     },
     z.object({
       baseRef: z.object({ refUpdateRule: linearHistorySchema, branchProtectionRule: linearHistorySchema }).nullable(),
@@ -283,8 +286,8 @@ export const protectionPatternQuery = {
       }),
     })
     .transform(({ repository: { ref } }) => (ref?.branchProtectionRule ?? ref?.refUpdateRule)?.pattern ?? null),
-  problem: 'GitHub does not say which rule protects the branch',
-  fix: 'let the token read contents',
+  problem: 'GitHub did not report which rule protects the branch',
+  fix: 'give the token read access to contents',
   isPartial: true,
 };
 
@@ -296,8 +299,8 @@ export const usualMergeMethodQuery = {
   schema: z
     .object({ repository: z.object({ viewerDefaultMergeMethod: z.string().toLowerCase() }) })
     .transform(({ repository }) => repository.viewerDefaultMergeMethod),
-  problem: 'GitHub does not say which merge method this account uses',
-  fix: 'let the token read the repository',
+  problem: 'GitHub did not report which merge method this account uses',
+  fix: 'give the token read access to the repository',
 };
 
 export const enqueueMutation = {
@@ -305,15 +308,15 @@ export const enqueueMutation = {
     enqueuePullRequest(input: { pullRequestId: $id, expectedHeadOid: $head }) { clientMutationId }
   }`,
   schema: z.unknown(),
-  problem: 'GitHub does not add it to the merge queue',
-  fix: 'check the rules of the base branch, and what the token may do',
+  problem: 'GitHub refused to add the pull request to the merge queue',
+  fix: 'check the branch protection and rulesets of the base branch, and the token’s permissions',
 };
 
 export const dequeueMutation = {
   text: 'mutation Dequeue($id: ID!) { dequeuePullRequest(input: { id: $id }) { clientMutationId } }',
   schema: z.unknown(),
-  problem: 'GitHub does not remove it from the merge queue',
-  fix: 'remove it yourself',
+  problem: 'GitHub refused to remove the pull request from the merge queue',
+  fix: 'remove it from the queue yourself',
 };
 
 /** With an administrator's token, this mutation bypasses branch rules. */
@@ -322,6 +325,6 @@ export const mergeMutation = {
     mergePullRequest(input: { pullRequestId: $id, mergeMethod: $how, expectedHeadOid: $head }) { clientMutationId }
   }`,
   schema: z.unknown(),
-  problem: 'GitHub does not merge it',
-  fix: 'check the rules of the base branch, and what the token may do',
+  problem: 'GitHub refused to merge the pull request',
+  fix: 'check the branch protection and rulesets of the base branch, and the token’s permissions',
 };

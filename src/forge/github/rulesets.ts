@@ -125,7 +125,7 @@ export async function chooseMergeMethod(
   const [method] = allowed.find(([name]) => name === usual) ?? allowed[0] ?? [];
   if (method !== undefined || !isLinear) return method ?? 'merge';
   const problem = `${branch} requires a linear history, and the repository allows only merge commits`;
-  throw new ForgeError('invalid', problem, 'allow squash merging in its settings', null);
+  throw new ForgeError('invalid', problem, 'allow squash merging in the repository’s settings', null);
 }
 
 /** Branch name prefixes that repository rulesets commonly require. */
@@ -150,7 +150,7 @@ export async function findAlternativeBranch(client: RepositoryClient, issue: num
   // The default name may satisfy all patterns and still be forbidden by a rule against creating branches. Use the name
   // anyway in that case: the listed rules do not say whether the token can bypass them.
   if (patterns.every((pattern) => satisfiesPattern(pattern, defaultName))) return null;
-  const message = `a rule of ${slugOf(client.repository)} forbids the branch ${defaultName}`;
+  const message = `a ruleset of ${slugOf(client.repository)} forbids the branch ${defaultName}`;
   throw new ForgeError('invalid', message, 'allow branches that begin with `peer/`', null);
 }
 
@@ -165,8 +165,8 @@ const canCreateBranch = (rules: readonly BranchRule[], name: string): boolean =>
 const fileRuleDescriptions: Readonly<Record<string, (value: unknown) => string>> = {
   file_path_restriction: (paths) => `no commit may change ${JSON.stringify(paths)}`,
   file_extension_restriction: (extensions) => `no commit may add files that end in ${JSON.stringify(extensions)}`,
-  max_file_size: (size) => `no file may have more than ${size} MB`,
-  max_file_path_length: (length) => `no path may have more than ${length} characters`,
+  max_file_size: (size) => `no file may be larger than ${size} MB`,
+  max_file_path_length: (length) => `no path may be longer than ${length} characters`,
 };
 
 const bypassSchema = z.object({ current_user_can_bypass: z.string().optional() });

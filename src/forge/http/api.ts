@@ -105,8 +105,8 @@ export abstract class ForgeApi<Request extends ApiRequest = ApiRequest> {
     if (result.success) return result.data;
     if (data === null) throw this.#notTheForgeError();
     const [{ path = [], message = '' } = {}] = result.error.issues;
-    const where = path.length === 0 ? 'as a whole' : `at \`${z.core.toDotPath(path)}\``;
-    const problem = `${this.#server.name}'s answer to ${request.method} ${request.path} does not fit ${where} (${message})`;
+    const where = path.length === 0 ? '' : ` at \`${z.core.toDotPath(path)}\``;
+    const problem = `${this.#server.name}'s response to ${request.method} ${request.path} has an unexpected format${where} (${message})`;
     throw new ForgeError('malformed', problem, 'update issue-mesh, or report this message', 200);
   }
 
@@ -160,7 +160,12 @@ export abstract class ForgeApi<Request extends ApiRequest = ApiRequest> {
   /** Typical causes of an answer that is not JSON are a captive portal and a truncated body. */
   #notTheForgeError(): ForgeError {
     const { name, addressFix } = this.#server;
-    return new ForgeError('network', `something else answers in place of ${name}`, addressFix, null);
+    return new ForgeError(
+      'network',
+      `the response is not from ${name}'s API, but perhaps from a proxy or a Wi-Fi sign-in page`,
+      addressFix,
+      null,
+    );
   }
 
   async #sendOnce(request: Request): Promise<Answer> {
@@ -174,11 +179,11 @@ export abstract class ForgeApi<Request extends ApiRequest = ApiRequest> {
       new ForgeError(code, `${name} ${problem}`, this.advise(code, answer), status);
     if (status === 401) throw refusal('unauthorized', 'refused the token (401)');
     if (status === 403 || status === 451)
-      throw refusal('forbidden', `forbids ${isWrite(request) ? 'writing to' : 'reading'} ${target} (${said})`);
-    if (status === 404 || status === 410) throw refusal('not-found', `shows no ${target} (${status})`);
+      throw refusal('forbidden', `denied ${isWrite(request) ? 'write' : 'read'} access to ${target} (${said})`);
+    if (status === 404 || status === 410) throw refusal('not-found', `cannot find ${target} (${status})`);
     // A proxy in front of the forge may have a rate limit of its own.
     if (status === 429 || status >= 500)
-      throw new ForgeError('network', `${name} failed (${status})`, 'try again later', status);
+      throw new ForgeError('network', `${name} returned an error (${status})`, 'try again later', status);
     throw new ForgeError('invalid', `${name} refused the request about ${target} (${status})`, said, status);
   }
 }

@@ -164,31 +164,31 @@ function describeCause(
         fix: formatEnvVariableHint(`a valid ${forge.toUpperCase()}_TOKEN`, locationSuffix),
       };
     case 'token-rights': {
-      const fix = 'use a token that may write contents and pull requests there (a fork is not enough)';
-      return { summary: `${possessive} ${forge} token${pluralSuffix} ${has} too few rights for the repository`, fix };
+      const fix = 'use a token with write access to contents and pull requests (a fork is not enough)';
+      return { summary: `${possessive} ${forge} token${pluralSuffix} ${has} no write access to the repository`, fix };
     }
     case 'rate-limit':
       return { summary: `${name} ${has} used up GitHub's rate limit` };
     case 'other-forge':
       return {
-        summary: `${name} ${does} not use the task's forge, but ${cause.server}`,
-        fix: 'give every PC the same GITEA_SERVER_URL, or none',
+        summary: `${name} ${is} set up for ${cause.server}, but the task's repository is on another server`,
+        fix: 'set the same GITEA_SERVER_URL on every PC, or unset it on all of them',
       };
     case 'git-login-rejected': {
-      const fix = `add an ssh key or a credential helper${locationSuffix}, so that \`git fetch\` asks for nothing`;
-      return { summary: `the git server rejects ${possessive} login${pluralSuffix}`, fix };
+      const fix = `add an ssh key or a credential helper${locationSuffix}, so that \`git fetch\` does not prompt for a password`;
+      return { summary: `the git server rejected ${possessive} credentials`, fix };
     }
     case 'git-read-only':
       return {
-        summary: `${name} may read the repository, but not push to it`,
-        fix: 'give its login the right to push',
+        summary: `${name} can read the repository, but cannot push to it`,
+        fix: 'give its git account write access',
       };
     case 'certificate': {
       const fix = `set http.sslCAInfo${locationSuffix} with \`git config --global\``;
       return { summary: `${name} ${does} not trust the git server's certificate`, fix };
     }
     case 'no-repository': {
-      const fix = 'check its name, and that the PC may read it';
+      const fix = 'check the name, and that the PC has read access';
       return { summary: `${name} cannot find the repository`, fix };
     }
     case 'unreachable':
@@ -210,7 +210,7 @@ function describeCause(
       };
     case 'no-sandbox':
       return {
-        summary: `${name} cannot confine agents`,
+        summary: `${name} cannot run agents in a sandbox`,
         detail: cause.said,
         fix: `run \`peer doctor\`${locationSuffix}`,
       };

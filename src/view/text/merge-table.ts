@@ -46,6 +46,8 @@ export interface MergeRow<Reason = MergeReason> {
   announce?(reason: Reason, markdown: Markdown): string;
   /** The place in a line of `peer status`. What makes a review pointless comes `first`, where no narrow screen cuts it. */
   readonly inRow: 'first' | 'last' | 'no';
+  /** The words in that line, if neither `needs` nor `label` says what to do. */
+  readonly brief?: string;
   /** The pull request counts as ready: it lacks only a person's decision. */
   readonly isReady?: true;
   /**
@@ -88,6 +90,13 @@ const namesOf = (checks: readonly NamedCheck[]): readonly string[] => [...new Se
 const needsResult = ({ checks }: { readonly checks: readonly NamedCheck[] }): string =>
   `a result from ${namesOf(checks).join(', ')}`;
 
+/** The released `waitsFor` is for older PCs and programs. People read `text`, which also says why. */
+const asksForRecheck = (text: string) => ({
+  text,
+  needs: () => 'a `/peer merge`, which checks it again first',
+  phrase: () => text,
+});
+
 /** An older PC sends only `wire`, which is then read as the first row that has this value. */
 export const mergeTable: MergeTable = {
   'not-approved': { ...ready, text: 'merge the pull request, or comment `/peer merge`' },
@@ -104,8 +113,9 @@ export const mergeTable: MergeTable = {
   },
   'unapproved-old-result': {
     ...ready,
-    text: 'the base branch has moved, so comment `/peer merge` to have the pull request tested again and merged',
-    needs: () => 'a `/peer merge`, which checks it again first',
+    ...asksForRecheck(
+      'the base branch has moved, so comment `/peer merge` to have the pull request tested again and merged',
+    ),
   },
   'newer-comment': {
     ...cancelled,
@@ -580,8 +590,8 @@ export const mergeTable: MergeTable = {
     ...unapproved,
     wire: 'recheck',
     label: 'Not tested',
-    text: 'the newest commit has no test result, so comment `/peer merge` to have it tested and merged',
-    needs: () => 'a `/peer merge`, which checks it again first',
+    ...asksForRecheck('the newest commit has no test result, so comment `/peer merge` to have it tested and merged'),
+    brief: 'comment `/peer merge` to test and merge it',
     inRow: 'last',
   },
 };

@@ -70,6 +70,7 @@ function listPullFacts(pull: PullJson): readonly Fact[] {
 function reasonFactOf(type: MergeReasonType | null, waitsFor: string | undefined): Fact {
   const row = type && rowOf(type);
   if (row === null || row.isReady || (row.inRow === 'first' && row.needs)) return null;
+  if (row.brief !== undefined) return plain(row.brief);
   // With a row that has no `needs`, `waitsFor` names a requirement that comes afterwards.
   if (waitsFor !== undefined && !row.phrase && (row.needs || !row.isPolled))
     return plain(`needs ${sanitizeLine(waitsFor)}`);

@@ -204,7 +204,7 @@ async function listRestrictionNotes(forge: ForgeRepository, logins: readonly str
 async function ensureLabel({ server, tracker }: ForgeRepository, label: string, purpose: string): Promise<string[]> {
   const isCreated = await nullIfRefused(tracker.createLabel(label, purpose, '1d76db'));
   if (isCreated !== null) return isCreated ? [`created the label ${label}`] : [];
-  return [`the repository has no label ${label}, and this login may not create it: create it on ${server.name}`];
+  return [`the repository has no label ${label}, and this account cannot create it: create it on ${server.name}`];
 }
 
 const invalidError = (message: string, fix: string): ForgeError => new ForgeError('invalid', message, fix, null);

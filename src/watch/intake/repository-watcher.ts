@@ -109,7 +109,8 @@ export class RepositoryWatcher {
     const { id, server } = this.watch;
     const { id: serverId, url } = this.#forge.server;
     if (server !== serverHashOf(serverId)) {
-      const fix = 'give every PC the same GITEA_SERVER_URL, or none. If the address has changed, watch it again';
+      const fix =
+        'set the same GITEA_SERVER_URL on every PC, or unset it on all of them. If the URL has changed, run `peer watch` again';
       throw new ForgeError('invalid', `it is watched on another forge than ${url}`, fix, null);
     }
     const byName = await this.#forge.host.fetchInfo();

@@ -32,7 +32,7 @@ test('work that a server hook declines is saved, and a retry publishes it withou
     final: true,
     costUsd: null,
     reason: expect.stringContaining(
-      'the server refuses the push (pre-receive hook declined): no branch may be named peer/*',
+      'the server rejected the push (pre-receive hook declined): no branch may be named peer/*',
     ),
   });
   const checkpoint = first.reports.lastCheckpoint;

@@ -62,14 +62,16 @@ describe('on GitHub', () => {
   test('a repository that the token cannot see is reported as hidden, and without a token nothing can be said', async () => {
     await using setup = await start();
     const nowhere = at({ type: 'github', owner: 'acme', name: 'nothing' });
-    expect(await checkTarget(setup.env(), nowhere)).toEqual(hidden(/GitHub shows no acme\/nothing \(404\)/));
-    expect(await checkTarget(setup.env(null), nowhere)).toEqual(unasked(/set GITHUB_TOKEN if it is private$/));
+    expect(await checkTarget(setup.env(), nowhere)).toEqual(hidden(/GitHub cannot find acme\/nothing \(404\)/));
+    expect(await checkTarget(setup.env(null), nowhere)).toEqual(
+      unasked(/set GITHUB_TOKEN if the repository is private$/),
+    );
   });
 
   test('an error of GitHub does not prevent the submission, and is not retried', async () => {
     await using setup = await start();
     setup.github.plan('repos/get', { type: 'answer', status: 503 });
-    expect(await checkTarget(setup.env(), at(widgets, 'next'))).toEqual(unasked(/^GitHub failed \(503\)/));
+    expect(await checkTarget(setup.env(), at(widgets, 'next'))).toEqual(unasked(/^GitHub returned an error \(503\)/));
     expect(setup.github.requests).toHaveLength(1);
     expect(await checkTarget(setup.env('wrong'), at(widgets))).toEqual(unasked(/refused the token/));
     expect(await checkTarget({ GITHUB_API_URL: 'http://127.0.0.1:1' }, at(widgets))).toEqual(
@@ -113,7 +115,7 @@ describe('a git server', () => {
     const wrongBase = checkTarget({}, at({ type: 'git', url }, 'one'));
     await expect(wrongBase).rejects.toMatchObject(missing(/r\.git has no branch one/));
     const wrongUrl = checkTarget({}, at({ type: 'git', url: `${server.origin}/s.git` }));
-    expect(await wrongUrl).toEqual(hidden(/^http.*s\.git shows no repository: check its address$/));
+    expect(await wrongUrl).toEqual(hidden(/^there is no repository at http.*s\.git: check the URL$/));
   });
 
   test('that cannot be reached does not prevent the submission', async () => {

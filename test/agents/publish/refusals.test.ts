@@ -168,7 +168,7 @@ describe('the agent of the next attempt fixes', () => {
   test.each([
     ['GH013: Repository rule violations found. Commit message must match a given regex pattern: ^fix', /--amend/],
     ['GH013: GITHUB PUSH PROTECTION - Push cannot contain secrets', /Remove the secret/],
-    ['GH013: Repository rule violations found. File path is restricted', /Do without these files/],
+    ['GH013: Repository rule violations found. File path is restricted', /Remove these files/],
   ])('%s', async (words, advice) => {
     const { attempt, told } = await onGitHub();
     refuse(`git log -1 --format=%s $new | grep -q ^fix && exit 0; echo '${words}'; exit 1`);
@@ -186,7 +186,7 @@ describe('a person is told what to do, and the work is then published without an
     ['GH007: Your push would publish a private email address.', 'user.email'],
     ['refusing to allow a GitHub App to create or update workflow without workflows permission', 'give the App the'],
     ['refusing to allow an OAuth App to create or update workflow without workflow scope', 'gh auth refresh --scopes'],
-    ['GH013: Cannot create ref due to creations being restricted.', 'remove the cause'],
+    ['GH013: Cannot create ref due to creations being restricted.', 'fix the cause of this error'],
   ])('%s', async (words, fix) => {
     const { attempt } = await onGitHub();
     refuse(`echo '${words}'; exit 1`);
@@ -198,7 +198,7 @@ describe('a person is told what to do, and the work is then published without an
 
   test.each([
     [403, 'Repository was archived so is read-only.', 'unarchive'],
-    [422, 'Validation Failed', 'remove the cause'],
+    [422, 'Validation Failed', 'fix the cause of this error'],
   ])('%i %s', async (status, message, fix) => {
     const { github, attempt } = await onGitHub();
     github.plan('pulls/create', { type: 'answer', status, message });
@@ -221,7 +221,7 @@ describe('before an agent starts', () => {
   });
 
   test.each([
-    ['takes no pull requests', { settings: { has_pull_requests: false } }, 'enable them'],
+    ['takes no pull requests', { settings: { has_pull_requests: false } }, 'turn on pull requests'],
     ['takes only signed commits', { rules: [signatures] }, 'commit.gpgsign'],
     ['takes only other addresses', { rules: [address] }, 'must end with `@acme.test`.*user.email'],
   ])('the task fails if the repository %s', async (_, repository, fix) => {

@@ -330,7 +330,7 @@ it('`d` shows what the agent has changed, without obeying its files', async () =
 
 it('says that a person is needed while no PC watches a repository, and until when', () => {
   const text =
-    'no PC watches acme/widgets: the rest of the GitHub rate limit is reserved for you: watching continues at 14:05';
+    'no PC watches acme/widgets: the mesh leaves the rest of GitHub’s rate limit for your own use: polling resumes at 14:05';
   const status = { ...statusJson(new FakeService(makeView('Fix it'))), problems: [{ type: 'watch', text }] };
   const lines = renderScreen(stateOf(status, 80, 24)).map(plainText);
   expect(lines.slice(1, 3).join('').trim()).toBe(`Needs you: ${text}`);

@@ -47,13 +47,21 @@ it.each([
     'a failure',
     json(failed('no tests')),
     'A task has failed',
-    expect.stringMatching(/: no tests; see `peer task [0-9a-f]{8}`$/),
+    expect.stringMatching(/: no tests\. For details, run `peer task [0-9a-f]{8}`\.$/),
   ],
   [
     'a question',
     json({ name: 'failed', reason: 'the agent asks: Which green?', question: 'Which green?' }),
     'An agent asks a question',
-    expect.stringMatching(/: Which green\? `peer answer [0-9a-f]{8} TEXT` answers$/),
+    expect.stringMatching(/: Which green\? To answer, run `peer answer [0-9a-f]{8} TEXT`\.$/),
+  ],
+  [
+    'a plan',
+    { ...json({ name: 'failed', reason: 'the agent asks: Go on?', question: 'Go on?' }), plan: '1. Paint it' },
+    'An agent asks a question',
+    expect.stringMatching(
+      /: Go on\? Read the plan with `peer task \w{8}`\. Approve it with `.* --approve`, or request changes/,
+    ),
   ],
   [
     'a task that no PC can take',
@@ -85,7 +93,7 @@ it.each([
 it('a stranger’s title becomes one line of plain text', () => {
   const hostile = json(failed('\u001b[2Jx\ny'), {}, `@/etc/passwd\n\u001b]0;x\u0007\0${'z'.repeat(300)}`);
   const text = noticeOf(hostile)?.text ?? '';
-  expect(text).toMatch(/^"@\/etc\/passwd .*…" \(acme\/widgets#7\): x y; see/);
+  expect(text).toMatch(/^"@\/etc\/passwd .*…" \(acme\/widgets#7\): x y\. For details/);
   expect(text).not.toMatch(/\p{Cc}/u);
 });
 

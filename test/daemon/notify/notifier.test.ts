@@ -135,7 +135,7 @@ it.each([
     await waitFor('the failure to be logged', () => logged.length > 0);
     server.close();
     expect(bodies).toEqual([`POST Basic ${btoa(login)} failed`]);
-    expect(logged).toEqual([`warn "notify" in config.json failed: 127.0.0.1:${port} answered with HTTP status 404`]);
+    expect(logged).toEqual([`warn "notify" in config.json failed: 127.0.0.1:${port} responded with HTTP status 404`]);
   },
 );
 

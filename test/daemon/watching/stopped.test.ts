@@ -21,7 +21,7 @@ test('a pause for the quota stands under "Needs you" and in `peer doctor`, with 
   const here = { lastLookAt: null, refused: [], problem: watcher.status(key)?.problem ?? null };
   watcher.close();
   const watching = { ...stubWatchService, localStatus: () => here };
-  const text = `no PC watches acme/widgets: the rest of the GitHub rate limit is reserved for you: watching continues at ${end}`;
+  const text = `no PC watches acme/widgets: the mesh leaves the rest of GitHub’s rate limit for your own use: polling resumes at ${end}`;
 
   const service = new FakeService();
   service.watched = [{ key, watch, poller: null, isOurs: false }];

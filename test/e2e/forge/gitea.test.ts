@@ -163,7 +163,7 @@ describe.skipIf(lacksGitea)(onGitea('a mesh on the real Gitea'), () => {
       },
       () => told,
     );
-    expect(told).toContain(`beta does not use the task's forge, but ${gitea.url}`);
+    expect(told).toContain(`beta is set up for ${gitea.url}, but the task's repository is on another server`);
     await alpha.cli(['resume']);
     const done = await alpha.done(id);
     expect(done.attempts.map(({ worker }) => worker)).toEqual([alpha.id]);

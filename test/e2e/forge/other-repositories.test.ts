@@ -126,7 +126,7 @@ describe.skipIf(lacksGitea)(onGitea('--with'), () => {
     const cases = [
       [web, 'acme/missing', 'acme/missing, which does not exist'],
       [web, web.slug, 'the repository that the agent works in'],
-      [web, 'a/a,a/b,a/c,a/d,a/e', 'name at most 4'],
+      [web, 'a/a,a/b,a/c,a/d,a/e', 'list at most 4'],
       [web, `${api.slug},mesh-bot/${api.name}`, `would both be in the folder ../${api.name}`],
       [web, 'https://example.test/acme/api', `needs a repository on ${gitea.url}`],
       [open, api.slug, `${api.slug} is private and ${open.slug} is public`],

@@ -31,7 +31,7 @@ it('work that the git server refuses is kept, and a retry on another PC publishe
   expect(refused.code, refused.stderr).toBe(1);
   const [task] = (await mesh.peer('alpha').status()).tasks;
   const reason =
-    'the server refuses the push (pre-receive hook declined): GH013: rule violations workflow files need another scope';
+    'the server rejected the push (pre-receive hook declined): GH013: rule violations workflow files need another scope';
   expect(task && outcomesOf(task)).toEqual(['failed']);
   expect(task).toMatchObject({
     state: 'failed',

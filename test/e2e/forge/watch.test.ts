@@ -76,7 +76,7 @@ async function expectOneResult(...issues: readonly number[]): Promise<void> {
 it('a repository that this PC cannot watch changes nothing, and says why', async () => {
   const missing = await scene.peer('alpha').cli(['watch', '--repo', 'acme/nothing']);
   expect(missing).toMatchObject({ code: 2, stdout: '' });
-  expect(missing.stderr).toMatch(/^peer: GitHub shows no acme\/nothing/);
+  expect(missing.stderr).toMatch(/^peer: GitHub cannot find acme\/nothing/);
   expect(await scene.peer('alpha').json(['watch'])).toMatchObject({ watches: [] });
 });
 

@@ -148,7 +148,7 @@ export function branchesContract(
       await expect(push(publisher.ours(task, 1), null)).rejects.toMatchObject({
         code: 'rejected',
         message:
-          'the server refuses the push (pre-receive hook declined): error: GH001: large files big.bin is too large',
+          'the server rejected the push (pre-receive hook declined): error: GH001: large files big.bin is too large',
       });
       expect(branchesOf(bare)[branch]).toBeUndefined();
     });

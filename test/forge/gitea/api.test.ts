@@ -68,8 +68,8 @@ test('a failed read is repeated, and a failed write is not', async () => {
 
 test('a page in place of an answer is an error', async () => {
   const { forge } = await serve((_, response) => response.end('<html>Log in to this network</html>'));
-  await expect(forge.fetchLoginName()).rejects.toThrow('something else answers in place of Gitea');
-  await expect(forge.repository(widgets).tracker.listComments(7)).rejects.toThrow('something else answers');
+  await expect(forge.fetchLoginName()).rejects.toThrow("the response is not from Gitea's API");
+  await expect(forge.repository(widgets).tracker.listComments(7)).rejects.toThrow('the response is not from');
 });
 
 test('all clients know that the token was rejected, until it works again', async () => {

@@ -269,7 +269,7 @@ describe.skipIf(lacksGitea)(onGitea('pull requests on Gitea'), () => {
   });
 
   test.each([
-    [['rebase'], 'rebase it yourself'],
+    [['rebase'], 'rebase the branch yourself'],
     [['rebase', 'squash_merge'], 'merged'],
   ])('a resolved conflict cannot be rebased, so with %j the outcome is: %s', async (styles, outcome) => {
     const { repository, number, reviews, untilMergeable } = await startWithStyles(...styles);

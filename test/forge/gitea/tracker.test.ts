@@ -46,7 +46,7 @@ describe.skipIf(lacksGitea)(onGitea('issues on Gitea'), () => {
     const { tracker } = clientOf(gitea, repository);
     await expect(tracker.hasWriteAccess('rita')).rejects.toMatchObject({
       code: 'forbidden',
-      fix: 'make the login an administrator of the repository',
+      fix: 'make the account an administrator of the repository',
     });
     await repository.grant(bot, 'admin');
     const answers = await Promise.all(['rita', 'bob', 'nobody-at-all'].map((login) => tracker.hasWriteAccess(login)));

@@ -300,7 +300,7 @@ test('a login that may only read is refused before an agent starts', async () =>
 
 test('an archived repository is refused before an agent works, because nobody can push to it', async () => {
   await using setup = await Setup.start({ settings: { archived: true } });
-  const remedy = { by: 'person', fix: 'unarchive it in its settings' };
+  const remedy = { by: 'person', fix: 'unarchive the repository in its settings' };
   await expect(setup.forge().assertCanPublish()).rejects.toMatchObject({ remedy });
 });
 
@@ -350,7 +350,7 @@ describe('errors from GitHub', () => {
     await using setup = await Setup.start();
     const draft = await setup.pushed(setup.publisher.ours(task, 1));
     const forge = setup.forge('bad-token');
-    const message = 'GitHub refused the token (401): set GITHUB_TOKEN to a valid one';
+    const message = 'GitHub refused the token (401): set GITHUB_TOKEN to a valid token';
     await expect(forge.openPullRequest(draft)).rejects.toMatchObject({ code: 'unauthorized', message });
     await expect(forge.fetchTip(branch)).rejects.toMatchObject({ name: 'ForgeError', code: 'unauthorized' });
   });
@@ -375,7 +375,7 @@ describe('errors from GitHub', () => {
     await expect(pushing).rejects.toMatchObject({ name: 'ForgeError', code: 'forbidden' });
     const opening = forge.openPullRequest(await setup.pushed(commit));
     await expect(opening).rejects.toMatchObject({ code: 'forbidden', status: 403 });
-    await expect(opening).rejects.toThrow(/: give the token the rights to write contents and pull requests$/);
+    await expect(opening).rejects.toThrow(/: give the token write access to contents and pull requests$/);
   });
 
   test('say that the repository does not exist', async () => {

@@ -175,7 +175,7 @@ test('a pull request needs its `node_id` only where GraphQL is asked about it', 
   const { reviews } = openForge(env()).repository({ owner: 'acme', name: 'widgets' });
   expect(await reviews.fetchPull(1)).toMatchObject({ number: 1 });
   await expect(reviews.markReady(1)).rejects.toThrow(
-    "GitHub's answer to GET /repos/acme/widgets/pulls/1 does not fit at `node_id`",
+    "GitHub's response to GET /repos/acme/widgets/pulls/1 has an unexpected format at `node_id`",
   );
   expect(fetch).toHaveBeenCalledTimes(2);
 });

@@ -10,5 +10,5 @@ it('a login page that answers in place of GitHub, as in a hotel, is named', asyn
   const env = { GITHUB_TOKEN: 'ghp_test', GITHUB_API_URL: server.origin };
   const forge = openForge(env, { retryDelaysMs: [] });
   const watched = prepareWatch(forge, { owner: 'acme', name: 'widgets' }, null);
-  await expect(watched).rejects.toThrow('something else answers in place of GitHub: check the network');
+  await expect(watched).rejects.toThrow(/the response is not from GitHub's API, .*: check the network/);
 });

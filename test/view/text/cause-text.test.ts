@@ -9,6 +9,10 @@ test.each<[Cause, string]>([
     { code: 'certificate' },
     "it does not trust the git server's certificate (set http.sslCAInfo there with `git config --global`)",
   ],
+  [
+    { code: 'other-forge', server: 'https://git.example.org' },
+    "it is set up for https://git.example.org, but the task's repository is on another server (set the same GITEA_SERVER_URL on every PC, or unset it on all of them)",
+  ],
   [{ code: 'unreachable' }, 'it cannot reach the repository'],
   [{ code: 'disk-full', said: '0.1 GiB free' }, 'its disk is full (0.1 GiB free; free some disk space there)'],
   [{ code: 'memory-full' }, 'its memory is full (close some programs there)'],

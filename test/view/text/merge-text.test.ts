@@ -5,6 +5,7 @@ import { MergeWaits } from '../../../src/protocol/merging.ts';
 import { warnAboutRepeating } from '../../../src/view/follow-ups.ts';
 import type { PullJson, TaskJson } from '../../../src/view/task-json.ts';
 import { mergeReasonTypes, rowOf } from '../../../src/view/text/merge-table.ts';
+import { describeMergeReason } from '../../../src/view/text/merge-text.ts';
 import { stateTexts } from '../../../src/view/text/status-label.ts';
 import { pullStateText } from '../../../src/view/text/task-text.ts';
 import { findMergeReason, piecesOfWork } from '../../../src/view/work.ts';
@@ -117,4 +118,13 @@ test('a recheck is news only if the verdict turns', () => {
 
 test('`peer retry` says what it does, and names the recheck', () => {
   expect(warnAboutRepeating(first)).toMatch(/opens another one, without its follow-ups.*recheck.*`\/peer retry`/);
+});
+
+test.each([
+  ['unapproved-old-result', 'the base branch has moved'],
+  ['unapproved-untested', 'the newest commit has no test result'],
+] as const)('%s says why the tests must run again, and keeps its released `waitsFor`', (type, cause) => {
+  const needs = rowOf(type).needs?.({ type });
+  expect(needs).toBe('a `/peer merge`, which checks it again first');
+  expect(describeMergeReason(type, needs)).toContain(`waits for you: ${cause}, so comment \`/peer merge\` to have`);
 });

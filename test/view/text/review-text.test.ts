@@ -28,6 +28,11 @@ test.each<[Findings, Partial<PullJson>, string]>([
     'verified · approved · needs a review by @web',
   ],
   [{ proof: 'fails-without' }, { head: commit(2) }, 'not checked by the mesh'],
+  [
+    {},
+    { head: commit(2), merge: 'recheck', mergeReason: 'unapproved-untested', waitsFor: 'a `/peer merge`' },
+    'not checked by the mesh · comment `/peer merge` to test and merge it',
+  ],
 ])('the row of %o and %o says: %s', (findings, pull, text) => {
   expect(rowOf(step('Fix it', 1, checked(findings, pull)))).toBe(`PR #2 · +1,204 −37 · ${text}`);
 });

@@ -73,7 +73,7 @@ describe('an issue', () => {
     const message = 'Acme/Widgets has no issue 9: check the number';
     await expect(fetchIssue(setup.repository(), 9)).rejects.toMatchObject({ code: 'not-found', message });
     const noRepository = expect.stringContaining(
-      'GitHub shows no Acme/Gadgets (404): check its name, and that the token',
+      'GitHub cannot find Acme/Gadgets (404): check the name, and that the token',
     );
     const elsewhere = fetchIssue(setup.repository(undefined, { ...name, name: 'Gadgets' }), 9);
     await expect(elsewhere).rejects.toMatchObject({ code: 'not-found', message: noRepository });

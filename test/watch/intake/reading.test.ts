@@ -191,7 +191,7 @@ describe('the branch for an issue', () => {
 
   test('is asked for before an agent starts, if the repository allows none', async () => {
     await expect(branchIn('contains', 'JIRA-')).rejects.toMatchObject({
-      message: 'a rule of Acme/Widgets forbids the branch peer/issue-7: allow branches that begin with `peer/`',
+      message: 'a ruleset of Acme/Widgets forbids the branch peer/issue-7: allow branches that begin with `peer/`',
     });
   });
 });

@@ -234,7 +234,7 @@ test('polling pauses to leave 40 % of the API quota to the user', async () => {
   await world.clock.pass(30 * minute);
   expect(world.github.requests).toHaveLength(before);
   expect(world.told.at(-1)).toMatch(
-    /^alpha: the rest of the GitHub rate limit is reserved for you: watching continues at /,
+    /^alpha: the mesh leaves the rest of GitHub’s rate limit for your own use: polling resumes at /,
   );
   world.github.label(1, 'peer', 'anna');
   await world.clock.pass(40 * minute);

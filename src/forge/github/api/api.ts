@@ -34,8 +34,8 @@ const urlVariableNames = 'GITHUB_SERVER_URL or GITHUB_API_URL';
 const addressFix = `check the network, and ${urlVariableNames} if it is set`;
 
 const ssoFixes = {
-  gh: 'sign in to it in your browser, then run `gh auth refresh`',
-  token: 'authorize the token for it with "Configure SSO" in your token settings',
+  gh: 'sign in to the organization in your browser, then run `gh auth refresh`',
+  token: 'authorize the token for the organization with "Configure SSO" in your token settings',
 };
 
 const uploadsUrlOf = (apiUrl: string): string =>
@@ -57,8 +57,8 @@ export class GitHubApi extends ForgeApi<GitHubRequest> {
   override async send(request: GitHubRequest): Promise<Answer> {
     const { apiUrl, login } = this.settings;
     if (!URL.canParse(apiUrl)) {
-      const fix = 'set GITHUB_SERVER_URL to one such as https://github.example.org, and unset GITHUB_API_URL';
-      throw new ForgeError('network', `${urlVariableNames} is not an address`, fix, null);
+      const fix = 'set GITHUB_SERVER_URL to a URL such as https://github.example.org, and unset GITHUB_API_URL';
+      throw new ForgeError('network', `${urlVariableNames} is not a valid URL`, fix, null);
     }
     if (this.options.isPolling) quotasOf(login).rest.require(this.now());
     const waitMs = this.#quotaOf(request).blockedUntil - this.now();
@@ -94,25 +94,25 @@ export class GitHubApi extends ForgeApi<GitHubRequest> {
   protected advise(code: 'unauthorized' | 'forbidden' | 'not-found', { request, headers }: Answer): string {
     const { login, apiUrl } = this.settings;
     if (request.bytes !== undefined)
-      return 'an upload needs write access, and works neither on Enterprise Server nor with every App';
+      return 'check that the token has write access. Uploads do not work on GitHub Enterprise Server, or with some GitHub Apps';
     if (code === 'unauthorized') return login.renewalHint;
     const credential = login.type === 'app' ? 'App' : 'token';
     // An organization with single sign-on must authorize each token. It refuses others with 403 or 404.
     const [, ssoUrl] = /^required; url=(https?:\/\/[!-~]{1,500})$/.exec(headers.get('x-github-sso') ?? '') ?? [];
     if (ssoUrl !== undefined) return `authorize the token for the organization at ${ssoUrl}`;
     if (code === 'not-found') {
-      if (!request.path.startsWith('/repos')) return `check ${urlVariableNames}: the API at ${apiUrl} is asked`;
-      if (!login.isAvailable) return 'check its name, or set GITHUB_TOKEN if it is private';
-      const advice = `check its name, and that the ${credential} may ${isWrite(request) ? 'write' : 'read'} it`;
+      if (!request.path.startsWith('/repos')) return `check ${urlVariableNames}, because the request went to ${apiUrl}`;
+      if (!login.isAvailable) return 'check the name, or set GITHUB_TOKEN if the repository is private';
+      const advice = `check the name, and that the ${credential} has ${isWrite(request) ? 'write' : 'read'} access`;
       // A 404 for the repository itself may come without the header.
       const isRepository = /^\/repos\/[^/]+\/[^/]+$/.test(request.path);
       return isRepository && login.type !== 'app'
-        ? `${advice}. If its organization uses single sign-on, ${ssoFixes[login.type]}`
+        ? `${advice}. If the organization uses single sign-on, ${ssoFixes[login.type]}`
         : advice;
     }
     if (!login.isAvailable) return 'set GITHUB_TOKEN';
-    const rights = isWrite(request) ? 'rights to write contents and pull requests' : 'right to read it';
-    return `give the ${credential} the ${rights}`;
+    const access = isWrite(request) ? 'write access to contents and pull requests' : 'read access';
+    return `give the ${credential} ${access}`;
   }
 
   #quotaOf({ path }: ApiRequest) {

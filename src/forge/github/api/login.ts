@@ -35,13 +35,18 @@ export class TokenLogin implements GitHubLogin {
   constructor(token: string, variable: string) {
     this.#token = token;
     this.#variableName = variable;
-    this.renewalHint = `set ${variable} to a valid one`;
+    this.renewalHint = `set ${variable} to a valid token`;
   }
 
   async token(): Promise<string> {
     if (/^[\w.-]+$/.test(this.#token)) return this.#token;
-    const problem = `${this.#variableName} contains characters that no token has`;
-    throw new ForgeError('unauthorized', problem, 'set it to the token alone, or to the path of a file with it', null);
+    const problem = `${this.#variableName} contains characters that are not valid in a token`;
+    throw new ForgeError(
+      'unauthorized',
+      problem,
+      'set the variable to only the token, or to the path of a file that contains the token',
+      null,
+    );
   }
 }
 

@@ -36,8 +36,8 @@ class GitHubQuota implements Quota {
     const problem =
       this.blockedUntil >= at
         ? "GitHub's rate limit is used up"
-        : 'the rest of the GitHub rate limit is reserved for you';
-    const fix = `watching continues at ${formatLocalTime(new Date(at).toISOString())}`;
+        : 'the mesh leaves the rest of GitHub’s rate limit for your own use';
+    const fix = `polling resumes at ${formatLocalTime(new Date(at).toISOString())}`;
     throw new ForgeError('rate-limited', problem, fix, null);
   }
 

@@ -28,7 +28,8 @@ const tokenTtlMs = 50 * 60_000;
 export class AppLogin implements GitHubLogin {
   readonly type = 'app';
   readonly isAvailable = true;
-  readonly renewalHint = 'check GITHUB_APP_ID, and that GITHUB_APP_PRIVATE_KEY_FILE names a key of that App';
+  readonly renewalHint =
+    'check GITHUB_APP_ID, and that GITHUB_APP_PRIVATE_KEY_FILE points to a private key of that App';
   readonly #settings: AppSettings;
   readonly #tokens = new Map<string, { readonly at: number; readonly token: Promise<string> }>();
   #key: string | null = null;
@@ -81,25 +82,26 @@ async function readPrivateKey(appId: string, file: string): Promise<string> {
     const [presentVariable, missingVariable] = appId === '' ? ['PRIVATE_KEY_FILE', 'ID'] : ['ID', 'PRIVATE_KEY_FILE'];
     throw configError(
       `GITHUB_APP_${presentVariable} is set, but GITHUB_APP_${missingVariable} is not`,
-      'set both, or neither',
+      'set both variables, or neither',
     );
   }
   if (!isAbsolute(file)) {
     // Do not quote the value: users sometimes put the key itself in this variable.
     throw configError(
       'GITHUB_APP_PRIVATE_KEY_FILE is not an absolute path',
-      'give the path of the downloaded .pem file',
+      'set it to the full path of the downloaded .pem file',
     );
   }
   const { text } = await readText(file, { maxBytes: maxKeyBytes }).catch((cause: Error) => {
-    const fix = 'check GITHUB_APP_PRIVATE_KEY_FILE, and that you may read the file';
+    const fix = 'check GITHUB_APP_PRIVATE_KEY_FILE, and that you have permission to read the file';
     throw configError(`cannot read the key of the GitHub App in ${file} (${cause.message})`, fix, cause);
   });
   secrets.register('the key of the GitHub App', text);
   try {
     return createPrivateKey(text).export({ type: 'pkcs8', format: 'pem' }).toString();
   } catch (cause) {
-    const fix = 'create a private key on the App’s page and give the downloaded .pem file';
+    const fix =
+      'create a private key on the App’s settings page, and set GITHUB_APP_PRIVATE_KEY_FILE to the downloaded .pem file';
     throw configError(`${file} contains no private key`, fix, cause);
   }
 }

@@ -32,7 +32,10 @@ describe('a read request', () => {
     await using setup = await Setup.start();
     for (let i = 0; i < 9; i += 1) setup.github.plan('repos/get', { type: 'answer', status: 500 });
     const reading = setup.api().repository(name).host.fetchInfo();
-    await expect(reading).rejects.toMatchObject({ code: 'network', message: 'GitHub failed (500): try again later' });
+    await expect(reading).rejects.toMatchObject({
+      code: 'network',
+      message: 'GitHub returned an error (500): try again later',
+    });
     expect(count(setup, 'repos/get')).toBe(3);
   });
 
@@ -211,7 +214,7 @@ describe('the GitHub settings', () => {
     const { login, fetch: _, ...urls } = gitHubSettings(env);
     expect(urls).toEqual({ apiUrl: 'https://ghe.test/api/v3', serverUrl: 'https://ghe.test' });
     expect(await login.token(null)).toBe('t');
-    expect(login.renewalHint).toBe('set GH_TOKEN to a valid one');
+    expect(login.renewalHint).toBe('set GH_TOKEN to a valid token');
   });
 });
 
@@ -246,7 +249,8 @@ describe('the forge of a repository', () => {
 
 test('a private repository without a token is reported as not found, with a hint to set GITHUB_TOKEN', async () => {
   await using setup = await Setup.start({ isPrivate: true });
-  const message = 'GitHub shows no Acme/Widgets (404): check its name, or set GITHUB_TOKEN if it is private';
+  const message =
+    'GitHub cannot find Acme/Widgets (404): check the name, or set GITHUB_TOKEN if the repository is private';
   await expect(openForge(setup.env(null)).repository(name).host.fetchInfo()).rejects.toMatchObject({
     code: 'not-found',
     message,
@@ -258,7 +262,7 @@ describe('checking the token', () => {
     await using setup = await Setup.start();
     setup.github.plan('users/get-authenticated', { type: 'answer', status: 404 });
     const error = {
-      message: `GitHub shows no /user (404): check GITHUB_SERVER_URL or GITHUB_API_URL: the API at ${setup.github.apiUrl} is asked`,
+      message: `GitHub cannot find /user (404): check GITHUB_SERVER_URL or GITHUB_API_URL, because the request went to ${setup.github.apiUrl}`,
     };
     expect(await checkToken(setup.env('reader-token'))).toMatchObject({ type: 'refused', error });
   });

@@ -56,6 +56,6 @@ describe('the missing rights of a login are found without writing anything', () 
     expect(await textFor(setup, env)).toBe(
       'acme/widgets: the token cannot open pull requests (it needs pull_requests: write), label and comment on issues (it needs issues: write), read checks (it needs actions: read), read checks of other services (it needs checks: read)',
     );
-    await expect(setup.forgeOf(env).assertCanPublish()).rejects.toThrow('give it pull_requests: write');
+    await expect(setup.forgeOf(env).assertCanPublish()).rejects.toThrow('grant pull_requests: write');
   });
 });

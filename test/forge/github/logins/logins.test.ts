@@ -41,7 +41,8 @@ async function start(
 test.each(['"a-token"', 'ghp_…'])('a token that cannot be one is named: %s', async (value) => {
   const error = {
     code: 'unauthorized',
-    message: /^GITHUB_TOKEN contains .*: set it to the token alone, or to the path of a file with it$/,
+    message:
+      /^GITHUB_TOKEN contains .*: set the variable to only the token, or to the path of a file that contains the token$/,
   };
   expect(await checkToken({ GITHUB_TOKEN: value })).toMatchObject({ type: 'refused', error });
 });
@@ -109,22 +110,25 @@ describe('a GitHub App', () => {
   });
 
   test.each([
-    [{ GITHUB_APP_ID: '1' }, 'GITHUB_APP_ID is set, but GITHUB_APP_PRIVATE_KEY_FILE is not: set both, or neither'],
+    [
+      { GITHUB_APP_ID: '1' },
+      'GITHUB_APP_ID is set, but GITHUB_APP_PRIVATE_KEY_FILE is not: set both variables, or neither',
+    ],
     [
       { GITHUB_APP_PRIVATE_KEY_FILE: '/k' },
-      'GITHUB_APP_PRIVATE_KEY_FILE is set, but GITHUB_APP_ID is not: set both, or neither',
+      'GITHUB_APP_PRIVATE_KEY_FILE is set, but GITHUB_APP_ID is not: set both variables, or neither',
     ],
     [
       { GITHUB_APP_ID: '1', GITHUB_APP_PRIVATE_KEY_FILE: 'app.pem' },
-      'GITHUB_APP_PRIVATE_KEY_FILE is not an absolute path: give the path of the downloaded .pem file',
+      'GITHUB_APP_PRIVATE_KEY_FILE is not an absolute path: set it to the full path of the downloaded .pem file',
     ],
     [
       { GITHUB_APP_ID: '1', GITHUB_APP_PRIVATE_KEY_FILE: '/nowhere/app.pem' },
-      'cannot read the key of the GitHub App in /nowhere/app.pem (ENOENT: no such file or directory): check GITHUB_APP_PRIVATE_KEY_FILE, and that you may read the file',
+      'cannot read the key of the GitHub App in /nowhere/app.pem (ENOENT: no such file or directory): check GITHUB_APP_PRIVATE_KEY_FILE, and that you have permission to read the file',
     ],
     [
       { GITHUB_APP_ID: '1', GITHUB_APP_PRIVATE_KEY_FILE: '/dev/null' },
-      'cannot read the key of the GitHub App in /dev/null (not a regular file): check GITHUB_APP_PRIVATE_KEY_FILE, and that you may read the file',
+      'cannot read the key of the GitHub App in /dev/null (not a regular file): check GITHUB_APP_PRIVATE_KEY_FILE, and that you have permission to read the file',
     ],
   ])('that is configured wrongly is reported with the fix: %j', async (env, message) => {
     await expect(gitHubSettings(env).login.token(null)).rejects.toMatchObject({ code: 'unauthorized', message });

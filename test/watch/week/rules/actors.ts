@@ -8,7 +8,8 @@ import type { Consent } from '../people/consent.ts';
 const actorIn = (text: string): string | undefined => /waits for (you|CI|the mesh):/.exec(text)?.[1];
 
 /** A pull request that lacks nothing but a decision is ready. */
-const readyPattern = /: merge the pull request, or comment|which checks it again first$|needs a merge by hand$/;
+const readyPattern =
+  /: merge the pull request, or comment|to have (?:it|the pull request) tested (?:again )?and merged$|needs a merge by hand$/;
 
 export function listDisagreements(forge: MemoryForge, consent: Consent, pull: StoredPull, row: Work): string[] {
   const status = (row.pull && !row.pull.unknownSince && mergeWaitText(row.pull)) || '';
