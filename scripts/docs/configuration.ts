@@ -50,7 +50,7 @@ export const environmentVariables: Readonly<Record<string, string>> = {
 const exitCodes: Readonly<Record<keyof typeof ExitCodes, string>> = {
   done: 'Success. With `peer run` or `--follow`, this includes a draft pull request whose checks fail. In that case, `--json` prints `"verified": false`.',
   failed:
-    'The task failed or is waiting for your answer, or the command could not do what you asked. If a submission or a cancellation is pending, the peer keeps trying.',
+    'The task failed or is waiting for your answer, or the command could not do what you asked. If the mesh has not yet confirmed a submission or a cancellation, the peer keeps trying after the command has exited.',
   usage: 'Invalid arguments or configuration. Nothing was changed.',
   cancelled: 'The task that you followed was cancelled.',
   noPeer: 'No peer is running on this PC, or none was found.',
@@ -76,7 +76,7 @@ const stateFolder: Readonly<Record<Exclude<keyof Home, 'folder'>, string>> = {
     'The paths of your own clones, from which the peer reads the [commit author](../guides/commits.md#who-is-the-commit-author).',
   mirrors: 'Cached copies of repositories. You can delete them while no peer is running.',
   downloads:
-    'The [warm checkout](setup.md#the-warm-checkout) of each repository, and its working copies. You can delete this folder.',
+    'The [warm checkout](setup.md#the-warm-checkout) of each repository, and the copies of that checkout in which agents and tests run. You can delete this folder while no peer is running.',
   checks:
     '[Cached information](test-results.md#cached-information-about-checks) about the checks of each repository. You can delete this folder.',
   workspaces: 'The clones in which agents work. `kept-*` folders hold unpublished work.',
@@ -87,7 +87,7 @@ const stateFolder: Readonly<Record<Exclude<keyof Home, 'folder'>, string>> = {
   undeletable:
     'Files that the peer could not delete, such as those of a container that ran as root. Delete this folder with `sudo`.',
   storeLoss:
-    'A record that the database in `store` was lost. The peer warns you until the same repositories are watched again. Delete this file to dismiss the warning.',
+    'A record that the database in `store` was lost. The peer warns you about the loss until you watch the same repositories again. Delete this file to dismiss the warning.',
   watchedNames: internal,
   updateTime: internal,
   pauseMarker: internal,
@@ -130,8 +130,9 @@ ${table(['Setting and flag', 'Value', 'Meaning'], settingRows.map(describeSettin
 
 ## Environment variables
 
-Set these variables in the terminal where you run \`peer start\`. Other commands use the values of the running peer. Instead
-of a token or a key, you can give the absolute path of a file that contains it, such as \`/run/secrets/token\`.
+Set these variables in the terminal where you run \`peer start\`. Other commands use the values that the running peer
+was started with. Instead of a token or a key, you can give the absolute path of a file that contains it, such as
+\`/run/secrets/token\`.
 
 ${table(
   ['Variable', 'Meaning'],
@@ -151,7 +152,7 @@ The peer keeps all its data in \`~/.issue-mesh\`. To use a different folder, set
 
 ${table(['File or folder', 'Content'], stateRows())}
 
-Before you restore this folder from a backup or delete its store, read
+Before you restore this folder from a backup or delete \`store\`, read
 [Troubleshooting](../guides/troubleshooting.md#the-peer-crashes-or-its-disk-has-a-problem).
 `;
 }

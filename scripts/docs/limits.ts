@@ -92,7 +92,7 @@ limit only if its row names a setting.
 | Time for which the peer remembers that the base commit has passed its tests | [${duration(maxPassAgeMs)}](test-results.md#cached-information-about-checks) | |
 | Processes and threads | [4,096, or 512 per core](sandbox.md#memory-process-and-disk-limits) if that is more | \`agentLimits\` |
 | Free memory below which the peer stops the largest program | [${size(minFreeMemoryBytes)}](sandbox.md#memory-process-and-disk-limits), or less on a small PC | \`agentLimits\` |
-| Free disk space below which the peer stops an attempt | [${size(minFreeBytesToRun)}](sandbox.md#memory-process-and-disk-limits) | \`agentLimits\` |
+| Free disk space below which the peer stops a running attempt | [${size(minFreeBytesToRun)}](sandbox.md#memory-process-and-disk-limits) | \`agentLimits\` |
 | Free disk space needed to start an attempt | [${size(minFreeBytesToStart)}](sandbox.md#memory-process-and-disk-limits), or more for a large repository | |
 
 ## Sizes
@@ -117,7 +117,7 @@ limit only if its row names a setting.
 
 | Data | Retention |
 | --- | --- |
-| A failed task or a question under "Needs you" | [${duration(attentionPeriodMs)}](../guides/monitoring.md#see-all-work) |
+| A failed task or a question in the list "Needs you" of \`peer status\` | [${duration(attentionPeriodMs)}](../guides/monitoring.md#see-all-work) |
 | Cached information about checks | [${duration(maxCheckCacheAgeMs)}](test-results.md#cached-information-about-checks) |
 | An agent's saved work and conversation | ${duration(defaultTiming.savedWorkRetentionMs)} |
 | Agent logs | ${duration(logRetentionMs)}, and at most ${size(maxTotalLogBytes)} |
