@@ -96,6 +96,8 @@ export interface FakeToken {
   readonly rights: 'read' | 'write';
   /** A fine-grained token may do less with contents than its owner. */
   readonly contents?: 'read';
+  /** The operations that a fine-grained token has no permission for, such as `pulls/create`. */
+  readonly forbidden?: readonly string[];
   /** Whether it may read the settings that only administrators see. */
   readonly administration?: 'read';
 }

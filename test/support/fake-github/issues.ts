@@ -27,6 +27,7 @@ export const issueWrites: Readonly<Record<string, Operation>> = {
 
 function createIssue({ repository, body: fields, token, shapes }: RepositoryCall): Answer {
   const texts = { title: String(fields.title), body: String(fields.body ?? '') };
+  if (texts.title.trim() === '') return invalid({ resource: 'Issue', field: 'title', code: 'missing_field' });
   for (const field of ['title', 'body'] as const)
     if (texts[field].length > maxLengths[field]) return invalid({ resource: 'Issue', field, code: 'invalid' });
   const number = repository.nextNumber();

@@ -281,7 +281,7 @@ function addLabels(call: RepositoryCall): Answer {
   const labels = Array.isArray(body.labels) ? body.labels.map(String) : [];
   const pull = repository.pulls.find(({ number }) => number === Number(params.issue_number));
   if (pull !== undefined) {
-    pull.labels.push(...labels.filter((label) => !pull.labels.includes(label)));
+    for (const label of labels) repository.changeLabel('labeled', pull.number, label, token?.login ?? '');
     return ok(pull.labels.map((label) => shapes.label(label)));
   }
   return withIssue(call, (issue) => {

@@ -97,6 +97,12 @@ export const reviewing: Readonly<Record<string, Operation>> = {
       }),
     );
   },
+  'actions/list-jobs-for-workflow-run': (call) => {
+    const jobs = allChecks(call).filter(({ run = 1, log }) => log !== null && run === Number(call.params.run_id));
+    return countedPage(call, 'jobs', jobs, (job) =>
+      fill(call.shapes.description, 'job', runFields(job, 'f'.repeat(40))),
+    );
+  },
   'actions/re-run-workflow-failed-jobs': ({ repository, params }) =>
     repository.discussion.repeat(Number(params.run_id))
       ? created({})

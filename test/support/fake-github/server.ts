@@ -284,7 +284,7 @@ export class FakeGitHub extends People implements AsyncDisposable {
     if (repository === undefined || (repository.isPrivate && token === null)) return refusal(404, 'Not Found');
     if (perform === undefined) return refusal(500, `the fake does not do ${operation}`);
     if (Writes.has(operation) && token === null) return refusal(401, 'Requires authentication');
-    if (Writes.has(operation) && token?.rights !== 'write') {
+    if ((Writes.has(operation) && token?.rights !== 'write') || token?.forbidden?.includes(operation)) {
       return refusal(403, 'Resource not accessible by personal access token');
     }
     repository.followBranches();

@@ -32,7 +32,12 @@ export class FakeRunner {
 
   /** Waits for the next job. */
   take(): Promise<Job> {
-    return waitFor('a job', async () => (await this.#call<{ task?: Job }>('FetchTask', { tasksVersion: 0 })).task);
+    return waitFor('a job', () => this.poll());
+  }
+
+  /** Takes the next job, if there is one. */
+  async poll(): Promise<Job | undefined> {
+    return (await this.#call<{ task?: Job }>('FetchTask', { tasksVersion: 0 })).task;
   }
 
   /** Ends a job with one step, which has printed these lines. */
