@@ -92,6 +92,8 @@ const longest = [
   'e2e/versions/released-orders',
   'e2e/versions/released-commands',
   'e2e/forge/gitea',
+  'e2e/live/gitea',
+  'e2e/live/github-obstacles',
   'e2e/forge/ten-merges',
   'e2e/forge/ten-updates',
   'e2e/versions/package',

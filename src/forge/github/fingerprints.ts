@@ -8,6 +8,9 @@ import { fingerprintsQuery } from './queries.ts';
 const pullsPerQuery = 50;
 const maxAgeMs = 5 * 60_000;
 
+/** The first page of this list changes with every review, comment and push. */
+export const pullListQuery = { state: 'all', sort: 'updated', direction: 'desc', per_page: 10 } as const;
+
 type Overview = ReadonlyMap<number, PullFingerprint>;
 
 /**
@@ -45,9 +48,9 @@ export class Fingerprints {
   }
 
   async #hasListChanged(): Promise<boolean> {
-    const query = { state: 'all', sort: 'updated', direction: 'desc', per_page: 10 };
     const before = this.#listVersion;
-    this.#listVersion = (await nullIfRefused(this.#client.read('/pulls', { query })))?.headers.get('etag') ?? null;
+    this.#listVersion =
+      (await nullIfRefused(this.#client.read('/pulls', { query: pullListQuery })))?.headers.get('etag') ?? null;
     return this.#listVersion === null || this.#listVersion !== before;
   }
 
