@@ -57,8 +57,8 @@ limit only if its row names a setting.
 | Failed attempts before a task fails | [${AttemptLimits.maxFailures}](agents.md#failed-attempts) | |
 | Time that an agent can work in one attempt | [${duration(defaultTaskTimeoutMs)}](../guides/issues.md#change-the-agents-timeout) | \`--timeout\` |
 | Time that an agent can run without printing anything | [${duration(defaultIdleTimeoutMs)}](../guides/issues.md#change-the-agents-timeout) | |
-| Cost of an attempt | [$${defaultAttemptBudgetUsd}](../guides/costs.md#what-does-an-issue-cost) | \`--budget-usd\` or a daily budget |
-| Cost of a task | [$${defaultTaskBudgetUsd}](../guides/costs.md#what-does-an-issue-cost) | \`--budget-usd\` or a daily budget |
+| Cost of an attempt with an API key | [$${defaultAttemptBudgetUsd}](../guides/costs.md#what-does-an-issue-cost) | \`--budget-usd\`, \`dailyBudgetUsd\` |
+| Cost of a task with an API key | [$${defaultTaskBudgetUsd}](../guides/costs.md#what-does-an-issue-cost) | \`--budget-usd\`, \`dailyBudgetUsd\` |
 | Cost per day | No limit | \`dailyBudgetUsd\`, \`meshDailyBudgetUsd\` |
 | Chances for an agent to fix failing checks, in each attempt | [${settings.maxFixes.default}](test-results.md#how-the-checks-run) | \`maxFixes\` |
 | Time for a review by a second agent | [${duration(reviewTimeoutMs)}](../guides/agents.md#have-a-second-agent-review-each-change) | |
@@ -72,7 +72,7 @@ limit only if its row names a setting.
 
 | Limit | Value |
 | --- | --- |
-| Time for which the mesh follows a pull request, unless you renew it with \`/peer\` | [${duration(pullTrackingMs)}](comments-and-labels.md#how-long-the-mesh-follows-a-pull-request) |
+| Time for which the mesh follows a pull request | [${duration(pullTrackingMs)}](comments-and-labels.md#how-long-the-mesh-follows-a-pull-request) |
 | Follow-ups on one pull request | [${maxFollowUps}](../guides/costs.md#what-does-an-issue-cost), one at a time |
 | Repairs of CI in a row, before the mesh waits for a commit from you | [${maxCheckFixes}](../guides/pull-requests.md#when-ci-fails) |
 | Replies from the mesh in one review thread | ${maxRepliesPerThread} |

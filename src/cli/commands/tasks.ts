@@ -51,7 +51,10 @@ export function addTaskCommand(program: Command, context: Context): void {
     .argument('<id>', taskArgumentHelp, parseTaskReference)
     .option(...repoOption)
     .hook('preAction', applyRepoOption(context))
-    .option('--verbose', 'also show its key, its bids, its checkpoints, and the PCs that store it')
+    .option(
+      '--verbose',
+      'also show all checks, the saved checkpoints, how a PC was chosen, and which PCs store the task',
+    )
     .option('--json', 'as JSON')
     .addHelpText('after', '\nExamples:\n  peer task 7\n  peer task acme/shop#7\n  peer task 3f9a --json')
     .action(async (id: string, { json, verbose = false }: { json?: boolean; verbose?: boolean }) => {

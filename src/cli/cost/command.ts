@@ -23,7 +23,7 @@ export function addCostCommand(program: Command, context: Context): void {
 Days are in UTC, as on most bills. Each PC keeps the costs of one year.
 
 Examples:
-  peer cost                               # this week
+  peer cost                               # the last seven days
   peer cost --month                       # this month, as on a bill
   peer cost --days 30 --json | jq '[.costs[].costUsd] | add'`,
     )

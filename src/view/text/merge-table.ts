@@ -336,7 +336,7 @@ export const mergeTable: MergeTable = {
     ...blocker,
     wire: 'stopped',
     label: 'Stopped',
-    text: 'comment `/peer` to resume the stopped work',
+    text: 'comment `/peer` to resume the stopped work, or `/peer merge` to merge without an agent',
     // A stop has its own record.
     comment: 'never',
     inRow: 'first',
@@ -347,7 +347,7 @@ export const mergeTable: MergeTable = {
     ...needsWork,
     wire: 'draft',
     label: 'Draft',
-    text: 'fix the draft, or mark it as ready for review',
+    text: 'the pull request is a draft, so fix the cause or mark it as ready for review',
   },
   conflict: {
     ...repairable,

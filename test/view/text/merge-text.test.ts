@@ -24,8 +24,12 @@ const headingOf = (task: TaskJson, ...others: TaskJson[]) =>
 const first = step('Fix it', 1, checked({}));
 
 test.each<[Partial<PullJson>, string, string]>([
-  [{ stopped: true }, 'stopped', 'waits for you: comment `/peer` to resume the stopped work'],
-  [{ merge: 'draft' }, 'draft', 'the draft'],
+  [
+    { stopped: true },
+    'stopped',
+    'waits for you: comment `/peer` to resume the stopped work, or `/peer merge` to merge without an agent',
+  ],
+  [{ merge: 'draft' }, 'draft', 'the pull request is a draft'],
   [{ review: 'changes-requested' }, 'changes requested', 'changes requested'],
   [
     { merge: 'update', review: 'approved', checks: 'passed' },
