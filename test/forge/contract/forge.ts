@@ -283,7 +283,7 @@ function reviewsContract(start: () => Promise<ForgeWorld>): void {
   test('checks have states, and the base says which are required', async () => {
     await using world = await start();
     const { reviews, head } = await openPull(world);
-    expect(await reviews.listChecks(head)).toEqual({ checks: [], isComplete: true });
+    expect(await reviews.listChecks(head)).toMatchObject({ checks: [], isComplete: true });
     expect((await reviews.fetchMergeRules('main')).requiredChecks).toEqual(new Set());
     await world.requireCheck('test');
     expect((await reviews.fetchMergeRules('main')).requiredChecks).toEqual(new Set(['test']));

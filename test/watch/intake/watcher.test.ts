@@ -45,7 +45,8 @@ describe('after the mesh has written a comment', () => {
     await world.clock.pass(5_000);
     expect(world.started).toEqual({ '#1': 1 });
     world.end('github:acme/widgets#1');
-    expect(await requestsIn(9 * minute - 5_000)).toBe(2 * 107);
+    // The mesh's reaction changes the list of comments, and a changed list costs an access check of two requests.
+    expect(await requestsIn(9 * minute - 5_000)).toBe(2 * 107 + 2);
     expect(await requestsIn(hour)).toBe(2 * 120);
   });
 
