@@ -122,11 +122,11 @@ export function describeReason(explanation: Explanation, formatTime: TimeFormatt
 
 function describeFollowing({ isMergeOnly, merge }: Extract<Reason, { type: 'followed' }>): ReasonText {
   const why = isMergeOnly
-    ? 'Someone commented `/peer merge`. No agent works on the pull request.'
+    ? 'The merge is approved, by `/peer merge` or by the merge label. No agent works on the pull request.'
     : 'The mesh is tracking the pull request. An agent fixes failed checks and merge conflicts.';
   const next = {
     requested:
-      'The mesh merges the pull request when its tests and CI pass. A newer comment or commit cancels the `/peer merge`. If you need to act, the mesh comments on the pull request.',
+      'The mesh merges the pull request when its tests and CI pass. A newer comment or a person’s commit cancels the approval. If you need to act, the mesh comments on the pull request.',
     possible: 'To merge the pull request, comment `/peer merge` on it.',
     'by-hand': 'The mesh does not merge this pull request. Merge it yourself.',
   };
