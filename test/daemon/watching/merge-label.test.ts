@@ -62,3 +62,15 @@ test('a pull request that has become empty is told only that, whatever its check
   expect([await mesh.reason(), mesh.submitted()]).toEqual(['no-changes', []]);
   expect(mesh.notices()).toEqual([expect.stringContaining('no longer contains any changes')]);
 });
+
+test('a review that the base branch requires gets a comment', async () => {
+  const parameters = {
+    required_approving_review_count: 1,
+    dismiss_stale_reviews_on_push: false,
+    require_code_owner_review: false,
+    require_last_push_approval: false,
+    required_review_thread_resolution: false,
+  };
+  await using mesh = await startWithLabel({ rules: [{ type: 'pull_request', parameters, only: 'main' }] });
+  expect([await mesh.reason(), mesh.notices()]).toEqual(['review-required', [expect.stringContaining('review')]]);
+});
