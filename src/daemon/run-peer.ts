@@ -11,7 +11,6 @@ import { HomeError } from '../peer/home/errors.ts';
 import { type Home, openHome } from '../peer/home/home.ts';
 import { createMeshCredentials, loadMesh } from '../peer/home/mesh.ts';
 import { saveName, saveNameAfterConflict } from '../peer/home/name.ts';
-import { loadUpdateTime } from '../peer/home/update-time.ts';
 import type { PeerService } from '../peer/service.ts';
 import { snapshotInstalledFiles } from '../sandbox/processes/install-snapshot.ts';
 import { recordSandboxState } from './checks/lost-sandbox.ts';
@@ -192,8 +191,7 @@ const saveNameOnRename = (home: Home, service: PeerService): (() => void) =>
 async function startForgeJobs(peer: RunningPeer): Promise<RunningWatcher> {
   const { context, home, service, offer, log, resources } = peer;
   await importLegacyEndedPulls(service, home.legacyPulls);
-  const updatedAt = await loadUpdateTime(home, service.view().watches().length > 0);
-  const watcher = startWatching(context, service, offer.catalogue, log, updatedAt);
+  const watcher = startWatching(context, service, offer.catalogue, log, peer.updatedAt);
   resources.defer(() => watcher.close());
   resources.defer(startProgressReporter(context, service, watcher.nextRequestAt));
   return watcher;

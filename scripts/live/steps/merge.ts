@@ -62,7 +62,7 @@ export const mergeOnCommand: Step<PullContext> = {
       if ((await forge.host.findEntryType(request.file, defaultBranch)) === null) return new Pending('no such file');
       return (await forge.tracker.fetchIssue(issue)).state === 'closed' || new Pending('the issue is open');
     });
-    const ci = isCiIgnored ? 'without CI' : 'after CI had passed';
+    const ci = isCiIgnored ? 'without CI' : 'with a passing CI run';
     return { seen: `merged #${pull} ${ci}, deleted its branch, and closed #${issue}` };
   },
 };

@@ -110,11 +110,12 @@ export function toChecks(checkRuns: readonly CheckRun[], workflowRuns: readonly 
 }
 
 function findExcusedSince(checks: readonly PullCheck[], workflowRuns: readonly WorkflowRun[]): WallMs | undefined {
-  const times = [
-    ...checks.filter(({ isAuxiliary, state }) => isAuxiliary && state !== 'passed').map(({ heardAt }) => heardAt),
-    ...listPassedOverRuns(workflowRuns).map(({ updated_at }) => updated_at),
-  ];
-  return times.length === 0 ? undefined : wallMs(Math.min(...times.map((time) => time ?? 0)));
+  const auxiliary = checks.filter(({ isAuxiliary, state }) => isAuxiliary && state !== 'passed');
+  // A job in the queue has no time of its own.
+  const timeOf = ({ heardAt, workflowId }: PullCheck) =>
+    heardAt ?? workflowRuns.find(({ workflow_id }) => workflow_id === workflowId)?.updated_at ?? [];
+  const times = [...auxiliary.flatMap(timeOf), ...listPassedOverRuns(workflowRuns).map(({ updated_at }) => updated_at)];
+  return times.length === 0 ? undefined : wallMs(Math.min(...times));
 }
 
 interface CheckList extends CommitChecks {

@@ -5,14 +5,18 @@ import { writeAtomically } from './files.ts';
 import type { Home } from './home.ts';
 
 /**
- * Returns the time of the update, or 0 if no older version can have polled from this state folder. The first call
- * decides: `hasWatches` then says whether an older version has left watches.
+ * Returns the time of the update, or 0 if no older version can have polled from this state folder. Call it at each start.
+ * Every version counts its starts in `incarnation`, but an older one does not write this file. A gap therefore shows
+ * that an older version has run, also after a rollback.
  */
-export async function loadUpdateTime({ updateTime: path }: Home, hasWatches: boolean): Promise<WallMs> {
-  const saved = Number.parseInt(await readFile(path, 'utf8').catch(() => ''), 10);
-  if (saved >= 0) return wallMs(saved);
-  const time = wallMs(hasWatches ? Date.now() : 0);
-  // If the disk is full, the next start saves a later time. That can only ask for one more approval.
-  await writeAtomically(path, `${time}\n`).catch(() => {});
+export async function recordStart(
+  { updateTime: path }: Pick<Home, 'updateTime'>,
+  { incarnation, hasWatches }: { readonly incarnation: number; readonly hasWatches: boolean },
+): Promise<WallMs> {
+  const [lastIncarnation, saved] = (await readFile(path, 'utf8').catch(() => '')).split(' ').map(Number);
+  const hasGap = lastIncarnation !== incarnation - 1;
+  const time = wallMs(hasGap && hasWatches ? Date.now() : saved || 0);
+  // If the disk is full, the next start sees a gap. That can only ask for one more approval.
+  await writeAtomically(path, `${incarnation} ${time}\n`).catch(() => {});
   return time;
 }

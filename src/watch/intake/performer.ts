@@ -8,6 +8,7 @@ import { endOfWaitNotice, toQueueNotice, toWaitNotice } from '../blocked/wait-no
 import { toAnswer, toStopRecord } from '../commands/answers.ts';
 import { type Command, keyOf } from '../commands/command.ts';
 import { formatStop } from '../commands/stop-text.ts';
+import type { ForbiddenCommand } from '../commands/timeline.ts';
 import { formatAnswer, formatRefusalReason } from './answer-text.ts';
 import type { Action, Answer, StartRequest } from './decide/facts.ts';
 import type { SubmitOutcome } from './mesh.ts';
@@ -93,7 +94,7 @@ export class Performer {
         await this.#react(action.command, null);
         break;
       case 'ignore':
-        await this.#react(action.command, action.command.refusal, action.command.isSilent);
+        if (!(await this.#refuse(action.command))) return false;
         break;
     }
     this.#remember(idOf(action));
@@ -130,27 +131,36 @@ export class Performer {
     await nullIfRefused(this.#comments.ensure(issue, comment, this.#sources.histories.get(issue).comments));
   }
 
-  /** Tells the command's author and the owner of the mesh, once. If `isSilent`, only the owner hears of it. */
-  async #react(command: Command, refusal: string | null, isSilent = false): Promise<void> {
-    const { issue, source, comment } = command;
-    const id = `react ${nameOf(command)} ${refusal}`;
-    if (this.#performed.has(id)) return;
-    if (!isSilent && (source === 'label' || source === 'comment')) {
-      const { tracker } = this.#sources.forge;
-      // The reaction is the only record of a stranger's refusal, so the next poll repeats a request that has failed.
-      if (refusal === null) await nullIfFailed(tracker.react(issue, comment, 'eyes'));
-      else await nullIfRefused(tracker.react(issue, comment, 'confused'));
-    }
-    this.#remember(id);
-    this.#tellOwner(command, refusal);
+  /** Tells the command's author and the owner of the mesh, once. */
+  async #react(command: Command, refusal: string | null): Promise<void> {
+    if (this.#tellOwner(command, refusal))
+      await nullIfFailed(this.#addReaction(command, refusal === null ? 'eyes' : 'confused'));
   }
 
-  #tellOwner(command: Command, refusal: string | null): void {
+  /** The reaction is the only record of a stranger's refusal. Returns false if the next poll must try again. */
+  async #refuse(command: ForbiddenCommand): Promise<boolean> {
+    this.#tellOwner(command, command.refusal);
+    if (command.isSilent) return true;
+    const reaction = nullIfRefused(this.#addReaction(command, 'confused')).then(() => true);
+    return (await nullIfFailed(reaction)) ?? false;
+  }
+
+  async #addReaction({ issue, source, comment }: Command, content: 'eyes' | 'confused'): Promise<void> {
+    if (source === 'label' || source === 'comment') await this.#sources.forge.tracker.react(issue, comment, content);
+  }
+
+  /** Returns false if the owner has been told before. */
+  #tellOwner(command: Command, refusal: string | null): boolean {
     const { issue, source, by, at } = command;
+    const id = `react ${nameOf(command)} ${refusal}`;
+    if (this.#performed.has(id)) return false;
+    this.#remember(id);
     this.#onTrigger(this.#sources.watch(), command, refusal);
-    if (refusal === null || (source !== 'label' && source !== 'comment')) return;
-    const rejected = { issue, event: source, by: by?.login ?? null, at, reason: refusal };
-    this.refusals = [rejected, ...this.refusals].sort((a, b) => b.at - a.at).slice(0, maxRefusals);
+    if (refusal !== null && (source === 'label' || source === 'comment')) {
+      const rejected = { issue, event: source, by: by?.login ?? null, at, reason: refusal };
+      this.refusals = [rejected, ...this.refusals].sort((a, b) => b.at - a.at).slice(0, maxRefusals);
+    }
+    return true;
   }
 
   #remember(id: string | null): void {

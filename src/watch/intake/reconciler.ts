@@ -244,7 +244,7 @@ export class Reconciler {
     for (const action of decision.actions.filter(isNew))
       isSettled = (await this.#performer.perform(number, isPull, action)) && isSettled;
     const hasWork = reason.type === 'working' || reason.type === 'has-pull' || this.#adoptedAt.has(number);
-    if (timeline.commands.length === 0 && !hasWork) return void this.#looks.delete(number);
+    if (isSettled && timeline.commands.length === 0 && !hasWork) return void this.#looks.delete(number);
     this.#looks.set(number, { version: isSettled ? version : null, reason, ...waitsSince });
   }
 

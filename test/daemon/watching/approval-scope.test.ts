@@ -23,6 +23,12 @@ const endRun = (
 const awaitApprovalOfReviewRun = (mesh: Mesh): void => endRun(mesh, 'pull_request_review', 'action_required');
 const cancelNewerTwin = (mesh: Mesh): void => endRun(mesh, 'pull_request', 'cancelled');
 
+function skipNewerReviewRun(mesh: Mesh): void {
+  awaitApprovalOfReviewRun(mesh);
+  const run = { id: 10, event: 'pull_request_review', status: 'completed', conclusion: 'skipped' } as const;
+  mesh.github.discussion().workflowRun(mesh.head(), run);
+}
+
 function closeAndReopen({ github, number }: Mesh): void {
   github.closePull(number);
   github.reopenPull(number);
@@ -122,6 +128,7 @@ describe('what was refused stays refused', () => {
 
   describe.each([
     ['a review’s run that waits for approval', awaitApprovalOfReviewRun],
+    ['such a run, and a newer one that was skipped', skipNewerReviewRun],
     ['a cancelled run whose older twin has passed', cancelNewerTwin],
   ])('`--auto-merge` with %s', (_, addRun) => {
     test('if the only PC was updated since', async () => {
@@ -157,6 +164,15 @@ describe('what was refused stays refused', () => {
     const pollElsewhere = mesh.start('beta');
     for (const _ of [1, 2]) await pollElsewhere();
     expect(mesh.pull().state).toBe('open');
+  });
+
+  test('and a reaction that keeps failing delays no other merge', async () => {
+    await using mesh = await start();
+    for (const _ of [1, 2, 3, 4, 5, 6])
+      mesh.github.plan('reactions/create-for-issue-comment', { type: 'answer', status: 502 });
+    await mesh.say('/peer', 'eve', 7);
+    await mesh.say('/peer merge');
+    expect(await mesh.reason()).toBe('merged');
   });
 
   test('an approval that a comment has cancelled, once that comment is deleted', async () => {

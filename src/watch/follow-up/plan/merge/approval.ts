@@ -160,6 +160,8 @@ function wasHeldInSilence(
   { trackedPull: { lastStatus }, pull, updatedAt = 0 }: PlanInput,
   approval: Approval,
 ): boolean {
+  // They knew no merge label.
+  if (approval.type === 'label') return false;
   const polledUntil = Math.max(updatedAt, lastStatus?.merge && lastStatus.reason === undefined ? lastStatus.at : 0);
   return approval.at < polledUntil && (pull.excusedSince ?? Infinity) <= polledUntil;
 }
