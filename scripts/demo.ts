@@ -40,6 +40,7 @@ async function show(demo: DemoMesh): Promise<void> {
   }
 
   await mesh.makeWhole();
+  say('\nThe killed peer has been started again.');
   const parts = await solveInParts(demo, say);
 
   say('\n── Pull requests ──');

@@ -51,6 +51,6 @@ export async function explainReference(
   const repository = owner && name ? `${owner}/${name}` : null;
   const fix = `run \`peer watch --repo ${repository ?? 'OWNER/NAME'}\``;
   return {
-    note: `the mesh does not watch ${repository ?? 'that repository'}, so labels and comments there start nothing: ${fix}`,
+    note: `the mesh does not watch ${repository ?? 'a repository for this folder'}, so labels and comments there start nothing: ${fix}`,
   };
 }

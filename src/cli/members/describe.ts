@@ -19,7 +19,11 @@ export function describeMembers({ mesh, isOpen, members }: MembersJson, columns:
     formatMembershipChange(member),
   ]);
   const openMeshNotice = isOpen
-    ? ['', 'Anyone with the mesh key can join, until you remove a PC or run `peer remove --codes`.']
+    ? [
+        '',
+        'A copy of the state folder, or a code from `peer invite --with-key`, lets anyone join.',
+        'If one has leaked, run `peer remove --codes`.',
+      ]
     : [];
   return [
     `the mesh ${sanitizeName(mesh)}`,
