@@ -1,7 +1,7 @@
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { packCheck } from '../../../src/protocol/checks.ts';
 import { git } from '../../support/git/repository.ts';
-import { startWithOthersPull, startWithPull, updateBranch } from './open-pull.ts';
+import { branch, startWithOthersPull, startWithPull, updateBranch } from './open-pull.ts';
 
 type Mesh = Awaited<ReturnType<typeof startWithOthersPull>>;
 
@@ -29,6 +29,13 @@ function commitChecksFile({ bare }: Mesh, branch: string): void {
   const commit = git(bare, 'commit-tree', git(bare, 'write-tree'), '-p', branch, '-m', 'Change the checks');
   git(bare, 'update-ref', `refs/heads/${branch}`, commit);
 }
+
+test('`--auto-merge` leaves a change of the checks to a person, also on the mesh’s own pull request', async () => {
+  await using mesh = await startWithPull();
+  commitChecksFile(mesh, branch);
+  mesh.passCi();
+  expect(await mesh.reason()).toBe('edits-checks-file');
+});
 
 describe('`/peer merge` on somebody else’s pull request', () => {
   test('tests and merges it at any age, and leaves its description and a person’s branch alone', async () => {

@@ -177,7 +177,7 @@ export class PullWorld {
   #answer({ topic, checks = [] }: PullQuery): PullQueryResults[keyof PullQueryResults] {
     if (topic === 'rules') return { demand: 'checks', wait: this.pull.checks[0]?.state === 'passed' ? null : 'ci' };
     if (topic === 'lastReset' || topic === 'endedBasePull') return null;
-    if (topic === 'isHeadLongLived') return false;
+    if (topic === 'isHeadLongLived' || topic === 'editsChecksFile') return false;
     if (topic === 'conversations')
       return { resolvedThreadIds: new Set(this.resolved), openCount: 0, isResolutionRequired: false };
     return topic === 'failures' ? checks.map((check) => ({ ...check, step: null, log: 'no', annotations: [] })) : [];

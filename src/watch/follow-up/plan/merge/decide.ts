@@ -115,9 +115,9 @@ function explainConflict(input: PlanInput): Finding {
   return typeof isLeft === 'boolean' ? { type: isLeft ? 'bot-rebases' : 'conflict' } : isLeft;
 }
 
-/** A pull request could otherwise choose its own checks. The mesh's agents cannot publish a change to that file. */
+/** A pull request could otherwise choose its own checks. With `--allow-workflows`, an agent can change that file too. */
 function findChecksFileEdit(input: PlanInput, approval: ApprovalState): Finding {
-  if (input.trackedPull.task !== null || approval.type !== 'given') return null;
+  if (approval.type !== 'given') return null;
   return (
     queryIfStale(input, 'editsChecksFile', `${input.pull.head} ${input.pull.base}`, Infinity) ??
     (input.cache.queryResults.editsChecksFile?.value ? { type: 'edits-checks-file' } : null)
