@@ -59,7 +59,7 @@ describe('completion', () => {
     ['cancel 8', []],
     ['cancel 71 7', ['7', '71']],
     ['retry ', ['8']],
-    ['task 7 ', ['--verbose', '--json', '--help']],
+    ['task 7 ', ['--repo', '--verbose', '--json', '--help']],
     ['nonsense ', []],
     ['submit -- --p', []],
   ])('offers what fits after: peer %s', async (line, candidates) => {

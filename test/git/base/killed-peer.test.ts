@@ -32,7 +32,8 @@ const files = {
 
 /** `at` matches the rename or copy before which the peer dies. `isSaved` is set if the base has the new install by then. */
 const steps = [
-  { step: 'while it resets a view', at: '^copy .*/view-1/clone/node_modules/to-pipe' },
+  // The last task may have reset the agent's view before it exited. The checks' view must get the new install in any case.
+  { step: 'while it resets a view', at: '^copy .*/view-2/clone/node_modules/to-pipe', isSaved: true },
   { step: 'while it takes a view', at: '^rename .*/view-1/home ' },
   { step: 'while it checks out', at: '^rename .*/view/new/.git ' },
   { step: 'during the setup' },
