@@ -4,7 +4,8 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { showInPager } from '../../../src/cli/work/pager.ts';
 import { git as runGit } from '../../../src/git/git.ts';
 import { inspectPrograms } from '../../../src/git/local/programs.ts';
-import type { CommitId } from '../../../src/protocol/values/ids.ts';
+import { CheckpointError } from '../../../src/peer/checkpoints/folder.ts';
+import { blobIdSchema, type CommitId } from '../../../src/protocol/values/ids.ts';
 import { endedAs } from '../../peer/control/fake-service.ts';
 import { git } from '../../support/git/repository.ts';
 import { commit, Desk, write } from './desk.ts';
@@ -338,4 +339,23 @@ it.each(['diff', 'checkout'])('`peer %s` names the PC to switch on', async (comm
   expect((await desk.peer(laptop, [command, id])).stderr).toMatch(
     /no PC that is on has the saved work .*: start the peer on beta/,
   );
+});
+
+it('`peer diff` takes the next checkpoint if the agent has just replaced the one that this PC knows', async () => {
+  const id = await saved();
+  const { service } = desk;
+  const current = service.tasks()[0] ?? expect.unreachable();
+  const checkpoint = current.state.checkpoint ?? expect.unreachable();
+  const replaced = { ...checkpoint, blob: blobIdSchema.parse('0'.repeat(64)) };
+  service.change({ ...current, state: { ...current.state, checkpoint: replaced } });
+  const { checkpoints } = service;
+  service.checkpoints = {
+    ...checkpoints,
+    fetch: async (task, blob, ...rest) => {
+      if (blob !== replaced.blob) return checkpoints.fetch(task, blob, ...rest);
+      setImmediate(() => service.change(current));
+      throw new CheckpointError('nowhere', 'nobody has it');
+    },
+  };
+  expect((await desk.peer(laptop, ['diff', id])).stdout).toContain('+new');
 });

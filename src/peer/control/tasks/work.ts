@@ -28,13 +28,11 @@ import { bindLocalPathToThisPc, submitReplyJson, waitForTask } from './submissio
 const takeOverTimeoutMs = 45_000;
 const takeOverRetryMs = 1_000;
 const fetchTimeoutMs = 10 * 60_000;
+/** How long the news of a newer checkpoint may take to reach this PC. */
+const newerCheckpointTimeoutMs = 3_000;
 
 export const workHandlers = (service: PeerService): Handlers => ({
-  work: async ({ id }) => {
-    const lineage = requireLineage(service, id);
-    const { repository } = lineage.newest.task.body;
-    return { repository, work: await loadWork(service, lineage), lineage: lineageJson(lineage) } satisfies WorkJson;
-  },
+  work: ({ id }) => loadNewestWork(service, id),
   lineage: ({ id }) => lineageJson(requireLineage(service, id)),
   take: async ({ id, body }) => ({ type: await takeOver(service, requireTaskView(service, id).task.id, body) }),
   handoverSupport: () => ({}),
@@ -68,6 +66,20 @@ function lineageJson({ tasks, newest, openBranch }: Lineage): LineageJson {
     continues: openBranch,
     handover: handovers.at(-1) ?? null,
   };
+}
+
+/** A running agent's newer checkpoints replace the older ones, perhaps before this PC has heard of them. */
+async function loadNewestWork(service: PeerService, id: string, retries = 2): Promise<WorkJson> {
+  const lineage = requireLineage(service, id);
+  const { task, state } = lineage.newest;
+  try {
+    return { repository: task.body.repository, work: await loadWork(service, lineage), lineage: lineageJson(lineage) };
+  } catch (error) {
+    if (!(error instanceof ControlError) || isTerminal(state) || retries === 0) throw error;
+    const isReplaced = () => (service.view().task(task.id)?.state ?? state).checkpoint?.blob !== state.checkpoint?.blob;
+    if (!(await waitUntil(service, isReplaced, newerCheckpointTimeoutMs))) throw error;
+    return loadNewestWork(service, id, retries - 1);
+  }
 }
 
 /** Returns the newest work that any of the tasks has saved or published. */
