@@ -161,7 +161,7 @@ case "$(cat)" in
 esac`;
 
 it.skipIf(whyNoCache !== null)(
-  whyNoCache ?? "the fourth release's waiting plan, schedule, sign-in and base all go on after an update",
+  whyNoCache ?? "the fourth release's waiting plan, schedule and sign-in go on after an update",
   async () => {
     const page = `http://127.0.0.1:${await freePort()}`;
     const start = { name: 'alpha', args: ['--http', new URL(page).host], program: releasedProgram('fourth') };
@@ -198,7 +198,9 @@ it.skipIf(whyNoCache !== null)(
     expect(approval.ok, JSON.stringify(reply)).toBe(true);
     const { result } = await alpha.done(reply.task);
     const [stamp, earlierStamp] = [result, scheduled.result].map((one) => scene.fileAt(one?.commit ?? '', 'stamp.txt'));
-    expect(stamp).toBe(earlierStamp);
+    // An older warm checkout does not say which of its files are third-party code, so the project is installed again.
+    expect(stamp).toMatch(/^[\w-]{36}\n$/);
+    expect(stamp).not.toBe(earlierStamp);
     const watches = async () => (await alpha.cli(['watch'])).stdout;
     const rests = `is paused while #${scheduled.result?.pullRequest?.number} is open`;
     await waitFor('the schedule is known', async () => (await watches()).includes(rests), watches);
