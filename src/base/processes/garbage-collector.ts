@@ -1,5 +1,8 @@
 import { setFlagsFromString } from 'node:v8';
 
+/** V8's memory reducer starts its first collection no sooner than 8 s after the process. */
+const safeUptimeMs = 6_000;
+
 /**
  * Turns off V8's memory reducer. It marks the whole heap twice a few seconds after each burst of work, which costs a peer
  * as much CPU as a small task, and frees a few MB. Instead, V8 collects once the heap has doubled.
@@ -8,6 +11,7 @@ import { setFlagsFromString } from 'node:v8';
  * process has loaded its modules: a changed flag invalidates V8's code caches.
  */
 export function skipIdleCollections(): void {
-  setFlagsFromString('--memory-reducer-gc-count=0');
+  // V8 aborts the process if the count falls below the number of collections that the reducer has already started.
+  if (process.uptime() * 1_000 < safeUptimeMs) setFlagsFromString('--memory-reducer-gc-count=0');
   setFlagsFromString('--heap-growing-percent=100');
 }

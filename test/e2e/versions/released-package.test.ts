@@ -30,7 +30,7 @@ it.skipIf(whyNotReleased !== null)(
     const broken = await packAs(mesh.folder, current, 'process.exit(1)');
     expect(await alpha.cli(['update', broken])).toMatchObject({
       code: 1,
-      stderr: expect.stringContaining('did not get ready'),
+      stderr: expect.stringContaining('so the peer rolled back'),
     });
     expect((await alpha.cli(['--version'])).stdout.trim()).toBe(before);
 
