@@ -159,7 +159,7 @@ describe.skipIf(lacksGitea)(onGitea('a mesh on the real Gitea'), () => {
       'all three have declined',
       async () => {
         told = (await alpha.cli(['task', id])).stdout;
-        return told.includes('beta does not use') && told.includes('older ');
+        return told.includes('beta is set up for') && told.includes('older ');
       },
       () => told,
     );
