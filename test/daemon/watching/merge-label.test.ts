@@ -1,7 +1,9 @@
 /** The merge label on GitHub. `test/watch/week/updates/` has the rules that do not depend on the forge. */
+
 import { expect, test } from 'vitest';
 import { packCheck } from '../../../src/protocol/checks.ts';
 import type { TaskResult } from '../../../src/protocol/state.ts';
+import { noReviewRules } from '../../support/fake-github/given.ts';
 import { git } from '../../support/git/repository.ts';
 import { startWithOthersPull, updateBranch } from './open-pull.ts';
 
@@ -64,13 +66,7 @@ test('a pull request that has become empty is told only that, whatever its check
 });
 
 test('a review that the base branch requires gets a comment', async () => {
-  const parameters = {
-    required_approving_review_count: 1,
-    dismiss_stale_reviews_on_push: false,
-    require_code_owner_review: false,
-    require_last_push_approval: false,
-    required_review_thread_resolution: false,
-  };
+  const parameters = { ...noReviewRules, required_approving_review_count: 1 };
   await using mesh = await startWithLabel({ rules: [{ type: 'pull_request', parameters, only: 'main' }] });
   expect([await mesh.reason(), mesh.notices()]).toEqual(['review-required', [expect.stringContaining('review')]]);
 });

@@ -1,6 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { PullRequestForge } from '../../../src/forge/pull-request-forge.ts';
 import { OldTestResults } from '../../../src/protocol/checks.ts';
+import { noReviewRules } from '../../support/fake-github/given.ts';
 import { git } from '../../support/git/repository.ts';
 import { branch, startWithPull } from './open-pull.ts';
 
@@ -137,13 +138,6 @@ describe('`/peer merge`', () => {
     expect(mesh.notices()).toEqual([expect.stringContaining('the base branch requires an approving review')]);
   });
 });
-
-const noReviewRules = {
-  dismiss_stale_reviews_on_push: false,
-  require_code_owner_review: false,
-  require_last_push_approval: false,
-  required_review_thread_resolution: false,
-};
 
 describe('an approval', () => {
   test.each([

@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { scriptedAgent } from '../../../scripts/live/project.ts';
 import { isAlive } from '../../../src/base/process-context.ts';
+import { noReviewRules } from '../../support/fake-github/given.ts';
 import { says, turn, uses } from '../../support/messages-api/script.ts';
 import { MessagesApi } from '../../support/messages-api/server.ts';
 import { OwnProcesses, readProc } from '../../support/system/own-processes.ts';
@@ -52,13 +53,7 @@ describe('npm run test:live on the fake GitHub', () => {
   });
 
   it('uses a real executor within its budget, and skips the merges if a rule requires a review', async () => {
-    const parameters = {
-      required_approving_review_count: 1,
-      dismiss_stale_reviews_on_push: false,
-      require_code_owner_review: false,
-      require_last_push_approval: false,
-      required_review_thread_resolution: false,
-    };
+    const parameters = { ...noReviewRules, required_approving_review_count: 1 };
     const rules = [{ type: 'pull_request', parameters, only: 'main' }];
     await using scratch = await ScratchGitHub.start({ rules, isOnFreePlan: false });
     await using api = await new MessagesApi(({ messages }) => {

@@ -101,3 +101,11 @@ export interface FakeToken {
   /** Whether it may read the settings that only administrators see. */
   readonly administration?: 'read';
 }
+
+/** The parameters that GitHub demands of a `pull_request` rule, besides the number of approvals. */
+export const noReviewRules = {
+  dismiss_stale_reviews_on_push: false,
+  require_code_owner_review: false,
+  require_last_push_approval: false,
+  required_review_thread_resolution: false,
+};
