@@ -1,3 +1,6 @@
+// @module-tag promise (a submitted task ends, one issue gets one pull request, and a crash costs little)
+// @module-tag soak
+
 import { expect, it } from 'vitest';
 import { clonesOf } from '../e2e/held-agents.ts';
 import { expectNothingLeft } from '../e2e/leftovers.ts';

@@ -1,3 +1,6 @@
+// @module-tag soak
+// @module-tag longest
+
 import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';

@@ -1,3 +1,5 @@
+// @module-tag slow
+
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { clientOf } from '../../src/cli/context.ts';
 import { follow } from '../../src/cli/follow/follow.ts';

@@ -1,3 +1,5 @@
+// @module-tag slow
+
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import type { LogRequest } from '../../src/peer/service.ts';
 import type { LogChunk } from '../../src/protocol/agent.ts';

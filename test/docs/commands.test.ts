@@ -1,3 +1,5 @@
+// @module-tag e2e
+
 import { describe, expect, it } from 'vitest';
 import { type Block, blocksOf, documents } from './markdown.ts';
 import { Reader } from './reader.ts';

@@ -1,3 +1,5 @@
+// @module-tag longest
+
 import { describe, expect, it } from 'vitest';
 import { messages } from '../protocol/samples.ts';
 import { Storm } from './storm.ts';

@@ -1,3 +1,5 @@
+// @module-tag slow
+
 import { copyFileSync, existsSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import fc from 'fast-check';

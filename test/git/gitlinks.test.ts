@@ -1,3 +1,5 @@
+// @module-tag slow
+
 import { join } from 'node:path';
 import { beforeEach, describe, expect, test } from 'vitest';
 import type { Workspace } from '../../src/git/workspace/workspace.ts';

@@ -1,3 +1,6 @@
+// @module-tag slow
+// @module-tag promise (agents get no keys)
+
 import { chmodSync, existsSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';

@@ -1,3 +1,5 @@
+// @module-tag slow
+
 import { describe, expect, test } from 'vitest';
 import { describeWork } from '../../src/agents/publish/describe-work.ts';
 import type { Workspace } from '../../src/git/workspace/workspace.ts';

@@ -1,3 +1,5 @@
+// @module-tag slow
+
 import { expect, test } from 'vitest';
 import { person, personPushes } from '../agents/support.ts';
 import { agent, check, committed, show, signal, useWorkspaces } from './support.ts';

@@ -1,3 +1,5 @@
+// @module-tag slow
+
 import { expect, test } from 'vitest';
 import { personPushes } from '../agents/support.ts';
 import { agent, committed, show, useWorkspaces } from './support.ts';

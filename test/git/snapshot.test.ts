@@ -1,3 +1,5 @@
+// @module-tag slow
+
 import { describe, expect, test } from 'vitest';
 import type { Workspace } from '../../src/git/workspace/workspace.ts';
 import { taskFor } from '../agents/support.ts';

@@ -1,3 +1,6 @@
+// @module-tag slow
+// @module-tag promise (agents get no keys)
+
 import { execFileSync } from 'node:child_process';
 import { createReadStream, existsSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { homedir, userInfo } from 'node:os';

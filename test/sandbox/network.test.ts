@@ -1,3 +1,6 @@
+// @module-tag slow
+// @module-tag promise (agents get no keys)
+
 import { once } from 'node:events';
 import { writeFileSync } from 'node:fs';
 import { createServer, type Server } from 'node:http';

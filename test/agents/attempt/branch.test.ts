@@ -1,3 +1,6 @@
+// @module-tag slow
+// @module-tag promise (people's commits are never overwritten, on a new branch or on a pull request)
+
 import { describe, expect, test } from 'vitest';
 import type { Job } from '../../../src/protocol/agent.ts';
 import type { TaskBody } from '../../../src/protocol/record.ts';

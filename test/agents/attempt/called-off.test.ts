@@ -1,3 +1,5 @@
+// @module-tag slow
+
 /** `NOTHING TO DO:` discards work only as an answer to a person. */
 import { expect, test } from 'vitest';
 import type { TaskBody } from '../../../src/protocol/record.ts';

@@ -1,3 +1,5 @@
+// @module-tag slow
+
 /** What happens if an agent's last message and its workspace disagree. */
 import { beforeEach, describe, expect, test } from 'vitest';
 import { CommandExecutor } from '../../../src/agents/executors/command.ts';

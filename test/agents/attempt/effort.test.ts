@@ -1,3 +1,5 @@
+// @module-tag slow
+
 import { expect, test } from 'vitest';
 import { secrets } from '../../../src/base/secrets/secrets.ts';
 import { name, Setup } from '../../forge/github/setup.ts';

@@ -1,3 +1,5 @@
+// @module-tag slow
+
 import { describe, expect, test } from 'vitest';
 import { type BlobId, type CommitId, wallMs } from '../../../src/protocol/values/ids.ts';
 import { usePc, writes } from '../pc.ts';

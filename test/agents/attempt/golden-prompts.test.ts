@@ -1,3 +1,5 @@
+// @module-tag slow
+
 /** What an agent reads in real attempts. `npm run test:slow -- golden-prompts --update` rewrites the files. */
 import { beforeEach, expect, test } from 'vitest';
 import type { Executor } from '../../../src/agents/executors/executor.ts';

@@ -1,3 +1,6 @@
+// @module-tag slow
+// @module-tag promise ("Verified" means that your own tests have passed)
+
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';

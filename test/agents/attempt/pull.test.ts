@@ -1,3 +1,6 @@
+// @module-tag slow
+// @module-tag promise (people's commits are never overwritten, on a new branch or on a pull request)
+
 import { describe, expect, test } from 'vitest';
 import type { Task } from '../../../src/protocol/record.ts';
 import type { TaskResult } from '../../../src/protocol/state.ts';

@@ -1,3 +1,5 @@
+// @module-tag slow
+
 import { describe, expect, test } from 'vitest';
 import { usePc } from '../pc.ts';
 import { jobFor, savedWork } from '../support.ts';

@@ -1,3 +1,5 @@
+// @module-tag slow
+
 import { beforeEach, describe, expect, test } from 'vitest';
 import type { Task } from '../../../src/protocol/record.ts';
 import { resultBranchOf } from '../../../src/protocol/task/branch-names.ts';

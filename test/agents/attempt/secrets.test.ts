@@ -1,3 +1,6 @@
+// @module-tag slow
+// @module-tag promise (no secret and no changed workflow is pushed)
+
 import { readdirSync } from 'node:fs';
 import { beforeAll, describe, expect, test } from 'vitest';
 import { CommandExecutor } from '../../../src/agents/executors/command.ts';

@@ -1,3 +1,5 @@
+// @module-tag slow
+
 import { describe, expect, test } from 'vitest';
 import type { GitIdentity } from '../../../src/git/commit/commit.ts';
 import type { Task } from '../../../src/protocol/record.ts';

@@ -1,3 +1,5 @@
+// @module-tag slow
+
 import { describe, expect, test } from 'vitest';
 import { toRepositoryStyleTitle } from '../../../src/agents/publish/title.ts';
 import { usePc } from '../pc.ts';

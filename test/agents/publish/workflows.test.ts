@@ -1,3 +1,6 @@
+// @module-tag slow
+// @module-tag promise (no secret and no changed workflow is pushed)
+
 import { describe, expect, test } from 'vitest';
 import { savedWork } from '../support.ts';
 import { counted, useVerify, verifyTrailer } from '../testing/support.ts';

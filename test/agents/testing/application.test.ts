@@ -1,3 +1,5 @@
+// @module-tag slow
+
 import { once } from 'node:events';
 import { globSync, readFileSync } from 'node:fs';
 import { type AddressInfo, createServer } from 'node:net';

@@ -1,3 +1,6 @@
+// @module-tag slow
+// @module-tag promise ("Verified" means that your own tests have passed)
+
 import { describe, expect, test } from 'vitest';
 import { counted, useVerify } from './support.ts';
 

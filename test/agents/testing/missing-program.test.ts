@@ -1,3 +1,5 @@
+// @module-tag slow
+
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { barePath } from '../../project/support.ts';
 import { useVerify } from './support.ts';

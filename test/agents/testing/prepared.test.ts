@@ -1,3 +1,5 @@
+// @module-tag slow
+
 import { describe, expect, test } from 'vitest';
 import { useSetup } from '../../project/run/setup/support.ts';
 import { job, workflow } from '../../project/support.ts';

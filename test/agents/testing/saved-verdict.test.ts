@@ -1,3 +1,5 @@
+// @module-tag slow
+
 import { beforeEach, expect, test } from 'vitest';
 import type { Job } from '../../../src/protocol/agent.ts';
 import { OldTestResults } from '../../../src/protocol/checks.ts';

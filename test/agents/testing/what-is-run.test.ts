@@ -1,3 +1,5 @@
+// @module-tag slow
+
 import { describe, expect, test } from 'vitest';
 import { barePath } from '../../project/support.ts';
 import { useVerify, verifyTrailer } from './support.ts';

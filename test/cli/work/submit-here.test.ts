@@ -1,3 +1,5 @@
+// @module-tag slow
+
 import { generateKeyPairSync, randomBytes } from 'node:crypto';
 import { readFileSync, rmSync, truncateSync } from 'node:fs';
 import { join } from 'node:path';

@@ -1,3 +1,6 @@
+// @module-tag slow
+// @module-tag promise (an update that does not start is rolled back)
+
 import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';

@@ -1,3 +1,6 @@
+// @module-tag slow
+// @module-tag promise (a merge needs an approval that still holds, and passing checks)
+
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { packCheck } from '../../../src/protocol/checks.ts';
 import { git } from '../../support/git/repository.ts';

@@ -1,3 +1,6 @@
+// @module-tag slow
+// @module-tag promise (a merge needs an approval that still holds, and passing checks)
+
 /** An approval merges what the person has seen, into the branch that they have seen. */
 import { describe, expect, test } from 'vitest';
 import { commitFiles, git } from '../../support/git/repository.ts';

@@ -1,3 +1,5 @@
+// @module-tag slow
+
 import { describe, expect, test, vi } from 'vitest';
 import { PullRequestForge } from '../../../src/forge/pull-request-forge.ts';
 import { OldTestResults } from '../../../src/protocol/checks.ts';

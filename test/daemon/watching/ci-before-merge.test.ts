@@ -1,3 +1,6 @@
+// @module-tag slow
+// @module-tag promise (a merge needs an approval that still holds, and passing checks)
+
 import { describe, expect, test } from 'vitest';
 import type { CheckState } from '../../support/fake-github/discussion.ts';
 import { git } from '../../support/git/repository.ts';

@@ -1,3 +1,5 @@
+// @module-tag slow
+
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { assign, endAttempt, initialState, isTerminal } from '../../../src/protocol/state.ts';
 import { planQuestion } from '../../../src/protocol/task/plan.ts';

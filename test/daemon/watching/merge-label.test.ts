@@ -1,3 +1,6 @@
+// @module-tag slow
+// @module-tag promise (a merge needs an approval that still holds, and passing checks)
+
 /** The merge label on GitHub. `test/watch/week/updates/` has the rules that do not depend on the forge. */
 
 import { expect, test } from 'vitest';

@@ -1,3 +1,5 @@
+// @module-tag slow
+
 import { describe, expect, test } from 'vitest';
 import { type CheckReason, type CheckResult, packCheck } from '../../../src/protocol/checks.ts';
 import type { TaskResult } from '../../../src/protocol/state.ts';

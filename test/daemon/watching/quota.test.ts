@@ -1,3 +1,5 @@
+// @module-tag slow
+
 import { expect, test } from 'vitest';
 import { Limits } from '../../../src/protocol/values/limits.ts';
 import { git } from '../../support/git/repository.ts';

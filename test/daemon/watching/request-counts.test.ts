@@ -1,3 +1,5 @@
+// @module-tag slow
+
 /**
  * What a repository with 200 labelled issues costs. The bounds are measured, and a restart may cost a fifth more.
  * `quota.test.ts` counts the requests for pull requests.

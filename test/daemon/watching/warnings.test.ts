@@ -1,3 +1,6 @@
+// @module-tag slow
+// @module-tag promise (a merge needs an approval that still holds, and passing checks)
+
 import { describe, expect, test } from 'vitest';
 import { OldTestResults } from '../../../src/protocol/checks.ts';
 import { encodeCbor } from '../../../src/protocol/values/cbor.ts';

@@ -1,3 +1,5 @@
+// @module-tag slow
+
 import { mkdirSync } from 'node:fs';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { readCatalogue } from '../../../src/agents/specialists/catalogue.ts';

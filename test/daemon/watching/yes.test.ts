@@ -1,3 +1,6 @@
+// @module-tag slow
+// @module-tag promise (a merge needs an approval that still holds, and passing checks)
+
 import { describe, expect, test } from 'vitest';
 import { PullRequestForge } from '../../../src/forge/pull-request-forge.ts';
 import { OldTestResults } from '../../../src/protocol/checks.ts';

@@ -1,3 +1,5 @@
+// @module-tag promise ("Verified" means that your own tests have passed)
+
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';

@@ -1,3 +1,6 @@
+// @module-tag promise (a label becomes a merged pull request)
+// @module-tag longest
+
 import { describe, expect, it } from 'vitest';
 import { runCli } from '../../support/cli.ts';
 import { git } from '../../support/git/repository.ts';

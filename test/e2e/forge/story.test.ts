@@ -1,3 +1,5 @@
+// @module-tag promise (a label becomes a merged pull request)
+
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { rankByHash } from '../../../src/election/electorate.ts';
 import { waitFor } from '../../support/wait.ts';

@@ -1,3 +1,5 @@
+// @module-tag longest
+
 import { execFileSync } from 'node:child_process';
 import { setTimeout as delay } from 'node:timers/promises';
 import { describe, expect, it } from 'vitest';

@@ -1,3 +1,5 @@
+// @module-tag longest
+
 import { setTimeout as delay } from 'node:timers/promises';
 import { describe, expect, it } from 'vitest';
 import { git } from '../../support/git/repository.ts';

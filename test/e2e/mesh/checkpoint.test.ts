@@ -1,3 +1,5 @@
+// @module-tag promise (a submitted task ends, one issue gets one pull request, and a crash costs little)
+
 import { existsSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';

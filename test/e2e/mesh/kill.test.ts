@@ -1,3 +1,6 @@
+// @module-tag promise (a submitted task ends, one issue gets one pull request, and a crash costs little)
+// @module-tag soak
+
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { outcomesOf } from '../../support/mesh.ts';
 import { Killing, runs } from './kill.ts';

@@ -1,3 +1,5 @@
+// @module-tag promise (agents get no keys)
+
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';

@@ -1,3 +1,6 @@
+// @module-tag promise (what people have stored opens)
+// @module-tag longest
+
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
@@ -97,62 +100,58 @@ echo rest >> parser.txt`;
 /** CI opens the state folders of the oldest and the latest release. The long run adds those in between. */
 const whyNotOlder = whyNotReleased ?? (isLongRun ? null : leftToLongRun);
 
-it.skipIf(whyNotOlder !== null)(
-  whyNotOlder ?? 'work that a person has handed over to the third release goes on after an update',
-  async () => {
-    const program = releasedProgram('third');
-    await using scene = await Scene.start([{ name: 'alpha', program }], asksOnce);
-    const alpha = scene.peer('alpha');
-    const clone = beginWork(cloneIn(scene.mesh.folder, scene));
-    // It exits with 1, because no other PC has a copy.
-    const handOver = async (issue: string) =>
-      (await alpha.cli(['submit', issue, '--here'], { cwd: clone })).stdout.trim();
-    const asking = await handOver('7');
-    await alpha.taskWhere(asking, 'it asks', ({ status }) => status === 'needs-answer');
-    await alpha.json(['pause']);
-    const untouched = await handOver('8');
+it('work that a person has handed over to the third release goes on after an update', async ({ skip }) => {
+  if (whyNotOlder !== null) skip(whyNotOlder);
+  const program = releasedProgram('third');
+  await using scene = await Scene.start([{ name: 'alpha', program }], asksOnce);
+  const alpha = scene.peer('alpha');
+  const clone = beginWork(cloneIn(scene.mesh.folder, scene));
+  // It exits with 1, because no other PC has a copy.
+  const handOver = async (issue: string) =>
+    (await alpha.cli(['submit', issue, '--here'], { cwd: clone })).stdout.trim();
+  const asking = await handOver('7');
+  await alpha.taskWhere(asking, 'it asks', ({ status }) => status === 'needs-answer');
+  await alpha.json(['pause']);
+  const untouched = await handOver('8');
 
-    await alpha.update();
-    for (const [issue, parser] of [
-      ['7', 'begun\nhalf\n'],
-      ['8', 'begun\n'],
-    ] as const) {
-      const other = cloneIn(scene.mesh.folder, scene, `clone-${issue}`);
-      await inClone(alpha, other)('checkout', issue);
-      const texts = ['lexer.txt', 'parser.txt'].map((file) => readFileSync(join(other, file), 'utf8'));
-      expect(texts).toEqual(['committed\n', parser]);
-    }
-    await alpha.json(['resume']);
-    await alpha.taskWhere(untouched, 'it asks', ({ status }) => status === 'needs-answer');
-    for (const issue of ['7', '8']) {
-      const { result } = await alpha.done((await inClone(alpha, clone)('answer', issue, 'The new one.')).stdout.trim());
-      const texts = ['lexer.txt', 'parser.txt'].map((file) => scene.fileAt(result?.commit ?? '', file));
-      expect(texts).toEqual(['committed\n', 'begun\nhalf\nrest\n']);
-    }
-  },
-);
+  await alpha.update();
+  for (const [issue, parser] of [
+    ['7', 'begun\nhalf\n'],
+    ['8', 'begun\n'],
+  ] as const) {
+    const other = cloneIn(scene.mesh.folder, scene, `clone-${issue}`);
+    await inClone(alpha, other)('checkout', issue);
+    const texts = ['lexer.txt', 'parser.txt'].map((file) => readFileSync(join(other, file), 'utf8'));
+    expect(texts).toEqual(['committed\n', parser]);
+  }
+  await alpha.json(['resume']);
+  await alpha.taskWhere(untouched, 'it asks', ({ status }) => status === 'needs-answer');
+  for (const issue of ['7', '8']) {
+    const { result } = await alpha.done((await inClone(alpha, clone)('answer', issue, 'The new one.')).stdout.trim());
+    const texts = ['lexer.txt', 'parser.txt'].map((file) => scene.fileAt(result?.commit ?? '', file));
+    expect(texts).toEqual(['committed\n', 'begun\nhalf\nrest\n']);
+  }
+});
 
 const whyNoCache = whyNotOlder ?? (await whyNoSandbox());
 
-it.skipIf(whyNoCache !== null)(
-  whyNoCache ?? "the third release's cache gives way to a base after an update",
-  async () => {
-    const start = { name: 'alpha', program: releasedProgram('third') };
-    await using scene = await Scene.start([start], 'cp node_modules/stamp stamp.txt');
-    addStampingInstall(scene);
-    const stampOf = async (issue: number): Promise<string> => {
-      const { result } = await scene.done('alpha', await scene.submit('alpha', issue));
-      return scene.fileAt(result?.commit ?? '', 'stamp.txt');
-    };
-    const installed = await stampOf(7);
-    expect(installed).toMatch(/^[\da-f-]{36}\n$/);
-    const kept = (): readonly string[] => readdirSync(join(scene.peer('alpha').home, 'downloads'));
-    const [cache = ''] = kept();
-    await scene.peer('alpha').update();
-    expect(await stampOf(8)).not.toBe(installed);
-    await waitFor('only the base is left', () => kept().length === 1 && !kept().includes(cache), kept);
-  },
-);
+it("the third release's cache gives way to a base after an update", async ({ skip }) => {
+  if (whyNoCache !== null) skip(whyNoCache);
+  const start = { name: 'alpha', program: releasedProgram('third') };
+  await using scene = await Scene.start([start], 'cp node_modules/stamp stamp.txt');
+  addStampingInstall(scene);
+  const stampOf = async (issue: number): Promise<string> => {
+    const { result } = await scene.done('alpha', await scene.submit('alpha', issue));
+    return scene.fileAt(result?.commit ?? '', 'stamp.txt');
+  };
+  const installed = await stampOf(7);
+  expect(installed).toMatch(/^[\da-f-]{36}\n$/);
+  const kept = (): readonly string[] => readdirSync(join(scene.peer('alpha').home, 'downloads'));
+  const [cache = ''] = kept();
+  await scene.peer('alpha').update();
+  expect(await stampOf(8)).not.toBe(installed);
+  await waitFor('only the base is left', () => kept().length === 1 && !kept().includes(cache), kept);
+});
 
 const plansFirst = `
 case "$(cat)" in
@@ -160,53 +159,51 @@ case "$(cat)" in
   *) cp node_modules/stamp stamp.txt ;;
 esac`;
 
-it.skipIf(whyNoCache !== null)(
-  whyNoCache ?? "the fourth release's waiting plan, schedule and sign-in go on after an update",
-  async () => {
-    const page = `http://127.0.0.1:${await freePort()}`;
-    const start = { name: 'alpha', args: ['--http', new URL(page).host], program: releasedProgram('fourth') };
-    // The watch and the schedule begin days ago, so that one slot is due.
-    let lagMs = 10 * dayMs;
-    await using scene = await Scene.start([start], plansFirst, { now: () => Date.now() - lagMs });
-    const alpha = scene.peer('alpha');
-    addStampingInstall(scene);
-    const clone = cloneIn(scene.mesh.folder, scene);
-    const hour = new Date(Date.now() - dayMs / 2).getUTCHours();
-    commitSchedules(clone, Date.now() - 5 * dayMs, { 'stamp.md': `---\ncron: 0 ${hour} * * *\n---\nCopy the stamp\n` });
-    git(clone, 'push', '--quiet', scene.bare, 'HEAD:main');
-    await alpha.json(['watch', '--repo', slug]);
-    lagMs = 0;
-    const scheduled = await waitFor('the schedule has run', async () =>
-      (await alpha.status()).tasks.find(({ result }) => result !== null),
-    );
-    const { id: planned } = await alpha.json<{ id: string }>(['submit', '7', '--repo', slug, '--plan']);
-    await alpha.taskWhere(planned, 'the plan waits', ({ status }) => status === 'needs-answer');
-    const { url } = await alpha.json<{ url: string }>(['status', '--link', '--write']);
-    const body = new URLSearchParams({ code: /[\w-]+$/.exec(url)?.[0] ?? '' });
-    const signIn = await fetch(`${page}/sign-in`, { method: 'POST', body, headers: { origin: page } });
-    const { key } = (await signIn.json()) as { key: string };
-    const [cookie = ''] = signIn.headers.get('set-cookie')?.split(';') ?? [];
+it("the fourth release's waiting plan, schedule and sign-in go on after an update", async ({ skip }) => {
+  if (whyNoCache !== null) skip(whyNoCache);
+  const page = `http://127.0.0.1:${await freePort()}`;
+  const start = { name: 'alpha', args: ['--http', new URL(page).host], program: releasedProgram('fourth') };
+  // The watch and the schedule begin days ago, so that one slot is due.
+  let lagMs = 10 * dayMs;
+  await using scene = await Scene.start([start], plansFirst, { now: () => Date.now() - lagMs });
+  const alpha = scene.peer('alpha');
+  addStampingInstall(scene);
+  const clone = cloneIn(scene.mesh.folder, scene);
+  const hour = new Date(Date.now() - dayMs / 2).getUTCHours();
+  commitSchedules(clone, Date.now() - 5 * dayMs, { 'stamp.md': `---\ncron: 0 ${hour} * * *\n---\nCopy the stamp\n` });
+  git(clone, 'push', '--quiet', scene.bare, 'HEAD:main');
+  await alpha.json(['watch', '--repo', slug]);
+  lagMs = 0;
+  const scheduled = await waitFor('the schedule has run', async () =>
+    (await alpha.status()).tasks.find(({ result }) => result !== null),
+  );
+  const { id: planned } = await alpha.json<{ id: string }>(['submit', '7', '--repo', slug, '--plan']);
+  await alpha.taskWhere(planned, 'the plan waits', ({ status }) => status === 'needs-answer');
+  const { url } = await alpha.json<{ url: string }>(['status', '--link', '--write']);
+  const body = new URLSearchParams({ code: /[\w-]+$/.exec(url)?.[0] ?? '' });
+  const signIn = await fetch(`${page}/sign-in`, { method: 'POST', body, headers: { origin: page } });
+  const { key } = (await signIn.json()) as { key: string };
+  const [cookie = ''] = signIn.headers.get('set-cookie')?.split(';') ?? [];
 
-    await alpha.update();
-    expect(await alpha.task(planned)).toMatchObject({ status: 'needs-answer', plan: 'Copy the stamp.' });
-    const approval = await fetch(`${page}/api/tasks/${planned}/retry`, {
-      method: 'POST',
-      body: JSON.stringify({ approve: true }),
-      headers: { origin: page, cookie, authorization: `Bearer ${key}`, 'content-type': 'application/json' },
-    });
-    const reply = (await approval.json()) as { task: string };
-    expect(approval.ok, JSON.stringify(reply)).toBe(true);
-    const { result } = await alpha.done(reply.task);
-    const [stamp, earlierStamp] = [result, scheduled.result].map((one) => scene.fileAt(one?.commit ?? '', 'stamp.txt'));
-    // An older warm checkout does not say which of its files are third-party code, so the project is installed again.
-    expect(stamp).toMatch(/^[\w-]{36}\n$/);
-    expect(stamp).not.toBe(earlierStamp);
-    const watches = async () => (await alpha.cli(['watch'])).stdout;
-    const rests = `is paused while #${scheduled.result?.pullRequest?.number} is open`;
-    await waitFor('the schedule is known', async () => (await watches()).includes(rests), watches);
-    expect((await alpha.status()).tasks.filter(({ key }) => key === scheduled.key)).toHaveLength(1);
-  },
-);
+  await alpha.update();
+  expect(await alpha.task(planned)).toMatchObject({ status: 'needs-answer', plan: 'Copy the stamp.' });
+  const approval = await fetch(`${page}/api/tasks/${planned}/retry`, {
+    method: 'POST',
+    body: JSON.stringify({ approve: true }),
+    headers: { origin: page, cookie, authorization: `Bearer ${key}`, 'content-type': 'application/json' },
+  });
+  const reply = (await approval.json()) as { task: string };
+  expect(approval.ok, JSON.stringify(reply)).toBe(true);
+  const { result } = await alpha.done(reply.task);
+  const [stamp, earlierStamp] = [result, scheduled.result].map((one) => scene.fileAt(one?.commit ?? '', 'stamp.txt'));
+  // An older warm checkout does not say which of its files are third-party code, so the project is installed again.
+  expect(stamp).toMatch(/^[\w-]{36}\n$/);
+  expect(stamp).not.toBe(earlierStamp);
+  const watches = async () => (await alpha.cli(['watch'])).stdout;
+  const rests = `is paused while #${scheduled.result?.pullRequest?.number} is open`;
+  await waitFor('the schedule is known', async () => (await watches()).includes(rests), watches);
+  expect((await alpha.status()).tasks.filter(({ key }) => key === scheduled.key)).toHaveLength(1);
+});
 
 /** Each install leaves another stamp. */
 function addStampingInstall(scene: Scene): void {

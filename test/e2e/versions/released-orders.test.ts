@@ -1,3 +1,5 @@
+// @module-tag longest
+
 import { setTimeout as delay } from 'node:timers/promises';
 import { expect, it } from 'vitest';
 import { releasedProgram, whyNotReleased } from '../../support/programs/other-programs.ts';

@@ -1,3 +1,5 @@
+// @module-tag longest
+
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';

@@ -1,3 +1,6 @@
+// @module-tag slow
+// @module-tag promise (people's commits are never overwritten, on a new branch or on a pull request)
+
 import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';

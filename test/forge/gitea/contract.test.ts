@@ -1,3 +1,5 @@
+// @module-tag slow
+
 import { describe } from 'vitest';
 import type { CommitId } from '../../../src/protocol/values/ids.ts';
 import { GiteaRepository } from '../../support/gitea/repository.ts';

@@ -1,3 +1,5 @@
+// @module-tag slow
+
 import { describe, expect, test, vi } from 'vitest';
 import { messageOf } from '../../../src/base/exit.ts';
 import { PullRequestForge } from '../../../src/forge/pull-request-forge.ts';

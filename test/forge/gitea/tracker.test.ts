@@ -1,3 +1,5 @@
+// @module-tag slow
+
 import { describe, expect, test } from 'vitest';
 import { findFileUrls } from '../../../src/forge/text/attached-files.ts';
 import { findImageIds } from '../../../src/forge/text/images.ts';

@@ -1,3 +1,5 @@
+// @module-tag slow
+
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { noSpecialists } from '../../../src/agents/specialists/specialist.ts';
 import { WatchedIssues } from '../../../src/daemon/watching/watched-issues.ts';

@@ -1,3 +1,5 @@
+// @module-tag slow
+
 import { describe, expect, test, vi } from 'vitest';
 import { openForge } from '../../../src/forge/open.ts';
 import { PullRequestForge } from '../../../src/forge/pull-request-forge.ts';

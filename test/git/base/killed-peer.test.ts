@@ -1,3 +1,5 @@
+// @module-tag slow
+
 import { spawnSync } from 'node:child_process';
 import { globSync, readdirSync } from 'node:fs';
 import { delimiter, dirname, join } from 'node:path';

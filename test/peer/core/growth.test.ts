@@ -1,3 +1,5 @@
+// @module-tag slow
+
 import { describe, expect, it } from 'vitest';
 import { defaultTiming } from '../../../src/protocol/timing.ts';
 import type { TaskId } from '../../../src/protocol/values/ids.ts';

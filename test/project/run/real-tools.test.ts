@@ -1,3 +1,6 @@
+// @module-tag slow
+// @module-tag longest
+
 import { spawnSync } from 'node:child_process';
 import { existsSync, readdirSync, rmSync } from 'node:fs';
 import { delimiter, join } from 'node:path';

@@ -1,3 +1,5 @@
+// @module-tag slow
+
 import { availableParallelism } from 'node:os';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';

@@ -1,3 +1,6 @@
+// @module-tag slow
+// @module-tag promise ("Verified" means that your own tests have passed)
+
 import { existsSync, readFileSync, rmdirSync, writeFileSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import { join } from 'node:path';

@@ -1,3 +1,5 @@
+// @module-tag slow
+
 import { describe, expect, it } from 'vitest';
 import { type AgentObservation, LiveAgents } from '../../../scripts/simulate/live/agent.ts';
 import { Cables } from '../../../scripts/simulate/live/cables.ts';

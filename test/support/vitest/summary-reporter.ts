@@ -1,5 +1,6 @@
 import { writeFileSync } from 'node:fs';
 import type { Reporter, TestCase, TestModule, TestSuite } from 'vitest/node';
+import { leftToLongRun } from './long-run.ts';
 
 const slowestFileCount = 10;
 const maxErrorLength = 1_500;
@@ -19,14 +20,28 @@ export default class SummaryReporter implements Reporter {
       .toSorted((a, b) => b.diagnostic().duration - a.diagnostic().duration)
       .slice(0, slowestFileCount)
       .map((module) => row(`${Math.round(module.diagnostic().duration / 1_000)} s`, module.relativeModuleId));
-    const skipped = inState('skipped');
+    const unguarded = inState('skipped').filter(leavesPromiseUnguarded);
+    if (unguarded.length > 0) process.exitCode = 1;
+    const skipped = inState('skipped').filter((test) => !unguarded.includes(test));
     const causes = [...Map.groupBy(skipped, causeOfSkip)].map(([cause, { length }]) => row(`${length}`, cause));
-    const counts = `${inState('passed').length} passed, ${inState('failed').length} failed, ${skipped.length} skipped`;
-    const failures = modules.flatMap(failuresOf);
+    const failedCount = inState('failed').length + unguarded.length;
+    const counts = `${inState('passed').length} passed, ${failedCount} failed, ${skipped.length} skipped`;
+    const failures = [
+      ...modules.flatMap(failuresOf),
+      ...new Set(
+        unguarded.map(
+          (test) => `Failed: a promise's test in ${test.module.relativeModuleId} is skipped\n${causeOfSkip(test)}`,
+        ),
+      ),
+    ];
     const lines = ['The slowest files:', ...slowest, 'Skipped:', ...causes, ...failures, counts];
     writeFileSync(process.env.SUMMARY_FILE ?? '/dev/stdout', `${lines.join('\n')}\n`);
   }
 }
+
+/** As root, `.ci/run` installs every program that these tests need. Other users may lack one. */
+const leavesPromiseUnguarded = (test: TestCase): boolean =>
+  process.getuid?.() === 0 && test.tags.includes('promise') && !causeOfSkip(test).startsWith(leftToLongRun);
 
 const row = (figure: string, text: string): string => `${figure.padStart(7)}  ${text}`;
 

@@ -1,3 +1,5 @@
+// @module-tag slow
+
 import { describe, expect, test } from 'vitest';
 import { answerMarker, progressMarker } from '../../../src/forge/text/marker.ts';
 import { watchKeyOf } from '../../../src/protocol/watch.ts';

@@ -1,3 +1,5 @@
+// @module-tag slow
+
 import { expect, test } from 'vitest';
 import { retryTask } from '../../../src/peer/control/tasks/retry.ts';
 import type { TaskView } from '../../../src/peer/core/step/io.ts';

@@ -1,3 +1,5 @@
+// @module-tag slow
+
 import { expect, test } from 'vitest';
 import { describeTask } from '../../../src/cli/output/describe-task.ts';
 import { tasksJson } from '../../../src/peer/control/json.ts';

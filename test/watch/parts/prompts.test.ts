@@ -1,3 +1,5 @@
+// @module-tag slow
+
 /** What the agents of an issue in parts read. `npm run test:slow -- parts/prompts --update` rewrites the files. */
 import { expect, test } from 'vitest';
 import type { Job } from '../../../src/protocol/agent.ts';

@@ -1,3 +1,5 @@
+// @module-tag slow
+
 import { expect, test } from 'vitest';
 import { describeGroups } from '../../../src/cli/output/describe-groups.ts';
 import { describeTask } from '../../../src/cli/output/describe-task.ts';

@@ -1,3 +1,5 @@
+// @module-tag slow
+
 import { expect, it } from 'vitest';
 import type { ForgeRepository } from '../../../src/forge/server.ts';
 import type { Task } from '../../../src/protocol/record.ts';

@@ -1,3 +1,5 @@
+// @module-tag slow
+
 /** Three real cores live through three months, with the real rules for labels and the real ledger of costs. */
 import { expect, test } from 'vitest';
 import { noSpecialists } from '../../../src/agents/specialists/specialist.ts';

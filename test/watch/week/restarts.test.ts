@@ -1,3 +1,5 @@
+// @module-tag slow
+
 /** Lives through each week twice. In one run, the poller loses its memory after each thing that a person does. */
 import { expect, test } from 'vitest';
 import { seedAfter } from '../../sim/seeds.ts';

@@ -1,3 +1,6 @@
+// @module-tag slow
+// @module-tag promise (a label becomes a merged pull request)
+
 import { expect, test } from 'vitest';
 import { repository } from './forge.ts';
 import { simulateWeek } from './week.ts';

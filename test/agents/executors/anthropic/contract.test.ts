@@ -1,3 +1,5 @@
+// @module-tag slow
+
 import { AnthropicExecutor } from '../../../../src/agents/executors/anthropic/executor.ts';
 import { contractOf } from '../../../contracts/model-executor.ts';
 import { messagesApi } from '../../../support/messages-api/kind.ts';

@@ -1,3 +1,5 @@
+// @module-tag slow
+
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { open } from 'node:fs/promises';
 import { join } from 'node:path';

@@ -1,3 +1,5 @@
+// @module-tag slow
+
 import { describe, expect, test } from 'vitest';
 import { sandboxesFor, whyNoSandbox } from '../../../sandbox/support.ts';
 import { job, workflow } from '../../support.ts';

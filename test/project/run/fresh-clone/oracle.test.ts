@@ -1,3 +1,6 @@
+// @module-tag slow
+// @module-tag promise ("Verified" means that your own tests have passed)
+
 /**
  * "Verified" means what a fresh clone shows. Each build recipe meets each kind of change twice: once with the test's old
  * expectation, which stale output would meet, and once with the new one, which stale output would miss.
@@ -17,7 +20,7 @@ import { shellQuote } from '../../../../src/base/console-text.ts';
 import { resultBranchOf } from '../../../../src/protocol/task/branch-names.ts';
 import { type Files, person } from '../../../agents/support.ts';
 import { sandboxesFor, whyNoSandbox } from '../../../sandbox/support.ts';
-import { isLongRun } from '../../../support/vitest/long-run.ts';
+import { isLongRun, needsToolchain } from '../../../support/vitest/long-run.ts';
 import { patientMs, waitFor } from '../../../support/wait.ts';
 import { useSetup } from '../setup/support.ts';
 import { baseDesign, changes, sharedFiles } from './changes.ts';
@@ -96,7 +99,7 @@ test.for(Object.entries(recipes).map(([name, recipe], index) => ({ name, recipe,
   { timeout: cases.length * patientMs },
   async ({ recipe, sampled }, { skip }) => {
     skip(reason !== null, `it needs a sandbox: ${reason}`);
-    skip(!recipe.needs.every(isInstalled), `it needs ${recipe.needs.join(', ')}`);
+    skip(!recipe.needs.every(isInstalled), needsToolchain(...recipe.needs));
     const before = { ...sharedFiles(baseDesign, baseDesign), ...recipe.files(baseDesign) };
     pc.personPushes(before);
     for (const { change, isComplete } of cases.filter((one) => isLongRun || one === sampled)) {

@@ -1,3 +1,6 @@
+// @module-tag slow
+// @module-tag promise ("Verified" means that your own tests have passed)
+
 import { spawnSync } from 'node:child_process';
 import { existsSync, globSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -5,7 +8,7 @@ import { describe, expect, test, vi } from 'vitest';
 import { cleanHome } from '../../../../src/project/run/setup/clean.ts';
 import { emptyRecord } from '../../../../src/project/run/setup/record.ts';
 import { sandboxesFor, whyNoSandbox } from '../../../sandbox/support.ts';
-import { isLongRun } from '../../../support/vitest/long-run.ts';
+import { isLongRun, needsToolchain } from '../../../support/vitest/long-run.ts';
 import { job, workflow, writeTree } from '../../support.ts';
 import { useSetup } from '../setup/support.ts';
 
@@ -124,7 +127,8 @@ describe.skipIf(reason !== null)('a check of a later task', () => {
     expect(seen).toEqual(['new.js change']);
   });
 
-  test.skipIf(lacks('go', 'cc') || !isLongRun)('notices a header that cgo includes from another folder', async () => {
+  test('notices a header that cgo includes from another folder', async ({ skip }) => {
+    skip(lacks('go', 'cc') || !isLongRun, needsToolchain('go', 'cc'));
     pc.personPushes({
       'go.mod': 'module shop\ngo 1.19\n',
       'include/rate.h': '#define RATE 19\n',
@@ -142,7 +146,8 @@ describe.skipIf(reason !== null)('a check of a later task', () => {
     expect(await runSecondTask('echo change > lib/a.js')).toEqual({ installCount: 1, seen: ['change'] });
   });
 
-  test.skipIf(lacks('cargo', 'cc'))('compiles the own crates, and no third-party crate', async () => {
+  test('compiles the own crates, and no third-party crate', async ({ skip }) => {
+    skip(lacks('cargo', 'cc'), needsToolchain('cargo', 'cc'));
     const crate = (name: string): string => `[package]\nname = "${name}"\nversion = "1.0.0"\n`;
     pc.personPushes({
       '.gitignore': 'target\nCargo.lock',

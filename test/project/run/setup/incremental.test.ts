@@ -1,3 +1,6 @@
+// @module-tag slow
+// @module-tag longest
+
 import { execFileSync, spawnSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';

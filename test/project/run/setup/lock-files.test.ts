@@ -1,3 +1,5 @@
+// @module-tag slow
+
 import { afterEach, expect, test, vi } from 'vitest';
 import { useSetup } from './support.ts';
 

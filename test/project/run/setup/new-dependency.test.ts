@@ -1,3 +1,5 @@
+// @module-tag slow
+
 import { expect, test } from 'vitest';
 import { sandboxesFor, whyNoSandbox } from '../../../sandbox/support.ts';
 import { useSetup } from './support.ts';

@@ -1,3 +1,5 @@
+// @module-tag slow
+
 import { beforeEach, describe, expect, test } from 'vitest';
 import { savedWork } from '../../../agents/support.ts';
 import { sandboxesFor, whyNoSandbox } from '../../../sandbox/support.ts';

@@ -1,3 +1,5 @@
+// @module-tag slow
+
 import { expect, test } from 'vitest';
 import { describeVerdict } from '../../../../src/agents/testing/verdict-text.ts';
 import { withVerdict } from '../../../../src/agents/testing/with-verdict.ts';

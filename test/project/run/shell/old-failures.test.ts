@@ -1,3 +1,5 @@
+// @module-tag slow
+
 import { expect, test } from 'vitest';
 import { withVerdict } from '../../../../src/agents/testing/with-verdict.ts';
 import { buildFixPrompt } from '../../../../src/cli/dry-run/fix-prompt.ts';

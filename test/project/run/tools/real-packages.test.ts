@@ -1,3 +1,5 @@
+// @module-tag slow
+
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test, vi } from 'vitest';

@@ -1,3 +1,6 @@
+// @module-tag slow
+// @module-tag promise (with --only-from, only the listed accounts start agents)
+
 import { afterEach, describe, expect, test, vi } from 'vitest';
 import * as restriction from '../../../../src/watch/commands/restriction.ts';
 import * as admission from '../../../../src/watch/follow-up/plan/admission.ts';

@@ -1,3 +1,5 @@
+// @module-tag slow
+
 import { afterEach, describe, expect, test, vi } from 'vitest';
 import * as decide from '../../../../src/watch/parts/decide.ts';
 import * as families from '../../../../src/watch/parts/families.ts';

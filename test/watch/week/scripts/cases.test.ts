@@ -1,3 +1,6 @@
+// @module-tag slow
+// @module-tag promise (a label becomes a merged pull request)
+
 /** Stories that random weeks have found, and that few seeds tell. All rules are checked at the end of each. */
 import { expect, test } from 'vitest';
 import { type Fate, sleep } from '../agents.ts';

@@ -1,3 +1,5 @@
+// @module-tag slow
+
 /** Stories about `--max-open`. All rules are checked at the end of each. */
 import { expect, test } from 'vitest';
 import type { TaskView } from '../../../../src/peer/core/step/io.ts';

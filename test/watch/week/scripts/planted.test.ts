@@ -1,3 +1,6 @@
+// @module-tag slow
+// @module-tag promise (a label becomes a merged pull request)
+
 /** Each rule can fail. The faults for the rules about commands lie at the poller's two seams, the forge and the mesh. */
 import { expect, onTestFinished, test, vi } from 'vitest';
 import * as comments from '../../../../src/forge/comments.ts';

@@ -1,3 +1,6 @@
+// @module-tag slow
+// @module-tag promise (with --only-from, only the listed accounts start agents)
+
 import { afterEach, describe, expect, test, vi } from 'vitest';
 import * as botUpdates from '../../../../src/watch/follow-up/plan/bot-updates.ts';
 import * as heads from '../../../../src/watch/follow-up/plan/merge/heads.ts';

@@ -1,0 +1,32 @@
+/**
+ * Runs the slow tests of the folders that have changed since a commit, including uncommitted changes:
+ * `npm run test:changed -- main`. Further arguments go to Vitest, and `--list` only prints the files.
+ */
+import { execFileSync, spawnSync } from 'node:child_process';
+import { selectAffected } from '../test/support/vitest/affected.ts';
+import { e2eTests, projectRoot, slowTests } from '../test/support/vitest/tags.ts';
+
+const git = (...args: readonly string[]): readonly string[] =>
+  execFileSync('git', args, { cwd: projectRoot, encoding: 'utf8' }).split('\0');
+
+function main([commit, ...rest]: readonly string[]): number {
+  const isCommit = (name: string) => spawnSync('git', ['cat-file', '-e', `${name}^{commit}`]).status === 0;
+  if (commit === undefined || commit.startsWith('-') || !isCommit(commit)) {
+    console.error('usage: npm run test:changed -- COMMIT [--list] [options of vitest]');
+    return 2;
+  }
+  const changed = [
+    ...git('diff', '-z', '--name-only', '--no-renames', '--merge-base', commit, '--'),
+    ...git('ls-files', '-z', '--others', '--exclude-standard'),
+  ];
+  const files = selectAffected(changed, [...slowTests, ...e2eTests]);
+  if (files.length === 0) console.error(`No folder with slow tests has changed since ${commit}.`);
+  else if (rest.includes('--list')) console.log(files.join('\n'));
+  else {
+    const args = ['vitest', 'run', '--project', 'slow', '--project', 'e2e', ...files, ...rest];
+    return spawnSync('npx', args, { cwd: projectRoot, stdio: 'inherit' }).status ?? 1;
+  }
+  return 0;
+}
+
+process.exitCode = main(process.argv.slice(2));
