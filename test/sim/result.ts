@@ -17,6 +17,7 @@ export const OtherVersions = [
   'sixth-release',
   'seventh-release',
   'eighth-release',
+  'ninth-release',
   'later',
 ] as const;
 export type OtherVersion = (typeof OtherVersions)[number];

@@ -91,6 +91,40 @@ it.skipIf(whyNotReleased !== null)(
   },
 );
 
+it.skipIf(whyNotReleased !== null)(
+  whyNotReleased ?? "the ninth release's waiting task goes on after an update, and its watch keeps --only-from",
+  async () => {
+    const start = { name: 'alpha', program: releasedProgram('ninth') };
+    await using scene = await Scene.start([start], 'echo hello > greeting.txt', {
+      people: { 'mesh-bot': 'write', ann: 'write', bob: 'write' },
+    });
+    const alpha = scene.peer('alpha');
+    await alpha.json(['watch', '--repo', slug, '--only-from', 'ann']);
+    await alpha.json(['pause']);
+    const { id } = await alpha.json<{ id: string }>([
+      'submit',
+      '--prompt',
+      'Greet',
+      '--repo',
+      slug,
+      '--priority',
+      'high',
+    ]);
+
+    await alpha.update();
+    expect(await alpha.task(id)).toMatchObject({ title: 'Greet', priority: 'high', result: null });
+    expect(await alpha.json(['watch'])).toMatchObject({ watches: [{ onlyFrom: ['ann'] }] });
+    await alpha.json(['resume']);
+    const { result } = await alpha.done(id);
+    expect(scene.fileAt(result?.commit ?? '', 'greeting.txt')).toBe('hello\n');
+
+    scene.github.label(7, 'peer', 'bob');
+    scene.github.label(8, 'peer', 'ann');
+    await waitFor("ann's issue has a pull request", () => scene.pullsFor(8) === 1);
+    expect((await alpha.status()).tasks).toHaveLength(2);
+  },
+);
+
 const dayMs = 24 * 3_600_000;
 
 const asksOnce = `

@@ -52,6 +52,7 @@ export const releaseOf = {
   'sixth-release': 'sixth',
   'seventh-release': 'seventh',
   'eighth-release': 'eighth',
+  'ninth-release': 'ninth',
 } as const;
 
 const loaded = new Map<OtherVersion, Program>();
@@ -76,6 +77,7 @@ const lacking: Readonly<Record<Release, readonly string[]>> = {
   sixth: [],
   seventh: [],
   eighth: [],
+  ninth: [],
 };
 
 async function released(release: Release): Promise<Program> {

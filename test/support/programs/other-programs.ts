@@ -18,6 +18,7 @@ const commits = {
   sixth: '2f178904401ca6cc07254e4606cdf718854d4824',
   seventh: '0a5c521f72a230fdad4d481b373779b2066d7111',
   eighth: '0242a54f6de7eaeaaef2232612dfc50ba52d2fcb',
+  ninth: 'eb9a04c308164f43ba04b187107bbc7241590fb6',
 } as const;
 export type Release = keyof typeof commits;
 export const releases = Object.keys(commits) as readonly Release[];
