@@ -1,6 +1,7 @@
 import { z } from 'zod';
 import { httpRoutes, type NamedSchemas, type Route } from '../routes.ts';
 import { errorJsonSchema } from '../schemas.ts';
+import { taskFieldDescriptions } from './task-fields.ts';
 
 type Json = Readonly<Record<string, unknown>>;
 
@@ -101,7 +102,21 @@ function buildComponentSchemas(): Json {
   // With `io: 'input'`, the generated schemas mark fields with a default as optional, and allow additional fields in
   // responses.
   const generated = z.toJSONSchema(registry, { io: 'input', uri: schemaUri });
+  for (const [path, description] of Object.entries(taskFieldDescriptions)) {
+    const field = path.split('.').reduce(propertyOf, generated.schemas.Task);
+    if (field !== undefined) field.description = description;
+  }
   return Object.fromEntries(
     Object.entries(generated.schemas).map(([name, { $schema, $id, ...schema }]) => [name, schema]),
   );
+}
+
+type JsonSchema = z.core.JSONSchema.JSONSchema;
+
+/** Finds the schema of a property, also in a nullable object and in the items of an array. */
+function propertyOf(schema: JsonSchema | undefined, name: string): JsonSchema | undefined {
+  if (schema?.anyOf) return propertyOf(schema.anyOf[0], name);
+  if (typeof schema?.items === 'object' && !Array.isArray(schema.items)) return propertyOf(schema.items, name);
+  const property = schema?.properties?.[name];
+  return typeof property === 'object' ? property : undefined;
 }

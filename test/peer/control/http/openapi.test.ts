@@ -4,11 +4,14 @@ import fc from 'fast-check';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { stubControlDeps } from '../../../../src/peer/control/app.ts';
 import { buildOpenApiDocument } from '../../../../src/peer/control/http/openapi.ts';
+import { taskFieldDescriptions } from '../../../../src/peer/control/http/task-fields.ts';
 import { httpRoutes } from '../../../../src/peer/control/routes.ts';
 import { stubWatchService } from '../../../../src/peer/control/watches.ts';
 import { assign, initialState } from '../../../../src/protocol/state.ts';
 import { wallMs } from '../../../../src/protocol/values/ids.ts';
 import { watchKeyOf } from '../../../../src/protocol/watch.ts';
+import { Statuses } from '../../../../src/view/statuses.ts';
+import { mergeReasonTypes } from '../../../../src/view/text/merge-table.ts';
 import { beta, draft, endedAs, FakeService, makeView } from '../fake-service.ts';
 import { fitting, type Schema } from './arbitrary.ts';
 import { Served } from './served.ts';
@@ -108,6 +111,19 @@ describe('the OpenAPI document', () => {
       openapi: '3.1.0',
       paths: document.paths,
     });
+  });
+
+  it('has each description of a task’s field, so that none names a field that is gone', () => {
+    const task = JSON.stringify(document.components.schemas.Task);
+    const lost = Object.entries(taskFieldDescriptions).filter(([, text]) => !task.includes(JSON.stringify(text)));
+    expect(lost.map(([path]) => path)).toEqual([]);
+  });
+
+  it.each([
+    ['status', Statuses],
+    ['result.pullRequest.mergeReason', mergeReasonTypes],
+  ])('explains every value of %s', (path, values) => {
+    expect(values.filter((value) => !taskFieldDescriptions[path]?.includes(`\`${value}\``))).toEqual([]);
   });
 
   const asked = operations.filter(({ path }) => !ending.includes(path));

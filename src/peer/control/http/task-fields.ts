@@ -1,0 +1,74 @@
+/**
+ * What the OpenAPI document says about the fields of a task. The texts are not on the schema in `view/task-json.ts`,
+ * because every command loads that schema, and only this document needs them.
+ */
+import { mergeReasonTypes, rowOf } from '../../../view/text/merge-table.ts';
+
+/** OpenAPI descriptions are CommonMark. */
+const withList = (introduction: string, items: readonly string[]): string =>
+  `${introduction}\n\n${items.map((item) => `- ${item}`).join('\n')}`;
+
+const mergeReasons = mergeReasonTypes.map((type) => {
+  const { kind, actor, wire, text } = rowOf(type);
+  return `\`${type}\` (${kind}; who must act: ${actor}; \`merge\` is \`${wire}\`): ${text}`;
+});
+
+/** By the path of the field in the schema `Task`. */
+export const taskFieldDescriptions: Readonly<Record<string, string>> = {
+  status: withList('The state of the task, combined with what happened afterwards.', [
+    '`waiting`, `working`: The task has not ended. If it is waiting, `stalled` gives the reason.',
+    '`needs-answer`, `failed`: The task needs your attention. See `question` or `reason`.',
+    '`in-review`, `merged`, `closed`: The task has a `result`.',
+    '`continued`: The work continues in the task `retriedAs`, or a person has taken the work over.',
+    '`cancelled`, `dismissed`: The task was cancelled or dismissed, or a scheduled task found nothing to do.',
+    '`newer`: A PC with a newer version has given the task a status that this peer does not know.',
+  ]),
+  continues: 'The branch that a follow-up adds commits to.',
+  parts: 'The parts of a plan that splits the issue into several pull requests.',
+  part: 'Set if the task works on the part with this `number` of the issue `parent`.',
+  afterParts: 'Set if the task checks whether the merged parts do everything that their issue asks for.',
+  order:
+    'Set on an internal task that runs no agent, and that scripts can ignore. The task tells other PCs that you have approved, stopped or resumed an issue that is split into parts.',
+  'result.verified':
+    'True if the tests pass and no check has a new failure. False if a check fails. Null if the checks prove nothing, for example because there are no tests. The value applies to `commit`: if `pullRequest.head` is another commit, someone has pushed since the test run.',
+  'result.checks': 'About ten checks at most, beginning with those that did not pass. `peer logs` shows all checks.',
+  'result.checks.command': 'The command, or the name of the job.',
+  'result.checks.result':
+    '`passed`, `failed`, `removed`, `fails-on-base`, `not-comparable`, `no-tests`, `not-run`, `ci-only` or `untouched`.',
+  'result.checks.reason': withList('Why the check did not work on this PC, or why some of its steps were skipped.', [
+    '`blocked-host`, `no-route`, `local-service`, `hidden-path`: The sandbox blocks a host, an IP address, a port of this PC or a file that the check needs.',
+    '`missing-program`, `missing-version`, `no-sandbox`: This PC lacks a program, a version or a sandbox that the check needs.',
+    '`ci-service`, `ci-variable`, `ci-step`: The check needs a service, a variable or an earlier step that only CI provides.',
+    '`secret`, `sudo`, `expression`, `other-system`: The check needs a secret, root access, a value that only CI knows, or another operating system.',
+    '`action`: The step is an action that the peer does not run.',
+    '`publishes`: The step deploys or publishes something, or its job has the permission `id-token: write`.',
+    '`unreadable`: The step uses syntax that the peer does not know.',
+    '`download`: A download failed.',
+    '`too-slow`: The check takes too long.',
+    '`fails-on-base`: The check also fails without the change.',
+  ]),
+  'result.checks.tests': 'The number of passing tests, if the output reports it.',
+  'result.checks.skipped': 'The number of skipped tests, if any.',
+  'result.omittedChecks': 'The number of checks that did not fit into `checks`.',
+  'result.failedTests':
+    'How many tests of one command have failed, and the name of one. Absent if it would exceed the size limit of the result.',
+  'result.oldFailures':
+    'Set if the tests also fail on the base commit. `names` has up to ten tests that fail on both commits, and `omittedNames` counts the others. A count or `firstError` is null if the output does not have it.',
+  'result.proof': withList('What the new tests do on the old code. Null if the peer cannot tell.', [
+    '`fails-without`: The new tests fail, or do not compile.',
+    '`passes-without`: The new tests also pass on the old code.',
+    '`no-new-tests`: The change does not add or edit any test.',
+  ]),
+  'result.oldTests':
+    'What the tests of the base commit do on a change that edits them. With `fail` or `unknown`, a person must accept a warning before the merge.',
+  'result.hasEmptyDatabase': 'Set if the tests used a database, which always starts empty.',
+  'result.incomplete':
+    "Set if the agent left work in a stash, a branch or a worktree. The merge then needs a person's approval.",
+  'result.pullRequest.waitsFor': 'What a person must do before the merge, as text.',
+  'result.pullRequest.merge':
+    'What the merge waits for. Each value groups several values of `mergeReason`, whose description lists them.',
+  'result.pullRequest.mergeReason': withList(
+    'Why the pull request is not merged yet. A wait ends by itself, a blocker must be removed, a warning must be accepted, and an approval must be given. Later versions may add values. The field can be absent while an older PC polls the repository.',
+    mergeReasons,
+  ),
+};
