@@ -1,10 +1,9 @@
-/** Writes the generated documents. Run it after changing a command's help, a setting, a variable, a field, a limit or a merge reason. */
+/** Writes the generated documents. Run it after changing a command's help, a setting, a variable, a field or a limit. */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { withRequestTable } from './docs/api.ts';
 import { commandsPage } from './docs/commands.ts';
 import { configurationPage } from './docs/configuration.ts';
 import { limitsPage } from './docs/limits.ts';
-import { withReasonTable } from './docs/merge-rules.ts';
 import { howToGoOn, record } from './surface/record.ts';
 import { surface } from './surface/surface.ts';
 
@@ -13,8 +12,6 @@ writeFileSync(new URL('../docs/reference/configuration.md', import.meta.url), co
 writeFileSync(new URL('../docs/reference/limits.md', import.meta.url), limitsPage());
 const apiPage = new URL('../docs/reference/api.md', import.meta.url);
 writeFileSync(apiPage, withRequestTable(readFileSync(apiPage, 'utf8')));
-const mergeRulesPage = new URL('../docs/reference/merge-rules.md', import.meta.url);
-writeFileSync(mergeRulesPage, withReasonTable(readFileSync(mergeRulesPage, 'utf8')));
 
 const broken = record(await surface());
 if (broken.length > 0) {

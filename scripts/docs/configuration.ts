@@ -22,11 +22,11 @@ export const environmentVariables: Readonly<Record<string, string>> = {
   ANTHROPIC_API_KEY: 'The API key for the agents `anthropic` and `claude-code`.',
   ANTHROPIC_BASE_URL:
     'The URL of a gateway or a local server that provides the Messages API. Default: `https://api.anthropic.com`.',
-  ANTHROPIC_MODEL: 'The name of a [local model](../guides/local-models.md) to use instead of Claude.',
+  ANTHROPIC_MODEL: 'The name of a [local model](../guides/agents.md#use-a-local-model) to use instead of Claude.',
   ANTHROPIC_AUTH_TOKEN: 'The token that `claude-code` sends to a gateway.',
   CLAUDE_CODE_OAUTH_TOKEN: 'The token of a Claude subscription, from `claude setup-token`.',
   CLAUDE_CODE_MAX_CONTEXT_TOKENS:
-    'The context window of a [local model](../guides/local-models.md#model-requirements), for `claude-code`.',
+    'The context window of a [local model](../guides/agents.md#use-a-local-model), for `claude-code`.',
   'CLAUDE_CODE_PATH, CODEX_PATH': 'The path of the `claude` or `codex` program, if it is not on the `PATH`.',
   'CLAUDE_CONFIG_DIR, CODEX_HOME':
     'The folders in which Claude Code and Codex keep your credentials. Default: `~/.claude` and `~/.codex`.',
@@ -42,7 +42,7 @@ export const environmentVariables: Readonly<Record<string, string>> = {
     'The Python environment that you started the peer in. The [setup](setup.md) then skips `pip install`.',
   'NPM_CONFIG_USERCONFIG, PIP_EXTRA_INDEX_URL, NETRC':
     'Settings for your [private registries](sandbox.md#private-registries). The peer also reads similar variables.',
-  'CONDARC, MAMBARC': 'The settings file that micromamba uses when it installs [tools](tools.md).',
+  'CONDARC, MAMBARC': 'The settings file that micromamba uses when it installs [tools](setup.md#tools-and-versions).',
   PEER_WATCHDOG: 'Used internally by the peer. Do not set it.',
   NO_COLOR: 'Any value turns colored output off.',
 };

@@ -80,7 +80,7 @@ limit only if its row names a setting.
 | Time that the mesh waits for an expected CI check to start | [${duration(missingCheckTimeoutMs)}](merge-rules.md#checks-that-have-not-started) |
 | Time before the mesh warns about a CI check that is still running | [${duration(runningCheckTimeoutMs)}](merge-rules.md#warnings) |
 | Time that a bot gets to resolve a conflict in its own pull request | [${duration(rebaseTimeoutMs)}](merge-rules.md#pull-requests-from-bots) |
-| Commits from an agent, before the peer squashes them | [${maxCommits}](publishing.md#what-happens-to-commits) |
+| Commits from an agent, before the peer squashes them | [${maxCommits}](../guides/commits.md#what-happens-to-commits) |
 
 ## Setup and tests
 
@@ -99,7 +99,7 @@ limit only if its row names a setting.
 
 | Limit | Value |
 | --- | --- |
-| A prompt, or the text of an issue with its comments | [${size(Limits.prompt)}](forges.md#what-agents-read) |
+| A prompt, or the text of an issue with its comments | [${size(Limits.prompt)}](../guides/issues.md#give-the-agent-instructions) |
 | A message to an agent | ${count(Limits.answer)} characters |
 | A plan or a reply from an agent | ${count(Limits.plan)} characters |
 | The description of a pull request | ${count(maxDescriptionLength)} characters |
@@ -137,7 +137,7 @@ limit only if its row names a setting.
 | Other repositories that a task can read with \`--with\` | ${Limits.otherRepositories} |
 | Size of the options of one watched repository | ${Limits.unknownFields} bytes. The values of \`--base\`, \`--with\`, \`--ignore-check\` and \`--only-from\` share about 150 of these bytes. Each login for \`--only-from\` takes its own length, plus up to 12 bytes. |
 | Length of the branch name for \`peer watch --base\` | ${Limits.baseBranchName} bytes, if the name also fits into the size of the options |
-| Time between two polls of a repository | [${duration(pollIntervalMs)}, or ${duration(activePollIntervalMs)}](forges.md#polling) after activity |
+| Time between two polls of a repository | [${duration(pollIntervalMs)}, or ${duration(activePollIntervalMs)}](../guides/github.md#polling) after activity |
 | Age of a label or a comment that can still start work | [${duration(maxCommandAgeMs)}](comments-and-labels.md#old-commands), or less if [${count(Limits.tombstones)} tasks](comments-and-labels.md#old-commands) end in that time |
 | Validity of a join code | One use, within [${duration(invitationTtlMs)}](../getting-started/several-pcs.md#2-add-another-pc) |
 | Validity of a sign-in link for the web page | One use, within [${duration(signInLinkTtlMs)}](api.md#signing-in-to-the-web-page) |

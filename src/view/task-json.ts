@@ -102,9 +102,9 @@ const pullJsonSchema = z.object({
   base: z.string().exactOptional(),
   /** The size of the whole pull request at the last poll. Absent if the forge has not told it. */
   size: changeSizeSchema.exactOptional(),
-  /** What the merge waits for. docs/reference/api.md lists the values. */
+  /** What the merge waits for. */
   merge: z.enum(MergeWaits).exactOptional(),
-  /** The exact cause behind `merge`. docs/reference/merge-rules.md lists the values, and later versions may add more. */
+  /** The exact cause behind `merge`. The OpenAPI document lists the values, and later versions may add more. */
   mergeReason: z.string().exactOptional(),
   /** Set if a person has asked for a change, and no task works on it yet. */
   requestWaiting: z.literal(true).exactOptional(),
@@ -220,7 +220,7 @@ export const taskJsonSchema = z.object({
        */
       testProblem: z.object({ code: z.string(), subject: z.string() }).exactOptional(),
       /**
-       * The checks, those that did not pass first. docs/reference/test-results.md lists the results and the reasons.
+       * The checks, those that did not pass first. The OpenAPI document lists the results and the reasons.
        */
       checks: z
         .array(

@@ -3,7 +3,6 @@ import { expect, it } from 'vitest';
 import { withRequestTable } from '../../scripts/docs/api.ts';
 import { configurationPage, environmentVariables } from '../../scripts/docs/configuration.ts';
 import { limitsPage } from '../../scripts/docs/limits.ts';
-import { withReasonTable } from '../../scripts/docs/merge-rules.ts';
 import { configSchema } from '../../src/peer/home/config.ts';
 import { blocksOf, documents, root } from './markdown.ts';
 
@@ -18,11 +17,6 @@ it('docs/reference/limits.md is up to date: `npm run docs` writes it', () => {
 it('docs/reference/api.md has the current requests: `npm run docs` writes them', () => {
   const page = readFileSync(`${root}docs/reference/api.md`, 'utf8');
   expect(page).toBe(withRequestTable(page));
-});
-
-it('docs/reference/merge-rules.md has the current reasons: `npm run docs` writes them', () => {
-  const page = readFileSync(`${root}docs/reference/merge-rules.md`, 'utf8');
-  expect(page).toBe(withReasonTable(page));
 });
 
 it('documents every environment variable that the code reads', () => {

@@ -53,6 +53,16 @@ it('the reference has every command, with its examples', async () => {
   expect(page).toContain('Examples:\n  peer run 7 ');
 });
 
+it('the reference names every option, in the section of its command or among the shared ones', async () => {
+  const sections = (await commandsPage()).split(/^#+ /m);
+  const sectionOf = (heading: string): string => sections.find((text) => text.startsWith(`${heading}\n`)) ?? '';
+  const missing = [...(await flagsOfCommands())].flatMap(([name, flags]) => {
+    const text = sectionOf(`peer ${name}`) + sectionOf('Shared arguments and options');
+    return flags.filter((flag) => !text.includes(flag)).map((flag) => `peer ${name} ${flag}`);
+  });
+  expect(missing).toEqual([]);
+});
+
 it('every npm script in a document exists', () => {
   const { scripts } = JSON.parse(readFileSync(`${root}package.json`, 'utf8')) as { scripts: Record<string, string> };
   // These pages show the scripts of the reader's application.

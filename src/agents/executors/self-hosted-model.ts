@@ -70,7 +70,7 @@ export async function checkServerReachable(selfHosted: SelfHostedModel | null): 
 }
 
 /**
- * The context window to assume if the server reports none. It is the minimum that docs/guides/local-models.md
+ * The context window to assume if the server reports none. It is the minimum that docs/guides/agents.md
  * recommends.
  */
 const defaultContextTokens = 64_000;

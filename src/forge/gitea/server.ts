@@ -1,4 +1,4 @@
-/** Gitea, and Forgejo, which has the same API. docs/reference/forges.md lists how they differ from GitHub. */
+/** Gitea, and Forgejo, which has the same API. docs/guides/gitea.md lists how they differ from GitHub. */
 import { z } from 'zod';
 import type { Environment } from '../../base/process-context.ts';
 import { slugOf } from '../names.ts';

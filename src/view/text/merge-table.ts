@@ -1,6 +1,6 @@
 /**
  * The one table of reasons why a pull request is not merged. Status, page, notifications, comments and the list in
- * docs/reference/merge-rules.md all read it. After a change, run `npm run docs`.
+ * the OpenAPI document all read it.
  */
 import type { MergeWait } from '../../protocol/merging.ts';
 import type { MergeReason, MergeReasonType, NamedCheck } from '../merge-reason.ts';

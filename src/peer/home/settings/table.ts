@@ -156,7 +156,8 @@ export const settings = {
   installTools: {
     type: t.boolean,
     default: true,
-    description: 'Whether micromamba may install the [tools](tools.md) and database servers that a repository needs.',
+    description:
+      'Whether micromamba may install the [tools](setup.md#tools-and-versions) and database servers that a repository needs.',
   },
   lend: {
     type: t.perRepository(t.lentFiles, '{".env": "~/code/name/.env"}'),
