@@ -115,3 +115,6 @@ export const unpackChecks = (result: {
 
 /** The workflow that a repository writes for the mesh. It replaces those of its CI. */
 export const checksFile = '.peer/checks.yml';
+/** Such a file is reported, and not read: only `checksFile` is protected from an agent's changes, also on older PCs. */
+export const isMisnamedChecksFile = (path: string): boolean =>
+  path !== checksFile && /^\.peer\/checks?\.ya?ml$/i.test(path);

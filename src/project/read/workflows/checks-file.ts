@@ -10,6 +10,19 @@ const maxChars = 64 * 1024;
 const scalar = z.union([z.string(), z.number(), z.boolean(), z.null()], 'expected a single value');
 const env = z.record(z.string(), scalar, 'expected lines of "NAME: value"').nullish();
 const anything = z.unknown().optional();
+const timeout = {
+  'timeout-minutes': z
+    .unknown()
+    .refine((value) => Number(value) > 0 || String(value).includes('${{'), 'expected a number of minutes, such as 30')
+    .optional(),
+};
+
+/** Web pages and chats indent with these. Neither YAML nor a shell takes them for a space. */
+const oddSpace = /[\u00a0\u2000-\u200a\u202f\u3000]/;
+const oddSpaceMistake = 'replace the no-break or other special space with a plain space';
+const hasOddSpace = (code: string): boolean => oddSpace.test(code.replaceAll(/"[^"]*"|'[^']*'|#.*/g, ''));
+/** A here-document is text, in which such a space may be meant. */
+const run = scalar.refine((code) => !hasOddSpace(`${code}`.split('<<', 1)[0] ?? ''), oddSpaceMistake).optional();
 
 const service = z.strictObject({
   ...serviceSchema.shape,
@@ -21,7 +34,7 @@ const service = z.strictObject({
 });
 
 const step = z
-  .strictObject({ ...stepSchema.shape, env, run: scalar.optional(), parallel: anything }, 'expected "run" or "uses"')
+  .strictObject({ ...stepSchema.shape, ...timeout, env, run, parallel: anything }, 'expected "run" or "uses"')
   .refine(
     (one) => ['run', 'uses', 'parallel', 'wait', 'wait-all', 'cancel'].filter((key) => key in one).length === 1,
     'expected either "run" or "uses"',
@@ -31,6 +44,7 @@ const job = z
   .strictObject(
     {
       ...jobSchema.shape,
+      ...timeout,
       env,
       services: z
         .record(
@@ -62,6 +76,20 @@ const fileSchema = z.strictObject(
 export function findMistake(content: string): string | null {
   if (content.length > maxChars) return `it has more than ${maxChars / 1024} KiB`;
   if (content.includes('\0')) return 'it is not saved as UTF-8';
+  const mistake = findSyntaxMistake(content);
+  return mistake && (findPastingMistake(content) ?? mistake);
+}
+
+/** Finds what copying from a web page or a chat leaves behind. The parser would report only its consequences. */
+function findPastingMistake(content: string): string | null {
+  const lines = content.replace(/^\uFEFF/, '').split('\n');
+  const fence = lines.findIndex((line) => /^(?:```|~~~)/.test(line));
+  if (fence >= 0) return `line ${fence + 1}: remove the Markdown fence around the YAML`;
+  const spaced = lines.findIndex((line) => /^[\s-]*(?:[\w-]+:\s*)?/.exec(line)?.[0].match(oddSpace));
+  return spaced >= 0 ? `line ${spaced + 1}: ${oddSpaceMistake}` : null;
+}
+
+function findSyntaxMistake(content: string): string | null {
   const lineCounter = new LineCounter();
   const document = parseDocument(content.replace(/^\uFEFF/, ''), { lineCounter, merge: true, prettyErrors: false });
   const at = (offset: number | undefined, text: string) =>

@@ -1,6 +1,6 @@
 import { posix } from 'node:path';
 import { clip } from '../../../base/lines.ts';
-import { checksFile } from '../../../protocol/checks.ts';
+import { checksFile, isMisnamedChecksFile } from '../../../protocol/checks.ts';
 import type { Cause } from '../../pipeline.ts';
 import { preparingActionPattern } from '../commands.ts';
 import { findMistake } from './checks-file.ts';
@@ -31,6 +31,8 @@ const leaveToCi = (label: Label, code: Cause['code'], subject: string): readonly
 
 /** Returns the jobs of one file. */
 export async function readWorkflow(source: WorkflowSource, path: string): Promise<readonly CiJob[]> {
+  if (isMisnamedChecksFile(path))
+    return leaveToCi({ id: checksFile, name: checksFile }, 'unreadable', `its name: rename ${path}`);
   try {
     const mistake = path === checksFile ? findMistake((await source.readFile(path)) ?? '') : null;
     if (mistake !== null) return leaveToCi({ id: path, name: path }, 'unreadable', mistake);

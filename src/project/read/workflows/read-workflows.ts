@@ -1,4 +1,4 @@
-import { checksFile } from '../../../protocol/checks.ts';
+import { checksFile, isMisnamedChecksFile } from '../../../protocol/checks.ts';
 import { type CiJob, describeWork, type WorkflowSource } from './workflow.ts';
 
 /**
@@ -19,6 +19,8 @@ export async function readWorkflows(source: WorkflowSource): Promise<readonly Ci
 /** GitHub reads its own folder. Forgejo and Gitea read only the first folder that exists, with its subfolders. */
 function findWorkflowPaths({ files, repository }: WorkflowSource): readonly string[] {
   if (files.includes(checksFile)) return [checksFile];
+  const misnamed = files.find(isMisnamedChecksFile);
+  if (misnamed !== undefined) return [misnamed];
   if (repository.type === 'github' && repository.server === undefined)
     return files.filter((path) => /^\.github\/workflows\/[^/]+\.ya?ml$/.test(path));
   const folders = ['.forgejo', '.gitea', '.github'].map((name) =>
