@@ -7,7 +7,7 @@ import { effortFor } from './effort.ts';
 /** As long as GitHub allows for an issue. A pattern that backtracks would take minutes. */
 const longText = (part: string): string => part.repeat(65_000 / part.length);
 
-it.each([' ', '\u00a0', '\n', '\n ', '<!--', '> ', 'css docker ', '`', 'at ', '00:'])(
+it.each([' ', '\u00a0', '\n', '\n ', '<!--', '> ', 'css docker ', 'テストカバレ', '`', 'at ', '00:'])(
   'the specialties are found quickly in a text of %j',
   (part) => {
     const classify = (text: string) => inferRequirements({ title: text.slice(0, 500), text, labels: [] });

@@ -1,4 +1,5 @@
 import { compareStrings } from '../../../protocol/values/ids.ts';
+import { japaneseKeywords, japaneseLabelKeywords, japaneseStopWords } from './japanese-keywords.ts';
 import { type KnownSpecialty, keywordSpecialties, keywords, keywordWeights, labelKeywords } from './keywords.ts';
 
 /** Maximum number of characters scanned in an issue's body. The start of an issue states its topic. */
@@ -12,7 +13,6 @@ const titleWeight = 3;
 const minScore = 5;
 /** The best specialty must score at least this multiple of the runner-up's score. Otherwise the guess is ambiguous. */
 const minLeadRatio = 1.5;
-const maxPhraseWords = 4;
 const maxKeywordsInReason = 5;
 
 interface Keyword {
@@ -61,23 +61,41 @@ const extractProse = (text: string): string =>
     .replaceAll(/(```|~~~)[\s\S]*?(?:\1|$)/g, ' ')
     .replaceAll(/<!--[\s\S]*?(?:-->|$)/g, ' ')
     .replaceAll(/^>.*$/gm, ' ')
-    .replaceAll(/\bhttps?:\S+/g, ' ');
+    .replaceAll(/\bhttps?:[!-~]+/g, ' ');
 
-/** Returns the distinct keywords in the text. A matching phrase takes precedence over its single words. */
+/** Returns the distinct keywords in the text. The longest phrase takes precedence over the words in it. */
 function findKeywords(text: string): readonly Keyword[] {
   const matches = new Set<Keyword>();
   const stems = toStems(text);
   for (let index = 0; index < stems.length; ) {
-    let length = maxPhraseWords;
-    while (length > 1 && !keywordTable.has(stems.slice(index, index + length).join(' '))) length -= 1;
-    const keyword = keywordTable.get(stems.slice(index, index + length).join(' '));
-    if (keyword !== undefined) matches.add(keyword);
+    const { keyword, length } = matchLongestPhrase(stems, index);
+    if (keyword !== null) matches.add(keyword);
     index += length;
   }
   return [...matches];
 }
 
-const toStems = (text: string): readonly string[] => (text.toLowerCase().match(/[\p{L}\p{N}]+/gu) ?? []).map(stemOf);
+function matchLongestPhrase(stems: readonly string[], start: number) {
+  let longest: { readonly keyword: Keyword | null; readonly length: number } = { keyword: null, length: 1 };
+  for (let length = 1; start + length <= stems.length; length += 1) {
+    const phrase = stems.slice(start, start + length).join(' ');
+    if (!phrasePrefixes.has(phrase)) break;
+    const keyword = keywordTable.get(phrase);
+    if (keyword !== undefined) longest = { keyword, length };
+  }
+  return longest;
+}
+
+/**
+ * A token is a run of Latin letters and digits, or one letter of another script. So "Reactの" and "React를" contain the
+ * word "react", and a Japanese keyword is a phrase of characters, which needs no dictionary to find its boundaries.
+ */
+const tokenPattern = /[\p{Script=Latin}\p{N}]+|\p{L}/gu;
+const finalLongVowelMark = /ー(?!\p{Script=Katakana})/gu;
+
+/** NFKC turns full-width letters (ＣＳＳ) and half-width katakana (ﾃｽﾄ) into their usual forms. */
+const toStems = (text: string): readonly string[] =>
+  (text.normalize('NFKC').toLowerCase().replaceAll(finalLongVowelMark, ' ').match(tokenPattern) ?? []).map(stemOf);
 
 /** A crude stemmer: maps singular and plural, or "click", "clicked" and "clicking", to the same string. */
 function stemOf(word: string): string {
@@ -93,18 +111,28 @@ const splitList = (list: string): readonly string[] =>
   list.split(',').map((item) => item.trim().replaceAll(/\s+/g, ' '));
 const toStemmedPhrase = (word: string): string => toStems(word).join(' ');
 
-const keywordTable: ReadonlyMap<string, Keyword> = new Map(
-  keywordSpecialties.flatMap((specialty) =>
-    keywordWeights.flatMap((weight) =>
-      splitList(keywords[specialty][weight]).map(
-        (word) => [toStemmedPhrase(word), { specialty, word, weight }] as const,
-      ),
-    ),
+const allKeywords: readonly Keyword[] = keywordSpecialties.flatMap((specialty) =>
+  keywordWeights.flatMap((weight) =>
+    [keywords, japaneseKeywords]
+      .flatMap((lists) => splitList(lists[specialty][weight]))
+      .map((word) => ({ specialty, word, weight })),
+  ),
+);
+/** A stop word maps to null. */
+const keywordTable: ReadonlyMap<string, Keyword | null> = new Map([
+  ...allKeywords.map((keyword) => [toStemmedPhrase(keyword.word), keyword] as const),
+  ...splitList(japaneseStopWords).map((word) => [toStemmedPhrase(word), null] as const),
+]);
+const phrasePrefixes: ReadonlySet<string> = new Set(
+  [...keywordTable.keys()].flatMap((phrase) =>
+    phrase.split(' ').map((_, index, stems) => stems.slice(0, index + 1).join(' ')),
   ),
 );
 const labelTable: ReadonlyMap<string, KnownSpecialty> = new Map(
   keywordSpecialties.flatMap((specialty) =>
-    splitList(labelKeywords[specialty]).map((word) => [toStemmedPhrase(word), specialty] as const),
+    [labelKeywords, japaneseLabelKeywords]
+      .flatMap((lists) => splitList(lists[specialty]))
+      .map((word) => [toStemmedPhrase(word), specialty] as const),
   ),
 );
 
@@ -114,5 +142,5 @@ export function specialtyOfLabel(label: string): KnownSpecialty | null {
   if (/\w{4}ed$/.test(label)) return null;
   const phrase = toStemmedPhrase(label);
   const keyword = keywordTable.get(phrase);
-  return labelTable.get(phrase) ?? (keyword !== undefined && keyword.weight >= 2 ? keyword.specialty : null);
+  return labelTable.get(phrase) ?? (keyword && keyword.weight >= 2 ? keyword.specialty : null);
 }

@@ -5,13 +5,14 @@ export type KnownSpecialty = (typeof keywordSpecialties)[number];
 /** How strongly a keyword suggests its specialty: 3 is almost enough on its own, and 1 only supports other keywords. */
 export const keywordWeights = [3, 2, 1] as const;
 type KeywordWeight = (typeof keywordWeights)[number];
+export type KeywordLists = Readonly<Record<KnownSpecialty, Readonly<Record<KeywordWeight, string>>>>;
 
 /**
  * The keywords of each specialty by weight, in the singular. Case, plurals and hyphens are ignored. A phrase takes
  * precedence over its single words. A word with an everyday meaning (page, worker, colour) has weight 1. A word that
  * two specialties use equally (table, row, field) is omitted.
  */
-export const keywords: Readonly<Record<KnownSpecialty, Readonly<Record<KeywordWeight, string>>>> = {
+export const keywords: KeywordLists = {
   backend: {
     3: `backend, back end, server side, endpoint, rest api, http api, web api, api endpoint, api route, api server,
       api request, api response, openapi, swagger, graphql, grpc, protobuf, resolver, crud, sql, postgres, postgresql,

@@ -32,7 +32,7 @@ export function specialtiesOfLabels(
 
 /** Parses a label such as `backend`, `area: Backend` or `area/ci`. Returns null if it names no specialty. */
 function parseLabel(label: string): string | null {
-  const text = label.trim().toLowerCase();
+  const text = label.normalize('NFKC').trim().toLowerCase();
   const customSpecialty = specialtySchema.safeParse(customSpecialtyPattern.exec(text)?.[1]);
   if (customSpecialty.success) return customSpecialty.data;
   const lastSegment = text.split(/[:/]\s*/).at(-1) ?? '';

@@ -3,6 +3,7 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { parse } from 'yaml';
 import { z } from 'zod';
+import { japaneseKeywords } from '../../../../src/agents/intake/classify/japanese-keywords.ts';
 import { keywords, labelKeywords } from '../../../../src/agents/intake/classify/keywords.ts';
 import { explicitRequirements, inferRequirements } from '../../../../src/agents/intake/classify/requirements.ts';
 import { draftSchema } from '../../../../src/protocol/task/draft.ts';
@@ -41,6 +42,10 @@ describe('labels', () => {
     [['C-accessibility'], ['frontend'], 'label C-accessibility'],
     [['kind/flake'], ['testing'], 'label kind/flake'],
     [['🎨 css'], ['frontend'], 'label 🎨 css'],
+    [['バックエンド'], ['backend'], 'label バックエンド'],
+    [['領域：フロント', 'バグ'], ['frontend'], 'label 領域：フロント'],
+    [['サーバ', 'ＣＩ'], ['backend', 'devops'], 'labels サーバ, ＣＩ'],
+    [['テスト済み', 'コンテスト'], [], 'no label or keyword names a specialty'],
     [['tests', 'api', 'database'], ['backend', 'testing'], 'labels tests, api, database'],
     [['specialty:mobile'], ['mobile'], 'label specialty:mobile'],
     [['specialty: Not A Name!'], [], 'no label or keyword names a specialty'],
@@ -84,6 +89,29 @@ describe('words', () => {
     expect(of('Contestants attest to the greatest protest').reason).toBe('no label or keyword names a specialty');
   });
 
+  it.each([
+    ['Reactの商品カードにCSSアニメーションを追加', 'frontend'],
+    ['Dockerfileを見直してDockerイメージを小さくする', 'devops'],
+    ['ＰｏｓｔｇｒｅＳＱＬへの接続が切れる', 'backend'],
+    ['给订单模块补充pytest用例', 'testing'],
+    ['Kubernetes에서 재시작이 반복됨', 'devops'],
+    ['แก้ไขCSSของหน้าแรก', 'frontend'],
+    ['注文のデータベースでデッドロックが起きる', 'backend'],
+    ['サーバが応答しない', 'backend'],
+    ['サーバーエラーになる', 'backend'],
+    ['ﾕﾆｯﾄﾃｽﾄを増やす', 'testing'],
+  ])('are found in any script, also without spaces: %s', (title, specialty) => {
+    expect(of(title).specialties).toEqual([specialty]);
+  });
+
+  it('match only as a whole in Japanese too', () => {
+    expect(of('コンテストのプラットフォームを選ぶ').reason).toBe('no label or keyword names a specialty');
+  });
+
+  it('count if they follow a link without a space', () => {
+    expect(of('', 'https://x.example/aのボタンとモーダル').specialties).toEqual(['frontend']);
+  });
+
   it('in code, quotes, comments and links are ignored', () => {
     const words = 'web: GET /api 500, postgres, redis, nginx, sql';
     for (const text of [
@@ -101,10 +129,13 @@ describe('words', () => {
   });
 
   it('are listed only once', () => {
-    const lists = Object.values(keywords).flatMap((byWeight) => Object.values(byWeight));
-    const all = lists.flatMap((list) => list.split(',').map((one) => one.trim().replaceAll(/\s+/g, ' ')));
+    const wordsOf = (language: typeof keywords) =>
+      Object.values(language)
+        .flatMap((byWeight) => Object.values(byWeight))
+        .flatMap((list) => list.split(',').map((one) => one.trim().replaceAll(/\s+/g, ' ')));
+    const all = [...wordsOf(keywords), ...wordsOf(japaneseKeywords)];
     expect(all.filter((word, index) => all.indexOf(word) !== index)).toEqual([]);
-    for (const word of [...all, ...Object.values(labelKeywords)]) expect(word).toMatch(/^[a-z0-9 ,\n]+$/);
+    for (const word of [...wordsOf(keywords), ...Object.values(labelKeywords)]) expect(word).toMatch(/^[a-z0-9 ,\n]+$/);
   });
 
   it('of any text give a valid result', () => {
