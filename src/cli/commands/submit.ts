@@ -18,6 +18,11 @@ import {
 } from '../option-parsers.ts';
 import type { SubmitFlags } from '../submit-flags.ts';
 
+/** Only a priority that the user has typed overrides the issue's labels, or changes a waiting task. */
+function dropDefaultPriority(command: Command): void {
+  if (command.getOptionValueSource('priority') === 'default') command.setOptionValue('priority', undefined);
+}
+
 /** Adds the arguments and options that `submit` and `run` share. */
 export const addTaskOptions = (command: Command): Command =>
   command
@@ -26,7 +31,13 @@ export const addTaskOptions = (command: Command): Command =>
     .option('--prompt <text>', 'what to do, or - for standard input; may be repeated', collectRepeated)
     .option('--file <path>', 'a text file with the prompt, or -; may be repeated', collectRepeated)
     .option('--repo <repository>', "owner/name, a URL or a path (default: the current clone's origin)")
-    .option('--priority <which>', Priorities.join(', '), createChoiceParser(Priorities), 'normal')
+    .option(
+      '--priority <which>',
+      `${Priorities.join(', ')}; without it, a label such as "priority: high" counts`,
+      createChoiceParser(Priorities),
+      'normal',
+    )
+    .hook('preAction', dropDefaultPriority)
     .option(
       '--base <branch>',
       "the branch to start from (default: the repository's default branch)",

@@ -86,7 +86,7 @@ function submit(client: ControlClient, inherited: Draft, flags: SubmitFlags) {
     ...(flags.model !== undefined && { model: flags.model }),
     ...(flags.allowWorkflows === true && { allowWorkflows: true }),
     verify: flags.verify ?? inherited.verify,
-    priority: flags.priority,
+    priority: flags.priority ?? inherited.priority,
     limits: { ...inherited.limits, wallMs: flags.timeout ?? inherited.limits.wallMs },
   };
   return client.call('submit', { body: { draft, again: flags.again === true } });

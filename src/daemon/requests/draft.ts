@@ -25,6 +25,7 @@ import { Limits } from '../../protocol/values/limits.ts';
 import type { Priority } from '../../protocol/values/names.ts';
 import { promptKey } from '../../protocol/values/task-key.ts';
 import { defaultLabel, hasPlanLabel } from '../../protocol/watch.ts';
+import { priorityOfLabels } from '../../watch/intake/priority-labels.ts';
 import type { IssueSnapshot } from '../../watch/issue-text/read-issue.ts';
 import { loadNormalizedConfig } from '../startup/config.ts';
 
@@ -33,7 +34,8 @@ export interface TaskOptions {
   readonly repo?: string;
   /** The specialties that the task needs. */
   readonly requires?: readonly string[];
-  readonly priority: Priority;
+  /** If absent, the issue's labels decide. */
+  readonly priority?: Priority;
   /** The branch to start from. */
   readonly base?: string;
   /** The command that tests the change. */
@@ -282,7 +284,7 @@ export async function buildDraft(
     verify: flags.verify ?? null,
     allowWorkflows: flags.allowWorkflows ?? settingFor(content.repository, config.allowWorkflows ?? {}) ?? false,
     requires: await withSpecialist(requires, locateHome(env).folder, (text) => warn(() => text)),
-    priority: flags.priority,
+    priority: flags.priority ?? priorityOfLabels(labels) ?? 'normal',
     limits: {
       wallMs: flags.timeout ?? defaultTaskTimeoutMs,
       idleMs: defaultIdleTimeoutMs,

@@ -11,11 +11,13 @@ import { draftSchema } from '../../protocol/task/draft.ts';
 import { type Trigger, withPlan } from '../../protocol/task/source.ts';
 import type { TaskId } from '../../protocol/values/ids.ts';
 import { Limits } from '../../protocol/values/limits.ts';
+import type { Priority } from '../../protocol/values/names.ts';
 import type { Note } from '../../protocol/values/notes.ts';
 import { issueKey, parseIssueKey } from '../../protocol/values/task-key.ts';
 import { type Watch, watchKeyOf } from '../../protocol/watch.ts';
 import { piecesOfWork, type Work } from '../../view/work.ts';
 import type { WatchedRepository } from '../../watch/intake/mesh.ts';
+import { priorityOfLabels } from '../../watch/intake/priority-labels.ts';
 import type { OpenOrder, PartsMesh, PreparedTask } from '../../watch/parts/mesh.ts';
 import { findLatestTask } from '../../watch/tasks/known-task.ts';
 import { buildDraft, contentFromIssue, type SubmissionContext } from '../requests/draft.ts';
@@ -129,13 +131,21 @@ export class PartsTasks implements PartsMesh {
     { issue, role, specialties, ownText }: PreparedTask,
     trigger: Trigger,
   ) {
-    const flags = { priority: 'normal', ...(budgetUsd !== null && { budgetUsd }), ...(base && { base }) } as const;
+    const priority = priorityOfLabels(issue.labels) ?? this.#findParentPriority(issue.repository, role) ?? 'normal';
+    const flags = { priority, ...(budgetUsd !== null && { budgetUsd }), ...(base && { base }) } as const;
     const content = contentFromIssue(this.#origin, issue);
     const labels = specialties.length > 0 ? specialties.map((name) => `specialty:${name}`) : content.labels;
     // The keywords of the other parts must not choose the specialist.
     const { source, ...draft } = await buildDraft(this.#origin, flags, { ...content, labels, prompt: ownText });
     const approved = { ...withPlan(source, 'approved'), trigger };
     return draftSchema.parse({ ...draft, ...role, prompt: content.prompt, source: approved });
+  }
+
+  /** The mesh opens the issue of a part without the labels of its parent. */
+  #findParentPriority(repository: RepositoryName, { part }: PreparedTask['role']): Priority | null {
+    const parent = part && findLatestTask(this.#lookup(), issueKey(repository, part.parent));
+    const source = parent?.task.body.source;
+    return source?.type === 'issue' ? priorityOfLabels(source.labels) : null;
   }
 
   #tasksOf(repository: RepositoryName): readonly TaskView[] {

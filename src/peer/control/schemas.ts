@@ -85,7 +85,8 @@ export const taskRequestSchema = z
     repo: boundedTextSchema(1_000).exactOptional(),
     /** Specialties that a PC must have to take the task. */
     requires: z.array(specialtySchema).min(1).max(Limits.specialties).exactOptional(),
-    priority: z.enum(Priorities).default('normal'),
+    /** If absent, a label such as `priority: high` counts. The default applies to an issue without one. */
+    priority: z.enum(Priorities).exactOptional().meta({ default: 'normal' }),
     /** The branch to start from. */
     base: boundedTextSchema(250).exactOptional(),
     /** The folder to work in, for monorepos. */

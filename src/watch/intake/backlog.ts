@@ -1,6 +1,7 @@
 import { ForgeError } from '../../forge/errors.ts';
 import type { ForgeRepository } from '../../forge/server.ts';
 import { type TaskId, wallMs } from '../../protocol/values/ids.ts';
+import { priorityRank } from '../../protocol/values/names.ts';
 import { issueKey } from '../../protocol/values/task-key.ts';
 import type { Watch } from '../../protocol/watch.ts';
 import { formatBlockers } from '../blocked/wait-notice.ts';
@@ -8,12 +9,14 @@ import { findLabelTime, listLabelledIssues } from '../labelled-issues.ts';
 import { latestOf } from '../tasks/rounds.ts';
 import type { SubmitOutcome, WatcherMesh } from './mesh.ts';
 import { Performer } from './performer.ts';
+import { priorityOfLabels } from './priority-labels.ts';
 import { listPulls, type Reading, readDecision } from './read-facts.ts';
 import { openSources, type Sources } from './sources.ts';
 
 /**
- * Starts the open issues that have one of the watch's labels, oldest label first. The rules are those of a poll, except that
- * a label counts at any age. So a label from an issue form, or one that a stop has followed, starts nothing.
+ * Starts the open issues that have one of the watch's labels, by priority and then oldest label first. The rules are
+ * those of a poll, except that a label counts at any age. So a label from an issue form, or one that a stop has
+ * followed, starts nothing.
  *
  * @throws ForgeError
  */
@@ -30,13 +33,14 @@ export async function submitBacklog(forge: ForgeRepository, watch: Watch, mesh: 
   // An error about one issue must not keep the others from being submitted.
   const refuse = (issue: number) => (error: unknown) =>
     error instanceof ForgeError ? { refused: `#${issue}: ${error.message}` } : Promise.reject(error);
-  const issues: { readonly issue: number; readonly labelledAt: number }[] = [];
-  for (const { number: issue } of await listLabelledIssues(forge.tracker, watch.label)) {
+  const issues: { readonly issue: number; readonly rank: number; readonly labelledAt: number }[] = [];
+  for (const { number: issue, labels } of await listLabelledIssues(forge.tracker, watch.label)) {
     const failure = await sources.histories.reread(issue).catch(refuse(issue));
+    const rank = priorityRank(priorityOfLabels(labels) ?? 'normal');
     if (failure) notes.push(failure.refused);
-    else issues.push({ issue, labelledAt: findLabelTime(sources.histories.get(issue).events, watch.label) ?? 0 });
+    else issues.push({ issue, rank, labelledAt: findLabelTime(sources.histories.get(issue).events, watch.label) ?? 0 });
   }
-  for (const { issue } of issues.sort((a, b) => a.labelledAt - b.labelledAt || a.issue - b.issue)) {
+  for (const { issue } of issues.sort((a, b) => b.rank - a.rank || a.labelledAt - b.labelledAt || a.issue - b.issue)) {
     const outcome: SubmitOutcome = await startIssue(sources, performer, issue).catch(refuse(issue));
     if ('task' in outcome) backlog.push({ issue, task: outcome.task });
     else notes.push(outcome.refused);

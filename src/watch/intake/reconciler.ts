@@ -19,6 +19,7 @@ import { feedStartOf, maxCommandAgeMs } from '../commands/horizon.ts';
 import type { ExpiredPull, TrackedPull } from '../follow-up/pull-mesh.ts';
 import { findLabelTime, listLabelledIssues } from '../labelled-issues.ts';
 import { type Action, hasFreeSlot } from './decide/facts.ts';
+import { IssuePriorities } from './issue-priorities.ts';
 import type { Performer } from './performer.ts';
 import { findExpiry, listPulls, type MeshPulls, readDecision, readMeshFacts, readSlots } from './read-facts.ts';
 import type { Sources } from './sources.ts';
@@ -39,6 +40,7 @@ interface Look {
 export class Reconciler {
   readonly #sources: Sources;
   readonly #performer: Performer;
+  readonly #priorities: IssuePriorities;
   readonly #looks = new Map<number, Look>();
   readonly #mentioned = new Set<number>();
   /** When a person last asked the mesh to follow or merge somebody else's pull request. */
@@ -51,10 +53,14 @@ export class Reconciler {
   constructor(sources: Sources, performer: Performer) {
     this.#sources = sources;
     this.#performer = performer;
+    this.#priorities = new IssuePriorities(sources);
   }
 
   notice(news: readonly Pick<Comment, 'issue'>[]): void {
-    for (const { issue } of news) this.#looks.set(issue, { ...this.#looks.get(issue), version: null });
+    for (const { issue } of news) {
+      this.#looks.set(issue, { ...this.#looks.get(issue), version: null });
+      this.#priorities.invalidate(issue);
+    }
   }
 
   mention(issue: number): void {
@@ -88,8 +94,8 @@ export class Reconciler {
   }
 
   /**
-   * Looks at the issues that wait, oldest first. Nothing on their own timelines shows when that ends. Only this method
-   * hands out slots, so a new label never overtakes an older one.
+   * Looks at the issues that wait, by priority and then oldest first. Nothing on their own timelines shows when that
+   * ends. Only this method hands out slots, so a new label never overtakes an older one of the same priority.
    */
   async reconcileWaiting(): Promise<void> {
     const waiting = [...this.#looks].filter(
@@ -98,7 +104,10 @@ export class Reconciler {
     if (waiting.length === 0) return;
     const pulls = listPulls(this.#sources);
     let isSlotFree = hasFreeSlot(readSlots(this.#sources));
-    for (const number of this.#sortByAge(waiting.map(([issue]) => issue))) {
+    const byAge = this.#sortByAge(waiting.map(([issue]) => issue));
+    // The order matters only while there is a slot to hand out.
+    const isOrderNeeded = isSlotFree && !this.#sources.mesh.isFull();
+    for (const number of isOrderNeeded ? await this.#priorities.sort(byAge) : byAge) {
       const look = this.#looks.get(number);
       // A blocked issue is read in any case, so that its comment does not name a blocker that is closed.
       const staysQueued = !isSlotFree && look?.reason?.type === 'queued' && !look.wantsSlot;

@@ -61,7 +61,6 @@ export async function readNewTask(
   if (issue.state === 'closed') return null;
   const lastTask = findLatestTask(lookup, issueKey(forge.name, request.issue));
   const flags = {
-    priority: 'normal',
     plan: type === 'plan' || needsPlan(issue.labels, label, source === 'comment', lastTask),
     ...(specialties.length > 0 && { requires: specialties }),
     ...(budgetUsd !== null && { budgetUsd }),

@@ -29,6 +29,7 @@ export class WatchedWorld implements AsyncDisposable {
   /** Whether the repository is left to a newer program. */
   isLeft = false;
   readonly takenSlots = new Set<TaskKey>();
+  onStart: (key: TaskKey) => void = () => {};
   /** Whether too many tasks are open. */
   isFull = false;
   /** The time of the newest task that the mesh has forgotten. */
@@ -93,6 +94,7 @@ export class WatchedWorld implements AsyncDisposable {
       startTask: async (repository, { issue, at }) => {
         const key = issueKey(repository, issue);
         this.tasks.set(key, [...(this.tasks.get(key) ?? []), { requestedAt: at, endedAt: null, pull: null }]);
+        this.onStart(key);
         return { task: `${key}` as TaskId };
       },
       cancelTasks: async (key) => {
