@@ -4,11 +4,12 @@ import { formatUsd } from '../protocol/values/money.ts';
 import { workSubjectOf, workTitleOf } from '../view/follow-ups.ts';
 import { groupHeadings, groupWork, rowsOf, type WorkRow } from '../view/groups.ts';
 import { isInParts, totalCostOf } from '../view/parts.ts';
+import type { PeerJson } from '../view/peer-json.ts';
 import type { Status } from '../view/statuses.ts';
 import { joinWords } from '../view/text/cause-text.ts';
 import { rowOf } from '../view/text/merge-table.ts';
 import { findEndedPart, parentTexts } from '../view/text/parts-text.ts';
-import { lostPeerText, peerActivity, titlesByWorker } from '../view/text/peer-text.ts';
+import { lostPeerText, peerActivity, slotsText, titlesByWorker } from '../view/text/peer-text.ts';
 import { formatWaitingCount } from '../view/text/queue-text.ts';
 import { isUpForReview, listRowFacts, rowLabel, stateTexts } from '../view/text/status-label.ts';
 import { createNameLookup, failureText, type PeerNameLookup } from '../view/text/task-text.ts';
@@ -198,21 +199,38 @@ function troublesOf({ peers, versions, names, problems }: StatusJson): readonly 
   return [...(missing.length === 0 ? [] : [missingText]), ...problems.map(({ text }) => text)];
 }
 
+function PeerCard({ peer, title }: { peer: PeerJson; title: string | undefined }) {
+  const { text, tone } = peerActivity(peer, title, Date.now());
+  return (
+    <p class="card">
+      <strong>{peer.name}</strong>
+      <span class={tone}>
+        <Line text={text} />
+      </span>
+      <span class="facts">
+        {peer.specialties.map((specialty) => (
+          <span key={specialty} class="badge quiet">
+            {specialty}
+          </span>
+        ))}
+        <span>{slotsText(peer)} in use</span>
+      </span>
+    </p>
+  );
+}
+
 export function Peers({ status: { peers, lost, tasks } }: { status: StatusJson }) {
   const titles = titlesByWorker(tasks, ({ title }) => title);
-  const rows = [
-    ...peers.map((peer) => ({ name: peer.name, ...peerActivity(peer, titles.get(peer.peer), Date.now()) })),
-    ...lost.map((peer) => ({ name: peer.name, text: lostPeerText(peer, Date.now()), tone: 'warn' })),
-  ];
   return (
     <>
       <h2>PCs</h2>
-      {rows.map(({ name, text, tone }, index) => (
-        <p key={index} class="card">
-          <strong>{name}</strong>
-          <span class={tone}>
-            <Line text={text} />
-          </span>
+      {peers.map((peer) => (
+        <PeerCard key={peer.peer} peer={peer} title={titles.get(peer.peer)} />
+      ))}
+      {lost.map((peer) => (
+        <p key={`lost ${peer.peer}`} class="card">
+          <strong>{peer.name}</strong>
+          <span class="warn">{lostPeerText(peer, Date.now())}</span>
         </p>
       ))}
     </>

@@ -5,6 +5,7 @@ import { messageOf } from '../base/exit.ts';
 import type { RouteReply } from '../peer/control/routes.ts';
 import type { CheckRow } from '../protocol/checks.ts';
 import { formatUsd } from '../protocol/values/money.ts';
+import { latestShownNumberOf } from '../view/attempts.ts';
 import { followUpGoalOf, workTitleOf } from '../view/follow-ups.ts';
 import type { TaskJson } from '../view/task-json.ts';
 import {
@@ -114,7 +115,8 @@ const AgentText = ({ title, text }: { title: string; text: string }) => (
 
 /** One task of the work, with what its agent said, unless that stands above, and its log. */
 function Step({ step, work, nameOf }: { step: TaskJson; work: Work; nameOf: PeerNameLookup }) {
-  const { id, attempt, worker, costUsd, continues } = step;
+  const { id, worker, costUsd, continues } = step;
+  const attempt = latestShownNumberOf(step);
   const isCurrent = step === work.current;
   const name =
     followUpGoalOf(step) ??

@@ -2,8 +2,8 @@ import { z } from 'zod';
 import { peerIdSchema } from '../protocol/values/ids.ts';
 import { addUsd, remainingUsd } from '../protocol/values/money.ts';
 import { isRecheck } from '../protocol/values/task-key.ts';
+import { wasRefusedBeforeStart } from './attempts.ts';
 import { costUsdSchema, type TaskJson } from './task-json.ts';
-import { wasRefusedBeforeStart } from './text/task-text.ts';
 
 /**
  * The cost of one agent on one PC, for one repository and day. Every PC knows all tasks, so any PC can compute the

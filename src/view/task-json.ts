@@ -40,6 +40,8 @@ const attemptJsonSchema = z.object({
    */
   outcome: z.string().nullable(),
   reason: z.string().nullable(),
+  /** `reason` as structured data, if the outcome is `refused` or `quota`. */
+  why: localApiCauseSchema.exactOptional(),
   /** Set if a user took the work over from the agent. The attempt then does not count as failed. */
   taken: z.literal(true).exactOptional(),
   /**

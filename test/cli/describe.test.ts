@@ -6,8 +6,9 @@ import { describeTask } from '../../src/cli/output/describe-task.ts';
 import { describeTasks } from '../../src/cli/output/describe-tasks.ts';
 import { statusJson, taskJson, tombstoneJson } from '../../src/peer/control/json.ts';
 import type { TaskView } from '../../src/peer/core/step/io.ts';
+import type { Cause } from '../../src/protocol/causes.ts';
 import { type PackedChecks, packCheck } from '../../src/protocol/checks.ts';
-import { assign, recordCheckpoint } from '../../src/protocol/state.ts';
+import { assign, endAttempt, recordCheckpoint } from '../../src/protocol/state.ts';
 import { type BlobId, type CommitId, type PeerId, wallMs } from '../../src/protocol/values/ids.ts';
 import type { WatchKey } from '../../src/protocol/watch.ts';
 import type { TaskJson } from '../../src/view/task-json.ts';
@@ -132,11 +133,47 @@ describe('the work of a failed task', () => {
   });
 });
 
-it('an attempt that was refused before it started has its number too', () => {
-  const refused = endedAs({ type: 'refused', why: { code: 'busy', running: 1, capacity: 1 } });
-  const task = taskJson(makeView('Fix it', { state: assign(refused, alpha, wallMs(3_000)) }));
-  expect(describeTask(task, nameOf)).toMatch(/^1 .* did not start +- +it is busy \(1 of 1 slots\)\n2 .* running/m);
-  expect(describeTasks([task], nameOf, Date.parse(task.createdAt))).toMatch(/ working +\S+ +2 +\d/);
+describe('an assignment that a PC has refused', () => {
+  const busy = { code: 'busy', running: 1, capacity: 1 } as const;
+  const event = (attempt: number, name: string, detail: string) =>
+    ({ at: wallMs(attempt), by: alpha, event: name, detail, attempt }) as const;
+  const story = [
+    event(1, 'assigned', 'attempt 1 to beta'),
+    event(1, 'ended', 'attempt 1 did not start'),
+    event(2, 'assigned', 'attempt 2 to alpha'),
+  ];
+  const afterRefusal = (why: Cause) => assign(endedAs({ type: 'refused', why }), alpha, wallMs(3_000));
+
+  it('is neither shown nor counted if the PC was busy, and JSON keeps its numbers', () => {
+    const task = taskJson(makeView('Fix it', { state: afterRefusal(busy), story }));
+    const text = describeTask(task, nameOf);
+    expect(text).toMatch(/^ATTEMPT .*\n1 +\S+ +running +-\n\n.* assigned +attempt 1 to alpha$/m);
+    expect(text).not.toMatch(/attempt 2|did not start/);
+    expect(describeTasks([task], nameOf, Date.parse(task.createdAt))).toMatch(/ working +\S+ +1 +\d/);
+    expect(describeGroups([task], nameOf, 0, 80)).not.toContain('attempt');
+    expect(task).toMatchObject({ attempt: 2, attempts: [{ number: 1, outcome: 'refused', why: busy }, { number: 2 }] });
+  });
+
+  it('is shown without a number if it has another cause', () => {
+    const task = taskJson(makeView('Fix it', { state: afterRefusal({ code: 'no-git' }), story }));
+    expect(describeTask(task, nameOf)).toMatch(/^- .* did not start +- +\S.*\n1 .* running/m);
+  });
+
+  it('is counted by `peer logs --attempt`, so the task says which number to give', () => {
+    const failed = endAttempt(afterRefusal(busy), { type: 'failed', reason: 'no', final: false }, wallMs(4_000));
+    const task = taskJson(makeView('Fix it', { state: assign(failed, beta, wallMs(5_000)) }));
+    expect(describeTask(task, nameOf)).toMatch(/^logs +attempt 1: `peer logs \w+ --attempt 2`, attempt 2: .* 3`$/m);
+  });
+});
+
+it('a waiting task shows its specialty and an unusual priority', () => {
+  const waiting = { type: 'declined', declined: [] as [] } as const;
+  const task = step('Fix it', 1, { priority: 'high', requires: ['backend'], waiting });
+  for (const columns of [80, null])
+    expect(describeGroups([task], nameOf, 0, columns)).toMatch(/Fix it +high priority · backend · /);
+  expect(describeGroups([{ ...task, priority: 'normal' }], nameOf, 0, 80)).toMatch(/Fix it +backend · /);
+  expect(describeTasks([task], nameOf, 0)).toContain('waiting, high priority');
+  expect(describeTask(task, nameOf)).toMatch(/^priority +high$/m);
 });
 
 it('a task whose work went on is shown with its result, too', () => {

@@ -135,7 +135,7 @@ describe('following a task', () => {
     ]);
   });
 
-  it('numbers the attempts as `peer task` and `peer logs` do', async () => {
+  it('numbers the attempts as `peer task` does, without the refusal of a busy PC', async () => {
     const interrupted = endAttempt(assigned.state, { type: 'drained', reason: 'its peer is stopping' }, wallMs(2_000));
     const refused = endAttempt(
       assign(interrupted, alpha, wallMs(3_000)),
@@ -148,15 +148,13 @@ describe('following a task', () => {
     );
     service.change({ ...assigned, answers: [], state, story: events.slice(0, -1) });
     const followed = follow(world.context(), client, view.task.id, false);
-    await waitFor('the last attempt', () => world.stdout.length > 4);
+    await waitFor('the last attempt', () => world.stdout.length > 2);
     service.change(done);
     await followed;
-    expect(world.stdout.slice(0, 5).map((line) => line.slice('HH:MM:SS  '.length))).toEqual([
+    expect(world.stdout.slice(0, 3).map((line) => line.slice('HH:MM:SS  '.length))).toEqual([
       'attempt 1 on beta',
       'attempt 1 on beta was interrupted after 1 s: its peer is stopping',
-      'attempt 2 on alpha',
-      expect.stringMatching(/^attempt 2 on alpha did not start/),
-      'attempt 3 on beta',
+      'attempt 2 on beta',
     ]);
   });
 

@@ -3,6 +3,7 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import type { LogRequest } from '../../src/peer/service.ts';
 import type { LogChunk } from '../../src/protocol/agent.ts';
+import type { Cause } from '../../src/protocol/causes.ts';
 import { assign, cancel, endAttempt, initialState, type TaskState } from '../../src/protocol/state.ts';
 import { type CommitId, type TaskKey, wallMs } from '../../src/protocol/values/ids.ts';
 import { alpha, beta, endedAs, FakeService, makeView } from '../peer/control/fake-service.ts';
@@ -191,15 +192,21 @@ describe('peer logs', () => {
   });
 
   describe('of an attempt that did not start', () => {
-    const refused = (state: TaskState): TaskState =>
-      endAttempt(state, { type: 'refused', why: { code: 'busy', running: 1, capacity: 1 } }, wallMs(4_000));
+    const refused = (state: TaskState, why: Cause = { code: 'draining' }): TaskState =>
+      endAttempt(state, { type: 'refused', why }, wallMs(4_000));
     const third = assign(refused(second), beta, wallMs(5_000));
-    const why = 'attempt 2 did not start on alpha: it is busy (1 of 1 slots)';
+    const why = 'an attempt did not start on alpha: it is stopping';
 
     it('say why', async () => {
       service.become(third);
       expect(await world.run(['logs', short, '--attempt', '2'])).toBe(1);
       expect(world.stderr).toEqual([`peer: ${why}: \`peer task ${short}\` lists the attempts and their PCs`]);
+    });
+
+    it('are those of the next attempt if the PC was only busy', async () => {
+      service.logs.set(3, { text: 'three\n', whole: true });
+      service.become(assign(refused(second, { code: 'busy', running: 1, capacity: 1 }), beta, wallMs(5_000)));
+      expect([await world.run(['logs', short, '--attempt', '2']), world.stdout]).toEqual([0, ['three']]);
     });
 
     it('are shown if asked for, because the whole error is only there', async () => {
@@ -217,7 +224,7 @@ describe('peer logs', () => {
       expect([await world.run(['logs', short]), world.stdout]).toEqual([0, ['one']]);
       service.become(third);
       expect([await world.run(['logs', short]), world.stdout]).toEqual([0, ['one', 'three']]);
-      expect(world.stderr).toEqual([`attempt 3; \`peer logs ${short} --attempt 1\` shows the previous one`]);
+      expect(world.stderr).toEqual([`attempt 2; \`peer logs ${short} --attempt 1\` shows the previous one`]);
     });
 
     it('are left out by --follow', async () => {
@@ -228,7 +235,7 @@ describe('peer logs', () => {
       await waitFor('the third attempt', () => world.stdout.length > 1);
       service.become(cancel(third, 'enough', null, wallMs(6_000)));
       expect([await followed, world.stdout]).toEqual([0, ['one', 'three']]);
-      expect(world.stderr).toEqual(['attempt 1 was lost: silence', 'attempt 3 started on beta']);
+      expect(world.stderr).toEqual(['attempt 1 was lost: silence', 'attempt 2 started on beta']);
     });
   });
 

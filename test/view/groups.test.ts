@@ -128,7 +128,10 @@ it('a pull request has one row, named by its issue, whatever its follow-ups do',
   const rowsOf = (...tasks: readonly TaskJson[]) => [namesIn(...tasks), ...notesIn(...tasks)];
   const issue = step('issue', 1, pushed(1, true));
   const fix = (more: Partial<TaskJson>) => followUp(`checks:${commit(1)}`, 2, more);
-  expect(rowsOf(issue, fix({}))).toEqual([{ waiting: ['issue'] }, 'PR #2 · fixing failed checks · looking for a PC']);
+  expect(rowsOf(issue, fix({}))).toEqual([
+    { waiting: ['issue'] },
+    'PR #2 · fixing failed checks · backend · looking for a PC',
+  ]);
   expect(rowsOf(issue, fix({ state: 'assigned' }))).toEqual([
     { working: ['issue'] },
     'PR #2 · fixing failed checks · desktop',
@@ -189,7 +192,7 @@ it('says what happened to a pull request on GitHub', () => {
   expect(notesIn(pulled('a', 1, 7))).toEqual(['PR #7 · verified']);
 });
 
-it('names an attempt by the number that `peer logs --attempt` takes', () => {
+it('counts only the attempts that have started', () => {
   const attempt = (number: number, outcome: string | null) => ({
     number,
     outcome,
@@ -203,7 +206,7 @@ it('names an attempt by the number that `peer logs --attempt` takes', () => {
     checkpoints: [],
   });
   const attempts = [attempt(1, 'refused'), attempt(2, 'lapsed'), attempt(3, 'refused'), attempt(4, null)];
-  expect(notesIn(task('a', 1, { state: 'assigned', attempt: 4, attempts }))).toEqual(['desktop · 11 h · attempt 4']);
+  expect(notesIn(task('a', 1, { state: 'assigned', attempt: 4, attempts }))).toEqual(['desktop · 11 h · attempt 2']);
 });
 
 it('each group shows a task; then what needs a person and what is worked on get their room, and last what is past', () => {

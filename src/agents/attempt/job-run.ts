@@ -153,7 +153,7 @@ export class JobRun {
     const { forgeFor, watchOf, logs } = this.#deps;
     this.#signal.throwIfAborted();
     this.#reporter.attachLog(logs.open(task.id, attempt));
-    this.#reporter.log(`attempt ${attempt}: ${task.body.title}`);
+    this.#reporter.log(`task: ${task.body.title}`);
     const { repository } = task.body;
     const forge = forgeFor(repository, existingBranchOf(task.body)?.followUp?.fork, watchOf(repository)?.base);
     if ('noAccess' in forge) return refusedResult(forge.noAccess);

@@ -1,3 +1,4 @@
+import { isAboutBusyRefusal, ordinalOf } from '../../view/attempts.ts';
 import type { TaskJson } from '../../view/task-json.ts';
 import { explainPlacement } from '../../view/text/placement-reason.ts';
 import { attemptText, type PeerNameLookup } from '../../view/text/task-text.ts';
@@ -13,6 +14,7 @@ export function formatTaskEvent(
 ): string | null {
   const { event, detail, attempt: attemptNumber } = entry;
   const attempt = task.attempts.find((candidate) => candidate.number === attemptNumber);
+  if (isAboutBusyRefusal(entry, task)) return null;
   switch (event) {
     case 'leader':
     case 'moved':
@@ -22,7 +24,7 @@ export function formatTaskEvent(
     case 'assigned': {
       // Explain the choice of worker only for the latest assignment: the task stores no bids for earlier assignments.
       const isLatestAssignment = entry === task.history.findLast((candidate) => candidate.event === 'assigned');
-      return `attempt ${attemptNumber ?? task.attempt} on ${(isLatestAssignment ? explainPlacement(task, nameOf) : null) ?? nameOf(attempt?.worker ?? null)}`;
+      return `attempt ${ordinalOf(task, attemptNumber ?? task.attempt)} on ${(isLatestAssignment ? explainPlacement(task, nameOf) : null) ?? nameOf(attempt?.worker ?? null)}`;
     }
     case 'checkpoint':
       return "saved the agent's progress";

@@ -4,14 +4,16 @@ import { type CliError, failedError, usageError } from '../../base/exit.ts';
 import type { ControlClient } from '../../peer/control/client.ts';
 import type { LogChunkJson } from '../../peer/control/schemas.ts';
 import { isRecheck } from '../../protocol/values/task-key.ts';
-import type { TaskJson } from '../../view/task-json.ts';
 import {
-  createNameLookup,
-  isEnded,
-  outcomeText,
-  statusWord,
+  type Attempt,
+  countAttempts,
+  listShownAttempts,
+  listStartedAttempts,
+  wasRefusedAsBusy,
   wasRefusedBeforeStart,
-} from '../../view/text/task-text.ts';
+} from '../../view/attempts.ts';
+import type { TaskJson } from '../../view/task-json.ts';
+import { attemptName, createNameLookup, isEnded, outcomeText, statusWord } from '../../view/text/task-text.ts';
 import { explainWait } from '../../view/text/wait-reason.ts';
 import { piecesOfWork, workWithStep } from '../../view/work.ts';
 import type { Context } from '../context.ts';
@@ -84,13 +86,19 @@ export class LogStream {
     const task = await this.#client.task(id);
     if (requestedAttempt !== null && requestedAttempt > task.attempt) throw noSuchAttemptError(task);
     await this.#printLaterStep(task);
-    const startedAttempts = task.attempts.filter((candidate) => !wasRefusedBeforeStart(candidate));
-    const [latest, previous] = startedAttempts.toReversed();
+    const [latest, previous] = listStartedAttempts(task).toReversed();
+    // A busy PC's refusal is no attempt, so `--attempt 1` means the first one after it.
+    if (
+      requestedAttempt !== null &&
+      task.attempts.some((one) => one.number === requestedAttempt && wasRefusedAsBusy(one))
+    )
+      this.#attempt =
+        listShownAttempts(task).find(({ number }) => number > requestedAttempt)?.number ?? requestedAttempt;
     if (requestedAttempt !== null || latest === undefined) return;
     this.#attempt = latest.number;
     if (previous === undefined) return;
     const command = `\`peer logs ${id} --attempt ${previous.number}\``;
-    this.#printOnce(`attempt ${latest.number}; ${command} shows the previous one`);
+    this.#printOnce(`${attemptName(task, latest.number)}; ${command} shows the previous one`);
   }
 
   /** An issue's number names its own task, also when the work has gone on in a follow-up. */
@@ -118,12 +126,12 @@ export class LogStream {
     if (!follow || (isLogLost && (requestedAttempt !== null || hadEndedAtLastRequest)))
       throw noLogError(notStartedReason ?? reason, id);
     if (attempt === null) return this.#printOnce(notStartedReason ?? reason);
-    if (notStartedReason === null) this.#printOnce(`attempt ${attempt}: ${reason}; trying again`);
+    if (notStartedReason === null) this.#printOnce(`${attemptName(task, attempt)}: ${reason}; trying again`);
     if (!this.#hasTaskEnded) this.#printAttemptEnd(task, attempt);
     const next = nextStartedAttempt(task, attempt);
     if (next === undefined || (!isLogLost && notStartedReason === null)) return;
-    if (notStartedReason === null) this.#printOnce(`the rest of attempt ${attempt} is missing: ${reason}`);
-    await this.#switchTo(next);
+    if (notStartedReason === null) this.#printOnce(`the rest of ${attemptName(task, attempt)} is missing: ${reason}`);
+    await this.#switchTo(task, next);
   }
 
   /**
@@ -137,30 +145,32 @@ export class LogStream {
     const next = nextStartedAttempt(task, attempt);
     const isTaskFinished = next === undefined && isEnded(task);
     if (!isTaskFinished) this.#printAttemptEnd(task, attempt);
-    if (next !== undefined) await this.#switchTo(next);
+    if (next !== undefined) await this.#switchTo(task, next);
     return !isTaskFinished;
   }
 
-  async #switchTo({ number, worker }: Attempt): Promise<void> {
+  async #switchTo(task: TaskJson, { number, worker }: Attempt): Promise<void> {
     this.#attempt = number;
     this.#offset = 0;
     this.#failedRequestCount = 0;
-    this.#printOnce(`attempt ${number} started on ${createNameLookup(await this.#client.peers())(worker)}`);
+    const nameOf = createNameLookup(await this.#client.peers());
+    this.#printOnce(`${attemptName(task, number)} started on ${nameOf(worker)}`);
   }
 
   /** Explains why an attempt never started. Returns null if it did start. */
   async #explainNotStarted({ attempts }: TaskJson, attempt: number): Promise<string | null> {
     const entry = attempts.find(({ number }) => number === attempt);
     if (entry === undefined || !wasRefusedBeforeStart(entry)) return null;
+    if (wasRefusedAsBusy(entry)) return 'no attempt has started yet';
     const nameOf = createNameLookup(await this.#client.peers());
-    return `attempt ${attempt} did not start on ${nameOf(entry.worker)}: ${entry.reason}`;
+    return `an attempt did not start on ${nameOf(entry.worker)}: ${entry.reason}`;
   }
 
   #printAttemptEnd(task: TaskJson, attempt: number): void {
     const endedAttempt = task.attempts.find(({ number }) => number === attempt);
-    if (endedAttempt?.outcome == null) return;
+    if (endedAttempt?.outcome == null || wasRefusedAsBusy(endedAttempt)) return;
     const reasonSuffix = endedAttempt.reason === null ? '' : `: ${endedAttempt.reason}`;
-    this.#printOnce(`attempt ${attempt} ${outcomeText(endedAttempt, task)}${reasonSuffix}`);
+    this.#printOnce(`${attemptName(task, attempt)} ${outcomeText(endedAttempt, task)}${reasonSuffix}`);
   }
 
   async #printWaitReason(): Promise<void> {
@@ -175,14 +185,13 @@ export class LogStream {
   }
 }
 
-type Attempt = TaskJson['attempts'][number];
-
 /** Returns the next attempt after `attempt`, skipping those that ended without starting. */
 const nextStartedAttempt = ({ attempts }: TaskJson, attempt: number): Attempt | undefined =>
   attempts.find((candidate) => candidate.number > attempt && !wasRefusedBeforeStart(candidate));
 
-const noSuchAttemptError = ({ id, attempt }: TaskJson): CliError => {
-  const count = pluralize(attempt, 'attempt');
+const noSuchAttemptError = (task: TaskJson): CliError => {
+  const { id } = task;
+  const count = pluralize(countAttempts(task), 'attempt');
   return usageError(`--attempt: task ${id.slice(0, 8)} has had ${count} so far: omit --attempt to see the latest`);
 };
 

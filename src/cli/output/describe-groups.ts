@@ -3,6 +3,7 @@ import { shorten, widthOf } from '../../base/width.ts';
 import type { PeersJson } from '../../peer/control/schemas.ts';
 import { allocateLines, type GroupName, groupHeadings, groupWork, type WorkRow } from '../../view/groups.ts';
 import type { TaskJson } from '../../view/task-json.ts';
+import { queueTexts } from '../../view/text/queue-text.ts';
 import { isUpForReview, rowLabel } from '../../view/text/status-label.ts';
 import { type PeerNameLookup, splitQuestion } from '../../view/text/task-text.ts';
 import { createTitleFormatter, rowTitle } from '../../view/text/titles.ts';
@@ -80,8 +81,11 @@ export function describeGroups(
 const isBlockedGroup = (group: GroupName): boolean => group === 'person' || group === 'waiting';
 
 /** Returns the task's question or wait reason without truncation, or null if it has neither. */
-const questionOrWaitReason = (task: TaskJson): string | null =>
-  task.question === null ? explainWait(task) : `asks: ${splitQuestion(task.question).questionText}`;
+function questionOrWaitReason(task: TaskJson): string | null {
+  if (task.question !== null) return `asks: ${splitQuestion(task.question).questionText}`;
+  const reason = explainWait(task);
+  return reason && [...queueTexts(task), reason].join(' · ');
+}
 
 /** Returns a hint about the commands for tasks that need the user. */
 function actionHints(tasks: readonly TaskJson[], terminalWidth: number | null): readonly string[] {

@@ -1,5 +1,12 @@
 import { formatDateTime, formatLocalTime, sanitizeLine } from '../../base/console-text.ts';
 import { parseIssueKey } from '../../protocol/values/task-key.ts';
+import {
+  type Attempt,
+  listShownAttempts,
+  listStartedAttempts,
+  ordinalOf,
+  wasRefusedBeforeStart,
+} from '../../view/attempts.ts';
 import { rowsOf } from '../../view/groups.ts';
 import type { BidJson, TaskJson } from '../../view/task-json.ts';
 import { causeText } from '../../view/text/cause-text.ts';
@@ -13,6 +20,7 @@ import {
 } from '../../view/text/checks/check-text.ts';
 import { verdictText } from '../../view/text/checks/verdict-text.ts';
 import { rowOf } from '../../view/text/merge-table.ts';
+import { priorityText } from '../../view/text/queue-text.ts';
 import { rowLabel, stateTexts } from '../../view/text/status-label.ts';
 import { type DetailRow, taskDetails } from '../../view/text/task-details.ts';
 import {
@@ -64,6 +72,7 @@ export function describeTask(
     ...taskDetails(task, work, nameOf).map((row) => withFirstStep(row, firstStep)),
     ...testRows(checked),
     savedWorkRow(task),
+    logsRow(task),
     ...submissionRows(task, nameOf, isVerbose),
   ];
   const formatTableSection = (head: readonly string[], rows: readonly (readonly string[])[]): readonly string[] =>
@@ -80,7 +89,7 @@ export function describeTask(
     ),
     formatTableSection(
       ['ATTEMPT', 'WORKER', 'OUTCOME', 'COST', ''],
-      task.attempts.map(attemptRow(task, nameOf, work?.published ? work.current : task)),
+      listShownAttempts(task).map(attemptRow(task, nameOf, work?.published ? work.current : task)),
     ),
     formatTableSection(['STEP', 'AT', 'STATE', 'WORKER', ''], steps.map(stepRow(task, nameOf))),
     formatTableSection(['BIDDER', 'SCORE', ''], isVerbose ? task.bids.map(bidRow(nameOf)) : []),
@@ -166,6 +175,15 @@ function savedWorkRow({ id, status, attempts, keptWork }: TaskJson): DetailRow {
   return ['work', isWorkingWithCheckpoint || keptWork !== null || status === 'in-review' ? hint : null];
 }
 
+/** `--attempt` takes the protocol's numbers, which also count the assignments that a PC refused. */
+function logsRow(task: TaskJson): DetailRow {
+  const numbers = listStartedAttempts(task).map(({ number }) => number);
+  const hints = (numbers.length > 1 ? numbers : [])
+    .filter((number) => ordinalOf(task, number) !== number)
+    .map((number) => `attempt ${ordinalOf(task, number)}: \`peer logs ${task.id.slice(0, 8)} --attempt ${number}\``);
+  return ['logs', hints.join(', ') || null];
+}
+
 function submissionRows(task: TaskJson, nameOf: PeerNameLookup, isVerbose: boolean): readonly DetailRow[] {
   const { key, round, createdAt, trigger, requires, requiresExplicit, requiresReason } = task;
   const details: readonly DetailRow[] = [
@@ -178,6 +196,7 @@ function submissionRows(task: TaskJson, nameOf: PeerNameLookup, isVerbose: boole
     return [...details, ['attempts', `${task.attempt}`], ['details', 'removed, because the task is old']];
   return [
     ...details,
+    ['priority', priorityText(task) && task.priority],
     // Specialties inferred from the issue are only a preference: any PC may take the task.
     requires.length === 0
       ? ['specialty', task.order ? null : 'any']
@@ -205,10 +224,8 @@ function partRows(parent: Work, nameOf: PeerNameLookup): readonly (readonly stri
   });
 }
 
-type Attempt = TaskJson['attempts'][number];
-
 const attemptRow = (task: TaskJson, nameOf: PeerNameLookup, headed: TaskJson) => (attempt: Attempt) => [
-  String(attempt.number),
+  wasRefusedBeforeStart(attempt) ? '-' : String(ordinalOf(task, attempt.number)),
   nameOf(attempt.worker),
   outcomeText(attempt, task) ?? 'running',
   costText(attempt.costUsd),
@@ -221,7 +238,7 @@ const checkpointRows =
   (task: TaskJson) =>
   ({ number: attempt, checkpoints }: Attempt): readonly (readonly string[])[] =>
     checkpoints.map(({ number, at, commit, finished }) => [
-      String(attempt),
+      String(ordinalOf(task, attempt)),
       String(number ?? '-'),
       formatTaskTime(task, at),
       commit.slice(0, 10),

@@ -1,5 +1,7 @@
 import { formatElapsed, sanitizeLine } from '../../base/console-text.ts';
+import { countAttempts } from '../../view/attempts.ts';
 import type { TaskJson } from '../../view/task-json.ts';
+import { priorityText } from '../../view/text/queue-text.ts';
 import {
   answerHint,
   hasNewerCommits,
@@ -30,7 +32,7 @@ export function describeTasks(
     task.id.slice(0, 8),
     formatStateCell(withHeadOf(workByStep.get(task.id) ?? null, task)),
     nameOf(task.state === 'open' ? null : task.worker),
-    String(task.attempt),
+    String(countAttempts(task)),
     formatElapsed(nowMs - Date.parse(task.createdAt)),
     sanitizeLine(titleOf(task)),
     formatResultCell(task),
@@ -61,6 +63,7 @@ export function describeTasks(
  * another agent (`secondLook`).
  */
 function formatStateCell(task: TaskJson): string {
+  if (task.status === 'waiting') return [statusWord(task), priorityText(task)].filter(Boolean).join(', ');
   if (task.status !== 'in-review' || task.result === null) return statusWord(task);
   if (hasNewerCommits(task)) return 'done, has newer commits';
   const { verified, secondLook, pullRequest } = task.result;

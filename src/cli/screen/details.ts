@@ -1,6 +1,7 @@
-import { formatElapsed, formatLocalTime, pluralize } from '../../base/console-text.ts';
+import { formatElapsed, formatLocalTime } from '../../base/console-text.ts';
 import { wrap } from '../../base/width.ts';
 import { formatUsd } from '../../protocol/values/money.ts';
+import { listShownAttempts } from '../../view/attempts.ts';
 import { taskSubjectOf } from '../../view/follow-ups.ts';
 import type { PeerJson } from '../../view/peer-json.ts';
 import type { TaskJson } from '../../view/task-json.ts';
@@ -9,8 +10,10 @@ import {
   hasActiveWorker,
   isCostUnknown,
   lostPeerText,
+  slotsText,
   unavailableText,
 } from '../../view/text/peer-text.ts';
+import { priorityText } from '../../view/text/queue-text.ts';
 import { type DetailRow, taskDetails } from '../../view/text/task-details.ts';
 import {
   attemptText,
@@ -70,7 +73,7 @@ export const taskDetailLines = (
       ['task', formatTaskOrigin(task, state.nameOf, state.nowMs)],
       [statusWord(task), failureText(task)],
       ...taskDetails(task, selectedWork(state), state.nameOf, state.nowMs),
-      ...task.attempts
+      ...listShownAttempts(task)
         .toReversed()
         .map(
           (attempt, index): DetailRow => [
@@ -84,10 +87,9 @@ export const taskDetailLines = (
   );
 
 function formatTaskOrigin(task: TaskJson, nameOf: PeerNameLookup, nowMs: number): string {
-  const { id, createdAt, priority } = task;
-  const priorityText = priority === 'normal' ? [] : [`${priority} priority`];
+  const { id, createdAt } = task;
   const submissionText = `from ${submitterText(task, nameOf)} ${formatElapsed(nowMs - Date.parse(createdAt))} ago`;
-  return [id.slice(0, 8), taskSubjectOf(task), ...priorityText, submissionText].join(' · ');
+  return [id.slice(0, 8), taskSubjectOf(task), priorityText(task), submissionText].filter(Boolean).join(' · ');
 }
 
 /** Renders a task's history, newest first. */
@@ -119,7 +121,7 @@ export function peerDetailLines(
 function peerFields({ nowMs, tasks, titleOf }: ScreenState, peer: PeerJson): readonly DetailRow[] {
   const activeTasks = [...tasks.values()].filter((task) => task.worker === peer.peer && hasActiveWorker(task));
   return [
-    ['load', `${peer.running} of ${pluralize(peer.capacity, 'slot')}`],
+    ['load', slotsText(peer)],
     ['limit', unavailableText(peer, nowMs)],
     ...activeTasks.map((task, index): DetailRow => [index === 0 ? 'works on' : '', titleOf(task)]),
     ['agent', agentsText(peer, nowMs)],

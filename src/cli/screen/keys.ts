@@ -1,3 +1,4 @@
+import { listShownAttempts } from '../../view/attempts.ts';
 import { webUrlOf } from '../../view/text/task-text.ts';
 import { layoutOf } from './layout.ts';
 import { type Cursor, moveCursor } from './list.ts';
@@ -174,7 +175,10 @@ function scrollView(state: ScreenState, key: string): ScreenState {
 }
 
 function switchAttempt(state: ScreenState, delta: number): ScreenState {
-  const latestAttempt = selectedTask(state)?.attempt ?? 0;
-  const attempt = Math.max(1, (state.selectedAttempt ?? latestAttempt) + delta);
-  return { ...state, selectedAttempt: attempt >= latestAttempt ? null : attempt, scrollPosition: null };
+  const task = selectedTask(state);
+  const numbers = task === null ? [] : listShownAttempts(task).map(({ number }) => number);
+  const index = state.selectedAttempt === null ? numbers.length - 1 : numbers.indexOf(state.selectedAttempt);
+  // Null selects the latest attempt, also when another one starts.
+  const selectedAttempt = numbers.slice(0, -1)[Math.max(0, index + delta)] ?? null;
+  return { ...state, selectedAttempt, scrollPosition: null };
 }

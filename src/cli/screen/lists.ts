@@ -1,6 +1,7 @@
 import { widthOf } from '../../base/width.ts';
 import { formatUsd } from '../../protocol/values/money.ts';
 import { groupHeadings } from '../../view/groups.ts';
+import type { PeerJson } from '../../view/peer-json.ts';
 import { isCostUnknown, lostPeerText, peerActivity, titlesByWorker } from '../../view/text/peer-text.ts';
 import { isUpForReview, rowLabel } from '../../view/text/status-label.ts';
 import { rowTitle } from '../../view/text/titles.ts';
@@ -18,15 +19,10 @@ export function renderPeerTable(state: ScreenState, width: number, height: numbe
   const { peerRows: rows, cursors, focusedPane, filters } = state;
   const { scrollTop, id } = cursors.peers;
   const visibleRows = rows.slice(scrollTop, scrollTop + height);
-  const nameWidth = Math.min(18, Math.max(4, ...rows.map((row) => widthOf(peerRowName(row)))));
-  const columns: PeerColumns = {
-    nameWidth,
-    hasAgentColumn: width >= 70,
-    hasCostColumn: rows.some((row) => 'peer' in row && !isCostUnknown(row.peer)),
-  };
+  const columns = layOutPeerColumns(rows, width);
   const headingLine = [
-    fitSpan(span(' PC', 'bold'), nameWidth + 5),
-    ...peerCells(['LOAD', 'AGENT', 'TODAY'], columns).map((headingCell) => ({
+    fitSpan(span(' PC', 'bold'), columns.nameWidth + 5),
+    ...peerCells(['LOAD', 'SPECIALTIES', 'AGENT', 'TODAY'], columns).map((headingCell) => ({
       ...headingCell,
       styles: ['dim'] as const,
     })),
@@ -50,20 +46,36 @@ function peerRowName(row: PeerRow): string {
 
 interface PeerColumns {
   readonly nameWidth: number;
-  /** False in a narrow terminal. */
-  readonly hasAgentColumn: boolean;
-  /** True if any agent reports costs. */
-  readonly hasCostColumn: boolean;
+  /** The widths of the load, the specialties, the agent and the cost, each with its gap. 0 omits a column. */
+  readonly cellWidths: readonly number[];
 }
 
-const peerCells = (
-  [load = '', agent = '', cost = '']: readonly string[],
-  { hasAgentColumn, hasCostColumn }: PeerColumns,
-): Line => [
-  fitSpan(span(load), 6),
-  ...(hasAgentColumn ? [fitSpan(span(agent), 13)] : []),
-  ...(hasCostColumn ? [fitSpan(span(cost), 8)] : []),
-];
+/** What a PC is doing gets at least this much, before the agent gets a column or the specialties a wider one. */
+const minActivityWidth = 24;
+/** Fits the heading, and any built-in specialty. */
+const minSpecialtiesWidth = 13;
+
+function layOutPeerColumns(rows: readonly PeerRow[], width: number): PeerColumns {
+  const peers = rows.flatMap((row) => ('peer' in row ? row.peer : []));
+  const widthFor = (texts: readonly string[]): number => Math.max(...texts.map(widthOf)) + 2;
+  const nameWidth = Math.min(18, Math.max(4, ...rows.map((row) => widthOf(peerRowName(row)))));
+  const loadWidth = widthFor(['LOAD', ...peers.map(loadOf)]);
+  const costWidth = peers.some((peer) => !isCostUnknown(peer)) ? 8 : 0;
+  const spareWidth = width - (nameWidth + 5) - loadWidth - costWidth - minActivityWidth;
+  const specialtiesWidth = Math.max(
+    minSpecialtiesWidth,
+    Math.min(spareWidth, widthFor(['', ...peers.map(specialtiesOf)])),
+  );
+  const agentWidth = widthFor(['AGENT', ...peers.map(({ executor }) => executor ?? 'none')]);
+  const hasAgentColumn = specialtiesWidth + agentWidth <= spareWidth;
+  return { nameWidth, cellWidths: [loadWidth, specialtiesWidth, hasAgentColumn ? agentWidth : 0, costWidth] };
+}
+
+const loadOf = ({ running, capacity }: PeerJson): string => `${running}/${capacity}`;
+const specialtiesOf = ({ specialties }: PeerJson): string => specialties.join(',');
+
+const peerCells = (texts: readonly string[], { cellWidths }: PeerColumns): Line =>
+  cellWidths.flatMap((width, index) => (width === 0 ? [] : [fitSpan(span(texts[index] ?? ''), width - 1), span(' ')]));
 
 function renderPeerLine(
   state: ScreenState,
@@ -76,9 +88,9 @@ function renderPeerLine(
   if ('lost' in row)
     return [...nameCells, ...peerCells([], columns), span(lostPeerText(row.lost, state.nowMs), 'bold')];
   const { peer } = row;
-  const { running, capacity, executor, spentTodayUsd } = peer;
+  const { executor, spentTodayUsd } = peer;
   const cost = isCostUnknown(peer) ? '-' : formatUsd(spentTodayUsd ?? 0);
-  const cells = peerCells([`${running}/${capacity}`, executor ?? 'none', cost], columns);
+  const cells = peerCells([loadOf(peer), specialtiesOf(peer), executor ?? 'none', cost], columns);
   return [...nameCells, ...cells, statusSpan(peerActivity(peer, taskTitleByWorker.get(peer.peer), state.nowMs))];
 }
 
@@ -146,13 +158,13 @@ function renderTaskLine(state: ScreenState, row: TaskRow, width: number): Line {
   const statusLabel = rowLabel(row, state.nameOf, state.nowMs);
   const sharedWidth = width - 4;
   const leftByState = sharedWidth - widthOf(statusSpan(statusLabel).text);
-  const hasFreeText = row.work.current.question !== null || row.work.waitsFor === 'retry';
+  const { current, waitsFor } = row.work;
+  const hasFreeText = current.question !== null || waitsFor === 'retry';
   const isReview = isUpForReview(row.work);
+  const reviewTitleWidth = Math.max(reviewTitleWidthOf(sharedWidth), waitsFor === 'fix' ? leftByState : 0);
   const titleWidth = Math.min(
     Math.floor(sharedWidth * titleWidthRatio),
-    isReview
-      ? reviewTitleWidthOf(sharedWidth)
-      : Math.max(leftByState, hasFreeText ? readableTitleWidth : minTitleWidth),
+    isReview ? reviewTitleWidth : Math.max(leftByState, hasFreeText ? readableTitleWidth : minTitleWidth),
   );
   const text = isReview ? fitFacts(statusLabel.text, sharedWidth - titleWidth) : statusLabel.text;
   const title = fitSpan(span(rowTitle(row, state.titleOf)), titleWidth);

@@ -1,4 +1,5 @@
 import type { PeersJson } from '../../peer/control/schemas.ts';
+import { latestShownNumberOf } from '../../view/attempts.ts';
 import type { Group } from '../../view/groups.ts';
 import type { TaskJson } from '../../view/task-json.ts';
 import { isEnded, type PeerNameLookup } from '../../view/text/task-text.ts';
@@ -68,11 +69,11 @@ export const selectedTask = (state: ScreenState): TaskJson | null => selectedWor
 /** Returns the log that the current view should load, or null. */
 export function logToLoad(state: ScreenState): { readonly task: string; readonly attempt: number } | null {
   const task = selectedTask(state);
-  if (task === null || task.attempt === 0 || state.focusedPane !== 'tasks') return null;
+  if (task === null || latestShownNumberOf(task) === 0 || state.focusedPane !== 'tasks') return null;
   // In follow mode, skip the log of a task that has ended. The log loads when the user selects the task.
   if (state.view === 'overview' && state.isFollowing && isEnded(task)) return null;
   return state.view === 'log' || state.view === 'overview'
-    ? { task: task.id, attempt: state.selectedAttempt ?? task.attempt }
+    ? { task: task.id, attempt: state.selectedAttempt ?? latestShownNumberOf(task) }
     : null;
 }
 

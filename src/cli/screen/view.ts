@@ -1,7 +1,9 @@
 import { formatLocalTime, pluralize } from '../../base/console-text.ts';
 import { shorten, widthOf, wrap } from '../../base/width.ts';
 import { formatUsd } from '../../protocol/values/money.ts';
+import { latestShownNumberOf } from '../../view/attempts.ts';
 import { formatWaitingCount } from '../../view/text/queue-text.ts';
+import { attemptName } from '../../view/text/task-text.ts';
 import { peerDetailLines, taskDetailLines } from './details.ts';
 import { layoutOf } from './layout.ts';
 import { renderPeerTable, renderTaskList, renderTaskScrollIndicator } from './lists.ts';
@@ -49,9 +51,9 @@ function renderHeader(state: ScreenState): Line {
   const task = selectedTask(state);
   if (view === 'help') return [span(' Keys', 'bold')];
   if (view === 'log' && task !== null) {
-    const attempt = state.selectedAttempt ?? task.attempt;
+    const attempt = state.selectedAttempt ?? latestShownNumberOf(task);
     const worker = task.attempts.find(({ number }) => number === attempt)?.worker ?? null;
-    const attemptLabel = attempt === 0 ? 'no attempt yet' : `attempt ${attempt} on ${state.nameOf(worker)}`;
+    const attemptLabel = attempt === 0 ? 'no attempt yet' : `${attemptName(task, attempt)} on ${state.nameOf(worker)}`;
     return [span(` ${attemptLabel} · `), span(state.titleOf(task), 'bold')];
   }
   if (view === 'story' || view === 'diff') return [span(' '), span(detailsTitle(state), 'bold')];
@@ -196,7 +198,8 @@ function renderToFit(height: number, render: (maxLinesPerField: number) => reado
 /** Renders as many log lines as fit, ending at the scroll position. */
 function renderLog(state: ScreenState, width: number, height: number): readonly Line[] {
   const log = visibleLog(state);
-  if (log === null) return [[span(selectedTask(state)?.attempt === 0 ? ' no attempt has started' : ' …', 'dim')]];
+  const task = selectedTask(state);
+  if (log === null) return [[span(task && latestShownNumberOf(task) === 0 ? ' no attempt has started' : ' …', 'dim')]];
   const end = Math.min(logEndLine(state), state.scrollPosition ?? Number.POSITIVE_INFINITY);
   // Wrap the reason instead of truncating it: it may contain a command to run.
   const reasonLines =

@@ -342,6 +342,7 @@ const attemptJson = (
   endedAt: toIsoOrNull(attempt.endedAt),
   outcome: attempt.outcome?.type ?? null,
   reason: attempt.outcome && reasonOf(attempt.outcome),
+  ...((attempt.outcome?.type === 'refused' || attempt.outcome?.type === 'quota') && { why: attempt.outcome.why }),
   ...(attempt.outcome?.type === 'failed' && attempt.outcome.takenBy !== undefined && { taken: true as const }),
   keptIn: (attempt.outcome?.type === 'failed' ? attempt.outcome.keptIn : null) ?? null,
   costUsd: attempt.endedAt === null ? liveCostUsd : attempt.costUsd,

@@ -1,4 +1,4 @@
-import { formatElapsed, formatLocalTime } from '../../base/console-text.ts';
+import { formatElapsed, formatLocalTime, pluralize } from '../../base/console-text.ts';
 import type { PeerJson } from '../peer-json.ts';
 import type { TaskJson } from '../task-json.ts';
 import { causeText, joinWords } from './cause-text.ts';
@@ -17,6 +17,9 @@ interface LostPeer {
  */
 export const isCostUnknown = ({ executor, spentTodayUsd }: PeerJson): boolean =>
   spentTodayUsd === null || ((executor === 'command' || executor === 'acp') && spentTodayUsd === 0);
+
+/** As in `1 of 2 slots`. */
+export const slotsText = ({ running, capacity }: PeerJson): string => `${running} of ${pluralize(capacity, 'slot')}`;
 
 export const lostPeerText = ({ lostAt }: LostPeer, nowMs: number): string =>
   `disconnected ${formatElapsed(nowMs - Date.parse(lostAt))} ago`;
@@ -79,7 +82,7 @@ export function titlesByWorker(tasks: Iterable<TaskJson>, titleOf: TitleFormatte
 
 /** Describes a PC's current activity. `title` is the title of its task, if known. */
 export function peerActivity(peer: PeerJson, title: string | undefined, nowMs: number): StatusLabel {
-  const { running, connected, lastSeenMs, specialties } = peer;
+  const { running, connected, lastSeenMs } = peer;
   if (!connected) return { text: `not connected, seen ${formatElapsed(lastSeenMs)} ago`, tone: 'warn' };
   const unavailableReason = unavailableText(peer, nowMs);
   if (unavailableReason !== null && peer.unavailable !== null) return { text: unavailableReason, tone: 'act' };
@@ -87,6 +90,5 @@ export function peerActivity(peer: PeerJson, title: string | undefined, nowMs: n
   // The PC can report that it is busy before this peer learns which task it runs.
   if (running > 0) return { text: 'working', tone: 'plain' };
   // Keep the quiet style even without GitHub access, because not every user needs GitHub.
-  const idleText = specialties.length === 0 ? 'idle' : `idle, best at ${specialties.join(', ')}`;
-  return { text: unavailableReason === null ? idleText : `${idleText}; ${unavailableReason}`, tone: 'quiet' };
+  return { text: unavailableReason === null ? 'idle' : `idle; ${unavailableReason}`, tone: 'quiet' };
 }

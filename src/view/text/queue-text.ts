@@ -1,4 +1,5 @@
 import { pluralize } from '../../base/console-text.ts';
+import type { TaskJson } from '../task-json.ts';
 
 interface Queue {
   readonly repository: string;
@@ -11,3 +12,14 @@ export const formatWaitingCount = (count: number): string => `${pluralize(count,
 
 export const describeQueue = ({ repository, waiting, maxOpen }: Queue): string =>
   `${repository}: ${formatWaitingCount(waiting)} (--max-open ${maxOpen})`;
+
+/** Returns `high priority` or `low priority`, and null for the usual priority. */
+export const priorityText = ({ priority }: Pick<TaskJson, 'priority'>): string | null =>
+  priority === 'high' || priority === 'low' ? `${priority} priority` : null;
+
+/** What decides when and where a waiting task starts, such as `high priority` and `backend`. */
+export function queueTexts(task: Pick<TaskJson, 'priority' | 'requires' | 'waiting'>): readonly string[] {
+  const { requires, waiting } = task;
+  const isInWaitReason = waiting?.type === 'declined' && waiting.declined.some(({ why }) => why.code === 'requires');
+  return [priorityText(task), !isInWaitReason && requires.join(', ')].flatMap((text) => text || []);
+}

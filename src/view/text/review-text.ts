@@ -38,12 +38,16 @@ export function listReviewFacts(work: Work): readonly StatusLabel[] {
   const proof = head?.verdict === 'passed' && results.findLast((result) => result.proof)?.proof;
   const agentReview = results[0]?.secondLook;
   const isOthers = findOpeningStep(work) === null && !published?.result?.branch.startsWith('peer/');
+  const sizeFact = size && plain(formatSize(size));
+  // A narrow screen drops the last facts. Whoever must fix the work needs the reason more than the size.
+  const needsFix = work.waitsFor === 'fix';
   const facts: readonly Fact[] = [
-    size && plain(formatSize(size)),
+    !needsFix && sizeFact,
     row?.inRow === 'first' && warn(row.label.toLowerCase()),
     pull?.checks === 'failed' && { text: 'CI failed', tone: 'act' },
     results.some(({ incomplete }) => incomplete) && warn('incomplete'),
     head && resultOf(head),
+    needsFix && sizeFact,
     proof && proofs[proof],
     ...(pull === null ? [plain(`branch ${published?.result?.branch}`)] : listPullFacts(pull)),
     agentReview && plain(agentReview.remarks === null ? 'not reviewed' : `reviewed by ${agentReview.by}`),

@@ -1,4 +1,5 @@
 import { formatElapsed, formatLocalTime } from '../../base/console-text.ts';
+import { countAttempts } from '../attempts.ts';
 import { followUpGoalOf } from '../follow-ups.ts';
 import { type GroupName, pullTrackingMs, type WorkRow } from '../groups.ts';
 import { isInParts } from '../parts.ts';
@@ -6,6 +7,7 @@ import type { PullJson, TaskJson } from '../task-json.ts';
 import { isBad, lastChangeTimeOf, type Work } from '../work.ts';
 import { verdictText } from './checks/verdict-text.ts';
 import { parentTexts, partText } from './parts-text.ts';
+import { queueTexts } from './queue-text.ts';
 import { listReviewFacts } from './review-text.ts';
 import { nextRoundText, type PeerNameLookup, pullStateOrUnknownText, splitQuestion, statusWord } from './task-text.ts';
 import type { StatusLabel, Tone } from './tone.ts';
@@ -64,6 +66,7 @@ export function stateTexts(work: Work, nameOf: PeerNameLookup, nowMs: number): r
   if (waitsFor !== 'review' && waitsFor !== 'fix') {
     const texts = [
       followUpGoalOf(current) ?? (current.afterParts && 'checking the finished parts'),
+      ...(waitsFor === 'pc' ? queueTexts(current) : []),
       stepText(work, nameOf, nowMs),
       pull?.requestWaiting && 'a request is waiting',
     ];
@@ -96,7 +99,7 @@ function stepText({ current, waitsFor }: Work, nameOf: PeerNameLookup, nowMs: nu
 function runningTaskText(task: TaskJson, nameOf: PeerNameLookup, nowMs: number): string {
   const startedAt = task.attempts.at(-1)?.startedAt;
   const elapsed = startedAt === undefined ? null : formatElapsed(nowMs - Date.parse(startedAt));
-  const { attempt } = task;
+  const attempt = countAttempts(task);
   return [
     nameOf(task.worker),
     task.state === 'publishing' ? 'publishing' : elapsed,

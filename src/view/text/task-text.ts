@@ -8,6 +8,7 @@ import {
 } from '../../base/console-text.ts';
 import { majorityOf } from '../../election/majority.ts';
 import { formatUsd } from '../../protocol/values/money.ts';
+import { type Attempt, isAboutBusyRefusal, ordinalOf, wasRefusedBeforeStart } from '../attempts.ts';
 import { isInParts } from '../parts.ts';
 import type { PullJson, TaskJson } from '../task-json.ts';
 import { hasWayOut, testProblemText, wayOutText } from './checks/test-problem-text.ts';
@@ -238,29 +239,32 @@ export function pullStateText(pull: PullJson): string {
 export const pullStateOrUnknownText = (pull: PullJson): string =>
   pull.unknownSince === undefined ? pullStateText(pull) : `state not known since ${formatLocalTime(pull.unknownSince)}`;
 
-type Attempt = TaskJson['attempts'][number];
-
-export const wasRefusedBeforeStart = ({ outcome, costUsd, checkpoints }: Attempt): boolean =>
-  outcome === 'refused' && costUsd === null && checkpoints.length === 0;
-
 /**
- * Returns the task's history for display. Omits leader changes. An attempt that ended with a question is shown as
- * "asked", not as failed.
+ * Returns the task's history for display. Omits leader changes and the refusals of busy PCs. An attempt that ended with
+ * a question is shown as "asked", not as failed.
  */
-export function displayHistory({ history, attempts, question, answered, order }: TaskJson): TaskJson['history'] {
+export function displayHistory(task: TaskJson): TaskJson['history'] {
+  const { history, attempts, question, answered, order } = task;
   // The poller ends an order by cancelling it, but the work goes on.
   if (order !== undefined) return [];
   const finalQuestion = question ?? answered ?? null;
-  const lastAttempt = attempts.at(-1)?.number;
   return history
-    .filter(({ event }) => event !== 'leader')
+    .filter((entry) => entry.event !== 'leader' && !isAboutBusyRefusal(entry, task))
     .map((entry) => {
-      const isQuestion = finalQuestion !== null && entry.event === 'ended' && entry.attempt === lastAttempt;
-      const event = eventWord(entry.event);
-      return isQuestion
-        ? { ...entry, event, detail: `attempt ${lastAttempt} asked: ${finalQuestion}` }
-        : { ...entry, event };
+      const { event, attempt, detail } = entry;
+      if (attempt === null) return { ...entry, event: eventWord(event) };
+      const name = attemptName(task, attempt);
+      const isQuestion = finalQuestion !== null && event === 'ended' && attempt === attempts.at(-1)?.number;
+      // The leader, of whatever version, has written the protocol's number into the text.
+      const text = isQuestion ? `${name} asked: ${finalQuestion}` : detail.replace(`attempt ${attempt}`, name);
+      return { ...entry, event: eventWord(event), detail: text };
     });
+}
+
+/** Names an attempt by the protocol's `number`: `attempt 2`, or `an attempt` for one that did not start. */
+export function attemptName(task: Pick<TaskJson, 'attempts'>, number: number): string {
+  const isRefused = task.attempts.some((attempt) => attempt.number === number && wasRefusedBeforeStart(attempt));
+  return isRefused ? 'an attempt' : `attempt ${ordinalOf(task, number)}`;
 }
 
 const eventWords: Readonly<Record<string, string>> = { stalled: 'waits', lapsed: 'lost', 'note-late': 'too late' };
@@ -285,8 +289,8 @@ export function outcomeText(attempt: Attempt, task: TaskJson): string | null {
 }
 
 /**
- * Describes an attempt: `2 on desktop for 3 min`, `1 on laptop failed after 4 min, $0.50: …`, `3 on laptop did not
- * start: …`. Omits the attempt's reason if it equals the task's failure reason.
+ * Describes an attempt: `2 on desktop for 3 min`, `1 on laptop failed after 4 min, $0.50: …`, `did not start on
+ * laptop: …`. Omits the attempt's reason if it equals the task's failure reason.
  */
 export function attemptText(
   attempt: Attempt,
@@ -298,10 +302,11 @@ export function attemptText(
   const isReasonRedundant = reason === null || reason === task.reason;
   const outcome = outcomeText(attempt, task);
   const duration = formatElapsed((endedAt === null ? nowMs : Date.parse(endedAt)) - Date.parse(startedAt));
-  const progressText =
-    outcome === null ? `for ${duration}` : wasRefusedBeforeStart(attempt) ? outcome : `${outcome} after ${duration}`;
+  const reasonText = isReasonRedundant ? '' : `: ${reason}`;
+  if (wasRefusedBeforeStart(attempt)) return `${outcome} on ${nameOf(worker)}${reasonText}`;
+  const progressText = outcome === null ? `for ${duration}` : `${outcome} after ${duration}`;
   const cost = costUsd === null ? '' : `, ${formatUsd(costUsd)}`;
-  return `${number} on ${nameOf(worker)} ${progressText}${cost}${isReasonRedundant ? '' : `: ${reason}`}`;
+  return `${ordinalOf(task, number)} on ${nameOf(worker)} ${progressText}${cost}${reasonText}`;
 }
 
 /** Describes the task's checkpoints and when the last one was saved. Returns null if there are none. */

@@ -5,6 +5,7 @@ import { decodeCancelCause } from '../../protocol/parts/cancel-causes.ts';
 import type { Draft } from '../../protocol/task/draft.ts';
 import { formatUsd } from '../../protocol/values/money.ts';
 import { type PullEvent, parsePullKey } from '../../protocol/values/task-key.ts';
+import { countAttempts } from '../../view/attempts.ts';
 import { isInParts } from '../../view/parts.ts';
 import type { PullJson, TaskJson } from '../../view/task-json.ts';
 import { rowOf } from '../../view/text/merge-table.ts';
@@ -39,9 +40,10 @@ type WorkerNameLookup = ((peer: string) => string) | null;
 export function formatProgress(work: Work, nameOf: WorkerNameLookup, otherBase: string | null = null): string {
   const { current, steps, costUsd, status, failures } = work;
   const models = modelsText({ attempts: steps.flatMap(({ attempts }) => attempts) });
+  const attemptCount = countAttempts(current);
   const details = [
     `task \`${current.id.slice(0, 8)}\``,
-    current.attempt > 1 && `${current.attempt} attempts`,
+    attemptCount > 1 && `${attemptCount} attempts`,
     models && sanitizeLine(models),
     costUsd && formatUsd(costUsd),
   ];

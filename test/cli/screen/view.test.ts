@@ -34,6 +34,11 @@ function crowded(): StatusJson {
 const stateOf = (status: StatusJson, columns: number, rows: number): ScreenState =>
   initialState(status, { columns, rows }, nowMs);
 
+const textOf = (status: StatusJson, columns: number): string =>
+  renderScreen(stateOf(status, columns, 24))
+    .map(plainText)
+    .join('\n');
+
 it.each([
   [80, 24],
   [60, 20],
@@ -60,17 +65,34 @@ it.each([
   }
 });
 
-it('a PC shows its load, its agent, its limit with the time of its end, and its cost', () => {
+it('a PC shows its load, its specialties, its agent if there is room, its limit with the time of its end, and its cost', () => {
   const { peers, ...rest } = statusJson(new FakeService());
   const until = new Date(nowMs + 60_000).toISOString();
   const why = { code: 'usage-limit', said: '' } as const;
   const [own] = peers;
   if (own === undefined) throw new Error('no peer');
   const limited = { ...own, executor: 'claude-code', running: 1, capacity: 2, unavailable: { until, reason: '', why } };
-  const text = renderScreen(stateOf({ ...rest, peers: [limited], tasks: [] }, 80, 24))
-    .map(plainText)
-    .join('\n');
-  expect(text).toMatch(/alpha \(here\) +1\/2 +claude-code +\$1\.50 +until \d\d:\d\d: it has reached a usage…/);
+  const mesh = { ...rest, peers: [{ ...limited, specialties: ['backend', 'testing'] }], tasks: [] };
+  expect(textOf(mesh, 80)).toMatch(/alpha \(here\) +1\/2 +backend,testing +\$1\.50 +until \d\d:\d\d: it has reached/);
+  expect(textOf(mesh, 100)).toMatch(/ 1\/2 +backend,testing +claude-code +\$1\.50 +until \d\d:\d\d: it has reached a/);
+});
+
+it('"Needs you" keeps the reason at 80×24', () => {
+  const { state, result } = pushed(1, false, { number: 1_234, size: { additions: 1_204, deletions: 370 } });
+  const testProblem = { code: 'not-comparable', subject: 'npm test' };
+  const task = step('請求書の合計が一円ずれる問題を修正する', 1, { state, result: { ...result, testProblem } });
+  const text = textOf({ ...statusJson(new FakeService()), tasks: [task] }, 80);
+  expect(text).toMatch(/Needs you 1 *\n.*請求書.* PR #1234 · its checks fail, with and without the change/);
+});
+
+it('a waiting task shows its specialty and an unusual priority at 80×24', () => {
+  const tasks = [
+    step('Rename a variable', 1, { key: 'github:acme/widgets#2', priority: 'low', requires: [] }),
+    step('Customers are charged twice', 2, { priority: 'high', requires: ['backend'] }),
+  ];
+  expect(textOf({ ...statusJson(new FakeService()), tasks }, 80)).toMatch(
+    /charged twice +high priority · backend · looking for a PC *\n.*a variable +low priority · looking for a PC/,
+  );
 });
 
 it('a PC is not idle while its task has not been heard of', () => {

@@ -26,7 +26,7 @@ it('work goes to the mesh from a PC whose peer is off, and comes back when the a
   expect(readFileSync(join(other, 'parser.txt'), 'utf8')).toBe('begun\nhalf\n');
   const done = await desktop.done((await here('answer', '7', 'The new one.')).stdout.trim());
   expect(scene.fileAt(done.result?.commit ?? '', 'parser.txt')).toBe('begun\nhalf\nrest\n');
-  expect((await here('logs', '7')).stdout).toMatch(/^\d\d:\d\d:\d\d {2}\[mesh\] attempt 1/);
+  expect((await here('logs', '7')).stdout).toMatch(/^\d\d:\d\d:\d\d {2}\[mesh\] task: /);
   await here('checkout', '7');
   expect(git(other, 'rev-parse', 'HEAD')).toBe(done.result?.commit);
   expect(git(clone, 'status', '--porcelain')).toBe('?? parser.txt');

@@ -62,7 +62,7 @@ it('has every PC and every task at 60, 80 and 160 columns', async () => {
     await run.shows(/\n \? help {2}q quit {2}Esc auto-select {2}Enter details .*$/);
     for (const line of [
       / mesh-\w+ · 5 PCs · 2 tasks running$/m,
-      /^ {3}alpha \(here\) +0\/1 .*idle, best at general/m,
+      /^ {3}alpha \(here\) +0\/1 +general .*idle/m,
       /^ {3}beta +1\/1 .*#22 Index the library/m,
       /^ Needs you 1\b.*\n {3}#20 Paint the door +asks: Which green\?/m,
       /^ Working 2\b.*\n {3}#21 Draw the map +(?:gamma|delta) · \d+ (?:s|min)\b.*\n {3}#22 Index the library +beta · \d+/m,
@@ -113,7 +113,7 @@ it('shows the peer of this PC as soon as it has started', async () => {
   await using run = screenOf();
   await run.shows(/^ .* · no peer on this PC: run `peer start` · /m);
   await scene.peer('alpha').start();
-  await run.shows(/^ {3}alpha \(here\) +0\/1 .*idle, best at general/m);
+  await run.shows(/^ {3}alpha \(here\) +0\/1 +general .*idle/m);
 });
 
 it('every key of the help does what the help says', async () => {

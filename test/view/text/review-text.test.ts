@@ -19,9 +19,7 @@ test.each<[Findings, Partial<PullJson>, string]>([
   [{ proof: 'passes-without' }, { checks: 'passed' }, 'verified · new tests pass without it · CI passed'],
   [{ proof: 'no-new-tests' }, { base: 'b', waitsFor: 'a `/peer merge`' }, 'verified · no new tests'],
   [{ verified: null }, { merge: 'review' }, 'not verified'],
-  [{ verified: false }, { merge: 'draft' }, 'its checks fail'],
   [{ incomplete: true }, { merge: 'conflict' }, 'conflict · incomplete · verified'],
-  [{}, { checks: 'failed' }, 'CI failed · verified'],
   [
     {},
     { merge: 'rules', review: 'approved', waitsFor: 'a review by @web' },
@@ -35,6 +33,13 @@ test.each<[Findings, Partial<PullJson>, string]>([
   ],
 ])('the row of %o and %o says: %s', (findings, pull, text) => {
   expect(rowOf(step('Fix it', 1, checked(findings, pull)))).toBe(`PR #2 · +1,204 −37 · ${text}`);
+});
+
+test.each<[Findings, Partial<PullJson>, string]>([
+  [{ verified: false }, { merge: 'draft' }, 'its checks fail'],
+  [{}, { checks: 'failed' }, 'CI failed · verified'],
+])('the row of %o and %o needs a fix, and says why before the size: %s', (findings, pull, text) => {
+  expect(rowOf(step('Fix it', 1, checked(findings, pull)))).toBe(`PR #2 · ${text} · +1,204 −37`);
 });
 
 test('a recheck without a proof keeps that of the same commit', () => {
