@@ -16,14 +16,23 @@ export interface ProjectCommand {
   readonly substituteCheck?: string;
 }
 
+export interface InstallFallback extends ProjectCommand, Pick<InstallCommand, 'isUnlocked'> {
+  /** Without `everything`, the tests rely on the packages of the PC. */
+  readonly omits?: 'project' | 'everything';
+}
+
 export interface InstallCommand extends ProjectCommand {
+  /** Set if no lock file chooses the versions, so that a later install may get other releases. */
+  readonly isUnlocked?: boolean;
+  /** The folder of the clone that gets the packages, if that belongs to another project. */
+  readonly environmentFolder?: string;
   /** The path that the install creates, such as `node_modules`, if it is inside the project. */
   readonly outputPath?: string;
   /**
    * More lenient commands to try if the install fails even on the unmodified repository, for example because of an
-   * outdated lock file. One that `installsNothing` relies on the packages of the PC.
+   * outdated lock file. Each has a name of its own.
    */
-  readonly fallbacks?: readonly (ProjectCommand & { readonly installsNothing?: true })[];
+  readonly fallbacks?: readonly InstallFallback[];
   /** Set if the install also compiles the project. That part is incremental, and the tests do it by themselves. */
   readonly isCompiling?: true;
   /**
@@ -33,6 +42,8 @@ export interface InstallCommand extends ProjectCommand {
   readonly ownScripts?: { readonly command: ProjectCommand; readonly inertManifests: Readonly<Record<string, string>> };
   /** Set if only a new install can make again what the packages' scripts generate outside of the packages. */
   readonly mayGenerate?: true;
+  /** Whether these words, as a command in the same folder, would change nothing after it. */
+  readonly isRepeatedBy?: (words: readonly string[]) => boolean;
   /** The folders of the clone that the install copies among the packages. */
   readonly copiedFolders?: readonly string[];
 }
@@ -60,8 +71,12 @@ export interface Ecosystem {
   /** Matches the name of a file that marks its folder as a project, such as `package.json`. */
   readonly markerFilePattern: RegExp;
   readonly sources: RegExp;
-  /** Matches the files that the install depends on, such as manifests and lock files. */
+  /** Matches the files that the install depends on, in any folder: manifests, lock files and settings. */
   readonly inputs: RegExp;
+  /** A global pattern for the text of those files. Its groups are the paths of the files that they include. */
+  readonly includePattern?: RegExp;
+  /** Whether a file of the clone has only the name of a manifest. */
+  readonly isLookalike?: (root: Tree, path: string) => Promise<boolean>;
   readonly testFiles: RegExp;
   /** Set if tests usually stand inside the sources too. */
   readonly hasInlineTests?: true;
@@ -126,6 +141,8 @@ export interface Ecosystem {
   readonly findInstallCommand: (project: Tree) => Promise<InstallCommand | null>;
   /** Returns the command that repeats the part of the install that depends on the sources. Reads the installed files. */
   readonly findRefreshCommand?: (project: Tree) => Promise<ProjectCommand | null>;
+  /** Returns what the repository's own packages depend on, as the installed files say. */
+  readonly readOwnDependencies?: (project: Tree) => Promise<string>;
   /**
    * Returns the test suites to run. `changedPaths` are relative to the project; null selects all suites. `unbuiltPaths`
    * have changed since the last build of the agent's clone; null or absent means that nothing is built.

@@ -34,7 +34,10 @@ export const javascript: Ecosystem = {
   sources: /\.(?:[cm]?[jt]sx?|vue|svelte)$/,
   // The pattern also matches the sources of native addons, so that this project's tests count for them.
   inputs:
-    /(?:^|\/)(?:package\.json|package-lock\.json|npm-shrinkwrap\.json|pnpm-(?:lock|workspace)\.yaml|yarn\.lock|bun\.lockb?|\.npmrc|\.yarnrc(?:\.yml)?|bunfig\.toml|\.pnpmfile\.cjs)$|\.(?:patch|tgz|gyp|cc)$/,
+    /(?:^|\/)(?:package\.json|package-lock\.json|npm-shrinkwrap\.json|pnpm-(?:lock|workspace)\.yaml|yarn\.lock|bun\.lockb?|\.npmrc|\.yarnrc(?:\.yml)?|\.?bunfig\.toml|\.?pnpmfile\.[cm]?js|\.yarnclean)$|\.(?:patch|tgz|gyp|cc)$/,
+  // Yarn's own program and plugins, pnpm's hooks with what they load, and patches and archives with other endings
+  includePattern:
+    /(?:\byarn-?[pP]ath|\b[pP]npmfile|- path)"?[:= ]+["']?([^\s"']+)|(?:\brequire\(|\bfrom )'?"?(\.[^\s"']+)|\b([\w.@+%-]{1,200}\.(?:diff|tar|tar\.gz))["'\s]/g,
   testFiles: testFilePattern,
   lockFiles: Object.fromEntries(
     Object.values(lockFiles).flatMap((names) => names.map((name) => [name, 'package.json'])),
@@ -134,7 +137,9 @@ async function findInstallCommand(root: NodePackage): Promise<InstallCommand | n
   return {
     ...createCommand(tree, hasLockFile ? strictLine : lenientLine),
     ...(hasDependencies && { outputPath: manager === 'yarn' && isPnp ? '.pnp.cjs' : 'node_modules' }),
-    ...(hasLockFile && { fallbacks: [createCommand(tree, lenientLine)] }),
+    ...(hasLockFile
+      ? { fallbacks: [{ ...createCommand(tree, lenientLine), isUnlocked: true }] }
+      : { isUnlocked: true }),
     ...ownParts,
   };
 }

@@ -5,6 +5,7 @@ import { shellQuote } from '../base/console-text.ts';
 import { parseJsonAs } from '../base/parse-json.ts';
 import { createCommand, type InstallCommand } from './ecosystem.ts';
 import { dependenciesOf, inDependencyOrder, type NodePackage, type PackageJson, readPackage } from './node-package.ts';
+import type { Tree } from './tree.ts';
 
 export interface Workspace {
   readonly root: NodePackage;
@@ -33,21 +34,54 @@ export async function findOwnInstallParts(
   const isListed = ({ tree }: NodePackage) => [root, ...members].some((one) => one.tree.folder === tree.folder);
   const linked = areLinked ? local.filter((one) => !isListed(one)) : [];
   const packages = [...inDependencyOrder([...linked, ...members]), root];
+  const copiedFolders = [
+    ...(areLinked ? [] : await findNamedFolders([root, ...members])),
+    ...((await injectsMembers(workspace)) ? members.map(({ tree }) => tree.folder) : []),
+  ];
   const ownScripts = (await isSet('ignore-scripts')) ? null : await findOwnScripts(workspace, packages);
   return {
     ...(ownScripts && { ownScripts }),
     ...(!packages.some(usesPrisma) && { mayGenerate: true }),
-    ...(!areLinked && local.length > 0 && { copiedFolders: local.map(({ tree }) => tree.folder) }),
+    ...(copiedFolders.length > 0 && { copiedFolders }),
   };
 }
+
+/** pnpm can copy a member of the workspace in place of linking it. */
+async function injectsMembers({ root, members, manager }: Workspace): Promise<boolean> {
+  if (manager !== 'pnpm') return false;
+  const pattern = /"injected"\s*:\s*true|^inject-?workspace-?packages\s*[:=]\s*true/im;
+  for (const { tree } of [root, ...members])
+    if (await tree.anyContentMatches(['package.json', 'pnpm-workspace.yaml', '.npmrc'], pattern)) return true;
+  return false;
+}
+
+/** Returns the packages that any field names by their path, also in overrides, and those that these name in turn. */
+async function findNamedFolders(packages: readonly NodePackage[]): Promise<readonly string[]> {
+  const named = new Set<string>();
+  const unread = [...packages];
+  for (const { tree, manifest } of unread) {
+    const text = `${await tree.read('package.json')}\n${await tree.read('pnpm-workspace.yaml')}`;
+    const ranges = [...Object.values(dependenciesOf(manifest)), ...(text.match(/\bfile:[^\s"']+/g) ?? [])];
+    for (const folder of toFolders(tree, ranges)) {
+      if (named.has(folder) || !tree.root.has(posix.join(folder, 'package.json'))) continue;
+      named.add(folder);
+      unread.push(await readPackage(tree.root.subtree(folder)));
+    }
+  }
+  return [...named];
+}
+
+/** Returns the folders of the clone that the version ranges of a package's manifest name. */
+const toFolders = ({ folder }: Tree, ranges: readonly unknown[]): readonly string[] =>
+  ranges.flatMap((range) => {
+    const path = /^(?:file:|(?=\.\.?\/))(.+)/.exec(String(range))?.[1];
+    return path === undefined ? [] : [posix.join(folder, path, '.').replace(/^\.$/, '')];
+  });
 
 /** Returns the packages of this repository that a manifest names by their path. */
 async function findFileDependencies({ root, members }: Workspace): Promise<readonly NodePackage[]> {
   const folders = [root, ...members].flatMap(({ tree, manifest }) =>
-    Object.values(dependenciesOf(manifest)).flatMap((range) => {
-      const path = /^(?:file:|(?=\.\.?\/))(.+)/.exec(String(range))?.[1];
-      return path === undefined ? [] : [posix.join(tree.folder, path, '.').replace(/^\.$/, '')];
-    }),
+    toFolders(tree, Object.values(dependenciesOf(manifest))),
   );
   const trees = [...new Set(folders)].map((folder) => root.tree.root.subtree(folder));
   return Promise.all(trees.filter((tree) => tree.has('package.json')).map(readPackage));

@@ -3,11 +3,12 @@ import { posix } from 'node:path';
 import { z } from 'zod';
 import { shellQuote } from '../base/console-text.ts';
 import { lstatOrNull, readFileOrEmpty } from '../base/files/inspect.ts';
+import { parseJsonAs } from '../base/parse-json.ts';
 import { listCompiledCrates, listCompiledMixDependencies, listFetchedCMakeSources } from './compiled-packages.ts';
 import { createCommand, type Ecosystem, type InstallCommand, type ProjectCommand } from './ecosystem.ts';
 import { javascript } from './javascript.ts';
 import { findMakeLints, findMakeSuite } from './makefile.ts';
-import { python } from './python.ts';
+import { python } from './python/python.ts';
 import type { Tree } from './tree.ts';
 
 const matchNothing = /(?!)/;
@@ -25,7 +26,7 @@ const rust: Ecosystem = {
   hasInlineTests: true,
   markerFilePattern: /^Cargo\.toml$/,
   sources: /\.rs$/,
-  inputs: /(?:^|\/)(?:Cargo\.(?:toml|lock)|rust-toolchain(?:\.toml)?)$/,
+  inputs: /(?:^|\/)(?:Cargo\.(?:toml|lock)|rust-toolchain(?:\.toml)?|\.cargo\/config(?:\.toml)?)$/,
   testFiles: /(?:^|\/)tests(?:\/.*)?\.rs$/,
   lockFiles: { 'Cargo.lock': 'Cargo.toml' },
   homeCaches: ['.cargo/registry', '.cargo/git'],
@@ -119,7 +120,7 @@ const maven: Ecosystem = {
   name: 'Maven',
   markerFilePattern: /^pom\.xml$/,
   sources: jvmSourcePattern,
-  inputs: /(?:^|\/)pom\.xml$|^\.mvn\//,
+  inputs: /(?:^|\/)(?:pom\.xml$|\.mvn\/)/,
   testFiles: jvmTestPattern,
   homeCaches: ['.m2/repository', '.m2/wrapper'],
   // `mvn install` writes this file. A download writes one with the name of its remote repository.
@@ -206,7 +207,10 @@ const ruby: Ecosystem = {
   name: 'Ruby',
   markerFilePattern: /^Gemfile$/,
   sources: /\.rb$/,
-  inputs: /(?:^|\/)Gemfile(?:\.lock)?$|\.gemspec$/,
+  inputs: /(?:^|\/)(?:Gemfile(?:\.lock)?|\.ruby-version)$|\.gem(?:spec)?$/,
+  // Also `lib/shop/version`, because the lock file has the gem's own version.
+  includePattern:
+    /\b(?:eval_gemfile|instance_eval|require_relative|load|read|file:)\b[^\n"']{0,80}["']([^\n"']+)|\brequire ["']([^\n"']*version)["']/g,
   testFiles: /(?:_spec|_test|\btest_[^/]*)\.rb$/,
   lockFiles: { 'Gemfile.lock': 'Gemfile' },
   ignored: ['.bundle', 'vendor/bundle'],
@@ -220,6 +224,7 @@ const ruby: Ecosystem = {
   // Only root can write to the system's gem folder. Go would take the usual `vendor/bundle` for its own `vendor/`.
   findInstallCommand: async (project) => ({
     ...createCommand(project, 'bundle install', 'bundle config set --local path .bundle && bundle install'),
+    isUnlocked: !project.has('Gemfile.lock'),
     fallbacks: [
       createCommand(project, 'bundle install --local', 'bundle config unset --local path && bundle install --local'),
     ],
@@ -235,11 +240,23 @@ const ruby: Ecosystem = {
   },
 };
 
+const composerSchema = z.object({ repositories: z.union([z.array(z.unknown()), z.record(z.string(), z.unknown())]) });
+const mirrorSchema = z.object({ url: z.string(), options: z.object({ symlink: z.literal(false) }) });
+
+/** Composer links the packages of a `path` repository, unless it is told to copy them. */
+async function findMirroredFolders(project: Tree): Promise<readonly string[]> {
+  const { repositories = [] } = parseJsonAs(composerSchema, await project.read('composer.json')) ?? {};
+  return Object.values(repositories)
+    .flatMap((repository) => mirrorSchema.safeParse(repository).data?.url ?? [])
+    .map((url) => posix.join(project.folder, url.replace(/[^/]*[*?{].*/, ''), '.').replace(/^\.$/, ''));
+}
+
 const php: Ecosystem = {
   name: 'PHP',
   markerFilePattern: /^composer\.json$/,
   sources: /\.php$/,
-  inputs: /^composer\.(?:json|lock)$/,
+  inputs: /(?:^|\/)(?:composer(?:\.[\w-]+)?\.(?:json|lock)|auth\.json)$/,
+  includePattern: /\b([\w.-]{1,200}\.(?:patch|diff|json|zip))"/g,
   testFiles: /Test\.php$/,
   lockFiles: { 'composer.lock': 'composer.json' },
   summaryLines: [
@@ -253,6 +270,8 @@ const php: Ecosystem = {
   findInstallCommand: async (project) => ({
     ...createCommand(project, 'composer install', 'composer install --no-interaction --no-scripts'),
     outputPath: 'vendor',
+    isUnlocked: !project.has('composer.lock'),
+    copiedFolders: await findMirroredFolders(project),
     // With all packages in place, it only writes the map of classes and runs the project's scripts.
     ownScripts: {
       command: createCommand(project, 'composer install', 'composer install --no-interaction'),

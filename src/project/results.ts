@@ -14,7 +14,11 @@ export interface JobResult {
   readonly steps: readonly StepResult[];
   /** Why its last steps have not run. */
   readonly cause: Cause | null;
+  readonly unlockedInstalls?: InstallTimes;
 }
+
+/** By project id, when an install without a lock file has run. A later one may have got other releases. */
+export type InstallTimes = Readonly<Record<string, number>>;
 
 export type StepResult = Pick<Step, 'id' | 'name' | 'folder' | 'role'> & {
   readonly tests: TestCount | null;

@@ -38,6 +38,8 @@ const stateSchema = z.object({
   bytes: z.number(),
   /** The tracked files that the setup has edited. */
   editedPaths: z.array(z.string()).readonly().default([]),
+  /** From then on, its setup must run again. */
+  expiresAtMs: z.number().optional(),
   /** What is installed and built. `src/project` reads and writes it. */
   setup: z.unknown(),
 });
@@ -49,6 +51,7 @@ export interface SaveRequest {
   readonly copies?: string;
   readonly editedPaths?: readonly string[];
   readonly setup: unknown;
+  readonly expiresAtMs?: number | undefined;
   /** The user's private files in the clone. They stay out of the base, and so does a clone that quotes one. */
   readonly lentFiles: readonly { readonly path: string; readonly privateContent: Buffer | null }[];
   /** Files that are older cannot quote a lent file. */
@@ -184,8 +187,8 @@ export class BaseFolder {
       if (!onlyPaths) await copyRegularFile(paths.viewIndex, join(this.#dir, 'index'), Infinity);
       await this.#writeRecord(view, record);
       const setup = onlyPaths ? (request.setup ?? taken?.setup) : request.setup;
-      const { commit, editedPaths = [] } = (onlyPaths && taken) ?? request;
-      const contents = { commit, copies, hasClone, editedPaths, setup };
+      const { commit, editedPaths = [], expiresAtMs } = (onlyPaths && taken) ?? request;
+      const contents = { commit, copies, hasClone, editedPaths, expiresAtMs, setup };
       const state: BaseState = { version, fingerprint, savedFrom: view, bytes, ...contents };
       await writeFileAtomic(join(this.#dir, 'base.json'), JSON.stringify(state));
       return state;

@@ -67,10 +67,14 @@ export class Bases {
     this.#sandboxRemapsClones = sandboxRemapsClones;
   }
 
-  /** Returns the commit that a view's base was built from, or null if it has no base with the key's other repositories. The default is the next lease's. */
+  /**
+   * Returns the commit that a view's base was built from. Returns null if it has no base with the key's other
+   * repositories, or if that has expired. The default view is the next lease's.
+   */
   async readCommit(key: BaseKey, view = this.#findFreeView(key)): Promise<CommitId | null> {
     const state = await this.#folderFor(key, view).readState();
-    return state?.copies === (key.copies ?? '') ? state.commit : null;
+    const hasExpired = Date.now() > (state?.expiresAtMs ?? Infinity);
+    return state?.copies === (key.copies ?? '') && !hasExpired ? state.commit : null;
   }
 
   /**

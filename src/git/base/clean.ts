@@ -15,9 +15,11 @@ export interface CleanRequest {
   readonly missingSubmodules: readonly string[];
 }
 
-/** Leaves the tracked files as the commit has them, and of the untracked files only `keptPaths`. */
+/** Leaves the clone as the commit has it, except for `keptPaths`. A kept folder also keeps the edits of its tracked files. */
 export async function cleanClone(request: CleanRequest, keptPaths: readonly string[]): Promise<void> {
-  const { clone, indexOptions, editedPaths, missingSubmodules } = request;
+  const { clone, indexOptions, missingSubmodules } = request;
+  const kept = new Set(keptPaths);
+  const editedPaths = request.editedPaths.filter((path) => !parentFoldersOf(path).some((folder) => kept.has(folder)));
   if (editedPaths.length > 0)
     await git(['checkout-index', '--force', '-z', '--stdin'], { ...indexOptions, input: joinNul(editedPaths) });
   const untracked = await gitList(['ls-files', '--others', '--directory', '-z'], indexOptions);

@@ -1,6 +1,7 @@
 /** Guesses which other repositories a project needs. The result is only advice: no file can grant access. */
 import { posix } from 'node:path';
 import { escapeRegExp } from '../../base/lines.ts';
+import { isInSideFolder } from '../../ecosystems/folders.ts';
 import { ecosystems } from '../../ecosystems/table.ts';
 import { folderOf, type Tree } from '../../ecosystems/tree.ts';
 import { cloneFolderName } from '../../git/clone.ts';
@@ -9,7 +10,6 @@ import type { Repository } from '../../protocol/task/repository.ts';
 import { Limits } from '../../protocol/values/limits.ts';
 import type { Verdict } from '../judge/verdict.ts';
 import type { Pipeline } from '../pipeline.ts';
-import { isInSideFolder } from './projects.ts';
 
 export interface OthersRequest {
   readonly repository: Repository;

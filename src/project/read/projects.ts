@@ -1,6 +1,7 @@
 import { posix } from 'node:path';
 import { escapeRegExp } from '../../base/lines.ts';
 import type { Ecosystem, InstallCommand, ProjectCommand, TestSuite } from '../../ecosystems/ecosystem.ts';
+import { isInForeignFolder, isInSideFolder } from '../../ecosystems/folders.ts';
 import { ecosystems, make } from '../../ecosystems/table.ts';
 import { folderOf, isInFolder, type Tree } from '../../ecosystems/tree.ts';
 import type { GitFileEntry } from '../../git/commit/staging/index-files.ts';
@@ -22,15 +23,6 @@ export interface Project {
   readonly lints: readonly ProjectCommand[];
 }
 
-/** Matches folders whose manifests belong to others, or are data for tests. */
-const foreignFolderPattern =
-  /(?:^|\/)(?:node_modules|vendor|third[_-]?party|(?:__)?fixtures?(?:__)?|testdata|templates?|\.[^/]+)\//;
-
-/** Matches folders whose projects are installed and checked only if a change touches them. `src/com/example` is none. */
-const sideFolderPattern = /^(?:(?!src\/)[^/]+\/)*(?:_?examples?|samples?|docs?|website|bench(?:marks?)?|fuzz)\//;
-
-export const isInSideFolder = (path: string): boolean => sideFolderPattern.test(path);
-
 /** Bounds the work in a repository with thousands of packages. */
 const maxProjectFolders = 200;
 
@@ -43,7 +35,7 @@ export async function findProjects(
   const touchedFolders = new Set(changedPaths.filter(isInSideFolder).flatMap(ancestorsOf));
   const paths = root.paths.filter(
     (path) =>
-      (!foreignFolderPattern.test(path) && (!isInSideFolder(path) || touchedFolders.has(folderOf(path)))) ||
+      (!isInForeignFolder(path) && (!isInSideFolder(path) || touchedFolders.has(folderOf(path)))) ||
       folderOf(path) === taskFolder,
   );
   const projectsPerEcosystem = await Promise.all(
@@ -76,9 +68,9 @@ async function findEcosystemProjects(
   root: Tree,
   paths: readonly string[],
 ): Promise<readonly Project[]> {
-  const markerFolders = paths
-    .filter((path) => ecosystem.markerFilePattern.test(path.slice(path.lastIndexOf('/') + 1)))
-    .map(folderOf);
+  const markerFolders: string[] = [];
+  for (const path of paths.filter((one) => ecosystem.markerFilePattern.test(one.slice(one.lastIndexOf('/') + 1))))
+    if (!(await ecosystem.isLookalike?.(root, path))) markerFolders.push(folderOf(path));
   const folders = new Set([
     ...(ecosystem.isImplicitRootProject?.(root) ? [''] : []),
     ...[...markerFolders, ...findImplicitFolders(ecosystem, paths)].toSorted((a, b) => a.length - b.length),
@@ -165,7 +157,7 @@ export async function findAffectedProjects(
     }
     const matched = [...bySource, ...byInput];
     for (const project of [...(matched.length > 0 ? matched : others), ...makefiles]) changed.add(project);
-    if (!isSource || foreignFolderPattern.test(path)) continue;
+    if (!isSource || isInForeignFolder(path)) continue;
     // A script among the documents needs no tests. A project there does.
     if (isInSideFolder(path) && !isInSideFolder(`${owner?.tree.folder}/`)) continue;
     const untestedFolder = owner && (await untestedFoldersOf(owner))?.find((folder) => isInFolder(path, folder));
@@ -228,7 +220,12 @@ async function findDependents(project: Project, projects: readonly Project[]): P
       const manifests = other.tree.paths.filter(
         (name) => !name.includes('/') && ecosystem.markerFilePattern.test(name),
       );
-      if (await other.tree.anyContentMatches(manifests, new RegExp(`${start}${path}/?(?:[\\s"'[]|$)`)))
+      // Tests without a manifest of their own have the packages of the project below them.
+      const hasItsPackages = other.install?.folder === tree.folder && isInFolder(tree.folder, other.tree.folder);
+      if (
+        hasItsPackages ||
+        (await other.tree.anyContentMatches(manifests, new RegExp(`${start}${path}/?(?:[\\s"'[]|$)`)))
+      )
         found.add(other);
     }
   }

@@ -13,7 +13,7 @@ import { withOtherRepositories } from '../../sandbox/other-repositories.ts';
 import { noSandbox, type Sandbox, sandboxHomeOf } from '../../sandbox/sandbox.ts';
 import { isBuildStep, jobsOf, type Pipeline, type Step, usualWayOf } from '../pipeline.ts';
 import { findProjects, type Project } from '../read/projects.ts';
-import type { CommandFailure, StepResult } from '../results.ts';
+import type { CommandFailure, InstallTimes, StepResult } from '../results.ts';
 import type { ProjectSettings } from '../settings.ts';
 import type { Programs } from './programs.ts';
 import { Services } from './services/services.ts';
@@ -23,8 +23,8 @@ import { type LendResult, lendFiles, removeLentFiles } from './setup/lend.ts';
 import { listCheckoutCommands } from './setup/other-checkouts.ts';
 import { listBuildCaches } from './setup/outputs.ts';
 import { runPreparingStep } from './setup/prepared.ts';
-import type { Installs } from './setup/record.ts';
-import { Setup } from './setup/setup.ts';
+import { type Installs, maxUnlockedAgeMs } from './setup/record.ts';
+import { type InstallNeeds, Setup } from './setup/setup.ts';
 import { canRun, type Deadline, Shell, type ShellOptions } from './shell/shell.ts';
 import { compilesC } from './tools/ccache.ts';
 import { type Toolchain, withToolchain } from './tools/toolchain.ts';
@@ -150,6 +150,7 @@ export class Checkout {
       submodulePaths: files.filter(({ modeAndId }) => isGitlink(modeAndId)).map(({ path }) => path),
       baselineTree: treeOf(options.baselineFiles ?? before?.baselineFiles),
       baselineInstalls: before?.installs,
+      attemptStartedAtMs: options.programs.startedAtMs,
       toolFolders: toolchain.binFolders,
       failedInstalls: options.programs.failedInstalls,
       canRun: (command) => this.canRun(command),
@@ -195,6 +196,10 @@ export class Checkout {
     return { baselineFiles: this.#options.baselineFiles, installs: this.#setup.record.installs };
   }
 
+  get unlockedInstalls(): InstallTimes {
+    return this.#setup.unlockedInstalls;
+  }
+
   /** The clone's path, as commands see it. */
   get commandsCloneDir(): string {
     return this.sandbox.toSandboxPath(this.tree.clone, this.#options.paths);
@@ -236,25 +241,24 @@ export class Checkout {
    * Leaves a check's view with what a fresh clone has after its install. The steps of the job build the rest. Call it
    * inside `retryCold`.
    */
-  async setUpForChecks(deadline: Deadline, projectIds: readonly string[] = []): Promise<SetupResult> {
-    const { lendResult } = await this.installPackages(deadline, projectIds);
+  async setUpForChecks(deadline: Deadline, needs: InstallNeeds = {}): Promise<SetupResult> {
+    const { lendResult } = await this.installPackages(deadline, needs);
     // The base commit gets no public access here, because a change has none. Both must fail at the same download.
     await this.#setup.finishForChecks(deadline);
     return this.#finishSetup(lendResult, []);
   }
 
   /** The part of `setUpForChecks` that all jobs of a commit share. */
-  async installPackages(
-    deadline: Deadline,
-    projectIds: readonly string[] = [],
-  ): Promise<Pick<SetupResult, 'lendResult'>> {
+  async installPackages(deadline: Deadline, needs: InstallNeeds = {}): Promise<Pick<SetupResult, 'lendResult'>> {
     const { saveChange } = this.#options.view;
-    await this.#setup.cleanForChecks(projectIds);
+    await this.#setup.cleanForChecks(needs);
     const lendResult = await this.#provideFiles(deadline);
     await this.#withPublicAccess(() => this.#setup.installPackages(deadline));
-    const { record, baseRecord, freshIds } = this.#setup;
+    const { record, baseRecord, freshIds, outdatedIds } = this.#setup;
     const request = { setup: record, hasRunCommands: this.shell.hasRunCommands };
-    const hasNewPackages = [...freshIds].some((id) => record.installs[id]?.key !== baseRecord.installs[id]?.key);
+    const isNew = (id: string): boolean =>
+      record.installs[id]?.key !== baseRecord.installs[id]?.key || (outdatedIds.has(id) && id in this.unlockedInstalls);
+    const hasNewPackages = [...freshIds].some(isNew);
     // A warm checkout that is built is worth more to the next agent than a clean one with the same packages.
     const isBuilt = baseRecord.built.length > 0 || Object.values(baseRecord.installs).some((one) => one.isRefreshed);
     if (this.#canSave([]) && (hasNewPackages || (!isBuilt && (freshIds.size > 0 || this.#behindCount > 0))))
@@ -342,7 +346,9 @@ export class Checkout {
       const isPrivate = blobId !== null && !view.files.some(({ modeAndId }) => modeAndId.endsWith(blobId));
       return { path, privateContent: isPrivate ? readContent() : null };
     });
-    await save?.({ ...request, lentFiles, lentAtMs: this.#lentAtMs, signal }).catch((error: unknown) => {
+    const [oldestMs] = Object.values(this.unlockedInstalls).toSorted((a, b) => a - b);
+    const expiresAtMs = oldestMs && oldestMs + maxUnlockedAgeMs;
+    await save?.({ ...request, expiresAtMs, lentFiles, lentAtMs: this.#lentAtMs, signal }).catch((error: unknown) => {
       signal.throwIfAborted();
       onNotice(`could not cache the setup for the next task: ${messageOf(error)}`);
     });

@@ -11,7 +11,7 @@ import {
   stepsThrough,
   type TestRun,
 } from '../pipeline.ts';
-import type { JobResult, Results, StepResult } from '../results.ts';
+import type { InstallTimes, JobResult, Results, StepResult } from '../results.ts';
 import type { Checkout } from './checkout.ts';
 import { watchFiles } from './rewrites.ts';
 import { type Deadline, limitDeadline, setupTimeoutMs } from './shell/shell.ts';
@@ -47,6 +47,8 @@ export interface JobRequest extends Omit<Purpose, 'signal'> {
   readonly baseDurationsMs?: Readonly<Record<string, number | undefined>>;
   readonly deadline: Deadline;
   readonly onSetUp?: () => void;
+  /** An install without a lock file that is older than this runs again. */
+  readonly renewedSince?: InstallTimes;
 }
 
 export interface JobRun {
@@ -66,7 +68,10 @@ export function runJob(target: Target, job: Job, request: JobRequest): Promise<J
   return target.withCheckout({ signal: deadline.signal, isRehearsal, label }, async (checkout) => {
     const findRewrittenPaths = await watchFiles(checkout.tree.clone, target.changedPaths);
     const setupDeadline = { ...deadline, remainingLimits: () => deadline.remainingLimits(setupTimeoutMs) };
-    const { steps: installs } = await checkout.setUpForChecks(setupDeadline, job.projectIds);
+    const { steps: installs } = await checkout.setUpForChecks(setupDeadline, {
+      projectIds: job.projectIds,
+      renewedSince: request.renewedSince,
+    });
     const rewrittenPaths = await findRewrittenPaths();
     request.onSetUp?.();
     const runner = await openJob(checkout, job, target.changedPaths, { head: target.commit, base }, setupDeadline);
@@ -134,6 +139,7 @@ export async function describeJob(checkout: Checkout, runner: StepRunner, job: J
   const names = test === undefined ? [] : Object.keys((await runner.shellOf(test)).variables);
   return {
     tools: checkout.toolchain.tools,
+    unlockedInstalls: checkout.unlockedInstalls,
     services: checkout.services.statusesOf(job.services, checkout.shell.hasServers),
     variables: names.filter((name) => !/^(?:CI$|SHELL$|GITHUB_)/.test(name)),
   };

@@ -29,6 +29,7 @@ const entrySchema = z.object({
       hasPassed: z.boolean(),
       endedAtMs: z.number().optional(),
       durationMs: z.number().optional(),
+      unlockedInstalls: z.record(z.string(), z.number()).optional(),
       tests: z
         .object({
           ecosystems: z.array(z.string()).readonly(),

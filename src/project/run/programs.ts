@@ -11,6 +11,7 @@ import { provideTools, type Toolchain } from './tools/toolchain.ts';
 
 /** The tools and servers of one attempt. All its views get the same, and a failed install is tried once. */
 export class Programs {
+  readonly startedAtMs = Date.now();
   /** By the hash of the files and the project. */
   readonly failedInstalls = new Map<string, FailedSetupStep>();
   readonly #packages: Pick<Packages, 'install'>;

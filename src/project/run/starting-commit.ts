@@ -4,7 +4,7 @@ import { ecosystems, isManifestOf, mayHoldTests } from '../../ecosystems/table.t
 import { findFailedService, findWhyUnable } from '../judge/step.ts';
 import type { SuiteInput } from '../judge/suite.ts';
 import { type Job, type Pipeline, type Suite, stepIdsOf, type TestRun } from '../pipeline.ts';
-import { hasPassed, isTimeout, type JobResult, runsTests } from '../results.ts';
+import { hasPassed, type InstallTimes, isTimeout, type JobResult, runsTests } from '../results.ts';
 import { type JobRequest, type JobRun, mergeResults, runJob, type Target } from './job.ts';
 import type { CheckMemory, JobMemory } from './memory.ts';
 
@@ -23,6 +23,9 @@ export class StartingCommit {
   readonly #memory: CheckMemory;
   readonly #pcKey: string;
   readonly #testsHash: string;
+  /** When a failing change has got its packages without a lock file. Only as new an install shows that it is at fault. */
+  #renewedSince: InstallTimes = {};
+  #hasRenewed = false;
 
   /** `pc` describes what this PC has installed and allows. */
   constructor({ commit, tree }: Pick<Target, 'commit' | 'tree'>, memory: CheckMemory, pc: string) {
@@ -69,9 +72,26 @@ export class StartingCommit {
   /** Whether the step has passed on this commit so recently that a failure must come from the change. */
   hasPassedRecently(pipeline: Pipeline, stepId: string): boolean {
     return this.#recallCounts(pipeline).some(
-      ([id, { commit, hasPassed, endedAtMs = 0 }]) =>
-        id === stepId && commit === this.commit && hasPassed && Math.abs(Date.now() - endedAtMs) < maxPassAgeMs,
+      ([id, { commit, hasPassed, endedAtMs = 0, unlockedInstalls }]) =>
+        id === stepId &&
+        commit === this.commit &&
+        hasPassed &&
+        Math.abs(Date.now() - endedAtMs) < maxPassAgeMs &&
+        !this.#hasOlderPackages(unlockedInstalls),
     );
+  }
+
+  /**
+   * Call it when a job has failed on a change. A new release of a dependency may be the cause, so what the job has done
+   * here with older packages no longer counts. This commit is installed again only once.
+   */
+  requirePackagesOf(jobId: string, { unlockedInstalls }: JobResult): void {
+    if (!this.#hasRenewed) this.#renewedSince = { ...this.#renewedSince, ...unlockedInstalls };
+    if (this.#hasOlderPackages(this.results[jobId]?.unlockedInstalls)) delete this.results[jobId];
+  }
+
+  #hasOlderPackages(installs: InstallTimes = {}): boolean {
+    return Object.entries(installs).some(([id, atMs]) => atMs < (this.#renewedSince[id] ?? 0));
   }
 
   /** By step id, how long the job's tests have taken to pass. Like a count, that holds while the tests are equal. */
@@ -94,8 +114,11 @@ export class StartingCommit {
 
   /** `job` is one of `target`, which is this commit. `part` is as much of it as must run. */
   async run(target: Target, job: Job, request: Omit<JobRequest, 'base'>, part = job): Promise<JobRun> {
-    const run = await runJob(target, part, { ...request, base: this.commit });
+    const [renewedSince, startedAtMs] = [this.#renewedSince, Date.now()];
+    const run = await runJob(target, part, { ...request, base: this.commit, renewedSince });
     const { result } = run;
+    const { unlockedInstalls = {} } = result;
+    this.#hasRenewed ||= Object.keys(renewedSince).some((id) => (unlockedInstalls[id] ?? 0) >= startedAtMs);
     this.results[job.id] = mergeResults(this.results[job.id], result);
     if (findFailedService(result)) return run;
     const counts = result.steps
@@ -108,6 +131,7 @@ export class StartingCommit {
           hasPassed: hasPassed(step) || step.type === 'no-tests',
           endedAtMs: Date.now(),
           durationMs: run.durationsMs[step.id],
+          unlockedInstalls,
           tests: step.tests,
         },
       ]);

@@ -3,7 +3,7 @@
  *
  * 1. The tests run first. The other jobs follow, quickest first, or run beside them where a core is idle.
  * 2. What fails also runs on the starting commit, unless those tests have passed there on this PC within the last
- *    hour. If only the change fails, it runs once more, alone.
+ *    hour, and with packages as new as the change's. If only the change fails, it runs once more, alone.
  * 3. Failing tests end it at once.
  * 4. The old tests and the proof come last.
  */
@@ -235,6 +235,9 @@ class Verification {
         : step.type !== 'passed' && step.type !== 'skipped';
     const failedIds = toRunnableIds(changedJob, (this.#results[id]?.steps ?? []).filter(mayFailBefore));
     if (failedIds.length > 0) await this.#finishRunningCounts(id);
+    const result = this.#results[id];
+    if (job && result?.steps.some((step) => step.type === 'failed' && failedIds.includes(step.id) && !isTimeout(step)))
+      start.requirePackagesOf(id, result);
     // Without its service, the base commit must show whether the tests need that service.
     const hasPassedBefore = (stepId: string): boolean =>
       findStep(this.#results, stepId)?.type === 'failed' &&

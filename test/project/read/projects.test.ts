@@ -321,7 +321,7 @@ describe('the install', () => {
   const pyproject = `[project]\nname = "a"\noptional-dependencies = { tests = ["b"], docs = ["c"] }
     [dependency-groups]\ntest = ["d>=1; x", { include-group = "base" }]\nbase = ["e"]\ndev = ["f"]`;
   test.each<[Files, string]>([
-    [{ 'pyproject.toml': pyproject }, `'d>=1; x' 'e' -e '.[tests]'`],
+    [{ 'pyproject.toml': pyproject }, `'d>=1; x' e -e '.[tests]'`],
     [{ 'pyproject.toml': pyproject, 'uv.lock': '' }, 'uv sync --locked --compile-bytecode --extra tests --group test'],
     [{ 'pyproject.toml': '[tool.poetry.group.test]\noptional = true', 'poetry.lock': '' }, '--with test'],
     [

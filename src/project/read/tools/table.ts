@@ -265,6 +265,7 @@ export const tools: Readonly<Record<ToolName, Tool>> = {
       ['pyproject.toml', enforced(inToml('tool', 'poetry', 'requires-poetry'))],
       ...managerFiles('poetry'),
       ['poetry.lock', lockFormats({ '>=2': /^# .* by Poetry 2\./ })],
+      ['pyproject.toml', (text) => (/^\[tool\.poetry\.dependencies\]/m.test(text) ? {} : null)],
     ],
     actions: { 'snok/install-poetry': 'version', 'abatilo/actions-poetry': 'poetry-version' },
     actionVersion: 'v1',

@@ -10,6 +10,7 @@ import type { Tree } from '../../../ecosystems/tree.ts';
 import { removePaths } from '../../../git/base/clean.ts';
 import type { View } from '../../../git/base/view.ts';
 import type { Project } from '../../read/projects.ts';
+import { listPackagePaths, toUntracked } from './outputs.ts';
 import type { Install, SetupRecord } from './record.ts';
 
 /** Returns what the warm checkout remembers afterwards. `alsoKept` is for the agent, who may keep more than a check. */
@@ -22,10 +23,7 @@ export async function cleanView(
 ): Promise<SetupRecord> {
   const installs = Object.entries(record.installs);
   const compiled = await Promise.all(projects.map(listCompiledPackages));
-  const packagePaths = installs.flatMap(([, install]) => [
-    ...install.packagePaths,
-    ...(hasStaleFiles(install, tree) ? [] : (install.generated?.paths ?? [])),
-  ]);
+  const packagePaths = installs.flatMap(([, one]) => [...one.packagePaths, ...(one.generated?.paths ?? [])]);
   await view.clean?.([...packagePaths, ...compiled.flat(), ...record.customPaths, ...alsoKept]);
   await removePaths(
     tree.clone,
@@ -36,12 +34,26 @@ export async function cleanView(
   return { ...record, installs: cleaned, built: [], prepared: {} };
 }
 
-const hasStaleFiles = ({ generated }: Install, tree: Tree): boolean =>
-  generated !== undefined && generated.treeHash !== tree.hash();
-
 /** Whether `cleanView` leaves the packages as a new install would. */
-export const survivesCleaning = (install: Install, tree: Tree): boolean =>
-  !install.hasEditedPackages && !hasStaleFiles(install, tree);
+export const survivesCleaning = ({ hasEditedPackages, generated }: Install, tree: Tree): boolean =>
+  !hasEditedPackages && (generated === undefined || generated.treeHash === tree.hash());
+
+/** Deletes the untracked packages of these installs, of those that share a folder with them, and of failed ones. */
+export async function removeInstalls(
+  root: Tree,
+  projects: readonly Project[],
+  record: SetupRecord,
+  removed: readonly Install[],
+): Promise<SetupRecord> {
+  const paths = new Set(removed.flatMap(({ packagePaths }) => packagePaths));
+  const isKept = (one: Install): boolean => !removed.includes(one) && !one.packagePaths.some((path) => paths.has(path));
+  const installs = Object.fromEntries(Object.entries(record.installs).filter(([, one]) => isKept(one)));
+  const lacking = projects.filter(({ id, install }) => install !== null && !(id in installs));
+  for (const path of lacking.flatMap(listPackagePaths)) paths.add(path);
+  const keptPaths = [...record.customPaths, ...Object.values(installs).flatMap(({ packagePaths }) => packagePaths)];
+  if (paths.size > 0) await removePaths(root.clone, toUntracked(root, [...paths]), keptPaths);
+  return { ...record, installs };
+}
 
 async function listCompiledPackages({ ecosystem, tree }: Project): Promise<readonly string[]> {
   return ((await ecosystem.listCompiledPackages?.(tree)) ?? []).map((path) => posix.join(tree.folder, path));

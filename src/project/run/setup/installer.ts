@@ -1,9 +1,9 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { lstatOrNull } from '../../../base/files/inspect.ts';
-import type { InstallCommand, ProjectCommand } from '../../../ecosystems/ecosystem.ts';
-import { isManifestOf } from '../../../ecosystems/table.ts';
-import type { Tree } from '../../../ecosystems/tree.ts';
+import type { Ecosystem, InstallCommand, InstallFallback, ProjectCommand } from '../../../ecosystems/ecosystem.ts';
+import { findInstallInputs } from '../../../ecosystems/install-inputs.ts';
+import { isInFolder, type Tree } from '../../../ecosystems/tree.ts';
 import { removePaths } from '../../../git/base/clean.ts';
 import type { Project } from '../../read/projects.ts';
 import type { CommandFailure } from '../../results.ts';
@@ -11,8 +11,8 @@ import type { Deadline, Shell } from '../shell/shell.ts';
 import { removeGeneratedFiles } from './clean.ts';
 import { withInertManifests } from './inert-manifests.ts';
 import { guardLockFiles, toLockFailure } from './lock-guard.ts';
-import { listPackagePaths, recordOutputs } from './outputs.ts';
-import type { Install, Installs } from './record.ts';
+import { listBuildCaches, listPackagePaths, recordOutputs } from './outputs.ts';
+import { type Install, type Installs, maxUnlockedAgeMs } from './record.ts';
 
 /**
  * The outcome of one setup command. `restored` means that its output came from the base. `lacks-program` means that
@@ -41,132 +41,141 @@ export interface InstallerOptions {
   readonly baselineInstalls?: Installs | undefined;
   /** The folders of the tool versions that the repository asks for. */
   readonly toolFolders: readonly string[];
+  /** No install expires during an attempt, so that its views have the same packages. */
+  readonly attemptStartedAtMs: number;
   readonly canRun: (command: ProjectCommand) => Promise<boolean>;
 }
 
 /** Tools write these for themselves, and do without them. */
 const toolCachePattern = /(?:^|\/)\.(?:nx|turbo|npm|pnpm-store|[\w-]*cache)$/;
 
-const hashManifests = ({ ecosystem, tree }: Project): string =>
-  tree.hash({ test: (path) => isManifestOf(ecosystem, path) });
-
-const hashCopies = ({ tree, install }: Project): string =>
-  [tree.hash(/\.patch$/), ...(install?.copiedFolders ?? []).map((folder) => tree.root.subtree(folder).hash())].join();
-
 export const hasInstallOutput = ({ tree, install }: Project): boolean =>
   install?.outputPath !== undefined && existsSync(join(tree.clone, tree.folder, install.outputPath));
+
+/** What a build backend looks at to find a project's packages. */
+const describeLayout = ({ paths }: Tree): string =>
+  [...new Set(paths.map((path) => /^(?:src\/)?[^/]+(?:\/__init__\.py$)?/.exec(path)?.[0]))].sort().join();
 
 /** Runs the detected install commands of a view's projects. */
 export class Installer {
   readonly #options: InstallerOptions;
+  readonly #inputs = new Map<Ecosystem, ReturnType<typeof findInstallInputs>>();
 
   constructor(options: InstallerOptions) {
     this.#options = options;
   }
 
-  #keyOf(project: Project): string {
-    return [hashManifests(project), project.install?.line, ...this.#options.toolFolders].join('\n');
+  /** Returns a test for the paths of the clone that the project's install can read. */
+  async #findInputs({ ecosystem, tree, install }: Project): Promise<(path: string) => boolean> {
+    const inputs = this.#inputs.get(ecosystem) ?? findInstallInputs(ecosystem, tree.root);
+    this.#inputs.set(ecosystem, inputs);
+    const isInput = await inputs;
+    return (path) => isInput(path) || (install?.copiedFolders ?? []).some((folder) => isInFolder(path, folder));
   }
 
-  /** Whether the project's packages are those that its manifests ask for. */
-  isCurrent(project: Project, known: Install): boolean {
+  async #keyOf(project: Project): Promise<string> {
+    const hash = project.tree.root.hash({ test: await this.#findInputs(project) });
+    return [hash, project.install?.line, ...this.#options.toolFolders].join('\n');
+  }
+
+  /** Whether the project's packages are those that a fresh clone would get. */
+  async isCurrent(project: Project, { key, unlockedAtMs }: Install, renewedSinceMs = 0): Promise<boolean> {
+    const hasExpired =
+      unlockedAtMs !== undefined &&
+      (unlockedAtMs < renewedSinceMs || Math.abs(this.#options.attemptStartedAtMs - unlockedAtMs) > maxUnlockedAgeMs);
     const hasOutput = project.install?.outputPath === undefined || hasInstallOutput(project);
-    return known.key === this.#keyOf(project) && known.copiesHash === hashCopies(project) && hasOutput;
+    return !hasExpired && hasOutput && key === (await this.#keyOf(project));
   }
 
-  /** Installs the third-party packages of a project. `known` is what the view has already. */
+  /** Installs the third-party packages of a project that has none. `earlier` is what the warm checkout had. */
   async installPackages(
     project: Project,
     command: InstallCommand,
-    known: Install | undefined,
+    earlier: Install | undefined,
     deadline: Deadline,
   ): Promise<{ readonly step: SetupStep; readonly install?: Install }> {
     const { clone, root } = project.tree;
-    if (known !== undefined) await removeUnusablePackages(project, known);
+    // Cargo is set to build outside the clone. No reset reaches there, and an agent's build would look current.
+    if (earlier && command.outputPath === 'target' && !hasInstallOutput(project)) throw new WarmSetupError();
+    const [key, startedAtMs] = [await this.#keyOf(project), Date.now()];
     const stampSubmodules = () =>
       this.#options.submodulePaths.map((path) => lstatOrNull(join(clone, path))?.mtimeMs).join();
     const submodulesBefore = stampSubmodules();
     const manifests = command.ownScripts?.inertManifests ?? {};
     const { result, outputs } = await recordOutputs(root, () =>
       withInertManifests({ clone, scratchDir: this.#options.scratchDir }, manifests, () =>
-        this.#runWithFallbacks(project, command, known, deadline),
+        this.#runWithFallbacks(project, command, earlier, deadline),
       ),
     );
-    const { failure, firstFailure, fallbackCount, outdatedLocks } = result;
+    const { failure, firstFailure, fallback, outdatedLocks } = result;
     const packagePaths = listPackagePaths(project);
     if (failure !== null) {
-      await removePaths(clone, outputs, [
-        ...packagePaths,
-        ...(project.ecosystem.caches ?? []).map((name) => join(project.tree.folder, name)),
-      ]);
+      await removePaths(clone, outputs, [...packagePaths, ...listBuildCaches([project])]);
       return { step: { type: 'failed', command, failure } };
     }
     await removeGeneratedFiles(project, packagePaths);
-    const paths = outputs.filter((path) => !packagePaths.includes(path) && !toolCachePattern.test(path));
+    const isPackaged = (path: string): boolean => packagePaths.some((one) => isInFolder(`${path}/`, one));
+    const paths = outputs.filter((path) => !isPackaged(path) && !toolCachePattern.test(path));
     // Each check gets fresh submodules, so what an install has written there is valid for no commit.
     const treeHash = stampSubmodules() === submodulesBefore ? root.hash() : '';
     const install = {
       ...(command.mayGenerate && (paths.length > 0 || treeHash === '') && { generated: { paths, treeHash } }),
-      key: this.#keyOf(project),
-      copiesHash: hashCopies(project),
-      fallbackCount,
+      ...((fallback ?? command).isUnlocked && { unlockedAtMs: startedAtMs }),
+      ...(fallback && { fallback: fallback.name }),
+      key,
       outdatedLocks,
       packagePaths,
       ownPaths: [],
       hasEditedPackages: false,
       isRefreshed: false,
     };
-    const fallback = command.fallbacks?.[fallbackCount - 1];
-    const details = fallback?.installsNothing && firstFailure && { installFailure: firstFailure };
+    const details = fallback?.omits === 'everything' && firstFailure && { installFailure: firstFailure };
     return { step: { type: 'ran', command: fallback ?? command, ...details }, install };
   }
 
   /** Runs a command that repeats a part of the install. */
   async refresh(project: Project, command: ProjectCommand, deadline: Deadline): Promise<FailedSetupStep | null> {
+    const { ecosystem, tree } = project;
+    const needsBefore = await ecosystem.readOwnDependencies?.(tree);
     const { failure } = await this.#runGuarded(project, command, deadline);
+    // A `setup.py` may compute its dependencies from any source file.
+    if (failure === null && needsBefore !== (await ecosystem.readOwnDependencies?.(tree))) throw new WarmSetupError();
     return failure && { type: 'failed', command, failure };
   }
 
-  async #runWithFallbacks(project: Project, command: InstallCommand, known: Install | undefined, deadline: Deadline) {
+  async #runWithFallbacks(project: Project, command: InstallCommand, earlier: Install | undefined, deadline: Deadline) {
     const { shell, baselineTree, baselineInstalls } = this.#options;
     const { tree, ecosystem } = project;
-    // If the agent changed the manifests, allow only the fallbacks that the unmodified project needed. Further
-    // fallbacks could mask a failure that the agent caused.
-    const isUnchanged = baselineTree.subtree(tree.folder).hash(ecosystem.inputs) === tree.hash(ecosystem.inputs);
-    const before = known ?? baselineInstalls?.[project.id];
-    const neededCount = before?.fallbackCount ?? 0;
+    const { fallbacks = [] } = command;
+    // A change to what the install reads gets only the fallbacks that the base commit has needed. Further fallbacks
+    // could mask a failure that the change has caused.
+    const isInput = await this.#findInputs(project);
+    const isUnchanged = !tree.root
+      .changedSince(baselineTree)
+      .some((path) => isInput(path) || ecosystem.inputs.test(path));
+    const hasSameLayout =
+      describeLayout(baselineTree.subtree(command.folder)) === describeLayout(tree.root.subtree(command.folder));
+    const before = earlier ?? baselineInstalls?.[project.id];
+    const neededIndex = fallbacks.findIndex(({ name }) => name === before?.fallback);
+    const allowed = fallbacks.filter(({ omits }, index) =>
+      omits
+        ? (index <= neededIndex && fallbacks[neededIndex]?.omits) || (isUnchanged && hasSameLayout)
+        : index <= neededIndex || isUnchanged,
+    );
     let { failure, outdatedLocks } = await this.#runGuarded(project, command, deadline);
     const firstFailure = failure;
-    let fallbackCount = 0;
-    for (const [index, fallback] of (command.fallbacks ?? [])
-      .slice(0, isUnchanged ? undefined : neededCount)
-      .entries()) {
+    let fallback: InstallFallback | undefined;
+    for (const next of allowed) {
       // Stop on success, or if the command was killed: a fallback would hang too.
       if (failure === null || failure.exitCode === null) break;
-      if ((await shell.run('install', fallback, deadline)) !== null) continue;
-      [failure, fallbackCount] = [null, index + 1];
+      if ((await shell.run('install', next, deadline)) === null) [failure, fallback] = [null, next];
     }
     const outdatedByChange = isUnchanged ? [] : outdatedLocks.filter((path) => !before?.outdatedLocks.includes(path));
     if (outdatedByChange.length > 0) failure ??= toLockFailure(command, outdatedByChange);
-    return { failure, firstFailure, fallbackCount, outdatedLocks };
+    return { failure, firstFailure, fallback, outdatedLocks };
   }
 
   #runGuarded(project: Project, command: ProjectCommand, deadline: Deadline) {
     return guardLockFiles(project, () => this.#options.shell.run('install', command, deadline));
   }
-}
-
-/** A package manager updates the packages that it finds. Removes those that it would wrongly take for current. */
-async function removeUnusablePackages(project: Project, known: Install): Promise<void> {
-  const { tree, install } = project;
-  // Cargo is set to build outside the clone. No reset reaches there, and an agent's build would look current.
-  if (install?.outputPath === 'target' && !hasInstallOutput(project)) throw new WarmSetupError();
-  // pip and Poetry keep a package that the manifests no longer name.
-  const isUnusable =
-    install?.outputPath === '.venv' ||
-    known.hasEditedPackages ||
-    known.generated !== undefined ||
-    known.copiesHash !== hashCopies(project);
-  const isOwn = (path: string): boolean => !tree.root.has(path) && tree.root.subtree(path).paths.length === 0;
-  if (isUnusable) await removePaths(tree.clone, known.packagePaths.filter(isOwn));
 }

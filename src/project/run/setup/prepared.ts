@@ -6,7 +6,7 @@ import type { Tree } from '../../../ecosystems/tree.ts';
 import { removePaths } from '../../../git/base/clean.ts';
 import { isBuildStep, type Step } from '../../pipeline.ts';
 import type { StepResult } from '../../results.ts';
-import { recordOutputs } from './outputs.ts';
+import { recordOutputs, toUntracked } from './outputs.ts';
 import type { SetupRecord } from './record.ts';
 
 /** Runs a step in the agent's clone. Returns its result, and what the warm checkout should keep of it. */
@@ -22,10 +22,7 @@ export async function runPreparingStep(
   let { result, outputs } = await recordOutputs(root, run);
   // `mkdir build` fails on top of its own earlier result.
   if (known.length > 0 && result.type === 'failed' && result.failure.exitCode !== null) {
-    await removePaths(
-      root.clone,
-      known.filter((path) => !root.has(path) && root.subtree(path).paths.length === 0),
-    );
+    await removePaths(root.clone, toUntracked(root, known));
     ({ result, outputs } = await recordOutputs(root, run));
   }
   return { result, ...(result.type === 'passed' && { kept: { [key]: [...new Set([...known, ...outputs])] } }) };

@@ -6,9 +6,10 @@ const pathsSchema = z.array(z.string()).readonly();
 const installSchema = z.object({
   /** Describes everything that the install depended on. */
   key: z.string(),
-  /** Hash of what the install has put among the packages from the repository: patches and copied folders. */
-  copiesHash: z.string(),
-  fallbackCount: z.int(),
+  /** When it has run, if no lock file has chosen its versions. */
+  unlockedAtMs: z.number().optional(),
+  /** The name of the fallback that it has needed. */
+  fallback: z.string().optional(),
   /** The lock files that the install would rewrite. */
   outdatedLocks: pathsSchema,
   /** The files and folders that hold its third-party packages. */
@@ -40,7 +41,10 @@ export const setupRecordSchema = z.object({
 export type SetupRecord = z.infer<typeof setupRecordSchema>;
 export type Installs = SetupRecord['installs'];
 
+/** A fresh clone gets the newest releases that its manifests allow, so an install without a lock file expires. */
+export const maxUnlockedAgeMs = 24 * 60 * 60_000;
+
 export const emptyRecord: SetupRecord = { installs: {}, customPaths: [], downloads: [], built: [], prepared: {} };
 
 /** Part of a warm checkout's fingerprint. The warm checkout of an older format is made again. */
-export const recordFormat = 2;
+export const recordFormat = 3;

@@ -9,9 +9,10 @@ import { ecosystems } from '../../../ecosystems/table.ts';
 import type { Tree } from '../../../ecosystems/tree.ts';
 import type { View } from '../../../git/base/view.ts';
 import { findProjectsForFolder, type Project } from '../../read/projects.ts';
+import type { InstallTimes } from '../../results.ts';
 import type { Deadline } from '../shell/shell.ts';
 import { buildForAgent, isWrapper } from './builder.ts';
-import { cleanHome, cleanView, listSharedCaches, survivesCleaning } from './clean.ts';
+import { cleanHome, cleanView, listSharedCaches, removeInstalls, survivesCleaning } from './clean.ts';
 import {
   type FailedSetupStep,
   hasInstallOutput,
@@ -46,6 +47,13 @@ export interface SetupOptions extends InstallerOptions {
   readonly onNotice: (text: string) => void;
 }
 
+/** What a job asks of the installs. */
+export interface InstallNeeds {
+  readonly projectIds?: readonly string[];
+  /** An install without a lock file that is older than this runs again. */
+  readonly renewedSince?: InstallTimes | undefined;
+}
+
 export class Setup {
   /** What the view has now. */
   record: SetupRecord;
@@ -53,6 +61,10 @@ export class Setup {
   readonly baseRecord: SetupRecord;
   /** The ids of the projects whose packages were installed in this view. */
   readonly freshIds = new Set<string>();
+  /** The ids of the projects whose packages in the warm checkout were not those of a fresh clone. */
+  readonly outdatedIds = new Set<string>();
+  /** When the installs without a lock file have run, or failed. */
+  readonly unlockedInstalls: Record<string, number> = {};
   readonly #options: SetupOptions;
   readonly #installer: Installer;
   /** How the install of each project has ended, by project id. */
@@ -62,6 +74,7 @@ export class Setup {
   #jobProjectIds: readonly string[] = [];
   /** The projects for which the part of the install that depends on the sources has run. */
   readonly #finishedIds = new Set<string>();
+  readonly #refreshed = new Set<string>();
 
   constructor(options: SetupOptions) {
     this.#options = options;
@@ -84,9 +97,10 @@ export class Setup {
   }
 
   /** Removes everything that was made from the repository's own code. Call it before any command. */
-  async cleanForChecks(jobProjectIds: readonly string[]): Promise<void> {
-    this.#jobProjectIds = jobProjectIds;
+  async cleanForChecks({ projectIds = [], renewedSince }: InstallNeeds): Promise<void> {
+    this.#jobProjectIds = projectIds;
     await cleanHome(this.#options.home, this.record);
+    await this.#dropOutdatedInstalls(renewedSince);
     await this.#clean([]);
   }
 
@@ -94,24 +108,31 @@ export class Setup {
   async cleanForAgent(): Promise<void> {
     const { tree, baseTree, view } = this.#options;
     const hasLostFiles = baseTree !== tree && baseTree?.paths.some((path) => !tree.has(path));
-    const isOutdated = (project: Project): boolean => {
-      const known = this.record.installs[project.id];
-      return known !== undefined && !this.#installer.isCurrent(project, known);
-    };
-    if (view.isTrusted && (hasLostFiles || this.projects.some(isOutdated)))
+    await this.#dropOutdatedInstalls();
+    if (view.isTrusted && (hasLostFiles || this.outdatedIds.size > 0))
       await this.#clean(listBuildCaches(this.projects));
+  }
+
+  /** Also those of a project that is gone, whose packages the projects below its folder would still find. */
+  async #dropOutdatedInstalls(renewedSince: InstallTimes = {}): Promise<void> {
+    for (const [id, install] of Object.entries(this.record.installs)) {
+      const project = this.#options.projects.find((one) => one.id === id && one.install !== null);
+      if (!(project && (await this.#installer.isCurrent(project, install, renewedSince[id])))) this.outdatedIds.add(id);
+    }
+    await this.#drop([...this.outdatedIds].flatMap((id) => this.record.installs[id] ?? []));
+  }
+
+  /** An install is reused whole, or made from nothing: package managers leave packages that no manifest names. */
+  async #drop(installs: readonly Install[]): Promise<void> {
+    this.record = await removeInstalls(this.#options.tree, this.projects, this.record, installs);
   }
 
   async #clean(alsoKept: readonly string[]): Promise<void> {
     const { view, tree, projects } = this.#options;
     if (view.clean === undefined) return;
-    // The packages of a project that is gone would still be found by those below its folder.
-    const installs = Object.entries(this.record.installs).filter(([id]) =>
-      projects.some((project) => project.id === id && project.install !== null),
-    );
+    await this.#drop(Object.values(this.record.installs).filter((install) => !survivesCleaning(install, tree)));
     const customPaths = this.#options.isCustomByUser ? this.record.customPaths : [];
-    const record = { ...this.record, installs: Object.fromEntries(installs), customPaths };
-    this.record = await cleanView(view, tree, projects, record, alsoKept);
+    this.record = await cleanView(view, tree, projects, { ...this.record, customPaths }, alsoKept);
     this.#isClean = true;
   }
 
@@ -146,21 +167,22 @@ export class Setup {
     const { id, install: command } = project;
     if (command === null) return;
     const known = this.record.installs[id];
-    const isUsable =
-      known &&
-      this.#installer.isCurrent(project, known) &&
-      (!this.#isClean || survivesCleaning(known, project.tree.root));
     if (!(await this.#options.canRun(command))) this.#steps.set(id, { type: 'lacks-program', command });
-    else if (isUsable) this.#steps.set(id, { type: 'restored', command });
-    else {
-      this.#setInstall(id, undefined);
+    else if (known) {
+      const fallback = command.fallbacks?.find(({ name }) => name === known.fallback);
+      this.#steps.set(id, { type: 'restored', command: fallback ?? command });
+    } else {
       await this.#runOnce(project, async () => {
-        const { step, install } = await this.#installer.installPackages(project, command, known, deadline);
+        const earlier = this.baseRecord.installs[id];
+        const { step, install } = await this.#installer.installPackages(project, command, earlier, deadline);
         this.#setInstall(id, install);
         if (install !== undefined) this.freshIds.add(id);
         return step;
       });
     }
+    const hasFailed = this.#steps.get(id)?.type === 'failed';
+    const unlockedAtMs = hasFailed && command.isUnlocked ? Date.now() : this.record.installs[id]?.unlockedAtMs;
+    if (unlockedAtMs !== undefined) this.unlockedInstalls[id] = unlockedAtMs;
   }
 
   /** Runs a part of a project's install, unless the install has failed on the same files. */
@@ -187,13 +209,16 @@ export class Setup {
     return projects.filter(({ id }) => ['ran', 'restored'].includes(this.#steps.get(id)?.type ?? ''));
   }
 
-  /** Repeats the part of an earlier install that depends on the sources. A new install has just done that. */
+  /** Repeats the part of an earlier install that depends on the sources. A first install has just done that. */
   async #refresh(project: Project, compiles: boolean, deadline: Deadline): Promise<void> {
     const { install, ecosystem, tree, id } = project;
-    // On top of earlier packages, an installer leaves the repository's own ones as they are.
+    // uv may have taken the repository's own packages from the cache of an earlier install.
     if (this.freshIds.has(id) && (install?.isCompiling || !(id in this.baseRecord.installs))) return;
     const command = install?.isCompiling ? compiles && install : await ecosystem.findRefreshCommand?.(tree);
-    if (command) await this.#runOnce(project, () => this.#installer.refresh(project, command, deadline));
+    // The members of a workspace share their packages.
+    if (!command || this.#refreshed.has(command.folder + command.line)) return;
+    await this.#runOnce(project, () => this.#installer.refresh(project, command, deadline));
+    if (this.#steps.get(id)?.type !== 'failed') this.#refreshed.add(command.folder + command.line);
   }
 
   async #runOwnScripts(project: Project, deadline: Deadline): Promise<void> {

@@ -1,11 +1,12 @@
 /** The repository's own packages in a virtual environment. */
 import { basename, dirname, posix } from 'node:path';
 import { z } from 'zod';
-import { shellQuote } from '../base/console-text.ts';
-import { parseJsonAs } from '../base/parse-json.ts';
-import { globInProject } from './compiled-packages.ts';
-import { createCommand, type ProjectCommand } from './ecosystem.ts';
-import { readCloneFile, type Tree } from './tree.ts';
+import { shellQuote } from '../../base/console-text.ts';
+import { parseJsonAs } from '../../base/parse-json.ts';
+import { globInProject } from '../compiled-packages.ts';
+import { createCommand, type ProjectCommand } from '../ecosystem.ts';
+import { readCloneFile, type Tree } from '../tree.ts';
+import { readIndexOptions } from './manifests.ts';
 
 /** Installers write this `direct_url.json` for a package that they have built from a local folder: see PEP 610. */
 const localOriginSchema = z.object({
@@ -18,6 +19,8 @@ interface LocalPackage {
   /** A URL or a path, as commands see it. */
   readonly location: string;
   readonly isEditable: boolean;
+  /** Relative to the clone. */
+  readonly metadataPath?: string;
 }
 
 async function findLocalPackages(project: Tree): Promise<readonly LocalPackage[]> {
@@ -27,7 +30,8 @@ async function findLocalPackages(project: Tree): Promise<readonly LocalPackage[]
     const origin = parseJsonAs(localOriginSchema, text);
     if (origin) {
       const name = basename(dirname(path)).replace(/-.*/, '');
-      packages.push({ name, location: origin.url, isEditable: origin.dir_info.editable === true });
+      const metadataPath = posix.join(project.folder, dirname(path), 'METADATA');
+      packages.push({ name, location: origin.url, isEditable: origin.dir_info.editable === true, metadataPath });
     } else if (path.endsWith('.egg-link')) {
       // `setup.py develop` writes two lines: the folder of the sources, and the path from there to `setup.py`.
       packages.push({ name: basename(path, '.egg-link'), location: posix.join(...text.split('\n')), isEditable: true });
@@ -36,21 +40,23 @@ async function findLocalPackages(project: Tree): Promise<readonly LocalPackage[]
   return packages;
 }
 
-/** The options of a requirements file that say where packages come from. The build backend is such a package. */
-const indexOptionPattern = /^(?:--no-index\b|(?:-[fi]|--find-links|--(?:extra-)?index-url)[ =]\S+)/gm;
+/** Returns the `Requires-Dist` of their metadata. */
+export async function readOwnDependencies(project: Tree): Promise<string> {
+  const packages = await findLocalPackages(project);
+  const texts = await Promise.all(
+    packages.map(({ metadataPath }) => metadataPath && readCloneFile(project.clone, metadataPath)),
+  );
+  return (texts.join('\n').match(/^Requires-Dist: .*/gm) ?? []).sort().join('\n');
+}
 
 /**
  * Returns the command that builds and installs the repository's own packages again, or null if none is installed. Even
  * an editable package has parts that were made from the sources, such as extensions, entry points and `_version.py`.
  */
-export async function findReinstallCommand(
-  project: Tree,
-  requirementsFiles: readonly string[],
-): Promise<ProjectCommand | null> {
+export async function findReinstallCommand(project: Tree): Promise<ProjectCommand | null> {
   const packages = await findLocalPackages(project);
   if (packages.length === 0) return null;
-  const requirements = await Promise.all(requirementsFiles.map((path) => project.read(path)));
-  const indexOptions = (requirements.join('\n').match(indexOptionPattern) ?? []).flatMap((line) => line.split(' '));
+  const indexOptions = await readIndexOptions(project);
   const targets = packages.flatMap(({ location, isEditable }) => (isEditable ? ['-e', location] : [location]));
   const args = ['-q', '--no-deps', ...indexOptions, ...targets].map(shellQuote).join(' ');
   // uv keys the wheel of a local package by its manifest, and would take it from its cache.

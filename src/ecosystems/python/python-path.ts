@@ -1,4 +1,5 @@
-import type { Tree } from './tree.ts';
+import { posix } from 'node:path';
+import type { Tree } from '../tree.ts';
 
 /** `sys.stdlib_module_names`, without the private and the obsolete modules. */
 const standardModules = new Set(
@@ -23,14 +24,21 @@ const hidesStandardModule = ({ paths }: Tree): boolean =>
 
 /**
  * Returns the shell lines that put the project first on PYTHONPATH, so that the tests do not import another installed
- * copy of it. A folder stays off if its modules could hide others that the tests find without it.
+ * copy of it. A folder stays off if its modules could hide others that the tests find without it. `owner` is the
+ * project whose manifest applies.
  */
-export async function createPythonPathScript(project: Tree, testFiles: readonly string[]): Promise<string> {
+export async function createPythonPathScript(
+  project: Tree,
+  owner: Tree,
+  testFiles: readonly string[],
+): Promise<string> {
   const src = project.subtree('src');
   const needsSrc =
     src.paths.length > 0 &&
     !hidesStandardModule(src) &&
     !(await project.anyContentMatches(testFiles, /^\s*(?:from|import) src\b/m));
   const folders = [...(needsSrc ? ['$PWD/src'] : []), ...(hidesStandardModule(project) ? [] : ['$PWD'])];
+  const ownerPath = posix.relative(project.folder, owner.folder);
+  if (/^[\w./-]+$/.test(ownerPath) && !hidesStandardModule(owner)) folders.push(`$PWD/${ownerPath}`);
   return folders.length === 0 ? '' : `export PYTHONPATH="${folders.join(':')}\${PYTHONPATH:+:$PYTHONPATH}"; `;
 }

@@ -1,0 +1,163 @@
+import { globSync } from 'node:fs';
+import { posix } from 'node:path';
+import { quoteIfNeeded } from '../../base/console-text.ts';
+import { createCommand, type Ecosystem, type ProjectCommand, type TestSuite } from '../ecosystem.ts';
+import { findMakeTestCommand } from '../makefile.ts';
+import { folderOf, isInFolder, type Tree } from '../tree.ts';
+import { canCreateVenvCheck, findInstallCommand } from './install.ts';
+import {
+  findEnvironment,
+  findManifestOwner,
+  findUvProjects,
+  isSetupModule,
+  requirementsFilePattern,
+} from './manifests.ts';
+import { findReinstallCommand, readOwnDependencies } from './own-packages.ts';
+import { createPythonPathScript } from './python-path.ts';
+
+const testFilePattern = /(?:^|\/)(?:test_[^/]*|[^/]*_test|tests?)\.py$/;
+const manifestNames = ['pyproject.toml', 'setup.py', 'setup.cfg'];
+
+export const python: Ecosystem = {
+  name: 'Python',
+  markerFilePattern: /^(?:pyproject\.toml|setup\.(?:py|cfg)|requirements[\w.-]*\.txt|pytest\.ini|tox\.ini|manage\.py)$/,
+  sources: /\.pyi?$/,
+  // Includes the sources of native extensions, so that this project's tests count for them.
+  inputs:
+    /(?:^|\/)(?:pyproject\.toml|setup\.(?:py|cfg)|(?:uv|poetry|pdm)\.(?:lock|toml)|hatch\.toml|\.python-version)$|(?:requirements|constraints).*\.txt$|\.(?:whl|pyx|pxd|c|cpp|h|hpp|rs)$/,
+  // `-r base`, and what a build backend or a `setup.py` may read its dependencies from
+  includePattern:
+    /^[ \t]*(?:-[rc]|--requirement|--constraint)[ =]*(\S+)|\b([\w.+-]{1,200}\.(?:txt|in|pip|lock|tar\.gz|zip))\b/gm,
+  isLookalike: isSetupModule,
+  testFiles: testFilePattern,
+  lockFiles: {
+    'poetry.lock': 'pyproject.toml',
+    'uv.lock': 'pyproject.toml',
+    'pdm.lock': 'pyproject.toml',
+    'Pipfile.lock': 'Pipfile',
+  },
+  ignored: [
+    '.venv',
+    '__pycache__',
+    '*.pyc',
+    '*.egg-info',
+    '.tox',
+    '.coverage',
+    '.hypothesis',
+    '.ipynb_checkpoints',
+    '.pdm-python',
+    '.pdm-build',
+  ],
+  homeCaches: ['.local/share/uv/python'],
+  sharedCaches: ['pip', 'uv', 'pypoetry', 'pdm', 'pre-commit'],
+  // uv keys the wheel of a local package by its manifest.
+  findOwnHomeFiles: (cwd) => globSync('{.cache,Library/Caches}/uv/sdists-*/{path,editable}', { cwd }),
+  summaryLines: [
+    // pytest; unittest, which reports the tests that did not pass on a second line
+    /^[= ]*(?:\d+ \w+, )*?(?:(?<tests>\d+) passed.*|\d+ (?:x?failed|skipped|deselected)(?:, \d+ warnings?)?) in [\d.]+s/,
+    /^Ran (?<tests>\d+) tests? in /,
+    /^(?:OK|FAILED) \((?=[\w ]+=)(?:failures=(?<failed>\d+))?[, ]*(?:errors=(?<errors>\d+))?[, ]*(?:skipped=(?<skipped>\d+))?[, ]*(?:expected failures=(?<expected>\d+))?/,
+  ],
+  skipLines: [
+    /^(?=[= ]*\d+ \w+(?:, \d+ [\w ]+)* in [\d.]+s)(?:.*\b(?<skipped>\d+) skipped)?(?:.*\b(?<expected>\d+) xfailed)?/,
+  ],
+  failLines: [/^[= ]*(?=\d+ (?:failed|passed).* in [\d.]+s)(?:(?<failed>\d+) failed)?(?:.* (?<errors>\d+) error)?/],
+  // `pytest -qq`
+  progressLine: /^([.sxXFER]+) \[ ?\d+%\]$/,
+  installed: ['.venv', '.pdm-python', 'poetry.lock'],
+  caches: ['.tox', '.nox', '.mypy_cache', '.ruff_cache'],
+  isImplicitRootProject: (root) =>
+    root.pathsMatching(/^(?:tests?\/(?:(?:unit|integration)\/)?)?test_[^/]*\.py$/).length > 0,
+  implicitProjectPattern: /^(.+?)\/tests?\/test_[^/]*\.py$/,
+  isSeparateProject: async (inner) => inner.has('pyproject.toml', 'setup.py'),
+  findInstallCommand: async (project) => findInstallCommand(project, (await findSuite(project))?.name === 'pytest'),
+  findRefreshCommand: async (project) => findReinstallCommand(await findEnvironment(project)),
+  readOwnDependencies: async (project) => readOwnDependencies(await findEnvironment(project)),
+  findSuites: async (project) => [await findSuite(project)].filter((suite) => suite !== null),
+};
+
+const usesUv = async (project: Tree): Promise<boolean> => (await findUvProjects(project)).length > 0;
+
+async function usesPytest(project: Tree, testFiles: readonly string[]): Promise<boolean> {
+  const configFiles = [...manifestNames, 'tox.ini', ...project.pathsMatching(requirementsFilePattern)];
+  return (
+    project.has('pytest.ini') ||
+    project.pathsMatching(/(?:^|\/)conftest\.py$/).length > 0 ||
+    (await project.anyContentMatches(configFiles, /\bpytest\b/)) ||
+    (await project.anyContentMatches(testFiles, /^(?:import pytest|from pytest|(?:async )?def test_)/m))
+  );
+}
+
+/**
+ * Shell snippet that puts a `python` command on PATH. Makefiles expect that name, but outside a virtual environment
+ * Debian and macOS have only `python3`.
+ */
+const pythonShim =
+  'command -v python > /dev/null || { bin=$(mktemp -d); ln -s "$(command -v python3)" "$bin/python"; PATH="$bin:$PATH"; }';
+
+/** Finds the test command of a project that does not use pytest. */
+async function findCustomRunner(project: Tree, testFiles: readonly string[]): Promise<ProjectCommand | null> {
+  const [script] = project.pathsMatching(/^(?:tests\/)?runtests\.py$/);
+  if (script !== undefined) return createCommand(project, `python3 ${script}`);
+  if (project.has('manage.py')) return createCommand(project, 'python3 manage.py test');
+  const makeCommand = await findMakeTestCommand(project);
+  if (makeCommand?.name === 'make test')
+    return (await usesUv(project)) ? makeCommand : { ...makeCommand, line: `${pythonShim}; make test` };
+  if (!(await project.anyContentMatches(testFiles, /\bunittest\b/))) return null;
+  return createUnittestCommand(project, testFiles);
+}
+
+/** unittest discovery descends only into packages, so a test folder without __init__.py needs a run of its own. */
+async function createUnittestCommand(project: Tree, testFiles: readonly string[]): Promise<ProjectCommand> {
+  const folders = ['tests', 'test'].filter(
+    (name) => testFiles.some((path) => isInFolder(path, name)) && !project.has(`${name}/__init__.py`),
+  );
+  const filesFromRoot = testFiles.filter(
+    (path) => /(?:^|\/)test[^/]*$/.test(path) && (!path.includes('/') || project.has(`${folderOf(path)}/__init__.py`)),
+  );
+  const otherFiles = filesFromRoot.filter((path) => !folders.some((folder) => isInFolder(path, folder)));
+  const needsRoot = folders.length === 0 || (await project.anyContentMatches(otherFiles, /\bunittest\b/));
+  const options = [...(needsRoot ? [''] : []), ...folders.map((folder) => ` discover -s ${folder}`)];
+  return createCommand(project, options.map((option) => `python3 -m unittest${option}`).join(' && '));
+}
+
+/**
+ * Leaves the tests of a uv workspace to its member, if that has all of them. They may need its folder and settings. With
+ * tests in several members, only the root's run shows that a change of one does not break another.
+ */
+async function findOwnTestFiles(project: Tree): Promise<readonly string[]> {
+  const testFiles = project.pathsMatching(testFilePattern);
+  const [root, ...members] = await findUvProjects(project);
+  const hasAll = (member: Tree): boolean => member.pathsMatching(testFilePattern).length === testFiles.length;
+  return root?.folder === project.folder && members.some(hasAll) ? [] : testFiles;
+}
+
+async function findSuite(project: Tree): Promise<TestSuite | null> {
+  const testFiles = await findOwnTestFiles(project);
+  const owner = await findManifestOwner(project);
+  const isPytest = (await usesPytest(project, testFiles)) || (owner !== project && (await usesPytest(owner, [])));
+  if (
+    testFiles.length === 0 &&
+    !project.has('pytest.ini') &&
+    !(await project.anyContentMatches(manifestNames, /^\[tool[.:]pytest/m))
+  )
+    return null;
+  const customRunner = isPytest ? null : await findCustomRunner(project, testFiles);
+  const runner = customRunner ?? { ...createCommand(project, 'pytest'), substituteCheck: canCreateVenvCheck };
+  // pytest, and unittest since Python 3.12, exit with code 5 if they find no tests.
+  const noTestsCheck = '[ $code = 5 ]';
+  const pathScript = await createPythonPathScript(project, owner, testFiles);
+  if (await usesUv(owner)) {
+    const uvRun =
+      owner === project
+        ? 'uv run '
+        : `uv run --project ${quoteIfNeeded(posix.relative(project.folder, owner.folder))} `;
+    const prefixEach = (prefix: string, line: string): string => line.replaceAll(/^|(?<= && )/g, prefix);
+    const line = prefixEach(`${uvRun}--no-sync ${customRunner === null ? '--with pytest ' : ''}`, runner.line);
+    return {
+      ...createCommand(project, prefixEach(uvRun, runner.name), (owner === project ? '' : pathScript) + line),
+      noTestsCheck,
+    };
+  }
+  return { ...runner, line: pathScript + runner.line, noTestsCheck };
+}
