@@ -4,13 +4,14 @@ import { OtherVersions, Profiles } from '../../test/sim/result.ts';
 import type { Context } from './context.ts';
 import { mutants } from './mutants/catalogue.ts';
 import { huntMutants } from './mutants/command.ts';
+import { parsePc } from './placement/pc-option.ts';
 import { Engines, type ExitCode, ExitCodes } from './report/violations.ts';
 import { scaling } from './scaling.ts';
 import { seeds } from './seeds.ts';
 import { simulate } from './single.ts';
 import { swarm } from './swarm.ts';
 import { usageLine } from './usage.ts';
-import { lengthIn, mutant, mutantList, sizes, wholeNumber } from './values.ts';
+import { lengthIn, minutesRange, mutant, mutantList, sizes, wholeNumber } from './values.ts';
 
 /** Parses the arguments, runs one command and returns its exit code. Errors other than usage errors are thrown. */
 export async function runProgram(args: readonly string[], context: Omit<Context, 'exit'>): Promise<ExitCode> {
@@ -57,6 +58,17 @@ function programOf(context: Context): Command {
     .addOption(minutes('30, or more if the tasks need it').conflicts('hours'))
     .addOption(new Option('--hours <n>', 'the same in hours').argParser(lengthIn('hours')))
     .option('--specialties <list>', 'given to the peers in turn, such as backend,testing', parseSpecialties)
+    .addOption(
+      new Option(
+        '--pc <pc>',
+        'one of your own PCs, such as tower:backend:capacity=2,speed=2 or laptop:frontend:unfit; repeat it for each PC. ' +
+          'There are then no faults and all tasks arrive at once, unless you give --profile or --minutes',
+      )
+        .argParser(parsePc)
+        .conflicts(['peers', 'specialties'])
+        .implies({ profile: 'calm' }),
+    )
+    .option('--task-minutes <range>', 'how long a task takes at speed 1, such as 10 or 5-30', minutesRange)
     .addOption(
       new Option(
         '--engine <name>',
@@ -129,6 +141,7 @@ const examples = `
 Examples:
   npm run simulate -- --peers 50 --tasks 200 --seed 42 --profile hostile
   npm run simulate -- --peers 5 --specialties backend,frontend --timeline run.html
+  npm run simulate -- --pc tower:backend:capacity=2,speed=2 --pc laptop:frontend
   npm run simulate:swarm -- --seeds 500 --profile hostile
   npm run simulate:swarm -- --beside released
   npm run simulate:mutants

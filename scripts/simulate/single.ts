@@ -1,5 +1,5 @@
 import { writeFileSync } from 'node:fs';
-import type { OtherVersion, Profile, RunOptions, RunResult } from '../../test/sim/result.ts';
+import type { OtherVersion, Pc, Profile, RunOptions, RunResult } from '../../test/sim/result.ts';
 import type { Context } from './context.ts';
 import type { Mutant } from './mutants/mutant.ts';
 import { MutantThread } from './mutants/thread.ts';
@@ -20,6 +20,9 @@ export interface SingleFlags {
   readonly hours?: number;
   readonly minutes?: number;
   readonly specialties?: readonly string[];
+  readonly pc?: readonly Pc[];
+  /** In milliseconds. */
+  readonly taskMinutes?: readonly [low: number, high: number];
   readonly engine: Engine;
   readonly mutant?: Mutant;
   readonly beside?: OtherVersion;
@@ -73,24 +76,30 @@ const minutesPerTask = 2.5;
 const liveMs = 60_000;
 const mostLivePeers = 20;
 
-function runOptions({
-  seed,
-  profile,
-  peers,
-  tasks,
-  specialties,
-  minutes,
-  hours,
-  engine,
-  beside,
-}: SingleFlags): RunOptions {
+function runOptions(flags: SingleFlags): RunOptions {
+  const { seed, profile, tasks, specialties, pc: pcs, taskMinutes: workMs, minutes, hours, engine, beside } = flags;
+  const peers = pcs?.length ?? flags.peers;
+  if (engine !== 'core' && (pcs ?? workMs) !== undefined)
+    throw new UsageError('--pc and --task-minutes run in virtual time: leave out --engine');
+  if (profile === 'members' && pcs !== undefined)
+    throw new UsageError('the profile members has no tasks: leave out --pc, or choose another profile');
   if (engine === 'libp2p' && (peers < 1 || peers > mostLivePeers || tasks < 1)) {
     throw new UsageError(`--engine libp2p runs 1 to ${mostLivePeers} peers with one task or more: say how many`);
   }
   const neededMinutes = Math.ceil((tasks * minutesPerTask) / Math.max(1, peers));
   const usualMs = engine === 'core' ? Math.max(usualMinutes, neededMinutes) * 60_000 : liveMs;
   const durationMs = minutes ?? hours ?? usualMs;
-  return { seed, profile, peers, tasks, durationMs, ...(specialties && { specialties }), ...(beside && { beside }) };
+  return {
+    seed,
+    profile,
+    peers,
+    tasks,
+    durationMs,
+    ...(specialties && { specialties }),
+    ...(pcs && { pcs, isBacklog: (minutes ?? hours) === undefined }),
+    ...(workMs && { workMs }),
+    ...(beside && { beside }),
+  };
 }
 
 /** Fails before the run, rather than after it, if the file cannot be written. */

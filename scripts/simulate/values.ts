@@ -28,6 +28,14 @@ export const lengthIn =
     return Math.round(minutes * 60_000);
   };
 
+/** A number of minutes such as `10`, or a range such as `5-30`, in milliseconds. */
+export function minutesRange(text: string): readonly [low: number, high: number] {
+  const [low = 0, high = low, ...rest] = text.split('-').map(lengthIn('minutes'));
+  if (rest.length > 0 || high < low)
+    throw new InvalidArgumentError('expected minutes such as 10, or a range such as 5-30');
+  return [low, high];
+}
+
 /** Sizes of a mesh, ascending. */
 export function sizes(text: string): readonly number[] {
   const list = text.split(',').map(wholeNumber(1, 4_000));

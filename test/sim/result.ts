@@ -22,6 +22,19 @@ export const OtherVersions = [
 ] as const;
 export type OtherVersion = (typeof OtherVersions)[number];
 
+/** What a PC lacks: a library that the tests need, or a program that only a second job of CI needs. */
+export type Lack = 'tests' | 'job';
+
+/** The hardware and settings of one PC. */
+export interface Pc {
+  readonly name: string;
+  readonly specialties: readonly string[];
+  readonly capacity: number;
+  /** At speed 2, a PC has twice the idle cores, and its attempts take half the time. */
+  readonly speed: number;
+  readonly lacks?: Lack;
+}
+
 export interface RunOptions {
   readonly seed: number;
   readonly profile: Profile;
@@ -33,6 +46,12 @@ export interface RunOptions {
   readonly durationMs: number;
   /** Given to the peers in turn. Empty = every peer is `general`. */
   readonly specialties?: readonly string[];
+  /** A person's own PCs, instead of `peers` and `specialties`. Their tasks are an even mix of their specialties. */
+  readonly pcs?: readonly Pc[];
+  /** Whether all tasks are submitted at once. */
+  readonly isBacklog?: boolean;
+  /** How long a task takes at speed 1, instead of the profile's range. */
+  readonly workMs?: readonly [low: number, high: number];
   /** Some of the peers have this version. */
   readonly beside?: OtherVersion;
   /** Whether to measure the size of every message with the product's codec. */
@@ -70,8 +89,14 @@ export interface TaskHistory {
   readonly state: string;
   readonly submittedMs: number;
   readonly endedMs: number | null;
-  /** How long its agent takes without interruptions. */
+  /** How long its agent takes at speed 1, without interruptions. */
   readonly workMs: number;
+  readonly specialty: string | null;
+  /** Whether only a PC with that specialty may take the task. */
+  readonly isSpecialtyRequired: boolean;
+  /** As it was submitted. */
+  readonly priority: string;
+  readonly isVerified: boolean;
   readonly attempts: readonly AttemptSpan[];
   readonly leaders: readonly LeaderSpan[];
   readonly pullRequests: number;
@@ -100,6 +125,7 @@ export interface RunResult {
   readonly seed: number;
   readonly profile: Profile;
   readonly peers: readonly string[];
+  readonly pcs: readonly Pc[];
   readonly virtualMs: number;
   readonly events: number;
   readonly violations: readonly Violation[];

@@ -15,18 +15,18 @@ import { Trace } from './observers/trace.ts';
 import { programOf } from './pc/programs.ts';
 import { EventQueue } from './queue.ts';
 import { Random } from './random.ts';
-import type { RunOptions, RunResult, Traffic } from './result.ts';
+import type { Pc, RunOptions, RunResult, Traffic } from './result.ts';
 import { Faults } from './scenario/faults.ts';
 import { Holiday } from './scenario/holiday.ts';
 import { runMembership } from './scenario/membership-run.ts';
+import { drawPcs, specialtiesOf } from './scenario/pcs.ts';
 import { People } from './scenario/people.ts';
 import { type Traits, traitsOf } from './scenario/profile.ts';
 import { Replacement } from './scenario/replacement.ts';
 import { peerIdOf, World } from './world.ts';
 
-/** The seed picks one of these. Two PCs and full electorates of 3 and 5 are the most likely. */
-const meshSizes = [1, 2, 2, 2, 3, 3, 4, 5, 5, 5, 6, 7] as const;
 const taskCounts = [3, 6, 10, 15] as const;
+const usualIdleCores = 4;
 const stretchMs = 1_000;
 const progressEveryMs = 10_000;
 /** Roughly how long the time after the faults lasts. Only for the progress bar. */
@@ -55,11 +55,6 @@ interface Unended {
   readonly name: string;
 }
 
-const firstNames = 'ada bea cid dan eva fay gus hal ida jon kim leo mia ned pia ray sue tom uma vic wes yan zoe'.split(
-  ' ',
-);
-const nameOf = (index: number): string => firstNames[index] ?? `pc${index + 1}`;
-
 /** One run: a phase with faults and submissions, then a phase without faults in which every task must end. */
 export function run(options: RunOptions): RunResult {
   return options.profile === 'members' ? runMembership(options) : new Run(options, traitsOf[options.profile]).result();
@@ -69,6 +64,8 @@ class Run {
   readonly #options: RunOptions;
   readonly #random: Random;
   readonly #traits: Traits;
+  /** The last one joins later if a PC loses its disk. */
+  readonly #pcs: readonly Pc[];
   readonly #observers: Observers;
   readonly #trace = new Trace();
   readonly #world: World;
@@ -87,7 +84,9 @@ class Run {
   constructor(options: RunOptions, traits: Traits) {
     this.#options = options;
     this.#random = new Random(options.seed).fork(options.profile);
-    this.#traits = traits;
+    this.#traits = { ...traits, agents: { ...traits.agents, workMs: options.workMs ?? traits.agents.workMs } };
+    const losesDisk = options.pcs === undefined && this.#random.fork('disks').chance(traits.faults?.lostDisks ?? 0);
+    this.#pcs = options.pcs ?? drawPcs(options, this.#random.fork('pcs'), losesDisk ? 1 : 0);
     this.#observers = new Observers(
       peerIdOf,
       this.#traits.faults === null,
@@ -98,11 +97,11 @@ class Run {
     const queue = new EventQueue();
     const forge = new VirtualForge(() => queue.nowMs, this.#observers);
     const random = (purpose: string): Random => this.#random.fork(purpose);
-    this.#workers = new Workers(forge, new Wire(queue, random('wire'), wire), random('agents'), agents);
+    this.#workers = new Workers(forge, new Wire(queue, random('wire'), wire), random('agents'), agents, this.#pcs);
     this.#maintainers = new Maintainers(queue, random('maintainers'), forge, maintainers);
     this.#observers.add(this.#survivors);
     this.#observers.add(this.#maintainers);
-    const specs = this.#specs();
+    const specs = this.#specs(losesDisk);
     this.#world = new World(specs, {
       queue,
       random,
@@ -151,6 +150,7 @@ class Run {
       seed,
       profile,
       peers: this.#world.names,
+      pcs: this.#pcs,
       virtualMs: this.#world.nowMs,
       events: this.#trace.events,
       violations: judge.violations,
@@ -168,15 +168,13 @@ class Run {
     };
   }
 
-  #specs(): readonly PeerSpec[] {
-    const { peers, specialties = [], profile, beside } = this.#options;
+  #specs(losesDisk: boolean): readonly PeerSpec[] {
+    const { beside } = this.#options;
     const random = this.#random.fork('peers');
-    const size = peers === 0 ? random.pick(meshSizes) : peers;
     const { rates, wallOffsetMs, money, people, faults } = this.#traits;
     const purses = this.#random.fork('purses');
     const mesh = purses.chance(money.meshes) ? { meshDailyUsd: purses.between(...money.meshUsd) } : {};
     const helpers = this.#random.fork('agents');
-    const losesDisk = this.#random.fork('disks').chance(faults?.lostDisks ?? 0);
     const memories = this.#random.fork('memories');
     const forgets = faults !== null && memories.chance(0.3);
     const versions = this.#random.fork('versions');
@@ -184,11 +182,12 @@ class Run {
     // The released version has no limit, and watchers could not submit every issue in time.
     const isWatched = this.#random.fork('watches').chance(people.watches);
     const isCrowded = !beside && !isWatched && this.#random.fork('crowds').chance(people.crowds);
-    return Array.from({ length: size + (losesDisk ? 1 : 0) }, (_, index) => ({
-      later: index === size,
-      name: nameOf(index),
-      specialties: specialties.length === 0 ? ['general'] : [specialties[index % specialties.length] ?? 'general'],
-      capacity: profile === 'hostile' ? random.pick([1, 1, 2]) : 1,
+    return this.#pcs.map(({ name, specialties, capacity, speed }, index) => ({
+      later: losesDisk && index === this.#pcs.length - 1,
+      name,
+      specialties,
+      capacity,
+      idleCores: speed * usualIdleCores,
       // The two extremes meet often, because the margins exist for that case.
       rate: random.chance(0.5) ? random.pick(rates) : random.between(...rates),
       wallOffsetMs: random.between(-wallOffsetMs, wallOffsetMs),
@@ -212,13 +211,15 @@ class Run {
   }
 
   #beginPeople(): People {
-    const { tasks, durationMs, specialties = [] } = this.#options;
+    const { tasks, durationMs, specialties, pcs, isBacklog } = this.#options;
     const random = this.#random.fork('people');
     const count = tasks === 0 ? random.pick(taskCounts) : tasks;
     const people = new People(this.#world, random, {
       tasks: count,
       durationMs,
-      specialties,
+      specialties: specialties ?? specialtiesOf(this.#pcs),
+      mix: pcs !== undefined ? 'even' : specialties !== undefined ? 'some required' : 'random',
+      ...(isBacklog === true && { backlogAtMs: metMs }),
       traits: this.#traits.people,
     });
     this.#observers.add(people);
@@ -285,7 +286,7 @@ class Run {
    * that, each slot may have to repeat its attempt and work through its share of the queue.
    */
   #boundMs(): number {
-    const [, longestMs] = this.#traits.agents.workMs;
+    const longestMs = this.#traits.agents.workMs[1] / Math.min(...this.#pcs.map(({ speed }) => speed));
     const open = this.#observers.history.tasks.length - this.#observers.history.ended;
     const turns = 2 * Math.ceil(open / this.#living.length);
     const { quotaRetryMs } = defaultTiming;

@@ -13,6 +13,7 @@ import { Observers } from '../../../test/sim/observers/observers.ts';
 import type { Clockwork } from '../../../test/sim/queue.ts';
 import { Random } from '../../../test/sim/random.ts';
 import type { RunOptions, RunResult, Traffic } from '../../../test/sim/result.ts';
+import { equalPc } from '../../../test/sim/scenario/pcs.ts';
 import { People } from '../../../test/sim/scenario/people.ts';
 import { type Traits, traitsOf } from '../../../test/sim/scenario/profile.ts';
 import { waitFor } from '../../../test/support/wait.ts';
@@ -123,7 +124,7 @@ class LiveRun {
       tasks: (name: string) => this.#mesh.at(name).service?.view().tasks() ?? [],
       command: (name: string, command: Command) => void this.#command(name, command),
     };
-    const plan = { tasks, durationMs, specialties, traits: this.#traits.people };
+    const plan = { tasks, durationMs, specialties, mix: 'some required' as const, traits: this.#traits.people };
     const people = new People(mesh, this.#random.fork('people'), plan);
     this.#observers.add(people);
     people.begin();
@@ -210,6 +211,7 @@ class LiveRun {
       seed,
       profile,
       peers: this.#mesh.peers.map(({ name }) => name),
+      pcs: this.#mesh.peers.map(({ name }, index) => equalPc(name, index, this.#options.specialties)),
       virtualMs: this.#nowMs(),
       events: 0,
       violations: judge.violations,

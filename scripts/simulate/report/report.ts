@@ -1,7 +1,8 @@
 import type { RunResult } from '../../../test/sim/result.ts';
 import { NamedEvents } from '../../../test/sim/result.ts';
 import { type Distribution, histogram } from './distribution.ts';
-import { bytes, clock, count, duration, percent, plural } from './format.ts';
+import { bytes, clock, count, duration, plural } from './format.ts';
+import { pcLines, scheduleLines } from './schedule-text.ts';
 import { type Summary, submitToStart } from './summary.ts';
 import { violationText } from './violations.ts';
 
@@ -13,6 +14,7 @@ export function reportOf(summary: Summary, result: RunResult): string {
     section('Submit → start', distributionLines(summary.submitToStartMs, submitToStart(result))),
     section('Failover', failoverLines(summary, result)),
     section('Schedule', scheduleLines(summary.schedule)),
+    section('PCs', pcLines(summary.schedule, result.pcs)),
     section('Traffic', trafficLines(summary)),
     section('Faults', tallyLines(summary.faults)),
     section('Named events', eventLines(summary)),
@@ -59,19 +61,6 @@ function distributionLines(figures: Distribution | null, values: readonly number
   const { p50, p90, p99, max } = figures;
   const quantiles = Object.entries({ p50, p90, p99, max }).map(([name, ms]) => `${name} ${duration(ms)}`);
   return [`${quantiles.join('   ')}   of ${count(figures.count)}`, ...histogram(values)];
-}
-
-function scheduleLines(schedule: Summary['schedule']): readonly string[] {
-  if (schedule === null) return ['no task was completed'];
-  const { actual, ideal } = schedule;
-  const row = (name: string, ours: string, best: string): string =>
-    `${name.padEnd(14)}${ours.padStart(10)}${best.padStart(10)}`;
-  return [
-    row('', 'mesh', 'ideal'),
-    row('makespan', duration(actual.makespanMs), duration(ideal.makespanMs)),
-    row('mean wait', duration(actual.meanWaitMs), duration(ideal.meanWaitMs)),
-    row('utilisation', percent(actual.utilisation), percent(ideal.utilisation)),
-  ];
 }
 
 function trafficLines({ traffic }: Summary): readonly string[] {

@@ -1,5 +1,5 @@
 import type { RunOptions, RunResult, Traffic, Violation } from '../../../test/sim/result.ts';
-import { actualSchedule, idealSchedule, type Schedule } from '../schedule.ts';
+import { compareSchedules, type Schedule } from '../placement/schedule.ts';
 import { type Distribution, distributionOf } from './distribution.ts';
 import { type Engine, replayOf } from './violations.ts';
 
@@ -18,6 +18,7 @@ export interface Summary {
   readonly failoverMs: Distribution | null;
   /** Failovers during which the task's electors had no majority for a while. */
   readonly headlessFailoverMs: Distribution | null;
+  /** `ideal` is the schedule of the central scheduler. */
   readonly schedule: { readonly actual: Schedule; readonly ideal: Schedule } | null;
   readonly traffic: TrafficSummary | null;
   readonly faults: Readonly<Record<string, number>>;
@@ -74,7 +75,7 @@ export function summaryOf(options: RunOptions, result: RunResult, engine: Engine
     submitToStartMs: distributionOf(submitToStart(result)),
     failoverMs: distributionOf(result.failoversMs),
     headlessFailoverMs: distributionOf(result.headlessFailoversMs),
-    schedule: scheduleOf(result),
+    schedule: compareSchedules(result),
     traffic: result.traffic === null ? null : trafficSummary(result, result.traffic),
     faults: tally(result.faults.map(({ kind }) => kind)),
     occurred: result.occurred,
@@ -97,11 +98,6 @@ function taskCounts({ tasks }: RunResult, asked: number): TaskCounts {
   const having = (state: string): number => tasks.filter((task) => task.state === state).length;
   const [done, failed, cancelled] = [having('done'), having('failed'), having('cancelled')];
   return { asked, total: tasks.length, done, failed, cancelled, open: tasks.length - done - failed - cancelled };
-}
-
-function scheduleOf(result: RunResult): Summary['schedule'] {
-  const [actual, ideal] = [actualSchedule(result), idealSchedule(result)];
-  return actual === null || ideal === null ? null : { actual, ideal };
 }
 
 function trafficSummary({ peers, tasks }: RunResult, traffic: Traffic): TrafficSummary {

@@ -1,4 +1,5 @@
 import type { RunOptions, Violation } from '../../../test/sim/result.ts';
+import { formatPc } from '../placement/pc-option.ts';
 import { clock } from './format.ts';
 
 /** Exit codes by class. Violations of liveness alone have their own code, because no safety rule was broken. */
@@ -22,10 +23,13 @@ export type Engine = (typeof Engines)[number];
 
 /** The command that repeats a run, with every option that affects it. */
 export function replayOf(options: RunOptions, engine: Engine = 'core'): string {
-  const { seed, profile, peers, tasks, durationMs, specialties = [], beside } = options;
+  const { seed, profile, peers, tasks, durationMs, specialties = [], pcs, isBacklog, workMs, beside } = options;
   return [
     `npm run simulate -- --seed ${seed} --profile ${profile}`,
-    `--peers ${peers} --tasks ${tasks} --minutes ${durationMs / 60_000}`,
+    ...(pcs?.map((pc) => `--pc ${formatPc(pc)}`) ?? [`--peers ${peers}`]),
+    `--tasks ${tasks}`,
+    ...(isBacklog === true ? [] : [`--minutes ${durationMs / 60_000}`]),
+    ...(workMs === undefined ? [] : [`--task-minutes ${workMs.map((ms) => ms / 60_000).join('-')}`]),
     ...(engine === 'core' ? [] : [`--engine ${engine}`]),
     ...(beside === undefined ? [] : [`--beside ${beside}`]),
     ...(specialties.length === 0 ? [] : [`--specialties ${specialties.join(',')}`]),

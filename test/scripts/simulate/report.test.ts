@@ -4,7 +4,6 @@ import { bytes, clock, duration } from '../../../scripts/simulate/report/format.
 import { reportOf } from '../../../scripts/simulate/report/report.ts';
 import { summaryOf } from '../../../scripts/simulate/report/summary.ts';
 import { exitCodeOf } from '../../../scripts/simulate/report/violations.ts';
-import { actualSchedule, idealSchedule } from '../../../scripts/simulate/schedule.ts';
 import type { RunResult } from '../../sim/result.ts';
 import { attempt, optionsOf, resultOf, stuck, taskOf, unsafe } from './sample.ts';
 
@@ -33,31 +32,6 @@ describe('figures', () => {
     ]);
     expect([754_567, 3_723_004].map(clock)).toEqual(['12:34.567', '1:02:03.004']);
     expect([0, 999, 1_240, 3_700_000].map(bytes)).toEqual(['0 B', '999 B', '1.2 kB', '3.7 MB']);
-  });
-});
-
-describe('the ideal schedule', () => {
-  const tasks = [
-    taskOf({ workMs: 10_000, attempts: [attempt(1, 'ada', 1_000, 11_000)], endedMs: 11_000 }),
-    taskOf({ workMs: 10_000, attempts: [attempt(1, 'ada', 11_000, 21_000)], endedMs: 21_000 }),
-    taskOf({ workMs: 10_000, attempts: [attempt(1, 'bob', 21_000, 40_000)], endedMs: 40_000 }),
-  ];
-
-  it('takes tasks in the order of submission, each on the peer that is free first', () => {
-    expect(idealSchedule(resultOf({ tasks }))).toEqual({
-      makespanMs: 20_000,
-      meanWaitMs: 10_000 / 3,
-      utilisation: 30_000 / 40_000,
-    });
-    expect(actualSchedule(resultOf({ tasks }))).toEqual({
-      makespanMs: 40_000,
-      meanWaitMs: 11_000,
-      utilisation: 30_000 / 80_000,
-    });
-  });
-
-  it('is empty if no task was worked on', () => {
-    expect(idealSchedule(resultOf({ tasks: [taskOf({ state: 'cancelled', attempts: [] })] }))).toBeNull();
   });
 });
 

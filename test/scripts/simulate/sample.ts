@@ -1,4 +1,11 @@
-import { type AttemptSpan, NamedEvents, type RunOptions, type RunResult, type TaskHistory } from '../../sim/result.ts';
+import {
+  type AttemptSpan,
+  NamedEvents,
+  type Pc,
+  type RunOptions,
+  type RunResult,
+  type TaskHistory,
+} from '../../sim/result.ts';
 
 /** Invented runs, for tests of reports and pictures. */
 
@@ -17,9 +24,21 @@ export const taskOf = (fields: Partial<TaskHistory> = {}): TaskHistory => ({
   submittedMs: 0,
   endedMs: 60_000,
   workMs: 50_000,
+  specialty: null,
+  isSpecialtyRequired: false,
+  priority: 'normal',
+  isVerified: true,
   attempts: [attempt(1, 'ada', 10, 60_000)],
   leaders: [{ peer: 'bob', fromMs: 5, untilMs: 60_000 }],
   pullRequests: 1,
+  ...fields,
+});
+
+export const pcOf = (name: string, fields: Partial<Pc> = {}): Pc => ({
+  name,
+  specialties: ['general'],
+  capacity: 1,
+  speed: 1,
   ...fields,
 });
 
@@ -29,6 +48,7 @@ export const resultOf = (fields: Partial<RunResult> = {}): RunResult => ({
   seed: 7,
   profile: 'rough',
   peers: ['ada', 'bob'],
+  pcs: [pcOf('ada'), pcOf('bob')],
   virtualMs: 120_000,
   events: 4_321,
   violations: [],

@@ -14,6 +14,7 @@ import type { Note } from '../../../src/protocol/values/notes.ts';
 import { isRecheckTask } from '../oracles/money/rechecks.ts';
 import type { AgentHost, VirtualAgents } from '../pc/agents.ts';
 import type { Random } from '../random.ts';
+import type { Pc } from '../result.ts';
 import type { VirtualForge } from './forge.ts';
 import { type Ending, Publishing, sleeping, VirtualGrants } from './publishing.ts';
 import { Coroutine, type Waiting, waitFor } from './waiting.ts';
@@ -69,13 +70,15 @@ export class Workers implements VirtualAgents {
   readonly #forge: VirtualForge;
   readonly #wire: Wire;
   readonly #random: Random;
+  readonly #pcs: ReadonlyMap<string, Pc>;
   readonly #running = new Map<string, Running>();
   /** The share of a task's work that each checkpoint contains. */
   readonly #saved = new Map<BlobId, number>();
   #traits: AgentTraits;
   #areFree = false;
 
-  constructor(forge: VirtualForge, wire: Wire, random: Random, traits: AgentTraits) {
+  constructor(forge: VirtualForge, wire: Wire, random: Random, traits: AgentTraits, pcs: readonly Pc[] = []) {
+    this.#pcs = new Map(pcs.map((pc) => [pc.name, pc]));
     this.#forge = forge;
     this.#wire = wire;
     this.#random = random;
@@ -160,7 +163,7 @@ export class Workers implements VirtualAgents {
     const earlier = yield* publishing.finishEarlier();
     if (earlier !== null) return earlier;
     const luck = this.#luckOf(random);
-    const workMs = this.workMs(job.task);
+    const workMs = this.workMs(job.task) / (this.#pcs.get(host.peer)?.speed ?? 1);
     if (luck === 'refusal') return { type: 'refused', why: { code: 'token-rights' } };
     if (job.mustTest && !job.saved?.checkpoint.finished && !this.#canTest(host.peer, job.task))
       return { type: 'refused', why: { code: 'cannot-test', command: 'npm test' } };
@@ -185,7 +188,9 @@ export class Workers implements VirtualAgents {
     work.hears = 'no more';
     const commit = publishing.commit();
     this.#save(work, commit);
-    return yield* publishing.publish(commit);
+    const ending = yield* publishing.publish(commit);
+    const verified = this.#pcs.get(host.peer)?.lacks !== 'tests';
+    return ending.type === 'done' ? { ...ending, result: { ...ending.result, verified } } : ending;
   }
 
   /** Only the checks run. Nothing is spent, saved or published. */

@@ -16,6 +16,7 @@ interface Life {
   readonly attempts: Attempt[];
   readonly leaders: Open<LeaderSpan>[];
   pullRequests: number;
+  isVerified: boolean;
 }
 
 const kindOf = { crashed: 'crash', left: 'goodbye', paused: 'pause', slept: 'sleep' } as const;
@@ -41,16 +42,16 @@ export class History implements Observer {
 
   /** In the order of submission. */
   histories(stateOf: (task: TaskId) => string, workMsOf: (task: Task) => number): readonly TaskHistory[] {
-    return [...this.#lives.values()].map(({ task, submittedMs, endedMs, attempts, leaders, pullRequests }) => ({
+    return [...this.#lives.values()].map(({ task, attempts, ...life }) => ({
+      ...life,
       id: task.id,
       title: task.body.title,
       state: stateOf(task.id),
-      submittedMs,
-      endedMs,
       workMs: workMsOf(task),
+      specialty: task.body.requires.specialties[0] ?? null,
+      isSpecialtyRequired: task.body.requires.explicit,
+      priority: task.body.priority,
       attempts: attempts.map(({ run: _, ...span }) => span),
-      leaders,
-      pullRequests,
     }));
   }
 
@@ -96,13 +97,22 @@ export class History implements Observer {
   #onRecord({ at, peer, task }: ObservationOf<'record'>): void {
     if (this.#lives.has(task.id)) return;
     const submittedMs = this.#asked.get(`${peer} ${task.body.key}`) ?? at;
-    this.#lives.set(task.id, { task, submittedMs, endedMs: null, attempts: [], leaders: [], pullRequests: 0 });
+    this.#lives.set(task.id, {
+      task,
+      submittedMs,
+      endedMs: null,
+      attempts: [],
+      leaders: [],
+      pullRequests: 0,
+      isVerified: false,
+    });
   }
 
-  #onEnd({ at, task }: ObservationOf<'told-end'>): void {
+  #onEnd({ at, task, state: { phase } }: ObservationOf<'told-end'>): void {
     const life = this.#lives.get(task);
     if (life === undefined || life.endedMs !== null) return;
     life.endedMs = at;
+    life.isVerified = phase.name === 'done' && phase.result.verified === true;
     this.ended += 1;
   }
 

@@ -12,6 +12,8 @@ export interface PeerSpec {
   readonly role?: 'client';
   readonly specialties?: readonly string[];
   readonly capacity?: number;
+  /** Default: 4. */
+  readonly idleCores?: number;
   readonly onlyAsked?: boolean;
   /** The speed of its clocks. 1 = true time. */
   readonly rate?: number;

@@ -111,6 +111,7 @@ export function runMembership({ seed }: RunOptions): RunResult {
     seed,
     profile: 'members',
     peers: names,
+    pcs: [],
     virtualMs: world.nowMs,
     events: trace.events,
     violations: violations.slice(0, 1),

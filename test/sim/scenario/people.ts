@@ -22,11 +22,21 @@ export interface Plan {
   readonly tasks: number;
   readonly durationMs: number;
   readonly specialties: readonly string[];
+  /**
+   * `even`: the specialties take turns, and nearly all tasks have the normal priority. Otherwise both are drawn, and half
+   * of the tasks have no specialty. With `some required`, only a specialist may take one task in ten.
+   */
+  readonly mix: 'even' | 'random' | 'some required';
+  /** If set, all tasks are submitted at this time. */
+  readonly backlogAtMs?: number;
   readonly traits: PeopleTraits;
 }
 
 /** Nobody submits in the last part of a run, so that every task meets some faults. */
 const submittingShare = 0.85;
+/** How long `peer submit` takes for each of several issues. */
+const submitMs = 20;
+const usualPriorities = { low: 1, normal: 18, high: 1 } as const;
 const repositories = ['shop', 'site', 'tools'] as const;
 /** The share of tasks that end in a branch without a pull request. */
 const plainShare = 0.15;
@@ -68,13 +78,13 @@ export class People implements Observer {
   }
 
   begin(): void {
-    const { tasks, durationMs, traits } = this.#plan;
+    const { tasks, durationMs, backlogAtMs, traits } = this.#plan;
     const lastMs = durationMs * submittingShare;
     for (let number = 1; number <= tasks; number += 1) {
       const isRecheck = this.#random.fork(`recheck ${number}`).chance(traits.rechecks ?? 0);
       const draft = { ...this.#draft(number), ...(isRecheck && recheckFields(number)) };
       this.#drafts.push(draft);
-      const atMs = this.#random.between(0, lastMs);
+      const atMs = backlogAtMs === undefined ? this.#random.between(0, lastMs) : backlogAtMs + number * submitMs;
       this.#at(atMs, (name) => this.#submit(name, draft, false));
       if (this.#random.chance(traits.twins)) {
         const laterMs = this.#random.chance(0.5) ? 0 : this.#random.magnitude(1, 10_000);
@@ -186,8 +196,8 @@ export class People implements Observer {
       base: null,
       path: null,
       verify: null,
-      requires: this.#requires(),
-      priority: this.#random.pick(Priorities),
+      requires: this.#requires(number),
+      priority: this.#plan.mix === 'even' ? this.#random.weighted(usualPriorities) : this.#random.pick(Priorities),
       limits: { wallMs: 3_600_000, idleMs: 600_000, budgetUsd: this.#budget() },
     };
   }
@@ -196,11 +206,19 @@ export class People implements Observer {
     return this.#random.chance(this.#plan.traits.budgets) ? this.#random.magnitude(...budgetUsd) : null;
   }
 
-  #requires(): Draft['requires'] {
-    const { specialties } = this.#plan;
-    const isExplicit = this.#random.chance(0.1);
-    if (specialties.length === 0 || this.#random.chance(0.5))
+  #requires(number: number): Draft['requires'] {
+    const { specialties, mix } = this.#plan;
+    const isExplicit = this.#random.chance(0.1) && mix === 'some required';
+    if (specialties.length === 0 || (mix !== 'even' && this.#random.chance(0.5)))
       return { specialties: [], explicit: false, reason: 'nothing is required' };
-    return { specialties: [this.#random.pick(specialties)], explicit: isExplicit, reason: 'by its words' };
+    const specialty = mix === 'even' ? this.#nextInTurn(number) : this.#random.pick(specialties);
+    return { specialties: [specialty], explicit: isExplicit, reason: 'by its words' };
+  }
+
+  /** Each turn has every specialty once, in another order. */
+  #nextInTurn(number: number): string {
+    const { specialties } = this.#plan;
+    const turn = this.#random.fork(`turn ${Math.floor((number - 1) / specialties.length)}`).shuffled(specialties);
+    return turn[(number - 1) % specialties.length] ?? 'general';
   }
 }

@@ -1,0 +1,2 @@
+/** The share of a task's time that its checks take. */
+export const checksShare = 0.1;
