@@ -2,6 +2,7 @@ import type { Cause } from './causes.ts';
 import type { Checkpoint, SavedWork } from './checkpoint.ts';
 import type { Task } from './record.ts';
 import type { Publication, TaskResult } from './state.ts';
+import type { Coverage, TestReport } from './task/findings.ts';
 import type { OldFailures } from './task/old-failures.ts';
 import type { Repository } from './task/repository.ts';
 import { handoverOf } from './task/source.ts';
@@ -12,7 +13,7 @@ import type { Note } from './values/notes.ts';
 /**
  * A job is one attempt at a task. The peer's core starts the job, and the `AgentRunner` runs it and sends reports:
  *
- *   start ─→ (progress | checkpoint)* ─→ ready ─→ (publish push) ─→ ready ─→ (publish open) ─→ done
+ *   start ─→ (progress | checkpoint | tested)* ─→ ready ─→ (publish push) ─→ ready ─→ (publish open) ─→ done
  *                     └─→ failed | refused | quota                   a plain git remote: push ─→ done
  *
  * Every job ends with exactly one of the reports `done`, `failed`, `refused`, `quota` or, after `stop`, `stopped`. All
@@ -51,6 +52,13 @@ export interface Job {
    * able to run them.
    */
   readonly mustTest: boolean;
+  /**
+   * Set if another PC could not judge the finished work, and this PC must test it. With `mayPassOn`, the work still has
+   * time to go to a third PC. `coverage` is what the earlier verdict of a recheck has proven.
+   */
+  readonly retest?: { readonly mayPassOn: boolean; readonly coverage?: Coverage };
+  /** Set if this PC has no quota or budget. The attempt may then only test and publish finished work. */
+  readonly isUnfunded?: true;
   /**
    * All messages that users sent to the task since it began, including those that earlier agents have already received.
    */
@@ -96,6 +104,11 @@ export type AgentReport =
   | { readonly type: 'heard'; readonly keys: readonly string[] }
   /** Progress was saved on this PC and can be copied to the electors. */
   | { readonly type: 'checkpoint'; readonly checkpoint: Checkpoint }
+  /**
+   * The checks have run on this PC for the last time. If `report.pending` is not empty, the core may answer the next
+   * `ready` by stopping the job with the reason `moved`.
+   */
+  | { readonly type: 'tested'; readonly report: TestReport }
   /**
    * The work is committed, and the runner requests the leader's permission for `step`. If the remote branch is already
    * at `commit`, the `push` step is skipped.
@@ -144,9 +157,9 @@ export type AgentReport =
 
 /**
  * Why a run is stopped. `draining`: this peer is shutting down. `quota`: this peer has reached a spending limit. In
- * these two cases, the progress is saved so that another peer can continue.
+ * these two cases, the progress is saved so that another peer can continue. `moved`: another PC will test the finished work.
  */
-export const StopReasons = ['cancelled', 'superseded', 'draining', 'quota'] as const;
+export const StopReasons = ['cancelled', 'superseded', 'draining', 'quota', 'moved'] as const;
 export type StopReason = (typeof StopReasons)[number];
 
 /**

@@ -1,4 +1,5 @@
 import { z } from 'zod';
+import { workMovedSchema } from './task/findings.ts';
 import { extensible } from './values/bounds.ts';
 import { wallMsSchema } from './values/ids.ts';
 import { Limits } from './values/limits.ts';
@@ -96,6 +97,7 @@ const strictCauseSchema = z.discriminatedUnion('code', [
    * This peer is too old for the task: the task record contains a value that only newer issue-mesh versions understand.
    */
   extensible({ code: z.literal('outdated') }),
+  workMovedSchema,
   extensible({ code: z.literal('other') }),
   /** Placeholder for a cause that only newer versions know. */
   extensible({ code: z.literal('newer') }),

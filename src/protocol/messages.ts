@@ -13,6 +13,7 @@ import { tombstoneSchema } from './tombstone.ts';
 import { attemptDetailsShape } from './values/attempt-details.ts';
 import { commitIdSchema, generationIdSchema, peerIdSchema, taskIdSchema, wallMsSchema } from './values/ids.ts';
 import { Limits } from './values/limits.ts';
+import { Priorities } from './values/names.ts';
 import { noteKeysSchema, noteSchema } from './values/notes.ts';
 import { costSchema, nameSchema, totalCostSchema } from './values/schemas.ts';
 import { pollIdSchema, pullStatusSchema, watchEntrySchema } from './watch.ts';
@@ -218,6 +219,10 @@ export const messageSchema = z.discriminatedUnion('type', [
     request: z.string().max(64),
     result: z.enum(['cancelled', 'publishing', 'ended']),
   }),
+
+  /** A user's change of the task's priority. Sent to the electors, and answered by the leader once it is committed. */
+  messageVariant('prioritize', { task, request: z.string().max(64), priority: z.enum(Priorities) }),
+  messageVariant('prioritized', { task, request: z.string().max(64) }),
 
   /** Tells the worker that a user on the PC named `by` takes over the work. The worker answers with an `outcome`. */
   messageVariant('take', { task, attempt, by: nameSchema }),

@@ -4,6 +4,7 @@ import { type Checkpoint, checkpointSchema } from './checkpoint.ts';
 import { baseDigits, maxCommandLength, maxPackedChecks, maxTestNameLength } from './checks.ts';
 import { type Generation, generationSchema } from './coordination/generation.ts';
 import type { TaskBody } from './record.ts';
+import { findingsSchema } from './task/findings.ts';
 import { type AttemptDetails, attemptDetailsShape, pickAttemptDetails } from './values/attempt-details.ts';
 import { extensible } from './values/bounds.ts';
 import {
@@ -18,7 +19,8 @@ import {
 } from './values/ids.ts';
 import { Limits } from './values/limits.ts';
 import { addUsd, formatUsd } from './values/money.ts';
-import { openUnion } from './values/newer.ts';
+import { Priorities, type Priority } from './values/names.ts';
+import { openEnum, openUnion } from './values/newer.ts';
 import { type Note, storedNotesSchema } from './values/notes.ts';
 import { costSchema, lineCountsSchema, nameSchema, totalCostSchema } from './values/schemas.ts';
 
@@ -86,7 +88,7 @@ export type TaskResult = z.infer<typeof resultSchema>;
 const unknownEndReason = 'newer: only later versions of issue-mesh know how it ended';
 
 const knownOutcomeSchema = z.discriminatedUnion('type', [
-  extensible({ type: z.literal('done'), result: resultSchema }),
+  extensible({ type: z.literal('done'), result: resultSchema, findings: findingsSchema.optional().catch(undefined) }),
   /** The agent failed. `final` means that a retry cannot help, for example because the branch name is taken. */
   extensible({
     type: z.literal('failed'),
@@ -106,7 +108,10 @@ const knownOutcomeSchema = z.discriminatedUnion('type', [
   }),
   /** The leader gave up on the attempt, for example because the worker's heartbeats stopped. */
   extensible({ type: z.literal('lapsed'), reason: z.string().max(Limits.reason) }),
-  /** The worker could not run the attempt, through no fault of the task: no free slot, no access or no disk space. */
+  /**
+   * The worker could not run the attempt, through no fault of the task: no free slot, no access or no disk space. With the
+   * cause `work-moved`, it has finished the work, and leaves the testing to another PC.
+   */
   extensible({ type: z.literal('refused'), why: causeSchema }),
   /** A usage or spending limit interrupted the attempt. `until` is when the limit resets, if known. */
   extensible({ type: z.literal('quota'), until: wallMsSchema.nullable(), why: causeSchema }),
@@ -219,6 +224,8 @@ export const taskStateSchema = extensible({
   checkpoint: checkpointSchema.nullable().default(null),
   /** The notes that users sent since the task began. Every agent that works on the task gets them. */
   notes: storedNotesSchema.optional(),
+  /** Set once a user has changed the priority of the task record. Read it with `priorityOf`. */
+  priority: openEnum(Priorities).optional(),
   /**
    * The generation (set of electors) in which this state was written. Null: the initial generation, listed in the task
    * record.
@@ -385,6 +392,14 @@ export function endAttempt(
   }
   return { ...stateAfterAttempt, phase: { name: 'open' } };
 }
+
+export const priorityOf = (
+  record: Pick<TaskBody, 'priority'>,
+  state: Pick<TaskState, 'priority'>,
+): TaskBody['priority'] => state.priority ?? record.priority;
+
+/** Changes the task's priority. The phase is unchanged. */
+export const setPriority = (state: TaskState, priority: Priority): TaskState => ({ ...state, priority });
 
 /** Returns the complete notes. Skips entries that `stripNoteText` has reduced to their key. */
 export const notesWithText = ({ notes = [] }: Pick<TaskState, 'notes'>): readonly Note[] =>

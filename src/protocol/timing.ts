@@ -68,6 +68,10 @@ export interface Timing {
   readonly drainTimeoutMs: number;
   /** Retry delay after a usage limit that has no stated end. */
   readonly quotaRetryMs: number;
+  /** How long moved work waits for another PC to test it. It is then published with its saved verdict. */
+  readonly workMoveTimeoutMs: number;
+  /** How long a PC counts as unfit for a repository, and how long a check that fails everywhere causes no moves. */
+  readonly checkFaultMs: number;
   /** The length of a budget day. Days are counted from the epoch, so a 24-hour day ends at midnight UTC. */
   readonly budgetDayMs: number;
   /** How long an ended task is kept before it is pruned. */
@@ -126,6 +130,8 @@ export const defaultTiming: Timing = {
   progressIntervalMs: 5_000,
   drainTimeoutMs: 8_000,
   quotaRetryMs: 15 * 60_000,
+  workMoveTimeoutMs: 30 * 60_000,
+  checkFaultMs: 24 * 3_600_000,
   budgetDayMs: 24 * 3_600_000,
   endedTaskRetentionMs: 30 * 24 * 3_600_000,
   savedWorkRetentionMs: 14 * 24 * 3_600_000,

@@ -1,7 +1,14 @@
 import { z } from 'zod';
 import type { Task } from './record.ts';
 import { type Resolution, ResolutionStates } from './resolution.ts';
-import { endTimeOf, type TaskState, type TerminalPhase, terminalPhaseOf, terminalPhaseSchema } from './state.ts';
+import {
+  endTimeOf,
+  priorityOf,
+  type TaskState,
+  type TerminalPhase,
+  terminalPhaseOf,
+  terminalPhaseSchema,
+} from './state.ts';
 import { type Stamp, stampSchema } from './summary.ts';
 import { formatRepository } from './task/repository.ts';
 import { extensible } from './values/bounds.ts';
@@ -76,7 +83,8 @@ export function buildTombstone(recordFields: TombstoneRecordFields, state: TaskS
   const { attemptsStarted: attempts, spentUsd } = state;
   const agent = findOnlyAgent(state);
   const end = truncateReason(terminalPhase);
-  return { ...recordFields, endedAt, attempts, spentUsd, stamp, end, ...(agent !== undefined && { agent }) };
+  const priority = priorityOf(recordFields, state);
+  return { ...recordFields, priority, endedAt, attempts, spentUsd, stamp, end, ...(agent !== undefined && { agent }) };
 }
 
 /** A PC that was off books the whole cost on this agent, so a reviewing agent counts too. */

@@ -1,16 +1,8 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import {
-  type BidInput,
-  computeBid,
-  type Decliner,
-  decline,
-  groupDeclines,
-  type Requirement,
-  rankBids,
-  ScoreWeights,
-  scoreOf,
-} from '../../src/election/placement.ts';
+import { decline, findDecline, type Requirement } from '../../src/election/eligibility.ts';
+import { type Decliner, groupDeclines, rankBids } from '../../src/election/placement.ts';
+import { createBid, type ScoreInput } from '../../src/election/score.ts';
 import { declineGroupsSchema } from '../../src/protocol/causes.ts';
 import {
   type Bid,
@@ -23,23 +15,17 @@ import { type PeerId, wallMs } from '../../src/protocol/values/ids.ts';
 import { Limits } from '../../src/protocol/values/limits.ts';
 import { ada, bob, cyd, dan, fivePeers } from './peers.ts';
 
-const bidderOf = (overrides: Partial<BidInput> = {}): BidInput => ({
+const bidderOf = (overrides: Partial<Parameters<typeof findDecline>[1]> = {}) => ({
   specialties: ['general'],
   capacity: 1,
   running: 0,
-  warm: false,
-  attemptsSucceeded: 0,
-  attemptsEnded: 0,
   ...overrides,
 });
 const wants = (specialties: readonly string[], explicit = false): Requirement => ({ specialties, explicit });
 
-function bidFor(requirement: Requirement, bidder: Partial<BidInput> = {}): Bid {
-  const answer = computeBid(requirement, bidderOf(bidder));
-  if (answer.type !== 'bid') throw new Error(answer.why.code);
-  return answer;
-}
-const partsFor = (requirement: Requirement, bidder: Partial<BidInput> = {}): ScoreParts =>
+const bidFor = ({ specialties }: Requirement, pc: Partial<ScoreInput> = {}): Bid =>
+  createBid(specialties, { isUnfit: false, specialties: ['general'], freeSlots: 1, idleCores: 4, warm: false, ...pc });
+const partsFor = (requirement: Requirement, bidder: Partial<ScoreInput> = {}): ScoreParts =>
   bidFor(requirement, bidder).parts;
 
 const busy = decline({ code: 'busy', running: 1, capacity: 1 });
@@ -48,19 +34,29 @@ const ranked = (answers: readonly (readonly [PeerId, BidAnswer])[], tieBreak = '
   rankBids(new Map(answers), tieBreak, new Set()).map(({ peer }) => peer);
 
 describe('the score', () => {
-  it('has weights that add up to 1', () => {
-    expect(ScoreWeights).toEqual({ specialty: 0.55, freeSlots: 0.25, warm: 0.1, success: 0.1 });
-    expect(scoreOf({ specialty: 1, freeSlots: 1, warm: 1, success: 1 })).toBe(1);
-    expect(scoreOf({ specialty: 1, freeSlots: 0, warm: 0, success: 0 })).toBe(0.55);
-    expect(scoreOf({ specialty: 0, freeSlots: 1, warm: 0, success: 0 })).toBe(0.25);
-    expect(scoreOf({ specialty: 0, freeSlots: 0, warm: 1, success: 0 })).toBe(0.1);
-    expect(scoreOf({ specialty: 0, freeSlots: 0, warm: 0, success: 1 })).toBe(0.1);
+  const worst: ScoreInput = { isUnfit: true, specialties: ['frontend'], freeSlots: 1, idleCores: 0, warm: false };
+  const best: ScoreInput = { isUnfit: false, specialties: ['backend'], freeSlots: 1_000, idleCores: 1_000, warm: true };
+  const criteria = ['isUnfit', 'specialties', 'freeSlots', 'idleCores', 'warm'] as const;
+  const smallestStep = { isUnfit: false, specialties: ['general'], freeSlots: 2, idleCores: 1, warm: true };
+
+  it.each(criteria)('lets the smallest lead in %s outweigh all later criteria', (criterion) => {
+    const later = Object.fromEntries(criteria.slice(criteria.indexOf(criterion) + 1).map((name) => [name, best[name]]));
+    const winner = bidFor(wants(['backend']), { ...worst, [criterion]: smallestStep[criterion] });
+    expect(winner.score).toBeGreaterThan(bidFor(wants(['backend']), { ...worst, ...later }).score);
   });
 
-  it('is the weighted sum of the parts in the bid', () => {
-    const bid = bidFor(wants(['backend']), { specialties: ['backend'], capacity: 4, running: 1, warm: true });
-    expect(bid.parts).toEqual({ specialty: 1, freeSlots: 0.75, warm: 1, success: 0.5 });
-    expect(bid.score).toBe(0.8875);
+  it('stays strictly between 0 and 1, which are kept for earlier work', () => {
+    expect(bidFor(wants(['backend']), worst).score).toBeGreaterThan(0);
+    expect(bidFor(wants(['backend']), best).score).toBeLessThan(1);
+  });
+
+  it('counts free slots, and not their share, up to eight', () => {
+    expect([1, 4, 8, 9].map((freeSlots) => partsFor(wants([]), { freeSlots }).freeSlots * 8)).toEqual([1, 4, 8, 8]);
+  });
+
+  it('counts idle cores in powers of two, so that a little load changes nothing', () => {
+    const levels = [0, 0.4, 1, 2, 6, 7.9, 8, 11, 16].map((idleCores) => partsFor(wants([]), { idleCores }).idleCores);
+    expect(levels).toEqual([0, 0, 1, 2, 4, 4, 4, 4, 5].map((level) => level / 8));
   });
 
   it('grows with the share of the required specialties that the peer offers', () => {
@@ -82,36 +78,20 @@ describe('the score', () => {
     expect(partsFor(wants([]), { specialties: ['backend'] }).specialty).toBe(0.5);
   });
 
-  it('starts at one half for past success, and then follows the results', () => {
-    expect(partsFor(wants([])).success).toBe(0.5);
-    expect(partsFor(wants([]), { attemptsSucceeded: 8, attemptsEnded: 8 }).success).toBe(0.9);
-    expect(partsFor(wants([]), { attemptsSucceeded: 0, attemptsEnded: 8 }).success).toBe(0.1);
-  });
-
-  it('is always between 0 and 1', () => {
-    const names = fc.subarray(['general', 'backend', 'frontend', 'testing'], { minLength: 0 });
-    const bidders = fc
-      .record({
-        capacity: fc.integer({ min: 1, max: 1_000 }),
-        done: fc.nat(1_000),
-        lost: fc.nat(1_000),
-        warm: fc.boolean(),
-      })
-      .chain(({ capacity, done, lost, warm }) =>
-        fc.record({
-          specialties: names,
-          capacity: fc.constant(capacity),
-          running: fc.integer({ min: 0, max: capacity }),
-          warm: fc.constant(warm),
-          attemptsSucceeded: fc.constant(done),
-          attemptsEnded: fc.constant(done + lost),
-        }),
-      );
+  it('is always a bid that every version accepts', () => {
+    const specialties = fc.subarray(['general', 'backend', 'frontend', 'testing']);
+    const pcs = fc.record({
+      isUnfit: fc.boolean(),
+      specialties,
+      freeSlots: fc.integer({ min: 1, max: 1_000 }),
+      idleCores: fc.double({ min: 0, max: 1_000, noNaN: true }),
+      warm: fc.boolean(),
+    });
     fc.assert(
-      fc.property(names, fc.boolean(), bidders, (specialties, explicit, bidder) => {
-        const answer = computeBid({ specialties, explicit }, bidder);
-        expect(bidAnswerSchema.safeParse(answer).success).toBe(true);
-        expect(answer).toEqual(computeBid({ specialties, explicit }, bidder));
+      fc.property(specialties, pcs, (required, pc) => {
+        const bid = createBid(required, pc);
+        expect(bidAnswerSchema.safeParse(bid).success).toBe(true);
+        expect(Object.keys(bid.parts)).toEqual(expect.arrayContaining(['specialty', 'freeSlots', 'warm', 'success']));
       }),
     );
   });
@@ -119,26 +99,31 @@ describe('the score', () => {
 
 describe('a requirement', () => {
   it('is a condition if a person set it, and a decline lists all missing specialties', () => {
-    const answer = computeBid(wants(['backend', 'testing', 'devops'], true), bidderOf({ specialties: ['backend'] }));
+    const answer = findDecline(
+      wants(['backend', 'testing', 'devops'], true),
+      bidderOf({ specialties: ['backend'] }),
+      null,
+    );
     expect(answer).toEqual(decline({ code: 'requires', missing: ['testing', 'devops'] }));
-    expect(bidFor(wants(['backend'], true), { specialties: ['backend', 'testing'] }).score).toBeGreaterThan(0.55);
+    expect(findDecline(wants(['backend'], true), bidderOf({ specialties: ['backend', 'testing'] }), null)).toBeNull();
   });
 
   it('only affects the score if it was inferred: a lone backend peer takes a testing task', () => {
+    expect(findDecline(wants(['testing']), bidderOf({ specialties: ['backend'] }), null)).toBeNull();
     const answer = bidFor(wants(['testing']), { specialties: ['backend'] });
     expect(answer.parts.specialty).toBe(0);
     expect(ranked([[ada, answer]])).toEqual([ada]);
   });
 
   it('is reported before the load: a peer that can never take the task does not say that it is busy', () => {
-    const answer = computeBid(wants(['testing'], true), bidderOf({ running: 1 }));
+    const answer = findDecline(wants(['testing'], true), bidderOf({ running: 1 }), null);
     expect(answer).toMatchObject({ type: 'decline', why: { code: 'requires' } });
   });
 
   it('is reported before an obstacle that a person could remove, which would not help this task', () => {
     const rejected = decline({ code: 'login-rejected', login: 'api-key', said: '401' });
-    expect(computeBid(wants(['testing'], true), bidderOf(), rejected)).toMatchObject({ why: { code: 'requires' } });
-    expect(computeBid(wants(['general'], true), bidderOf(), rejected)).toEqual(rejected);
+    expect(findDecline(wants(['testing'], true), bidderOf(), rejected)).toMatchObject({ why: { code: 'requires' } });
+    expect(findDecline(wants(['general'], true), bidderOf(), rejected)).toEqual(rejected);
   });
 });
 
@@ -147,13 +132,13 @@ describe('a full peer', () => {
     [1, 1],
     [3, 2],
   ])('that runs %i attempts with a capacity of %i declines as busy', (running, capacity) => {
-    expect(computeBid(wants([]), bidderOf({ running, capacity }))).toEqual(
+    expect(findDecline(wants([]), bidderOf({ running, capacity }), null)).toEqual(
       decline({ code: 'busy', running, capacity }),
     );
   });
 
   it('that has a capacity of 0 gives this as the reason, and not that it is busy', () => {
-    expect(computeBid(wants([]), bidderOf({ capacity: 0 }))).toEqual(decline({ code: 'no-capacity' }));
+    expect(findDecline(wants([]), bidderOf({ capacity: 0 }), null)).toEqual(decline({ code: 'no-capacity' }));
   });
 });
 

@@ -38,7 +38,8 @@ export function largest(schema: z.core.$ZodType): unknown {
     case 'tuple':
       return def.items.map(largest);
     case 'union':
-      return larger(def.options.map(largest));
+      // A refinement limits the cause `work-moved` to the size of a value that only newer programs know.
+      return larger(def.options.map(largest).filter(isValid));
     case 'nullable':
     case 'optional':
     case 'default':

@@ -211,6 +211,8 @@ export const messages: { readonly [Type in Message['type']]: MessageOf<Type> } =
   'cancel-answer': { type: 'cancel-answer', task, request: 'r', result: 'cancelled' },
   take: { type: 'take', task, attempt, by: 'laptop' },
   note: { type: 'note', task, request: 'r', note },
+  prioritize: { type: 'prioritize', task, request: 'r', priority: 'high' },
+  prioritized: { type: 'prioritized', task, request: 'r' },
   'note-answer': { type: 'note-answer', task, request: 'r', result: 'noted' },
   members: {
     type: 'members',

@@ -22,8 +22,11 @@ export const OtherVersions = [
 ] as const;
 export type OtherVersion = (typeof OtherVersions)[number];
 
-/** What a PC lacks: a library that the tests need, or a program that only a second job of CI needs. */
-export type Lack = 'tests' | 'job';
+/**
+ * What a PC cannot run. `tests`: it lacks a library that the tests need. `job`: it lacks a program that only a second job
+ * of CI needs. `some tests`: two tests skip themselves there, so nothing fails.
+ */
+export type Lack = 'tests' | 'job' | 'some tests';
 
 /** The hardware and settings of one PC. */
 export interface Pc {
@@ -33,6 +36,7 @@ export interface Pc {
   /** At speed 2, a PC has twice the idle cores, and its attempts take half the time. */
   readonly speed: number;
   readonly lacks?: Lack;
+  readonly hasSandbox?: boolean;
 }
 
 export interface RunOptions {
@@ -60,7 +64,7 @@ export interface RunOptions {
   readonly onProgress?: (done: number, tasksEnded: number) => void;
 }
 
-/** `invariant` is one of I1 to I26. */
+/** `invariant` is one of I1 to I29. */
 export interface Violation {
   readonly invariant: string;
   readonly atMs: number;
@@ -166,5 +170,8 @@ export const NamedEvents = [
   'end-learned-from-tombstone',
   'next-round-after-pruning',
   'too-many-open',
+  'work-moved',
+  'bug-found-after-move',
+  'priority-changed',
 ] as const;
 export type NamedEvent = (typeof NamedEvents)[number];

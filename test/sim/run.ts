@@ -2,6 +2,7 @@ import { maxAdvertsPerSecond } from '../../src/peer/core/mesh/membership.ts';
 import type { Phase } from '../../src/protocol/state.ts';
 import { defaultTiming } from '../../src/protocol/timing.ts';
 import type { TaskId } from '../../src/protocol/values/ids.ts';
+import { type CheckTraits, flawless, VirtualChecks } from './forge/checks.ts';
 import { FollowUps } from './forge/follow-ups.ts';
 import { VirtualForge } from './forge/forge.ts';
 import { Maintainers } from './forge/maintainers.ts';
@@ -20,12 +21,14 @@ import { Faults } from './scenario/faults.ts';
 import { Holiday } from './scenario/holiday.ts';
 import { runMembership } from './scenario/membership-run.ts';
 import { drawPcs, specialtiesOf } from './scenario/pcs.ts';
-import { People } from './scenario/people.ts';
+import { People, submitMs } from './scenario/people.ts';
 import { type Traits, traitsOf } from './scenario/profile.ts';
 import { Replacement } from './scenario/replacement.ts';
 import { peerIdOf, World } from './world.ts';
 
 const taskCounts = [3, 6, 10, 15] as const;
+/** Only where the seed chooses the mesh, so that other runs can be compared. */
+const flawed: CheckTraits = { brokenRepositories: 0.15, bugs: 0.25 };
 const usualIdleCores = 4;
 const stretchMs = 1_000;
 const progressEveryMs = 10_000;
@@ -49,6 +52,8 @@ const ended: readonly Phase['name'][] = ['done', 'failed', 'cancelled'];
 
 /** The released version cannot store what people say while an agent works. */
 const lostOnReleased = ['I17'];
+/** Older versions bid in another order, and publish moved work untested. */
+const lostBesideAny = ['I19', 'I27'];
 
 interface Unended {
   readonly task: TaskId;
@@ -87,17 +92,17 @@ class Run {
     this.#traits = { ...traits, agents: { ...traits.agents, workMs: options.workMs ?? traits.agents.workMs } };
     const losesDisk = options.pcs === undefined && this.#random.fork('disks').chance(traits.faults?.lostDisks ?? 0);
     this.#pcs = options.pcs ?? drawPcs(options, this.#random.fork('pcs'), losesDisk ? 1 : 0);
-    this.#observers = new Observers(
-      peerIdOf,
-      this.#traits.faults === null,
-      options.beside === 'released' ? lostOnReleased : [],
-    );
+    this.#observers = new Observers(peerIdOf, this.#traits.faults === null, [
+      ...(options.beside === 'released' ? lostOnReleased : []),
+      ...(options.beside ? lostBesideAny : []),
+    ]);
     const { agents, wire, maintainers, conditions, faults, money, people } = this.#traits;
     this.#hasHoliday = this.#random.fork('holidays').chance(people.holidays);
     const queue = new EventQueue();
     const forge = new VirtualForge(() => queue.nowMs, this.#observers);
     const random = (purpose: string): Random => this.#random.fork(purpose);
-    this.#workers = new Workers(forge, new Wire(queue, random('wire'), wire), random('agents'), agents, this.#pcs);
+    const checks = new VirtualChecks(this.#pcs, random('checks'), options.peers === 0 ? flawed : flawless);
+    this.#workers = new Workers(forge, new Wire(queue, random('wire'), wire), random('agents'), agents, checks);
     this.#maintainers = new Maintainers(queue, random('maintainers'), forge, maintainers);
     this.#observers.add(this.#survivors);
     this.#observers.add(this.#maintainers);
@@ -136,7 +141,9 @@ class Run {
     this.#watchers?.begin(durationMs);
     if (this.#faults !== null) this.#replacement?.begin(durationMs, this.#faults);
     this.#updateSome();
-    this.#liveUntil(durationMs);
+    this.#liveUntil(
+      this.#options.isBacklog ? Math.max(durationMs, metMs + this.#options.tasks * submitMs + stretchMs) : durationMs,
+    );
     this.#makePeace();
     if (this.#watchers !== null) this.#agreeOn(this.#watchers);
     this.#untilAllEnded();
@@ -182,11 +189,12 @@ class Run {
     // The released version has no limit, and watchers could not submit every issue in time.
     const isWatched = this.#random.fork('watches').chance(people.watches);
     const isCrowded = !beside && !isWatched && this.#random.fork('crowds').chance(people.crowds);
-    return this.#pcs.map(({ name, specialties, capacity, speed }, index) => ({
+    return this.#pcs.map(({ name, specialties, capacity, speed, hasSandbox }, index) => ({
       later: losesDisk && index === this.#pcs.length - 1,
       name,
       specialties,
       capacity,
+      ...(hasSandbox && { sandbox: 'bubblewrap' }),
       idleCores: speed * usualIdleCores,
       // The two extremes meet often, because the margins exist for that case.
       rate: random.chance(0.5) ? random.pick(rates) : random.between(...rates),
@@ -221,6 +229,7 @@ class Run {
       mix: pcs !== undefined ? 'even' : specialties !== undefined ? 'some required' : 'random',
       ...(isBacklog === true && { backlogAtMs: metMs }),
       traits: this.#traits.people,
+      priorityChanges: this.#options.peers === 0 ? 0.2 : 0,
     });
     this.#observers.add(people);
     people.begin();

@@ -11,6 +11,7 @@ import { registerMutants } from './mistakes/register.ts';
 import { savedWorkMutants } from './mistakes/saved-work.ts';
 import { versionMutants } from './mistakes/versions.ts';
 import { watchMutants } from './mistakes/watches.ts';
+import { workMoveMutants } from './mistakes/work-moves.ts';
 import type { Mutant } from './mutant.ts';
 
 export const mutants: readonly Mutant[] = [
@@ -21,6 +22,7 @@ export const mutants: readonly Mutant[] = [
   ...savedWorkMutants,
   ...noteMutants,
   ...placementMutants,
+  ...workMoveMutants,
   ...moneyMutants,
   ...pruningMutants,
   ...watchMutants,

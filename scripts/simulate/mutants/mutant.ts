@@ -30,6 +30,9 @@ export const Invariants = [
   'I24',
   'I25',
   'I26',
+  'I27',
+  'I28',
+  'I29',
 ] as const;
 export type Invariant = (typeof Invariants)[number];
 

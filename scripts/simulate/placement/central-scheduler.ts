@@ -98,7 +98,7 @@ function leastOf<T>(items: readonly T[], keyOf: (item: T) => readonly number[]):
     : items.reduce((least, item) => (isLess(keyOf(item), keyOf(least)) ? item : least));
 }
 
-const isFit = ({ lacks }: Pc): boolean => lacks === undefined;
+const isFit = ({ lacks }: Pc): boolean => lacks !== 'tests' && lacks !== 'job';
 const needsOnlyTests = ({ bookings }: Waiting): boolean => bookings.length > 0;
 const mayTake = (pc: Pc, task: PlannedTask): boolean => !task.isSpecialtyRequired || isSpecialist(pc, task);
 

@@ -1,6 +1,5 @@
 import { randomUUID } from 'node:crypto';
 import { join } from 'node:path';
-import { awaitAll } from '../../base/await-all.ts';
 import type { Forge } from '../../forge/forge.ts';
 import { toAgentMessageOrThrow } from '../../forge/git/refusal.ts';
 import type { OtherRepository } from '../../git/other-repositories.ts';
@@ -14,6 +13,7 @@ import {
   type PublishStep,
   type StopReason,
 } from '../../protocol/agent.ts';
+import type { Checkpoint } from '../../protocol/checkpoint.ts';
 import { eventIdOf } from '../../protocol/record.ts';
 import { planQuestion } from '../../protocol/task/plan.ts';
 import { existingBranchOf, isPlanning } from '../../protocol/task/source.ts';
@@ -40,13 +40,12 @@ import { Grants } from '../publish/grants.ts';
 import { NewBranchPublisher } from '../publish/new-branch.ts';
 import { preflight } from '../publish/preflight.ts';
 import type { PublishedWork, Publisher, PublisherDeps } from '../publish/publisher.ts';
-import { saveStrandedWork } from '../publish/stranded-work.ts';
+import { loadStrandedWork } from '../publish/stranded-work.ts';
 import { runRecheck } from '../recheck/recheck.ts';
 import { chooseSpecialist } from '../specialists/catalogue.ts';
 import { hasFailedBefore } from '../specialists/model.ts';
 import type { Specialist } from '../specialists/specialist.ts';
 import { AttemptTests } from '../testing/attempt-tests.ts';
-import { saveVerdict } from '../testing/saved-verdict.ts';
 import { createBasePolicy, type ViewContext } from '../testing/views.ts';
 import { budgetExhaustedReason } from './agent-runs.ts';
 import { downloadAttachments } from './attachments.ts';
@@ -58,11 +57,22 @@ import { Notes } from './notes.ts';
 import { type OpenedWorkspace, openWorkspace } from './open-workspace.ts';
 import { preparePromptContext } from './prompt-context.ts';
 import { AttemptReporter } from './reporting/attempt-reporter.ts';
-import type { WorkOutcome } from './work-loop/outcome.ts';
+import type { Repair, WorkOutcome } from './work-loop/outcome.ts';
 import { WorkLoop } from './work-loop/work-loop.ts';
 
 /** If an agent fails within this time, its installation on this PC is probably broken. */
 const immediateFailureMs = 10_000;
+
+interface OpenAttempt extends AttemptResources {
+  readonly workspace: Workspace;
+  readonly checkpointer: Checkpointer;
+}
+
+/** Why an agent runs on work that was already finished. */
+interface AgentPurpose {
+  readonly forgeRejections?: readonly string[];
+  readonly repair?: Repair;
+}
 
 /** Runs one attempt, from its start to its final report. The `Job` describes the attempt to run. */
 export class JobRun {
@@ -82,8 +92,7 @@ export class JobRun {
   #workspace: Workspace | null = null;
   #tests: AttemptTests | null = null;
   #workLoop: WorkLoop | null = null;
-  /** True once the finished work is in a checkpoint, so that no later attempt has to rerun the agent. */
-  #isFinishedWorkSaved = false;
+  #checkpointer: Checkpointer | null = null;
   /** The attempt's folder, if it was left on disk because its work is neither published nor checkpointed. */
   #unsavedWorkFolder: string | null = null;
 
@@ -116,7 +125,8 @@ export class JobRun {
         ? stoppedResult(this.#costUsd)
         : this.#withUnsavedWorkFolder(result);
     const isRechecked = finalResult.type === 'done' && isRecheck(this.#job.task.body);
-    this.#reporter.close(`ended: ${isRechecked ? 'checked' : describeAttemptResult(finalResult)}`);
+    const end = this.#stopReason === 'moved' ? 'another PC tests the work' : describeAttemptResult(finalResult);
+    this.#reporter.close(`ended: ${isRechecked ? 'checked' : end}`);
     return finalResult;
   }
 
@@ -159,7 +169,7 @@ export class JobRun {
     if ('noAccess' in forge) return refusedResult(forge.noAccess);
     await this.#applyGrant(forge);
     if (!isRecheck(task.body)) return this.#runTask(forge);
-    const result = await runRecheck(this.#viewContext, this.#job, forge);
+    const result = await runRecheck(this.#viewContext, this.#job, forge, this.#sendReport);
     await this.#confirmGrant(forge);
     return result;
   }
@@ -213,20 +223,41 @@ export class JobRun {
     this.#workspace = workspace;
     let result: AttemptResult | null = null;
     const session = { sessionDir: workspace.sessionDir, task: this.#job.task };
-    const delivery = this.#createDelivery(workspace, resources);
+    const checkpointer = this.#createCheckpointer(workspace, resources.executor);
+    this.#checkpointer = checkpointer;
+    const attempt = { ...resources, workspace, checkpointer };
     try {
       const pushed = earlierPush ?? publishedWork;
-      if (pushed !== null) result = await delivery.adoptCommit(pushed);
+      if (pushed !== null) result = await this.#createDelivery(attempt).adoptCommit(pushed);
       else if (resumedCheckpoint?.finished && !hasUnacknowledgedNotes(this.#job))
-        result = await delivery
-          .publishSavedWork(resumedCheckpoint)
-          .catch((error: unknown) => this.#runAgent(workspace, resources, [toAgentMessageOrThrow(error)]));
-      else result = await this.#runAgent(workspace, resources);
+        result = await this.#publishSavedWork(attempt, resumedCheckpoint);
+      else result = (await this.#publishIfVerified(attempt)) ?? (await this.#runAgent(attempt));
       if (await wasConversationLost(session)) this.#reporter.usage.reportDetails({ lostSession: true });
       return result;
     } finally {
       await this.#closeWorkspace(workspace, result);
     }
+  }
+
+  #publishSavedWork(attempt: OpenAttempt, checkpoint: Checkpoint): Promise<AttemptResult> {
+    const startRepair = (repair: Repair): Promise<AttemptResult> | null => {
+      const canPay = budgetExhaustedReason(this.#job, attempt.executor) === null;
+      return canPay && repair.fixCount < this.#deps.verify.maxFixes ? this.#runAgent(attempt, { repair }) : null;
+    };
+    return this.#createDelivery(attempt)
+      .publishSavedWork(checkpoint, startRepair)
+      .catch((error: unknown) => {
+        if (this.#workLoop !== null) throw error;
+        return this.#runAgent(attempt, { forgeRejections: [toAgentMessageOrThrow(error)] });
+      });
+  }
+
+  async #publishIfVerified(attempt: OpenAttempt): Promise<AttemptResult | null> {
+    const { task, saved, notes = [] } = this.#job;
+    const { source, answers } = task.body;
+    const continued = source.type === 'pull' ? undefined : source.continues;
+    if (!continued?.testsFirst || saved !== null || answers !== undefined || notes.length > 0) return null;
+    return this.#createDelivery(attempt).publishIfVerified(continued.branch);
   }
 
   async #closeWorkspace(workspace: Workspace, result: AttemptResult | null): Promise<void> {
@@ -260,7 +291,7 @@ export class JobRun {
     isCold: boolean,
   ): Promise<OpenedWorkspace> {
     const { identity } = preflightResult;
-    const runsAgent = !this.#job.saved?.checkpoint.finished;
+    const runsAgent = !this.#job.saved?.checkpoint.finished || this.#job.retest !== undefined;
     const openedWorkspace = await openWorkspace({
       ...this.#deps,
       job: this.#job,
@@ -279,21 +310,18 @@ export class JobRun {
     return openedWorkspace;
   }
 
-  async #runAgent(
-    workspace: Workspace,
-    resources: AttemptResources,
-    forgeRejections: readonly string[] = [],
-  ): Promise<AttemptResult> {
-    const { executor, publisher, sandbox } = resources;
+  async #runAgent(attempt: OpenAttempt, { forgeRejections = [], repair }: AgentPurpose = {}): Promise<AttemptResult> {
+    const { executor, publisher, sandbox, workspace, checkpointer } = attempt;
+    // The work has turned out to need an agent, and another PC may have one.
+    if (this.#job.isUnfunded) return refusedResult({ code: 'other' });
     const budgetProblem = budgetExhaustedReason(this.#job, executor);
     if (budgetProblem !== null) return failedResult(budgetProblem, null, true);
     await markIfSessionIsMissing(this.#job, workspace.sessionDir);
-    const checkpointer = this.#createCheckpointer(workspace, executor);
-    const workLoop = await this.#prepareWorkLoop(workspace, resources, checkpointer, forgeRejections);
+    const workLoop = await this.#prepareWorkLoop(attempt, forgeRejections);
     this.#workLoop = workLoop;
     const startedAt = performance.now();
     const outcome = await workLoop
-      .run()
+      .run(repair ?? null)
       .finally(() => sandbox.close())
       .catch(async (error: unknown) => {
         await checkpointer.save();
@@ -305,9 +333,12 @@ export class JobRun {
       );
     if (this.#needsCheckpoint(outcome, publisher) && !workLoop.hasFilledDisk) await checkpointer.save();
     this.#signal.throwIfAborted();
+    // The next attempt publishes the saved work with its failing verdict.
+    if (repair && outcome.type !== 'finished' && outcome.type !== 'quota')
+      return failedResult('the agent has not repaired what the checks found', this.#costUsd);
     // A question, a plan or a reply is published too. `Delivery` confirms the grant for finished work.
-    if (outcome.type !== 'finished') await this.#confirmGrant(resources.forge);
-    const delivery = this.#createDelivery(workspace, resources);
+    if (outcome.type !== 'finished') await this.#confirmGrant(attempt.forge);
+    const delivery = this.#createDelivery(attempt);
     if (outcome.type === 'unchanged') return delivery.endWithoutChanges(outcome.summary);
     if (
       outcome.type === 'failed' &&
@@ -318,25 +349,15 @@ export class JobRun {
     }
     if (outcome.type !== 'finished') return toUnfinishedResult(outcome, this.#costUsd);
     if (await isFutileMerge(this.#job.task, workspace, outcome)) return delivery.endWithoutChanges(outcome.summary);
-    const commit = await delivery.addResultTrailers(outcome);
-    await saveVerdict({ ...this.#viewContext, workspace }, commit, outcome.verdict);
-    await saveStrandedWork(workspace.outputDir, outcome.strandedWork);
-    const [fetchResult] = await awaitAll([
-      workLoop.earlyFetch ?? workspace.refreshMirror(this.#signal),
-      checkpointer.save(commit, true),
-    ]);
-    this.#isFinishedWorkSaved = checkpointer.hasFinalCheckpoint;
-    return delivery.publish({ ...outcome, commit, fetchResult, review: workLoop.review });
+    // A stash of the earlier PC is still not included.
+    const strandedWork = [...(repair ? await loadStrandedWork(workspace.outputDir) : []), ...outcome.strandedWork];
+    const { fixCount, review, earlyFetch } = workLoop;
+    return delivery.publishNewWork({ ...outcome, strandedWork, fixCount, review }, earlyFetch);
   }
 
   /** Installs the clone's dependencies, and gathers everything that the agent needs. */
-  async #prepareWorkLoop(
-    workspace: Workspace,
-    resources: AttemptResources,
-    checkpointer: Checkpointer,
-    forgeRejections: readonly string[],
-  ): Promise<WorkLoop> {
-    const { executor, forge, sandbox } = resources;
+  async #prepareWorkLoop(attempt: OpenAttempt, forgeRejections: readonly string[]): Promise<WorkLoop> {
+    const { executor, forge, sandbox, workspace, checkpointer } = attempt;
     const deps = { ...this.#viewContext, workspace, sandbox };
     const tests = await AttemptTests.open(deps);
     this.#tests = tests;
@@ -346,10 +367,9 @@ export class JobRun {
     await tests.setUp();
     if (tests.commandLines.length > 0) workspace.prepareView();
     const promptContext = await preparePromptContext({
-      ...resources,
+      ...attempt,
       job: this.#job,
       mayHaveParts: this.#deps.mayHaveParts(this.#job.task.body),
-      workspace,
       tests,
       forgeRejections,
       signal: this.#signal,
@@ -364,7 +384,7 @@ export class JobRun {
       notes: this.notes,
       tests,
       sandbox: tests.agentSandbox,
-      isNewWork: resources.publisher.isNewWork,
+      isNewWork: attempt.publisher.isNewWork,
       promptContext,
     });
   }
@@ -423,11 +443,10 @@ export class JobRun {
     });
   }
 
-  #createDelivery(workspace: Workspace, resources: AttemptResources): Delivery {
+  #createDelivery(attempt: OpenAttempt): Delivery {
     return new Delivery(
-      { ...this.#viewContext, workspace, sandbox: resources.sandbox },
-      resources,
-      () => this.#costUsd,
+      { ...this.#viewContext, workspace: attempt.workspace, sandbox: attempt.sandbox },
+      { ...attempt, job: this.#job, report: this.#sendReport, getCostUsd: () => this.#costUsd },
     );
   }
 
@@ -460,7 +479,7 @@ export class JobRun {
     const result = errorToAttemptResult(
       error,
       this.#costUsd,
-      this.#isFinishedWorkSaved || this.#workLoop?.hasAgentStarted !== true,
+      this.#checkpointer?.hasFinalCheckpoint === true || this.#workLoop?.hasAgentStarted !== true,
     );
     if (result.type !== 'refused') return result;
     // The refusal contains only a short cause, so log the full error.

@@ -8,8 +8,10 @@ import type { Workspace } from '../../git/workspace/workspace.ts';
 import type { BasePolicy, OpenWorkspaceRequest } from '../../git/workspace/workspaces.ts';
 import { isHandover, type Job } from '../../protocol/agent.ts';
 import type { Checkpoint, SavedWork } from '../../protocol/checkpoint.ts';
+import { createWorkMoved } from '../../protocol/task/findings.ts';
 import { handoverOf } from '../../protocol/task/source.ts';
 import { shortTaskId, type TaskId } from '../../protocol/values/ids.ts';
+import { HostFaultError } from '../../sandbox/host-fault-error.ts';
 import { refusalCauseOf } from '../attempt-result.ts';
 import type { Executor } from '../executors/executor.ts';
 import type { PreflightResult } from '../publish/preflight.ts';
@@ -103,7 +105,7 @@ const findTaskWithUnsavedWork = ({ task, saved }: Job): TaskId | null =>
 
 /** Runs `restore`. If the earlier work is unusable, reports `fallbackText` as progress and returns null. */
 async function tryRestore<T>(
-  { reportProgress, signal }: OpenWorkspaceDeps,
+  { job, reportProgress, signal }: OpenWorkspaceDeps,
   fallbackText: string,
   restore: () => Promise<T>,
 ) {
@@ -113,6 +115,8 @@ async function tryRestore<T>(
     signal.throwIfAborted();
     // Rethrow network and disk errors: starting afresh would pay for the same work twice.
     if (refusalCauseOf(error) !== null) throw error;
+    // The PC that has moved the work here still has it.
+    if (job.retest?.mayPassOn) throw new HostFaultError(createWorkMoved({ base: '' }, []), messageOf(error));
     reportProgress(`${fallbackText}: ${messageOf(error)}`);
     return null;
   }

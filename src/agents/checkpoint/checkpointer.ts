@@ -74,15 +74,15 @@ export class Checkpointer {
 
   /**
    * Creates a checkpoint of `commit`, or of the current work. `isFinal` marks the last checkpoint, after which only
-   * publishing is left.
+   * publishing is left. Only other finished work replaces that checkpoint, so a repair that fails loses nothing.
    */
   async save(commit: CommitId | null = null, isFinal = false): Promise<void> {
     await this.#saveInFlight;
-    if (!this.hasFinalCheckpoint) await this.#startSave(commit, isFinal);
+    if (isFinal || !this.hasFinalCheckpoint) await this.#startSave(commit, isFinal);
   }
 
   #saveInBackground(): void {
-    if (this.#saveInFlight === null && this.#timers.length > 0)
+    if (this.#saveInFlight === null && this.#timers.length > 0 && !this.hasFinalCheckpoint)
       spawnJob('saving progress', () => this.#startSave(null, false));
   }
 

@@ -4,6 +4,7 @@ import { buildExplanation, buildReplies, isSummaryUnused, matchReplies } from '.
 import { WorkspaceError } from '../../git/errors.ts';
 import { isAncestor } from '../../git/git-queries.ts';
 import type { Mirror } from '../../git/mirror.ts';
+import { listUnjudged } from '../../project/judge/retest.ts';
 import { createVerdict, holdCauseOfVerdict, toVerifiedFlag } from '../../project/judge/verdict.ts';
 import type { ExistingBranch } from '../../protocol/task/source.ts';
 import type { CommitId } from '../../protocol/values/ids.ts';
@@ -62,7 +63,7 @@ export class ExistingBranchPublisher implements Publisher {
   }
 
   adoptCommit({ commit, checks }: PublishedWork, findings: Findings): Promise<PublishOutcome> {
-    return this.#reply(commit, { summary: null, ...findings }, checks !== null);
+    return this.#reply(commit, findings, checks !== null);
   }
 
   /**
@@ -75,6 +76,7 @@ export class ExistingBranchPublisher implements Publisher {
     const { publishDir: gitDir, tipAtStart: start } = workspace;
     const reason = findHoldReason(await description);
     const cause = holdCauseOfVerdict((await description).verdict);
+    const mayMove = listUnjudged((await description).verdict).length > 0;
     let tipCommit = commit;
     let tipChecks: PublishedWork['checks'] = null;
     const push = async (): Promise<PublishOutcome | null> => {
@@ -90,6 +92,8 @@ export class ExistingBranchPublisher implements Publisher {
         if (!(await isAncestor(start, commit, { gitDir, signal })))
           throw new Error(`bug: the work lacks \`${branch}\``);
         await this.#requireOpenPull();
+        // The answer to the first request may be that another PC tests the work. The pull request must then be untouched.
+        if (pull !== null && mayMove) await acquireGrant(this.#deps, 'push', commit, start);
         if (pull !== null) await forge.dequeue?.(pull.number);
         // A person's auto-merge may take the commit as soon as it is pushed.
         if (pull !== null && reason !== null)

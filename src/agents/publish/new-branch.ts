@@ -91,7 +91,7 @@ export class NewBranchPublisher implements Publisher {
 
   adoptCommit({ branch, commit, checks }: PublishedWork, findings: Findings): Promise<PublishOutcome> {
     this.#branch = branch;
-    return this.#openPullRequest(commit, { summary: null, ...findings, review: checks?.review ?? null });
+    return this.#openPullRequest(commit, { ...findings, review: checks?.review ?? null });
   }
 
   /** If the connection fails or the branch has moved, reads the branch again and retries with a new grant. */

@@ -1,34 +1,48 @@
 /** Runs the checks on the merge of a pull request with its base branch. No agent starts, and nothing is published. */
+
 import { clipMiddle } from '../../base/lines.ts';
 import { withRetries } from '../../base/retry.ts';
 import type { Forge } from '../../forge/forge.ts';
 import { initPublishRepository } from '../../git/commit/import.ts';
 import { WorkspaceError } from '../../git/errors.ts';
 import type { Workspace } from '../../git/workspace/workspace.ts';
+import { isWeakerThan, toRecheckReport } from '../../project/judge/retest.ts';
 import { toVerifiedFlag, type Verdict } from '../../project/judge/verdict.ts';
-import type { Job } from '../../protocol/agent.ts';
+import type { AgentReport, Job } from '../../protocol/agent.ts';
 import type { Task } from '../../protocol/record.ts';
 import { resultBranchOf } from '../../protocol/task/branch-names.ts';
+import { createWorkMoved } from '../../protocol/task/findings.ts';
 import { existingBranchOf } from '../../protocol/task/source.ts';
 import type { CommitId } from '../../protocol/values/ids.ts';
 import { Limits } from '../../protocol/values/limits.ts';
 import { recheckedHeadOf } from '../../protocol/values/task-key.ts';
 import type { JobDeps } from '../attempt/job-deps.ts';
-import type { AttemptResult } from '../attempt-result.ts';
+import { type AttemptResult, refusedResult } from '../attempt-result.ts';
 import { checkMerge } from '../testing/check-merge.ts';
 import { describeVerdict, formatVerdictSection } from '../testing/verdict-text.ts';
 import { createBasePolicy, type ViewContext } from '../testing/views.ts';
 import { withVerdict } from '../testing/with-verdict.ts';
 
-export async function runRecheck(context: JobDeps & ViewContext, job: Job, forge: Forge): Promise<AttemptResult> {
+export async function runRecheck(
+  context: JobDeps & ViewContext,
+  job: Job,
+  forge: Forge,
+  report: (report: AgentReport) => void,
+): Promise<AttemptResult> {
   context.reportProgress('fetching the repository');
   const workspace = await withRetries(() => openWorkspace(context, job, forge), context.backoffMs, context.signal);
   const sandbox = context.openSandbox();
   try {
     const { tipAtStart: head, mirror, publishDir } = workspace;
     await initPublishRepository({ base: head, mirrorDir: mirror.dir, publishDir });
-    const verdict = await checkMerge({ ...context, workspace, sandbox }, head, job.mustTest);
-    return verdict.base ? toRecheckResult(job.task, head, verdict) : toConflictResult(job.task, head, verdict);
+    const { verdict } = await checkMerge({ ...context, workspace, sandbox }, head, job.mustTest);
+    if (verdict.base === undefined) return toConflictResult(job.task, head, verdict);
+    const testReport = toRecheckReport(verdict);
+    // The PC that has moved the recheck can prove more, so the recheck goes on to a third PC, or back to that PC.
+    if (job.retest?.coverage && isWeakerThan(verdict, job.retest.coverage))
+      return refusedResult(createWorkMoved({ base: testReport.base }, testReport.unjudged));
+    if (verdict.checks.length > 0) report({ type: 'tested', report: testReport });
+    return toRecheckResult(job.task, head, verdict);
   } finally {
     await sandbox.close();
     // If the folder cannot be removed now, the peer removes it at its next start.

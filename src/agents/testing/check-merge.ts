@@ -1,3 +1,5 @@
+import type { Base } from '../../git/mirror.ts';
+import type { TrialMerge } from '../../git/workspace/trial-merge.ts';
 import type { Verdict } from '../../project/judge/verdict.ts';
 import { createTestDeadline } from '../../project/run/shell/shell.ts';
 import type { CommitId } from '../../protocol/values/ids.ts';
@@ -6,12 +8,18 @@ import { createConflictVerdict } from './base-branch.ts';
 import { listLogLines } from './verdict-text.ts';
 import type { TestContext } from './verifier.ts';
 
-/** Checks a commit without an agent, merged with the newest tip of its base branch. A conflict has no `base`. */
-export async function checkMerge(context: TestContext, commit: CommitId, mustTest = false): Promise<Verdict> {
+export interface CheckedMerge {
+  readonly base: Base;
+  readonly merge: TrialMerge;
+  readonly verdict: Verdict;
+}
+
+/** Checks a commit without an agent, merged with the newest tip of its base branch. A conflict's verdict has no `base`. */
+export async function checkMerge(context: TestContext, commit: CommitId, mustTest = false): Promise<CheckedMerge> {
   const { task, workspace, signal, reportProgress } = context;
   const base = await workspace.target.advanceBaseline({ isCurrent: true }, signal);
   const merge = await workspace.target.mergeWithBaseline(commit, signal);
-  if (merge.type === 'conflict') return createConflictVerdict(base, merge);
+  if (merge.type === 'conflict') return { base, merge, verdict: createConflictVerdict(base, merge) };
   reportProgress(`checking the merge with ${base.branch} at ${base.commit.slice(0, 10)}`);
   const tests = await AttemptTests.open(context);
   try {
@@ -20,7 +28,7 @@ export async function checkMerge(context: TestContext, commit: CommitId, mustTes
     const verdict = { ...(await tests.verify(await tests.readChange(merge.commit, signal), deadline)), base };
     signal.throwIfAborted();
     for (const line of listLogLines(verdict, task.body.repository)) reportProgress(line);
-    return verdict;
+    return { base, merge, verdict };
   } finally {
     await tests.close();
   }

@@ -30,14 +30,17 @@ async function macOf({ workspace, signal, meshSecret }: Deps, commit: CommitId, 
     .digest('hex');
 }
 
-/** Call it before the last checkpoint. Without the record, the checks only run again. */
-export async function saveVerdict(deps: Deps, commit: CommitId, verdict: Verdict): Promise<void> {
-  if (verdict.checks.length === 0) return;
+/** Call it before the last checkpoint. Returns whether it is saved. Without the record, the checks only run again. */
+export async function saveVerdict(deps: Deps, commit: CommitId, verdict: Verdict): Promise<boolean> {
+  if (verdict.checks.length === 0) return false;
   const json = JSON.stringify(secrets.redactDeep(verdict));
   const text = `${await macOf(deps, commit, json)}\n${json}`;
-  await rm(fileOf(deps), { force: true, recursive: true })
+  return rm(fileOf(deps), { force: true, recursive: true })
     .then(() => writeFile(fileOf(deps), text, { flag: 'wx' }))
-    .catch(() => {});
+    .then(
+      () => true,
+      () => false,
+    );
 }
 
 export async function loadVerdict(deps: Deps, commit: CommitId): Promise<Verdict | null> {

@@ -3,6 +3,7 @@ import { readGitIdentity } from '../../agents/publish/identity.ts';
 import { cleanUp, setUndeletableFolder } from '../../base/files/remove.ts';
 import type { ProcessContext } from '../../base/process-context.ts';
 import { secrets } from '../../base/secrets/secrets.ts';
+import { createIdleCoresMeter } from '../../base/systems/idle-cores.ts';
 import { createForgeResolver, openForge } from '../../forge/open.ts';
 import { freeBytesOf } from '../../git/disk-space.ts';
 import { setTraceFolder } from '../../git/remote-failure.ts';
@@ -91,6 +92,7 @@ export async function startService(
     sandbox: options.sandboxes.name,
     localProblems: () => [...options.problems, ...readStoreLoss(home)],
     noGitHub: () => forge.loginProblem(),
+    idleCores: createIdleCoresMeter(),
     network,
     ...(rollout && { programs: rollout }),
     store,

@@ -3,7 +3,7 @@ import type { PeerId, WallMs } from '../../protocol/values/ids.ts';
 import type { AdvertStatus, Membership } from './mesh/membership.ts';
 import type { Step } from './step/step.ts';
 import type { Pollers } from './watches/pollers.ts';
-import type { Bidder } from './worker/bidder.ts';
+import type { Availability } from './worker/availability.ts';
 import type { Funds } from './worker/funds.ts';
 import type { Worker } from './worker/worker.ts';
 
@@ -23,7 +23,7 @@ const idleResendIntervals = 8;
 export class Adverts {
   readonly #membership: Membership;
   readonly #worker: Worker;
-  readonly #bidder: Bidder;
+  readonly #availability: Availability;
   readonly #funds: Funds;
   readonly #pollers: Pollers;
   #lastSentStatus: AdvertStatus | null = null;
@@ -32,10 +32,10 @@ export class Adverts {
   #intervalsSinceChange = 0;
   #isDebouncing = false;
 
-  constructor(membership: Membership, worker: Worker, bidder: Bidder, funds: Funds, pollers: Pollers) {
+  constructor(membership: Membership, worker: Worker, availability: Availability, funds: Funds, pollers: Pollers) {
     this.#membership = membership;
     this.#worker = worker;
-    this.#bidder = bidder;
+    this.#availability = availability;
     this.#funds = funds;
     this.#pollers = pollers;
     this.#advertisedName = membership.name;
@@ -96,7 +96,7 @@ export class Adverts {
     const { runningCount } = this.#worker;
     const { name, membershipHash } = this.#membership;
     const { advertisedPollIds } = this.#pollers;
-    const unavailable = this.#bidder.unavailability(now);
+    const unavailable = this.#availability.unavailability(now);
     return {
       name,
       running: runningCount,

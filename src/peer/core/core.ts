@@ -8,7 +8,7 @@ import { createMachines, type Machines } from './machines.ts';
 import type { Command, CoreConfig, Effect, Input, InputOf } from './step/io.ts';
 import { Step } from './step/step.ts';
 import type { StoredState } from './step/stored.ts';
-import { dispatchTimer, refreshBids, tickIntervalMs } from './timers.ts';
+import { dispatchTimer, tickIntervalMs } from './timers.ts';
 import { CoreView, type View } from './view.ts';
 
 /**
@@ -113,7 +113,7 @@ export class Core {
         pollers.onWake(step.monoMs);
         leaders.dropAllLeases(step);
         worker.onWake(step);
-        return refreshBids(this.#machines, step);
+        return this.#machines.bidder.refresh(step);
     }
   }
 
@@ -150,6 +150,14 @@ export class Core {
         return requests.cancel(id, command.task, command.reason, step);
       case 'note':
         return requests.sendNote(id, command.task, command.note, step);
+      case 'prioritize':
+        return requests.prioritize(id, command.task, command.priority, step);
+      case 'checks-passed':
+        this.#machines.mover.withdrawFaults(
+          ({ repository, check }) => repository === command.repository && !command.notPassed.includes(check.name),
+          step,
+        );
+        return step.reply(id, { type: 'checks-noted' });
       case 'take':
         return requests.requestTakeover(id, command.task, command.by, step);
       case 'adopt':

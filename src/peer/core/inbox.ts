@@ -58,12 +58,7 @@ export function dispatchMessage(machines: Machines, from: PeerId, message: Recei
       return leaders.reevaluate(message.task, step);
     case 'assign':
       bidder.clearBids(message.task);
-      return worker.onAssign(
-        from,
-        message,
-        { mayStart: bidder.canStartAttempt(message.task, step.wallMs), mustTest: bidder.mustTest(message.task) },
-        step,
-      );
+      return worker.onAssign(from, message, bidder.termsFor(message.task, step.wallMs), step);
     case 'report':
       return worker.onReportRequest(from, message, step);
     case 'heartbeat':
@@ -82,6 +77,11 @@ export function dispatchMessage(machines: Machines, from: PeerId, message: Recei
     case 'note':
       seats.onNote(from, message, step);
       return leaders.reevaluate(message.task, step);
+    case 'prioritize':
+      seats.onPrioritize(from, message, step);
+      return leaders.reevaluate(message.task, step);
+    case 'prioritized':
+      return requests.onPrioritized(message, step);
     case 'take':
       return worker.onTakeover(message, step);
     case 'note-answer':

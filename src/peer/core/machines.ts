@@ -23,8 +23,10 @@ import { Pollers } from './watches/pollers.ts';
 import { PullRequestCache } from './watches/pull-request-cache.ts';
 import { Resolutions } from './watches/resolutions.ts';
 import { Watches } from './watches/watches.ts';
+import { Availability } from './worker/availability.ts';
 import { Bidder } from './worker/bidder.ts';
 import { Funds } from './worker/funds.ts';
+import { WorkMover } from './worker/work-mover.ts';
 import { Worker } from './worker/worker.ts';
 
 /**
@@ -40,6 +42,8 @@ export interface Machines extends ElectorDeps {
   readonly leaders: Leaders;
   /** Enforces budgets and usage limits. */
   readonly funds: Funds;
+  /** Moves work that this PC could not judge to another PC. */
+  readonly mover: WorkMover;
   readonly worker: Worker;
   readonly bidder: Bidder;
   readonly taskUpdates: TaskUpdates;
@@ -71,8 +75,10 @@ export function createMachines(config: CoreConfig, stored: StoredState, tasks: r
   const generations = new Generations(deps, seats, requests);
   const leaders = new Leaders(deps, seats, generations.moves);
   const funds = new Funds(config, stored);
-  const worker = new Worker(config, catalogue, funds);
-  const bidder = new Bidder(config, catalogue, membership, worker, funds);
+  const availability = new Availability(config, membership, funds);
+  const mover = new WorkMover(config, catalogue, membership);
+  const worker = new Worker(config, catalogue, funds, mover);
+  const bidder = new Bidder({ config, catalogue, membership, worker, availability, mover });
   const watches = new Watches(config, membership, stored);
   const incompatiblePeers = new IncompatiblePeers(config.timing, membership);
   const pollers = new Pollers(config, membership, watches, incompatiblePeers, now.monoMs);
@@ -87,6 +93,7 @@ export function createMachines(config: CoreConfig, stored: StoredState, tasks: r
     generations,
     leaders,
     funds,
+    mover,
     worker,
     bidder,
     pruning,
@@ -99,7 +106,7 @@ export function createMachines(config: CoreConfig, stored: StoredState, tasks: r
     pulls,
     resolutions,
     sync: new Sync(config, catalogue, membership, watches, members),
-    adverts: new Adverts(membership, worker, bidder, funds, pollers),
+    adverts: new Adverts(membership, worker, availability, funds, pollers),
     drain: new Drain({ bidder, worker, seats, generations, leaders, drainTimeoutMs: config.timing.drainTimeoutMs }),
   };
 }

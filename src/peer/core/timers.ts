@@ -47,17 +47,12 @@ export function dispatchTimer(machines: Machines, timer: Timer, step: Step): voi
 
 /** Runs the periodic checks: silent peers, ended tasks, and electorates that need a change. */
 export function tick(machines: Machines, step: Step): void {
-  const { membership, pruning, generations, leaders, incompatiblePeers } = machines;
+  const { membership, bidder, pruning, generations, leaders, incompatiblePeers } = machines;
   membership.prune(step);
   incompatiblePeers.prune(step.monoMs);
-  refreshBids(machines, step);
+  bidder.refresh(step);
   pruning.collectGarbage(step);
   generations.checkElectorates(step);
   leaders.reevaluateAll(step);
   step.setTimer({ type: 'tick' }, tickIntervalMs);
-}
-
-/** Reconsiders the waiting tasks for bids when a pause, usage limit or decline has expired, or a recheck is due. */
-export function refreshBids({ bidder }: Machines, step: Step): void {
-  if (bidder.refresh(step)) bidder.scheduleBids(step);
 }

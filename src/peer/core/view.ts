@@ -19,6 +19,7 @@ import type {
   SpendView,
   Stall,
   TaskView,
+  UnfitView,
   WatchView,
 } from './step/io.ts';
 import type { CatalogueEntry } from './tasks/catalogue.ts';
@@ -43,6 +44,29 @@ export class CoreView {
   peers(): readonly PeerView[] {
     const { membership, adverts, funds } = this.#machines;
     return membership.peerViews(this.#now, adverts.currentStatus(this.#now.wallMs), funds.spending);
+  }
+
+  /** Returns why PCs are unfit for repositories: for each PC, repository and check, the latest evidence. */
+  unfitPcs(): readonly UnfitView[] {
+    const views = this.#machines.mover
+      .checkFaults(this.#now.wallMs)
+      .flatMap(({ blame, move, check, repository, task, until }) =>
+        blame.type === 'pc'
+          ? [
+              {
+                peer: move.peer,
+                repository,
+                check: check.name,
+                error: check.error,
+                passesOn: blame.passesOn,
+                task,
+                until,
+              },
+            ]
+          : [],
+      );
+    const sorted = views.toSorted((a, b) => a.until - b.until);
+    return [...new Map(sorted.map((view) => [`${view.peer} ${view.repository} ${view.check}`, view])).values()];
   }
 
   /** Returns the clock offsets of this peer and of recently seen peers, sorted by name. */

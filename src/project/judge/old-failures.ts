@@ -38,7 +38,7 @@ function haveSameTests(a: StepResult, b: StepResult): boolean {
 }
 
 /** Output without a known form of error usually ends with it. The last lines of `make` and npm only repeat the exit code. */
-function listErrors(failure: CommandFailure): readonly string[] {
+export function listErrors(failure: CommandFailure): readonly string[] {
   const { summary, tail } = failure;
   const lastLine = tail
     .split('\n')

@@ -53,6 +53,8 @@ export const verdictSchema = z.object({
   checks: z.array(checkReportSchema).readonly(),
   /** The failures that decide. The change is at fault if the verdict is `failed` and has no `problem`. */
   failures: z.array(failureReportSchema).readonly(),
+  /** By the name of a check that this PC could not judge, its first error. For people to read. */
+  checkErrors: z.record(z.string(), z.string()).optional(),
   /** Why the change is not verified, although it breaks no check. */
   problem: z.object({ code: z.string(), subject: z.string() }).nullable(),
   /** Why there is nothing to judge the change by. */

@@ -7,9 +7,11 @@
  * 3. Failing tests end it at once.
  * 4. The old tests and the proof come last.
  */
+
 import { mayHoldTests } from '../../ecosystems/table.ts';
 import { type JudgeInput, judge } from '../judge/judge.ts';
 import { judgeOldTests, noResult, requireCount, seemsWeakened } from '../judge/old-tests.ts';
+import { withCheckErrors } from '../judge/retest.ts';
 import { commandNotFoundCode, findFailedService, isBlamed } from '../judge/step.ts';
 import { chooseWay, countBefore, countOf, findNeededRuns, hidesLostTests, skipsMore, stepsOf } from '../judge/suite.ts';
 import { isChangeAtFault, type Verdict } from '../judge/verdict.ts';
@@ -81,7 +83,10 @@ class Verification {
     const { edits, failedSuiteIds, deadline } = this.#request;
     await this.#runJobs().finally(() => this.#queue.stop());
     const input = this.#input;
-    const verdict = { ...judge(input), lintSettings: edits.lintSettings };
+    const verdict = {
+      ...withCheckErrors(judge(input), this.#pipeline, this.#results),
+      lintSettings: edits.lintSettings,
+    };
     for (const suite of this.#pipeline.suites) if (this.#hasFailedTest(suite)) failedSuiteIds.add(suite.id);
     if (isChangeAtFault(verdict)) return verdict;
     // Neither decides, so an error in their views must not cost the verdict.

@@ -13,19 +13,22 @@ export const declineSchema = extensible({
 export type Decline = z.infer<typeof declineSchema>;
 
 const fractionSchema = z.number().min(0).max(1);
-/** The components of a bid's score, each from 0 to 1 before weighting. */
+/** The criteria behind a bid's score, each from 0 to 1. Older peers send no `fit` and no `idleCores`. */
 export const scorePartsSchema = z.object({
+  /** 0 if the peer is unfit for the repository, otherwise 1. */
+  fit: fractionSchema.exactOptional(),
   /** How well the peer's specialties match the task. */
   specialty: fractionSchema,
   freeSlots: fractionSchema,
+  idleCores: fractionSchema.exactOptional(),
   /** 1 if the peer already has a clone of the repository (a warm start), otherwise 0. */
   warm: fractionSchema,
-  /** The peer's success rate in earlier attempts. */
+  /** Older peers require this field, and send their success rate. This version always sends 0.5. */
   success: fractionSchema,
 });
 export type ScoreParts = z.infer<typeof scorePartsSchema>;
 
-/** A peer's offer to work on a task. `score` is the weighted sum of `parts`. */
+/** A peer's offer to work on a task. The highest `score` wins, and `parts` explains it. */
 export const bidSchema = extensible({ type: z.literal('bid'), score: fractionSchema, parts: scorePartsSchema });
 export type Bid = z.infer<typeof bidSchema>;
 

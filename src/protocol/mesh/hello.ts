@@ -90,6 +90,8 @@ export const advertSchema = extensible({
   parts: z.literal(true).optional(),
   /** Set if the peer gives tasks the other repositories of their watch. */
   with: z.literal(true).optional(),
+  /** Set if the peer tests work that another PC has moved, and changes a task's priority as its leader. */
+  moves: z.literal(true).optional(),
   /** Ids of the watched GitHub repositories that the peer can poll. Absent if there are none. */
   polls: z.array(pollIdSchema).max(Limits.watches).readonly().optional(),
   version: z.string().max(50),

@@ -38,6 +38,8 @@ export const continuedBranchSchema = z.object({
   pull: z.object({ number: z.int().positive(), url: z.string().max(1_000) }).nullable(),
   /** Set if a person opened the pull request. The mesh then never marks a draft as ready for review. */
   adopted: z.literal(true).optional(),
+  /** Set if the branch is a draft through no fault of the change. No agent starts if its checks pass now. */
+  testsFirst: z.literal(true).optional(),
 });
 export type ContinuedBranch = z.infer<typeof continuedBranchSchema>;
 

@@ -201,6 +201,12 @@ function describeCause(
       const fix = `install${locationSuffix} what \`${cause.command}\` needs`;
       return { summary: `${name} cannot run the repository's tests`, fix };
     }
+    case 'work-moved': {
+      const [check] = cause.checks;
+      if (check === undefined) return { summary: `${name} ${is} leaving the tests to another PC` };
+      const summary = `${name} could not judge \`${check.name}\`, so another PC tests the work`;
+      return { summary, ...(check.error !== '' && { detail: check.error }) };
+    }
     case 'no-git':
       return { summary: `${name} ${has} no git 2.31 or later`, fix: `install it${locationSuffix}` };
     case 'no-ssh':

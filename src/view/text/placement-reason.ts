@@ -1,19 +1,18 @@
 import { groupDeclines } from '../../election/placement.ts';
+import { ScoreCriteria } from '../../election/score.ts';
 import { wallMs } from '../../protocol/values/ids.ts';
 import type { BidJson, TaskJson } from '../task-json.ts';
 import type { PeerNameLookup } from './task-text.ts';
 import { formatWaitReason } from './wait-reason.ts';
 
-/**
- * Display text for each component of a bid's score, highest weight first. `warm` means that the PC has already cloned
- * the repository.
- */
-const advantageTexts: readonly (readonly [part: string, words: string])[] = [
-  ['specialty', 'its specialties match best'],
-  ['freeSlots', 'it has more free slots'],
-  ['warm', 'it already has a clone of the repository'],
-  ['success', 'its agents have succeeded more often'],
-];
+/** Why a PC has won by each criterion of the score. */
+const advantageTexts: Readonly<Record<(typeof ScoreCriteria)[number]['part'], (competitorName: string) => string>> = {
+  fit: (competitorName) => `${competitorName} cannot run one of the repository's checks`,
+  specialty: () => 'its specialties match best',
+  freeSlots: () => 'it has more free slots',
+  idleCores: () => 'it has more idle cores',
+  warm: () => 'it already has a clone of the repository',
+};
 
 /** Explains why the worker was chosen, based on the latest bids. Returns null if there was no choice. */
 export function explainPlacement({ worker, bids, attempts }: TaskJson, nameOf: PeerNameLookup): string | null {
@@ -47,10 +46,16 @@ function explainWinningBid(
     const hasTried = attempts.some(({ worker, outcome }) => worker === competingBid.peer && outcome !== null);
     return hasTried ? `${competitorName} already tried this task` : `it answered before ${competitorName}`;
   }
-  const winningAdvantages = advantageTexts.filter(
-    ([component]) => (winningBid.parts[component] ?? 0) > (competingBid.parts[component] ?? 0),
+  if (competingBid.score === winningBid.score) return `tied with ${competitorName}`;
+  if (winningBid.score === 1) return 'it has work that an earlier attempt could not save';
+  if (competingBid.score === 0)
+    return `${competitorName} has handed this work over, or cannot continue its conversation`;
+  const leadIn = (part: string): number => (winningBid.parts[part] ?? 0) - (competingBid.parts[part] ?? 0);
+  // An older version sends only some of the parts, and adds them up in its own way.
+  const decisive = ScoreCriteria.find(
+    ({ part }) => part in winningBid.parts && part in competingBid.parts && leadIn(part) !== 0,
   );
-  return winningAdvantages.length === 0
-    ? `tied with ${competitorName}`
-    : `${winningAdvantages.map(([, text]) => text).join(', ')}`;
+  return decisive !== undefined && leadIn(decisive.part) > 0
+    ? advantageTexts[decisive.part](competitorName)
+    : `its bid was higher than that of ${competitorName}`;
 }

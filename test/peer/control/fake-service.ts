@@ -8,6 +8,7 @@ import type {
   Reply,
   SpendView,
   TaskView,
+  UnfitView,
   WatchView,
 } from '../../../src/peer/core/step/io.ts';
 import { type Round, retentionStatusOf, roundOf } from '../../../src/peer/core/tasks/rounds.ts';
@@ -114,6 +115,12 @@ export class FakeService implements PeerService, View {
 
   addresses(): readonly string[] {
     return ['/ip4/192.168.1.10/tcp/4001'];
+  }
+
+  unfit: readonly UnfitView[] = [];
+
+  unfitPcs(): readonly UnfitView[] {
+    return this.unfit;
   }
 
   /** The PCs that have too many open tasks. */

@@ -68,7 +68,7 @@ it('a task that needs no work costs no more than before', () => {
     untilPhase(world, submitted(world, world.submit('alpha')), 'done');
     world.runFor(5_000);
   });
-  expectAtMost(cost, { frames: 54, messages: 71, bytes: 20_700, writes: 20, timers: 27 });
+  expectAtMost(cost, { frames: 54, messages: 71, bytes: 20_800, writes: 20, timers: 27 });
 });
 
 it('ten seconds of work cost no more than before, and no peer writes to its disk', () => {
@@ -83,5 +83,5 @@ it('ten seconds of work cost no more than before, and no peer writes to its disk
 it('a minute without work costs no more than before', () => {
   const meter = new Meter(null);
   const cost = meter.costOf(() => meter.world.runFor(60_000));
-  expectAtMost(cost, { frames: 25, messages: 30, bytes: 6_250, writes: 0, timers: 90 });
+  expectAtMost(cost, { frames: 25, messages: 30, bytes: 6_400, writes: 0, timers: 90 });
 });

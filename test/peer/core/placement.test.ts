@@ -66,11 +66,9 @@ describe('a worker whose slot is taken', () => {
   });
 
   it('refuses one of two tasks that chose it at once, and the history of that task shows it', () => {
-    const specialist = { name: 'epsilon', specialties: ['backend'] };
-    const requires = { specialties: ['backend'], explicit: false, reason: 'label backend' };
-    const world = new World([...five.slice(0, 4), specialist], { agent: () => [] });
+    const world = new World([...five.slice(0, 4), { name: 'epsilon', idleCores: 16 }], { agent: () => [] });
     world.runFor(100);
-    const keys = ['alpha', 'beta'].map((name) => world.submit(name, { requires }));
+    const keys = ['alpha', 'beta'].map((name) => world.submit(name));
     const [one, two] = keys.map((key) => submitted(world, key));
     world.until('both work', () => names.filter((name) => world.running(name).length === 1).length === 2, 2_000);
     world.runFor(200);
@@ -204,18 +202,6 @@ describe('waiting tasks', () => {
       for (const task of queue) expect(outcomes(stateAt(world, 'alpha', task))).not.toContain('refused');
     }
   });
-
-  it('gain one step of priority every ten minutes, so that none waits forever', () => {
-    const world = new World(five.slice(0, 1), { agent: working(60_000) });
-    world.runFor(100);
-    workerOf(world, submitted(world, world.submit('alpha')));
-    const low = submitted(world, world.submit('alpha', { priority: 'low' }));
-    for (let minute = 0; minute < 25; minute += 1) {
-      world.submit('alpha', { priority: 'normal' });
-      world.runFor(60_000);
-    }
-    expect(stateAt(world, 'alpha', low)?.phase.name).toBe('done');
-  });
 });
 
 describe('the choice of a worker', () => {
@@ -227,7 +213,19 @@ describe('the choice of a worker', () => {
     );
     world.runFor(100);
     const workers = [0, 1, 2].map(() => workerOf(world, submitted(world, world.submit('beta', { requires }))));
-    expect(workers).toEqual(['gamma', expect.stringMatching(/alpha|beta/), expect.stringMatching(/alpha|beta/)]);
+    expect(workers).toEqual(['gamma', 'alpha', 'alpha']);
+  });
+
+  it('prefers more idle cores, so a slow laptop does not keep the work from a desktop', () => {
+    const world = new World([
+      { name: 'laptop', idleCores: 2 },
+      { name: 'desktop', idleCores: 16, later: true },
+    ]);
+    world.runFor(100);
+    untilPhase(world, submitted(world, world.submit('laptop')), 'done');
+    world.start('desktop');
+    world.runFor(1_000);
+    expect(workerOf(world, submitted(world, world.submit('laptop')))).toBe('desktop');
   });
 
   it('is explained: every peer knows every answer, with its score or reason', () => {

@@ -1,2 +1,65 @@
+/** The checks of the simulated repositories: the tests and one more job of CI. The product's own code judges the verdicts. */
+import { type CheckReport, createVerdict, type Verdict } from '../../../src/project/judge/verdict.ts';
+import type { Task } from '../../../src/protocol/record.ts';
+import { formatRepository } from '../../../src/protocol/task/repository.ts';
+import type { CommitId } from '../../../src/protocol/values/ids.ts';
+import type { Random } from '../random.ts';
+import type { Pc } from '../result.ts';
+
 /** The share of a task's time that its checks take. */
 export const checksShare = 0.1;
+
+export interface CheckTraits {
+  /** The share of repositories whose tests fail on every PC. */
+  readonly brokenRepositories: number;
+  /** The share of tasks whose first version has a bug that only the job finds. */
+  readonly bugs: number;
+}
+
+export const flawless: CheckTraits = { brokenRepositories: 0, bugs: 0 };
+
+const testCount = 20;
+const base = { branch: 'main', commit: '0'.repeat(40) as CommitId };
+const failure = { command: 'pytest', folder: '', exitDescription: 'ended with exit code 1', output: '' };
+
+export class VirtualChecks {
+  readonly #pcs: readonly Pc[];
+  readonly #random: Random;
+  readonly #traits: CheckTraits;
+
+  constructor(pcs: readonly Pc[], random: Random, traits: CheckTraits) {
+    this.#pcs = pcs;
+    this.#random = random;
+    this.#traits = traits;
+  }
+
+  pc(name: string): Pc | undefined {
+    return this.#pcs.find((pc) => pc.name === name);
+  }
+
+  hasBug({ body }: Task): boolean {
+    return this.#random.fork(`bug ${body.key}`).chance(this.#traits.bugs);
+  }
+
+  /** The PCs on which all checks work. */
+  ablePcs(task: Task): readonly Pc[] {
+    return this.#isBroken(task) ? [] : this.#pcs.filter(({ lacks }) => lacks === undefined);
+  }
+
+  run(peer: string, task: Task, hasBug: boolean): Verdict {
+    const { lacks } = this.pc(peer) ?? {};
+    const areTestsBroken = lacks === 'tests' || this.#isBroken(task);
+    const tests: CheckReport = areTestsBroken
+      ? { name: 'pytest', folder: '', result: 'fails-on-base' }
+      : { name: 'pytest', folder: '', result: 'passed', passedCount: testCount - (lacks === 'some tests' ? 2 : 0) };
+    const jobResult = lacks === 'job' ? 'fails-on-base' : hasBug ? 'failed' : 'passed';
+    const details = { checks: [tests, { name: 'pictures', folder: '', result: jobResult } as const], base };
+    if (jobResult === 'failed') return createVerdict('failed', { ...details, failures: [failure] });
+    if (!areTestsBroken) return createVerdict('passed', details);
+    return createVerdict('failed', { ...details, problem: { code: 'fails-on-base', subject: 'pytest' } });
+  }
+
+  #isBroken({ body }: Task): boolean {
+    return this.#random.fork(`broken ${formatRepository(body.repository)}`).chance(this.#traits.brokenRepositories);
+  }
+}

@@ -1,3 +1,12 @@
+import { withVerdict } from '../../../src/agents/testing/with-verdict.ts';
+import {
+  chooseVerdict,
+  isWeakerThan,
+  listUnjudged,
+  toRecheckReport,
+  toTestReport,
+} from '../../../src/project/judge/retest.ts';
+import { isChangeAtFault, toVerifiedFlag, type Verdict } from '../../../src/project/judge/verdict.ts';
 import {
   hasUnacknowledgedNotes,
   type Job,
@@ -7,6 +16,7 @@ import {
 } from '../../../src/protocol/agent.ts';
 import type { Task } from '../../../src/protocol/record.ts';
 import { resultBranchOf } from '../../../src/protocol/task/branch-names.ts';
+import { createWorkMoved } from '../../../src/protocol/task/findings.ts';
 import { formatRepository, type Repository } from '../../../src/protocol/task/repository.ts';
 import { type BlobId, type CommitId, type RunId, type WallMs, wallMs } from '../../../src/protocol/values/ids.ts';
 import { addUsd } from '../../../src/protocol/values/money.ts';
@@ -14,7 +24,7 @@ import type { Note } from '../../../src/protocol/values/notes.ts';
 import { isRecheckTask } from '../oracles/money/rechecks.ts';
 import type { AgentHost, VirtualAgents } from '../pc/agents.ts';
 import type { Random } from '../random.ts';
-import type { Pc } from '../result.ts';
+import { checksShare, flawless, VirtualChecks } from './checks.ts';
 import type { VirtualForge } from './forge.ts';
 import { type Ending, Publishing, sleeping, VirtualGrants } from './publishing.ts';
 import { Coroutine, type Waiting, waitFor } from './waiting.ts';
@@ -49,6 +59,13 @@ interface RunningAttempt {
   hears: 'later' | 'now' | 'no more';
 }
 
+interface FinishedWork {
+  readonly verdict: Verdict;
+  readonly hasBug: boolean;
+  /** Whether the PC that has saved it has a sandbox. */
+  readonly hadSandbox: boolean;
+}
+
 interface Running {
   readonly peer: string;
   readonly work: RunningAttempt;
@@ -59,6 +76,8 @@ interface Running {
 /** The time from one milestone to the next. */
 const milestoneMs = [3_000, 25_000] as const;
 const quotaMs = [20_000, 240_000] as const;
+/** The share of bugs that an agent repairs once a check has found them. */
+const repairedBugs = 0.7;
 const rejectedKeys = 0.15;
 /** How long it takes until a stopped agent has ended. */
 const stopMs = [5, 400] as const;
@@ -70,15 +89,23 @@ export class Workers implements VirtualAgents {
   readonly #forge: VirtualForge;
   readonly #wire: Wire;
   readonly #random: Random;
-  readonly #pcs: ReadonlyMap<string, Pc>;
+  readonly #checks: VirtualChecks;
   readonly #running = new Map<string, Running>();
   /** The share of a task's work that each checkpoint contains. */
   readonly #saved = new Map<BlobId, number>();
+  /** What each finished checkpoint contains besides. */
+  readonly #finished = new Map<BlobId, FinishedWork>();
   #traits: AgentTraits;
   #areFree = false;
 
-  constructor(forge: VirtualForge, wire: Wire, random: Random, traits: AgentTraits, pcs: readonly Pc[] = []) {
-    this.#pcs = new Map(pcs.map((pc) => [pc.name, pc]));
+  constructor(
+    forge: VirtualForge,
+    wire: Wire,
+    random: Random,
+    traits: AgentTraits,
+    checks = new VirtualChecks([], random, flawless),
+  ) {
+    this.#checks = checks;
     this.#forge = forge;
     this.#wire = wire;
     this.#random = random;
@@ -163,13 +190,17 @@ export class Workers implements VirtualAgents {
     const earlier = yield* publishing.finishEarlier();
     if (earlier !== null) return earlier;
     const luck = this.#luckOf(random);
-    const workMs = this.workMs(job.task) / (this.#pcs.get(host.peer)?.speed ?? 1);
+    const workMs = this.#durationMs(work);
     if (luck === 'refusal') return { type: 'refused', why: { code: 'token-rights' } };
     if (job.mustTest && !job.saved?.checkpoint.finished && !this.#canTest(host.peer, job.task))
       return { type: 'refused', why: { code: 'cannot-test', command: 'npm test' } };
     const obstacle = yield* publishing.findStart();
     if (obstacle !== null) return obstacle;
-    if (yield* this.#goOn(work)) return yield* publishing.publish(publishing.commit());
+    const finished = yield* this.#goOn(work);
+    if (finished !== null) return yield* this.#publishSaved(work, finished, random, luck !== null);
+    if (job.retest?.mayPassOn && work.savedShare === 0)
+      return { type: 'refused', why: createWorkMoved({ base: '' }, []) };
+    if (job.isUnfunded) return { type: 'refused', why: { code: 'other' } };
     if (isSpent(work)) return failed('nothing is left of what the task may cost', true);
     work.hears = 'now';
     sayHeard(work);
@@ -186,17 +217,62 @@ export class Workers implements VirtualAgents {
       return { type: 'quota', until: this.#quotaEnd(host, random), why, costUsd: null };
     }
     work.hears = 'no more';
+    const hasBug = this.#checks.hasBug(job.task);
+    const isRepaired = isChangeAtFault(this.#checks.run(host.peer, job.task, hasBug)) && random.chance(repairedBugs);
+    return yield* this.#finish(work, hasBug && !isRepaired);
+  }
+
+  /** Checks the agent's work, saves it and publishes it. */
+  *#finish(work: RunningAttempt, hasBug: boolean): Waiting<Ending> {
+    const { own } = this.#check(work, hasBug, null);
+    const commit = work.publishing.commit();
+    this.#saveFinished(work, commit, own, hasBug);
+    work.host.report(work.job.run, { type: 'tested', report: toTestReport(own, own) });
+    return withResult(yield* work.publishing.publish(commit), own);
+  }
+
+  /** Publishes what an earlier attempt has finished. Moved work is tested first, and repaired if that finds a bug. */
+  *#publishSaved(work: RunningAttempt, saved: FinishedWork, random: Random, isUnlucky: boolean): Waiting<Ending> {
+    const { host, job, publishing } = work;
+    if (job.retest === undefined || listUnjudged(saved.verdict).length === 0)
+      return withResult(yield* publishing.publish(publishing.commit()), saved.verdict);
+    yield* sleeping(host, checksShare * this.#durationMs(work));
+    const { own, chosen } = this.#check(work, saved.hasBug, saved);
     const commit = publishing.commit();
-    this.#save(work, commit);
-    const ending = yield* publishing.publish(commit);
-    const verified = this.#pcs.get(host.peer)?.lacks !== 'tests';
-    return ending.type === 'done' ? { ...ending, result: { ...ending.result, verified } } : ending;
+    if (chosen === own && (isChangeAtFault(own) || listUnjudged(own).length > 0))
+      this.#saveFinished(work, commit, own, saved.hasBug);
+    if (isChangeAtFault(own) && !job.isUnfunded && !isSpent(work)) {
+      yield* sleeping(host, checksShare * this.#durationMs(work));
+      this.#charge(work, checksShare * this.#durationMs(work));
+      return isUnlucky ? failed('the repair did not finish') : yield* this.#finish(work, !random.chance(repairedBugs));
+    }
+    host.report(job.run, { type: 'tested', report: toTestReport(own, chosen) });
+    return withResult(yield* publishing.publish(commit), chosen);
+  }
+
+  #check({ host, job: { run, task } }: RunningAttempt, hasBug: boolean, saved: FinishedWork | null) {
+    const own = this.#checks.run(host.peer, task, hasBug);
+    const chosen = saved === null ? own : chooseVerdict(saved.verdict, own);
+    const hasSandbox = this.#checks.pc(host.peer)?.hasSandbox === true;
+    host.checked?.({ run, task, own, saved, chosen, hasSandbox, ablePcs: this.#checks.ablePcs(task) });
+    return { own, chosen };
+  }
+
+  #durationMs({ host, job }: RunningAttempt): number {
+    return this.workMs(job.task) / (this.#checks.pc(host.peer)?.speed ?? 1);
   }
 
   /** Only the checks run. Nothing is spent, saved or published. */
-  *#recheck({ host, job: { task } }: RunningAttempt): Waiting<Ending> {
-    yield* sleeping(host, this.workMs(task));
-    return { type: 'done', result: { branch: resultBranchOf(task), commit: null, pullRequest: null }, costUsd: null };
+  *#recheck(work: RunningAttempt): Waiting<Ending> {
+    const { host, job } = work;
+    yield* sleeping(host, this.#durationMs(work));
+    const { own } = this.#check(work, this.#checks.hasBug(job.task), null);
+    const report = toRecheckReport(own);
+    if (job.retest?.coverage && isWeakerThan(own, job.retest.coverage))
+      return { type: 'refused', why: createWorkMoved({ base: report.base }, report.unjudged) };
+    host.report(job.run, { type: 'tested', report });
+    const result = { branch: resultBranchOf(job.task), commit: null, pullRequest: null };
+    return withResult({ type: 'done', result, costUsd: null }, own);
   }
 
   /** What goes wrong in an attempt, or null. */
@@ -210,21 +286,22 @@ export class Workers implements VirtualAgents {
   }
 
   /**
-   * Continues from the saved work of an earlier attempt, if it is available. Returns true if only publishing is left.
+   * Continues from the saved work of an earlier attempt, if it is available. Returns it if only publishing is left.
    * It is not if somebody has pushed to the pull request's branch since, or has said something to the agent.
    */
-  *#goOn(work: RunningAttempt): Waiting<boolean> {
+  *#goOn(work: RunningAttempt): Waiting<FinishedWork | null> {
     const { host, job } = work;
-    if (job.saved === null) return false;
+    if (job.saved === null) return null;
     const { task, checkpoint, holders } = job.saved;
     const wanted = { task, blob: checkpoint.blob, holders };
     const isHere = yield* waitFor<boolean>((resume) => host.fetch(wanted, resume), true);
     const share = this.#saved.get(checkpoint.blob);
-    if (!isHere || share === undefined) return false;
+    if (!isHere || share === undefined) return null;
     host.wentOn(job.run, checkpoint.blob);
     work.share = share;
     work.savedShare = share;
-    return checkpoint.finished && checkpoint.base === baseOf(work) && !hasUnacknowledgedNotes(job);
+    const isCurrent = checkpoint.base === baseOf(work) && !hasUnacknowledgedNotes(job);
+    return (isCurrent && this.#finished.get(checkpoint.blob)) || null;
   }
 
   *#work(work: RunningAttempt, workMs: number, random: Random, untilShare: number): Waiting<void> {
@@ -254,12 +331,22 @@ export class Workers implements VirtualAgents {
     host.spent(job.run, usd);
   }
 
+  #saveFinished(work: RunningAttempt, commit: CommitId, verdict: Verdict, hasBug: boolean): void {
+    const hadSandbox = this.#checks.pc(work.host.peer)?.hasSandbox === true;
+    this.#finished.set(this.#nextBlob, { verdict, hasBug, hadSandbox });
+    this.#save(work, commit);
+  }
+
+  get #nextBlob(): BlobId {
+    return (this.#saved.size + 1).toString(16).padStart(64, '0') as BlobId;
+  }
+
   /** Saves nothing if nothing is new, unless it is the commit to publish. */
   #save(work: RunningAttempt, final: CommitId | null = null): void {
     const { host, job, publishing, share } = work;
     if (final === null && share <= work.savedShare) return;
     const commit = final ?? publishing.commit();
-    const blob = (this.#saved.size + 1).toString(16).padStart(64, '0') as BlobId;
+    const blob = this.#nextBlob;
     this.#saved.set(blob, share);
     work.savedShare = share;
     work.checkpoints += 1;
@@ -294,6 +381,11 @@ const asking = (question: string): Ending => ({
 
 /** Like a real executor, it checks after each call. */
 const isSpent = ({ job, costUsd }: RunningAttempt): boolean => job.spendableUsd !== null && costUsd >= job.spendableUsd;
+
+const withResult = (ending: Ending, verdict: Verdict): Ending =>
+  ending.type === 'done'
+    ? withVerdict({ ...ending, result: { ...ending.result, verified: toVerifiedFlag(verdict) } }, verdict)
+    : ending;
 
 const withCost = (ending: Ending, costUsd: number): Ending =>
   ending.type === 'refused' ? ending : { ...ending, costUsd };

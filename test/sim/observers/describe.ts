@@ -56,7 +56,7 @@ export function describeMessage(message: Message | Gossip): string {
       return `${type} ${shortTaskId(message.task)} attempt ${message.attempt}`;
     case 'answer': {
       const { answer } = message;
-      const what = answer.type === 'bid' ? `bid ${answer.score.toFixed(2)}` : answer.why.code;
+      const what = answer.type === 'bid' ? `bid ${answer.score.toFixed(3)}` : answer.why.code;
       return `${type} ${shortTaskId(message.task)} attempt ${message.attempt}, ${what}`;
     }
     case 'heartbeat':
@@ -70,6 +70,10 @@ export function describeMessage(message: Message | Gossip): string {
       return `${type} ${shortTaskId(message.task)} attempt ${message.attempt}, ${message.validMs} ms`;
     case 'outcome':
       return `${type} ${shortTaskId(message.task)} attempt ${message.attempt}, ${message.outcome.type}`;
+    case 'prioritize':
+      return `${type} ${shortTaskId(message.task)} ${message.priority}`;
+    case 'prioritized':
+      return `${type} ${shortTaskId(message.task)}`;
     case 'note':
       return `${type} ${shortTaskId(message.task)} ${message.note.key}`;
     case 'note-answer':

@@ -130,6 +130,11 @@ function lineOf(observation: Observation): Omit<Line, 'at'> | null {
       const { peer, run, blob } = observation;
       return ofRun(run, `${peer} continues attempt ${attemptOfRun(run)} from checkpoint ${blob.slice(-6)}`);
     }
+    case 'checked': {
+      const { peer, run, own, chosen } = observation;
+      const results = own.checks.map(({ name, result }) => `${name} ${result}`).join(', ');
+      return ofRun(run, `${peer} has run the checks: ${results}${chosen === own ? '' : '; the saved verdict stays'}`);
+    }
     case 'wants-grant': {
       const { peer, run, step } = observation;
       return ofRun(run, `${peer} wants to ${step} for attempt ${attemptOfRun(run)}`);

@@ -54,6 +54,11 @@ export class NamedEventCounter implements Observer {
         return this.#count('resumed-from-checkpoint');
       case 'agent-stopped':
         if (observation.reason === 'quota') this.#count('handed-over-for-quota');
+        if (observation.reason === 'moved') this.#count('work-moved');
+        return;
+      case 'checked':
+        if (observation.saved !== null && observation.own.checks.some(({ result }) => result === 'failed'))
+          this.#count('bug-found-after-move');
         return;
       case 'told-end':
         return this.#onEnd(observation);
@@ -61,6 +66,7 @@ export class NamedEventCounter implements Observer {
         return this.#onPruned(observation);
       case 'replied':
         if (observation.reply.type === 'refused' && observation.reply.full) this.#count('too-many-open');
+        if (observation.reply.type === 'prioritized') this.#count('priority-changed');
         return;
       case 'pushed':
         return this.#onPush(observation);

@@ -1,5 +1,6 @@
 import type { Command, PeerEvent, Reply, WatchView } from '../../../src/peer/core/step/io.ts';
 import type { StoredRegister } from '../../../src/peer/core/step/stored.ts';
+import type { Verdict } from '../../../src/project/judge/verdict.ts';
 import type { AgentReport, Job, PublishStep, StopReason } from '../../../src/protocol/agent.ts';
 import type { Cause } from '../../../src/protocol/causes.ts';
 import type { Version } from '../../../src/protocol/coordination/ballot.ts';
@@ -9,6 +10,7 @@ import type { Tombstone } from '../../../src/protocol/tombstone.ts';
 import type { BlobId, CommitId, PeerId, RunId, TaskId, TaskKey } from '../../../src/protocol/values/ids.ts';
 import type { Note } from '../../../src/protocol/values/notes.ts';
 import type { Watch, WatchEntry, WatchKey } from '../../../src/protocol/watch.ts';
+import type { Pc } from '../result.ts';
 
 type OfEvent<Type extends PeerEvent['type']> = Extract<PeerEvent, { type: Type }>;
 
@@ -32,6 +34,7 @@ type PeerObservation =
       readonly change: PeerChange;
       readonly leases: number;
       readonly openTasks?: number | undefined;
+      readonly specialties?: readonly string[] | undefined;
       /** At a start: the tasks whose end is on its disk. An end is written lazily, so a crash can lose it. */
       readonly storedEnds?: readonly TaskId[] | undefined;
     }
@@ -80,6 +83,20 @@ type PeerObservation =
     }
   /** An attempt continues from the saved work of an earlier one. */
   | { readonly type: 'went-on'; readonly run: RunId; readonly blob: BlobId }
+  /**
+   * The checks have run. `saved` came with the work, `hadSandbox` is about the PCs that have moved it, and `chosen` is the
+   * verdict that this attempt will publish. `ablePcs` can judge every check.
+   */
+  | {
+      readonly type: 'checked';
+      readonly run: RunId;
+      readonly task: Task;
+      readonly own: Verdict;
+      readonly saved: { readonly verdict: Verdict; readonly hadSandbox: boolean } | null;
+      readonly chosen: Verdict;
+      readonly hasSandbox: boolean;
+      readonly ablePcs: readonly Pc[];
+    }
   | { readonly type: 'wants-grant'; readonly run: RunId; readonly step: PublishStep }
   /** A grant to start `step`, valid until this true time. */
   | { readonly type: 'granted'; readonly run: RunId; readonly step: PublishStep; readonly untilMs: number }

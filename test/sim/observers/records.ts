@@ -14,6 +14,7 @@ export interface PeerSpec {
   readonly capacity?: number;
   /** Default: 4. */
   readonly idleCores?: number;
+  readonly sandbox?: string;
   readonly onlyAsked?: boolean;
   /** The speed of its clocks. 1 = true time. */
   readonly rate?: number;

@@ -25,6 +25,7 @@ import { Progress } from './scheduling/progress.ts';
 import { PromptStarts } from './scheduling/prompt.ts';
 import { AgreedWatches } from './watches.ts';
 import { NewestCheckpoint } from './work/checkpoints.ts';
+import { BoundedMoves, NoVerdictShopping, TestedElsewhere } from './work/moves.ts';
 import { HeardNotes } from './work/notes.ts';
 import { RecordedGrants } from './work/other-repositories.ts';
 import { AnsweredQuestions } from './work/questions.ts';
@@ -33,7 +34,7 @@ import { KeptForRetries } from './work/retries.ts';
 /** After the first violation many others follow, but the first ones show the cause. */
 const mostFindings = 20;
 
-/** All oracles together, I1 to I22 and I24 to I26. I18 and I19 need a run without faults. */
+/** All oracles together, I1 to I22 and I24 to I29. I18, I19 and I27 need a run without faults. */
 export class Judge implements Observer {
   readonly findings: Finding[] = [];
   readonly registers: GrowingRegisters;
@@ -74,7 +75,9 @@ export class Judge implements Observer {
       new ShutOut(report),
       new TakenOverAlone(report, idOf),
       new TrueAccounts(report, this.registers, this.#electorates),
-      ...(isPeaceful ? [new PromptStarts(report), new StartsInOrder(report)] : []),
+      new NoVerdictShopping(report),
+      new BoundedMoves(report),
+      ...(isPeaceful ? [new PromptStarts(report), new StartsInOrder(report), new TestedElsewhere(report)] : []),
     ];
   }
 

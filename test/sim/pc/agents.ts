@@ -2,6 +2,7 @@ import type { AgentReport, Job, PublishStep, RepositoryFitness, StopReason } fro
 import type { Repository } from '../../../src/protocol/task/repository.ts';
 import type { BlobId, Now, RunId } from '../../../src/protocol/values/ids.ts';
 import type { Note } from '../../../src/protocol/values/notes.ts';
+import type { ObservationOf } from '../observers/observation.ts';
 import type { Wanted } from './copies.ts';
 import {
   type AgentScript,
@@ -27,6 +28,7 @@ export interface AgentHost {
   wentOn(run: RunId, blob: BlobId): void;
   /** The agent's cost has increased by this much, in USD. The core learns of it only from the reports. */
   spent(run: RunId, usd: number): void;
+  checked?(checks: Omit<ObservationOf<'checked'>, 'at' | 'peer' | 'type'>): void;
   /** A reported checkpoint is already on this PC. The last report of a run is its end. */
   report(run: RunId, report: AgentReport): void;
 }

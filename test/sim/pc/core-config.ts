@@ -32,6 +32,8 @@ export function configOf(
     addresses: () => [`/memory/${spec.name}`],
     sign: () => new Uint8Array(64),
     random: random(`core ${spec.name} ${incarnation}`).next,
+    idleCores: () => spec.idleCores ?? 4,
+    sandbox: spec.sandbox ?? null,
     fitness: (repository) => agents.fitness(spec.name, repository),
   };
 }

@@ -131,12 +131,12 @@ export class Driver {
 
   agentReport(node: Node, run: RunId, told: AgentReport): void {
     const report = node.program.report?.(told) ?? told;
-    if (!node.agents.has(run)) return;
+    if (!node.agents.has(run) || node.program.lacks.includes(report.type)) return;
     if (report.type === 'ready') {
       this.observe({ at: this.nowMs, peer: node.name, type: 'wants-grant', run, step: report.step });
     } else if (report.type === 'checkpoint') {
       this.#copies.keep(node, taskOfRun(run), report.checkpoint.blob);
-    } else if (!['progress', 'details', 'reserve', 'heard'].includes(report.type)) {
+    } else if (!['progress', 'details', 'reserve', 'heard', 'tested'].includes(report.type)) {
       node.agents.delete(run);
       this.#noteEnded(node, run, report.type);
     }
@@ -147,7 +147,12 @@ export class Driver {
     this.input(node, { type: 'replicated', run, blob, holders, isLast });
   }
 
-  changed({ name, spec: { openTasks } }: Node, change: PeerChange, leases = 0, storedEnds?: readonly TaskId[]): void {
+  changed(
+    { name, spec: { openTasks, specialties } }: Node,
+    change: PeerChange,
+    leases = 0,
+    storedEnds?: readonly TaskId[],
+  ): void {
     this.observe({
       at: this.nowMs,
       peer: name,
@@ -155,6 +160,7 @@ export class Driver {
       change,
       leases,
       storedEnds,
+      specialties,
       ...(openTasks && { openTasks }),
     });
   }
@@ -350,6 +356,7 @@ export class Driver {
       spent: (run, usd) =>
         this.observe({ at: this.nowMs, peer: node.name, type: 'spent', run, usd, ...this.#meansOf(node) }),
       wentOn: (run, blob) => this.observe({ at: this.nowMs, peer: node.name, type: 'went-on', run, blob }),
+      checked: (checks) => this.observe({ at: this.nowMs, peer: node.name, type: 'checked', ...checks }),
       report: (run, report) => this.agentReport(node, run, report),
     };
   }

@@ -29,7 +29,7 @@ export interface Program {
   readonly openTask: typeof verifyTask;
   /** What it makes of an agent's report. */
   readonly report?: (report: AgentReport) => AgentReport;
-  /** Inputs, commands and checks that it does not have. */
+  /** Inputs, commands, reports and checks that it does not have. */
   readonly lacks: readonly string[];
 }
 
@@ -80,6 +80,8 @@ const lacking: Readonly<Record<Release, readonly string[]>> = {
   ninth: [],
 };
 
+const lackedByAll = ['prioritize', 'tested'];
+
 async function released(release: Release): Promise<Program> {
   const { releasedFolder, whyNotReleased } = await import('../../support/programs/other-programs.ts');
   if (whyNotReleased !== null) throw new Error(whyNotReleased);
@@ -90,7 +92,13 @@ async function released(release: Release): Promise<Program> {
   const hasOldNames = release === 'first' || release === 'second';
   const renamed = hasOldNames ? { Core: withCurrentNames(exports) } : { openTask: exports.verifyTask };
   // Older releases bring their own `decodeFrame`.
-  return { decodeFrame: frameDecoderOf(exports), ...exports, ...renamed, toBytes: encodeCbor, lacks: lacking[release] };
+  return {
+    decodeFrame: frameDecoderOf(exports),
+    ...exports,
+    ...renamed,
+    toBytes: encodeCbor,
+    lacks: [...lacking[release], ...lackedByAll],
+  };
 }
 
 interface ReleasedCore {

@@ -38,10 +38,11 @@ export function drawPcs(
     const capacity = isUnequal || profile === 'hostile' ? random.pick([1, 1, 2]) : 1;
     const pc = { ...equalPc(nameOf(index), index, specialties), capacity };
     if (!isUnequal) return pc;
-    const lacks = random.weighted({ nothing: 6, tests: 2, job: 2 });
+    const lacks = random.weighted({ nothing: 5, tests: 2, job: 2, 'some tests': 1 });
     return {
       ...pc,
       ...(specialties === undefined && { specialties: random.pick(specialtyChoices) }),
+      hasSandbox: random.chance(0.8),
       speed: random.pick([0.5, 1, 1, 2]),
       ...(lacks !== 'nothing' && { lacks }),
     };

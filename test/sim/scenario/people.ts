@@ -4,7 +4,7 @@ import type { Draft } from '../../../src/protocol/task/draft.ts';
 import type { Repository } from '../../../src/protocol/task/repository.ts';
 import type { TaskSource } from '../../../src/protocol/task/source.ts';
 import { type TaskId, type TaskKey, wallMs } from '../../../src/protocol/values/ids.ts';
-import { Priorities } from '../../../src/protocol/values/names.ts';
+import { Priorities, type Priority } from '../../../src/protocol/values/names.ts';
 import { promptKey, pullKey } from '../../../src/protocol/values/task-key.ts';
 import type { Observation, Observer } from '../observers/observation.ts';
 import type { Clockwork } from '../queue.ts';
@@ -27,6 +27,8 @@ export interface Plan {
    * of the tasks have no specialty. With `some required`, only a specialist may take one task in ten.
    */
   readonly mix: 'even' | 'random' | 'some required';
+  /** The share of tasks whose priority somebody changes. */
+  readonly priorityChanges?: number;
   /** If set, all tasks are submitted at this time. */
   readonly backlogAtMs?: number;
   readonly traits: PeopleTraits;
@@ -35,7 +37,7 @@ export interface Plan {
 /** Nobody submits in the last part of a run, so that every task meets some faults. */
 const submittingShare = 0.85;
 /** How long `peer submit` takes for each of several issues. */
-const submitMs = 20;
+export const submitMs = 20;
 const usualPriorities = { low: 1, normal: 18, high: 1 } as const;
 const repositories = ['shop', 'site', 'tools'] as const;
 /** The share of tasks that end in a branch without a pull request. */
@@ -94,6 +96,11 @@ export class People implements Observer {
         this.#at(this.#random.between(atMs, lastMs), (name) => this.#submit(name, draft, true));
       if (this.#random.chance(traits.cancels))
         this.#at(this.#random.between(atMs, durationMs), (name) => this.#cancel(name));
+      const changes = this.#random.fork(`priority ${number}`);
+      if (changes.chance(this.#plan.priorityChanges ?? 0))
+        this.#at(atMs + changes.magnitude(...thinkMs), (name) =>
+          this.#prioritize(name, draft, changes.pick(Priorities)),
+        );
       if (this.#random.chance(traits.adopts))
         this.#at(this.#random.between(atMs, durationMs), (name) => this.#adopt(name));
     }
@@ -165,6 +172,11 @@ export class People implements Observer {
 
   #submit(name: string, draft: Draft, again: boolean): void {
     this.#world.command(name, { type: 'submit', draft, again });
+  }
+
+  #prioritize(name: string, { key }: Draft, priority: Priority): void {
+    const view = this.#world.tasks(name).findLast(({ task }) => task.body.key === key);
+    if (view !== undefined) this.#world.command(name, { type: 'prioritize', task: view.task.id, priority });
   }
 
   #cancel(name: string): void {

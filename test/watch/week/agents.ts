@@ -119,7 +119,7 @@ export class Attempt {
     if (earlier && pushed) {
       const verdict = forge.check(pushed, this.#baseTip());
       return withVerdict(
-        { ...(await publisher.adoptCommit(earlier, { verdict })), costUsd: null } as AttemptResult,
+        { ...(await publisher.adoptCommit(earlier, { verdict, summary: null })), costUsd: null } as AttemptResult,
         verdict,
       );
     }

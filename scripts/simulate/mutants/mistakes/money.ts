@@ -23,9 +23,9 @@ export const moneyMutants: readonly Mutant[] = [
     profile: 'rechecks',
     edits: [
       {
-        file: 'src/peer/core/worker/bidder.ts',
-        find: 'return body === undefined || !isRecheck(body);',
-        replace: 'return true;',
+        file: 'src/peer/core/worker/availability.ts',
+        find: '!isRecheck(body) && !isMovedWork(body, state)',
+        replace: '!isMovedWork(body, state)',
       },
     ],
   },

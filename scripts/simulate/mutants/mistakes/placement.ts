@@ -23,9 +23,37 @@ export const placementMutants: readonly Mutant[] = [
     size: { peers: 3, tasks: 40 },
     edits: [
       {
-        file: 'src/peer/core/worker/bidder.ts',
-        find: '1 / (1 + otherPeers.filter((other) => seemsCapable(other, body)).length)',
+        file: 'src/election/queue.ts',
+        find: '1 / (1 + others.filter((other) => competesFor(task, other)).length)',
         replace: '1 / 1_000',
+      },
+    ],
+  },
+  {
+    id: 'own-specialty-waits',
+    mistake: 'Placement: a free peer takes the oldest task, although a task of its own specialty waits',
+    breaks: ['I19'],
+    profile: 'calm',
+    size: { peers: 0, tasks: 60 },
+    edits: [
+      {
+        file: 'src/election/queue.ts',
+        find: 'specialistHeadStartMs = 3_600_000',
+        replace: 'specialistHeadStartMs = 0',
+      },
+    ],
+  },
+  {
+    id: 'new-priority-ignored',
+    mistake: "Placement: bidders order the queue by a task's first priority",
+    breaks: ['I19'],
+    profile: 'calm',
+    size: { peers: 0, tasks: 60 },
+    edits: [
+      {
+        file: 'src/peer/core/worker/waiting-tasks.ts',
+        find: 'priorityOf(task.body, state)',
+        replace: 'task.body.priority',
       },
     ],
   },

@@ -48,12 +48,16 @@ export class Conversation {
     return this.#deps.executor.name === 'command';
   }
 
+  /** Starts to deliver the users' notes, except those that the resumed session has already heard. */
+  open(): void {
+    const { job, workspace, executor, notes } = this.#deps;
+    const { session = null, heard: acknowledgedKeys = [] } = job.saved?.checkpoint ?? {};
+    const isResumed = workspace.hasEarlierWork && session !== null && session === executor.sessionFormat;
+    notes.open(isResumed ? acknowledgedKeys : []);
+  }
+
   /** Starts the agent's first run, which may resume an earlier session. */
   startFirstRun(): Promise<ExecutorOutcome> {
-    const { job, workspace, executor, notes } = this.#deps;
-    const { hasEarlierWork } = workspace;
-    const { session = null, heard: acknowledgedKeys = [] } = job.saved?.checkpoint ?? {};
-    notes.open(hasEarlierWork && session !== null && session === executor.sessionFormat ? acknowledgedKeys : []);
     const resumption = this.#buildResumption();
     return this.runAgent(resumption?.followUp ?? null, resumption?.prompt);
   }

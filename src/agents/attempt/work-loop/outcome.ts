@@ -22,6 +22,13 @@ export interface FinishedOutcome {
   readonly strandedWork: readonly StrandedWork[];
 }
 
+/** Finished work of another PC, in which this PC's checks have found a bug. */
+export interface Repair {
+  readonly work: FinishedOutcome;
+  /** How often agents have already been asked for a fix. */
+  readonly fixCount: number;
+}
+
 export type WorkOutcome =
   | FinishedOutcome
   | { readonly type: 'unchanged'; readonly summary: string | null }

@@ -15,7 +15,7 @@ import { buildFixTestsPrompt } from '../../testing/verdict-text.ts';
 import { Clarifier } from '../clarifier.ts';
 import { appendText, Conversation } from './conversation.ts';
 import type { WorkLoopDeps } from './deps.ts';
-import type { CheckedWork, FinishedOutcome, UnclearWork, WorkOutcome } from './outcome.ts';
+import type { CheckedWork, FinishedOutcome, Repair, UnclearWork, WorkOutcome } from './outcome.ts';
 import { WorkChecker } from './work-checker.ts';
 
 /** Why the agent runs again after it has finished. */
@@ -40,7 +40,7 @@ export class WorkLoop {
   hasFilledDisk = false;
   review: Review | null;
   /** Number of times the agent was asked to fix a problem in its work. */
-  #fixCount = 0;
+  fixCount = 0;
   /** The most recent publishable work, and how many notes its agent had read. The fallback if a later run fails. */
   #lastFinished: { readonly work: FinishedOutcome; readonly noteCount: number } | null = null;
   readonly #diskMonitor: DiskSpaceMonitor;
@@ -73,8 +73,9 @@ export class WorkLoop {
     return this.#checker.earlyFetch;
   }
 
-  async run(): Promise<WorkOutcome> {
-    const outcome = await this.#runToOutcome().finally(() => {
+  /** With `repair`, the agent's first run fixes that work. */
+  async run(repair: Repair | null): Promise<WorkOutcome> {
+    const outcome = await this.#runToOutcome(repair).finally(() => {
       this.#diskMonitor.close();
       this.#deps.notes.close();
     });
@@ -85,13 +86,11 @@ export class WorkLoop {
     return { type: 'failed', reason: abortReason };
   }
 
-  async #runToOutcome(): Promise<WorkOutcome> {
+  async #runToOutcome(repair: Repair | null): Promise<WorkOutcome> {
     try {
-      const firstRun = await this.#conversation.startFirstRun();
-      const outcome = await this.#clarifier.readFirst(firstRun, this.#conversation.isAnsweringPerson);
-      if (outcome.type === 'planned' || outcome.type === 'unchanged') return outcome;
-      if (outcome.type !== 'finished') return this.#toUnfinishedOutcome(outcome);
-      const result = await this.#fixUntilDone(outcome.summary);
+      this.#conversation.open();
+      this.fixCount = repair?.fixCount ?? 0;
+      const result = await (repair === null ? this.#doTask() : this.#fixUntilDone(repair.work.summary, repair.work));
       if (result.type === 'finished') this.#logStrandedWork(result);
       if (result.type !== 'finished' || !this.#deps.notes.hasPending) return result;
       // The message may call the work off.
@@ -103,6 +102,13 @@ export class WorkLoop {
     }
   }
 
+  async #doTask(): Promise<WorkOutcome> {
+    const firstRun = await this.#conversation.startFirstRun();
+    const outcome = await this.#clarifier.readFirst(firstRun, this.#conversation.isAnsweringPerson);
+    if (outcome.type === 'planned' || outcome.type === 'unchanged') return outcome;
+    return outcome.type === 'finished' ? this.#fixUntilDone(outcome.summary, null) : this.#toUnfinishedOutcome(outcome);
+  }
+
   /** The workspace is deleted after publishing, so the log keeps the changes that are left out. */
   #logStrandedWork({ strandedWork }: FinishedOutcome): void {
     for (const place of strandedWork) {
@@ -112,11 +118,11 @@ export class WorkLoop {
   }
 
   /** Reruns the agent until its work is publishable and the tests pass, or until a limit is reached. */
-  async #fixUntilDone(firstSummary: string | null): Promise<WorkOutcome> {
+  async #fixUntilDone(firstSummary: string | null, alreadyChecked: CheckedWork | null): Promise<WorkOutcome> {
     let summary = firstSummary;
     const { notes, reportProgress } = this.#deps;
-    for (;;) {
-      const result: CheckedWork | UnclearWork = await this.#checker.commitAndTest(summary);
+    for (let known = alreadyChecked; ; known = null) {
+      const result: CheckedWork | UnclearWork = known ?? (await this.#checker.commitAndTest(summary));
       const noteCount = notes.acknowledgedKeys.length;
       const hasHeardMore = (): boolean => notes.acknowledgedKeys.length > noteCount;
       if (result.type === 'unclear') {
@@ -127,10 +133,10 @@ export class WorkLoop {
       }
       if (result.type === 'finished') this.#lastFinished = { work: result, noteCount };
       if (this.#shouldGiveUp(result)) {
-        const hasRequestsLeft = this.#fixCount < this.#deps.verify.maxFixes;
+        const hasRequestsLeft = this.fixCount < this.#deps.verify.maxFixes;
         if (hasRequestsLeft)
           reportProgress('not asking the agent for another fix, because its last run changed nothing');
-        return this.#toFinalOutcome(result, { hasIgnoredFixRequests: this.#fixCount > 0 });
+        return this.#toFinalOutcome(result, { hasIgnoredFixRequests: this.fixCount > 0 });
       }
       const feedback = await this.#collectFeedback(result);
       if (feedback === null) return this.#toFinalOutcome(result, { hasIgnoredFixRequests: false });
@@ -152,7 +158,7 @@ export class WorkLoop {
   #shouldGiveUp(result: CheckedWork): boolean {
     const { notes, verify } = this.#deps;
     if (!needsFix(result) || notes.hasPending) return false;
-    return this.#fixCount >= verify.maxFixes || (result.type === 'finished' && this.#checker.isStuck);
+    return this.fixCount >= verify.maxFixes || (result.type === 'finished' && this.#checker.isStuck);
   }
 
   /**
@@ -179,9 +185,9 @@ export class WorkLoop {
         // The prompt can be empty, because the conversation appends the pending notes.
         return this.#conversation.runAgent('');
       case 'fix':
-        this.#fixCount += 1;
+        this.fixCount += 1;
         this.#conversation.hasFailedBefore = true;
-        reportProgress(`asking the agent for a fix (request ${this.#fixCount} of at most ${verify.maxFixes})`);
+        reportProgress(`asking the agent for a fix (request ${this.fixCount} of at most ${verify.maxFixes})`);
         return this.#conversation.runAgent(await this.#prepareFix(feedback.work));
       case 'review': {
         const outcome = await this.#conversation.runAgent(buildRemarksPrompt(feedback.review.details ?? ''));

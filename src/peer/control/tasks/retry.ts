@@ -2,7 +2,7 @@ import { randomBytes, randomUUID } from 'node:crypto';
 import type { z } from 'zod';
 import { makesParts, orderOf } from '../../../protocol/parts/orders.ts';
 import { draftOf } from '../../../protocol/record.ts';
-import { isTerminal } from '../../../protocol/state.ts';
+import { isTerminal, priorityOf } from '../../../protocol/state.ts';
 import { type Draft, withEarlierWork } from '../../../protocol/task/draft.ts';
 import { findPlan, findSummary, isApproval, planLengthOf } from '../../../protocol/task/plan.ts';
 import { type ContinuedBranch, handoverOf } from '../../../protocol/task/source.ts';
@@ -71,7 +71,11 @@ export async function retryTask(service: PeerService, named: TaskView, request: 
   }
   if (goesOn && state.phase.name === 'done' && !state.phase.result.nothingToDo) {
     if (openBranch === null) return { reply: { type: 'refused', reason: noBranchReason } };
-    return { reply: await continueBranch(service, lineage, openBranch, request) };
+    const { testProblem } = state.phase.result;
+    const testsFirst = text === undefined && testProblem !== undefined && testProblem.code !== 'removed';
+    return {
+      reply: await continueBranch(service, lineage, { ...openBranch, ...(testsFirst && { testsFirst }) }, request),
+    };
   }
   if (state.phase.name === 'done' && task.body.source.type !== 'pull' && hasUnmergedWorkOfPerson(lineage)) {
     const hint = `\`peer answer ${shortTaskId(task.id)} TEXT\` adds to it`;
@@ -103,7 +107,10 @@ async function continueBranch(
   const origin = tasks.findLast(({ task }) => task.body.source.type !== 'pull');
   // The published work has dealt with the earlier answers.
   const { answers: _, ...earlierDraft } = origin ? draftOf(origin.task) : toPromptDraft(newest, continues);
-  const draft = withEarlierWork(withMessage(applyRetry(earlierDraft, request), findSummary(newest)), { continues });
+  const priority = priorityOf(earlierDraft, (origin ?? newest).state);
+  const draft = withEarlierWork(withMessage(applyRetry({ ...earlierDraft, priority }, request), findSummary(newest)), {
+    continues,
+  });
   const reply = await service.sendCommand({ type: 'submit', draft, again: true });
   if (reply.type !== 'existing') return reply;
   return { type: 'refused', reason: `task ${reply.task.slice(0, 8)} works on the same request: answer that task` };

@@ -6,16 +6,17 @@ import { type AttemptRecord, activePhase, isInUnknownPhase, isTerminal } from '.
 import type { Timing } from '../../../protocol/timing.ts';
 import type { MonoMs, PeerId, TaskId } from '../../../protocol/values/ids.ts';
 import { Limits } from '../../../protocol/values/limits.ts';
+import type { Priority } from '../../../protocol/values/names.ts';
 import type { Note } from '../../../protocol/values/notes.ts';
 import type { Requests } from '../requests/requests.ts';
 import type { Step } from '../step/step.ts';
 import type { ElectorDeps } from './deps.ts';
 import type { Register } from './registers.ts';
 
-/** Number of missed resends after which a cancel request or note request expires. */
+/** Number of missed resends after which a user's request expires. */
 const maxMissedResends = 3;
 
-/** Maximum number of buffered cancel requests, and of note requests, per task. */
+/** Maximum number of buffered requests of each kind, per task. */
 const maxBufferedRequests = 16;
 
 /**
@@ -48,6 +49,10 @@ export interface NoteRequest extends UserRequest {
   readonly note: Note;
 }
 
+export interface PriorityRequest extends UserRequest {
+  readonly priority: Priority;
+}
+
 /** This peer's in-memory state as an elector of one task. */
 export interface Seat {
   readonly task: Task;
@@ -61,6 +66,7 @@ export interface Seat {
   unsentAssignment: Pick<AttemptRecord, 'worker' | 'startedAt'> | null;
   cancelRequests: readonly CancelRequest[];
   noteRequests: readonly NoteRequest[];
+  priorityRequests: readonly PriorityRequest[];
   /** Id of the current election timer. A timer with a different id is stale. */
   electionTimerId: number;
   /** When the election timer fires. Null if no timer is pending. */
@@ -133,6 +139,7 @@ export class Seats {
       bidAnswers: new Map(),
       cancelRequests: [],
       noteRequests: [],
+      priorityRequests: [],
       electionTimerId: 0,
       campaignAt: null,
       noCampaignBefore: null,
@@ -151,6 +158,7 @@ export class Seats {
     seat.bidAnswers.clear();
     seat.cancelRequests = [];
     seat.noteRequests = [];
+    seat.priorityRequests = [];
   }
 
   close(task: TaskId): void {
@@ -239,6 +247,21 @@ export class Seats {
     this.scheduleTurn(task, step);
   }
 
+  /** Keeps only the latest request of each peer, so that a withdrawn change cannot undo a later one. */
+  onPrioritize(from: PeerId, { task, request, priority }: MessageOf<'prioritize'>, step: Step): void {
+    const seat = this.#seats.get(task);
+    if (seat === undefined) return;
+    if (this.#isSuperseded(task)) return this.#deps.registers.sendSummary(from, task, step);
+    const ofOtherPeers = seat.priorityRequests.filter((earlier) => earlier.from !== from);
+    seat.priorityRequests = upsertRequest(ofOtherPeers, {
+      from,
+      requestId: request,
+      priority,
+      receivedAt: step.monoMs,
+    });
+    this.scheduleTurn(task, step);
+  }
+
   /** Schedules this elector's turn to campaign if the task needs a leader. */
   scheduleTurn(task: TaskId, step: Step): void {
     const seat = this.#seats.get(task);
@@ -297,7 +320,7 @@ export class Seats {
    * Whether the task needs a leader now. A running attempt always does. An open task needs a leader only if there is
    * something to do:
    * - a peer bids, or a peer that declined during its shutdown is back online
-   * - a user sends a cancel request or a note
+   * - a user sends a cancel request, a note or a new priority
    * - the task is a duplicate of another task
    * - the electorate should change
    * - the task has never had a leader
@@ -312,7 +335,7 @@ export class Seats {
     const state = register.acceptor.accepted?.value ?? entry.state;
     if (isInUnknownPhase(state) && state.moved === null) return false;
     if (state.phase.name !== 'open' || state.moved !== null) return true;
-    const userRequests = [...seat.cancelRequests, ...seat.noteRequests];
+    const userRequests = [...seat.cancelRequests, ...seat.noteRequests, ...seat.priorityRequests];
     if (entry.stalled === null || unexpiredRequests(userRequests, now, this.#timing).length > 0) return true;
     if (this.#deps.catalogue.findWinnerOver(task, step, this.#timing) !== null) return true;
     if (this.#deps.healer.isMoveDue(task, register.generation, now)) return true;

@@ -56,13 +56,18 @@ export function decideAuction(
 ): AuctionDecision {
   const elapsedMs = now - auction.startedAt;
   const closesAtMs = auction.startedAt + bidWindowMs;
-  const isClosed = now >= closesAtMs || reachablePeers.every((peer) => answers.has(peer));
+  const isClosed = now >= closesAtMs || reachablePeers.every((peer) => isFinalAnswer(answers.get(peer)));
   const bestBid = isClosed ? rankBids(answers, tieBreakSeed, failedPeers, leader)[0] : undefined;
   if (bestBid !== undefined) return { type: 'choose', worker: bestBid.peer };
   if (now < closesAtMs) return { type: 'wait', forMs: closesAtMs - now };
   if (elapsedMs < stallThresholdMs) return { type: 'wait', forMs: stallThresholdMs - elapsedMs };
   return { type: 'stall' };
 }
+
+/** A peer whose free slots are reserved for other tasks bids a moment later if another peer wins those tasks. */
+const isFinalAnswer = (answer: BidAnswer | undefined): boolean =>
+  answer !== undefined &&
+  (answer.type === 'bid' || answer.why.code !== 'busy' || answer.why.running >= answer.why.capacity);
 
 /** Orders the answers for display: bids first, from best to worst, then declines. */
 export function rankAnswers(

@@ -17,6 +17,7 @@ import { answerCancels, type Seat, unexpiredRequests } from '../electors/seats.t
 import type { Step } from '../step/step.ts';
 import { Auctions } from './auctions.ts';
 import { tryWriteNote } from './notes.ts';
+import { tryWritePriority } from './priority.ts';
 import { Supervision } from './supervision.ts';
 import { Tenure } from './tenure.ts';
 
@@ -72,8 +73,8 @@ export class Leadership {
     if (committed === null || compareNullableVersions(committed.valueVersion, this.#appliedVersion) === 0) return;
     this.#appliedVersion = committed.valueVersion;
     this.#applyCommitted(committed.value, step);
-    const { generation, attemptsStarted } = committed.value;
-    const shouldAnnounce = attemptsStarted > 0 || generation !== null;
+    const { generation, attemptsStarted, priority } = committed.value;
+    const shouldAnnounce = attemptsStarted > 0 || generation !== null || priority !== undefined;
     if (shouldAnnounce && !isTerminal(committed.value)) this.#tenure.broadcastSummary(null, step);
     this.advance(step);
   }
@@ -110,6 +111,7 @@ export class Leadership {
     if (runningAttempt !== null && this.#supervision.tryWriteReports(state, runningAttempt, step)) return;
     if (this.#tryCancel(state, step)) return;
     if (tryWriteNote(this.#tenure, state, this.#supervision.acknowledgedNoteKeys, step)) return;
+    if (tryWritePriority(this.#tenure, state, step)) return;
     if (this.#shouldMoveToNewElectors(runningAttempt, step)) return this.#moveToNewElectors(step);
     if (runningAttempt !== null) return this.#supervision.superviseAttempt(state, runningAttempt, step);
     if (this.#tryFailOverBudget(state, step)) return;

@@ -1,4 +1,5 @@
-import { decline, groupDeclines } from '../../../election/placement.ts';
+import { decline } from '../../../election/eligibility.ts';
+import { groupDeclines } from '../../../election/placement.ts';
 import { type Checkpoint, isNewerCheckpoint } from '../../../protocol/checkpoint.ts';
 import type { MessageOf } from '../../../protocol/messages.ts';
 import {
@@ -108,7 +109,7 @@ export class Supervision {
 
   /**
    * Acknowledges a committed outcome, so that the worker can discard the attempt. If the worker refused the assignment,
-   * drops its bid so that the next best bid wins.
+   * drops its bid so that the next best bid wins. Moved work needs new bids, because other PCs may test it.
    */
   acknowledgeOutcome({ attempts }: TaskState, step: Step): void {
     if (this.#pendingOutcome === null) return;
@@ -117,7 +118,8 @@ export class Supervision {
     this.#pendingOutcome = null;
     this.#liveness = null;
     if (worker !== undefined) step.send(worker, { type: 'outcome-ack', task: this.#tenure.task, attempt });
-    if (outcome.type === 'refused' && worker !== undefined) carryOverOtherAnswers(this.#tenure.seat, attempt, worker);
+    if (outcome.type === 'refused' && !isWorkMove(outcome) && worker !== undefined)
+      carryOverOtherAnswers(this.#tenure.seat, attempt, worker);
   }
 
   // ── messages from the worker ───────────────────────────────────────────────────────────────────────────────────────
@@ -270,7 +272,8 @@ export class Supervision {
     const neverStarted = outcome.type === 'refused' && costUsd === null && checkpoints.length === 0;
     const isTakenOver = outcome.type === 'failed' && outcome.takenBy !== undefined;
     const wasInterrupted = outcome.type === 'quota' || outcome.type === 'drained' || isTakenOver;
-    const outcomeLabel = neverStarted ? 'did not start' : wasInterrupted ? 'was interrupted' : outcome.type;
+    const endLabel = neverStarted ? 'did not start' : wasInterrupted ? 'was interrupted' : outcome.type;
+    const outcomeLabel = isWorkMove(outcome) ? 'leaves the tests to another PC' : endLabel;
     const question = outcome.type === 'failed' ? outcome.question : undefined;
     const outcomeText = 'reason' in outcome ? `${outcomeLabel}: ${outcome.reason}` : outcomeLabel;
     const detail = question === undefined ? outcomeText : `asked: ${question}`;
@@ -322,3 +325,5 @@ export class Supervision {
     if (this.#liveness !== null) this.#tenure.timer.setAfter(msUntilLapse(this.#liveness, step.monoMs), step);
   }
 }
+
+const isWorkMove = (outcome: Outcome): boolean => outcome.type === 'refused' && outcome.why.code === 'work-moved';

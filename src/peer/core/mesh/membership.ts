@@ -308,14 +308,12 @@ export class Membership {
     return this.#currentRoster().livePeers;
   }
 
-  /** Returns the latest adverts of the other peers that can start another attempt. */
-  advertsWithFreeSlot(): readonly Advert[] {
+  /** Returns the latest adverts of the other live peers. */
+  otherAdverts(): readonly Advert[] {
     const { self } = this.#config;
-    return this.livePeers().flatMap((peer) => {
-      const advert = peer === self || this.#silentSince.has(peer) ? undefined : this.#presenceByPeer.get(peer)?.advert;
-      const isFree = advert !== undefined && advert.unavailable === null && advert.running < advert.capacity;
-      return isFree ? [advert] : [];
-    });
+    return this.livePeers().flatMap((peer) =>
+      peer === self || this.#silentSince.has(peer) ? [] : (this.#presenceByPeer.get(peer)?.advert ?? []),
+    );
   }
 
   /**
@@ -459,6 +457,7 @@ export class Membership {
       notes: true,
       parts: true,
       with: true,
+      moves: true,
       version,
       sentAt,
       addresses: this.#addresses(),

@@ -1,6 +1,6 @@
 import { plainApproval, toOrder } from '../../../protocol/parts/orders.ts';
 import { draftOf } from '../../../protocol/record.ts';
-import { notesWithText } from '../../../protocol/state.ts';
+import { notesWithText, priorityOf } from '../../../protocol/state.ts';
 import { type Draft, withEarlierWork } from '../../../protocol/task/draft.ts';
 import { findPlan, findSummary, planLengthOf } from '../../../protocol/task/plan.ts';
 import { buildsOnEarlierWork, handoverOf, withPlan } from '../../../protocol/task/source.ts';
@@ -22,7 +22,11 @@ export function createRetryDraft(entry: CatalogueEntry, command: RetryCommand, q
   const plan = findPlan(entry);
   // Also an agent that was not asked for a plan may present one. Its work then waits for an approval too.
   const source = planLengthOf(state) === null ? task.body.source : withPlan(task.body.source, 'wanted');
-  const draft = { ...draftOf(task), source: trigger && source.type === 'issue' ? { ...source, trigger } : source };
+  const draft = {
+    ...draftOf(task),
+    priority: priorityOf(task.body, state),
+    source: trigger && source.type === 'issue' ? { ...source, trigger } : source,
+  };
   if (plan !== null && question !== null) return answerPlan(draft, command, question, plan, notesWithText(state));
   const message = (command.answer ?? command.words) === undefined ? null : findSummary(entry);
   if (state.phase.name === 'failed')

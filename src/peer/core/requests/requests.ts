@@ -2,6 +2,7 @@ import type { MessageOf } from '../../../protocol/messages.ts';
 import { activePhase, isTerminal, terminalPhaseOf } from '../../../protocol/state.ts';
 import { type Draft, encodeDraft } from '../../../protocol/task/draft.ts';
 import type { CommandId, PeerId, TaskId } from '../../../protocol/values/ids.ts';
+import type { Priority } from '../../../protocol/values/names.ts';
 import type { Note } from '../../../protocol/values/notes.ts';
 import type { Membership } from '../mesh/membership.ts';
 import type { CoreConfig, Reply } from '../step/io.ts';
@@ -11,7 +12,8 @@ import type { Catalogue } from '../tasks/catalogue.ts';
 
 type ElectorCommand =
   | { readonly type: 'cancel'; readonly id: CommandId; readonly task: TaskId; readonly reason: string }
-  | { readonly type: 'note'; readonly id: CommandId; readonly task: TaskId; readonly note: Note };
+  | { readonly type: 'note'; readonly id: CommandId; readonly task: TaskId; readonly note: Note }
+  | { readonly type: 'prioritize'; readonly id: CommandId; readonly task: TaskId; readonly priority: Priority };
 
 /**
  * A command that another peer must handle. If a `submit` sets `again`, a task that has already ended starts a new
@@ -35,8 +37,8 @@ interface PendingRequest {
 }
 
 /**
- * Forwards commands to other peers and resends them until they are answered. A cancel or a note goes to the task's
- * electors. A client's submission goes to one peer.
+ * Forwards commands to other peers and resends them until they are answered. A cancel, a note or a new priority goes
+ * to the task's electors. A client's submission goes to one peer.
  */
 export class Requests {
   readonly #config: CoreConfig;
@@ -70,6 +72,14 @@ export class Requests {
 
   sendNote(id: CommandId, task: TaskId, note: Note, step: Step): void {
     this.#sendToElectors({ type: 'note', id, task, note }, step);
+  }
+
+  /** A later change replaces one that this peer still resends. */
+  prioritize(id: CommandId, task: TaskId, priority: Priority, step: Step): void {
+    for (const [requestId, request] of this.#requests)
+      if (request.command.type === 'prioritize' && request.command.task === task)
+        this.#finishRequest(requestId, request, { type: 'priority-unchanged', outdated: [] }, step);
+    this.#sendToElectors({ type: 'prioritize', id, task, priority }, step);
   }
 
   /** Asks the task's worker to save its work and stop, so that `user` can take over. The message is sent only once. */
@@ -107,6 +117,12 @@ export class Requests {
     if (request?.command.type === 'note') this.#finishRequest(message.request, request, { type: message.result }, step);
   }
 
+  onPrioritized(message: MessageOf<'prioritized'>, step: Step): void {
+    const request = this.#requests.get(message.request);
+    if (request?.command.type === 'prioritize')
+      this.#finishRequest(message.request, request, { type: 'prioritized' }, step);
+  }
+
   onSubmitAnswer(message: MessageOf<'submit-answer'>, step: Step): void {
     const request = this.#requests.get(message.request);
     if (request?.command.type === 'submit') this.#finishRequest(message.request, request, message.reply, step);
@@ -127,6 +143,10 @@ export class Requests {
         step,
       );
     }
+    if (request.command.type === 'prioritize') {
+      const outdated = this.#findOutdatedElectors(request.command.task);
+      return this.#finishRequest(requestId, request, { type: 'priority-unchanged', outdated }, step);
+    }
     if (!request.hasRepliedToCaller) step.emit({ type: 'task', task: request.command.task });
     this.#reply(request, { type: `${request.command.type}-pending` }, step);
     this.#send(requestId, request, step);
@@ -143,6 +163,15 @@ export class Requests {
     const terminalPhase =
       entry === undefined ? this.#catalogue.tombstones.get(command.task)?.end : terminalPhaseOf(entry.state);
     return { type: command.type === 'cancel' && terminalPhase?.name === 'cancelled' ? 'cancelled' : 'ended' };
+  }
+
+  /** Returns the task's leader if it ignores a new priority. Without a leader, returns all electors that would. */
+  #findOutdatedElectors(task: TaskId): readonly PeerId[] {
+    const leader = this.#catalogue.get(task)?.leader ?? null;
+    const deciders = leader === null ? this.#catalogue.electorate(task) : [leader];
+    return this.#membership
+      .otherAdverts()
+      .flatMap(({ peer, moves }) => (!moves && deciders.includes(peer) ? [peer] : []));
   }
 
   #pendingCancelIds(task: TaskId): readonly string[] {
@@ -182,6 +211,13 @@ export class Requests {
           task: command.task,
           request: requestId,
           note: command.note,
+        });
+      case 'prioritize':
+        return step.sendAll(this.#catalogue.electorate(command.task), {
+          type: 'prioritize',
+          task: command.task,
+          request: requestId,
+          priority: command.priority,
         });
       case 'submit':
         if (peer !== null)

@@ -24,6 +24,7 @@ import type {
   TaskKey,
   WallMs,
 } from '../../../protocol/values/ids.ts';
+import type { Priority } from '../../../protocol/values/names.ts';
 import type { Note } from '../../../protocol/values/notes.ts';
 import type { PullRequestStatus, Watch, WatchKey } from '../../../protocol/watch.ts';
 import type { DurableRecord } from './stored.ts';
@@ -163,6 +164,13 @@ export type Command =
   /** Send a note to the task's current agent, or to its next agent. */
   | { readonly type: 'note'; readonly task: TaskId; readonly note: Note }
   | { readonly type: 'cancel'; readonly task: TaskId; readonly reason: string }
+  /** Change the priority of a task that has not ended. Later rounds inherit it. */
+  | { readonly type: 'prioritize'; readonly task: TaskId; readonly priority: Priority }
+  /**
+   * `peer doctor` has verified the repository on this PC, so the PC is no longer unfit for it. `repository` comes from
+   * `formatRepository`, and `notPassed` names the checks that are still open.
+   */
+  | { readonly type: 'checks-passed'; readonly repository: string; readonly notPassed: readonly string[] }
   /**
    * Recover a task after a user has declared most of its electors permanently lost. Reachable peers become the new
    * electors.
@@ -177,7 +185,7 @@ export type Command =
   | { readonly type: 'take'; readonly task: TaskId; readonly by: string }
   /** Accept no new work until `resume` or the time `until`. Running attempts continue. */
   | { readonly type: 'pause'; readonly until?: WallMs }
-  /** Accept work again and clear all recorded usage limits, which may have been lifted. */
+  /** Accept work again. Clears the usage limits, which may have been lifted, and what makes this PC unfit. */
   | { readonly type: 'resume' }
   /** Start work on this repository's issues automatically. Replaces an earlier watch of the same repository. */
   | { readonly type: 'watch'; readonly watch: Watch }
@@ -209,6 +217,13 @@ export type Reply =
   | { readonly type: Exclude<MessageOf<'note-answer'>['result'], 'publishing' | 'ended'> }
   /** No leader has answered yet. The note is delivered once the task has a leader. */
   | { readonly type: 'note-pending' }
+  | { readonly type: 'prioritized' }
+  /**
+   * No leader has confirmed the new priority. `outdated` lists the PCs that must be updated for that. If it is empty, too
+   * few electors have answered.
+   */
+  | { readonly type: 'priority-unchanged'; readonly outdated: readonly PeerId[] }
+  | { readonly type: 'checks-noted' }
   | { readonly type: 'adopted'; readonly task: TaskId; readonly givenUp: readonly PeerId[] }
   /** Enough electors are reachable, so the task needs no adoption. */
   | { readonly type: 'has-quorum' }
@@ -323,6 +338,8 @@ export interface CoreConfig {
   readonly random: () => number;
   /** Returns whether this PC can access the repository, and whether it already has a clone. */
   readonly fitness: (repository: Repository) => RepositoryFitness;
+  /** Returns how many of this PC's cores are idle now. 0 on battery, and if absent. */
+  readonly idleCores?: (() => number) | undefined;
   /**
    * The last persisted mesh key and member list. Absent when a simulated peer first starts: the peer then uses the
    * original key and has no members.
@@ -344,6 +361,19 @@ export interface PeerView {
   readonly advert: Advert;
   /** The cost of the peer's agents in the current UTC day, or null if the peer has not reported it. */
   readonly spentTodayUsd: number | null;
+}
+
+/** A check that cannot be judged on `peer`, and has passed on `passesOn` with the same base commit. */
+export interface UnfitView {
+  readonly peer: PeerId;
+  readonly repository: string;
+  readonly check: string;
+  /** The first error or the missing tool. May be empty. */
+  readonly error: string;
+  readonly passesOn: PeerId;
+  /** The task that has shown it. */
+  readonly task: TaskId;
+  readonly until: WallMs;
 }
 
 export interface PeerClock {

@@ -1,3 +1,4 @@
+import { workMovesOf } from '../../../election/work-moves.ts';
 import type { Version } from '../../../protocol/coordination/ballot.ts';
 import { generationOf } from '../../../protocol/coordination/generation.ts';
 import type { Task } from '../../../protocol/record.ts';
@@ -13,6 +14,7 @@ import {
   stampOf,
   type TaskHistoryEvent,
 } from '../../../protocol/summary.ts';
+import { fitAgainEvent } from '../../../protocol/task/findings.ts';
 import { isAttachedText } from '../../../protocol/task/plan.ts';
 import { handoverOf } from '../../../protocol/task/source.ts';
 import type { Timing } from '../../../protocol/timing.ts';
@@ -69,6 +71,7 @@ export class Catalogue {
    */
   readonly #waitingTaskIds = new Set<TaskId>();
   #revision = 0;
+  #lastWorkMoveAt = -Infinity;
 
   constructor(
     stored: Pick<StoredState, 'knowledge' | 'registers' | 'tombstones'>,
@@ -105,6 +108,11 @@ export class Catalogue {
   /** A counter that increases whenever a task or a tombstone changes in a way that matters to sync. */
   get revision(): number {
     return this.#revision + this.tombstones.revision;
+  }
+
+  /** When work was last moved to another PC, in any task. Without a recent move, no task needs to be searched for one. */
+  get lastWorkMoveAt(): number {
+    return this.#lastWorkMoveAt;
   }
 
   get(id: TaskId): CatalogueEntry | undefined {
@@ -194,8 +202,10 @@ export class Catalogue {
     this.#indexPhase(updatedEntry);
     this.#revision += 1;
     const hasNewElectors = summary.state.generation?.id !== entry.state.generation?.id;
-    const hasLateText = isTerminal(entry.state) && newEvents.some(isAttachedText);
-    if (hasLateText || (stampComparison > 0 && (hasNewElectors || isTerminal(updatedEntry.state))))
+    const hasNewPriority = summary.state.priority !== entry.state.priority;
+    const hasLateEvent =
+      isTerminal(entry.state) && newEvents.some((event) => isAttachedText(event) || event.event === fitAgainEvent);
+    if (hasLateEvent || (stampComparison > 0 && (hasNewElectors || hasNewPriority || isTerminal(updatedEntry.state))))
       step.persistLazily(toTaskStateRecord(updatedEntry, updatedEntry.stamp?.version ?? summary.version, step));
     if (stampComparison > 0) this.#updateCheckpoints(entry, updatedEntry, step);
     for (const event of newEvents)
@@ -302,6 +312,7 @@ export class Catalogue {
     if (state.phase.name === 'open') this.#waitingTaskIds.add(task.id);
     else this.#waitingTaskIds.delete(task.id);
     this.openTasks.setOpen(task, !isTerminal(state));
+    for (const { at } of workMovesOf(state)) this.#lastWorkMoveAt = Math.max(this.#lastWorkMoveAt, at);
   }
 
   #entriesWithKey(key: string): CatalogueEntry[] {

@@ -13,7 +13,7 @@ import { AgentLimits, longerLimit, type Unavailability } from './agent-limits.ts
 import { sessionExecutorOf } from './earlier-work.ts';
 import { isFinalReport, Spending, sanitizeCost } from './spending.ts';
 
-export type RunFunding = Pick<Job, 'agent' | 'spendableUsd' | 'leftTodayUsd'>;
+export type RunFunding = Pick<Job, 'agent' | 'spendableUsd' | 'leftTodayUsd' | 'isUnfunded'>;
 
 /**
  * Decides whether this peer can afford to run agents. New attempts go to the first available agent. Two kinds of limit
@@ -83,8 +83,9 @@ export class Funds {
    * Chooses the agent and the spending limit for a run. The limit is the remaining task budget or the remaining daily
    * budget, whichever is less.
    */
-  allocate(run: RunId, { body }: Task, spentUsd: number, step: Step): RunFunding {
+  allocate(run: RunId, { body }: Task, spentUsd: number, mayRunAgent: boolean, step: Step): RunFunding {
     if (isRecheck(body)) return { spendableUsd: null };
+    if (!mayRunAgent) return { spendableUsd: 0, isUnfunded: true };
     const agent = this.#chooseAgent(step.wallMs, sessionExecutorOf(body));
     if (agent !== undefined) this.#agentByRun.set(run, agent);
     const { budgetUsd } = body.limits;

@@ -3,6 +3,7 @@ import type { MessageOf } from '../../../protocol/messages.ts';
 import type { Task } from '../../../protocol/record.ts';
 import { activePhase, isTerminal, type Outcome, type TaskState } from '../../../protocol/state.ts';
 import type { Progress } from '../../../protocol/summary.ts';
+import type { TestReport } from '../../../protocol/task/findings.ts';
 import type { OldFailures } from '../../../protocol/task/old-failures.ts';
 import type { AttemptDetails } from '../../../protocol/values/attempt-details.ts';
 import { type MonoMs, type Now, type PeerId, type RunId, runIdOf } from '../../../protocol/values/ids.ts';
@@ -53,6 +54,8 @@ export interface Run {
   /** When a leader last confirmed that this attempt is current. */
   ackedAt: MonoMs;
   progress: Progress | null;
+  /** What the checks have shown on this PC. Null until they have run for the last time. */
+  testReport: TestReport | null;
   readonly forwardedNoteKeys: Set<string>;
   /** The keys of the user notes that the agent has received, or will receive before it ends. */
   acknowledgedNoteKeys: readonly string[];
@@ -77,6 +80,7 @@ export const createRun = (task: Task, attempt: number, notes: readonly Note[], l
   leader,
   ackedAt: step.monoMs,
   progress: null,
+  testReport: null,
   forwardedNoteKeys: new Set(notes.map(({ key }) => key)),
   acknowledgedNoteKeys: notes.map(({ key }) => key),
   publishRequest: null,

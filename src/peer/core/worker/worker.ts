@@ -4,9 +4,11 @@ import type { MessageOf } from '../../../protocol/messages.ts';
 import type { Task } from '../../../protocol/record.ts';
 import { formatUserTakeoverReason } from '../../../protocol/resolution.ts';
 import type { Outcome } from '../../../protocol/state.ts';
+import { toFindings } from '../../../protocol/task/findings.ts';
 import { type PeerId, type RunId, runIdOf, type TaskId } from '../../../protocol/values/ids.ts';
 import { Limits } from '../../../protocol/values/limits.ts';
 import type { Note } from '../../../protocol/values/notes.ts';
+import { isRecheck } from '../../../protocol/values/task-key.ts';
 import type { CoreConfig, InputOf } from '../step/io.ts';
 import type { Step } from '../step/step.ts';
 import type { Catalogue } from '../tasks/catalogue.ts';
@@ -24,10 +26,12 @@ import {
   type RunEnd,
   toRunEnd,
 } from './run.ts';
+import type { WorkMover } from './work-mover.ts';
 
-/** Whether a newly assigned attempt may start, and whether it must be able to run the tests. */
-interface AssignmentTerms {
+/** Whether a newly assigned attempt may start, may run an agent, and must be able to run the tests. */
+export interface AssignmentTerms {
   readonly mayStart: boolean;
+  readonly mayRunAgent: boolean;
   readonly mustTest: Job['mustTest'];
 }
 
@@ -41,18 +45,18 @@ export class Worker {
   readonly #config: CoreConfig;
   readonly #catalogue: Catalogue;
   readonly #funds: Funds;
+  readonly #mover: WorkMover;
   readonly #reporter: Reporter;
   readonly #runs = new Map<RunId, Run>();
   /** The highest attempt number accepted here for each task. Used to ignore late or repeated assignments. */
   readonly #lastAcceptedAttempt = new Map<TaskId, number>();
-  #succeededCount = 0;
-  #succeededOrFailedCount = 0;
   #isDraining = false;
 
-  constructor(config: CoreConfig, catalogue: Catalogue, funds: Funds) {
+  constructor(config: CoreConfig, catalogue: Catalogue, funds: Funds, mover: WorkMover) {
     this.#config = config;
     this.#catalogue = catalogue;
     this.#funds = funds;
+    this.#mover = mover;
     this.#reporter = new Reporter(config, catalogue);
   }
 
@@ -66,16 +70,12 @@ export class Worker {
     return this.#runs.size === 0;
   }
 
-  /** Counts this peer's attempts: `done` is the number that succeeded, `ended` the number that succeeded or failed. */
-  get attemptStats(): { readonly done: number; readonly ended: number } {
-    return { done: this.#succeededCount, ended: this.#succeededOrFailedCount };
-  }
-
   taskOf(run: RunId): Task | null {
     return this.#runs.get(run)?.task ?? null;
   }
 
-  onAssign(from: PeerId, message: MessageOf<'assign'>, { mayStart, mustTest }: AssignmentTerms, step: Step): void {
+  onAssign(from: PeerId, message: MessageOf<'assign'>, terms: AssignmentTerms, step: Step): void {
+    const { mayStart, mayRunAgent, mustTest } = terms;
     const { task: id, attempt, publication, checkpoint, spentUsd: earlierCostUsd, failures, notes } = message;
     const existingRun = this.#runs.get(runIdOf(id, attempt));
     if (existingRun !== undefined) return this.#reporter.followLeader(existingRun, from, step);
@@ -99,8 +99,9 @@ export class Worker {
     const run = createRun(task, attempt, notes ?? [], from, step);
     this.#runs.set(run.id, run);
     const savedWork = savedWorkOf({ task, state: { ...state, checkpoint } });
-    const funding = this.#funds.allocate(run.id, task, earlierCostUsd, step);
+    const funding = this.#funds.allocate(run.id, task, earlierCostUsd, mayRunAgent, step);
     run.agent = funding.agent;
+    const retest = this.#mover.findRetest(entry, step.wallMs);
     const earlierModels = state.attempts.flatMap(({ model }) => model ?? []);
     step.startAgent({
       run: run.id,
@@ -111,6 +112,7 @@ export class Worker {
       ...funding,
       earlierCostUsd,
       mustTest,
+      ...(retest && { retest }),
       ...(failures !== undefined && { failures }),
       ...(earlierModels.length > 0 && { earlierModels }),
       ...(notes && { notes }),
@@ -199,6 +201,9 @@ export class Worker {
           run.replicator.enqueue(report.checkpoint, this.#catalogue.electorate(run.task.id)),
           step,
         );
+      case 'tested':
+        run.testReport = report.report;
+        return;
       case 'ready': {
         if (run.stopReason !== null) return;
         run.isReadyToPublish = true;
@@ -212,7 +217,7 @@ export class Worker {
       case 'stopped':
         return this.#onStopped(run, report.costUsd ?? lastCostOf(run), step);
       case 'done':
-        return this.#endRun(run, toRunEnd(report, lastCostOf(run)), step);
+        return this.#onDone(run, toRunEnd(report, lastCostOf(run)), step);
       case 'failed':
       case 'refused':
       case 'quota':
@@ -226,7 +231,7 @@ export class Worker {
     if (run === undefined) return;
     if (
       run.deferredMessage !== null &&
-      step.monoMs - run.deferredMessage.since >= this.#saveTimeoutMs(run.deferredMessage)
+      step.monoMs - run.deferredMessage.since >= this.#saveTimeoutMs(run, run.deferredMessage, step)
     )
       this.#sendDeferred(run, step);
     this.#reporter.heartbeat(run, step);
@@ -297,13 +302,42 @@ export class Worker {
   }
 
   /**
-   * Returns how long a deferred message waits for the checkpoint's replication. Failed and refused runs wait longer,
-   * unless this peer is shutting down.
+   * Returns how long a deferred message waits for the checkpoint's replication. Runs wait longer if another attempt will
+   * need the checkpoint, unless this peer is shutting down.
    */
-  #saveTimeoutMs(deferred: DeferredMessage): number {
+  #saveTimeoutMs(run: Run, deferred: DeferredMessage, step: Step): number {
     const { replicationTimeoutMs, failedReplicationTimeoutMs } = this.#config.timing;
-    const isFailure = deferred.type === 'end' && ['failed', 'refused'].includes(deferred.end.outcome.type);
-    return isFailure && !this.#isDraining ? failedReplicationTimeoutMs : replicationTimeoutMs;
+    const isContinued =
+      deferred.type === 'end'
+        ? ['failed', 'refused'].includes(deferred.end.outcome.type)
+        : this.#findMoveOutcome(run, step) !== null;
+    return isContinued && !this.#isDraining ? failedReplicationTimeoutMs : replicationTimeoutMs;
+  }
+
+  /** Returns the outcome with which the run would move its work to another PC, or null if it publishes the work. */
+  #findMoveOutcome({ task, attempt, testReport }: Run, step: Step): Outcome | null {
+    const why = testReport && this.#mover.decideMove(task.id, attempt, testReport, step.wallMs);
+    return why && { type: 'refused', why };
+  }
+
+  /** Work moves only once a majority has its finished checkpoint, and only before the first grant (W1). */
+  #moveOrRequestGrant(run: Run, request: Extract<DeferredMessage, { type: 'ask' }>, step: Step): void {
+    const { replicator, task } = run;
+    const checkpoint = replicator.savedCheckpoint ?? this.#catalogue.get(task.id)?.state.checkpoint;
+    const isSaved = replicator.isUpToDate && checkpoint?.finished === true;
+    const move = isSaved && request.operation === 'push' ? this.#findMoveOutcome(run, step) : null;
+    if (move !== null) return this.#handOver(run, 'moved', move, step);
+    run.testReport &&= { ...run.testReport, pending: [] };
+    this.#reporter.requestGrant(run, request, step);
+  }
+
+  /** A recheck publishes nothing, so it moves instead of reporting its result. */
+  #onDone(run: Run, end: RunEnd, step: Step): void {
+    const { testReport, task } = run;
+    const move = isRecheck(task.body) ? this.#findMoveOutcome(run, step) : null;
+    if (move !== null) return this.#endRun(run, { outcome: move, costUsd: end.costUsd }, step);
+    const findings = testReport && { findings: toFindings(testReport) };
+    this.#endRun(run, { ...end, outcome: { ...end.outcome, ...findings } }, step);
   }
 
   #forwardNotes(run: Run, notes: readonly Note[], step: Step): void {
@@ -326,7 +360,7 @@ export class Worker {
   #sendDeferred(run: Run, step: Step): void {
     const { deferredMessage } = run;
     run.deferredMessage = null;
-    if (deferredMessage?.type === 'ask') this.#reporter.requestGrant(run, deferredMessage, step);
+    if (deferredMessage?.type === 'ask') this.#moveOrRequestGrant(run, deferredMessage, step);
     if (deferredMessage?.type === 'end') this.#endRun(run, deferredMessage.end, step);
   }
 
@@ -335,8 +369,6 @@ export class Worker {
     const { outcome } = end;
     const { type } = outcome;
     const questionField = type === 'failed' && outcome.question !== undefined && { question: outcome.question };
-    if (type === 'done') this.#succeededCount += 1;
-    if (type === 'done' || (type === 'failed' && outcome.takenBy === undefined)) this.#succeededOrFailedCount += 1;
     run.end = end;
     step.emit({ type: 'attempt-ended', task: run.task.id, attempt: run.attempt, how: type, ...questionField });
     this.#reporter.sendOutcome(run, end, step);

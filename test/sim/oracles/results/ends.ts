@@ -1,4 +1,5 @@
 import type { Phase } from '../../../../src/protocol/state.ts';
+import { decodeCbor, encodeCbor } from '../../../../src/protocol/values/cbor.ts';
 import type { TaskId } from '../../../../src/protocol/values/ids.ts';
 import type { Observation, ObservationOf, Observer } from '../../observers/observation.ts';
 import type { Electorates, Report } from '../oracle.ts';
@@ -41,7 +42,8 @@ export class EndsAreFinal implements Observer {
   }
 
   #onEnd({ at, peer, task, state }: ObservationOf<'told-end'>): void {
-    const text = JSON.stringify(state.phase);
+    // CBOR sorts the keys, whose order differs between versions.
+    const text = JSON.stringify(decodeCbor(encodeCbor(state.phase)));
     const known = this.#ends.get(task);
     if (known === undefined || this.#mayBeat(task, state.phase, known.phase))
       return void this.#ends.set(task, { phase: state.phase, text, peer });

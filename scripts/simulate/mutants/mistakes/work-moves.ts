@@ -1,0 +1,56 @@
+import type { Edit, Mutant } from '../mutant.ts';
+
+const editOf =
+  (file: string) =>
+  (find: string, replace: string): Edit => ({ file, find, replace });
+const worker = editOf('src/peer/core/worker/worker.ts');
+const rules = editOf('src/election/work-moves.ts');
+const verdicts = editOf('src/project/judge/retest.ts');
+
+/** Mistakes in moving work to a PC that can test it. */
+export const workMoveMutants: readonly Mutant[] = [
+  {
+    id: 'verified-work-stays',
+    mistake: 'W1: work stays on a PC that could not judge a check, if the other checks verify it',
+    breaks: ['I27'],
+    profile: 'calm',
+    edits: [verdicts('published === null ? [] :', "published === null || published.type === 'passed' ? [] :")],
+  },
+  {
+    id: 'mover-takes-back',
+    mistake: 'W1: a PC bids for the work that it has just moved, and publishes it untested',
+    breaks: ['I27'],
+    profile: 'calm',
+    edits: [editOf('src/peer/core/worker/work-mover.ts')('now >= deadline || isTarget(work, this.#self)', 'true')],
+  },
+  {
+    id: 'blamed-work-moves',
+    mistake: 'W2: work moves although a check blames the change',
+    breaks: ['I28'],
+    edits: [verdicts('  if (blamesChange(verdict)) return [];\n', '')],
+  },
+  {
+    id: 'weaker-pass-replaces',
+    mistake: 'W2: any pass replaces the saved verdict, even one with fewer tests',
+    breaks: ['I28'],
+    edits: [verdicts(' && covers(own, coverageOf(saved))', '')],
+  },
+  {
+    id: 'sandbox-escaped',
+    mistake: 'W2: work moves from a PC with a sandbox to a PC without one',
+    breaks: ['I28'],
+    edits: [rules('    !escapesSandbox &&\n', '')],
+  },
+  {
+    id: 'moves-unbounded',
+    mistake: 'W3: work that fails everywhere visits every PC',
+    breaks: ['I29'],
+    edits: [rules('    moves.length <= maxMoveTargets &&\n', '')],
+  },
+  {
+    id: 'moved-before-saved',
+    mistake: 'W3: work moves although no majority has its finished checkpoint',
+    breaks: ['I29'],
+    edits: [worker('replicator.isUpToDate && checkpoint?.finished === true', 'true')],
+  },
+];

@@ -1,0 +1,49 @@
+import { execFile } from 'node:child_process';
+import { readdir, readFile } from 'node:fs/promises';
+import { availableParallelism, loadavg } from 'node:os';
+import { join } from 'node:path';
+import { promisify } from 'node:util';
+import { spawnJob } from '../supervisor.ts';
+import { isMac } from './macos.ts';
+
+const batteryMaxAgeMs = 60_000;
+
+/**
+ * Returns a function that says how many cores have been idle in the last minute, or 0 on battery. A bid cannot wait, so
+ * the function uses the last reading of the battery, and starts the next one if that is old.
+ */
+export function createIdleCoresMeter(readIsOnBattery = isOnBattery): () => number {
+  let isDischarging = false;
+  let readAtMs = -Infinity;
+  const meter = (): number => {
+    if (performance.now() - readAtMs >= batteryMaxAgeMs) {
+      readAtMs = performance.now();
+      spawnJob('reading the battery', async () => {
+        isDischarging = await readIsOnBattery();
+      });
+    }
+    return isDischarging ? 0 : Math.max(0, availableParallelism() - (loadavg()[0] ?? 0));
+  };
+  meter();
+  return meter;
+}
+
+const isOnBattery = (): Promise<boolean> => (isMac ? isMacOnBattery() : hasDischargingBattery());
+
+/** The first line of `pmset -g batt` is `Now drawing from 'Battery Power'` or `Now drawing from 'AC Power'`. */
+const isMacOnBattery = (): Promise<boolean> =>
+  promisify(execFile)('/usr/bin/pmset', ['-g', 'batt'], { timeout: 5_000 }).then(
+    ({ stdout }) => stdout.includes("'Battery Power'"),
+    () => false,
+  );
+
+/** Reads Linux's power supply class. The battery of a mouse or a keyboard has the scope `Device`. */
+export async function hasDischargingBattery(root = '/sys/class/power_supply'): Promise<boolean> {
+  const supplies = await readdir(root).catch(() => []);
+  const states = supplies.map(async (supply) => {
+    const read = async (name: string) => (await readFile(join(root, supply, name), 'utf8').catch(() => '')).trim();
+    const [type, status, scope] = await Promise.all(['type', 'status', 'scope'].map(read));
+    return type === 'Battery' && status === 'Discharging' && scope !== 'Device';
+  });
+  return (await Promise.all(states)).includes(true);
+}

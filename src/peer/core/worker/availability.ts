@@ -1,0 +1,147 @@
+import { decline } from '../../../election/eligibility.ts';
+import { isMovedWork } from '../../../election/work-moves.ts';
+import type { AgentReport } from '../../../protocol/agent.ts';
+import { type Cause, maxSuggestedFixes } from '../../../protocol/causes.ts';
+import type { Decline } from '../../../protocol/coordination/bids.ts';
+import type { Advert } from '../../../protocol/mesh/hello.ts';
+import type { Task } from '../../../protocol/record.ts';
+import { formatRepository } from '../../../protocol/task/repository.ts';
+import { type PeerId, type TaskId, type WallMs, wallMs } from '../../../protocol/values/ids.ts';
+import { isRecheck } from '../../../protocol/values/task-key.ts';
+import type { Membership } from '../mesh/membership.ts';
+import type { CoreConfig } from '../step/io.ts';
+import type { Step } from '../step/step.ts';
+import type { CatalogueEntry } from '../tasks/catalogue.ts';
+import { AgentHealth } from './agent-health.ts';
+import type { Funds } from './funds.ts';
+
+/** How long this peer declines a repository that it could not work on. Transient causes use `transientBackoffMs`. */
+const repositoryBackoffMs = 10 * 60_000;
+const transientBackoffMs = 2 * 60_000;
+
+/** If `awaitsLogin` is set, the backoff ends as soon as GitHub accepts this PC's token again. */
+interface Backoff {
+  readonly why: Cause;
+  readonly until: WallMs;
+  readonly awaitsLogin: boolean;
+}
+
+/** Tracks what keeps this peer from working: a pause, a shutdown, its agent's limits, and trouble with a repository. */
+export class Availability {
+  readonly #config: CoreConfig;
+  readonly #membership: Membership;
+  readonly #funds: Funds;
+  readonly #health = new AgentHealth();
+  readonly #backoffByRepository = new Map<string, Backoff>();
+  /** Tasks that no other peer takes. This peer bids for them even though it cannot run their tests. */
+  readonly #tasksAcceptedWithoutTests = new Set<TaskId>();
+  #isDraining = false;
+  #pause: { readonly until: WallMs | null } | null = null;
+
+  constructor(config: CoreConfig, membership: Membership, funds: Funds) {
+    this.#config = config;
+    this.#membership = membership;
+    this.#funds = funds;
+  }
+
+  /** Returns why this peer takes no new work and until when, or null if it is available. */
+  unavailability(now: WallMs, needsAgent = true): Advert['unavailable'] {
+    const { executor } = this.#config;
+    if (this.#isDraining) return { until: null, why: { code: 'draining' } };
+    if (this.#pause !== null) return { until: this.#pause.until, why: { code: 'paused' } };
+    if ('fixes' in executor)
+      return { until: null, why: { code: 'no-executor', fixes: executor.fixes.slice(0, maxSuggestedFixes) } };
+    if (!needsAgent) return null;
+    const { fault } = this.#health;
+    return fault === null ? this.#funds.unavailability(now) : { until: null, why: fault };
+  }
+
+  /** Returns a decline if this peer cannot bid now, regardless of the task's requirements. */
+  findObstacle(entry: CatalogueEntry, now: WallMs): Decline | null {
+    const unavailability = this.unavailability(now, needsAgent(entry));
+    if (unavailability !== null) return decline(unavailability.why, unavailability.until);
+    const backoff = this.#backoffOf(entry.task);
+    const canSkipTests = backoff?.why.code === 'cannot-test' && this.#tryAcceptWithoutTests(entry);
+    return backoff !== undefined && backoff.until > now && !canSkipTests ? decline(backoff.why, backoff.until) : null;
+  }
+
+  /** Whether an attempt must be refused if the repository's tests cannot run here. */
+  mustTest(task: Task): boolean {
+    return this.#backoffOf(task)?.why.code !== 'cannot-test' && this.#otherLivePeers().length > 0;
+  }
+
+  get hasUntestableRepository(): boolean {
+    return [...this.#backoffByRepository.values()].some(({ why }) => why.code === 'cannot-test');
+  }
+
+  /** Updates the agent's health and the backoffs from an agent's report. */
+  onReport({ body }: Task, report: AgentReport, step: Step): void {
+    if (!isRecheck(body)) this.#health.onReport(body.key, report);
+    const cause = report.type === 'refused' ? report.why : report.type === 'done' ? report.cannotTest : undefined;
+    if (cause === undefined || cause.code === 'work-moved') return;
+    const until = wallMs(step.wallMs + (isTransient(cause) ? transientBackoffMs : repositoryBackoffMs));
+    const awaitsLogin = cause.code === 'token-rejected' && this.#config.noGitHub?.() != null;
+    this.#backoffByRepository.set(formatRepository(body.repository), { why: cause, until, awaitsLogin });
+  }
+
+  /** Clears an expired pause, expired usage limits and expired backoffs. Returns true if there were any. */
+  refresh(step: Step): boolean {
+    const isPauseOver = (this.#pause?.until ?? Number.POSITIVE_INFINITY) <= step.wallMs;
+    if (isPauseOver) this.#pause = null;
+    const areFundsRestored = this.#funds.refresh(step);
+    const expiredBackoffs = [...this.#backoffByRepository].filter(
+      ([, { until, awaitsLogin }]) => until <= step.wallMs || (awaitsLogin && this.#config.noGitHub?.() === null),
+    );
+    for (const [repository] of expiredBackoffs) this.#backoffByRepository.delete(repository);
+    return isPauseOver || areFundsRestored || expiredBackoffs.length > 0;
+  }
+
+  pause(until: WallMs | null): void {
+    this.#pause = { until };
+  }
+
+  resume(step: Step): void {
+    this.#pause = null;
+    this.#backoffByRepository.clear();
+    this.#health.reset();
+    this.#funds.clearLimits(step);
+  }
+
+  drain(): void {
+    this.#isDraining = true;
+  }
+
+  /** Called when the task no longer waits. */
+  forget(task: TaskId): void {
+    this.#tasksAcceptedWithoutTests.delete(task);
+  }
+
+  #backoffOf({ body }: Task): Backoff | undefined {
+    return this.#backoffByRepository.get(formatRepository(body.repository));
+  }
+
+  /**
+   * Accepts the task although its tests cannot run here, if this peer is alone or the task has stalled: untested work
+   * is better than none. A stalled task keeps waiting if another peer declined only because it is busy. Returns true if
+   * the task was accepted, now or earlier.
+   */
+  #tryAcceptWithoutTests({ task, stalled, answers }: CatalogueEntry): boolean {
+    const otherPeers = this.#otherLivePeers();
+    const isOtherPeerBusy = answers.some(
+      ({ peer, answer }) => answer.type === 'decline' && answer.why.code === 'busy' && otherPeers.includes(peer),
+    );
+    if (otherPeers.length === 0 || (stalled !== null && !isOtherPeerBusy)) this.#tasksAcceptedWithoutTests.add(task.id);
+    return this.#tasksAcceptedWithoutTests.has(task.id);
+  }
+
+  #otherLivePeers(): readonly PeerId[] {
+    return this.#membership.livePeers().filter((peer) => peer !== this.#config.self);
+  }
+}
+
+/** A recheck and moved work are only tested and published, which needs no quota. */
+export const needsAgent = ({ task: { body }, state }: Pick<CatalogueEntry, 'task' | 'state'>): boolean =>
+  !isRecheck(body) && !isMovedWork(body, state);
+
+const isTransient = ({ code }: Cause): boolean =>
+  code === 'unreachable' || code === 'rate-limit' || code === 'mirror-in-use' || code === 'memory-full';

@@ -1,0 +1,155 @@
+import { type CheckFault, findCheckFaults } from '../../../election/check-faults.ts';
+import { decline } from '../../../election/eligibility.ts';
+import {
+  findAwaitedPcs,
+  findTargets,
+  isMovedWork,
+  isTarget,
+  type MovedWork,
+  type WorkMove,
+  workMovesOf,
+} from '../../../election/work-moves.ts';
+import type { Job } from '../../../protocol/agent.ts';
+import type { Decline } from '../../../protocol/coordination/bids.ts';
+import type { Advert } from '../../../protocol/mesh/hello.ts';
+import type { TaskBody } from '../../../protocol/record.ts';
+import { activePhase } from '../../../protocol/state.ts';
+import { createWorkMoved, fitAgainEvent, type TestReport, type WorkMoved } from '../../../protocol/task/findings.ts';
+import { formatRepository } from '../../../protocol/task/repository.ts';
+import { type TaskId, type WallMs, wallMs } from '../../../protocol/values/ids.ts';
+import type { Membership } from '../mesh/membership.ts';
+import type { CoreConfig } from '../step/io.ts';
+import type { Step } from '../step/step.ts';
+import type { Catalogue, CatalogueEntry } from '../tasks/catalogue.ts';
+
+/**
+ * Moves finished work that this PC could not judge to another PC, and decides what this PC does with moved work. It
+ * stores nothing: every answer comes from the tasks in the catalogue and from the adverts.
+ */
+export class WorkMover {
+  readonly #config: CoreConfig;
+  readonly #catalogue: Catalogue;
+  readonly #membership: Membership;
+  #cachedFaults: { readonly revision: number; readonly faults: readonly CheckFault[] } | null = null;
+
+  constructor(config: CoreConfig, catalogue: Catalogue, membership: Membership) {
+    this.#config = config;
+    this.#catalogue = catalogue;
+    this.#membership = membership;
+  }
+
+  /** Returns the faults of all PCs. */
+  checkFaults(now: WallMs): readonly CheckFault[] {
+    const { revision } = this.#catalogue;
+    const { checkFaultMs } = this.#config.timing;
+    if (now >= this.#catalogue.lastWorkMoveAt + checkFaultMs) return [];
+    if (this.#cachedFaults?.revision !== revision) {
+      const tasks = this.#catalogue.all().map(({ task, state, story }) => ({
+        id: task.id,
+        repository: formatRepository(task.body.repository),
+        state,
+        withdrawnAttempts: story.flatMap(({ event, attempt = 0 }) => (event === fitAgainEvent ? [attempt] : [])),
+      }));
+      this.#cachedFaults = { revision, faults: findCheckFaults(tasks, now, checkFaultMs) };
+    }
+    return this.#cachedFaults.faults.filter(({ until }) => now < until);
+  }
+
+  isUnfit(body: TaskBody, now: WallMs): boolean {
+    return this.#faultsIn(body, now).some(({ move, blame }) => move.peer === this.#config.self && blame.type === 'pc');
+  }
+
+  /** Returns the cause with which the running attempt moves its work, or null if the attempt publishes it (W1, W3). */
+  decideMove(task: TaskId, attempt: number, report: TestReport, now: WallMs): WorkMoved | null {
+    const entry = this.#catalogue.get(task);
+    // An older state may lack a move or a grant.
+    if (entry === undefined || activePhase(entry.state)?.attempt !== attempt || entry.state.publication !== null)
+      return null;
+    const { self, sandbox } = this.#config;
+    const faults = this.#faultsIn(entry.task.body, now);
+    const mayPassElsewhere = (name: string): boolean =>
+      !faults.some(({ check, blame }) => check.name === name && blame.type === 'repository');
+    if (!report.pending.some(mayPassElsewhere)) return null;
+    const { base, needsSandbox, coverage, unjudged } = report;
+    const cause = createWorkMoved(
+      { base, ...((sandbox || needsSandbox) && { needsSandbox: true }), ...(coverage && { coverage }) },
+      unjudged.filter(({ name }) => mayPassElsewhere(name)),
+    );
+    const moves = [...workMovesOf(entry.state), { attempt, peer: self, at: now, cause }];
+    const hasTarget = findTargets(this.#toMovedWork(entry, moves, now), this.#membership.otherAdverts()).length > 0;
+    return hasTarget && now < this.#deadlineOf(moves) ? cause : null;
+  }
+
+  /** Returns a decline while the task waits for another PC to test its work (W3). */
+  findDecline(entry: CatalogueEntry, now: WallMs): Decline | null {
+    if (!isMovedWork(entry.task.body, entry.state)) return null;
+    const moves = workMovesOf(entry.state);
+    const work = this.#toMovedWork(entry, moves, now);
+    const deadline = this.#deadlineOf(moves);
+    if (now >= deadline || isTarget(work, this.#self)) return null;
+    if (findAwaitedPcs(work, this.#willingPcs(entry)).length === 0) return null;
+    return decline(createWorkMoved({ base: '' }, []), deadline);
+  }
+
+  /** Returns the job's `retest` if this PC is to test the task's moved work. */
+  findRetest(entry: CatalogueEntry, now: WallMs): Job['retest'] {
+    const moves = workMovesOf(entry.state);
+    if (!isMovedWork(entry.task.body, entry.state) || !isTarget(this.#toMovedWork(entry, moves, now), this.#self))
+      return undefined;
+    const coverage = moves.findLast(({ cause }) => cause.coverage !== undefined)?.cause.coverage;
+    return { mayPassOn: now < this.#deadlineOf(moves), ...(coverage && { coverage }) };
+  }
+
+  /**
+   * Withdraws this PC's moves, so that it is no longer unfit. The withdrawal is an event in the history of the moved
+   * task, which every PC stores. `isFixed` selects the faults.
+   */
+  withdrawFaults(isFixed: (fault: CheckFault) => boolean, step: Step): void {
+    const { self } = this.#config;
+    const ownFaults = this.checkFaults(step.wallMs).filter(({ move }) => move.peer === self);
+    for (const faults of Map.groupBy(ownFaults, ({ task, move }) => `${task} ${move.attempt}`).values()) {
+      const [first] = faults;
+      const known = first && this.#catalogue.summaryOf(first.task);
+      if (!known || !faults.every(isFixed)) continue;
+      const detail = `${this.#membership.name} may test this repository again`;
+      const event = { at: step.wallMs, by: self, event: fitAgainEvent, detail, attempt: first.move.attempt };
+      const summary = { ...known, story: [event] };
+      this.#catalogue.applySummary(summary, step);
+      step.broadcast({ type: 'summary', summary });
+    }
+  }
+
+  get #self(): Pick<Advert, 'peer' | 'sandbox'> {
+    return { peer: this.#config.self, sandbox: this.#config.sandbox ?? null };
+  }
+
+  #deadlineOf([first]: readonly WorkMove[]): WallMs {
+    return wallMs((first?.at ?? 0) + this.#config.timing.workMoveTimeoutMs);
+  }
+
+  #faultsIn({ repository }: TaskBody, now: WallMs): readonly CheckFault[] {
+    const faults = this.checkFaults(now);
+    return faults.length === 0 ? faults : faults.filter((fault) => fault.repository === formatRepository(repository));
+  }
+
+  /** The other PCs, except those that have declined the waiting task although they were not busy. */
+  #willingPcs({ stalled, answers }: CatalogueEntry): readonly Advert[] {
+    const unwilling = (stalled === null ? [] : answers).flatMap(({ peer, answer }) =>
+      answer.type === 'decline' && !['busy', 'work-moved'].includes(answer.why.code) ? [peer] : [],
+    );
+    return this.#membership.otherAdverts().filter(({ peer }) => !unwilling.includes(peer));
+  }
+
+  #toMovedWork({ task: { body } }: CatalogueEntry, moves: readonly WorkMove[], now: WallMs): MovedWork {
+    const faults = this.#faultsIn(body, now);
+    // On another base commit, a check may have failed through no fault of the PC.
+    const hasSameFault: MovedWork['hasSameFault'] = (peer, { base, checks }) =>
+      checks.every(({ name }) =>
+        faults.some(
+          ({ move, check, blame }) =>
+            move.peer === peer && check.name === name && (blame.type === 'pc' || move.cause.base === base),
+        ),
+      );
+    return { body, moves, hasSameFault };
+  }
+}

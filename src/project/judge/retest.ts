@@ -1,0 +1,134 @@
+/**
+ * Says which checks of a verdict another PC should run, and whether that PC's verdict replaces it (rules W1 and W2 in
+ * docs/internals/protocol.md). Verdicts are never combined.
+ */
+import { clipMiddle, oneLine } from '../../base/lines.ts';
+import { baseDigits, type CheckReason, type CheckResult, maxCommandLength } from '../../protocol/checks.ts';
+import {
+  type Coverage,
+  checkIdOf,
+  maxCoveredChecks,
+  maxErrorLength,
+  type TestReport,
+  type UnjudgedCheck,
+} from '../../protocol/task/findings.ts';
+import { formatWithFolder, type Pipeline } from '../pipeline.ts';
+import type { Results } from '../results.ts';
+import { describeTool } from './environment.ts';
+import { listErrors } from './old-failures.ts';
+import { type CheckReport, isChangeAtFault, type Verdict } from './verdict.ts';
+
+const unjudgedResults: readonly CheckResult[] = ['fails-on-base', 'not-comparable', 'not-run'];
+
+/** The other causes hold on every PC, such as a missing secret, or come from a sandbox, which work must not escape. */
+const causesOfOnePc: readonly CheckReason[] = [
+  'fails-on-base',
+  'missing-program',
+  'missing-version',
+  'ci-service',
+  'no-sandbox',
+  'too-slow',
+  'download',
+];
+
+const nameOf = ({ name, folder }: CheckReport): string => clipMiddle(formatWithFolder(name, folder), maxCommandLength);
+
+const isUnjudged = ({ result, cause }: CheckReport): boolean =>
+  unjudgedResults.includes(result) && (cause === undefined || causesOfOnePc.includes(cause.code));
+
+/** Removed tests count too: another PC could only hide them. */
+const blamesChange = (verdict: Verdict): boolean =>
+  isChangeAtFault(verdict) ||
+  verdict.problem?.code === 'removed' ||
+  verdict.checks.some(({ result }) => result === 'removed');
+
+/** Returns the checks that another PC may be able to judge. None if any check blames the change. */
+export function listUnjudged(verdict: Verdict): readonly UnjudgedCheck[] {
+  if (blamesChange(verdict)) return [];
+  const { checks, checkErrors = {}, problem } = verdict;
+  const rows = checks
+    .filter(isUnjudged)
+    .map((check) => ({ name: nameOf(check), error: checkErrors[nameOf(check)] ?? '' }));
+  // A change that asks for a newer tool has no row for it.
+  const tools =
+    problem?.code === 'missing-version' ? [{ name: problem.subject.slice(0, maxCommandLength), error: '' }] : [];
+  return [...new Map([...rows, ...tools].map((check) => [check.name, check])).values()];
+}
+
+export const coverageOf = ({ type, checks }: Verdict): Coverage => ({
+  isPass: type === 'passed',
+  checks: checks
+    .filter(({ result, passedCount = 0 }) => result === 'passed' || passedCount > 0)
+    .map((check) => [checkIdOf(nameOf(check)), check.passedCount ?? 0, check.result === 'passed']),
+});
+
+/** Whether every check that has passed before passes now, with no fewer passing tests. */
+function covers(verdict: Verdict, earlier: Coverage): boolean {
+  const { checks } = coverageOf(verdict);
+  return earlier.checks.every(([id, count, hasPassed]) => {
+    // Tests that have failed in part may run under another name on a PC where they work.
+    const candidates = checks.filter(([otherId, , passesNow]) => !hasPassed || (otherId === id && passesNow));
+    return candidates.some(([, otherCount]) => otherCount >= count);
+  });
+}
+
+/** Returns the verdict to publish after this PC has tested work that another PC could not judge. */
+export const chooseVerdict = (saved: Verdict, own: Verdict): Verdict =>
+  blamesChange(own) || (own.type === 'passed' && covers(own, coverageOf(saved))) ? own : saved;
+
+/** Whether a recheck's verdict proves less than that of the PC which has moved the recheck. */
+export const isWeakerThan = (own: Verdict, earlier: Coverage): boolean =>
+  !blamesChange(own) && (!covers(own, earlier) || (earlier.isPass && own.type !== 'passed'));
+
+/** `published` is the verdict that is saved with the work. Null if the next PC would have none to compare with. */
+export function toTestReport(own: Verdict, published: Verdict | null): TestReport {
+  const pending = published === null ? [] : listUnjudged(published).map(({ name }) => name);
+  const causes = published?.checks.filter(isUnjudged).map(({ cause }) => cause?.code) ?? [];
+  return {
+    base: own.base?.commit.slice(0, baseDigits) ?? '',
+    isPass: own.type === 'passed',
+    notPassed: own.checks.filter(({ result }) => result !== 'passed' && result !== 'ci-only').map(nameOf),
+    unjudged: listUnjudged(own),
+    pending,
+    ...(causes.length > 0 && causes.every((code) => code === 'no-sandbox') && { needsSandbox: true }),
+  };
+}
+
+/** A recheck has no checkpoint, so its move carries what its verdict has proven. */
+export function toRecheckReport(own: Verdict): TestReport {
+  const coverage = coverageOf(own);
+  return coverage.checks.length > maxCoveredChecks ? toTestReport(own, null) : { ...toTestReport(own, own), coverage };
+}
+
+/** Adds the likely cause of each unjudged check, for the person who will fix the PC. */
+export function withCheckErrors(verdict: Verdict, { jobs }: Pick<Pipeline, 'jobs'>, results: Results): Verdict {
+  const errors = verdict.checks.filter(isUnjudged).flatMap((check) => {
+    const ofJobs = jobs.flatMap(({ id, name }) => {
+      const { steps = [], tools = [], services = [] } = results[id] ?? {};
+      const own = steps.filter((step) => name === check.name || check.name.split(' && ').includes(step.name));
+      if (own.length === 0) return [];
+      return [
+        ...tools.filter(({ fits }) => !fits).map((tool) => describeTool(tool).text),
+        ...services.flatMap((status) => (status.type === 'failed' ? [status.problem.message] : [])),
+        ...own.flatMap((step) => (step.type === 'failed' ? listErrors(step.failure).slice(0, 1) : [])),
+      ];
+    });
+    const texts = ofJobs.length > 0 ? [...new Set(ofJobs)] : describeCause(check);
+    return texts.length === 0 ? [] : [[nameOf(check), oneLine(texts.join('; '), maxErrorLength - 1)] as const];
+  });
+  return errors.length === 0 ? verdict : { ...verdict, checkErrors: Object.fromEntries(errors) };
+}
+
+function describeCause({ cause }: CheckReport): readonly string[] {
+  switch (cause?.code) {
+    case 'missing-program':
+    case 'missing-version':
+      return [`${cause.subject} is missing`];
+    case 'too-slow':
+      return ['it takes too long'];
+    case 'no-sandbox':
+      return ['the PC has no sandbox'];
+    default:
+      return [];
+  }
+}
