@@ -16,7 +16,13 @@ forgeContract(async () => {
   const folder = mkdtempSync(join(tmpdir(), 'contract-'));
   const gitDir = makeBareRepository(join(folder, 'widgets.git'), { 'docs/a.txt': 'a\n' });
   const repositories = [{ ...name, gitDir, people: { anna: 'write' }, requiredChecks: [] } as const];
-  const github = await startFakeGitHub({ repositories, tokens: ['writer'] });
+  // No two events share a second, so that a rule about their order cannot pass by luck.
+  let nowMs = Date.now();
+  const now = (): number => {
+    nowMs += 1_000;
+    return nowMs;
+  };
+  const github = await startFakeGitHub({ repositories, tokens: ['writer'], now });
   const env = { GITHUB_API_URL: github.apiUrl, GITHUB_SERVER_URL: github.serverUrl, GITHUB_TOKEN: 'writer' };
   const discussion = github.discussion();
   let issueCount = 0;

@@ -11,7 +11,7 @@ export const watching: Readonly<Record<string, Operation>> = {
   'issues/list-comments-for-repo': listComments,
   'issues/update-comment': (call) =>
     withComment(call, (issue, comment) => {
-      comment.body = String(call.body.body);
+      call.repository.editComment(comment.id, String(call.body.body));
       return { status: 200, body: call.shapes.comment(call.repository, issue, comment) };
     }),
   'issues/delete-comment': (call) =>
