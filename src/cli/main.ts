@@ -179,6 +179,14 @@ const suggestedCommands: Readonly<Record<string, string>> = {
   login: 'join',
   leave: 'remove',
   upgrade: 'update',
+  // See docs/guides/from-the-poc.md.
+  setup: 'init',
+  'start-node': 'start',
+  'create-task': 'submit',
+  workflow: 'run',
+  'run-task': 'retry',
+  'export-tasks': 'tasks',
+  'system-info': 'doctor',
 };
 
 function resolveAliases([firstArg, ...rest]: readonly string[]): readonly string[] {

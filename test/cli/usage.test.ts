@@ -28,6 +28,8 @@ describe('a usage error is one line with the fix, and exit code 2', () => {
     ['statu --help', /unknown command 'statu' \(Did you mean status\?\): see `peer --help`$/],
     ['stat', /\(Did you mean status\?\)/],
     ['help cancle', /unknown command 'cancle' \(Did you mean cancel\?\)/],
+    ['workflow --issue 7', /unknown command 'workflow' \(Did you mean run\?\)/],
+    ['start-node', /unknown command 'start-node' \(Did you mean start\?\)/],
     ['show 7', /^peer: unknown command 'show' \(Did you mean task\?\)/],
     ['create', /\(Did you mean submit\?\)/],
     ['leave', /\(Did you mean remove\?\)/],

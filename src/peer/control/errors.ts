@@ -74,13 +74,23 @@ export async function readJsonBody({ req }: Context): Promise<unknown> {
   throw new ControlError('bad-request', 'the body is not JSON: check its quotes and line breaks');
 }
 
+/** The fields of `claude-cluster`, and what replaces them. See docs/guides/from-the-poc.md. */
+const replacedFields = new Map([
+  ['task_id', 'send "issue" and "repo" instead of "task_id"'],
+  ['requirements', 'send "requires" instead of "requirements"'],
+]);
+
 /** Validates a value against the first schema that knows all its fields. @throws ControlError `bad-request` */
 export function validateRequest<T>(value: unknown, ...schemas: readonly z.ZodType<T>[]): T {
   const results = schemas.map((schema) => schema.safeParse(value));
   const isUnknownField = ({ code, path }: z.core.$ZodIssue) => code === 'unrecognized_keys' && path.length === 0;
   const result = results.find(({ error }) => !error?.issues.some(isUnknownField)) ?? results[0];
   if (result?.success) return result.data;
-  const [issue] = result?.error.issues ?? [];
+  const issues = result?.error.issues ?? [];
+  const unknownKeys = issues.flatMap((one) => (one.code === 'unrecognized_keys' ? one.keys : []));
+  const hints = unknownKeys.flatMap((key) => replacedFields.get(key) ?? []);
+  if (hints.length > 0) throw new ControlError('bad-request', `the body: ${hints.join(', and ')}`);
+  const [issue] = issues;
   const problem = (issue?.message ?? 'malformed').replace(/\s+/g, ' ');
   throw new ControlError('bad-request', `${issue?.path.join('.') || 'the body'}: ${problem}`);
 }

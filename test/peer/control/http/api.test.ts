@@ -254,3 +254,10 @@ describe('the address of the HTTP API', () => {
 it('the HTTP API does not serve paths that only the commands need', async () => {
   expect(await errorOf(await served.ask('/api/github/login'))).toEqual([404, 'not-found']);
 });
+
+it('POST /api/tasks names the fields that replace those of the proof of concept', async () => {
+  const body = JSON.stringify({ task_id: 'task-7', requirements: ['backend'] });
+  const answer = await served.ask('/api/tasks', { method: 'POST', body });
+  const message = expect.stringMatching(/"issue" and "repo".*"requires"/);
+  expect([answer.status, await answer.json()]).toEqual([400, { error: { code: 'bad-request', message } }]);
+});
