@@ -33,9 +33,6 @@ export async function installService(context: Context, startArgs: readonly strin
   await manager.assertUsable();
   const home = await openHome(env);
   assertServiceBelongsToHome(manager, home);
-  if ((await loadMesh(home, env)) === null) {
-    throw usageError('this PC is not in a mesh yet: create one with `peer init`, or join one with `peer join CODE`');
-  }
   await assertNoManualPeer(context, manager, 'install the service');
   await writeServiceFiles(context, home, startArgs);
   await manager.install(join(home.service, ServiceFiles.script));
@@ -72,7 +69,7 @@ export async function restartService(context: Context, manager: ServiceManager):
 
 /**
  * Writes the service's start script, environment and PATH files. Stages them in a temporary folder, and replaces the
- * current files only if `start.sh --check` succeeds.
+ * current files only if `start.sh --check` succeeds and this PC is in a mesh.
  */
 async function writeServiceFiles(context: Context, home: Home, startArgs: readonly string[]): Promise<void> {
   const { env } = context;
@@ -99,6 +96,7 @@ async function writeServiceFiles(context: Context, home: Home, startArgs: readon
     await mkdir(stagingFolder, { mode: 0o700 });
     for (const [name, text] of Object.entries(files)) await writeFile(join(stagingFolder, name), text, { mode: 0o600 });
     await verifyStartScript(context, join(stagingFolder, ServiceFiles.script));
+    await createMeshIfNone(context, home, startArgs);
     await rm(home.service, { recursive: true, force: true });
     await rename(stagingFolder, home.service);
   } finally {
@@ -109,6 +107,18 @@ async function writeServiceFiles(context: Context, home: Home, startArgs: readon
     const file = join(home.service, ServiceFiles.environment);
     context.err(`the service uses ${names.join(', ')} from ${file}, which only you can read`);
   }
+}
+
+/** Does the first step of `peer start` here, because the service could tell only its log that it has found a mesh. */
+async function createMeshIfNone(context: Context, home: Home, startArgs: readonly string[]): Promise<void> {
+  if ((await loadMesh(home, context.env)) !== null) return;
+  const [{ createFirstMesh }, { loadSavedStartFlags }] = await Promise.all([
+    import('../../daemon/mesh/first-mesh.ts'),
+    import('../start/saved-flags.ts'),
+  ]);
+  const [flags, config] = [await loadSavedStartFlags(context), await loadConfig(home)];
+  const usesMdns = !startArgs.includes('--no-mdns') && flags.mdns && config.mdns !== false;
+  await createFirstMesh(context, home, usesMdns, async () => {});
 }
 
 /** Whether `peer` on the PATH resolves to this CLI. */
@@ -139,16 +149,23 @@ async function verifyStartScript({ env, cwd, err }: Context, script: string): Pr
   throw new CliError(exitCode === ExitCodes.usage ? ExitCodes.usage : ExitCodes.failed, reason);
 }
 
+const socketPollIntervalMs = 100;
+/** Each question to the service manager starts a process. */
+const managerPollIntervalMs = 2_000;
+
 async function waitUntilRunning(context: Context, manager: ServiceManager): Promise<void> {
   const client = clientOf(context);
   const deadline = performance.now() + defaultCommandTimeoutMs;
+  let askedAtMs = performance.now();
   while (!(await client.isPeerRunning())) {
-    if (performance.now() > deadline || !(await manager.isActive())) {
+    const isDue = performance.now() - askedAtMs >= managerPollIntervalMs;
+    if (isDue) askedAtMs = performance.now();
+    if (performance.now() > deadline || (isDue && !(await manager.isActive()))) {
       throw failedError(
         `the service is installed, but its peer did not start. To see why, run \`${manager.logCommand}\`.`,
       );
     }
-    await delay(100);
+    await delay(socketPollIntervalMs);
   }
 }
 

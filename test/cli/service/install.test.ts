@@ -99,15 +99,21 @@ describe.concurrent('a peer as a service', () => {
   it.each<readonly [string, Env, RegExp]>([
     ['there is no service manager', { PATH: '/nowhere' }, /neither systemd nor launchd: configure your init/],
     ['systemd does not answer', { BROKEN: '1' }, /show --property=Version` fails \(no bus\): log in as \S+ without su/],
-    [
-      'the PC is in no mesh',
-      { PEER_MESH_KEY: '' },
-      /not in a mesh yet: create one with `peer init`, or join one with `peer join CODE`$/m,
-    ],
     ...(process.getuid?.() === 0 ? [['it is run by sudo', { SUDO_USER: 'me' }, /without sudo$/m] as const] : []),
   ])('is not installed if %s, and one line says what to do', async (_, env, message) => {
     await using pc = new Pc('systemd');
     expect(await refusal(pc, env)).toMatch(message);
+  });
+
+  it('creates a mesh on a fresh PC, as `peer start` does, and asks systemd at most every two seconds', async () => {
+    await using pc = new Pc('systemd');
+    const startedAtMs = performance.now();
+    const { code, stderr } = await pc.peer(install, { PEER_MESH_KEY: '' });
+    const maxQuestions = 2 + (performance.now() - startedAtMs) / 2_000;
+    expect({ code, stderr }).toEqual({ code: 0, stderr: expect.stringContaining('created the mesh') });
+    const questions = readFileSync(pc.path('manager/calls'), 'utf8').match(/is-active/g) ?? [];
+    expect(questions.length).toBeLessThanOrEqual(maxQuestions);
+    expect(await pc.status()).toMatchObject({ running: true });
   });
 
   it('is not installed beside a peer that was started by hand', async () => {
