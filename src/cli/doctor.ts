@@ -1,3 +1,4 @@
+import { existsSync } from 'node:fs';
 import { lstat, readdir, statfs } from 'node:fs/promises';
 import { homedir, networkInterfaces } from 'node:os';
 import { basename, dirname, join } from 'node:path';
@@ -5,9 +6,11 @@ import { pluralize, sanitizeLine, sanitizeName, shellQuote } from '../base/conso
 import { messageOf } from '../base/exit.ts';
 import { describeUndeletable, listUndeletable } from '../base/files/remove.ts';
 import type { Environment } from '../base/process-context.ts';
+import { isLinux } from '../base/systems/linux.ts';
 import { isBehindWslNat, isWsl, wslNatWarning } from '../base/systems/wsl.ts';
+import { probeAgent } from '../daemon/checks/agent-probe.ts';
 import { badFinding, type Check, type Finding, goodFinding, warningFinding } from '../daemon/checks/finding.ts';
-import { checkStart } from '../daemon/checks/start-checks.ts';
+import { checkStart, type StartReport } from '../daemon/checks/start-checks.ts';
 import { readLogin } from '../daemon/requests/forge.ts';
 import { loadNormalizedConfig } from '../daemon/startup/config.ts';
 import type { StartFlags } from '../daemon/startup/start-options.ts';
@@ -22,6 +25,7 @@ import { readStoreLoss } from '../peer/home/store-loss.ts';
 import { formatProblem } from '../peer/problems.ts';
 import { findMicromamba } from '../project/run/tools/micromamba.ts';
 import { findTools } from '../sandbox/files/tools.ts';
+import { probeWakeLock } from '../sandbox/processes/keep-awake.ts';
 import { agentsText, unavailableText } from '../view/text/peer-text.ts';
 import type { Context } from './context.ts';
 import { fetchPeerLogin } from './forge/peer-queries.ts';
@@ -53,16 +57,22 @@ export async function runDoctorChecks(
       stateFolderCheck?.state === 'bad' ? warningFinding('see the state folder') : checkFunction(home),
     );
   const startOptions = { context: { env, cwd }, home, flags, isAlone: false, log: () => {} };
+  const startReport =
+    stateFolderCheck?.state === 'bad'
+      ? null
+      : runStartupChecks(startOptions, client).catch((error) => ({
+          checks: [{ name: 'start', ...badFinding(messageOf(error)) }],
+          hasSandbox: false,
+        }));
   const checks = await Promise.all([
     runCheck('node', async () => goodFinding(process.versions.node)),
     runCheck('git', async () => goodFinding((await git(['--version'])).stdout.trim().replace(/^git version /, ''))),
     stateFolderCheck === undefined ? [] : [stateFolderCheck],
-    stateFolderCheck?.state === 'bad'
-      ? []
-      : runStartupChecks(startOptions, client).catch((error) => [{ name: 'start', ...badFinding(messageOf(error)) }]),
+    startReport?.then((report) => report.checks) ?? [],
     runIfStateFolderUsable('secrets', (checkedHome) => checkSecretPermissions(checkedHome, env)),
     runIfStateFolderUsable('your home', (checkedHome) => listSharedHomePaths(checkedHome, env)),
     runIfStateFolderUsable('tools', (checkedHome) => checkToolInstaller(checkedHome, env)),
+    runIfStateFolderUsable('sleep', (checkedHome) => checkSleep(checkedHome, env, flags)),
     runIfStateFolderUsable('store', checkStore),
     runIfStateFolderUsable('disk', checkDiskSpace),
     runIfStateFolderUsable('kept work', checkUnsavedWork),
@@ -75,7 +85,7 @@ export async function runDoctorChecks(
     runCheck('peer', () => checkPeer(client)),
   ]);
   // Without a sandbox, agents see the whole home, as the line on the sandbox says.
-  const hasSandbox = checks.flat().some(({ name, state }) => name === 'sandbox' && state === 'good');
+  const hasSandbox = (await startReport)?.hasSandbox === true;
   return checks.flat().filter(({ name }) => hasSandbox || name !== 'your home');
 }
 
@@ -103,15 +113,36 @@ export async function describeWhatIsMissing(
 }
 
 /**
- * Runs the startup checks of `peer start`, which predict the mesh, sandbox and agents that a new peer would use. If a
- * peer is running, reports that peer's actual values instead.
+ * Runs the startup checks of `peer start`, which predict the mesh, sandbox and agents that a new peer would use, and
+ * tries to start those agents.
  */
-async function runStartupChecks(
-  startOptions: Parameters<typeof checkStart>[0],
+async function runStartupChecks(startOptions: Parameters<typeof checkStart>[0], client: ControlClient) {
+  const report = await checkStart(startOptions);
+  const probes = await probeAgents(report);
+  const isPeerRunning = await client.isPeerRunning();
+  const checks = isPeerRunning ? await describeRunningPeer(report, client) : report.checks;
+  const afterAgents = checks.findLastIndex(({ name }) => name === 'executor') + 1;
+  const hasSandbox = report.hasSandbox && checks.every(({ detail }) => detail !== unusedSandboxWarning);
+  return { checks: checks.toSpliced(afterAgents, 0, ...probes), hasSandbox };
+}
+
+async function probeAgents({ startup }: StartReport): Promise<readonly Check[]> {
+  if (startup === null || 'reason' in startup.offer.agentChoice) return [];
+  const { agentChoice, reviewerChoice: reviewer, sandboxes } = startup.offer;
+  const authors = agentChoice.agents.map(({ executor }) => executor);
+  const hasOwnReviewer = reviewer !== null && 'run' in reviewer && authors.every(({ name }) => name !== reviewer.name);
+  const findings = await Promise.all([
+    ...authors.map((executor) => probeAgent(executor, sandboxes, startup.options)),
+    hasOwnReviewer ? probeAgent(reviewer, sandboxes, { model: null, effort: null }) : [],
+  ]);
+  return findings.flat().map((finding) => ({ name: 'agent start', ...finding }));
+}
+
+/** Replaces the predictions of the startup checks by the actual values of the running peer. */
+async function describeRunningPeer(
+  { checks, hasSandbox }: StartReport,
   client: ControlClient,
 ): Promise<readonly Check[]> {
-  const { checks } = await checkStart(startOptions);
-  if (!(await client.isPeerRunning())) return checks;
   const { mesh, peers } = await client.peers();
   const localPeer = peers.find((candidate) => candidate.self);
   const { billing = [] } = await client.call('node');
@@ -123,7 +154,7 @@ async function runStartupChecks(
   return checks.flatMap((check): readonly Check[] => {
     const { name, state, detail } = check;
     if (name === 'mesh') return [{ name, ...goodFinding(sanitizeName(mesh)) }];
-    if (name === 'sandbox' && state === 'good' && localPeer?.sandbox === null)
+    if (name === 'sandbox' && hasSandbox && localPeer?.sandbox === null)
       return [{ name, ...warningFinding(unusedSandboxWarning) }];
     if (name !== 'executor' || runningAgentsText === null) return [check];
     if (state === 'bad') return [{ name, ...warningFinding(`${detail}; ${runningAgentsText}`) }];
@@ -178,6 +209,19 @@ async function checkToolInstaller(home: Home, env: Environment): Promise<Finding
   return warningFinding(
     'only the tools that are installed on this PC. If you install micromamba, the peer can add the languages, package managers and database servers that a repository needs',
   );
+}
+
+async function checkSleep(home: Home, env: Environment, flags: StartFlags): Promise<readonly Finding[]> {
+  const config = await loadNormalizedConfig(env, home, () => {}).catch(() => null);
+  if (!flags.keepAwake || config?.keepAwake === false) return [];
+  const fix = 'if this PC suspends by itself, turn that off in its power settings';
+  const lock = await probeWakeLock(env.PATH);
+  if (lock === null) return [warningFinding(`the peer cannot keep this PC awake: ${fix}`)];
+  // The service has no login session, and so may get less than this terminal.
+  const isSystemdService = isLinux && existsSync(join(home.service, ServiceFiles.script));
+  if (lock === 'sleep' && !isSystemdService) return [goodFinding('this PC stays awake while an agent runs')];
+  const who = lock === 'idle' ? 'the peer can' : 'while you are not logged in, the service can';
+  return [warningFinding(`${who} hold back only systemd's idle timer, and not a desktop's or login screen's: ${fix}`)];
 }
 
 /** Reports lost data, and databases that `peer start` found corrupt and renamed to `*.damaged-*`. */

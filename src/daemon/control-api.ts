@@ -32,12 +32,17 @@ export async function serveControlApi(
   { httpApi, watcher, readCosts, stop }: ControlApiOptions,
 ): Promise<void> {
   const { context, home, service, meshFile, rollout, isAlone, log, resources } = peer;
+  const { agentChoice, sandboxWarning } = peer.offer;
   const control = await serveControl(service, socketPath(home), stop, {
     ...stubControlDeps,
     log,
     readCosts: readCosts,
     handlers: {
-      node: () => ({ ...nodeJson(service), billing: [...describePayers(peer.offer.agentChoice)] }),
+      node: () => ({
+        ...nodeJson(service),
+        billing: [...describePayers(agentChoice)],
+        ...(sandboxWarning !== null && { sandboxWarning }),
+      }),
       ...forgeHandlers(context.env),
       forgeWaiting: ({ body }) => askForge(() => findWaitingWork(peer, body)),
       forgeReason: ({ body }) => askForge(() => findReason(peer, body)),

@@ -10,8 +10,7 @@ export const readKernelSetting: ReadSetting = async (name) => {
 };
 
 /** Advice for the user. This fix and the sysctl fix below both persist across reboots. */
-const appArmorFix =
-  'give bubblewrap alone a profile in /etc/apparmor.d, as docs/guides/troubleshooting.md#the-sandbox-does-not-start shows';
+const appArmorFix = 'give bubblewrap an AppArmor profile, as docs/reference/sandbox.md#apparmor-on-ubuntu shows';
 const formatSysctlFix = (assignment: string): string =>
   `\`echo ${assignment} | sudo tee -a /etc/sysctl.d/60-userns.conf && sudo sysctl --system\``;
 
@@ -25,6 +24,7 @@ const blockingSettings = [
 /** Whether this process runs in a container. Docker and Podman each create one of these marker files. */
 const isInContainer = (): boolean => ['/.dockerenv', '/run/.containerenv'].some((path) => existsSync(path));
 const containerRunFlags = ['seccomp', 'apparmor', 'systempaths'].map((option) => `--security-opt ${option}=unconfined`);
+const containerFix = `start this container with \`${containerRunFlags.join(' ')}\``;
 
 /** Explains why bubblewrap failed on this PC and how to fix it. */
 export async function explainBubblewrapFailure(
@@ -43,8 +43,35 @@ export async function explainBubblewrapFailure(
       return `this system forbids user namespaces (${name} is ${badValue}): ${fix}`;
     }
   }
-  const fix = inContainer
-    ? `start this container with \`${containerRunFlags.join(' ')}\``
-    : 'try `bwrap --ro-bind / / true`';
+  const fix = inContainer ? containerFix : 'try `bwrap --ro-bind / / true`';
   return `bubblewrap does not work here: ${lastLine || 'it printed no error'}: ${fix}`;
+}
+
+/** A system can let bubblewrap start, and deny it these. */
+export interface BubblewrapAbilities {
+  /** Whether a sandbox starts inside another one. That hides an agent CLI's login from the agent's shell. */
+  readonly canNest: boolean;
+  /** Whether the peer may listen on port 53 in a sandbox. Otherwise commands need proxy variables. */
+  readonly hasDns: boolean;
+}
+
+/** From Ubuntu 25.04 on, this stock profile takes all capabilities from bubblewrap's children. */
+const hasRestrictingProfile = (): boolean => existsSync('/etc/apparmor.d/bwrap-userns-restrict');
+
+/** Says what is lost on this PC and how to get it back. Returns null if nothing is lost. */
+export function explainBubblewrapWeakness(
+  { canNest, hasDns }: BubblewrapAbilities,
+  system = { hasRestrictingProfile: hasRestrictingProfile(), isInContainer: isInContainer() },
+): string | null {
+  if (canNest && hasDns) return null;
+  const losses = [
+    canNest ? [] : "an agent's commands can read the login of your Claude or ChatGPT subscription",
+    hasDns ? [] : 'commands get proxy variables instead of DNS, which fails some tests and downloads',
+  ].flat();
+  const fix = system.hasRestrictingProfile
+    ? appArmorFix
+    : system.isInContainer
+      ? containerFix
+      : 'let bubblewrap keep its capabilities in a user namespace, as docs/reference/sandbox.md#apparmor-on-ubuntu shows';
+  return `bubblewrap is restricted on this system, so ${losses.join(', and ')}: ${fix}`;
 }

@@ -7,17 +7,18 @@ import { awaitAll } from '../base/await-all.ts';
 import { messageOf } from '../base/exit.ts';
 import { findNodeExecutable } from '../base/processes/node-executable.ts';
 import { run } from '../base/processes/run.ts';
+import type { BubblewrapAbilities } from './bubblewrap-failure.ts';
 import { createDnsMounts } from './files/dns-mounts.ts';
+import { createLoginMounts } from './files/login-mounts.ts';
 import { nodeMounts } from './files/node-mounts.ts';
 import { populateHome } from './files/private-home.ts';
 import { readRegistrySettings } from './files/registry-settings.ts';
 import { systemMounts } from './files/system-files.ts';
 import { findTools } from './files/tools.ts';
-import { bindMounts, isWithin, type Mount, mountArgs, mountSources, visibleFileMounts } from './files/visible-files.ts';
+import { isWithin, type Mount, mountArgs, mountSources, visibleFileMounts } from './files/visible-files.ts';
 import {
   buildInnerShellScript,
   buildPasswdFile,
-  createLoginMounts,
   innerShellPath,
   innerUserShellPath,
   nestedSandboxFlags,
@@ -25,7 +26,7 @@ import {
 import { AllowList, isLoopback } from './network/allow-list.ts';
 import { DenialTracker } from './network/denial-tracker.ts';
 import { formatTarget, type Lookup } from './network/dial.ts';
-import { Gateway, type GatewayOptions } from './network/gateway.ts';
+import { Gateway, type GatewayOptions, resolverAddress } from './network/gateway.ts';
 import { NetworkNamespace } from './network/namespace.ts';
 import { proxyVariableNames, proxyVariables, proxyVariablesForBuildTools } from './network/proxy-variables.ts';
 import { PublicAccess } from './network/public-access.ts';
@@ -115,7 +116,7 @@ export class Bubblewrap implements Sandbox {
     // with symlinks.
     const isOutsideWritableFolders = (path: string): boolean =>
       ![paths.clone, ...paths.writableDirs].some((folder) => isWithin(path, folder));
-    const mounts: readonly Mount[] = [
+    const fileMounts: readonly Mount[] = [
       ...setup.mounts,
       ...(await visibleFileMounts({
         userHome,
@@ -125,9 +126,12 @@ export class Bubblewrap implements Sandbox {
         readablePaths: [...paths.readableDirs, ...needs.readablePaths.filter(isOutsideWritableFolders)],
         writablePaths: [...paths.writableDirs, ...needs.writablePaths.filter(isOutsideWritableFolders)],
       })),
+    ];
+    const mounts = [
+      ...fileMounts,
       ...(needs.login === undefined
         ? []
-        : await this.#createCredentialMounts(needs.login, paths.stateDir, childProxyEnv)),
+        : await this.#createCredentialMounts(needs.login, fileMounts, paths.stateDir, childProxyEnv)),
     ];
     const bwrapArgs = [
       ...isolationFlags,
@@ -245,38 +249,38 @@ export class Bubblewrap implements Sandbox {
    */
   async #createCredentialMounts(
     login: LoginNeeds,
+    fileMounts: readonly Mount[],
     stateDir: string,
     proxyEnv: EnvVariables,
   ): Promise<readonly Mount[]> {
     const { bwrapPath } = this.#deps;
-    const canNest = await this.#canNest();
+    const canNest = await probeNesting(bwrapPath, await this.#commonMounts);
     if (!canNest)
       this.#onDenied(
         `the agent can read the credentials of ${login.names.program}, because this system allows no sandbox inside another one: to prevent this, set ${login.names.key}`,
       );
+    const { mounts, shellMounts } = await createLoginMounts(login, fileMounts);
     const shellScriptPath = join(stateDir, 'shell');
     await writeFile(
       shellScriptPath,
-      buildInnerShellScript({ ...login, bubblewrapPath: canNest ? bwrapPath : null, proxyEnv }),
+      buildInnerShellScript({ ...login, mounts: shellMounts, bubblewrapPath: canNest ? bwrapPath : null, proxyEnv }),
       {
         mode: 0o755,
       },
     );
     return [
-      ...(login.folder === null ? [] : await bindMounts('writable', login.folder)),
-      ...(await createLoginMounts(login)),
+      ...mounts,
       ...(login.usesUserShell === true
         ? await createUserShellMounts(shellScriptPath, stateDir)
         : [{ type: 'read-only', path: innerShellPath, source: shellScriptPath } as const]),
     ];
   }
+}
 
-  async #canNest(): Promise<boolean> {
-    const { bwrapPath } = this.#deps;
-    const innerCommand = [bwrapPath, ...nestedSandboxFlags, '--', 'sh', '-c', ':'];
-    const args = [...isolationFlags, ...nestingFlags, ...mountArgs(await this.#commonMounts), '--', ...innerCommand];
-    return !(await run(bwrapPath, args)).failed;
-  }
+async function probeNesting(bwrapPath: string, commonMounts: readonly Mount[]): Promise<boolean> {
+  const innerCommand = [bwrapPath, ...nestedSandboxFlags, '--', 'sh', '-c', ':'];
+  const args = [...isolationFlags, ...nestingFlags, ...mountArgs(commonMounts), '--', ...innerCommand];
+  return !(await run(bwrapPath, args)).failed;
 }
 
 /**
@@ -311,11 +315,11 @@ async function createUserShellMounts(shell: string, stateDir: string): Promise<r
 
 const findCommonMounts = async (): Promise<readonly Mount[]> => [...(await systemMounts()), ...(await nodeMounts())];
 
-/** Tests whether bubblewrap works on this PC. Returns the error output, or null on success. */
+/** Tests whether bubblewrap works on this PC. Returns the error output, or else what the sandbox can do here. */
 export async function probeBubblewrap({
   bwrapPath,
   nsenter,
-}: Pick<BubblewrapDeps, 'bwrapPath' | 'nsenter'>): Promise<string | null> {
+}: Pick<BubblewrapDeps, 'bwrapPath' | 'nsenter'>): Promise<string | BubblewrapAbilities> {
   const [mounts, namespace] = await Promise.all([
     findCommonMounts(),
     NetworkNamespace.open(bwrapPath).catch(messageOf),
@@ -329,7 +333,12 @@ export async function probeBubblewrap({
     await realpath(findNodeExecutable()),
     '--version',
   ];
-  const { failed, stderr } = await run(nsenter, [...namespace.nsenterArgs, ...command]);
+  const [{ failed, stderr }, canNest, dnsSocket] = await Promise.all([
+    run(nsenter, [...namespace.nsenterArgs, ...command]),
+    probeNesting(bwrapPath, mounts),
+    namespace.listenUdp(resolverAddress, 53).catch(() => null),
+  ]);
+  await dnsSocket?.[Symbol.asyncDispose]();
   namespace.release();
-  return failed ? stderr : null;
+  return failed ? stderr : { canNest, hasDns: dnsSocket !== null };
 }

@@ -1,8 +1,8 @@
-import { readdir } from 'node:fs/promises';
 import type { UserInfo } from 'node:os';
 import { join } from 'node:path';
 import { shellQuote } from '../base/console-text.ts';
-import type { Mount } from './files/visible-files.ts';
+import { shellSnapshotsDir } from './files/login-mounts.ts';
+import { type Mount, mountArgs } from './files/visible-files.ts';
 import { proxyVariableNames } from './network/proxy-variables.ts';
 import type { LoginNeeds } from './sandbox.ts';
 
@@ -19,51 +19,14 @@ export const innerShellPath = '/run/issue-mesh/shell';
 export const innerUserShellPath = '/run/issue-mesh/bash';
 
 /**
- * Matches the agent CLI's credentials file, and the temporary and lock files that the CLI creates during a token
- * refresh.
- */
-const isCredentialsOrLockFile = (name: string, credentialsFileName: string): boolean =>
-  name.startsWith(credentialsFileName) || name.includes('.lock');
-/**
- * Matches Claude Code's account file. The file lies next to the credentials only if the user has relocated Claude
- * Code's config folder.
- */
-const isAccountFile = (name: string): boolean => name === '.claude.json';
-/** Subfolder in which the agent CLI saves the shell functions that its commands need. */
-const shellSnapshotsDir = 'shell-snapshots';
-
-/**
- * Returns mounts that hide everything in the agent CLI's login folder except the credentials. The other files are
- * private to the user: conversations, settings and history.
- */
-export async function createLoginMounts({
-  folder,
-  credentialsFileName,
-  mountOverrides,
-}: LoginNeeds): Promise<readonly Mount[]> {
-  if (folder === null) return [];
-  const entries = await readdir(folder, { withFileTypes: true });
-  const hiddenEntries = entries.filter(
-    ({ name }) =>
-      !isCredentialsOrLockFile(name, credentialsFileName) && !isAccountFile(name) && !(name in mountOverrides),
-  );
-  return [
-    ...hiddenEntries.map(
-      (entry): Mount => ({ type: entry.isDirectory() ? 'empty' : 'masked', path: join(folder, entry.name) }),
-    ),
-    ...Object.entries(mountOverrides).map(
-      ([name, source]): Mount => ({ type: 'writable', path: join(folder, name), source }),
-    ),
-  ];
-}
-
-/**
  * Flags of the nested sandbox. A process in another user namespace cannot read the CLI's memory or environment, even
  * with the same uid.
  */
 export const nestedSandboxFlags = ['--unshare-user', '--cap-drop', 'ALL', '--die-with-parent', '--dev-bind', '/', '/'];
 
 export interface InnerShellOptions extends Pick<LoginNeeds, 'folder' | 'variables' | 'usesUserShell'> {
+  /** The mounts that hide the login. */
+  readonly mounts: readonly Mount[];
   /** Path of bubblewrap, or null if nested sandboxes do not work on this system. */
   readonly bubblewrapPath: string | null;
   /**
@@ -75,13 +38,11 @@ export interface InnerShellOptions extends Pick<LoginNeeds, 'folder' | 'variable
 
 /** Builds the script that is mounted at `innerShellPath` or `innerUserShellPath`. */
 export function buildInnerShellScript(options: InnerShellOptions): string {
-  const { bubblewrapPath, folder, variables, usesUserShell = false, proxyEnv } = options;
+  const { bubblewrapPath, folder, mounts, variables, usesUserShell = false, proxyEnv } = options;
   const unsetArgs = [...variables, ...proxyVariableNames].flatMap((name) => ['-u', name]);
   const assignments = Object.entries(proxyEnv).map(([name, value]) => `${name}=${value}`);
-  const hideLoginArgs =
-    folder === null
-      ? []
-      : ['--tmpfs', folder, '--ro-bind-try', join(folder, shellSnapshotsDir), join(folder, shellSnapshotsDir)];
+  const snapshots = folder === null || usesUserShell ? [] : [join(folder, shellSnapshotsDir)];
+  const hideLoginArgs = [...mountArgs(mounts), ...snapshots.flatMap((path) => ['--ro-bind-try', path, path])];
   const sandboxCommand = bubblewrapPath === null ? [] : [bubblewrapPath, ...nestedSandboxFlags, ...hideLoginArgs];
   const quotedArgs = [...unsetArgs, ...assignments, ...sandboxCommand].map(shellQuote).join(' ');
   if (!usesUserShell) return `#!/bin/sh\nexec env ${quotedArgs} bash -c "$1"\n`;

@@ -2,7 +2,7 @@ import { realpath } from 'node:fs/promises';
 import { homedir } from 'node:os';
 import { delimiter } from 'node:path';
 import { isLinux } from '../base/systems/linux.ts';
-import { explainBubblewrapFailure } from './bubblewrap-failure.ts';
+import { explainBubblewrapFailure, explainBubblewrapWeakness } from './bubblewrap-failure.ts';
 import { type Lookup, systemLookup } from './network/dial.ts';
 import { findExecutable } from './processes/search-path.ts';
 import type { SandboxFactory } from './sandbox.ts';
@@ -22,7 +22,8 @@ export interface SandboxOptions {
 }
 
 export type OpenSandboxesResult =
-  | { readonly type: 'sandbox'; readonly sandboxes: SandboxFactory }
+  /** `weakness` says what this sandbox lacks that this system could have, and how to fix it. */
+  | { readonly type: 'sandbox'; readonly sandboxes: SandboxFactory; readonly weakness?: string }
   /** No sandbox is available. `reason` says why, and how to fix it. */
   | { readonly type: 'none'; readonly reason: string };
 
@@ -40,7 +41,12 @@ export async function openSandboxes(options: SandboxOptions): Promise<OpenSandbo
   const bubblewrapResult = await openBubblewrap(options);
   if (bubblewrapResult.type === 'sandbox') return bubblewrapResult;
   const runtimeResult = await openRuntime(options);
-  return runtimeResult.type === 'sandbox' ? runtimeResult : bubblewrapResult;
+  if (runtimeResult.type === 'none') return bubblewrapResult;
+  const losses = "hides less of this PC, and cannot use a subscription's stored login";
+  return {
+    ...runtimeResult,
+    weakness: `sandbox-runtime replaces bubblewrap, but ${losses}: ${bubblewrapResult.reason}`,
+  };
 }
 
 /** Returns the folders in the peer's PATH, which may differ from an agent's PATH. */
@@ -69,13 +75,14 @@ async function openBubblewrap(options: SandboxOptions): Promise<OpenSandboxesRes
   const { Bubblewrap, probeBubblewrap } = await import('./bubblewrap.ts');
   const { NetworkNamespace } = await import('./network/namespace.ts');
   const deps = { ...commonDeps(options), bwrapPath, nsenter };
-  const failure = await probeBubblewrap(deps);
-  if (failure !== null) return noSandboxResult(await explainBubblewrapFailure(failure));
+  const probed = await probeBubblewrap(deps);
+  if (typeof probed === 'string') return noSandboxResult(await explainBubblewrapFailure(probed));
+  const weakness = explainBubblewrapWeakness(probed);
   const open: SandboxFactory['open'] = (onDenied) => {
     NetworkNamespace.prepare(bwrapPath);
     return new Bubblewrap(deps, onDenied);
   };
-  return { type: 'sandbox', sandboxes: { name: 'bubblewrap', open } };
+  return { type: 'sandbox', sandboxes: { name: 'bubblewrap', open }, ...(weakness !== null && { weakness }) };
 }
 
 export async function openRuntime(options: SandboxOptions): Promise<OpenSandboxesResult> {

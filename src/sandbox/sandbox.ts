@@ -63,6 +63,8 @@ export interface LoginNeeds {
    * credentials are in an environment variable.
    */
   readonly folder: string | null;
+  /** Where the CLI finds `folder` in a sandbox with mounts. Defaults to the folder's own path. */
+  readonly mountPath?: string;
   readonly credentialsFileName: string;
   /** Environment variables that may contain the credentials. */
   readonly variables: readonly string[];
@@ -75,9 +77,9 @@ export interface LoginNeeds {
   readonly usesUserShell?: boolean;
   /**
    * Names for error messages. `program` is the CLI's name. `key` is the name of the API key variable that can replace
-   * the login.
+   * the login. `tokenFix` says how to put the subscription's login into a variable, if the CLI can do that.
    */
-  readonly names: { readonly program: string; readonly key: string };
+  readonly names: { readonly program: string; readonly key: string; readonly tokenFix?: string };
 }
 
 /**

@@ -57,6 +57,8 @@ const attemptJsonSchema = z.object({
   model: z.string().optional(),
   /** Present if the task came with a conversation, and its agent had to start a new one. */
   lostSession: z.literal(true).optional(),
+  /** Present if a subscription has billed some calls as extra usage. `costUsd` has their estimated cost. */
+  extraUsage: z.literal(true).optional(),
   /** The reviewing agent's share of `costUsd`. `peer` is absent if the review ran on the worker's PC. */
   review: z.object({ agent: z.string(), peer: peerIdSchema.optional(), costUsd: z.number().nonnegative() }).optional(),
   /** The attempt's saved progress. `finished` is true if the agent was done and the checkpoint was ready to publish. */

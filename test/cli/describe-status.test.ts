@@ -17,6 +17,23 @@ describe('the status of a mesh', () => {
     expect(describeStatus(within('bubblewrap'), 0)).not.toContain('no sandbox');
   });
 
+  it('says for a day that a subscription has billed extra usage, and how to stop it', () => {
+    const status = statusJson(new FakeService(makeView('Fix it')));
+    const time = new Date(0).toISOString();
+    const ended = { startedAt: time, endedAt: time, outcome: 'done', reason: null, keptIn: null, checkpoints: [] };
+    const attempt = {
+      ...ended,
+      number: 1,
+      worker: beta,
+      agent: 'claude-code',
+      costUsd: 1.5,
+      extraUsage: true as const,
+    };
+    const billed = { ...status, tasks: status.tasks.map((task) => ({ ...task, attempts: [attempt] })) };
+    expect(describeStatus(billed, 3_600_000)).toMatch(/beta .*extra usage.*\$1\.50.*planReservePercent/);
+    expect(describeStatus(billed, 25 * 3_600_000)).not.toContain('extra usage');
+  });
+
   it('names several PCs that cannot work on tasks from GitHub for the same reason in one line', () => {
     const service = new FakeService();
     const peers = service.peers();

@@ -10,6 +10,7 @@ import { beta, FakeService, makeView } from '../peer/control/fake-service.ts';
 import { whyNoSandbox } from '../sandbox/support.ts';
 import { startFakeGitHub } from '../support/fake-github/server.ts';
 import { git, makeBareRepository } from '../support/git/repository.ts';
+import { standIn } from '../support/system/stand-in.ts';
 import { World } from './world.ts';
 
 /** Only root may mount a disk. */
@@ -39,6 +40,26 @@ describe('peer doctor', () => {
     await world.run(['doctor'], { PATH: world.folder });
     expect(world.stdout.join('\n')).toMatch(/^ok +tools +.*installTools is off/m);
   });
+
+  it.each([
+    ['true', false, 'good', /stays awake/],
+    ['true', true, 'warning', /the service can hold back only systemd's idle timer/],
+    ['case $1 in *sleep) exit 1;; esac', false, 'warning', /the peer can hold back only/],
+    ['exit 1', false, 'warning', /cannot keep this PC awake/],
+  ])(
+    'says what keeps the PC awake if systemd-inhibit is `%s`, as a service: %s',
+    async (script, isService, state, text) => {
+      using world = new World();
+      standIn(world.folder, 'systemd-inhibit', script);
+      if (isService) standIn(join(world.home, 'service'), 'start.sh', '');
+      await world.run(['doctor', '--json'], { PATH: world.folder });
+      expect(JSON.parse(world.stdout[0] ?? '').checks).toContainEqual({
+        name: 'sleep',
+        state,
+        detail: expect.stringMatching(text),
+      });
+    },
+  );
 
   it('lists what a sandbox shows of the home', async ({ skip }) => {
     skip((await whyNoSandbox()) !== null, 'no sandbox works here');

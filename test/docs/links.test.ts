@@ -105,3 +105,7 @@ it('docs/internals/decisions.md says why each library is there', () => {
   expect(libraries.filter((name) => !text.includes(`\`${name}\``))).toEqual([]);
   expect(libraries.length).toBeGreaterThan(20);
 });
+
+it('the README gives subscribers on Ubuntu and macOS a working sandbox without a billed key', () => {
+  expect(textOf('README.md')).toMatch(/#apparmor-on-ubuntu.*`claude setup-token`/s);
+});

@@ -1,13 +1,19 @@
-import { chmodSync, writeFileSync } from 'node:fs';
+import { chmodSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
-import { explainBubblewrapFailure } from '../../src/sandbox/bubblewrap-failure.ts';
+import { explainBubblewrapFailure, explainBubblewrapWeakness } from '../../src/sandbox/bubblewrap-failure.ts';
 import { openSandboxes } from '../../src/sandbox/open-sandboxes.ts';
 import { useFolder } from '../agents/support.ts';
 
 const folder = useFolder();
 const open = (program: string, mode: 'auto' | 'off' = 'auto') =>
-  openSandboxes({ mode, peerHome: folder.path, allowHosts: [], bubblewrapExecutable: program });
+  openSandboxes({
+    mode,
+    peerHome: folder.path,
+    allowHosts: [],
+    bubblewrapExecutable: program,
+    runtimeExecutable: 'no-srt',
+  });
 
 it('without bubblewrap, the reason says how to install it', async () => {
   expect(await open(join(folder.path, 'bwrap'))).toEqual({
@@ -31,7 +37,7 @@ it.each([
     'bwrap: setting up uid map: Permission denied',
     'kernel.apparmor_restrict_unprivileged_userns',
     '1',
-    /bubblewrap alone a profile in \/etc\/apparmor\.d/,
+    /AppArmor profile, .*#apparmor-on-ubuntu/,
   ],
   [
     'bwrap: No permissions to create new namespace',
@@ -52,4 +58,18 @@ it('in a container, the reason names the options to start it with', async () => 
   expect(await explainBubblewrapFailure(said, async () => null, true)).toMatch(
     /start this container with `--security-opt .* systempaths=unconfined`$/,
   );
+});
+
+it.each([
+  [{ hasRestrictingProfile: true, isInContainer: false }, /an AppArmor profile/],
+  [{ hasRestrictingProfile: false, isInContainer: true }, /start this container with/],
+])('a weaker bubblewrap on %j gets the fix for that system', (system, fix) => {
+  expect(explainBubblewrapWeakness({ canNest: false, hasDns: true }, system)).toMatch(fix);
+  expect(explainBubblewrapWeakness({ canNest: true, hasDns: true }, system)).toBeNull();
+});
+
+it("the manual's AppArmor profile cannot be replaced by Ubuntu's, which it disables", () => {
+  const manual = readFileSync(join(import.meta.dirname, '../../docs/reference/sandbox.md'), 'utf8');
+  expect(/profile (\S+) \/usr\/bin\/bwrap/.exec(manual)?.[1]).toMatch(/^bwrap./);
+  expect(manual).toContain('/etc/apparmor.d/bwrap-userns-restrict /etc/apparmor.d/disable/');
 });

@@ -157,6 +157,7 @@ export class AgentRuns {
  */
 function toReviewEvent({ name }: Executor, event: ExecutorEvent): ExecutorEvent | null {
   if (event.type === 'model' || event.type === 'plan') return null;
+  if (event.type === 'extra-usage') return { ...event, isReview: true };
   if (event.type === 'progress') return { ...event, text: `${name} reviews the change: ${event.text}` };
   if (event.type !== 'usage' || event.costUsd === null) return event;
   return { ...event, review: event.review ?? { agent: name, costUsd: event.costUsd } };

@@ -63,6 +63,7 @@ export function createJobDeps(options: AgentRunnerOptions) {
     backoffMs: defaultBackoffMs,
     freeBytes: freeBytesOf,
     model: null,
+    effort: null,
     planReservePercent: 0,
     identityFor: readGitIdentity,
     ...options,

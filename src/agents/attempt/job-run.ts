@@ -421,6 +421,7 @@ export class JobRun {
   async #chooseSpecialist({ clone }: Workspace): Promise<Specialist> {
     const { specialist, logLines } = await chooseSpecialist(this.#job.task, this.#deps.specialists, clone, {
       model: this.#deps.model,
+      effort: this.#deps.effort,
       hasFailed: hasFailedBefore(this.#job),
     });
     for (const line of logLines) this.#reporter.log(line);

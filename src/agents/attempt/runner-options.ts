@@ -4,6 +4,7 @@ import type { SetupSettings, VerifySettings } from '../../project/settings.ts';
 import type { RetentionStatus } from '../../protocol/agent.ts';
 import type { Draft } from '../../protocol/task/draft.ts';
 import type { Repository } from '../../protocol/task/repository.ts';
+import type { Effort } from '../../protocol/values/effort.ts';
 import type { HostId, TaskId } from '../../protocol/values/ids.ts';
 import type { Watch } from '../../protocol/watch.ts';
 import type { SandboxFactory } from '../../sandbox/sandbox.ts';
@@ -31,6 +32,8 @@ export interface AgentRunnerOptions {
   readonly specialists: SpecialistCatalogue;
   /** The default model for tasks that name none. If null, the specialist or the agent chooses. */
   readonly model?: string | null;
+  /** The reasoning effort for specialists that name none. If null, the agent chooses. */
+  readonly effort?: Effort | null;
   /** The percentage of a subscription plan's quota that agents leave unused, as a reserve for the plan's owner. */
   readonly planReservePercent?: number;
   readonly checkpointIntervalMs: number;

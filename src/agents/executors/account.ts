@@ -5,7 +5,7 @@ import { readStoredAccount } from './claude-code/login.ts';
 import { isBilled, readClaudeCodeSettings } from './claude-code/settings.ts';
 import { readChatGptAccount } from './codex/account.ts';
 import { findCodex } from './codex/executable.ts';
-import { placeholderKey, resolveCodexLogin } from './codex/login.ts';
+import { placeholderKey, readUserConfig, resolveCodexLogin } from './codex/login.ts';
 import { readCodexSettings } from './codex/settings.ts';
 import { selfHostedModelFromEnv } from './self-hosted-model.ts';
 
@@ -35,8 +35,9 @@ async function findAccountSecret(executor: string, env: Environment): Promise<st
 async function findCodexAccount(env: Environment): Promise<string | null> {
   const settings = readCodexSettings(env);
   const executable = await findCodex(settings);
-  if ('problem' in executable) return null;
-  const login = await resolveCodexLogin(settings, executable.file);
+  const config = await readUserConfig(settings);
+  if ('problem' in executable || 'problem' in config) return null;
+  const login = await resolveCodexLogin(settings, config, executable.file);
   if ('problem' in login) return null;
   // A model server that needs no API key has no account that other PCs could share.
   if (login.type === 'api-key') return login.key === placeholderKey ? null : login.key;

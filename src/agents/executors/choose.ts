@@ -6,11 +6,12 @@ import { AnthropicExecutor } from './anthropic/executor.ts';
 import { anthropicSettings } from './anthropic/settings.ts';
 import type { PriceList } from './api-proxy/prices.ts';
 import { ClaudeCodeExecutor } from './claude-code/executor.ts';
+import { modelNameVariables } from './claude-code/model.ts';
 import { readClaudeCodeSettings } from './claude-code/settings.ts';
 import { CodexExecutor } from './codex/executor.ts';
 import { readCodexSettings } from './codex/settings.ts';
 import { CommandExecutor } from './command.ts';
-import type { Executor, UnusableReason } from './executor.ts';
+import type { Executor, LaunchContext, UnusableReason } from './executor.ts';
 import { selfHostedModelFromEnv } from './self-hosted-model.ts';
 
 export type ExecutorName = 'auto' | 'claude-code' | 'anthropic' | 'codex' | 'command' | 'acp';
@@ -137,6 +138,8 @@ async function chooseAgent(
       ANTHROPIC_BASE_URL: undefined,
       ANTHROPIC_CUSTOM_HEADERS: undefined,
       ANTHROPIC_AUTH_TOKEN: token,
+      // These are the other server's names for its models.
+      ...(env.ANTHROPIC_BASE_URL && Object.fromEntries(modelNameVariables.map((name) => [name, undefined]))),
     };
     const choice = await chooseExecutor({ ...config, env: subscriptionEnv });
     // `subscriptionEnv` lacks ANTHROPIC_BASE_URL. If the user had set that variable, accept only a subscription login:
@@ -187,7 +190,7 @@ const explainAutoChoice = (skipped: readonly SkippedExecutor[]): string => {
   ].join('; ');
 };
 
-const formatUnusable = ({ problem, fixes, fixCommand }: UnusableReason): string =>
+export const formatUnusable = ({ problem, fixes, fixCommand }: UnusableReason): string =>
   `${problem}: ${fixes.join(', or ')}${fixCommand === undefined ? '' : ` (${fixCommand})`}`;
 
 async function createIfUsable(
@@ -211,15 +214,8 @@ async function createIfUsable(
  * Wraps an executor to add the user's personal setup. Reads the setup for each run, because it may change while the
  * peer runs.
  */
-const withPersonalConfig = (executor: Executor, loadPersonalConfig: () => Promise<PersonalConfig>): Executor => ({
-  name: executor.name,
-  sessionFormat: executor.sessionFormat,
-  ...(executor.coAuthor && { coAuthor: executor.coAuthor }),
-  get isPrepaid() {
-    return executor.isPrepaid ?? false;
-  },
-  checkUsability: () => executor.checkUsability(),
-  run: async (context, onEvent) => {
+function withPersonalConfig(executor: Executor, loadPersonalConfig: () => Promise<PersonalConfig>): Executor {
+  const personalize = async <Context extends LaunchContext>(context: Context): Promise<Context> => {
     const personalConfig = await loadPersonalConfig();
     const personalSection =
       personalConfig.instructions &&
@@ -231,9 +227,21 @@ const withPersonalConfig = (executor: Executor, loadPersonalConfig: () => Promis
         readablePaths: [...readablePaths, ...personalConfig.readablePaths],
         hosts: [...hosts, ...personalConfig.hosts],
       });
-    return executor.run({ ...context, personal: personalConfig, specialist, confine }, onEvent);
-  },
-});
+    return { ...context, personal: personalConfig, specialist, confine };
+  };
+  const probe = executor.probe?.bind(executor);
+  return {
+    name: executor.name,
+    sessionFormat: executor.sessionFormat,
+    ...(executor.coAuthor && { coAuthor: executor.coAuthor }),
+    get isPrepaid() {
+      return executor.isPrepaid ?? false;
+    },
+    checkUsability: () => executor.checkUsability(),
+    ...(probe && { probe: async (context: LaunchContext) => probe(await personalize(context)) }),
+    run: async (context, onEvent) => executor.run(await personalize(context), onEvent),
+  };
+}
 
 /** Example: `claude-code: Claude Code 2.1.356, with ANTHROPIC_API_KEY`. */
 export const formatExecutor = ({ executor, description }: Pick<ChosenExecutor, 'executor' | 'description'>): string =>

@@ -221,6 +221,7 @@ export const buildTaskFile = ({
     name: specialist.name,
     prompt: specialist.prompt,
     model: specialist.model,
+    effort: specialist.effort ?? null,
     tools: specialist.tools,
     disallowedTools: specialist.disallowedTools,
   },

@@ -96,6 +96,14 @@ export interface ExecutorContext {
   readonly signal: AbortSignal;
 }
 
+/** What an executor needs to start its CLI, whatever the task is. */
+export type LaunchContext = Omit<ExecutorContext, 'task' | 'attempt' | 'prompt' | 'followUp'>;
+
+/** How a trial start of an agent's CLI has ended. `model` is what a task would ask for, or null for the CLI's default. */
+export type ProbeResult =
+  | { readonly model: string | null; readonly effort: string | null; readonly warning?: string }
+  | UnusableReason;
+
 /** Delivers notes to a running agent. A note is a message from a user. */
 export interface NoteChannel {
   /** Calls `listener` with every unacknowledged note, now and later. Returns a function that unsubscribes. */
@@ -116,6 +124,11 @@ export type ExecutorEvent =
    * The usage of a subscription plan, as reported by the agent's CLI. `usedPercent` is relative to the plan's limit.
    */
   | { readonly type: 'plan'; readonly usedPercent: number; readonly resetsAt: WallMs | null }
+  /**
+   * The subscription's limit is reached, and its calls are billed until `resetsAt`. `usage` events have their cost. The
+   * agent of a review sets `isReview`.
+   */
+  | { readonly type: 'extra-usage'; readonly resetsAt: WallMs | null; readonly isReview?: boolean }
   /** The tokens and cost of this run so far. The values are totals, not increments. */
   | {
       readonly type: 'usage';
@@ -169,6 +182,11 @@ export interface Executor {
   readonly isPrepaid?: boolean;
   /** Checks whether the executor can run on this PC now. */
   checkUsability(): Promise<Usability>;
+  /**
+   * Starts the agent's CLI as `run` does, but only to ask for its status: no model is called, and no login is renewed.
+   * Absent if the agent has no such command.
+   */
+  probe?(context: LaunchContext): Promise<ProbeResult>;
   /**
    * Runs the agent. Rejects only on a fault of this PC, such as a full disk, and never because of what the agent does.
    */

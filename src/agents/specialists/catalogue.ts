@@ -82,8 +82,13 @@ export async function chooseSpecialist(
     specialist === undefined
       ? 'no specialist'
       : `specialist ${specialist.name} (${formatSpecialistOrigin(specialist)})`;
+  const effort = specialist?.effort ?? modelOptions.effort;
   return {
-    specialist: { ...(specialist ?? defaultSpecialist), ...chooseModel(task, specialist, modelOptions) },
+    specialist: {
+      ...(specialist ?? defaultSpecialist),
+      ...chooseModel(task, specialist, modelOptions),
+      ...(effort && { effort }),
+    },
     logLines: [
       ...allSpecialists.problems.map((problem) => `left out: ${formatSpecialistProblem(problem)}`),
       ...allSpecialists.skippedFiles.map(formatSpecialistProblem),

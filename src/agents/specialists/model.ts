@@ -1,10 +1,13 @@
 import type { Job } from '../../protocol/agent.ts';
 import type { Task } from '../../protocol/record.ts';
+import type { Effort } from '../../protocol/values/effort.ts';
 import type { LoadedSpecialist, Specialist } from './specialist.ts';
 
 export interface ModelSelectionOptions {
   /** The model set in config.json. */
   readonly model: string | null;
+  /** The effort set in config.json. */
+  readonly effort?: Effort | null;
   /** Whether an agent has already failed at this work. */
   readonly hasFailed: boolean;
 }
@@ -21,13 +24,14 @@ export function chooseModel(
   { body }: Task,
   specialist: LoadedSpecialist | undefined,
   { model: configuredModel, hasFailed }: ModelSelectionOptions,
-): Pick<Specialist, 'model' | 'modelAfterFailure'> {
+): Pick<Specialist, 'model' | 'modelAfterFailure' | 'isModelBuiltIn'> {
   const specialistModel = specialist?.model ?? null;
   if (body.model !== undefined) return { model: body.model };
   if (specialistModel === null || (specialist?.origin === 'built-in' && configuredModel !== null))
     return { model: configuredModel };
-  if (!smallModelPattern.test(specialistModel)) return { model: specialistModel };
-  return hasFailed ? { model: configuredModel } : { model: specialistModel, modelAfterFailure: configuredModel };
+  const own = { model: specialistModel, ...(specialist?.origin === 'built-in' && { isModelBuiltIn: true }) };
+  if (!smallModelPattern.test(specialistModel)) return own;
+  return hasFailed ? { model: configuredModel } : { ...own, modelAfterFailure: configuredModel };
 }
 
 /**
@@ -41,4 +45,6 @@ export function hasFailedBefore({ failures = 0, task: { body } }: Job): boolean 
 }
 
 export const withModelAfterFailure = (specialist: Specialist): Specialist =>
-  specialist.modelAfterFailure === undefined ? specialist : { ...specialist, model: specialist.modelAfterFailure };
+  specialist.modelAfterFailure === undefined
+    ? specialist
+    : { ...specialist, model: specialist.modelAfterFailure, isModelBuiltIn: false };

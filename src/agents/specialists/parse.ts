@@ -3,6 +3,7 @@ import { clip, oneLine } from '../../base/lines.ts';
 import { type FrontMatter, readFrontMatter } from '../../base/user-input/front-matter.ts';
 import { parseList } from '../../base/user-input/list.ts';
 import type { ParseProblem } from '../../base/user-input/yaml.ts';
+import { Efforts } from '../../protocol/values/effort.ts';
 import { specialtySchema } from '../../protocol/values/schemas.ts';
 import { normalizeModelName, normalizeToolRule, unknownModelWarning } from './known-names.ts';
 import type { Specialist } from './specialist.ts';
@@ -25,6 +26,7 @@ export const specialistFieldsSchema = z.object({
   tools: toolsSchema,
   disallowedTools: toolsSchema,
   model: z.string().nullish(),
+  effort: z.enum(Efforts).nullish(),
 });
 
 export interface ParsedSpecialist {
@@ -81,7 +83,8 @@ export function parseSpecialist(
     ...(listedDisallowedTools ?? []),
     ...Object.keys(denyOnlyToolMap ?? {}).flatMap((tool) => normalizeToolRule(tool) ?? []),
   ];
-  const specialist = { name, description, prompt, model: parseModel(frontMatter, warn), tools, disallowedTools };
+  const model = parseModel(frontMatter, warn);
+  const specialist = { name, description, prompt, model, ...parseEffort(frontMatter, warn), tools, disallowedTools };
   return { specialist, nameLine: lineOf('name'), warnings };
 }
 
@@ -191,4 +194,12 @@ function parseModel({ values }: FrontMatter, warn: Warn): string | null {
   const warning = unknownModelWarning(model);
   if (warning !== null) warn('model', warning);
   return model;
+}
+
+function parseEffort({ values }: FrontMatter, warn: Warn): Pick<Specialist, 'effort'> {
+  const text = String(values.effort ?? '').toLowerCase();
+  const effort = Efforts.find((level) => level === text);
+  if (effort === undefined && text !== '' && text !== 'inherit')
+    warn('effort', `has no effect: one of ${Efforts.join(', ')} expected`);
+  return effort === undefined ? {} : { effort };
 }

@@ -1,4 +1,5 @@
 import { formatFileLocation } from '../../base/user-input/text-file.ts';
+import type { Effort } from '../../protocol/values/effort.ts';
 
 /** The prompt, model and tools for one kind of work. */
 export interface Specialist {
@@ -13,6 +14,10 @@ export interface Specialist {
    * `model` is a small model, such as Haiku.
    */
   readonly modelAfterFailure?: string | null;
+  /** Set if nobody has asked for `model`: it comes from a built-in specialist, and stands for its family, such as Haiku. */
+  readonly isModelBuiltIn?: boolean;
+  /** Absent for the agent's own default. */
+  readonly effort?: Effort;
   /**
    * Allowlist of tools. Null allows all tools. The list can only restrict the executor's tools, because it may come
    * from an untrusted repository.

@@ -9,6 +9,7 @@ import {
   oldTestsTexts,
   proofTexts,
 } from '../../view/text/checks/check-text.ts';
+import { extraUsageNotice } from '../../view/text/extra-usage-text.ts';
 import {
   answerHint,
   failureText,
@@ -109,7 +110,8 @@ export function createTextPrinter(context: Context): TaskPrinter {
       const isRepeat = text !== null && !recordIfNew(task, text);
       return text === null || isRepeat ? [] : [{ at: entry.at, text: truncateWithHint(text, task) }];
     });
-    for (const { at, text } of [...newEventLines, ...takeNewStatusLines(task, nameOf)].sort(byTime)) {
+    const newAgentLines = listAgentLines(task).filter(({ text }) => recordIfNew(task, text));
+    for (const { at, text } of [...newEventLines, ...newAgentLines, ...takeNewStatusLines(task, nameOf)].sort(byTime)) {
       // Keep the printed times monotonic, despite clock skew and late events.
       lastPrintedMs = Math.max(lastPrintedMs, Math.min(Date.parse(at), Date.now()));
       const time = new Date(lastPrintedMs).toTimeString().slice(0, 8);
@@ -125,6 +127,13 @@ export function createTextPrinter(context: Context): TaskPrinter {
     if (nextStepHint !== null) print(context, nextStepHint, 2);
   };
 }
+
+/** Says which models work on the task, and whether a subscription is billed for them. */
+const listAgentLines = ({ attempts }: TaskJson): readonly TimedLine[] =>
+  attempts.flatMap(({ startedAt: at, model, extraUsage }) => [
+    ...(model === undefined ? [] : [{ at, text: `model: ${model}` }]),
+    ...(extraUsage ? [{ at, text: extraUsageNotice }] : []),
+  ]);
 
 function formatResultLines(task: TaskJson): readonly string[] {
   const reason = failureText(task);

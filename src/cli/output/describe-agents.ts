@@ -52,10 +52,11 @@ const toolsText = ({ tools, disallowedTools }: LoadedSpecialist): string =>
  */
 export const toAgentsJson = (catalogue: SpecialistReadResult): JsonOutput['agents'] => ({
   agents: sortWithOverrides(catalogue).map(
-    ({ name, description, model, tools, disallowedTools, origin, path, overriddenBy }) => ({
+    ({ name, description, model, effort, tools, disallowedTools, origin, path, overriddenBy }) => ({
       name,
       description,
       model,
+      ...(effort && { effort }),
       tools,
       disallowedTools,
       origin,

@@ -4,6 +4,7 @@ import { formatUsd } from '../../protocol/values/money.ts';
 import type { PeerJson } from '../../view/peer-json.ts';
 import type { TaskJson } from '../../view/task-json.ts';
 import { causeText, joinWords, serverOf } from '../../view/text/cause-text.ts';
+import { recentExtraUsageText } from '../../view/text/extra-usage-text.ts';
 import { agentsText, isCostUnknown, lostPeerText, versionsText } from '../../view/text/peer-text.ts';
 import { describeQueue } from '../../view/text/queue-text.ts';
 import { costText, createNameLookup, mayRunTwice } from '../../view/text/task-text.ts';
@@ -38,6 +39,7 @@ export function describeStatus(status: StatusJson, nowMs: number, columns: numbe
     versionLines(status),
     watchLines(status),
     spendingLines(status.spend),
+    [recentExtraUsageText(status.tasks, createNameLookup(status), nowMs) ?? []].flat(),
     [...unavailablePeerLines(status.peers), ...missingLoginLines(status.peers)],
     agentLines(status.peers, nowMs),
     missingSandboxLines(status.peers),

@@ -150,6 +150,7 @@ export const jsonOutputSchemas = {
           name: z.string(),
           description: z.string(),
           model: z.string().nullable(),
+          effort: z.string().exactOptional(),
           tools: z.array(z.string()).readonly().nullable(),
           disallowedTools: z.array(z.string()).readonly(),
           origin: z.enum(['built-in', 'home', 'repository']),

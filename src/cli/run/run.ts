@@ -1,4 +1,5 @@
 import { setTimeout as delay } from 'node:timers/promises';
+import { sanitizeLine } from '../../base/console-text.ts';
 import { CliError, type ExitCode, ExitCodes, usageError } from '../../base/exit.ts';
 import type { SubmitRequest } from '../../daemon/requests/draft.ts';
 import { runPeer } from '../../daemon/run-peer.ts';
@@ -66,6 +67,8 @@ async function carryOut(
   guard?: FollowGuard,
   followedIds: string[] = [],
 ): Promise<void> {
+  const { sandboxWarning } = await clientOf(context).call('node');
+  if (sandboxWarning !== undefined) context.err(`warning: ${sanitizeLine(sandboxWarning)}`);
   const pulls: NumberedRequest[] = [];
   const newWork: SubmitRequest[] = [];
   for (const request of requests) {

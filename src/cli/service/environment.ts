@@ -1,3 +1,4 @@
+import { modelNameVariables } from '../../agents/executors/claude-code/model.ts';
 import { shellQuote } from '../../base/console-text.ts';
 import { usageError } from '../../base/exit.ts';
 import { registryLocationVariables, registryVariablePattern } from '../../sandbox/files/registry-settings.ts';
@@ -26,6 +27,7 @@ const SavedVariables: readonly string[] = [
   'ANTHROPIC_AUTH_TOKEN',
   'ANTHROPIC_BASE_URL',
   'ANTHROPIC_MODEL',
+  ...modelNameVariables,
   'CLAUDE_CODE_OAUTH_TOKEN',
   'CLAUDE_CODE_PATH',
   'CLAUDE_CONFIG_DIR',

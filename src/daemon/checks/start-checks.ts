@@ -46,6 +46,7 @@ import { lostSandboxFailure } from './lost-sandbox.ts';
 
 export interface StartReport {
   readonly checks: readonly Check[];
+  readonly hasSandbox: boolean;
   /** The resolved options and the agents, sandbox and specialists that the peer starts with. Null if a check failed. */
   readonly startup: { readonly options: StartOptions; readonly offer: Offer } | null;
 }
@@ -98,8 +99,10 @@ export async function checkStart(checkContext: CheckContext): Promise<StartRepor
   await runCheck(forgeAddress(checkContext.context.env).name, () => checkForgeUrls(checkContext));
   if (resolvedContext !== null) await runCheck('secrets', () => checkServerSecrets(resolvedContext));
   const hasPassed = checks.every(({ state }) => state !== 'bad');
-  if (!hasPassed || resolvedContext === null || offer === null || catalogue === null) return { checks, startup: null };
-  return { checks, startup: { options: resolvedContext.options, offer: { ...offer, catalogue } } };
+  const hasSandbox = offer !== null && offer.sandboxes.name !== null;
+  if (!hasPassed || resolvedContext === null || offer === null || catalogue === null)
+    return { checks, hasSandbox, startup: null };
+  return { checks, hasSandbox, startup: { options: resolvedContext.options, offer: { ...offer, catalogue } } };
 }
 
 async function resolveOptions(checkContext: CheckContext, runCheck: RunCheck): Promise<ResolvedContext | null> {
@@ -229,25 +232,30 @@ async function checkReviewer({ context, options, prices }: ResolvedContext): Pro
 
 async function checkSandbox(
   resolvedContext: ResolvedContext,
-): Promise<CheckResult<Pick<Offer, 'sandboxes' | 'problems'>>> {
+): Promise<CheckResult<Pick<Offer, 'sandboxes' | 'sandboxWarning' | 'problems'>>> {
   const { context, home, flags, options, isAlone } = resolvedContext;
   const { sandbox: mode, allowHosts } = options;
   const sandboxResult = await openSandboxes({ mode, peerHome: home.folder, allowHosts });
   const addSharedAccess = (sandboxes: SandboxFactory): Promise<SandboxFactory> =>
     withSharedAccess(sandboxes, options, context.env);
-  if (sandboxResult.type === 'sandbox')
+  if (sandboxResult.type === 'sandbox') {
+    const { sandboxes, weakness = null } = sandboxResult;
     return [
-      [goodFinding(sandboxResult.sandboxes.name ?? '')],
-      { sandboxes: await addSharedAccess(sandboxResult.sandboxes), problems: [] },
+      [weakness === null ? goodFinding(sandboxes.name ?? '') : warningFinding(weakness)],
+      { sandboxes: await addSharedAccess(sandboxes), sandboxWarning: weakness, problems: [] },
     ];
+  }
   const sandboxes = await addSharedAccess(noSandboxFactory);
   if (mode === 'auto' && existsSync(home.sandboxMarker)) {
     const problem = { type: 'sandbox-gone', reason: sandboxResult.reason } as const;
-    return [[(isAlone ? badFinding : warningFinding)(problemLine(problem))], { sandboxes, problems: [problem] }];
+    return [
+      [(isAlone ? badFinding : warningFinding)(problemLine(problem))],
+      { sandboxes, sandboxWarning: null, problems: [problem] },
+    ];
   }
-  const unsandboxed = { sandboxes, problems: [] };
-  if (mode !== 'require')
-    return [[warningFinding(`agents can read all your files: ${sandboxResult.reason}`)], unsandboxed];
+  const sandboxWarning = `agents can read all your files: ${sandboxResult.reason}`;
+  const unsandboxed = { sandboxes, sandboxWarning, problems: [] };
+  if (mode !== 'require') return [[warningFinding(sandboxWarning)], unsandboxed];
   const isFromFlag = flags.sandbox !== undefined;
   const text = isFromFlag
     ? `no sandbox: ${sandboxResult.reason}; or start with --sandbox auto`

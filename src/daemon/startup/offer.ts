@@ -13,6 +13,8 @@ export interface Offer {
   readonly reviewerChoice: Reviewer | null;
   readonly catalogue: SpecialistCatalogue;
   readonly sandboxes: SandboxFactory;
+  /** What is lost because the sandbox is missing or weaker here, and the fix. */
+  readonly sandboxWarning: string | null;
   /** Problems that keep this PC from taking work until the user fixes them and restarts the peer. */
   readonly problems: readonly Problem[];
 }

@@ -80,6 +80,7 @@ export function resolveStartOptions(flags: StartFlags, config: Config, savedName
       meshDailyUsd: config.meshDailyBudgetUsd ?? null,
     },
     model: config.model ?? null,
+    effort: config.effort ?? null,
     /** The parts of the user's personal Claude Code or Codex configuration that agents may use. */
     personal: config.personal ?? [],
     planReservePercent: config.planReservePercent ?? settings.planReservePercent.default,

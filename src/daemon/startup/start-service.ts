@@ -109,6 +109,7 @@ export async function startService(
         files,
         specialists: options.catalogue,
         model: options.model,
+        effort: options.effort,
         planReservePercent: options.planReservePercent,
         checkpointIntervalMs: options.checkpointEveryMs,
         freeBytes: async (folder) => Math.max(0, (await freeBytesOf(folder)) - options.minFreeDiskBytes),

@@ -64,6 +64,8 @@ export const nodeJsonSchema = z.object({
   advert: peerJsonSchema.nullable(),
   /** For each agent of this PC, a sentence that says who pays for its calls. */
   billing: z.array(z.string()).exactOptional(),
+  /** Present if the sandbox of this PC is missing or weaker than it could be. Says what is lost, and the fix. */
+  sandboxWarning: z.string().exactOptional(),
 });
 export type NodeJson = z.infer<typeof nodeJsonSchema>;
 

@@ -15,12 +15,15 @@ export const attemptDetailsShape = {
   review: z.object({ agent: z.string().max(20), peer: peerIdSchema.optional(), costUsd: costSchema }).optional(),
   /** Set if the task came with a conversation, and its agent had to start a new one. */
   lostSession: z.literal(true).optional(),
+  /** Set if a subscription has billed some calls as extra usage. */
+  extraUsage: z.literal(true).optional(),
 };
 export type AttemptDetails = z.infer<z.ZodObject<typeof attemptDetailsShape>>;
 
 /** Picks the detail fields from a larger object and omits undefined values. */
-export const pickAttemptDetails = ({ model, review, lostSession }: AttemptDetails): AttemptDetails => ({
+export const pickAttemptDetails = ({ model, review, lostSession, extraUsage }: AttemptDetails): AttemptDetails => ({
   ...(model !== undefined && { model }),
   ...(review !== undefined && { review }),
   ...(lostSession !== undefined && { lostSession }),
+  ...(extraUsage !== undefined && { extraUsage }),
 });

@@ -200,7 +200,11 @@ export class RuntimeSandbox implements Sandbox {
       );
       return;
     }
-    const fixes = [`set ${names.key}`, 'start its peer with `--sandbox off`'];
+    const fixes = [
+      names.tokenFix ?? [],
+      `set ${names.key}, which is billed`,
+      'start its peer with `--sandbox off`',
+    ].flat();
     const message = `${this.name} cannot lend the login of ${names.program}: ${fixes.join(', or ')}`;
     throw new HostFaultError({ code: 'no-executor', fixes }, message);
   }

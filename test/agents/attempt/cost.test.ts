@@ -107,6 +107,7 @@ test('a billed reviewer gets only what is left of today, also beside an agent wi
 test.each([
   [[{ type: 'plan', usedPercent: 80, resetsAt: wallMs(9) }], [], false],
   [[{ type: 'plan', usedPercent: 81.5, resetsAt: wallMs(9) }], [9], false],
+  [[{ type: 'extra-usage', resetsAt: wallMs(9) }], [9], false],
   [[], [], true],
 ] as const)('with a reserve of 20 percent, %j keeps the plan until %j', async (events, untils, isSilent) => {
   const { reports, published, log } = pc.start(telling(...events), jobFor(pc.task()), { planReservePercent: 20 });

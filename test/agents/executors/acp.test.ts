@@ -66,6 +66,14 @@ test('the model is chosen among those of the agent’s provider, and named', asy
   }
 });
 
+test.each([
+  ['large', 'high'],
+  ['small', null],
+])('the model %s gets the effort only if it offers it', async (model, expected) => {
+  await bench.run(agent('finishes'), { specialist: { model, effort: 'high' } });
+  expect(bench.read('effort.txt')).toBe(expected);
+});
+
 test('a run costs what its session has cost since the last one, and is stopped at its budget', async () => {
   expect(await bench.run(agent('spends'))).toMatchObject({ type: 'finished' });
   expect(bench.last('usage')?.costUsd).toBe(1);

@@ -20,7 +20,7 @@ async function choose(...specialties: readonly string[]) {
 describe('a task', () => {
   it('gets the specialist for the specialty that it requires', async () => {
     const { specialist, logLines } = await choose('frontend');
-    expect(specialist).toMatchObject({ name: 'frontend', model: 'claude-haiku-5-5' });
+    expect(specialist).toMatchObject({ name: 'frontend', model: 'claude-haiku-5-5', isModelBuiltIn: true });
     expect(logLines).toEqual(['specialist frontend (built in)']);
   });
 
@@ -138,4 +138,19 @@ describe('a specialist of one’s own', () => {
     const { said, specialist } = await onServer('word '.repeat(8_000));
     expect([specialist.name, said]).toEqual(['general', [expect.stringContaining('larger than 32 KiB')]]);
   });
+});
+
+it.each([
+  ['effort: High\n', 'low', 'high', false],
+  ['', 'low', 'low', false],
+  ['', null, undefined, false],
+  ['effort: huge\n', 'low', 'low', true],
+] as const)('a specialist with %j and the configured effort %s gets %s', async (line, effort, expected, isWarned) => {
+  own({ 'general.md': specialistFile('general', 'Mine.', line) });
+  const options = { model: null, effort, hasFailed: false };
+  const choice = await chooseSpecialist(taskFor('/r'), await readCatalogue(home()), repository(), options);
+  expect([choice.specialist.effort, choice.logLines.some((text) => text.includes('effort:'))]).toEqual([
+    expected,
+    isWarned,
+  ]);
 });

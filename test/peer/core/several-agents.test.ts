@@ -133,3 +133,29 @@ it('a conversation goes on with the agent that holds it, although the PC prefers
   workerOf(world, submitted(world, world.submit('alpha', { source: { type: 'prompt', handover } })));
   expect(used(world)).toEqual(['key']);
 });
+
+describe('a subscription that bills extra usage', () => {
+  const [plan] = agents;
+  const costs = (costUsd: number): AgentReport => ({ type: 'progress', text: 'working', costUsd });
+
+  it('stops at the daily budget, and goes on when the subscription covers its calls again', () => {
+    const { world, task } = atWork({ agents: [plan], dailyUsd: 2 });
+    world.report('beta', runOf(task, 1), { type: 'extra-usage', until: inMs(world, 10 * minute) });
+    world.report('beta', runOf(task, 1), costs(1));
+    expect(world.stopped).toEqual([]);
+    world.report('beta', runOf(task, 1), costs(2));
+    world.runFor(9 * minute);
+    expect(outcomes(stateAt(world, 'alpha', task))).toEqual(['quota']);
+    world.until('it goes on', () => world.running('beta').length === 1, 3 * minute);
+  });
+
+  it('stops at once if a part of it is reserved', () => {
+    const { world, task } = atWork({ agents: [plan] });
+    const until = inMs(world, 10 * minute);
+    world.report('beta', runOf(task, 1), { type: 'extra-usage', until });
+    world.report('beta', runOf(task, 1), { type: 'reserve', until, why: { code: 'usage-limit', said: 'reserved' } });
+    world.runFor(9 * minute);
+    expect(outcomes(stateAt(world, 'alpha', task))).toEqual(['quota']);
+    world.until('it goes on', () => world.running('beta').length === 1, 3 * minute);
+  });
+});

@@ -136,7 +136,7 @@ export class Driver {
       this.observe({ at: this.nowMs, peer: node.name, type: 'wants-grant', run, step: report.step });
     } else if (report.type === 'checkpoint') {
       this.#copies.keep(node, taskOfRun(run), report.checkpoint.blob);
-    } else if (!['progress', 'details', 'reserve', 'heard', 'tested'].includes(report.type)) {
+    } else if (!['progress', 'details', 'reserve', 'extra-usage', 'heard', 'tested'].includes(report.type)) {
       node.agents.delete(run);
       this.#noteEnded(node, run, report.type);
     }

@@ -21,6 +21,14 @@ const models = (currentValue: string): acp.SessionConfigOption[] => [
     currentValue,
     options: ['own/small', 'own/large'].map((value) => ({ value, name: value })),
   },
+  {
+    id: 'e',
+    name: 'Effort',
+    category: 'thought_level',
+    type: 'select',
+    currentValue: 'low',
+    options: (currentValue === 'own/large' ? ['low', 'high'] : ['low']).map((value) => ({ value, name: value })),
+  },
 ];
 
 /** Makes one call to the Messages API of the environment. Returns its cost, at $10 for a million output tokens. */
@@ -149,7 +157,10 @@ acp
     isLoaded = true;
     return {};
   })
-  .onRequest('session/set_config_option', ({ params }) => ({ configOptions: models(String(params.value)) }))
+  .onRequest('session/set_config_option', ({ params }) => {
+    if (params.configId === 'e') writeFileSync('effort.txt', String(params.value));
+    return { configOptions: models(String(params.value)) };
+  })
   .onRequest('session/prompt', async ({ params, client }) => {
     cancelled = Promise.withResolvers();
     promptCount += 1;

@@ -56,7 +56,7 @@ export class UsageReporter {
     this.#report = report;
   }
 
-  record(event: Extract<ExecutorEvent, { type: 'usage' | 'model' | 'plan' }>): void {
+  record(event: Extract<ExecutorEvent, { type: 'usage' | 'model' | 'plan' | 'extra-usage' }>): void {
     switch (event.type) {
       case 'usage':
         if (event.review !== undefined) this.reportDetails({ review: event.review });
@@ -67,6 +67,12 @@ export class UsageReporter {
         if (!modelPattern.test(event.name) || event.name === this.#details.model) return;
         this.models.add(event.name);
         return this.reportDetails({ model: event.name });
+      case 'extra-usage':
+        this.reportDetails({ extraUsage: true });
+        // The core's limits are those of the attempt's main agent.
+        if (event.isReview) return;
+        this.#report({ type: 'extra-usage', until: event.resetsAt });
+        return this.record({ type: 'plan', usedPercent: 100, resetsAt: event.resetsAt });
       case 'plan': {
         this.hasPlanUsage = true;
         const remainingPercent = Math.max(0, 100 - event.usedPercent);

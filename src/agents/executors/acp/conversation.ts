@@ -16,7 +16,7 @@ import {
   outcomeOfTurn,
   type PromptResult,
 } from './outcome.ts';
-import { findModelOption, SessionUpdateTracker } from './updates.ts';
+import { findConfigOption, SessionUpdateTracker } from './updates.ts';
 
 /** The predecessor of the config option for the model. Gemini CLI 0.72 offers its models only in this way. */
 const modelListSchema = z.object({
@@ -153,7 +153,7 @@ export class AcpConversation {
     this.#sessionId = session.sessionId;
     await onSession(session.sessionId);
     onEvent(outputEvent(`session ${session.sessionId}`));
-    await this.#chooseModel(session);
+    await this.#chooseEffort(session.sessionId, await this.#chooseModel(session));
     return null;
   }
 
@@ -173,28 +173,37 @@ export class AcpConversation {
     return result;
   }
 
-  async #chooseModel(session: acp.NewSessionResponse): Promise<void> {
+  /** Returns the session's config options, which can depend on the model. */
+  async #chooseModel(session: acp.NewSessionResponse): Promise<acp.NewSessionResponse['configOptions']> {
     const { context, onEvent } = this.#deps;
     const { model } = context.specialist;
     const { sessionId } = session;
-    const option = findModelOption(session.configOptions);
+    const option = findConfigOption(session.configOptions, 'model');
     const list = modelListSchema.safeParse(session).data?.models;
     const current = option?.currentValue ?? list?.currentModelId;
-    const offeredModels =
-      option?.options
-        .flatMap((candidate) => ('options' in candidate ? candidate.options : [candidate]))
-        .map(({ value }) => value) ?? list?.availableModels.map(({ modelId }) => modelId);
+    const offeredModels = option?.values ?? list?.availableModels.map(({ modelId }) => modelId);
     // Many agents use model ids like `provider/model`, so also try the name with a provider prefix. Use the current
     // provider, because the user pays for that one.
     const provider = current?.replace(/[^/]*$/, '') ?? '';
     const value = (model === null ? [] : [model, `${provider}${model}`]).find((name) => offeredModels?.includes(name));
     const { agent } = this.#connection;
+    let { configOptions } = session;
     if (value !== undefined && option !== undefined)
-      await agent.request('session/set_config_option', { sessionId, configId: option.id, value });
+      ({ configOptions } = await agent.request('session/set_config_option', { sessionId, configId: option.id, value }));
     else if (value !== undefined) await agent.request('session/set_model', { sessionId, modelId: value });
     else if (model !== null) onEvent(meshLogEvent(`the agent does not offer the model ${model}, and uses its own`));
     const name = value ?? current;
     if (name !== undefined) onEvent({ type: 'model', name });
+    return configOptions;
+  }
+
+  async #chooseEffort(sessionId: string, configOptions: acp.NewSessionResponse['configOptions']): Promise<void> {
+    const { effort: value } = this.#deps.context.specialist;
+    if (value === undefined) return;
+    const option = findConfigOption(configOptions, 'thought_level');
+    if (option?.values.includes(value))
+      await this.#connection.agent.request('session/set_config_option', { sessionId, configId: option.id, value });
+    else this.#deps.onEvent(meshLogEvent(`the agent does not offer the effort ${value}, and uses its own`));
   }
 
   async #runTurns({ resumedId, text }: LaunchOptions): Promise<LaunchOutcome> {

@@ -26,7 +26,7 @@ export class SessionUpdateTracker {
           this.bufferedText = (this.bufferedText + update.content.text).slice(-Limits.prompt);
         return;
       case 'config_option_update': {
-        const name = findModelOption(update.configOptions)?.currentValue;
+        const name = findConfigOption(update.configOptions, 'model')?.currentValue;
         if (name !== undefined) this.#onEvent({ type: 'model', name });
         return;
       }
@@ -64,6 +64,12 @@ export class SessionUpdateTracker {
 const linesOf = (item: ToolCallContent): readonly string[] =>
   item.type === 'content' && item.content.type === 'text' ? formatResultLines(item.content.text) : [];
 
-/** Returns the agent's config option for its model, if it has one. */
-export const findModelOption = (options: readonly SessionConfigOption[] | null | undefined) =>
-  options?.filter((option) => option.type === 'select').find(({ category }) => category === 'model');
+type ConfigOptions = readonly SessionConfigOption[] | null | undefined;
+
+/** Returns the agent's config option for its model or its reasoning effort, if it has one. */
+export function findConfigOption(options: ConfigOptions, category: 'model' | 'thought_level') {
+  const option = options?.filter(({ category: one }) => one === category).find((one) => one.type === 'select');
+  if (option === undefined) return undefined;
+  const values = option.options.flatMap((one) => ('options' in one ? one.options : [one])).map(({ value }) => value);
+  return { id: option.id, currentValue: option.currentValue, values };
+}

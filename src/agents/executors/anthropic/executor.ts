@@ -129,6 +129,7 @@ export class AnthropicExecutor implements Executor {
       baseUrl: url,
       pass: sessionToken,
       model: resolveModelId(specialist.model, this.#settings.selfHostedModel),
+      effort: specialist.effort,
       specialist: specialist.prompt,
       tools: specialist.tools === null ? null : [...specialist.tools],
       disallowedTools: [...specialist.disallowedTools],

@@ -42,6 +42,7 @@ export class AgentLoop {
   readonly #deps: AgentLoopDeps;
   #remainingTurns: number;
   #asksForNarration: boolean;
+  #effort: AgentRequest['effort'];
   #consecutiveFailures = 0;
   #lastHeartbeatMs = 0;
   /** The texts with which the model finished its work. There are several if a user's note made the model continue. */
@@ -51,6 +52,7 @@ export class AgentLoop {
     this.#deps = deps;
     this.#remainingTurns = deps.request.turns;
     this.#asksForNarration = narratesInThinking(deps.request.model);
+    this.#effort = deps.request.effort;
   }
 
   async run(): Promise<AgentLoopOutcome> {
@@ -82,6 +84,7 @@ export class AgentLoop {
       model: request.model,
       max_tokens: maxTokens,
       ...(this.#asksForNarration && narrationParams),
+      ...(this.#effort && { output_config: { effort: this.#effort } }),
       // Two prompt cache breakpoints. The first follows the system prompt, which never changes. The API places the
       // second at the end of the conversation.
       system: [{ type: 'text', text: conversation.systemPrompt, cache_control: { type: 'ephemeral' } }],
@@ -177,6 +180,12 @@ export class AgentLoop {
       case 'final':
         return toFailedOutcome(failure.reason);
       case 'refused':
+        // Not every model has every level, and some have none.
+        if (this.#effort !== undefined && /effort|output_config/i.test(failure.reason)) {
+          this.#deps.send({ type: 'progress', text: `the model refuses the effort ${this.#effort}, and uses its own` });
+          this.#effort = undefined;
+          return null;
+        }
         if (this.#asksForNarration && rejectsNarration(failure.reason)) {
           this.#asksForNarration = false;
           return null;

@@ -1,6 +1,7 @@
 import { z } from 'zod';
 import { parseJsonAs } from '../../../base/parse-json.ts';
 import { apiRefusalSchema } from '../../../protocol/causes.ts';
+import { Efforts } from '../../../protocol/values/effort.ts';
 import { wallMsSchema } from '../../../protocol/values/ids.ts';
 
 /** The request that the agent process reads from a JSON file. It does not contain the API key. */
@@ -9,6 +10,7 @@ export const agentRequestSchema = z.object({
   /** The session token that the API proxy accepts in place of an API key. */
   pass: z.string(),
   model: z.string(),
+  effort: z.enum(Efforts).optional(),
   /** The specialist's prompt; empty for a general agent. */
   specialist: z.string(),
   /** The allowed tools, named as in Claude Code. Null allows all tools. */

@@ -1,7 +1,7 @@
 import { z } from 'zod';
 import { Limits } from '../../../protocol/values/limits.ts';
 import { tokenCountSchema } from '../number-schemas.ts';
-import type { PriceList } from './prices.ts';
+import type { PriceList, TokenUsage } from './prices.ts';
 
 /** The usage and cost per model that Claude Code reports at the end of a run (`modelUsage`). */
 export const cliUsageReportSchema = z.record(
@@ -31,17 +31,21 @@ export function priceCorrectionFactor(report: CliUsageReport, prices: PriceList)
   const modelsPricedOnlyByCli = Object.entries(report).filter(
     ([model, { costBasis }]) => costBasis !== 'unknown' && !prices.hasPrice(model),
   );
-  const guessedUsd = modelsPricedOnlyByCli.reduce((sum, [model, usage]) => {
-    const cacheWriteLong = Math.min(usage.cacheCreationEphemeral1hInputTokens, usage.cacheCreationInputTokens);
-    const tokens = {
-      input: usage.inputTokens,
-      output: usage.outputTokens,
-      cacheWrite: usage.cacheCreationInputTokens - cacheWriteLong,
-      cacheWriteLong,
-      cacheRead: usage.cacheReadInputTokens,
-    };
-    return sum + prices.costOf(model, tokens);
-  }, 0);
+  const guessedUsd = modelsPricedOnlyByCli.reduce(
+    (sum, [model, usage]) => sum + prices.costOf(model, toTokenUsage(usage)),
+    0,
+  );
   const cliCostUsd = modelsPricedOnlyByCli.reduce((sum, [, usage]) => sum + usage.costUSD, 0);
   return guessedUsd > 0 ? cliCostUsd / guessedUsd : null;
+}
+
+export function toTokenUsage(usage: Omit<CliUsageReport[string], 'costUSD' | 'costBasis'>): TokenUsage {
+  const cacheWriteLong = Math.min(usage.cacheCreationEphemeral1hInputTokens, usage.cacheCreationInputTokens);
+  return {
+    input: usage.inputTokens,
+    output: usage.outputTokens,
+    cacheWrite: usage.cacheCreationInputTokens - cacheWriteLong,
+    cacheWriteLong,
+    cacheRead: usage.cacheReadInputTokens,
+  };
 }

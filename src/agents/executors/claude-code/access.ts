@@ -1,5 +1,6 @@
 import { symlink } from 'node:fs/promises';
 import { join } from 'node:path';
+import { followEntry } from '../../../sandbox/files/login-mounts.ts';
 import type { SandboxNeeds } from '../../../sandbox/sandbox.ts';
 import type { ApiProxy } from '../api-proxy/server.ts';
 import type { ExecutorContext } from '../executor.ts';
@@ -46,7 +47,11 @@ export async function setUpProxyAccess(
 const sandboxLogin = {
   credentialsFileName: '.credentials.json',
   variables: ['CLAUDE_CODE_OAUTH_TOKEN', 'ANTHROPIC_CUSTOM_HEADERS'],
-  names: { program: 'Claude Code', key: 'ANTHROPIC_API_KEY' },
+  names: {
+    program: 'Claude Code',
+    key: 'ANTHROPIC_API_KEY',
+    tokenFix: 'run `claude setup-token` and set CLAUDE_CODE_OAUTH_TOKEN to its token',
+  },
 } as const;
 /** Permission rules that stop the agent from reading the CLI's credentials through /proc. */
 const procDenyRules = ['Read(//proc/**/environ)', 'Read(//proc/**/root/**)'];
@@ -77,8 +82,10 @@ export async function setUpSubscriptionAccess(
     };
   }
   const { configDir } = userCli;
+  const { credentialsFileName } = sandboxLogin;
+  const credentialsPaths = [join(configDir, credentialsFileName), followEntry(configDir, credentialsFileName)];
   const denyRules = [
-    `Read(/${configDir}/${sandboxLogin.credentialsFileName})`,
+    ...[...new Set(credentialsPaths)].map((path) => `Read(/${path})`),
     `Edit(/${configDir}/**)`,
     ...procDenyRules,
   ];

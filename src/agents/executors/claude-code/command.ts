@@ -8,18 +8,17 @@ import { buildAgentEnvironment } from '../../../sandbox/processes/environment.ts
 import type { SupervisedCommand } from '../../../sandbox/processes/supervised.ts';
 import { copySkills, emptyPersonalConfig } from '../../specialists/personal.ts';
 import type { ApiProxy } from '../api-proxy/server.ts';
-import { readConversationModel } from '../cli/session-files.ts';
 import {
   commandTimeoutFraction,
   costLimitOf,
   defaultCommandTimeoutMs,
-  type ExecutorContext,
+  type LaunchContext,
   type RunLimits,
 } from '../executor.ts';
 import { findRepositoryRoot } from '../guidance.ts';
-import { type SelfHostedModel, selectModel } from '../self-hosted-model.ts';
 import { type ClaudeModelAccess, setUpProxyAccess, setUpSubscriptionAccess } from './access.ts';
 import type { CliCapabilities } from './capabilities.ts';
+import { modelAliasEnv } from './model.ts';
 import { prepareSession, repairToolResultPaths } from './session.ts';
 import type { ClaudeCodeSettings } from './settings.ts';
 
@@ -49,7 +48,6 @@ const defaultTools = [
   'ListMcpResourcesTool',
   'ReadMcpResourceTool',
 ];
-const defaultModel = 'sonnet';
 const maxCommandTimeoutMs = 10 * 60_000;
 
 /** With these options, the CLI accepts messages while it works, and echoes each one when the model receives it. */
@@ -77,7 +75,8 @@ export interface ClaudeCli extends Pick<CliCapabilities, 'supports'> {
   readonly file: string;
   readonly settings: ClaudeCodeSettings;
   /** The API proxy. Null if the CLI uses its own subscription login. */
-  readonly proxy: ApiProxy | null;
+  readonly proxy: Pick<ApiProxy, 'url' | 'sessionToken'> | null;
+  readonly model: string;
   /**
    * True if model calls cost nothing. The CLI then gets no cost limit, because it would count the calls at Claude's
    * prices.
@@ -93,7 +92,7 @@ export interface ClaudeCommand extends Pick<ClaudeModelAccess, 'sandboxNeeds' | 
 
 /** Creates fresh folders for the CLI and returns the command that runs it. */
 export async function buildClaudeCommand(
-  context: ExecutorContext,
+  context: LaunchContext,
   cli: ClaudeCli,
   launch: ClaudeLaunchOptions,
 ): Promise<ClaudeCommand> {
@@ -118,7 +117,7 @@ export async function buildClaudeCommand(
   ];
   const args = buildClaudeArgs(launch, {
     supports,
-    model: selectModel((await readConversationModel(context)) ?? specialist.model, settings.selfHostedModel),
+    model: cli.model,
     tools,
     disallowedTools: specialist.disallowedTools,
     systemPromptFile: specialist.prompt.trim() === '' ? null : systemPromptFile,
@@ -128,11 +127,15 @@ export async function buildClaudeCommand(
       ...buildCliSettings(isConfined && !context.isInPlace && proxy === null ? innerShellPath : null),
       hooks: buildApprovalHooks(tools, isConfined ? null : root),
     },
-    extraOptions: [...access.cliOptions, ...(await preparePersonalOptions(context, folder))],
+    extraOptions: [
+      ...(specialist.effort ? [['--effort', specialist.effort] as const] : []),
+      ...access.cliOptions,
+      ...(await preparePersonalOptions(context, folder)),
+    ],
   });
   const env = {
     ...buildClaudeEnv({ tmp: context.tmpDir, access, retries: settings.retries, limits }),
-    ...modelAliasEnv(settings.selfHostedModel),
+    ...modelAliasEnv(settings),
     // Tell the CLI the self-hosted model's context window. By default, the CLI compacts its conversation only at
     // 200,000 tokens.
     ...(contextTokens !== null && { CLAUDE_CODE_MAX_CONTEXT_TOKENS: String(contextTokens) }),
@@ -140,17 +143,6 @@ export async function buildClaudeCommand(
   const { sandboxNeeds, cleanup } = access;
   return { command: { file: cli.file, args, cwd, env, processTag, stdin: promptFile }, sandboxNeeds, cleanup };
 }
-
-/**
- * Maps the Claude model aliases to the self-hosted model. Subagents and the CLI's internal jobs request models by
- * alias.
- */
-const modelAliasEnv = (selfHosted: SelfHostedModel | null): Readonly<Record<string, string>> =>
-  selfHosted === null
-    ? {}
-    : Object.fromEntries(
-        ['OPUS', 'SONNET', 'HAIKU'].map((name) => [`ANTHROPIC_DEFAULT_${name}_MODEL`, selfHosted.name]),
-      );
 
 /**
  * Returns the value of the CLI's `--settings` option.
@@ -202,7 +194,7 @@ async function readMcpServerNames(...folders: readonly string[]): Promise<readon
  * Skills use `--add-dir`, which works with every kind of login.
  */
 async function preparePersonalOptions(
-  { personal = emptyPersonalConfig }: ExecutorContext,
+  { personal = emptyPersonalConfig }: LaunchContext,
   folder: string,
 ): Promise<ClaudeModelAccess['cliOptions']> {
   const extraDir = join(folder, 'personal');
@@ -217,7 +209,7 @@ async function preparePersonalOptions(
 }
 
 interface ClaudeArgsInput extends Pick<CliCapabilities, 'supports'> {
-  readonly model: string | null;
+  readonly model: string;
   readonly tools: readonly string[] | null;
   readonly disallowedTools: readonly string[];
   readonly systemPromptFile: string | null;
@@ -225,7 +217,7 @@ interface ClaudeArgsInput extends Pick<CliCapabilities, 'supports'> {
   readonly maxCostUsd: number | null;
   /** The CLI's settings. They are passed as an argument, so that the agent cannot change them. */
   readonly settings: object;
-  /** Additional CLI options for the login and the user's personal setup. */
+  /** Additional CLI options for the effort, the login and the user's personal setup. */
   readonly extraOptions: ClaudeModelAccess['cliOptions'];
 }
 
@@ -246,7 +238,7 @@ export function buildClaudeArgs({ id, isResumed }: ClaudeLaunchOptions, input: C
     ...ifSupported('--include-partial-messages'),
     ...(supportsStreamingInput({ supports }) ? ['--input-format', 'stream-json', '--replay-user-messages'] : []),
     ...(isResumed ? ['--resume', id, ...ifSupported('--allow-account-switch')] : ['--session-id', id]),
-    ...['--model', model === null || model === 'inherit' ? defaultModel : model],
+    ...['--model', model],
     ...(systemPromptFile === null ? [] : ifSupported('--append-system-prompt-file', systemPromptFile)),
     ...ifSupported('--system-prompt-snapshot', 'off'),
     ...['--permission-mode', 'acceptEdits'],

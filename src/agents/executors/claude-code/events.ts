@@ -58,6 +58,7 @@ const callTokensSchema = z.object({
   output_tokens: tokenCountSchema.nullish(),
   cache_creation_input_tokens: tokenCountSchema.nullish(),
   cache_read_input_tokens: tokenCountSchema.nullish(),
+  cache_creation: z.object({ ephemeral_1h_input_tokens: tokenCountSchema.nullish() }).nullish().catch(null),
 });
 export type CallTokens = z.infer<typeof callTokensSchema>;
 
@@ -67,6 +68,7 @@ const modelTokensSchema = z.object({
   outputTokens: tokenCountSchema,
   cacheCreationInputTokens: tokenCountSchema,
   cacheReadInputTokens: tokenCountSchema,
+  cacheCreationEphemeral1hInputTokens: tokenCountSchema.default(0),
 });
 export type ModelTokens = z.infer<typeof modelTokensSchema>;
 
@@ -74,7 +76,11 @@ const streamSchema = z.object({
   type: z.literal('stream_event'),
   event: z.object({
     type: z.string(),
-    message: z.object({ usage: callTokensSchema }).optional().catch(undefined),
+    message: z
+      .object({ model: z.string().max(200).optional(), usage: callTokensSchema })
+      .optional()
+      .catch(undefined),
+    delta: z.object({ stop_reason: z.string().nullish() }).optional().catch(undefined),
     usage: callTokensSchema.optional().catch(undefined),
   }),
 });

@@ -2,6 +2,7 @@ import { randomUUID } from 'node:crypto';
 import { join } from 'node:path';
 import { claudeIdentity } from '../../../git/commit/commit.ts';
 import { wallMs } from '../../../protocol/values/ids.ts';
+import { formatUsd } from '../../../protocol/values/money.ts';
 import { createStderrTail, runWithTimeLimits } from '../../../sandbox/limits/time-limits.ts';
 import { openInputPipe } from '../../../sandbox/processes/input-pipe.ts';
 import { priceCorrectionFactor } from '../api-proxy/cli-usage-report.ts';
@@ -11,14 +12,20 @@ import { type MeteredProxy, runMeteredAnthropic } from '../api-proxy/run-metered
 import { type DrivableAgent, driveAgent, type LaunchOutcome } from '../cli/driver.ts';
 import { type AgentExecutable, findAgentExecutable } from '../cli/executable.ts';
 import { declineRun, meshLogEvent } from '../cli/output.ts';
+import { absentProxy, probeLaunch } from '../cli/probe-launch.ts';
+import { readConversationModel } from '../cli/session-files.ts';
 import { takeUntestedVersionWarnings, unsupportedVersionReason } from '../cli/version.ts';
-import type {
-  Executor,
-  ExecutorContext,
-  ExecutorEvent,
-  ExecutorOutcome,
-  UnusableReason,
-  Usability,
+import {
+  costLimitOf,
+  type Executor,
+  type ExecutorContext,
+  type ExecutorEvent,
+  type ExecutorOutcome,
+  failedOutcome,
+  type LaunchContext,
+  type ProbeResult,
+  type UnusableReason,
+  type Usability,
 } from '../executor.ts';
 import {
   fetchContextTokens,
@@ -29,6 +36,7 @@ import {
 import { ClaudeCapabilityProbe, type CliCapabilities, claudeCode, parseUnknownOption } from './capabilities.ts';
 import { buildClaudeCommand, type ClaudeLaunchOptions, formatUserMessage, supportsStreamingInput } from './command.ts';
 import { describeClaudeLogin, describeClaudePayer, resolveClaudeLogin } from './login.ts';
+import { chooseClaudeModel, findGatewayModelWarning, resolveAlias } from './model.ts';
 import { toClaudeOutcome } from './outcome.ts';
 import { findClaudeSessionId } from './session.ts';
 import { type ClaudeCodeSettings, type ClaudeLogin, isBilled } from './settings.ts';
@@ -92,6 +100,34 @@ export class ClaudeCodeExecutor implements Executor {
     };
   }
 
+  async probe(context: LaunchContext): Promise<ProbeResult> {
+    const cli = await this.#detectCli(false);
+    if ('problem' in cli) return cli;
+    const { executable, capabilities, login } = cli;
+    const settings = this.#settings;
+    const model = chooseClaudeModel(context.specialist, settings);
+    const proxy = isBilled(login) ? absentProxy : null;
+    const { command, sandboxNeeds, cleanup } = await buildClaudeCommand(
+      context,
+      {
+        file: executable.file,
+        supports: capabilities.supports,
+        settings,
+        proxy,
+        model,
+        isFree: false,
+        contextTokens: null,
+      },
+      { id: randomUUID(), isResumed: false, text: '' },
+    );
+    const needs = { ...sandboxNeeds, readablePaths: executable.readablePaths, writablePaths: [] };
+    const statusCommand = { ...command, args: ['auth', 'status', '--text'] };
+    const failure = await probeLaunch(claudeCode, context, statusCommand, needs).finally(cleanup);
+    const warning = findGatewayModelWarning(model, settings);
+    const effort = context.specialist.effort ?? null;
+    return failure ?? { model: resolveAlias(model, settings), effort, ...(warning && { warning }) };
+  }
+
   async run(context: ExecutorContext, onEvent: OnEvent): Promise<ExecutorOutcome> {
     if (context.signal.aborted) return { type: 'interrupted' };
     const cli = await this.#detectCli(false);
@@ -144,6 +180,7 @@ export class ClaudeCodeExecutor implements Executor {
       supports: capabilities.supports,
       settings,
       proxy: metering?.proxy ?? null,
+      model: chooseClaudeModel(context.specialist, settings, await readConversationModel(context)),
       isFree: metering !== null && this.isPrepaid,
       contextTokens:
         selfHostedModel === null ? null : (settings.contextTokens ?? (await fetchContextTokens(selfHostedModel))),
@@ -151,17 +188,21 @@ export class ClaudeCodeExecutor implements Executor {
     const { command, sandboxNeeds, cleanup } = await buildClaudeCommand(context, cli, launch);
     const stdinPipe = supportsStreamingInput(capabilities) ? await openStreamingInput(context, launch.text) : null;
     const commandWithStdin = stdinPipe === null ? command : { ...command, stdin: stdinPipe.path };
-    const transcript = new ClaudeTranscript(sandboxCwd, { isPlan: metering === null });
+    const transcript = new ClaudeTranscript(sandboxCwd, { isPlan: metering === null, prices: this.#prices });
     const stderrTail = createStderrTail();
     const loginAbort = new AbortController();
+    // The CLI's own limit would also count the calls that the subscription covers.
+    const budgetAbort = new AbortController();
+    const budgetUsd = costLimitOf(limits);
     const exit = await runWithTimeLimits(
       await confine(commandWithStdin, { ...sandboxNeeds, readablePaths: executable.readablePaths, writablePaths: [] }),
       limits,
-      AbortSignal.any([signal, loginAbort.signal]),
+      AbortSignal.any([signal, loginAbort.signal, budgetAbort.signal]),
       (line, stream) => {
         for (const event of transcript.push(line, stream)) onEvent(event);
         if (stream === 'stderr') stderrTail.push(line);
         if (transcript.isLoginRejected) loginAbort.abort();
+        if (transcript.planUsage?.isAboutToExceed(budgetUsd)) budgetAbort.abort();
         if (transcript.acknowledgedId !== null) stdinPipe?.acknowledge(transcript.acknowledgedId);
         if (transcript.result !== null) stdinPipe?.end();
       },
@@ -173,6 +214,7 @@ export class ClaudeCodeExecutor implements Executor {
     if (transcript.result !== null)
       metering?.meter.setCorrection(priceCorrectionFactor(transcript.result.modelUsage, this.#prices));
     if (signal.aborted) return { type: 'interrupted' };
+    if (budgetAbort.signal.aborted) return failedOutcome(`extra usage has spent the budget of ${formatUsd(budgetUsd)}`);
     const unknownOption = transcript.result === null ? parseUnknownOption(stderrTail.lines.join('\n')) : null;
     if (unknownOption !== null) {
       return this.#capabilityProbe.markUnsupported(unknownOption)

@@ -5,6 +5,7 @@ import { oneLine } from '../../../base/lines.ts';
 import { parseJsonAs } from '../../../base/parse-json.ts';
 import { run } from '../../../base/processes/run.ts';
 import { secrets } from '../../../base/secrets/secrets.ts';
+import { offlineEnv } from '../cli/probe-launch.ts';
 import type { UnusableReason } from '../executor.ts';
 import { type ClaudeCodeSettings, type ClaudeLogin, isBilled, type UserClaudeCli } from './settings.ts';
 
@@ -48,7 +49,10 @@ export async function resolveClaudeLogin(
   if (!forceStatusCheck && key === undefined) return login;
   // Ask the CLI for the status: the peer cannot test a subscription login itself, because only Claude Code may use it.
   // If an older CLI lacks the command, assume a valid login. The first run will reveal a missing login.
-  const { stdout } = await run(executable, ['auth', 'status'], { cwd: userCli.home, env: userCli.env });
+  const { stdout } = await run(executable, ['auth', 'status'], {
+    cwd: userCli.home,
+    env: { ...userCli.env, ...offlineEnv },
+  });
   const { loggedIn = true, authMethod = 'claude.ai' } = parseJsonAs(statusSchema, stdout) ?? {};
   // A missing login may be transient: a service can start before the user unlocks the macOS keychain.
   if (!loggedIn)

@@ -9,6 +9,7 @@ import { buildAgentEnvironment } from '../../../sandbox/processes/environment.ts
 import type { BilledLogin } from '../api-proxy/api-proxy.ts';
 import { customHeadersFromEnv } from '../api-proxy/headers.ts';
 import { selfHostedModelFromEnv } from '../self-hosted-model.ts';
+import { modelNameVariables } from './model.ts';
 
 /**
  * The login of a Claude subscription plan. Under Anthropic's terms (code.claude.com/docs/en/legal-and-compliance), only
@@ -50,6 +51,7 @@ const loginVariablePattern =
   /^(?:ANTHROPIC_(?:API_KEY|AUTH_TOKEN|BASE_URL|CUSTOM_HEADERS|WORKSPACE_ID|MODEL)|CLAUDE_CODE_(?:OAUTH_TOKEN|USE_\w+))$/;
 const userSettingsSchema = z.object({
   apiKeyHelper: z.string().min(1).optional().catch(undefined),
+  model: z.string().min(1).optional().catch(undefined),
   env: z.record(z.string(), z.coerce.string()).default({}),
 });
 
@@ -61,15 +63,15 @@ export type ClaudeCodeSettings = ReturnType<typeof readClaudeCodeSettings>;
  * key to Anthropic.
  */
 export function readClaudeCodeSettings(shellEnv: Environment) {
-  const { apiKeyHelper = null, env: settingsEnv = {} } = readUserSettings(shellEnv) ?? {};
+  const { apiKeyHelper = null, model = null, env: settingsEnv = {} } = readUserSettings(shellEnv) ?? {};
   // If the shell selects a self-hosted server and settings.json names no server, ignore the credentials in
   // settings.json. They are not meant for that server.
   const isServerFromShellOnly = selfHostedModelFromEnv(shellEnv) !== null && !settingsEnv.ANTHROPIC_BASE_URL;
-  const loginEnv = Object.fromEntries(
-    Object.entries(settingsEnv).filter(([name]) => !isServerFromShellOnly && loginVariablePattern.test(name)),
-  );
+  const entries = isServerFromShellOnly ? [] : Object.entries(settingsEnv);
+  const loginEnv = Object.fromEntries(entries.filter(([name]) => loginVariablePattern.test(name)));
   secrets.registerVariables(loginEnv);
-  const env: Environment = { ...shellEnv, ...loginEnv };
+  const modelEnv = Object.fromEntries(entries.filter(([name]) => modelNameVariables.includes(name)));
+  const env: Environment = { ...shellEnv, ...loginEnv, ...modelEnv };
   return {
     /** The path of the executable. Null means `claude` on the PATH. */
     path: env.CLAUDE_CODE_PATH || null,
@@ -90,6 +92,9 @@ export function readClaudeCodeSettings(shellEnv: Environment) {
     /** The URL of the API. Null means Anthropic's own API. */
     baseUrl: env.ANTHROPIC_BASE_URL || null,
     selfHostedModel: selfHostedModelFromEnv(env),
+    modelNames: pickVariables(env, modelNameVariables),
+    /** The model that `claude` uses in a terminal, if the user has chosen one. */
+    terminalModel: env.ANTHROPIC_MODEL || model,
     /** The context window of the self-hosted model. Null means that the peer asks the model's server. */
     contextTokens: Number(env.CLAUDE_CODE_MAX_CONTEXT_TOKENS) || null,
     /** How many times the CLI retries a call after a transient failure. The waits add up to about 90 s. */
@@ -103,6 +108,9 @@ function readUserSettings({ CLAUDE_CONFIG_DIR: customConfigDir, HOME: home }: En
   return folder ? parseJsonAs(userSettingsSchema, readFileOrEmpty(join(folder, 'settings.json'))) : null;
 }
 
+const pickVariables = (env: Environment, names: readonly string[]): Readonly<Record<string, string>> =>
+  Object.fromEntries(names.flatMap((name) => (env[name] ? [[name, env[name]]] : [])));
+
 function loginFromEnv(env: Environment): ClaudeLogin {
   if (env.ANTHROPIC_AUTH_TOKEN) return { type: 'auth-token', key: env.ANTHROPIC_AUTH_TOKEN };
   if (env.ANTHROPIC_API_KEY) return { type: 'api-key', key: env.ANTHROPIC_API_KEY };
@@ -115,14 +123,13 @@ function loginFromEnv(env: Environment): ClaudeLogin {
 function userCliFromEnv(env: Environment): UserClaudeCli {
   const home = env.HOME || homedir();
   const customConfigDir = env.CLAUDE_CONFIG_DIR || null;
-  const passthrough = passthroughVariables.flatMap((name) => (env[name] ? [[name, env[name]]] : []));
   return {
     home,
     configDir: customConfigDir ?? join(home, '.claude'),
     isDefaultConfigDir: customConfigDir === null,
     env: {
       ...buildAgentEnvironment(tmpdir(), env),
-      ...Object.fromEntries(passthrough),
+      ...pickVariables(env, passthroughVariables),
       DISABLE_AUTOUPDATER: '1',
     },
   };

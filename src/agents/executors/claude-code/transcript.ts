@@ -1,6 +1,7 @@
 import { firstLine } from '../../../base/lines.ts';
 import { setBounded } from '../../../protocol/values/set-bounded.ts';
 import type { OutputStream } from '../../../sandbox/processes/supervised.ts';
+import { PriceList } from '../api-proxy/prices.ts';
 import { JsonLineReader } from '../cli/json-lines.ts';
 import { deniedEvent, maxProgressLength, outputEvent, progressEvents } from '../cli/output.ts';
 import type { ExecutorEvent } from '../executor.ts';
@@ -45,11 +46,11 @@ export class ClaudeTranscript {
   readonly #toolUseDescriptions = new Map<string, string>();
   readonly #deniedToolUseIds = new Set<string>();
   /** Counts tokens on a subscription plan. Null if the API proxy counts them instead. */
-  readonly #planUsage: PlanUsageCounter | null;
+  readonly planUsage: PlanUsageCounter | null;
 
-  constructor(cwd: string, { isPlan = false } = {}) {
+  constructor(cwd: string, { isPlan = false, prices = new PriceList() } = {}) {
     this.#cwd = cwd;
-    this.#planUsage = isPlan ? new PlanUsageCounter() : null;
+    this.planUsage = isPlan ? new PlanUsageCounter(prices) : null;
   }
 
   push(chunk: string, stream: OutputStream): readonly ExecutorEvent[] {
@@ -68,7 +69,7 @@ export class ClaudeTranscript {
       return [];
     }
     const lines = formatClaudeEvent(event, this.#cwd).map(outputEvent);
-    return [...lines, ...this.#onEvent(event), ...(this.#planUsage?.handle(event) ?? [])];
+    return [...lines, ...this.#onEvent(event), ...(this.planUsage?.handle(event) ?? [])];
   }
 
   #onEvent(event: ClaudeEvent): readonly ExecutorEvent[] {
@@ -114,7 +115,7 @@ export class ClaudeTranscript {
       return this.#reportDenial(event.tool_name ?? 'a tool', event.tool_use_id, event.message ?? '');
     }
     if (event.subtype !== 'api_retry') return [];
-    if (event.error_status === 401 && (this.#planUsage === null || (event.attempt ?? 0) > 1))
+    if (event.error_status === 401 && (this.planUsage === null || (event.attempt ?? 0) > 1))
       this.isLoginRejected = true;
     const problem =
       event.error_status == null ? 'the connection to the API broke' : `the API answers ${event.error_status}`;

@@ -1,7 +1,9 @@
 import { symlink } from 'node:fs/promises';
-import { join } from 'node:path';
+import { basename, dirname, join } from 'node:path';
+import { tryRealpath } from '../../../sandbox/files/visible-files.ts';
 import type { SandboxNeeds } from '../../../sandbox/sandbox.ts';
 import type { ApiProxy } from '../api-proxy/server.ts';
+import type { LaunchContext } from '../executor.ts';
 import { loginFile } from './login.ts';
 import type { CodexSettings } from './settings.ts';
 import type { TomlValue } from './toml.ts';
@@ -39,19 +41,26 @@ export const codexProxyAccess = ({ url, sessionToken }: Pick<ApiProxy, 'url' | '
 /** The hosts on which the CLI calls the model and refreshes its login. */
 const openAiHosts = ['chatgpt.com', 'auth.openai.com'];
 
+/** The CLI needs nothing else of the user's folder, so the sandbox shows the login apart from it. */
+const loginMountPath = '/run/issue-mesh/login';
+
 /**
  * Lets the CLI call OpenAI directly with the user's login. Symlinks the login file into `codexHome`, so that a token
- * refresh updates the user's own file. With a copy, that file would go stale and the user would be logged out.
+ * refresh updates the user's own file. With a copy, that file would go stale and the user would be logged out. The CLI
+ * follows links, and then writes beside the real file.
  */
 export async function setUpUserLoginAccess(
   { userCli, chatGptUrl }: Pick<CodexSettings, 'userCli' | 'chatGptUrl'>,
+  { isConfined, isInPlace }: Pick<LaunchContext, 'isConfined' | 'isInPlace'>,
   codexHome: string,
 ): Promise<CodexModelAccess> {
-  await symlink(join(userCli.configDir, loginFile), join(codexHome, loginFile));
+  const file = await tryRealpath(join(userCli.configDir, loginFile));
+  await symlink(isConfined && !isInPlace ? join(loginMountPath, basename(file)) : file, join(codexHome, loginFile));
   const names = { program: 'Codex', key: 'CODEX_API_KEY' };
   const login = {
-    folder: userCli.configDir,
-    credentialsFileName: loginFile,
+    folder: dirname(file),
+    mountPath: loginMountPath,
+    credentialsFileName: basename(file),
     variables: [],
     mountOverrides: {},
     usesUserShell: true,

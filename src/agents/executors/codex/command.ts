@@ -4,9 +4,10 @@ import { buildAgentEnvironment } from '../../../sandbox/processes/environment.ts
 import type { SupervisedCommand } from '../../../sandbox/processes/supervised.ts';
 import { copySkills, emptyPersonalConfig, type McpServer } from '../../specialists/personal.ts';
 import type { LaunchOptions } from '../cli/driver.ts';
-import type { ExecutorContext } from '../executor.ts';
+import type { LaunchContext } from '../executor.ts';
 import { findRepositoryRoot, readRepositoryGuidance } from '../guidance.ts';
 import type { CodexModelAccess } from './access.ts';
+import type { ModelConfig } from './model.ts';
 import { prepareSession } from './session.ts';
 import { stringifyToml, type TomlValue } from './toml.ts';
 
@@ -14,8 +15,7 @@ export interface CodexCli {
   readonly file: string;
   /** Whether the CLI's built-in sandbox works on this PC. */
   readonly hasBuiltInSandbox: boolean;
-  /** Null lets the CLI choose. */
-  readonly model: string | null;
+  readonly modelConfig: ModelConfig;
   /** Sets up the CLI's access to the model. `folder` is the CODEX_HOME of this run. */
   readonly setUpAccess: (folder: string) => Promise<CodexModelAccess>;
 }
@@ -25,7 +25,7 @@ export interface CodexCli {
  * must allow.
  */
 export async function buildCodexCommand(
-  context: ExecutorContext,
+  context: LaunchContext,
   cli: CodexCli,
   { resumedId, text }: LaunchOptions,
 ): Promise<{ readonly command: SupervisedCommand; readonly sandboxNeeds: CodexModelAccess['sandboxNeeds'] }> {
@@ -84,8 +84,8 @@ export const buildCodexArgs = (cwd: string, sandboxMode: string, resumedId: stri
  * The CLI ignores AGENTS.md in an untrusted repository, so this function adds that file to the instructions.
  */
 async function buildConfig(
-  { specialist, cwd, sandboxCwd, personal = emptyPersonalConfig }: ExecutorContext,
-  { model }: CodexCli,
+  { specialist, cwd, sandboxCwd, personal = emptyPersonalConfig }: LaunchContext,
+  { modelConfig }: CodexCli,
   isRepositoryTrusted: boolean,
 ): Promise<Readonly<Record<string, TomlValue>>> {
   const guidance = isRepositoryTrusted
@@ -96,7 +96,9 @@ async function buildConfig(
   const rootInSandbox = join(sandboxCwd, relative(await realpath(cwd), await findRepositoryRoot(cwd)));
   const trust = { trust_level: isRepositoryTrusted ? 'trusted' : 'untrusted' };
   return {
-    ...(model !== null && { model }),
+    ...Object.fromEntries(
+      Object.entries(modelConfig).flatMap(([name, value]) => (value === undefined ? [] : [[name, value]])),
+    ),
     ...(instructions !== '' && { developer_instructions: instructions }),
     project_doc_fallback_filenames: ['CLAUDE.md'],
     mcp_servers: Object.fromEntries(
@@ -153,7 +155,7 @@ const noSandboxConfig = { sandbox_mode: 'danger-full-access' } as const;
  * Configures the CLI's built-in sandbox. The agent must be able to write and commit in its clone. Network access is on,
  * because even a test against a local server needs it.
  */
-async function builtInSandboxConfig({ cwd, outputDir, otherDirs = [] }: ExecutorContext) {
+async function builtInSandboxConfig({ cwd, outputDir, otherDirs = [] }: LaunchContext) {
   const root = await findRepositoryRoot(cwd);
   return {
     sandbox_mode: 'workspace-write',

@@ -1,3 +1,4 @@
+import { existsSync } from 'node:fs';
 import { readdir, realpath } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { type AgentExecutable, type ExecutableLocation, findAgentExecutable } from '../cli/executable.ts';
@@ -9,7 +10,17 @@ export async function findCodex(settings: ExecutableLocation): Promise<AgentExec
   const executable = await findAgentExecutable(codex, settings);
   if ('problem' in executable) return executable;
   const packages = await Promise.all(executable.readablePaths.map(findSiblingPackages));
-  return { ...executable, readablePaths: [...executable.readablePaths, ...packages.flat()] };
+  return {
+    ...executable,
+    readablePaths: [...executable.readablePaths, ...packages.flat(), ...findBundle(executable.file)],
+  };
+}
+
+/** Codex's own installer unpacks a package whose `bin/codex` finds its tools, such as `rg`, by this manifest. */
+function findBundle(file: string): readonly string[] {
+  const folder = dirname(dirname(file));
+  const parts = ['codex-package.json', 'codex-path', 'codex-resources'].map((name) => join(folder, name));
+  return parts.filter((path) => existsSync(path));
 }
 
 /**

@@ -9,6 +9,7 @@ import { type DrivableAgent, driveAgent, type LaunchOptions, type LaunchOutcome 
 import type { AgentExecutable } from '../cli/executable.ts';
 import { declineRun, meshLogEvent, subscriptionUsageEvent } from '../cli/output.ts';
 import { ProbeCache } from '../cli/probe-cache.ts';
+import { absentProxy, probeLaunch } from '../cli/probe-launch.ts';
 import { readConversationModel, readSessionFile } from '../cli/session-files.ts';
 import { takeUntestedVersionWarnings } from '../cli/version.ts';
 import type {
@@ -16,6 +17,8 @@ import type {
   ExecutorContext,
   ExecutorEvent,
   ExecutorOutcome,
+  LaunchContext,
+  ProbeResult,
   UnusableReason,
   Usability,
 } from '../executor.ts';
@@ -24,8 +27,8 @@ import { codexProxyAccess, setUpUserLoginAccess } from './access.ts';
 import { type CodexVersion, codex, probeCodexVersion } from './capabilities.ts';
 import { buildCodexCommand } from './command.ts';
 import { findCodex } from './executable.ts';
-import { placeholderKey, resolveCodexLogin } from './login.ts';
-import { toCodexModel } from './model.ts';
+import { placeholderKey, readUserConfig, resolveCodexLogin } from './login.ts';
+import { chooseModelConfig, type ModelConfig, toCodexModel } from './model.ts';
 import { toCodexOutcome, toQuotaOutcome } from './outcome.ts';
 import { CodexTranscript } from './output/transcript.ts';
 import { ResponsesApi } from './responses-api.ts';
@@ -39,6 +42,7 @@ type OnEvent = (event: ExecutorEvent) => void;
 interface InstalledCli extends CodexVersion {
   readonly executable: AgentExecutable;
   readonly login: CodexLogin;
+  readonly ownModel: ModelConfig;
 }
 
 /** State shared by all launches of the CLI within one run. */
@@ -81,6 +85,25 @@ export class CodexExecutor implements Executor {
     return { isUsable: true, description, ...(!isFree && { paidBy: `${login.origin}, for each API call` }) };
   }
 
+  async probe(context: LaunchContext): Promise<ProbeResult> {
+    const cli = await this.#detectCli();
+    if ('problem' in cli) return cli;
+    const { executable, login, ownModel } = cli;
+    const modelConfig = chooseModelConfig(toCodexModel(context.specialist.model), context.specialist.effort, ownModel);
+    const setUpAccess = async (folder: string) =>
+      login.type === 'own' ? setUpUserLoginAccess(this.#settings, context, folder) : codexProxyAccess(absentProxy);
+    const { command, sandboxNeeds } = await buildCodexCommand(
+      context,
+      { file: executable.file, hasBuiltInSandbox: false, setUpAccess, modelConfig },
+      { resumedId: null, text: '' },
+    );
+    // Both commands read the config.toml that a task would get.
+    const args = login.type === 'own' ? ['login', 'status'] : ['features', 'list'];
+    const needs = { ...sandboxNeeds, readablePaths: executable.readablePaths, writablePaths: [] };
+    const { model = null, model_reasoning_effort: effort = null } = modelConfig;
+    return (await probeLaunch(codex, context, { ...command, args }, needs)) ?? { model, effort };
+  }
+
   async run(context: ExecutorContext, onEvent: OnEvent): Promise<ExecutorOutcome> {
     if (context.signal.aborted) return { type: 'interrupted' };
     const cli = await this.#detectCli();
@@ -120,7 +143,9 @@ export class CodexExecutor implements Executor {
     if ('problem' in executable) return executable;
     const version = await this.#versionCache.get(executable.file);
     if ('problem' in version) return version;
-    const login = await resolveCodexLogin(this.#settings, executable.file);
+    const config = await readUserConfig(this.#settings);
+    if ('problem' in config) return config;
+    const login = await resolveCodexLogin(this.#settings, config, executable.file);
     if ('problem' in login) return login;
     const { model: name, baseUrl: url } = login.type === 'api-key' ? login : {};
     // A local server counts as free only if it needs no key. A server that requires a key is probably a gateway to a
@@ -128,7 +153,7 @@ export class CodexExecutor implements Executor {
     this.isPrepaid =
       login.type !== 'api-key' ||
       (login.key === placeholderKey && isFreeModel(name && url ? { name, url } : null, this.#prices));
-    return { executable, login, ...version };
+    return { executable, login, ownModel: config.ownModel, ...version };
   }
 
   /** Checks whether the CLI's built-in sandbox works on this PC. That sandbox is the fallback if the peer has none. */
@@ -138,12 +163,11 @@ export class CodexExecutor implements Executor {
   }
 
   /** A handed-over conversation keeps its model, except on a self-hosted server, which has only its own. */
-  async #chooseModel(context: ExecutorContext, login: CodexLogin): Promise<string | null> {
+  async #chooseModel(context: ExecutorContext, { login, ownModel }: InstalledCli): Promise<ModelConfig> {
     const isSelfHosted = login.type === 'api-key' && this.isPrepaid;
     const keptModel = isSelfHosted ? null : await readConversationModel(context);
-    return (
-      keptModel ?? toCodexModel(context.specialist.model) ?? (login.type === 'api-key' ? login.model : null) ?? null
-    );
+    const { model, effort } = context.specialist;
+    return chooseModelConfig(keptModel ?? toCodexModel(model), effort, ownModel);
   }
 
   async #launch(runState: RunState, launch: LaunchOptions): Promise<LaunchOutcome> {
@@ -153,7 +177,7 @@ export class CodexExecutor implements Executor {
     let sessionLog = resumedSession === null ? null : SessionLog.resume(resumedSession.file);
     const setUpAccess = (folder: string) =>
       metering === null
-        ? setUpUserLoginAccess(this.#settings, folder)
+        ? setUpUserLoginAccess(this.#settings, context, folder)
         : Promise.resolve(codexProxyAccess(metering.proxy));
     const { command, sandboxNeeds } = await buildCodexCommand(
       context,
@@ -161,7 +185,7 @@ export class CodexExecutor implements Executor {
         file: executable.file,
         hasBuiltInSandbox,
         setUpAccess,
-        model: await this.#chooseModel(context, login),
+        modelConfig: await this.#chooseModel(context, runState),
       },
       launch,
     );

@@ -7,6 +7,7 @@ import { run } from '../../../base/processes/run.ts';
 import { secrets } from '../../../base/secrets/secrets.ts';
 import { readToml } from '../../../base/user-input/toml.ts';
 import type { UnusableReason } from '../executor.ts';
+import { type ModelConfig, ownModelSchema } from './model.ts';
 import { type CodexLogin, type CodexSettings, type OpenAiKey, openAiUrl } from './settings.ts';
 
 /** The file in which the CLI stores and refreshes its login. */
@@ -23,7 +24,7 @@ const providerSchema = z.looseObject({
   http_headers: stringMapSchema,
   env_http_headers: stringMapSchema,
 });
-const profileSchema = z.object({ model_provider: z.string().optional(), model: z.string().optional() });
+const profileSchema = ownModelSchema.extend({ model_provider: z.string().optional() });
 const configSchema = profileSchema.extend({
   openai_base_url: z.string().optional(),
   profile: z.string().optional(),
@@ -36,6 +37,18 @@ const authFileSchema = z.object({
   tokens: z.unknown().optional(),
 });
 
+/** What the peer takes from the user's config.toml. */
+export type UserConfig = z.infer<typeof configSchema> & { readonly ownModel: ModelConfig };
+
+/** Reads the user's config.toml, with its selected profile applied. */
+export async function readUserConfig({ userCli }: CodexSettings): Promise<UserConfig | UnusableReason> {
+  const configFile = join(userCli.configDir, 'config.toml');
+  const written = configSchema.safeParse(await readToml(configFile)).data;
+  if (written === undefined) return { problem: `${configFile} is not valid`, fixes: ['correct it'] };
+  const config = { ...written, ...written.profiles[written.profile ?? ''] };
+  return { ...config, ownModel: ownModelSchema.parse(config) };
+}
+
 /**
  * Returns the login that agents use, or the reason why there is none. The result is not cached, because the user may
  * log in or out while the peer runs. Honors the provider in the user's config.toml. Otherwise the peer would send that
@@ -43,13 +56,11 @@ const authFileSchema = z.object({
  */
 export async function resolveCodexLogin(
   settings: CodexSettings,
+  config: UserConfig,
   executable: string,
 ): Promise<CodexLogin | UnusableReason> {
   const { key, fallbackKey, userCli, baseUrl } = settings;
-  const configFile = join(userCli.configDir, 'config.toml');
-  const config = configSchema.safeParse(await readToml(configFile)).data;
-  if (config === undefined) return { problem: `${configFile} is not valid`, fixes: ['correct it'] };
-  const { model_provider: providerName = 'openai', model } = { ...config, ...config.profiles[config.profile ?? ''] };
+  const { model_provider: providerName = 'openai', model } = config;
   if (providerName !== 'openai')
     return resolveProviderLogin(providerName, config.model_providers[providerName], model, settings);
   const baseUrlOverride = config.openai_base_url === undefined ? {} : { baseUrl: config.openai_base_url };

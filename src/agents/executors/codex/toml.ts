@@ -1,4 +1,4 @@
-export type TomlValue = string | boolean | readonly string[] | { readonly [name: string]: TomlValue };
+export type TomlValue = string | number | boolean | readonly string[] | { readonly [name: string]: TomlValue };
 
 /** Serializes settings as TOML, with one line per top-level key. */
 export const stringifyToml = (settings: Readonly<Record<string, TomlValue>>): string =>
@@ -7,7 +7,7 @@ export const stringifyToml = (settings: Readonly<Record<string, TomlValue>>): st
     .join('');
 
 function stringifyValue(value: TomlValue): string {
-  if (typeof value === 'boolean') return String(value);
+  if (typeof value === 'boolean' || typeof value === 'number') return String(value);
   if (typeof value === 'string') return quote(value);
   if (isList(value)) return `[${value.map(quote).join(', ')}]`;
   const fields = Object.entries(value).map(([name, fieldValue]) => `${quote(name)} = ${stringifyValue(fieldValue)}`);

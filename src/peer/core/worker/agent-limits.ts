@@ -26,10 +26,9 @@ type QuotaReport = Extract<AgentReport, { type: 'quota' }>;
 /** Tracks the usage limits of one local agent's account. */
 export class AgentLimits {
   readonly name: string;
-  /**
-   * True if the account is a subscription. The daily budgets of this peer and of the mesh do not block such an agent.
-   */
-  readonly isPrepaid: boolean;
+  readonly #isSubscription: boolean;
+  /** The subscription bills calls as extra usage before this time. A restart forgets it, until the next call. */
+  #extraUsageUntil: WallMs = wallMs(0);
   readonly #account: string | null;
   readonly #timing: CoreConfig['timing'];
   #localLimit: Unavailability | null;
@@ -46,23 +45,40 @@ export class AgentLimits {
     { quotas }: Pick<StoredState, 'quotas'>,
   ) {
     this.name = name;
-    this.isPrepaid = isPrepaid;
+    this.#isSubscription = isPrepaid;
     this.#account = account;
     this.#timing = timing;
     this.#localLimit = quotas.find(({ executor }) => executor === this.#limitStorageKey)?.quota ?? null;
     this.#reservation = quotas.find(({ executor }) => executor === this.#reservationStorageKey)?.quota ?? null;
   }
 
-  /** Returns the active reservation, or null. A reservation blocks new work but lets running work continue. */
+  /** Whether a subscription covers the agent's calls. The daily budgets of this peer and of the mesh then do not block it. */
+  isPrepaid(now: WallMs): boolean {
+    return this.#isSubscription && !this.isOnExtraUsage(now);
+  }
+
+  isOnExtraUsage(now: WallMs): boolean {
+    return this.#extraUsageUntil > now;
+  }
+
+  recordExtraUsage(until: WallMs | null, now: WallMs): void {
+    this.#extraUsageUntil = this.#endOfWindow(until, now);
+  }
+
+  #endOfWindow(until: WallMs | null, now: WallMs): WallMs {
+    return wallMs(Math.min(Math.ceil(until ?? now + this.#timing.quotaRetryMs), now + maxLimitDurationMs));
+  }
+
+  /** Returns the active reservation, or null. It blocks new work, and running work only if that is billed. */
   activeReservation(now: WallMs): Unavailability | null {
     return this.#reservation !== null && this.#reservation.until > now ? this.#reservation : null;
   }
 
   reserve({ until, why }: Pick<QuotaReport, 'until' | 'why'>, step: Step): void {
     const now = step.wallMs;
-    const endMs = Math.min(Math.ceil(until ?? now + this.#timing.quotaRetryMs), now + maxLimitDurationMs);
+    const endMs = this.#endOfWindow(until, now);
     if (endMs <= (this.#reservation?.until ?? now)) return;
-    this.#reservation = { until: wallMs(endMs), why };
+    this.#reservation = { until: endMs, why };
     step.persist({ kind: 'quota', executor: this.#reservationStorageKey, quota: this.#reservation });
   }
 

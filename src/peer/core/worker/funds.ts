@@ -91,7 +91,7 @@ export class Funds {
     const { budgetUsd } = body.limits;
     const taskLimitUsd = budgetUsd === null ? null : remainingUsd(budgetUsd, spentUsd);
     const remainingTodayUsd = this.#remainingTodayUsd(step.wallMs);
-    const dailyCapUsd = agent?.isPrepaid === true ? this.#config.budgets.dailyUsd : remainingTodayUsd;
+    const dailyCapUsd = agent?.isPrepaid(step.wallMs) ? this.#config.budgets.dailyUsd : remainingTodayUsd;
     const funding = { agent: agent?.name, ...(remainingTodayUsd !== null && { leftTodayUsd: remainingTodayUsd }) };
     if (dailyCapUsd === null || (taskLimitUsd !== null && taskLimitUsd <= dailyCapUsd))
       return { ...funding, spendableUsd: taskLimitUsd };
@@ -114,6 +114,7 @@ export class Funds {
       this.#agentByRun.delete(run);
     }
     if (report.type === 'reserve') agent?.reserve(report, step);
+    if (report.type === 'extra-usage') agent?.recordExtraUsage(report.until, step.wallMs);
     if (report.type === 'quota') return { ...report, until: agent?.recordLimit(report, step) ?? report.until };
     if (report.type !== 'failed' || report.final || dailyCapUsd === undefined || costUsd < dailyCapUsd) return report;
     const budgetUsd = this.#config.budgets.dailyUsd ?? 0;
@@ -149,7 +150,7 @@ export class Funds {
   #limitOnNewWork(agent: AgentLimits, now: WallMs): Unavailability | null {
     return (
       longerLimit(this.#hardLimit(agent, now), agent.activeReservation(now)) ??
-      (agent.isPrepaid ? null : this.#checkMeshBudget(now))
+      (agent.isPrepaid(now) ? null : this.#checkMeshBudget(now))
     );
   }
 
@@ -158,7 +159,11 @@ export class Funds {
    * ends last.
    */
   #hardLimit(agent: AgentLimits, now: WallMs): Unavailability | null {
-    return longerLimit(agent.activeLimit(now), agent.isPrepaid ? null : this.#checkDailyBudget(now));
+    return [
+      agent.activeLimit(now),
+      agent.isPrepaid(now) ? null : this.#checkDailyBudget(now),
+      agent.isOnExtraUsage(now) ? agent.activeReservation(now) : null,
+    ].reduce(longerLimit);
   }
 
   #checkDailyBudget(now: WallMs): Unavailability | null {

@@ -191,6 +191,7 @@ export class Worker {
         run.details = report.details;
         return;
       case 'reserve':
+      case 'extra-usage':
         return;
       case 'heard':
         run.acknowledgedNoteKeys = report.keys;

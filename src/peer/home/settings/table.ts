@@ -1,3 +1,4 @@
+import { Efforts } from '../../../protocol/values/effort.ts';
 import { Limits } from '../../../protocol/values/limits.ts';
 import { Executors, NamedExecutors, SandboxModes } from '../choices.ts';
 import { parseExecutorList, parseSpecialties, parseWordList } from './flag-parsers.ts';
@@ -91,6 +92,11 @@ export const settings = {
     type: t.model,
     ifUnset: 'that of the specialist, or of the agent',
     description: 'The default [model](../guides/agents.md#choose-the-model) for agents on this PC.',
+  },
+  effort: {
+    type: t.oneOf(Efforts),
+    ifUnset: 'that of the specialist, or of the agent',
+    description: 'The default [reasoning effort](../guides/agents.md#choose-the-model) of models on this PC.',
   },
   personal: {
     type: t.list(

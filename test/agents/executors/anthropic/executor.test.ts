@@ -363,3 +363,11 @@ describe('an executor', () => {
     expect(outcome).toEqual({ type: 'quota', until: null, why: { code: 'api-down', said } });
   });
 });
+
+test('the effort is asked for, until the model refuses it', async () => {
+  const hasEffort = ({ body }: { readonly body: unknown }) => JSON.stringify(body).includes('{"effort":"max"}');
+  const refused = refusal(400, 'invalid_request_error', 'This model does not support the effort parameter.');
+  const executor = await executorOf((call) => (hasEffort(call) ? refused : done));
+  expect(await bench.run(executor, { specialist: { effort: 'max' } })).toMatchObject({ type: 'finished' });
+  expect(api.calls.map(hasEffort)).toEqual([true, false]);
+});

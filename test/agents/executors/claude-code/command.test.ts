@@ -4,7 +4,7 @@ import { buildClaudeArgs, buildClaudeEnv } from '../../../../src/agents/executor
 const id = '11111111-2222-4333-8444-555555555555';
 const choices = {
   supports: () => true,
-  model: null,
+  model: 'sonnet',
   tools: null,
   disallowedTools: [],
   systemPromptFile: null,
@@ -28,15 +28,6 @@ test('a new session is given an id, by which it is resumed later', () => {
   expect(valuesOf(argumentsWith(), '--resume')).toBeNull();
   expect(valuesOf(argumentsWith({}, true), '--resume')).toEqual([id]);
   expect(valuesOf(argumentsWith({}, true), '--session-id')).toBeNull();
-});
-
-test.each([
-  [null, 'sonnet'],
-  ['inherit', 'sonnet'],
-  ['haiku', 'haiku'],
-  ['claude-opus-5-5', 'claude-opus-5-5'],
-])('the specialist’s model %s is passed on as %s', (model, expected) => {
-  expect(valuesOf(argumentsWith({ model }), '--model')).toEqual([expected]);
 });
 
 test('a specialist gets only its own tools, and needs no approval for them', () => {

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { buildCodexArgs } from '../../../../src/agents/executors/codex/command.ts';
-import { toCodexModel } from '../../../../src/agents/executors/codex/model.ts';
+import { chooseModelConfig, toCodexModel } from '../../../../src/agents/executors/codex/model.ts';
 import { stringifyToml } from '../../../../src/agents/executors/codex/toml.ts';
 
 test('settings are written as TOML, whatever text they have', () => {
@@ -33,4 +33,16 @@ test('the prompt comes from standard input, and the folder is named for a resume
     'an-id',
     '-',
   ]);
+});
+
+const own = { model: 'gpt-own', model_reasoning_effort: 'high', model_context_window: 64_000 };
+
+test.each([
+  [null, undefined, own],
+  ['gpt-own', undefined, own],
+  [null, 'low', { ...own, model_reasoning_effort: 'low' }],
+  ['gpt-other', undefined, { model: 'gpt-other' }],
+  ['gpt-other', 'max', { model: 'gpt-other', model_reasoning_effort: 'max' }],
+] as const)('the model %s and the effort %s come before those of the user’s config.toml', (model, effort, expected) => {
+  expect(chooseModelConfig(model, effort, own)).toEqual(expected);
 });

@@ -3,6 +3,7 @@
 import { mkdirSync, readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
+import { findCodex } from '../../../../src/agents/executors/codex/executable.ts';
 import { CodexExecutor } from '../../../../src/agents/executors/codex/executor.ts';
 import { readCodexSettings } from '../../../../src/agents/executors/codex/settings.ts';
 import { useBench } from '../../../contracts/executor.ts';
@@ -147,4 +148,22 @@ test('a version that is newer than all that were tested is named once', async ()
   await bench.run(codex);
   const warnings = bench.events.filter((event) => event.type === 'output' && /0\.999\.0 is newer/.test(event.line));
   expect(warnings).toHaveLength(1);
+});
+
+test('works with the model and the effort of the user’s config.toml, and takes nothing else from it', async () => {
+  logIn(folder.path);
+  const settings = ['model = "gpt-own"', 'model_reasoning_effort = "high"'];
+  writeFileSync(join(folder.path, '.codex/config.toml'), [...settings, 'notify = ["private"]'].join('\n'));
+  await bench.run(executor());
+  expect(kept('config.toml').split('\n')).toEqual(expect.arrayContaining(settings));
+  expect(kept('config.toml')).not.toContain('private');
+});
+
+test('shares the tools that its own installer has put beside `bin`', async () => {
+  const release = join(folder.path, 'release');
+  const path = standIn(join(release, 'bin'));
+  for (const name of ['codex-path', 'other']) mkdirSync(join(release, name));
+  expect(await findCodex({ path, searchPath: '' })).toMatchObject({
+    readablePaths: [join(release, 'bin'), join(release, 'codex-path')],
+  });
 });

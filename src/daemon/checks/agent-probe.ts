@@ -1,0 +1,72 @@
+import { randomUUID } from 'node:crypto';
+import { mkdir, mkdtemp } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { formatUnusable } from '../../agents/executors/choose.ts';
+import type { Executor, LaunchContext } from '../../agents/executors/executor.ts';
+import { defaultSpecialist } from '../../agents/specialists/specialist.ts';
+import { sanitizeLine } from '../../base/console-text.ts';
+import { messageOf } from '../../base/exit.ts';
+import { cleanUp } from '../../base/files/remove.ts';
+import { openTmpDir } from '../../sandbox/processes/environment.ts';
+import type { AttemptPaths, SandboxFactory } from '../../sandbox/sandbox.ts';
+import type { StartOptions } from '../startup/start-options.ts';
+import { badFinding, type Finding, goodFinding, warningFinding } from './finding.ts';
+
+const timeoutMs = 60_000;
+
+/**
+ * Starts an agent's CLI in the sandbox and with the login that a task would give it. Returns nothing for an agent that
+ * cannot be started without calling its model.
+ */
+export async function probeAgent(
+  executor: Executor,
+  sandboxes: SandboxFactory,
+  { model, effort }: Pick<StartOptions, 'model' | 'effort'>,
+): Promise<readonly Finding[]> {
+  if (executor.probe === undefined) return [];
+  const root = await mkdtemp(join(tmpdir(), 'peer-doctor-'));
+  const [cwd, folder, sessionDir] = [join(root, 'attempt', 'clone'), join(root, 'agent'), join(root, 'session')];
+  for (const path of [cwd, folder, sessionDir]) await mkdir(path, { recursive: true });
+  const paths: AttemptPaths = {
+    clone: cwd,
+    repositoryName: 'doctor',
+    writableDirs: [folder, sessionDir],
+    readableDirs: [],
+    stateDir: join(root, 'sandbox'),
+  };
+  // What the sandbox cannot hide is in its own row.
+  const sandbox = sandboxes.open(() => {});
+  const isConfined = sandboxes.name !== null;
+  const tmpDir = await openTmpDir(join(folder, 'tmp'), isConfined);
+  const context: LaunchContext = {
+    specialist: { ...defaultSpecialist, model, ...(effort && { effort }) },
+    limits: { wallMs: timeoutMs, idleMs: timeoutMs, turns: 1, costUsd: null },
+    confine: (command, needs) => sandbox.confine(command, needs, paths),
+    isConfined,
+    isInPlace: sandbox.isInPlace === true,
+    cwd,
+    sandboxCwd: sandbox.toSandboxPath(cwd, paths),
+    folder,
+    tmpDir: tmpDir.path,
+    sessionDir,
+    processTag: randomUUID(),
+    signal: new AbortController().signal,
+  };
+  const fail = (reason: string) => [badFinding(sanitizeLine(`every task of ${executor.name} would fail: ${reason}`))];
+  try {
+    const result = await executor.probe(context);
+    if ('problem' in result) return fail(formatUnusable(result));
+    const modelText = `${result.model === null ? 'its default model' : `the model ${result.model}`}${result.effort === null ? '' : ` at ${result.effort} effort`}`;
+    return [
+      goodFinding(sanitizeLine(`${executor.name} starts${isConfined ? ' in the sandbox' : ''}, with ${modelText}`)),
+      ...(result.warning === undefined ? [] : [warningFinding(sanitizeLine(result.warning))]),
+    ];
+  } catch (error) {
+    return fail(messageOf(error));
+  } finally {
+    await sandbox.close();
+    await tmpDir.close();
+    await cleanUp(root);
+  }
+}

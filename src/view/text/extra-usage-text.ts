@@ -1,0 +1,20 @@
+import { formatUsd } from '../../protocol/values/money.ts';
+import type { TaskJson } from '../task-json.ts';
+import { joinWords } from './cause-text.ts';
+import type { PeerNameLookup } from './task-text.ts';
+
+const fix = 'To wait for the limit to reset instead, set planReservePercent in config.json to 1 or more.';
+const dayMs = 24 * 3_600_000;
+
+export const extraUsageNotice = `the Claude subscription has reached its limit, and these calls are billed as extra usage. ${fix}`;
+
+/** Says which PCs have paid for extra usage within the last day. Returns null if none has. */
+export function recentExtraUsageText(tasks: readonly TaskJson[], nameOf: PeerNameLookup, nowMs: number): string | null {
+  const attempts = tasks
+    .flatMap((task) => task.attempts)
+    .filter(({ extraUsage, endedAt }) => extraUsage && (endedAt === null || nowMs - Date.parse(endedAt) < dayMs));
+  if (attempts.length === 0) return null;
+  const names = joinWords([...new Set(attempts.map(({ worker }) => nameOf(worker)))], 'and');
+  const costUsd = attempts.reduce((sum, attempt) => sum + (attempt.costUsd ?? 0), 0);
+  return `In the last 24 hours, work on ${names} was billed as extra usage of a Claude subscription, and cost about ${formatUsd(costUsd)}. ${fix}`;
+}
