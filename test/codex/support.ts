@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { inject } from 'vitest';
 import { CodexExecutor } from '../../src/agents/executors/codex/executor.ts';
 import { type CodexSettings, readCodexSettings } from '../../src/agents/executors/codex/settings.ts';
+import { chatGptToken } from '../support/agents/vendors.ts';
 
 // What the agent inherits.
 process.env.HOME = inject('codexHome');
@@ -23,16 +24,13 @@ export const realCodex = (version: string, changes: Partial<CodexSettings> = {})
 
 export const keyOf = (key: string) => ({ type: 'api-key', key, origin: 'CODEX_API_KEY' }) as const;
 
-/** Logs in to a plan, as `codex login` does. The tokens are not signed, because nobody but OpenAI checks that. */
+/** Returns the `auth.json` that `codex login` writes for a plan. */
+export function loginText(token: string, refreshToken = 'rt-one'): string {
+  const tokens = { id_token: token, access_token: token, refresh_token: refreshToken, account_id: 'account-1' };
+  return JSON.stringify({ auth_mode: 'chatgpt', OPENAI_API_KEY: null, tokens, last_refresh: new Date().toISOString() });
+}
+
 export function logIn(email = 'ann@example.com', home = inject('codexHome')): void {
-  const account = { chatgpt_account_id: 'account-1', chatgpt_plan_type: 'plus', chatgpt_user_id: 'user-1' };
-  const expiresAtS = Math.floor(Date.now() / 1_000) + 9 * 24 * 3_600;
-  const claims = { email, exp: expiresAtS, 'https://api.openai.com/auth': account };
-  const token = [{ alg: 'none', typ: 'JWT' }, claims, 'unsigned']
-    .map((part) => Buffer.from(JSON.stringify(part)).toString('base64url'))
-    .join('.');
-  const tokens = { id_token: token, access_token: token, refresh_token: 'rt-one', account_id: 'account-1' };
-  const login = { auth_mode: 'chatgpt', OPENAI_API_KEY: null, tokens, last_refresh: new Date().toISOString() };
   mkdirSync(join(home, '.codex'), { recursive: true });
-  writeFileSync(join(home, '.codex', 'auth.json'), JSON.stringify(login), { mode: 0o600 });
+  writeFileSync(join(home, '.codex', 'auth.json'), loginText(chatGptToken(9, email)), { mode: 0o600 });
 }
