@@ -1,5 +1,6 @@
 /** Decides which of a commit's checks count. The others neither block a merge nor start an agent. */
-import type { MergeRules, PullCheck } from './reviews.ts';
+import type { CommitId, WallMs } from '../protocol/values/ids.ts';
+import { type MergeRules, type PullCheck, type Reviews, withoutCancelledTwins } from './reviews.ts';
 
 export interface CheckSelection extends Pick<MergeRules, 'requiredChecks' | 'requiredPatterns'> {
   /** The names that `--ignore-check` has given. */
@@ -7,6 +8,31 @@ export interface CheckSelection extends Pick<MergeRules, 'requiredChecks' | 'req
 }
 
 export const defaultCheckSelection: CheckSelection = { requiredChecks: new Set(), ignoredChecks: [] };
+
+/** After this time, a pending status no longer delays the repair of other checks. A CLA's status may stay pending. */
+const pendingTimeoutMs = 10 * 60_000;
+
+/** Lists a commit's checks that count, and marks those that need a person. @throws ForgeError */
+export async function readChecks(
+  reviews: Reviews,
+  commit: CommitId,
+  now: WallMs,
+  selection: CheckSelection = defaultCheckSelection,
+) {
+  const { checks, isComplete, excusedSince } = await reviews.listChecks(commit);
+  const stateOf = ({ name, state, pendingSince = now }: PullCheck): PullCheck['state'] => {
+    // Only a user can sign off a commit, so no agent may try to fix that check.
+    if (state === 'failed' && /\bDCO\b|\bsign(?:ed)?[ -]?off\b/i.test(name)) return 'stopped';
+    return state === 'running' && now - pendingSince >= pendingTimeoutMs ? 'waiting' : state;
+  };
+  const counted = withoutCancelledTwins(selectCountedChecks(checks, selection));
+  return {
+    checks: counted.map((check) => ({ ...check, state: stateOf(check) })),
+    isComplete,
+    excusedSince,
+    hasCi: checks.some(({ isAuxiliary }) => !isAuxiliary),
+  };
+}
 
 /** A check that the forge requires always counts. */
 export function selectCountedChecks(checks: readonly PullCheck[], selection: CheckSelection): readonly PullCheck[] {

@@ -81,3 +81,19 @@ export async function deleteHeadBranch(
   await assertShortLived(forge, branch, watchBase);
   await forge.host.deleteBranch(branch);
 }
+
+/**
+ * Returns the merged or closed pull request from this branch. Returns null if the branch has an open pull request, or is
+ * long-lived.
+ *
+ * @throws ForgeError
+ */
+export async function findEndedPullFrom(
+  forge: ForgeRepository,
+  branch: string,
+  watchBase: string | undefined,
+): Promise<number | null> {
+  if ((await findLongLivedCause(forge, branch, watchBase)) !== null) return null;
+  const pulls = await forge.reviews.listPullsFrom(branch, true);
+  return pulls.some(({ state }) => state === 'open') ? null : (pulls[0]?.number ?? null);
+}

@@ -85,6 +85,10 @@ export interface ThreadStatus {
   readonly isResolutionRequired: boolean;
 }
 
+/** Counts the unresolved threads that block the merge. Returns 0 if the base branch does not require resolved threads. */
+export const countBlockingThreads = (threads: ThreadStatus | null, rules: MergeRules): number =>
+  threads !== null && (rules.requiresResolvedThreads || threads.isResolutionRequired) ? threads.openCount : 0;
+
 export interface PullCheck {
   readonly name: string;
   /** `waiting`: it needs a user's action to continue. `stopped`: it ended without a result, for example cancelled. */

@@ -50,20 +50,6 @@ export interface MergeRow<Reason = MergeReason> {
   readonly brief?: string;
   /** The pull request counts as ready: it lacks only a person's decision. */
   readonly isReady?: true;
-  /**
-   * The cause can end without a change of the pull request's fingerprint, so the poller keeps reading: always, or in
-   * the first hour after a push.
-   */
-  readonly isPolled?: 'always' | 'first-hour';
-  /**
-   * Each base branch merges one pull request at a time. The pull request `takes` the turn, because only the mesh's own
-   * step is missing. Or it keeps a turn that it has: `while-ci-runs`, or `briefly`.
-   */
-  readonly turn?: 'takes' | 'while-ci-runs' | 'briefly';
-  /** The usual remedy is a new commit on the pull request's branch. */
-  readonly needsPush?: true;
-  /** The mesh takes the pull request out of the merge queue, "because …". */
-  readonly dequeue?: string;
 }
 
 type MergeTable = { readonly [Type in MergeReasonType]: MergeRow<Extract<MergeReason, { readonly type: Type }>> };
@@ -71,20 +57,14 @@ type MergeTable = { readonly [Type in MergeReasonType]: MergeRow<Extract<MergeRe
 const wait = { kind: 'wait', actor: 'the mesh', comment: 'never', inRow: 'last' } as const;
 const blocker = { kind: 'blocker', actor: 'you', comment: 'on-command', inRow: 'last' } as const;
 const repairable = { ...blocker, comment: 'after-repairs', inRow: 'first' } as const;
-const requirement = { ...blocker, wire: 'rules', label: 'Not ready', isPolled: 'always' } as const;
-const ciBlocker = { ...blocker, wire: 'ci', label: 'Blocked by CI', comment: 'always', isPolled: 'always' } as const;
-const needsWork = { dequeue: 'the pull request needs more work' } as const;
-const onHold = {
-  wire: 'consent',
-  label: 'On hold',
-  comment: 'always',
-  dequeue: 'it needs a new approval, or a label blocks the merge',
-} as const;
+const requirement = { ...blocker, wire: 'rules', label: 'Not ready' } as const;
+const ciBlocker = { ...blocker, wire: 'ci', label: 'Blocked by CI', comment: 'always' } as const;
+const onHold = { wire: 'consent', label: 'On hold', comment: 'always' } as const;
 const unapproved = { kind: 'approval', actor: 'you', comment: 'on-command', inRow: 'no' } as const;
 const ready = { ...unapproved, wire: 'person', label: 'Ready', isReady: true } as const;
 const cancelled = { ...unapproved, ...onHold, inRow: 'last' } as const;
 const warning = { kind: 'warning', actor: 'you', inRow: 'last', ...onHold } as const;
-const ciWarning = { ...ciBlocker, kind: 'warning', label: 'No result from CI', isPolled: 'first-hour' } as const;
+const ciWarning = { ...ciBlocker, kind: 'warning', label: 'No result from CI' } as const;
 
 const namesOf = (checks: readonly NamedCheck[]): readonly string[] => [...new Set(checks.map(({ name }) => name))];
 const needsResult = ({ checks }: { readonly checks: readonly NamedCheck[] }): string =>
@@ -197,32 +177,27 @@ export const mergeTable: MergeTable = {
     ...cancelled,
     text: 'the merge label was removed while the pull request was in the merge queue',
     comment: 'never',
-    dequeue: 'the merge label was removed',
   },
 
   'agent-working': {
     ...wait,
-    ...needsWork,
     wire: 'step',
     label: 'An agent is working',
     text: 'an agent is working on the pull request',
   },
   'request-waiting': {
     ...wait,
-    ...needsWork,
     wire: 'request',
     label: 'A request is waiting',
     text: 'an agent must answer a request first',
   },
   'checks-running': {
     ...wait,
-    turn: 'while-ci-runs',
     actor: 'CI',
     wire: 'ci',
     label: 'Checks pending',
     text: 'not all checks have finished',
     inRow: 'no',
-    isPolled: 'always',
   },
   'other-pull-first': {
     ...wait,
@@ -232,27 +207,22 @@ export const mergeTable: MergeTable = {
   },
   updating: {
     ...wait,
-    turn: 'takes',
-    needsPush: true,
     wire: 'update',
     label: 'Behind base',
     text: 'the branch is being updated from the base branch',
   },
   rechecking: {
     ...wait,
-    turn: 'takes',
     wire: 'recheck',
     label: 'Recheck pending',
     text: 'the checks are running again with the latest base branch',
   },
   'forge-pending': {
     ...wait,
-    turn: 'briefly',
     wire: 'forge',
     label: 'Pending',
     text: 'GitHub or Gitea is still checking whether the pull request can be merged',
     inRow: 'no',
-    isPolled: 'always',
   },
   'in-queue': {
     ...wait,
@@ -314,7 +284,6 @@ export const mergeTable: MergeTable = {
             `The workflow ${code(name)} is waiting for approval. Approve ${link('the run', url)}, and this warning ends once the workflow has passed.`,
         )
         .join(' '),
-    isPolled: 'always',
   },
   'run-without-jobs': {
     ...ciWarning,
@@ -322,7 +291,6 @@ export const mergeTable: MergeTable = {
     needs: needsResult,
     explain: ({ checks }, { code, link }) =>
       `${checks.map(({ name, url }) => `${link('The run', url)} of the workflow ${code(name)} ended without any job.`).join(' ')} That happens if a run is cancelled early, if its workflow file has an error, or if a policy blocks it.`,
-    isPolled: 'always',
   },
   'checks-expired': {
     ...ciWarning,
@@ -340,18 +308,15 @@ export const mergeTable: MergeTable = {
     // A stop has its own record.
     comment: 'never',
     inRow: 'first',
-    dequeue: 'the work was stopped',
   },
   draft: {
     ...repairable,
-    ...needsWork,
     wire: 'draft',
     label: 'Draft',
     text: 'the pull request is a draft, so fix the cause or mark it as ready for review',
   },
   conflict: {
     ...repairable,
-    needsPush: true,
     wire: 'conflict',
     label: 'Conflict',
     text: 'resolve the merge conflict, unless an agent resolves it first',
@@ -366,7 +331,6 @@ export const mergeTable: MergeTable = {
   },
   'tests-failed': {
     ...repairable,
-    needsPush: true,
     wire: 'fix',
     label: 'Not ready',
     text: 'fix the failing checks, or comment `/peer` to ask an agent for a fix',
@@ -374,13 +338,10 @@ export const mergeTable: MergeTable = {
   },
   'check-failed': {
     ...repairable,
-    turn: 'while-ci-runs',
-    needsPush: true,
     wire: 'ci',
     label: 'CI fails',
     text: 'CI failed, so fix the failure or rerun the job',
     inRow: 'no',
-    isPolled: 'always',
   },
   'check-not-inherited': {
     ...ciBlocker,
@@ -468,7 +429,6 @@ export const mergeTable: MergeTable = {
   'required-check-late': {
     ...ciBlocker,
     text: 'a required check has given no result in time',
-    isPolled: 'first-hour',
     needs: needsResult,
     explain: ({ checks }, { code }) =>
       `CI has not reported ${code(...namesOf(checks))} in time. The base branch requires that result, so find out why it is missing.`,
@@ -496,7 +456,6 @@ export const mergeTable: MergeTable = {
   },
   'base-too-busy': {
     ...blocker,
-    turn: 'takes',
     wire: 'outrun',
     label: 'Base moves too fast',
     text: 'the base branch changes before the checks can finish, so pause pushes to that branch or merge the pull request yourself',
@@ -531,7 +490,6 @@ export const mergeTable: MergeTable = {
     hint: 'issue-mesh tries again at least every 10 minutes.',
     comment: 'always',
     inRow: 'first',
-    isPolled: 'always',
   },
   'merge-impossible': {
     ...blocker,
@@ -553,7 +511,6 @@ export const mergeTable: MergeTable = {
       `The pull request needs an update or a repair, but the mesh never changes a long-lived branch such as ${code(branch)}. Make the change yourself, or open the pull request from a copy of that branch.`,
     comment: 'always',
     inRow: 'first',
-    isPolled: 'first-hour',
   },
   'base-ended': {
     ...blocker,
@@ -564,7 +521,6 @@ export const mergeTable: MergeTable = {
     explain: ({ base, pull }, { code }) =>
       `Its base branch ${code(base)} belongs to #${pull}, which was merged or closed, so the change might get no further than that branch. Change the base branch, and then comment \`/peer merge\` again. If that branch is still in use, merge the pull request yourself.`,
     comment: 'always',
-    dequeue: 'the pull request of its base branch has ended',
   },
   'update-failed': {
     ...blocker,
@@ -574,12 +530,10 @@ export const mergeTable: MergeTable = {
     needs: () => 'update the branch yourself',
     phrase: (advice) => `the server has not updated the branch, so ${advice}`,
     comment: 'always',
-    isPolled: 'always',
   },
 
   'unapproved-behind': {
     ...unapproved,
-    needsPush: true,
     wire: 'update',
     label: 'Behind base',
     text: 'the branch must be up to date, so update it or comment `/peer merge`',

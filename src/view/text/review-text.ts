@@ -76,7 +76,8 @@ function reasonFactOf(type: MergeReasonType | null, waitsFor: string | undefined
   if (row === null || row.isReady || (row.inRow === 'first' && row.needs)) return null;
   if (row.brief !== undefined) return plain(row.brief);
   // With a row that has no `needs`, `waitsFor` names a requirement that comes afterwards.
-  if (waitsFor !== undefined && !row.phrase && (row.needs || !row.isPolled))
+  const isUpToForge = ['ci', 'forge', 'rules'].includes(row.wire);
+  if (waitsFor !== undefined && !row.phrase && (row.needs || !isUpToForge))
     return plain(`needs ${sanitizeLine(waitsFor)}`);
   return row.inRow === 'last' && plain(row.label.toLowerCase());
 }

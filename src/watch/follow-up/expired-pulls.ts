@@ -1,7 +1,8 @@
 import { MeshComments } from '../../forge/comments.ts';
 import { nullIfRefused } from '../../forge/errors.ts';
 import type { ForgeRepository } from '../../forge/server.ts';
-import { onceMarker, unfollowedMarkerPrefix } from '../../forge/text/marker.ts';
+import { unfollowedMarkerPrefix } from '../../forge/text/marker.ts';
+import { formatPullMarker } from '../../forge/text/pull-marker.ts';
 import type { ExpiredPull } from './pull-mesh.ts';
 
 const text =
@@ -29,10 +30,10 @@ export class ExpiredPulls {
 
   async #say({ number, expiredAt }: ExpiredPull): Promise<void> {
     if ((await this.#forge.reviews.fetchPull(number)).state !== 'open') return;
-    // The pull request may have been resumed and have expired again, which a PC that starts later does not know.
+    // Any such comment since the expiry is enough. Another PC may have reported a later expiry, with another marker.
     const said = await this.#comments.list(number, unfollowedMarkerPrefix);
     if (said.some(({ at }) => at >= expiredAt)) return;
-    const marker = onceMarker(`unfollowed ${expiredAt}`);
+    const marker = formatPullMarker({ type: 'unfollowed', at: expiredAt });
     await this.#comments.ensure(number, { marker, body: `${text}\n\n${marker}`, isFinal: true });
   }
 }

@@ -7,7 +7,8 @@ import { findLongLivedCause, updateHeadBranch } from '../../forge/long-lived.ts'
 import { toMergeRefusal } from '../../forge/merge-refusal.ts';
 import type { Pull, PullFingerprint } from '../../forge/reviews.ts';
 import { formatResultComment } from '../../forge/text/description.ts';
-import { onceMarker, resultMarker } from '../../forge/text/marker.ts';
+import { resultMarker } from '../../forge/text/marker.ts';
+import { findPostedSpelling, type PullMarker } from '../../forge/text/pull-marker.ts';
 import { parseAnsweredRequest } from '../../forge/text/replies.ts';
 import { wallMs } from '../../protocol/values/ids.ts';
 import { isRecheck, pullKeyPrefix } from '../../protocol/values/task-key.ts';
@@ -19,47 +20,39 @@ import { formatStop } from '../commands/stop-text.ts';
 import { deleteMergedBranch } from './merged-branch.ts';
 import type { OpenPull } from './open-pull.ts';
 import { describeDroppedRequests } from './plan/dropped-requests.ts';
-import { ownerOfOrder } from './plan/merge/actions.ts';
-import { decideMerge } from './plan/merge/decide.ts';
-import { isInLine, keepsTurn } from './plan/merge/pacing.ts';
-import { planThreadQuery } from './plan/merge/requirements.ts';
+import type { PullSnapshot } from './plan/input.ts';
+import { schedulerOf } from './plan/merge/actions.ts';
+import { keepsTurn, takesTurn } from './plan/merge/pacing.ts';
 import { toStatus } from './plan/merge/status.ts';
 import { findOpenRecheck, recheckStateOf } from './plan/recheck.ts';
-import {
-  type ActionResult,
-  emptyPullCache,
-  type PullAction,
-  type PullCache,
-  type PullSnapshot,
-  recordPoll,
-  recordQueryResult,
-  recordRefusal,
-  withoutVolatileResults,
-} from './plan/state.ts';
+import type { ActionResult, PullAction } from './plan/steps.ts';
 import type { FollowedRepository, FollowUpDraft, FollowUpTask, TrackedPull } from './pull-mesh.ts';
+import { PullPlanner, type PullReading } from './pull-planner.ts';
 import { type PullHandler, PullPoller } from './pull-poller.ts';
 import { PullReader, type ReaderDeps, rulesTtlMs } from './pull-reader.ts';
-import { runPlan } from './run-plan.ts';
 
 export interface FollowerDeps extends ReaderDeps {
   /** Returns other users' pull requests that the mesh was asked to follow. */
   readonly listAdoptedPulls: () => readonly TrackedPull[];
-  /** Whether this PC may still merge, and has handled all that people have said on these issues and pull requests. */
+  /** Whether this PC is still the poller, and has handled every new comment on these issues and pull requests. */
   readonly mayStillMerge?: (numbers: readonly number[], repository: FollowedRepository) => Promise<boolean>;
 }
 
 const oldAutoMergeText =
   'an older version set `--auto-merge`, and the repository does not allow auto-merge: give `peer watch` that flag again';
 
+const budgetSpentText =
+  '**issue-mesh** has spent the budget for this pull request, so no agent can work on it. Make any further changes yourself.';
+
 interface FollowState {
-  cache: PullCache;
+  readonly planner: PullPlanner;
   /** The error message of the last poll. Null if that poll succeeded. */
   lastError: string | null;
   base?: string;
   reason?: MergeReasonType | undefined;
-  /** Each base branch merges one pull request at a time. */
+  /** Whether this pull request is next in line. The mesh merges one pull request at a time into each base branch. */
   hasTurn: boolean;
-  inLineAt?: number;
+  tookTurnAt?: number;
   /** The head that the mesh has merged, or has added to the merge queue. */
   mergedHead?: string;
   isByBot?: boolean;
@@ -75,7 +68,7 @@ export class Follower {
   #ignoredChecks = '';
   /** Why auto-merge is unavailable in the repository although the user enabled it. */
   autoMergeProblem: string | null = null;
-  /** The forge's time of the last opening, comment or review of a followed pull request. */
+  /** When a followed pull request was last opened, commented on or reviewed. Polling is faster after such activity. */
   activeAt = 0;
 
   constructor(deps: FollowerDeps) {
@@ -104,39 +97,41 @@ export class Follower {
     await this.#poller.poll(pulls, (tracked) => this.#handlerOf(repository, tracked), repository.autoMerge);
   }
 
-  /** The cached checks of earlier commits would make the mesh wait for a check that is ignored by now. */
+  /**
+   * Clears the cached checks when `--ignore-check` changes, so that the mesh does not wait for a newly ignored check.
+   */
   #forgetChecksIfSelectionChanged(): void {
     const ignoredChecks = this.#deps.listIgnoredChecks?.().join('\n') ?? '';
     if (ignoredChecks === this.#ignoredChecks) return;
     this.#ignoredChecks = ignoredChecks;
-    for (const state of this.#states.values()) state.cache = { ...state.cache, queryResults: {} };
+    for (const state of this.#states.values()) state.planner.facts.forgetAll();
   }
 
   /**
    * Returns the follow-ups that an open pull request needs now, most urgent first, and the comments that a poll would
-   * post. Changes nothing. What a failed or cancelled task has left unanswered still waits.
+   * post. Changes nothing. A request whose task has failed or was cancelled counts as unanswered.
    */
   async listWaiting(tracked: TrackedPull, read: Pull): Promise<{ followUps: FollowUpDraft[]; notes: string[] }> {
     const { forge, mesh } = this.#deps;
     const tasks = mesh.listFollowUps(pullKeyPrefix(forge.name, read.number)).filter(({ isDone }) => isDone);
-    const snapshot = await this.#readSnapshot(tracked, read, tasks, undefined);
+    const { snapshot, loaders } = await this.#read(tracked, read, tasks, undefined);
     const trackedPull = await this.#withAnswered(tracked, snapshot.pull);
     const followUps: FollowUpDraft[] = [];
     const notes: string[] = [];
-    // A person asks now, so nothing waits for reviewers to be quiet.
+    // A person is asking right now, so skip the delay that collects further review comments.
     const afterAllDelays = wallMs(Number.MAX_SAFE_INTEGER);
-    await runPlan({ ...snapshot, trackedPull, isMeshFull: false }, { cache: emptyPullCache }, afterAllDelays, {
-      runQuery: (query) => this.#reader.runQuery(snapshot.pull, query),
-      perform: async (action) => {
-        if (action.type === 'submit' && !isRecheck(action.draft)) followUps.push(action.draft);
-        if (action.type === 'say') notes.push(action.text);
-        return action.type === 'cancel' ? 'later' : 'done';
-      },
+    const reading = { snapshot: { ...snapshot, trackedPull, isMeshFull: false }, loaders };
+    await new PullPlanner().run(reading, afterAllDelays, async (action) => {
+      if (action.type === 'submit' && !isRecheck(action.draft)) followUps.push(action.draft);
+      if (action.type === 'comment') notes.push(action.text);
+      return action.type === 'cancel' ? 'later' : 'done';
     });
     return { followUps, notes };
   }
 
-  /** Adds the requests that have a reply on the forge. Their tasks may be pruned, or unknown to a PC that works alone. */
+  /**
+   * Marks the requests that have a reply on the forge as answered, because this PC may not know the tasks that replied.
+   */
   async #withAnswered(tracked: TrackedPull, { conversation }: OpenPull): Promise<TrackedPull> {
     const ids = [...(tracked.acknowledgedCommentIds ?? [])];
     for (const { by, body } of conversation) {
@@ -149,7 +144,7 @@ export class Follower {
 
   #handlerOf(repository: FollowedRepository, tracked: TrackedPull): PullHandler {
     const { mesh, commands, now } = this.#deps;
-    const state = this.#states.get(tracked.number) ?? { cache: emptyPullCache, lastError: null, hasTurn: false };
+    const state = this.#states.get(tracked.number) ?? { planner: new PullPlanner(), lastError: null, hasTurn: false };
     this.#states.set(tracked.number, state);
     const { lastError } = state;
     state.lastError = null;
@@ -165,35 +160,32 @@ export class Follower {
         ...(this.#deps.listIgnoredChecks?.() ?? []),
       ],
       onOpen: async (read, fingerprint) => {
-        const snapshot = await this.#readSnapshot(tracked, read, tasks, fingerprint, repository);
-        const { pull } = snapshot;
+        const reading = await this.#read(tracked, read, tasks, fingerprint, repository);
+        const { pull, bot } = reading.snapshot;
         const times = [...pull.conversation, ...pull.comments].map(({ at }) => at);
         this.activeAt = Math.max(this.activeAt, read.openedAt, pull.reviewedAt ?? 0, ...times);
         state.base = pull.base;
-        state.isByBot = snapshot.bot !== null;
-        const { isIdle, decision } = await runPlan(snapshot, state, now(), {
-          runQuery: (query) => this.#reader.runQuery(pull, query, repository.base),
-          perform: (action) => this.#perform(repository, snapshot, state, action),
-        });
-        const input = { ...snapshot, cache: state.cache, now: now() };
-        const isNext = isInLine(input, decision);
+        state.isByBot = bot !== null;
+        const perform = (action: PullAction) => this.#perform(repository, reading.snapshot, state, action);
+        const { isIdle, input, decision } = await state.planner.run(reading, now(), perform);
+        const isNext = takesTurn(input, decision);
         state.reason = decision.reason?.type;
-        if (isNext) state.inLineAt = now();
-        state.hasTurn = isNext || (state.hasTurn && keepsTurn(input, decision, state.inLineAt ?? 0));
-        // The next one in line must not wait for a slow poll.
+        if (isNext) state.tookTurnAt = now();
+        state.hasTurn = isNext || (state.hasTurn && keepsTurn(input, decision, state.tookTurnAt ?? 0));
+        // A merge counts as activity, so that the next pull request in line is polled soon.
         if (decision.reason === null) this.activeAt = Math.max(this.activeAt, now());
         return { pull, isIdle: isIdle && !state.hasTurn, ...toStatus(input, decision) };
       },
       onEnded: async (end, read) => {
         state.hasTurn = false;
-        // It may be reopened, and others may be stacked on it.
+        // Forget cached facts: this pull request may be reopened, and those stacked on it have lost their base.
         const stacked = [...this.#states.values()].filter(({ base }) => read !== undefined && base === read.branch);
-        for (const one of [state, ...stacked]) one.cache = withoutVolatileResults(one.cache);
+        for (const one of [state, ...stacked]) one.planner.facts.forgetVolatile();
         const work = read ? mesh.findWork(repository, read.number, read.head) : null;
         if (tasks.some(({ hasEnded }) => !hasEnded) || findOpenRecheck(work))
           await mesh.cancelFollowUps(prefix, `the pull request was ${end}`);
         if (read === undefined) return true;
-        // The merge may have taken the commit of a task that has yet to reply.
+        // A task that is still publishing may be about to reply, so report unanswered requests only at a later poll.
         if (work?.steps.some((step) => step.state === 'publishing')) return false;
         await nullIfRefused(this.#reportDroppedRequests(tracked, read, mesh.listFollowUps(prefix)));
         if (end === 'merged' && state.mergedHead === read.head && (tracked.task !== null || state.isByBot))
@@ -222,7 +214,10 @@ export class Follower {
     return [...this.#states].some(([number, state]) => state.hasTurn && state.base === base && number !== pull);
   }
 
-  /** Changes when a wait may have ended that no fingerprint shows. Another PC may have polled since this one did. */
+  /**
+   * Returns a value that changes when an idle pull request must be read again although its fingerprint is the same, for
+   * example because its turn has come.
+   */
   #wakeUpStateOf({ number, lastStatus }: TrackedPull, { reason, base, hasTurn }: FollowState): unknown {
     const waits = [reason && rowOf(reason).wire, lastStatus?.merge];
     if (waits.includes('unprotected') || reason === 'bot-rebases')
@@ -230,34 +225,34 @@ export class Follower {
     return hasTurn || (waits.includes('turn') && !this.#isAnotherPullNext(number, base));
   }
 
-  /** Without `repository`, the snapshot leads to no merge. */
-  async #readSnapshot(
+  /** Reads the state of a pull request. Without `repository`, the rules never decide to merge it. */
+  async #read(
     trackedPull: TrackedPull,
     read: Pull,
     tasks: readonly FollowUpTask[],
     fingerprint: PullFingerprint | undefined,
     repository?: FollowedRepository,
-  ): Promise<PullSnapshot> {
+  ): Promise<PullReading> {
     const { forge, mesh } = this.#deps;
     const facts = await this.#reader.read(trackedPull, read, tasks);
     const { pull, work, queueState } = facts;
-    // Only an older version has turned on the forge's auto-merge, perhaps before `--no-auto-merge`.
+    // The forge's auto-merge may be left over from an older version, even if `--auto-merge` is off by now.
     const mayBeLeftOver = repository?.autoMerge === false && work?.origin.result?.base === undefined;
-    const mayHaveOrdered = repository?.autoMerge || mayBeLeftOver || (repository && queueState.type === 'queued');
+    const mayHaveScheduled = repository?.autoMerge || mayBeLeftOver || (repository && queueState.type === 'queued');
     const isOwn = trackedPull.task !== null;
-    // On somebody else's pull request, the mesh gives no order but a place in the queue, after an approval to merge.
+    // The mesh adds somebody else's pull request to the merge queue only after `/peer merge` or the merge label.
     const mayHaveQueued =
       repository &&
       queueState.type === 'queued' &&
       (facts.hadMergeLabel || pull.posts.some(({ body }) => isMergeCommand(body)));
-    const orderedBy = (isOwn ? mayHaveOrdered : mayHaveQueued) ? ownerOfOrder(facts) : null;
-    return {
+    const scheduler = (isOwn ? mayHaveScheduled : mayHaveQueued) ? schedulerOf(facts) : null;
+    const snapshot = {
       ...facts,
       trackedPull,
       tasks,
-      hasOwnOrder:
-        orderedBy !== null &&
-        ((isOwn && orderedBy === pull.author) || orderedBy === (await forge.server.fetchLoginName())),
+      isMergeScheduledByMesh:
+        scheduler !== null &&
+        ((isOwn && scheduler === pull.author) || scheduler === (await forge.server.fetchLoginName())),
       areChecksInFingerprint: fingerprint?.coversChecks === true,
       isMeshFull: mesh.isFull(),
       updatedAt: mesh.updatedAt,
@@ -265,23 +260,22 @@ export class Follower {
       autoMerge: this.#autoMergeOf(trackedPull, repository),
       isAnotherPullNext: this.#isAnotherPullNext(pull.number, pull.base),
     };
+    return { snapshot, loaders: this.#reader.loadersFor(snapshot, repository?.base) };
   }
 
   /** Tells people that the pull request has ended before the mesh did what they asked for. */
   async #reportDroppedRequests(tracked: TrackedPull, read: Pull, tasks: readonly FollowUpTask[]): Promise<void> {
-    const snapshot = await this.#readSnapshot(tracked, read, tasks, undefined);
-    if (snapshot.isStopped) return;
-    const trackedPull = await this.#withAnswered(tracked, snapshot.pull);
-    const input = { ...snapshot, trackedPull, cache: emptyPullCache, now: this.#deps.now() };
-    const query = planThreadQuery(input, 0);
-    const cache =
-      query && recordQueryResult(input.cache, query, await this.#reader.runQuery(input.pull, query), input.now);
-    const text = describeDroppedRequests({ ...input, cache: cache ?? input.cache }, read);
-    if (text !== null) await this.#say(input.pull, `not carried out ${read.endedAt}`, text);
+    const reading = await this.#read(tracked, read, tasks, undefined);
+    const { pull, isStopped } = reading.snapshot;
+    if (isStopped) return;
+    const trackedPull = await this.#withAnswered(tracked, pull);
+    const input = await new PullPlanner().read(reading, this.#deps.now());
+    const text = describeDroppedRequests({ ...input, trackedPull }, read);
+    if (text !== null) await this.#commentOnce(pull, { type: 'dropped-requests', at: read.endedAt }, text);
   }
 
-  async #say({ number, conversation }: OpenPull, id: string, text: string): Promise<void> {
-    const marker = onceMarker(id);
+  async #commentOnce({ number, conversation }: OpenPull, wanted: PullMarker, text: string): Promise<void> {
+    const marker = findPostedSpelling(wanted, conversation);
     await this.#comments.ensure(number, { marker, body: `${text}\n\n${marker}`, isFinal: true }, conversation);
   }
 
@@ -293,16 +287,11 @@ export class Follower {
   ): Promise<ActionResult> {
     const { forge, mesh } = this.#deps;
     const { number, head } = pull;
-    const say = (id: string, text: string): Promise<void> => this.#say(pull, id, text);
     try {
       switch (action.type) {
         case 'submit': {
           const outcome = await mesh.submitFollowUp(trackedPull.task, action.draft, repository);
-          if (outcome === 'budget-spent')
-            await say(
-              'budget spent',
-              '**issue-mesh** has spent the budget for this pull request, so no agent can work on it. Make any further changes yourself.',
-            );
+          if (outcome === 'budget-spent') await this.#commentOnce(pull, { type: 'budget-spent' }, budgetSpentText);
           return outcome === 'later' ? 'later' : 'changed';
         }
         case 'cancel':
@@ -315,8 +304,8 @@ export class Follower {
         case 'warn':
           mesh.warnFollowUpProblem(repository, number, action.problem);
           return 'done';
-        case 'say':
-          await say(action.id, action.text);
+        case 'comment':
+          await this.#commentOnce(pull, action.marker, action.text);
           return 'done';
         case 'record-stop':
           await this.#comments.ensure(
@@ -332,11 +321,12 @@ export class Follower {
         case 'merge':
           await this.#merge(repository, trackedPull, state);
           return 'later';
-        case 'take-back':
-          await (action.order === 'queue'
+        case 'dequeue':
+        case 'disable-auto-merge':
+          await (action.type === 'dequeue'
             ? forge.reviews.mergeQueue?.dequeue(number)
             : forge.reviews.disableAutoMerge(number));
-          await say(action.id, action.text);
+          await this.#commentOnce(pull, action.marker, action.text);
           return 'changed';
         case 'hold':
           await holdPull(forge.reviews, this.#comments, pull, action.hold);
@@ -359,13 +349,13 @@ export class Follower {
     } catch (error) {
       if (!(error instanceof ForgeError) || error.code === 'unauthorized') throw error;
       const isMerging = action.type === 'merge' || action.type === 'update-branch';
-      // A server error that lasts is a refusal too.
+      // HTTP 500 on a merge or a branch update counts as a refusal, because it may never go away.
       if (isTransient(error) && !(isMerging && error.status === 500)) throw error;
       if (isMerging) {
         const refusal = toMergeRefusal(error);
-        if (state.cache.refusal?.cause?.reason !== refusal.reason)
+        if (state.planner.memory.refusal?.cause?.reason !== refusal.reason)
           mesh.warnAutoMergeProblem(repository, `#${number}: ${error.message}`);
-        state.cache = recordRefusal(state.cache, head, refusal, this.#deps.now());
+        state.planner.recordRefusal(head, refusal, this.#deps.now());
         return 'later';
       }
       // Warn and continue with the other actions. A locked conversation is a typical cause.
@@ -382,20 +372,16 @@ export class Follower {
     const read = await forge.reviews.fetchPull(number);
     if (read.state !== 'open') return;
     const isLongLived = (await findLongLivedCause(forge, read.branch, repository.base)) !== null;
-    const snapshot = await this.#readSnapshot(tracked, read, tasks, undefined, repository);
-    state.cache = recordPoll(withoutVolatileResults(state.cache), snapshot.pull, now());
-    const decide = (changes: Partial<PullSnapshot> = {}) =>
-      decideMerge({ ...snapshot, ...changes, cache: state.cache, now: now() });
-    for (let { query } = decide(); query !== undefined; { query } = decide()) {
-      const result = await this.#reader.runQuery(snapshot.pull, query, repository.base);
-      state.cache = recordQueryResult(state.cache, query, result, now());
-    }
-    if (!(await mayStillMerge?.([number, tracked.issue?.number ?? number], repository))) return;
-    this.#reader.forgetTips();
-    const baseTip = (await forge.host.findBranch(read.base))?.commit ?? null;
-    const { head } = snapshot.pull;
-    if (decide({ work: mesh.findWork(repository, number, head), baseTip }).reason !== null) return;
+    const reading = await this.#read(tracked, read, tasks, undefined, repository);
+    const { head } = reading.snapshot.pull;
+    const isConfirmed = await state.planner.confirmMerge(reading, now(), async () => {
+      if (!(await mayStillMerge?.([number, tracked.issue?.number ?? number], repository))) return null;
+      this.#reader.forgetTips();
+      const baseTip = (await forge.host.findBranch(read.base))?.commit ?? null;
+      return { baseTip, work: mesh.findWork(repository, number, head), now: now() };
+    });
+    if (!isConfirmed) return;
     if (await forge.reviews.merge(number, head, isLongLived, read.base)) state.mergedHead = head;
-    else state.cache = recordRefusal(state.cache, head, null, now());
+    else state.planner.recordRefusal(head, null, now());
   }
 }

@@ -1,4 +1,4 @@
-import { type CheckSelection, defaultCheckSelection, selectCountedChecks } from '../../forge/counted-checks.ts';
+import { defaultCheckSelection, readChecks } from '../../forge/counted-checks.ts';
 import { nullIfNotFound } from '../../forge/errors.ts';
 import type { RepositoryName } from '../../forge/names.ts';
 import {
@@ -8,14 +8,12 @@ import {
   type Pull,
   type PullCheck,
   type Review,
-  type Reviews,
-  withoutCancelledTwins,
 } from '../../forge/reviews.ts';
 import type { ForgeRepository } from '../../forge/server.ts';
 import { isByMesh, isMeshPullComment, parseAnsweredThread } from '../../forge/text/replies.ts';
 import { type Comment, loginOf } from '../../forge/tracker.ts';
 import type { Fork } from '../../protocol/task/source.ts';
-import type { CommitId, WallMs } from '../../protocol/values/ids.ts';
+import type { WallMs } from '../../protocol/values/ids.ts';
 import { hasPeerCommand } from '../commands/grammar.ts';
 import type { TrackedPull } from './pull-mesh.ts';
 
@@ -24,16 +22,16 @@ export interface PullFeedback extends Omit<Review, 'verdict'> {
   readonly isComment?: true;
   /** The issue's number, if the comment was posted there. */
   readonly issue?: number;
-  /** Absent for a review. */
+  /** When the comment was last edited. Absent for a review. */
   readonly editedAt?: WallMs;
 }
 
-/** Something that a person or another program has written, on the pull request, its issue or that issue's parent. */
+/** A comment or review that is not the mesh's own, on the pull request, on its issue or on the parent issue. */
 export interface Post extends Pick<LineComment, 'id' | 'by' | 'body' | 'at' | 'editedAt' | 'reviewId'> {
   readonly place: 'conversation' | 'issue' | 'review' | 'line';
-  /** Set for a top-level comment: the issue or pull request that it stands on. */
+  /** For a top-level comment, the number of the issue or pull request on which it was posted. */
   readonly issue?: number;
-  /** Set for a line comment. */
+  /** For a line comment, the id of its thread. */
   readonly thread?: number;
 }
 
@@ -52,35 +50,34 @@ export interface OpenPull extends Pick<Pull, PullFacts | PullFlags | 'openedAt'>
   readonly fork: (Fork & { readonly pushedAt: WallMs }) | null;
   /** Why the mesh cannot push to the branch. Absent or null if it can. */
   readonly pushObstacle?: string | null;
-  /** The comments of each thread are in the order of that thread. */
+  /** The line comments. Within each thread, the oldest comes first. */
   readonly comments: readonly LineComment[];
   readonly reviews: readonly PullFeedback[];
   /** The top-level comments. */
   readonly conversation: readonly Comment[];
-  /** Those, and the comments on its issue and on that issue's parent. */
+  /** The top-level comments on the pull request, on its issue and on the parent issue. */
   readonly relatedComments: readonly Comment[];
-  /** All of them, oldest first, whether or not they ask for work. */
+  /** All comments and reviews except the mesh's own, oldest first, whether or not they request work. */
   readonly posts: readonly Post[];
-  /** Only those that count. */
+  /** The CI checks of the head commit, without the ignored ones. */
   readonly checks: readonly PullCheck[];
   readonly areChecksComplete: boolean;
-  /** See `CommitChecks`. */
+  /** The time of the first check that versions up to 0.2 would have waited for, but that no longer counts. */
   readonly excusedSince?: WallMs;
   /** Set if the head has no checks, but may have had some that the forge has deleted for their age. */
   readonly haveChecksExpired?: true;
   /** The latest decision of each reviewer. */
   readonly decisions: readonly Review[];
   readonly reviewDecision: 'approved' | 'changes-requested' | null;
-  /** When a reviewer last submitted a verdict or a text. A forge wraps a loose line comment in a review without both. */
+  /**
+   * When the last review was submitted. The empty review that a forge creates for a single line comment does not count.
+   */
   readonly reviewedAt?: WallMs | undefined;
 }
 
-/** After this time, a pending status no longer holds up the fix of other checks. That of a CLA may never end. */
-const pendingTimeoutMs = 10 * 60_000;
-
 /**
- * Reads the rest of an open pull request. `isWorkRequest` selects among its top-level comments, and among those on
- * its `issue`.
+ * Reads the comments, reviews and checks of an open pull request. `isWorkRequest` says which top-level comments ask for
+ * a change.
  *
  * @throws ForgeError
  */
@@ -123,7 +120,7 @@ export async function readOpenPull(
   return {
     ...pull,
     repository,
-    // The repository may have an unrelated branch with the name of a fork's branch.
+    // Do not use the name of a fork's branch, because the repository may have an unrelated branch with that name.
     branch: fork === null ? pull.branch : `pull/${number}/head`,
     fork: fork === 'deleted' ? null : fork,
     pushObstacle: findPushObstacle(pull),
@@ -141,28 +138,6 @@ export async function readOpenPull(
     areChecksComplete: isComplete,
     ...(excusedSince !== undefined && { excusedSince }),
     ...(haveChecksExpired && { haveChecksExpired }),
-  };
-}
-
-/** Lists a commit's checks that count, and marks those that need a person. @throws ForgeError */
-export async function readChecks(
-  reviews: Reviews,
-  commit: CommitId,
-  now: WallMs,
-  selection: CheckSelection = defaultCheckSelection,
-) {
-  const { checks, isComplete, excusedSince } = await reviews.listChecks(commit);
-  const stateOf = ({ name, state, pendingSince = now }: PullCheck): PullCheck['state'] => {
-    // Only a user can sign off a commit, so no agent may try to fix that check.
-    if (state === 'failed' && /\bDCO\b|\bsign(?:ed)?[ -]?off\b/i.test(name)) return 'stopped';
-    return state === 'running' && now - pendingSince >= pendingTimeoutMs ? 'waiting' : state;
-  };
-  const counted = withoutCancelledTwins(selectCountedChecks(checks, selection));
-  return {
-    checks: counted.map((check) => ({ ...check, state: stateOf(check) })),
-    isComplete,
-    excusedSince,
-    hasCi: checks.some(({ isAuxiliary }) => !isAuxiliary),
   };
 }
 

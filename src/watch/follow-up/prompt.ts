@@ -7,12 +7,12 @@ import type { FailedCheck, OpenPull, Post } from './open-pull.ts';
 import type { FollowUpNeed, ReviewThread } from './pull-to-task.ts';
 
 const maxHunkLines = 12;
-/** Remarks must leave room for the requests. */
+/** Limits for the comments that are only context, so that the actual requests still fit into the prompt. */
 const maxRemarks = 10;
 const maxRemarkLength = 2_000;
 const maxLastMessageBytes = 16 * 1024;
 
-/** `forge/git/undone-change.ts` checks whether the agent has kept to this. */
+/** `forge/git/undone-change.ts` later checks that the agent has followed this instruction. */
 const keepTheChange =
   'Somebody else made this pull request, and a person may have approved it. Leave its change in place: revert none of it, and keep the versions that it sets. If it cannot be repaired that way, change nothing, and ask what to do.';
 
@@ -30,7 +30,7 @@ export function buildFollowUpPrompt(
   return truncateUtf8(sections.join('\n\n'), Limits.prompt);
 }
 
-/** A comment such as "take the second one" refers to it. */
+/** The agent gets its own last message, because a reply such as "take the second one" makes no sense without it. */
 export const formatLastMessage = (message: string): string =>
   truncateUtf8(`Your last message, before the new comments:\n${visibleText(message)}`, maxLastMessageBytes);
 

@@ -1,4 +1,4 @@
-/** Reads what people want of a pull request from the timeline that it shares with its issue. */
+/** Reads the labels and `/peer` commands that apply to a pull request, including those on its issue. */
 import type { ForgeRepository } from '../../forge/server.ts';
 import { isByMesh } from '../../forge/text/replies.ts';
 import type { Comment } from '../../forge/tracker.ts';
@@ -29,7 +29,9 @@ export interface CommandSource {
   /** Whether a top-level comment on the pull request, or on its issue, asks for a change to it. */
   isWorkRequest(comment: Comment, pull: number): boolean;
   readWish(tracked: TrackedPull, pull: OpenPull, tasks: readonly FollowUpTask[]): Promise<PullWish>;
-  /** JSON that changes when somebody writes or labels. A pull request's fingerprint does not cover its issue. */
+  /**
+   * A value that changes with each comment or label on the pull request or its issue. A fingerprint omits the issue.
+   */
   versionOf(tracked: TrackedPull): unknown;
 }
 
@@ -47,7 +49,7 @@ interface WatchDeps extends RequestDeps {
   watch(): Watch;
 }
 
-/** For a person who asks in a terminal. That request is newer than any stop. */
+/** Used when a person asks for follow-ups in a terminal. Earlier stops on the forge do not apply to that request. */
 export const requestsOnly = ({ forge, writers, mesh }: RequestDeps): CommandSource => ({
   canRequestWork: async (login) => !login.endsWith('[bot]') && writers.has(login),
   isWorkRequest: ({ issue, at, body }, pull) =>
@@ -78,7 +80,7 @@ export function watchedCommands(deps: WatchDeps): CommandSource {
       const horizon = afterExpiry(deps.horizon(), tracked.expiredAt);
       const unlisted = timeline.forbidden.filter(({ isSilent }) => isSilent);
       const bot = isOwnPull ? null : findBotAuthor(pull, restriction);
-      // Deleting a label from the repository leaves no event.
+      // Also check the current labels, because deleting a label from the repository leaves no event in the timeline.
       const label = hasLabel(pull.labels, mergeLabelOf(restriction.label)) ? findMergeLabel(timeline) : null;
       const mergeLabel = label !== null && pull.fork === null && mayCarryMergeLabel(label, bot) ? label : null;
       return toPullWish({ bot, mergeLabel, tracked, commands, own, wish, refusedIds, horizon, restriction, unlisted });
@@ -97,11 +99,13 @@ interface Reading {
   readonly deps: WatchDeps;
   readonly pull: OpenPull;
   readonly isOwnPull: boolean;
-  /** Older events do not matter. */
+  /** Events before this time need not be read. */
   readonly from: number;
 }
 
-/** Somebody else's pull request matters only from the command on that has handed it to the mesh. */
+/**
+ * Returns when the mesh began this work. On somebody else's pull request, that is the time of the mesh's first task.
+ */
 const startOf = ({ task, issue }: TrackedPull, { openedAt }: OpenPull, tasks: readonly FollowUpTask[]): number =>
   task === null ? Math.min(...tasks.map(({ createdAt = Infinity }) => createdAt)) : (issue?.askedAt ?? openedAt);
 
@@ -112,7 +116,9 @@ async function readTimeline({ deps, pull, isOwnPull, from }: Reading, place: num
   return deps.timelines.read({ events, comments, isPull }, { isOwnPull: isPull && isOwnPull });
 }
 
-/** Leaves out what came before the pull request's task, and a closing by the merge of the mesh's own pull request. */
+/**
+ * Lists the commands on the issue since the work began. If the mesh's own merge closed the issue, that is not a stop.
+ */
 async function readIssueCommands(reading: Reading, issue: number, askedAt: WallMs): Promise<readonly Command[]> {
   const { forge, mesh } = reading.deps;
   const rounds = mesh.rounds(issueKey(forge.name, issue));
@@ -128,7 +134,7 @@ async function readIssueCommands(reading: Reading, issue: number, askedAt: WallM
     : commands;
 }
 
-/** Reviews and line comments are in no feed. */
+/** Reads the `/peer` commands in reviews and line comments, which are not part of the issue timeline. */
 async function readReviewCommands(
   { canRequestWork }: CommandSource,
   pull: OpenPull,
@@ -144,7 +150,9 @@ async function readReviewCommands(
   return commands;
 }
 
-/** The timeline has the record of a review's stop, but not that review. */
+/**
+ * A `/peer stop` in a review appears twice: in the review, and in the mesh's confirmation. Keeps only the confirmation.
+ */
 const withoutRepeatedRecords = (commands: readonly Command[]): readonly Command[] =>
   commands.filter(
     (command) =>

@@ -21,7 +21,7 @@ export interface TrackedPull {
   readonly askedAt?: WallMs;
   /** For an adopted pull request that the mesh has opened: when its first two weeks ended. */
   readonly expiredAt?: number | undefined;
-  /** Set if only a person may merge it. */
+  /** Set if only a person may merge the pull request. */
   readonly needsPerson?: boolean;
   readonly lastStatus?: PullRequestStatus | null;
 }
@@ -35,28 +35,28 @@ export interface ExpiredPull {
 export interface FollowUpTask {
   readonly key: TaskKey;
   readonly hasEnded: boolean;
-  /** Whether it has ended with a result. */
+  /** Whether the task has finished successfully. */
   readonly isDone?: boolean;
   readonly cancelledAt: WallMs | null;
   /** The commit that the task pushed. */
   readonly commit: CommitId | null;
   /** The ids of the reviews and top-level comments that the task answered. */
   readonly answeredCommentIds: readonly number[];
-  /** What people have asked of it on the page or in a terminal. */
+  /** The instructions that people have given the task on the web page or in a terminal. */
   readonly messages?: readonly string[];
   /** The review threads that the task addresses. */
   readonly threadIds?: readonly number[];
-  /** The ids of the top-level comments in its prompt, whether or not it has answered them. */
+  /** The ids of the top-level comments in the task's prompt, whether or not the agent has answered them. */
   readonly commentIds?: readonly number[];
-  /** The comments that were sent to its agent later, as they stood then. */
+  /** The comments that were sent to the agent after the prompt, with the text that they had at that time. */
   readonly notes?: readonly { readonly id: number; readonly text: string }[];
-  /** Its prompt has no edit of a comment after this time. */
+  /** The task's prompt contains the comments as they were at this time. Later edits are missing. */
   readonly readUntil?: WallMs;
   readonly createdAt?: WallMs;
-  /** When its last attempt began. Absent before the first. */
+  /** When the task's last attempt began. Absent if no attempt has begun. */
   readonly startedAt?: WallMs | undefined;
   readonly endedAt?: WallMs | null;
-  /** Whether its agent has ended with a question. */
+  /** Whether the agent has ended with a question. */
   readonly hasAsked?: boolean;
 }
 
@@ -67,7 +67,7 @@ export interface FollowUpDraft {
   readonly prompt: string;
   readonly source: Extract<TaskSource, { type: 'pull' }>;
   readonly base: string;
-  /** Default: that of the original task. */
+  /** If absent, the follow-up has the priority of the task that opened the pull request. */
   readonly priority?: 'high';
 }
 
@@ -80,7 +80,7 @@ export interface FollowUpMesh {
   listMeshPulls(repository: RepositoryName): readonly TrackedPull[];
   /** Whether the mesh has reached its limit of open tasks. */
   isFull(): boolean;
-  /** Leaves out rechecks. */
+  /** Lists the tasks of the pull request that has this key prefix, without rechecks. */
   listFollowUps(prefix: string): readonly FollowUpTask[];
   /** Returns the piece of work that a pull request belongs to, given its head commit. */
   findWork(repository: RepositoryName, pull: number, head: CommitId): Work | null;

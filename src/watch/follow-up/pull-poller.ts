@@ -19,20 +19,23 @@ export interface PullHandler {
       Pick<PullRequestStatus, 'waitsFor' | 'isStopped' | 'hasRequest' | 'base' | 'merge' | 'reason'>
     >
   >;
-  /** `pull` is given when the end is news. Returns false to be told that news again at the next poll. */
+  /**
+   * `pull` is passed only the first time that the merge or closing is seen. Return false to get it again at the next
+   * poll.
+   */
   onEnded?(state: 'merged' | 'closed', pull?: Pull): Promise<boolean>;
   /** Returns whether to go on with the other pull requests. */
   onError(error: unknown): boolean;
 }
 
 /**
- * How often to reread a closed pull request, which may be reopened. Also how long idle pull requests are skipped while
- * fingerprints are unavailable. Otherwise one failed request could cause thousands of reads.
+ * How often to reread a closed pull request, which may be reopened. If fingerprints cannot be loaded, idle pull
+ * requests are also skipped for this long, so that one failed request does not cause thousands more.
  */
 const rereadIntervalMs = 5 * 60_000;
 /** How often to rebroadcast an unchanged state, because gossip can get lost. */
 const rebroadcastIntervalMs = 5 * 60_000;
-/** A fingerprint misses some changes, such as new rules or permissions. */
+/** How often to read an idle pull request anyway, because its fingerprint misses changes such as new permissions. */
 const fullReadIntervalMs = 24 * 3_600_000;
 
 interface PollState {
@@ -114,7 +117,8 @@ export class PullPoller {
     }
     pollState.lastReadAt = this.#now();
     const read = await nullIfNotFound(this.#forge.reviews.fetchPull(number));
-    // The pull request was deleted, unless this throws because the whole repository is out of sight.
+    // A 404 means that the pull request was deleted, unless access to the repository was lost. In that case, this
+    // throws.
     if (read === null) await this.#forge.host.fetchInfo();
     const state = read?.state ?? 'closed';
     const common = { repository: watchKeyOf(this.#forge.name), number, state, isStopped: false };
@@ -122,7 +126,8 @@ export class PullPoller {
       const end = state === 'merged' ? state : 'closed';
       if ((await handler.onEnded?.(end, (last?.state !== end && read) || undefined)) === false) return undefined;
       const facts = {
-        // A deleted one ends when it was last seen, so that later comments on its issue start new work.
+        // A deleted pull request counts as ended when it was last seen, so that later comments on its issue start new
+        // work.
         endedAt: read === null ? last?.at : (read.endedAt ?? undefined),
         endedBy: read?.mergedBy ?? undefined,
         ...(read?.state === 'merged' && { head: read.head }),
@@ -133,7 +138,7 @@ export class PullPoller {
     const { checks, reviewDecision: review, head } = pull;
     const size = read.size && { size: read.size };
     const status = { ...common, ...details, ...size, at: this.#now(), checks: summarizeChecks(checks), review, head };
-    // The two answers come from different APIs, one of which may lag.
+    // The fingerprint and the pull request come from different APIs. If one of them lags, do not mark it as idle.
     const isSame = fingerprint?.head === head && fingerprint.baseTip?.startsWith(details.base ?? '') !== false;
     return isIdle && isSame ? { ...status, digest: digest() } : status;
   }

@@ -1,34 +1,24 @@
-import { CodedError } from '../../base/exit.ts';
-import { isTransient } from '../../base/retry.ts';
+import { BaseChecks } from '../../forge/base-checks.ts';
 import type { MeshComments } from '../../forge/comments.ts';
 import type { CheckSelection } from '../../forge/counted-checks.ts';
-import { nullIfInaccessible, nullIfRefused } from '../../forge/errors.ts';
-import type { Revision } from '../../forge/git/undone-change.ts';
+import { nullIfInaccessible } from '../../forge/errors.ts';
 import { findHolds } from '../../forge/hold.ts';
-import { findLongLivedCause } from '../../forge/long-lived.ts';
-import { PullRequestForge } from '../../forge/pull-request-forge.ts';
-import {
-  failsAlike,
-  hasFailed,
-  type LineComment,
-  type MergeRules,
-  type Pull,
-  type PullCheck,
-} from '../../forge/reviews.ts';
+import type { LineComment, MergeRules, Pull } from '../../forge/reviews.ts';
 import type { ForgeRepository } from '../../forge/server.ts';
-import { eventMarkerPrefix, onceMarkerPrefix, parseOnceMarker } from '../../forge/text/marker.ts';
-import { checksFile } from '../../protocol/checks.ts';
+import { eventMarkerPrefix, onceMarkerPrefix } from '../../forge/text/marker.ts';
+import { parsePullMarker } from '../../forge/text/pull-marker.ts';
 import type { CommitId, WallMs } from '../../protocol/values/ids.ts';
 import { isRecheck, parsePullKey } from '../../protocol/values/task-key.ts';
 import type { Work } from '../../view/work.ts';
 import { hasInstructions, isOnlyAboutMerging, parsePeerCommand } from '../commands/grammar.ts';
-import { type OpenPull, readChecks, readOpenPull } from './open-pull.ts';
+import { type OpenPull, readOpenPull } from './open-pull.ts';
+import type { Notice, PullSnapshot } from './plan/input.ts';
 import { listAnswers } from './plan/posts.ts';
 import { endOf, hasFoundConflict, isVerdictCurrent } from './plan/recheck.ts';
-import type { Notice, PullQuery, PullQueryResults, PullSnapshot } from './plan/state.ts';
 import type { PullWish } from './plan/wish.ts';
 import type { CommandSource } from './pull-commands.ts';
 import type { FollowUpMesh, FollowUpTask, TrackedPull } from './pull-mesh.ts';
+import type { PullReading } from './pull-planner.ts';
 
 export interface ReaderDeps {
   readonly forge: ForgeRepository;
@@ -53,12 +43,8 @@ type ForgeFacts =
 export const rulesTtlMs = 5 * 60_000;
 /** For this long after a push, a forge may still show the conflict that the push has resolved. */
 const conflictLagMs = 2 * 60_000;
-/** A release adds a commit or two with `[skip ci]` to the base branch. */
-const maxUncheckedCommits = 2;
-/** A bot proposes the newest version, so a reverted update was among the last ones from its branch. */
-const maxEarlierUpdates = 5;
 
-/** Reads from the forge what the planner needs to know about a pull request. All methods throw ForgeError. */
+/** Reads what the rules need at every poll of a pull request. All async methods throw ForgeError. */
 export class PullReader {
   readonly #deps: ReaderDeps;
   readonly #comments: MeshComments;
@@ -88,7 +74,7 @@ export class PullReader {
       now(),
       (one) => commands.isWorkRequest(one, read.number),
       tracked.issue,
-      await this.#checkSelectionOf(read.base),
+      this.#checkSelectionOf(await this.#mergeRulesOf(read.base)),
     );
     const wish = await commands.readWish(tracked, withCommands, tasks);
     const said = withoutBareCommands(withCommands, wish);
@@ -127,172 +113,32 @@ export class PullReader {
     };
   }
 
-  async runQuery(
-    pull: OpenPull,
-    { topic, checks = [], commits = [] }: PullQuery,
-    watchBase?: string,
-  ): Promise<PullQueryResults[keyof PullQueryResults]> {
-    const { reviews } = this.#deps.forge;
-    const { number, base } = pull;
-    switch (topic) {
-      case 'rules':
-        return (await nullIfInaccessible(reviews.fetchRuleState(number))) ?? { demand: 'review', wait: 'rules' };
-      case 'owners':
-        return reviews.listMissingCodeOwners?.(number) ?? [];
-      case 'conversations':
-        return nullIfInaccessible(reviews.fetchThreadStatus(number));
-      case 'baseChecks':
-        return this.#checksOf(base, await this.#tipOf(base));
-      case 'mergeBaseChecks':
-        return this.#mergeBaseChecksOf(base, pull.head);
-      case 'recentBaseChecks':
-        return this.#listRecentBaseChecks(base, pull.head);
-      case 'earlierFailures':
-        return this.#listOwnFailures(base, commits);
-      case 'earlierChecks':
-        for (const commit of commits) {
-          // A force push may have removed the commit.
-          const found = await nullIfRefused(this.#checksOf(base, commit));
-          if (found?.length) return { commit, checks: found };
-        }
-        return null;
-      case 'pushes':
-        return reviews.listPushes(pull);
-      case 'cleanMerges':
-        return this.#findCleanMerges(pull);
-      case 'lastReset':
-        return reviews.findLastReset(number);
-      case 'approvedChange':
-        return this.#judgeRepairs(pull, commits);
-      case 'sameUpdate':
-        return this.#findSameUpdate(pull);
-      case 'isHeadLongLived':
-        return (await findLongLivedCause(this.#deps.forge, pull.branch, watchBase)) !== null;
-      case 'endedBasePull':
-        return this.#findEndedPullFrom(base, watchBase);
-      case 'editsChecksFile':
-        return this.#editsChecksFile(pull);
-      case 'failures':
-        return Promise.all(checks.map(async (check) => ({ ...check, ...(await reviews.fetchFailureDetails(check)) })));
-      case 'removal': {
-        const removal = await reviews.mergeQueue?.findRemoval(number);
-        return removal ? { ...removal, checks: await this.#checksOf(base, removal.testedCommit) } : null;
-      }
-    }
+  loadersFor({ pull, mergeRules }: PullSnapshot, watchBase: string | undefined): PullReading['loaders'] {
+    const { forge, mesh, now } = this.#deps;
+    return {
+      forge,
+      watchBase,
+      checks: new BaseChecks(forge, pull.base, this.#checkSelectionOf(mergeRules), now),
+      warn: (problem) => mesh.warnAutoMergeProblem(forge.name, `#${pull.number}: ${problem}`),
+    };
   }
 
-  async #checkSelectionOf(base: string): Promise<CheckSelection> {
-    return { ...(await this.#mergeRulesOf(base)), ignoredChecks: this.#deps.listIgnoredChecks?.() ?? [] };
-  }
-
-  async #checksOf(base: string, commit: CommitId | null): Promise<readonly PullCheck[]> {
-    if (commit === null) return [];
-    const { forge, now } = this.#deps;
-    return (await readChecks(forge.reviews, commit, now(), await this.#checkSelectionOf(base))).checks;
-  }
-
-  async #mergeBaseChecksOf(base: string, commit: CommitId): Promise<readonly PullCheck[]> {
-    return this.#checksOf(base, await nullIfRefused(this.#deps.forge.host.findMergeBase(base, commit)));
-  }
-
-  async #listRecentBaseChecks(base: string, head: CommitId): Promise<readonly PullCheck[]> {
-    const { host } = this.#deps.forge;
-    let commit = await nullIfRefused(host.findMergeBase(base, head));
-    for (let skipped = 0; commit !== null; skipped += 1) {
-      const checks = await this.#checksOf(base, commit);
-      if (checks.some(({ isSkipped }) => !isSkipped)) return checks;
-      commit = skipped < maxUncheckedCommits ? await nullIfRefused(host.findParent(commit)) : null;
-    }
-    return [];
-  }
-
-  async #editsChecksFile({ base, head }: OpenPull): Promise<boolean> {
-    const { host } = this.#deps.forge;
-    const start = (await host.findMergeBase(base, head)) ?? (await this.#tipOf(base));
-    return (start && (await host.findBlobId(checksFile, start))) !== (await host.findBlobId(checksFile, head));
-  }
-
-  async #listOwnFailures(base: string, commits: readonly CommitId[]): Promise<readonly PullCheck[]> {
-    const own: PullCheck[] = [];
-    for (const commit of commits) {
-      // A force push may have removed the commit.
-      const failed = (await nullIfRefused(this.#checksOf(base, commit)))?.filter(hasFailed) ?? [];
-      const inherited = failed.length === 0 ? [] : await this.#mergeBaseChecksOf(base, commit);
-      own.push(...failed.filter((check) => !failsAlike(inherited, check)));
-    }
-    return own;
+  #checkSelectionOf(rules: MergeRules): CheckSelection {
+    return { ...rules, ignoredChecks: this.#deps.listIgnoredChecks?.() ?? [] };
   }
 
   async #listNotices({ conversation }: OpenPull): Promise<readonly Notice[]> {
     return (await this.#comments.filter(conversation, onceMarkerPrefix)).flatMap(({ id, at, body }) => {
-      const topic = parseOnceMarker(body);
-      return topic === null ? [] : { id, at, topic };
+      const marker = parsePullMarker(body);
+      return marker === null ? [] : { id, at, marker };
     });
   }
 
-  /** A pull request follows its branch with a delay. Until then, its head and its conflicts are those of an old commit. */
+  /** After a push, the forge shows the old head commit on the pull request for a while. The branch has the new one. */
   async #withTrueHead(pull: Pull): Promise<Pull> {
     if (pull.state !== 'open' || pull.fork !== null) return pull;
     const head = (await nullIfInaccessible(this.#deps.forge.host.findBranch(pull.branch)))?.commit ?? pull.head;
     return head === pull.head ? pull : { ...pull, head, isMergeable: null, isBehind: false, isEmpty: false };
-  }
-
-  async #findCleanMerges(pull: OpenPull): Promise<PullQueryResults['cleanMerges']> {
-    const { forge, mesh } = this.#deps;
-    try {
-      return await new PullRequestForge(forge).findCleanMerges(pull);
-    } catch (error) {
-      if (!(error instanceof CodedError)) throw error;
-      mesh.warnAutoMergeProblem(forge.name, `#${pull.number}: ${error.message}`);
-      return isTransient(error) ? null : new Map();
-    }
-  }
-
-  async #judgeRepairs(pull: OpenPull, heads: readonly CommitId[]): Promise<PullQueryResults['approvedChange']> {
-    const { forge, mesh } = this.#deps;
-    const revisions: Revision[] = [];
-    for (const head of heads) {
-      const mergeBase = await forge.host.findMergeBase(pull.base, head);
-      if (mergeBase === null) return { type: 'unknown', isTransient: false };
-      revisions.push({ head, mergeBase });
-    }
-    const [[approved, ...repairs], baseTip] = [revisions, await this.#tipOf(pull.base)];
-    if (approved === undefined || baseTip === null) return { type: 'unknown', isTransient: false };
-    try {
-      const path = await new PullRequestForge(forge).findUndoneFile({ approved, repairs, baseTip });
-      return path === null ? { type: 'kept' } : { type: 'undone', path };
-    } catch (error) {
-      if (!(error instanceof CodedError)) throw error;
-      mesh.warnAutoMergeProblem(forge.name, `#${pull.number}: ${error.message}`);
-      return { type: 'unknown', isTransient: isTransient(error) };
-    }
-  }
-
-  async #findSameUpdate({ number, branch, base, head }: OpenPull): Promise<PullQueryResults['sameUpdate']> {
-    const { forge, mesh } = this.#deps;
-    const pulls = await forge.reviews.listPullsFrom(branch);
-    const merged = pulls.filter((pull) => pull.state === 'merged' && pull.base === base).slice(0, maxEarlierUpdates);
-    if (merged.length === 0) return null;
-    const mergeBase = await forge.host.findMergeBase(base, head);
-    if (mergeBase === null) return 'not-comparable';
-    try {
-      const same = await new PullRequestForge(forge).findHeadWithUpdate(
-        { head, mergeBase },
-        merged.map((pull) => pull.head),
-      );
-      return merged.find((pull) => pull.head === same)?.number ?? null;
-    } catch (error) {
-      if (!(error instanceof CodedError)) throw error;
-      mesh.warnAutoMergeProblem(forge.name, `#${number}: ${error.message}`);
-      return isTransient(error) ? 'unknown' : 'not-comparable';
-    }
-  }
-
-  async #findEndedPullFrom(branch: string, watchBase: string | undefined): Promise<number | null> {
-    const { forge } = this.#deps;
-    if ((await findLongLivedCause(forge, branch, watchBase)) !== null) return null;
-    const pulls = await forge.reviews.listPullsFrom(branch, true);
-    return pulls.some(({ state }) => state === 'open') ? null : (pulls[0]?.number ?? null);
   }
 
   async #tipOf(base: string): Promise<CommitId | null> {
@@ -312,7 +158,10 @@ export class PullReader {
   }
 }
 
-/** Leaves only what asks an agent for work. A bare `/peer` in a thread asks it to address that thread. */
+/**
+ * Removes the commands that give an agent nothing to do. A bare `/peer` in a thread stays: it asks to answer the
+ * thread.
+ */
 function withoutBareCommands(pull: OpenPull, { answeredIds, expiredIds }: PullWish): OpenPull {
   const isBareCommand = ({ body }: Pick<LineComment, 'body'>, isReply: boolean): boolean => {
     const command = parsePeerCommand(body, () => false);
@@ -327,7 +176,7 @@ function withoutBareCommands(pull: OpenPull, { answeredIds, expiredIds }: PullWi
   };
 }
 
-/** Returns when a follow-up has pushed the head, if it was to resolve a conflict or has merged with `baseTip`. Else 0. */
+/** Returns when an agent pushed a head commit that should have no conflict with `baseTip`, or 0 if none did. */
 function resolutionTimeOf(work: Work | null, baseTip: CommitId | null): number {
   const step = work?.head?.checkedBy;
   if (!step?.continues || isRecheck(step)) return 0;

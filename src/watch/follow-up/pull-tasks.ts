@@ -1,4 +1,7 @@
-/** Finds the mesh's pull requests, and the tasks on each, among its tasks. This file is pure. */
+/**
+ * Searches the mesh's tasks for the pull requests that it has opened, and for the follow-ups of each. This file is
+ * pure.
+ */
 import type { RepositoryName } from '../../forge/names.ts';
 import { endTimeOf, isTerminal, notesWithText } from '../../protocol/state.ts';
 import { existingBranchOf } from '../../protocol/task/source.ts';
@@ -58,7 +61,7 @@ export function listExpiredPulls(lookup: TaskLookup, repository: RepositoryName,
   return all.filter(({ number, pull }) => !followed.has(number) && (pull?.state ?? 'open') === 'open');
 }
 
-/** Returns the follow-ups with this key prefix, and the tasks in which people asked for more on their pull request. */
+/** Returns a pull request's follow-ups, and the tasks that continue its branch, for example after `peer answer`. */
 export const listTasksOnPull = (lookup: TaskLookup, prefix: string): readonly KnownTask[] =>
   lookup.tasks().filter(({ task: { body } }) => {
     const pull = existingBranchOf(body)?.pull;

@@ -34,7 +34,7 @@ export interface ChecksNeed {
   readonly baseFailureNames: readonly string[];
   /** Set if the checks failed only in the merge queue, against the latest base. */
   readonly isFromQueue?: true;
-  /** What the mesh's own checks have said, if they failed on the merge. */
+  /** The test result, if the failure was found by a recheck and not by CI. */
   readonly recheckReport?: string;
 }
 
@@ -58,13 +58,15 @@ export interface FollowUpContext {
   hasReply(reviewId: number): boolean;
   /** Whether this user is authorized to give the mesh work. */
   canRequestWork(login: string): boolean;
-  /** Whether `--only-from` lets this post of such a user start an agent. */
+  /** Whether `--only-from` allows this comment to start an agent. */
   isAdmitted(post: LineComment | PullFeedback): boolean;
   /** The number of consecutive commits that the mesh has made to fix checks. */
   readonly checkFixCount: number;
 }
 
-/** How long a loose line comment waits, because reviewers often write several in a row. */
+/**
+ * How long to wait after a single line comment before an agent starts, because reviewers often write several in a row.
+ */
 export const lineCommentDebounceMs = 30_000;
 /** Maximum number of the mesh's replies in one thread. After that, a user must decide. */
 export const maxRepliesPerThread = 5;
@@ -175,7 +177,7 @@ const createBotMentionMatcher =
   ({ body }: AuthoredComment): boolean =>
     bots.has(/^\s*@([\w-]+)/.exec(body)?.[1]?.toLowerCase() ?? '');
 
-/** Returns the latest comment that requests work and follows the mesh's last reply. No other reply settles it. */
+/** Returns the latest comment that requests work and comes after the mesh's last reply in the thread. */
 function findOpenRequest({ comments }: ReviewThread, isTrusted: (comment: LineComment) => boolean): LineComment | null {
   const firstUnansweredIndex = comments.findLastIndex(isMeshReply) + 1;
   const request = comments.findLast((comment, index) => {

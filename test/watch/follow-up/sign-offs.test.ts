@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
+import { readChecks } from '../../../src/forge/counted-checks.ts';
 import { type CommitId, wallMs } from '../../../src/protocol/values/ids.ts';
-import { readChecks } from '../../../src/watch/follow-up/open-pull.ts';
 import { useFolder } from '../../agents/support.ts';
 import { pollingForge } from '../../forge/polling.ts';
 import { type FakeGitHub, startFakeGitHub } from '../../support/fake-github/server.ts';

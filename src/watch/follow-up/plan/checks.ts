@@ -1,26 +1,15 @@
 import { failsAlike, type PullCheck } from '../../../forge/reviews.ts';
 import { toConventionalTitle } from '../../../forge/text/conventional-commits.ts';
+import type { Rule } from '../facts/fact.ts';
+import { facts } from '../facts/table.ts';
 import type { FailedCheck } from '../open-pull.ts';
 import { type ChecksNeed, type FollowUpContext, findMergeChecksNeed } from '../pull-to-task.ts';
+import type { PlanInput } from './input.ts';
 import { findMissingChecks } from './merge/requirements.ts';
-import {
-  commentOnce,
-  formatCodeSpans,
-  type PlanInput,
-  type PullAction,
-  type PullStep,
-  queryIfStale,
-  unlessPerformed,
-  waitStep,
-} from './state.ts';
+import { commentOnce, formatCodeSpans, type PullAction, type PullStep, unlessPerformed, waitStep } from './steps.ts';
 
 /** How long the forge may take to show that a check has restarted. */
 const restartGraceMs = 60_000;
-/**
- * How long the details of a removal from the merge queue are cached. They can change, because more checks may fail
- * after the removal.
- */
-const removalTtlMs = 5 * 60_000;
 
 /** Failed checks that a new commit may fix. */
 export interface FixableChecks {
@@ -30,29 +19,24 @@ export interface FixableChecks {
 }
 
 /**
- * Narrows the failed checks down to those that a commit can fix. Returns a step instead if a query, an action or a wait
- * must come first. Returns null if no check is fixable and users have been notified.
+ * Selects the failed checks that a commit can fix. Returns a step instead if an action or a wait must come first, and
+ * null if no check can be fixed and a comment has said so.
  */
-export function triageFailedChecks(input: PlanInput, need: ChecksNeed): PullStep | FixableChecks | null {
-  const { pull, cache } = input;
-  const baseChecksQuery = queryIfStale(input, 'baseChecks', pull.base, 0);
-  if (baseChecksQuery !== null) return baseChecksQuery;
-  const failsOnBase = (check: PullCheck): boolean => failsAlike(cache.queryResults.baseChecks?.value ?? [], check);
+export function* triageFailedChecks(input: PlanInput, need: ChecksNeed): Rule<PullStep | FixableChecks | null> {
+  const onBaseTip = yield* facts.baseTipChecks();
+  const failsOnBase = (check: PullCheck): boolean => failsAlike(onBaseTip, check);
   const failedChecks = need.failedChecks.filter((check) => !failsOnBase(check));
   const baseFailureNames = need.failedChecks.filter(failsOnBase).map(({ name }) => name);
   // Every failed check also fails on the base. Wait instead of going idle: a fix on the base does not change the pull
   // request, so an idle pull request would miss the fix.
   if (failedChecks.length === 0)
-    return commentOnce(input, 'fails on the base', baseFailureText(input, baseFailureNames)) ?? waitStep;
+    return commentOnce(input, { type: 'fails-on-base' }, baseFailureText(input, baseFailureNames)) ?? waitStep;
   // Rerun first, in case the tests are flaky. Skip that for the merge queue, which does not wait for reruns.
   const rerunStep = need.isFromQueue
     ? null
     : performThenWait(input, { type: 'rerun', id: `rerun ${need.key}`, checks: failedChecks });
-  const cacheKey = JSON.stringify([need.key, failedChecks]);
-  const pendingStep =
-    rerunStep ?? queryIfStale(input, 'failures', cacheKey, Number.POSITIVE_INFINITY, { checks: failedChecks });
-  if (pendingStep !== null) return pendingStep;
-  const allFailures = cache.queryResults.failures?.value ?? [];
+  if (rerunStep !== null) return rerunStep;
+  const allFailures = yield* facts.failureDetails(failedChecks, need.key);
   const failures = allFailures.filter((failure) => findUnfixableCause(failure) === null);
   const unfixableStep = allFailures.map((failure) => planUnfixableCheck(input, failure)).find((step) => step !== null);
   return (
@@ -65,8 +49,8 @@ export function triageFailedChecks(input: PlanInput, need: ChecksNeed): PullStep
  * Plans an action that restarts checks. Returns `action` until it has been performed. Then returns a wait step until
  * the forge has had time to show the restart. After that, returns null.
  */
-function performThenWait({ cache, now }: PlanInput, action: PullAction): PullStep | null {
-  const performedAction = cache.performedActions.find(({ id }) => id === action.id);
+function performThenWait({ performedActions, now }: PlanInput, action: PullAction): PullStep | null {
+  const performedAction = performedActions.find(({ id }) => id === action.id);
   if (performedAction === undefined) return action;
   return performedAction.outcome === 'changed' && now - performedAction.at < restartGraceMs ? waitStep : null;
 }
@@ -85,8 +69,7 @@ const metadataCheckNamePattern =
  * Returns null if a commit may fix it.
  */
 function findUnfixableCause({ name, step: failedJobStep, outputText, log, hasNoSteps }: FailedCheck): string | null {
-  // A check that was created through the API has no steps even if it ran. Unlike a job that never started, such a check
-  // has output text.
+  // A check from another service never has steps. Its output text tells it apart from a job that never started.
   if (hasNoSteps && outputText === '') return 'start';
   const errors = (log ?? '').split('\n').filter((line) => line.startsWith('##[error]'));
   const match =
@@ -119,7 +102,7 @@ function planUnfixableCheck(input: PlanInput, failure: FailedCheck): PullStep | 
   // Post one comment per cause: if the account is out of Actions minutes, a hundred jobs may fail alike.
   return (
     retitleStep ??
-    commentOnce(input, `no commit fixes the ${cause}`, `The check ${formatCodeSpans([name])} ${explanation}.`)
+    commentOnce(input, { type: 'unfixable-check', cause }, `The check ${formatCodeSpans([name])} ${explanation}.`)
   );
 }
 
@@ -130,23 +113,27 @@ function baseFailureText({ pull: { base }, mergeRules }: PlanInput, names: reado
   return `The ${noun} ${formatCodeSpans(names)} also ${verb} on \`${base}\`, so this pull request cannot fix ${pronoun}.${requiredNotice}`;
 }
 
-/**
- * Returns the next step after the merge queue removed a pull request, or the failed checks to fix. Checks that fail
- * only in the queue get one fix attempt per head commit.
- */
-export function planAfterQueueRemoval(input: PlanInput, context: FollowUpContext): PullStep | ChecksNeed | null {
-  const { pull, queueState, cache } = input;
-  if (queueState.type !== 'removed') return null;
-  const query = queryIfStale(input, 'removal', `${queueState.eventId} ${pull.head}`, removalTtlMs);
-  const removal = cache.queryResults.removal?.value ?? null;
-  if (query !== null || removal === null) return query;
-  const { reason, testedCommit, checks } = removal;
-  const isConflict = /conflict/i.test(reason);
+function* findQueueRemoval({ pull, queueState }: PlanInput) {
+  const removal = queueState.type === 'removed' ? yield* facts.queueRemoval(queueState.eventId) : null;
+  if (removal === null) return null;
+  const isConflict = /conflict/i.test(removal.reason);
   // Once the forge reports the conflict on the pull request itself, the normal conflict handling applies.
   if (isConflict && pull.isMergeable !== true) return null;
-  const failedChecks = checks.filter(({ state }) => state === 'failed');
-  const need = failedChecks.length === 0 ? null : findMergeChecksNeed(pull, failedChecks, context);
-  if (need !== null) return { ...need, isFromQueue: true };
+  return { ...removal, isConflict, failedChecks: removal.checks.filter(({ state }) => state === 'failed') };
+}
+
+/** Checks that fail only in the merge queue get one repair for each head commit. */
+export function* findQueueNeed(input: PlanInput, context: FollowUpContext): Rule<ChecksNeed | null> {
+  const { failedChecks = [] } = (yield* findQueueRemoval(input)) ?? {};
+  const need = failedChecks.length === 0 ? null : findMergeChecksNeed(input.pull, failedChecks, context);
+  return need && { ...need, isFromQueue: true };
+}
+
+export function* planQueueRemovalComment(input: PlanInput): Rule<PullAction | null> {
+  const { pull } = input;
+  const removal = yield* findQueueRemoval(input);
+  if (removal === null) return null;
+  const { reason, testedCommit, checks, failedChecks, isConflict } = removal;
   const missingChecks = pull.areChecksComplete ? findMissingChecks(checks, input) : [];
   const cause = isConflict
     ? 'it conflicts with a pull request that was ahead of it'
@@ -156,5 +143,5 @@ export function planAfterQueueRemoval(input: PlanInput, context: FollowUpContext
         ? `${formatCodeSpans(missingChecks)} must pass, but did not run in the queue. A workflow runs there only if it has the trigger \`merge_group\``
         : `GitHub’s reason is ${formatCodeSpans([reason])}`;
   const text = `The merge queue removed this pull request: ${cause}. Fix the cause, then add the pull request to the queue again.`;
-  return commentOnce(input, `removed from the queue ${testedCommit ?? pull.head}`, text);
+  return commentOnce(input, { type: 'left-queue', commit: testedCommit ?? pull.head }, text);
 }

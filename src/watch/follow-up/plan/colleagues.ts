@@ -3,14 +3,15 @@ import { joinWords } from '../../../view/text/cause-text.ts';
 import { listOpenRequests } from '../pull-to-task.ts';
 import { isAdmitted } from './admission.ts';
 import { buildFollowUpContext, withoutHandledComments } from './context.ts';
-import { commentOnce, type PlanInput, type PullAction } from './state.ts';
+import type { PlanInput } from './input.ts';
+import { commentOnce, type PullAction } from './steps.ts';
 
 /**
- * Says that a colleague's request waits, once until the next `/peer`. On somebody else's pull request, the request may be
- * meant for another mesh.
+ * With `--only-from`, tells a colleague that a listed user must comment `/peer` before an agent starts. The mesh says
+ * so only on its own pull requests, because elsewhere the request may be meant for another mesh.
  */
 export function planColleagueComment(input: PlanInput): PullAction | null {
-  const { restriction, goAhead, trackedPull } = input;
+  const { restriction, lastPeerComment, trackedPull } = input;
   const logins = listedLoginsOf(restriction);
   if (logins.length === 0 || (trackedPull.task === null && trackedPull.expiredAt === undefined)) return null;
   const context = { ...buildFollowUpContext(input), isAdmitted: () => true };
@@ -25,5 +26,5 @@ export function planColleagueComment(input: PlanInput): PullAction | null {
     'or',
   );
   const text = `**issue-mesh** starts agents only for ${owners}. To have an agent address the requests above, ${owners} can comment \`/peer\`.`;
-  return commentOnce(input, `waits for a listed account after ${goAhead?.comment ?? 0}`, text);
+  return commentOnce(input, { type: 'waits-for-listed-account', commentId: lastPeerComment?.comment ?? 0 }, text);
 }

@@ -8,16 +8,13 @@ import type { OpenPull } from '../open-pull.ts';
 import type { FollowUpTask } from '../pull-mesh.ts';
 import { type FollowUpContext, type FollowUpNeed, findNeed } from '../pull-to-task.ts';
 import { isAdmitted } from './admission.ts';
-import { findRetryTime } from './fruitless-repairs.ts';
+import { findRetryTime } from './empty-repairs.ts';
+import { findNotice, type PlanInput } from './input.ts';
 import { hasEditedRequest, hasOldText, wasWithdrawn } from './posts.ts';
-import type { PlanInput } from './state.ts';
-
-/** The topic of the comment that leaves a follow-up to a person. */
-export const noAgentTopicOf = (key: TaskKey): string => `no agent for ${key}`;
 
 /** Derives what the planner knows about earlier follow-ups and about who may request work. */
 export function buildFollowUpContext(input: PlanInput): FollowUpContext {
-  const { pull, trackedPull, tasks, writers, resumedAt, cache, now } = input;
+  const { pull, trackedPull, tasks, writers, resumedAt, performedActions, now } = input;
   const resumeTime = resumedAt ?? wallMs(0);
   const wasStopped = (key: TaskKey): boolean =>
     tasks.some((task) => task.key === key && task.cancelledAt !== null && task.cancelledAt < resumeTime);
@@ -38,8 +35,8 @@ export function buildFollowUpContext(input: PlanInput): FollowUpContext {
     // Also check the performed actions: some follow-ups never get a task, for example because the budget is spent.
     isHandled: (key) =>
       tasks.some((task) => task.key === key) ||
-      cache.performedActions.some(({ id }) => id === key) ||
-      input.notices.some(({ topic }) => topic === noAgentTopicOf(key)),
+      performedActions.some(({ id }) => id === key) ||
+      findNotice(input, { type: 'no-agent', taskKey: key }) !== undefined,
     hasReply: (reviewId) =>
       trackedPull.acknowledgedCommentIds?.includes(reviewId) || tasks.some((task) => hasAnswered(task, reviewId)),
     canRequestWork: (login) => writers.has(login),
@@ -61,17 +58,16 @@ function countCommitsThatFixChecks(tasks: readonly FollowUpTask[], head: CommitI
 
 /** Returns the pull request without the threads and reviews that users have already handled. */
 export function withoutHandledComments(input: PlanInput): OpenPull {
-  const { pull, trackedPull, writers, cache } = input;
+  const { pull, trackedPull, writers, threads: status } = input;
   if (input.isMergeOnly) return { ...pull, comments: [], reviews: [] };
-  const resolvedThreadIds = cache.queryResults.conversations?.value?.resolvedThreadIds;
-  // If the mesh did not open the pull request, what its author writes without `/peer` is for the reviewers.
+  // If someone else opened the pull request, that author's comments answer the reviewers, unless they say `/peer`.
   const externalAuthor = trackedPull.task === null ? pull.author : null;
   const isAuthorsAnswer = ({ by, body }: Pick<LineComment, 'by' | 'body'>): boolean =>
     by === externalAuthor && !hasPeerCommand(body);
   const asksMesh = (comment: LineComment): boolean => writers.has(comment.by) && !isAuthorsAnswer(comment);
   const threads = [...Map.groupBy(pull.comments, ({ thread }) => thread)]
     .map(([id, comments]) => ({ id, comments: moveReplyBeforeUnread(input, id, comments) }))
-    .filter(({ id, comments }) => !resolvedThreadIds?.has(id) && comments.some(asksMesh));
+    .filter(({ id, comments }) => !status?.resolvedThreadIds.has(id) && comments.some(asksMesh));
   return {
     ...pull,
     comments: threads.flatMap(({ comments }) => comments),
@@ -104,7 +100,7 @@ function moveReplyBeforeUnread({ pull, tasks }: PlanInput, thread: number, comme
   return comments.filter((comment) => comment !== reply).toSpliced(firstUnread, 0, reply);
 }
 
-/** Returns what people have asked for and no task has yet, however recent it is. */
+/** Returns the review comments that ask for work and have no task yet, even if their delay has not passed. */
 export function findWaitingRequest(input: PlanInput): FollowUpNeed | null {
   const context = { ...buildFollowUpContext(input), now: wallMs(Number.MAX_SAFE_INTEGER) };
   const need = findNeed(withoutHandledComments(input), context);

@@ -3,7 +3,8 @@ import type { Pull } from '../../../forge/reviews.ts';
 import { linkRequests } from '../../../forge/text/replies.ts';
 import { listOpenRequests, requestIdsOf } from '../pull-to-task.ts';
 import { buildFollowUpContext, withoutHandledComments } from './context.ts';
-import { formatCodeSpans, type PlanInput } from './state.ts';
+import type { PlanInput } from './input.ts';
+import { formatCodeSpans } from './steps.ts';
 
 /** Lists the requests that had no answer when the pull request ended. Returns null if there are none. */
 export function describeDroppedRequests(input: PlanInput, { state, url, endedAt }: Pull): string | null {

@@ -1,6 +1,8 @@
 import { parsePullKey } from '../../../protocol/values/task-key.ts';
 import { toNoteText } from '../../commands/grammar.ts';
 import { toRemarkNote } from '../../tasks/notes.ts';
+import type { Rule } from '../facts/fact.ts';
+import { facts } from '../facts/table.ts';
 import type { FailedCheck } from '../open-pull.ts';
 import { buildFollowUpPrompt, followUpTitle, formatLastMessage } from '../prompt.ts';
 import {
@@ -12,27 +14,18 @@ import {
   maxRepliesPerThread,
   toPullSource,
 } from '../pull-to-task.ts';
-import { gateRepair, planRebaseComment } from './bot-updates.ts';
-import { planAfterQueueRemoval, triageFailedChecks } from './checks.ts';
+import { areRepairsPaused, isLeftToBot, planPausedRepairsComment, planRebaseComment } from './bot-updates.ts';
+import { findQueueNeed, planQueueRemovalComment, triageFailedChecks } from './checks.ts';
 import { planColleagueComment } from './colleagues.ts';
 import { buildFollowUpContext, findWaitingRequest, isHeadTrusted, withoutHandledComments } from './context.ts';
-import { planMerge, planTakeBack } from './merge/actions.ts';
-import { findLongLivedHead } from './merge/branches.ts';
+import { hasOpenTask, type PlanInput } from './input.ts';
+import { planMerge, planUnschedule } from './merge/actions.ts';
 import { planNoAgentComment, planReasonComment, planRequirementComment } from './merge/comments.ts';
-import type { MergeDecision } from './merge/decide.ts';
-import { isInLine, mustKeepReading } from './merge/pacing.ts';
-import { planRequirementQuery, planThreadQuery } from './merge/requirements.ts';
+import { decideMerge, findLongLivedHead, type MergeDecision } from './merge/decide.ts';
+import { mustKeepReading, takesTurn } from './merge/pacing.ts';
 import { hasDeletedRequest, hasEditedRequest, listRemarks } from './posts.ts';
 import { findOpenRecheck, findRecheckNeed, planRecheck } from './recheck.ts';
-import {
-  commentOnce,
-  formatCodeSpans,
-  type PlanInput,
-  type PullAction,
-  type PullStep,
-  unlessPerformed,
-  waitStep,
-} from './state.ts';
+import { commentOnce, formatCodeSpans, type PullAction, type PullStep, unlessPerformed, waitStep } from './steps.ts';
 import { planVerdict } from './verdict.ts';
 
 /**
@@ -41,40 +34,51 @@ import { planVerdict } from './verdict.ts';
  */
 export const maxFollowUps = 20;
 
-/** Returns the next step for an open pull request. This function is pure. */
-export function planPullStep(input: PlanInput, decision: MergeDecision): PullStep {
+/** Adds the state of the review threads, which nearly every rule needs. A `recent` state may be minutes old. */
+export function* withThreads(input: Omit<PlanInput, 'threads'>, age: 'recent' | 'current'): Rule<PlanInput> {
+  return { ...input, threads: input.pull.comments.length === 0 ? null : yield* facts.threads(age) };
+}
+
+/** Returns the next step for an open pull request. */
+export function* planPullStep(input: PlanInput): Rule<PullStep> {
+  const step = yield* planNextStep(input);
+  if (step.type !== 'submit' || step.draft.source.threads.length === 0) return step;
+  // Plan again with current data, so that no agent is paid to answer a thread that someone has just resolved.
+  return yield* planNextStep(yield* withThreads(input, 'current'));
+}
+
+function* planNextStep(input: PlanInput): Rule<PullStep> {
+  const correction = planStopRecord(input) ?? (yield* planVerdict(input));
+  if (correction !== null) return correction;
+  const decision = yield* decideMerge(input);
   const step =
-    planStopRecord(input) ??
-    planVerdict(input) ??
-    planRequirementQuery(input) ??
-    decision.query ??
-    planTakeBack(input, decision) ??
-    (input.isStopped ? (planCancel(input) ?? planStopComment(input)) : planWork(input, decision));
+    planUnschedule(input, decision) ??
+    (input.isStopped ? (planCancel(input) ?? planStopComment(input)) : yield* planWork(input, decision));
   if (step !== null && step.type !== 'wait') return step;
-  const isAtRest = step === null && findOpenRecheck(input.work) === undefined;
+  const isIdle = step === null && findOpenRecheck(input.work) === undefined;
   return (
-    planReasonComment(input, decision, isAtRest) ??
+    planReasonComment(input, decision, isIdle) ??
     step ??
-    (mustKeepReading(input, decision) ? waitStep : { type: 'rest' })
+    ((yield* mustKeepReading(input, decision)) ? waitStep : { type: 'idle' })
   );
 }
 
-function planWork(input: PlanInput, decision: MergeDecision): PullStep | null {
+function* planWork(input: PlanInput, decision: MergeDecision): Rule<PullStep | null> {
   const step =
     (input.isMergeOnly
       ? planCancel(input)
       : (planWithdrawal(input) ?? planRemarkNote(input) ?? planColleagueComment(input))) ??
-    planRequirementComment(input) ??
-    planRebaseComment(input) ??
+    planRequirementComment(input, decision) ??
+    (yield* planRebaseComment(input)) ??
     planMerge(input, decision) ??
-    (input.isMergeOnly ? null : planFollowUp(input, buildFollowUpContext(input)));
+    (input.isMergeOnly ? null : yield* planFollowUp(input, buildFollowUpContext(input)));
   if (step !== null && step.type !== 'wait') return step;
-  return planRecheck(input, isInLine(input, decision), decision.approval?.type === 'given') ?? step;
+  return planRecheck(input, takesTurn(input, decision), decision.approval?.type === 'given') ?? step;
 }
 
 /**
- * Cancels a follow-up whose request is gone. What remains gets a new one. After an edit, an agent that has started may
- * finish, so that its work is not lost, and the next one gets the new text.
+ * Cancels a follow-up if one of its requests was deleted, or was edited before the agent started. A new follow-up then
+ * gets the remaining requests. A running agent may finish after an edit, and the next agent gets the new text.
  */
 function planWithdrawal(input: PlanInput): PullAction | null {
   const task = input.tasks.find(({ key, hasEnded }) => !hasEnded && parsePullKey(key) !== null);
@@ -85,12 +89,12 @@ function planWithdrawal(input: PlanInput): PullAction | null {
   return change ? { type: 'cancel', id: 'cancel', key: task.key, reason: `a request in it was ${change}` } : null;
 }
 
-/** Sends the remarks that were made before an agent started, and that its prompt lacks. */
+/** Sends a queued task the comments that were posted after its prompt was written, but before its agent started. */
 function planRemarkNote(input: PlanInput): PullAction | null {
   const task = input.tasks.find(({ hasEnded }) => !hasEnded);
   if (task === undefined) return null;
   const { key, createdAt = 0, startedAt = Number.POSITIVE_INFINITY } = task;
-  // A task from the page or a terminal has none.
+  // Only the poller puts comments into a prompt. A task from the web page or a terminal needs all of them as notes.
   const isByPoller = parsePullKey(key) !== null && input.tasks.filter((one) => one.key === key).length === 1;
   for (const { id, by, at, body } of listRemarks(input)) {
     const note = toRemarkNote(id, by, at, toNoteText(body));
@@ -107,16 +111,16 @@ function planStopRecord(input: PlanInput): PullAction | null {
   return stop && unlessPerformed(input, { type: 'record-stop', id: `stop ${stop.comment} ${stop.at}`, stop });
 }
 
-/** A reviewer may not know of the stop. Reopening an issue does not resume its work, for example. */
+/** Tells a reviewer why a request gets no answer. The reviewer may not know that the work was stopped. */
 function planStopComment(input: PlanInput): PullAction | null {
   if (findWaitingRequest(input) === null) return null;
   const text =
     '**issue-mesh** does not act on comments here, because the work was stopped or the issue was closed. To continue, comment `/peer`.';
-  return commentOnce(input, `is stopped after ${input.tasks.length}`, text);
+  return commentOnce(input, { type: 'work-stopped', taskCount: input.tasks.length }, text);
 }
 
 function planCancel(input: PlanInput): PullAction | null {
-  // A person may ask for more with `peer answer` after they have stopped the follow-ups.
+  // Cancel only the poller's own follow-ups. A task that a person has started with `peer answer` keeps running.
   const openTasks = input.tasks.filter(({ key, hasEnded }) => !hasEnded && parsePullKey(key) !== null);
   const reason = `the work on #${input.trackedPull.issue?.number ?? input.pull.number} was stopped by a label or a comment`;
   return openTasks.length === 0 && (input.isMergeOnly || findOpenRecheck(input.work) === undefined)
@@ -124,28 +128,28 @@ function planCancel(input: PlanInput): PullAction | null {
     : { type: 'cancel', id: 'cancel', reason };
 }
 
-function planFollowUp(input: PlanInput, context: FollowUpContext): PullStep | null {
-  const { pull, tasks } = input;
+function* planFollowUp(input: PlanInput, context: FollowUpContext): Rule<PullStep | null> {
+  const { pull } = input;
   if (input.isMeshFull) return waitStep;
   if (!isHeadTrusted(input)) {
     const text = 'Someone without write access pushed new commits. Review the commits, then comment `/peer` again.';
-    return commentOnce(input, `unread ${pull.head}`, text);
+    return commentOnce(input, { type: 'untrusted-head', commit: pull.head }, text);
   }
   // Run one follow-up at a time, because each starts from the previous one's commit.
-  if (tasks.some(({ hasEnded }) => !hasEnded)) return null;
+  if (hasOpenTask(input)) return null;
   const giveUpStep = hasExhaustedCheckFixes(pull, context) ? planGiveUp(input, context) : null;
   if (giveUpStep !== null) return giveUpStep;
   const pullWithUnhandledComments = withoutHandledComments(input);
   const threadStep = listExhaustedThreads(pullWithUnhandledComments, context)
-    .map(({ thread, path }) => commentOnce(input, `gave up thread ${thread}`, exhaustedThreadText(path)))
+    .map(({ thread, path }) => commentOnce(input, { type: 'reply-limit', thread }, exhaustedThreadText(path)))
     .find((action) => action !== null);
   if (threadStep !== undefined) return threadStep;
-  const needOrStep = findNeed(pullWithUnhandledComments, context) ?? planAfterQueueRemoval(input, context);
+  const need = findNeed(pullWithUnhandledComments, context) ?? (yield* findQueueNeed(input, context));
   const recheckNeed = findRecheckNeed(input, context);
   const step =
-    (needOrStep === null || 'type' in needOrStep ? needOrStep : planStepForNeed(input, needOrStep)) ??
-    (recheckNeed && planStepForNeed(input, recheckNeed));
-  // Loose line comments are debounced, so keep polling while one waits.
+    (need === null ? yield* planQueueRemovalComment(input) : yield* planStepForNeed(input, need)) ??
+    (recheckNeed && (yield* planStepForNeed(input, recheckNeed)));
+  // A single line comment starts an agent only after a delay, so keep polling until that delay has passed.
   return step ?? (isDebouncing(input, context) ? waitStep : null);
 }
 
@@ -162,49 +166,48 @@ function planGiveUp(input: PlanInput, { checkFixCount }: FollowUpContext): PullA
   const problem = `checks still fail after ${checkFixCount} attempts to fix them`;
   const text = `The ${problem}. Push a fix yourself, and issue-mesh will continue from your commit.`;
   return (
-    commentOnce(input, `stopped at ${head}`, text) ??
+    commentOnce(input, { type: 'repair-limit', commit: head }, text) ??
     unlessPerformed(input, { type: 'warn', id: `red ${head}`, problem: `its ${problem}` })
   );
 }
 
-function planStepForNeed(input: PlanInput, need: FollowUpNeed): PullStep | null {
-  const { pushObstacle = null } = input.pull;
+function* planStepForNeed(input: PlanInput, need: FollowUpNeed): Rule<PullStep | null> {
+  const { pushObstacle = null, isEmpty } = input.pull;
   if (pushObstacle !== null)
-    return commentOnce(input, 'no access', `**issue-mesh** cannot push to this pull request: ${pushObstacle}.`);
-  // Refresh the threads first, so that no agent is paid to address a thread that was just resolved.
-  if (need.kind === 'reviews') return (need.threads.length > 0 && planThreadQuery(input, 0)) || planSubmit(input, need);
-  // A new commit would remove the pull request from the merge queue. Only a reviewer's request for changes justifies
-  // that.
+    return commentOnce(
+      input,
+      { type: 'no-push-access' },
+      `**issue-mesh** cannot push to this pull request: ${pushObstacle}.`,
+    );
+  if (need.kind === 'reviews') return yield* planSubmit(input, need);
+  // A new commit would remove the pull request from the merge queue. Only a reviewer's request justifies that.
   if (input.queueState.type === 'queued') return null;
-  if (input.pull.isEmpty) return null;
-  const gate = gateRepair(input);
-  if (gate !== 'allowed') return gate;
-  if (need.kind === 'conflict' || need.recheckReport !== undefined) return planSubmit(input, need);
-  const triageResult = triageFailedChecks(input, need);
-  return triageResult?.type === 'fixable' ? planSubmit(input, triageResult.need, triageResult.failures) : triageResult;
+  if (isEmpty || (yield* isLeftToBot(input))) return null;
+  if (yield* areRepairsPaused(input)) return planPausedRepairsComment(input);
+  if (need.kind === 'conflict' || need.recheckReport !== undefined) return yield* planSubmit(input, need);
+  const triage = yield* triageFailedChecks(input, need);
+  return triage?.type === 'fixable' ? yield* planSubmit(input, triage.need, triage.failures) : triage;
 }
 
-/** Returns the agent's open question, with all that leads to it. */
+/** If the agent is waiting for an answer, returns its last message, which includes the question. */
 function findQuestion({ work }: PlanInput): string | null {
   const { question, summary } = work?.current ?? {};
   return question ? (summary ?? question) : null;
 }
 
-function planSubmit(input: PlanInput, need: FollowUpNeed, failures: readonly FailedCheck[] = []): PullStep | null {
+function* planSubmit(
+  input: PlanInput,
+  need: FollowUpNeed,
+  failures: readonly FailedCheck[] = [],
+): Rule<PullStep | null> {
   const { pull, trackedPull, tasks } = input;
   const { key } = need;
-  const longLivedHead = findLongLivedHead(input);
-  if (longLivedHead !== null)
-    return longLivedHead.type === 'ask' ? longLivedHead : planNoAgentComment(input, key, longLivedHead);
+  const longLivedHead = yield* findLongLivedHead(input);
+  if (longLivedHead !== null) return planNoAgentComment(input, key, longLivedHead);
   if (new Set(tasks.map((task) => task.key)).size >= maxFollowUps) {
     const problem = `has reached the limit of ${maxFollowUps} follow-ups by agents. Make any further changes yourself`;
-    return (
-      commentOnce(input, 'follow-up limit', `This pull request ${problem}.`) ?? {
-        type: 'warn',
-        id: key,
-        problem: `it ${problem}`,
-      }
-    );
+    const comment = commentOnce(input, { type: 'follow-up-limit' }, `This pull request ${problem}.`);
+    return comment ?? { type: 'warn', id: key, problem: `it ${problem}` };
   }
   const question = findQuestion(input);
   const source = {

@@ -1,14 +1,17 @@
-/** An agent hears what writers have said, as it stands now. These functions compare that with what tasks have got. */
+/** An agent gets the current text of comments by users with write access. This file finds what a task has not got. */
 import { isRecheck, parsePullKey } from '../../../protocol/values/task-key.ts';
 import { hasPeerCommand, isOnlyCommand, toNoteText } from '../../commands/grammar.ts';
 import { isComment, type OpenPull, type Post } from '../open-pull.ts';
 import type { FollowUpTask } from '../pull-mesh.ts';
 import { isNonActionable } from '../pull-to-task.ts';
 import { isAdmitted } from './admission.ts';
-import type { PullSnapshot } from './state.ts';
+import type { PullSnapshot } from './input.ts';
 
-/** Lists what people with write access have said, beyond bare commands and the thanks in an approval. */
-export const listWords = ({ pull, writers }: PullSnapshot): readonly Post[] =>
+/**
+ * Lists the comments and reviews by users with write access, except for bare commands and approvals that only say
+ * thanks.
+ */
+export const listWriterPosts = ({ pull, writers }: PullSnapshot): readonly Post[] =>
   pull.posts.filter(
     (post) =>
       writers.has(post.by) && post.body.trim() !== '' && !isOnlyCommand(post.body) && !isPlainApproval(post, pull),
@@ -19,25 +22,30 @@ const isPlainApproval = ({ id, place, body }: Post, { decisions }: OpenPull): bo
   isNonActionable(body) &&
   decisions.some((review) => review.id === id && review.verdict === 'approved');
 
-/** Lists the words that ask for no work, and that no agent has finished a step with. */
+/**
+ * Lists the comments that request no work and are newer than the last finished task. The next agent gets them as
+ * context.
+ */
 export function listRemarks(snapshot: PullSnapshot): readonly Post[] {
   const lastStep = snapshot.work?.steps.findLast((step) => !isRecheck(step) && step.state === 'done');
   const readAt = lastStep === undefined ? 0 : Date.parse(lastStep.createdAt) - timeResolutionMs;
   const isRequest = (post: Post): boolean =>
     (hasPeerCommand(post.body) || snapshot.pull.reviews.some(({ id }) => id === post.id)) && isAdmitted(snapshot, post);
-  return listWords(snapshot).filter((post) => post.place !== 'line' && post.editedAt > readAt && !isRequest(post));
+  return listWriterPosts(snapshot).filter(
+    (post) => post.place !== 'line' && post.editedAt > readAt && !isRequest(post),
+  );
 }
 
-/** A forge tells the time in whole seconds. */
+/** The timestamps of a forge have whole seconds. */
 const timeResolutionMs = 1_000;
 
 export const hasReceived = ({ commentIds = [], notes = [] }: FollowUpTask, id: number): boolean =>
   commentIds.includes(id) || notes.some((note) => note.id === id);
 
-/** Whether the task has an earlier text of the post. An edit after the task's reply does not count. */
+/** Whether the comment was edited after the task had received it. An edit after the task's reply does not count. */
 export function hasOldText(task: FollowUpTask, post: Post): boolean {
   const { id, body, at, editedAt, thread = 0 } = post;
-  // A thread has the reply itself, whose time is on the same clock as the edit: see `moveReplyBeforeUnread`.
+  // For a line comment, `moveReplyBeforeUnread` compares the edit with the reply in the thread instead.
   const isAfterReply = task.isDone && post.place !== 'line' && editedAt > (task.endedAt ?? 0);
   if (editedAt === at || isAfterReply) return false;
   const note = isComment(post) && task.notes?.find((one) => one.id === id);
@@ -61,13 +69,16 @@ export function hasDeletedRequest(task: FollowUpTask, { posts }: OpenPull): bool
   );
 }
 
-/** Whether a follow-up was cancelled, and a request in it is gone or has changed. */
+/** Whether a follow-up was cancelled, and one of its requests has been deleted or edited. */
 export const wasWithdrawn = (task: FollowUpTask, snapshot: PullSnapshot): boolean =>
   task.cancelledAt !== null &&
   parsePullKey(task.key) !== null &&
   (hasDeletedRequest(task, snapshot.pull) || hasEditedRequest(task, snapshot));
 
-/** Returns the plain comments that answer an agent's question: each is the first by a person whose request it was about. */
+/**
+ * Lists the answers to agents' questions. An answer is the next comment by the person who requested the work, and needs
+ * no `/peer`.
+ */
 export const listAnswers = ({ posts }: OpenPull, tasks: readonly FollowUpTask[]): readonly Post[] =>
   tasks.flatMap((task) => {
     const requestId = parsePullKey(task.key)?.event.id;
@@ -75,7 +86,7 @@ export const listAnswers = ({ posts }: OpenPull, tasks: readonly FollowUpTask[])
     const askedAt = task.hasAsked ? task.endedAt : null;
     if (asked === undefined || askedAt == null) return [];
     const first = posts.find(({ by, at, body }) => by === asked && at > askedAt && body.trim() !== '');
-    // The answer may have come from the page or a terminal.
+    // If a new round of the task began first, the person has already answered on the web page or in a terminal.
     const isOver = tasks.some(
       ({ key, createdAt = 0 }) => key === task.key && createdAt > askedAt && createdAt < (first?.at ?? 0),
     );

@@ -1,4 +1,7 @@
-/** A verdict belongs to two commits: the head, and the tip of the base branch. A recheck renews it if somebody waits. */
+/**
+ * A test result applies to one head commit and one commit of the base branch. When either changes and someone is
+ * waiting for the merge, a recheck runs the tests again without an agent.
+ */
 import { baseDigits } from '../../../protocol/checks.ts';
 import { addsNoFailure } from '../../../protocol/merging.ts';
 import type { CommitId } from '../../../protocol/values/ids.ts';
@@ -17,19 +20,20 @@ import { describeHead } from '../../report/head-text.ts';
 import { followUpTitle } from '../prompt.ts';
 import { type ChecksNeed, type FollowUpContext, findMergeChecksNeed, toPullSource } from '../pull-to-task.ts';
 import { findWaitingRequest, isHeadTrusted } from './context.ts';
-import { type PlanInput, type PullAction, unlessPerformed } from './state.ts';
+import { hasOpenTask, type PlanInput } from './input.ts';
+import { type PullAction, unlessPerformed } from './steps.ts';
 
-/** For this long, an approval or a recheck says that somebody is waiting. */
+/** How long an approval or a recheck counts as recent. */
 const recentMs = 3_600_000;
-/** After this many rechecks without a verdict, the same two commits get another one only if a person asks. */
+/** After this many rechecks of the same two commits without a result, another one starts only if a person asks. */
 const maxTries = 3;
 
-/** Returns 0 without a step. */
+/** Returns when the task ended, or when it was created if it is still open. Returns 0 if there is no task. */
 export const endOf = (step: TaskJson | undefined): number =>
   step === undefined ? 0 : Date.parse(step.attempts.at(-1)?.endedAt ?? step.createdAt);
 
-/** Whether the head's recheck could not run the tests that ran before, for example because a download failed. */
-export function isRecheckBlind(work: Work | null): boolean {
+/** Whether the last recheck could not run tests that an earlier task has run, for example because a download failed. */
+export function hasRecheckLostTests(work: Work | null): boolean {
   const step = work?.head?.checkedBy;
   if (!step || !isRecheck(step) || step.result?.verified !== null || !step.result.testProblem || holdCauseOf(step))
     return false;
@@ -39,7 +43,9 @@ export function isRecheckBlind(work: Work | null): boolean {
 }
 
 export const isVerdictCurrent = (work: Work | null, baseTip: string | null): boolean =>
-  baseTip !== null && work?.head?.checkedBy?.result?.base === baseTip.slice(0, baseDigits) && !isRecheckBlind(work);
+  baseTip !== null &&
+  work?.head?.checkedBy?.result?.base === baseTip.slice(0, baseDigits) &&
+  !hasRecheckLostTests(work);
 
 const listRechecks = (work: Work | null): readonly TaskJson[] => work?.steps.filter(isRecheck) ?? [];
 
@@ -56,21 +62,21 @@ const listTries = (facts: PairFacts): readonly TaskJson[] =>
 /** Whether a recheck has found that the head conflicts with the tip of the base branch. */
 export const hasFoundConflict = (facts: PairFacts): boolean => listTries(facts).at(-1)?.result?.hasConflict === true;
 
-/** A person who has just approved is about to merge. */
+/** Whether a person has approved the pull request within the last hour, and is therefore likely to merge it soon. */
 const isJustApproved = ({ pull, work, writers, now }: PlanInput): boolean =>
   pull.decisions.some(
     ({ verdict, by, at }) =>
       verdict === 'approved' && writers.has(by) && now - at < recentMs && at >= endOf(work?.steps.at(-1)),
   );
 
-/** Whether a recheck is on its way, or can be started. */
+/** Whether a recheck is running, is queued for a PC that can run it, or can be started. */
 export function canRecheck(input: PlanInput): boolean {
   const open = findOpenRecheck(input.work);
   if (open !== undefined) return !isWaitingForUser(open);
   return mayRecheck(input) && listTries(input).length < maxTries;
 }
 
-/** Whether the last two urgent rechecks were in vain, although nothing but the base branch has changed. */
+/** Whether the base branch changes faster than the tests run: the last two rechecks were fine, but came too late. */
 export function isBaseTooBusy({ work, now }: PlanInput): boolean {
   const lastTwo = work?.steps.filter(isEnded).slice(-2) ?? [];
   const wasInVain = (step: TaskJson): boolean =>
@@ -83,35 +89,38 @@ export function isBaseTooBusy({ work, now }: PlanInput): boolean {
 }
 
 /**
- * Returns what `planRecheck` depends on beside the pull request itself. The tip is part of it only where its next move
- * matters at once. Otherwise each push to the base branch would make the poller read all pull requests.
+ * Returns a value that changes when an idle pull request may need a recheck. The value includes the tip of the base
+ * branch only if a new tip starts a recheck at once. Otherwise each push to the base branch would wake all pull
+ * requests.
  */
 export function recheckStateOf(work: Work | null, baseTip: string | null): unknown {
   const last = listRechecks(work).at(-1);
   const isOld = work !== null && !isVerdictCurrent(work, baseTip);
   const followsTip =
-    holdCauseOf(work?.head?.checkedBy) === 'base' || isRecheckBlind(work) || (last && !hasRunChecks(last));
+    holdCauseOf(work?.head?.checkedBy) === 'base' || hasRecheckLostTests(work) || (last && !hasRunChecks(last));
   return [last?.id, last && isEnded(last), isOld && [followsTip && baseTip]];
 }
 
-/** `isApproved`: the mesh will merge the pull request itself, so a recheck waits for its turn. */
-export function planRecheck(input: PlanInput, isInLine: boolean, isApproved: boolean): PullAction | null {
+/**
+ * Starts a recheck if someone is waiting for its result. An approved pull request gets one only when it has its turn.
+ */
+export function planRecheck(input: PlanInput, hasTurn: boolean, isApproved: boolean): PullAction | null {
   const { pull, work, baseTip, askedAt, isMergeOnly, trackedPull } = input;
   if (!mayRecheck(input)) return null;
   const isAsked = !isMergeOnly && (askedAt ?? 0) > endOf(work?.steps.at(-1));
   const waitsForBase = pull.isDraft && holdCauseOf(work?.head?.checkedBy) === 'base';
-  // Only a result can end the mesh's own draft.
+  // A draft that the mesh has opened needs a test result, or it would never be marked as ready for review.
   const isOwnDraft = pull.isDraft && trackedPull.task !== null;
   const isUntested = (!isMergeOnly || isOwnDraft) && !work?.head?.checkedBy;
-  const isAwaited = isInLine || waitsForBase || isUntested || (!isApproved && isJustApproved(input));
+  const isAwaited = hasTurn || waitsForBase || isUntested || (!isApproved && isJustApproved(input));
   const open = findOpenRecheck(work);
   if (open !== undefined) {
     if (recheckedHeadOf(open) === pull.head) return null;
     return { type: 'cancel', id: 'cancel', key: open.key, reason: 'a newer recheck replaces it' };
   }
   const isDue = isAwaited && !isVerdictCurrent(work, baseTip) && canRecheck(input);
-  // A branch that is about to be updated gets its recheck afterwards.
-  if (!(isAsked || isDue) || (isInLine && pull.isBehind)) return null;
+  // If the branch is about to be updated, the recheck runs after the update.
+  if (!(isAsked || isDue) || (hasTurn && pull.isBehind)) return null;
   const firstKey = pullKey(pull.repository, pull.number, { kind: 'recheck', id: pairOf(input) });
   const repeatedAt = isAsked ? askedAt : endOf(listTries(input).at(-1));
   const key = repeatedAt ? addTimestampToKey(firstKey, repeatedAt) : firstKey;
@@ -127,18 +136,18 @@ export function planRecheck(input: PlanInput, isInLine: boolean, isApproved: boo
   return unlessPerformed(input, { type: 'submit', id: key, draft });
 }
 
-/** A step that is about to push brings its own verdict, and a merge queue tests the merge itself. */
+/** No recheck is needed while an agent works or the pull request is in the merge queue, because both run the tests. */
 function mayRecheck(input: PlanInput): boolean {
-  const { pull, trackedPull, work, baseTip, tasks, queueState, isMeshFull } = input;
+  const { pull, trackedPull, work, baseTip, queueState, isMeshFull } = input;
   // A fork's code runs only after a person has asked an agent to work on it.
   const mayTestFirst = trackedPull.task === null && pull.fork === null;
   if (baseTip === null || !(work?.head || mayTestFirst)) return false;
-  const isAtWork = tasks.some(({ hasEnded }) => !hasEnded) || findWaitingRequest(input) !== null;
+  const isAtWork = hasOpenTask(input) || findWaitingRequest(input) !== null;
   const hasMerge = pull.isMergeable !== false && !pull.isEmpty && !pull.pushObstacle;
   return hasMerge && isHeadTrusted(input) && !isAtWork && !isMeshFull && queueState.type !== 'queued';
 }
 
-/** Returns a need if a recheck blames the change, unless an agent has given up on this commit already. */
+/** Asks for a repair if a recheck has found a new failure, unless an agent has already failed to fix this commit. */
 export function findRecheckNeed({ pull, work }: PlanInput, context: FollowUpContext): ChecksNeed | null {
   if (!work?.head || holdCauseOf(work.head.checkedBy) !== 'change') return null;
   const blaming = work.steps.filter((step) => step.result?.commit === pull.head && holdCauseOf(step) === 'change');

@@ -1,4 +1,4 @@
-/** Keeps a pull request in line with the verdict of its head commit. A worker does the same when it pushes. */
+/** Keeps a pull request's description and draft state consistent with the test result of its head commit. */
 import { hasSection, type VerdictSection, withSection } from '../../../forge/text/description.ts';
 import { resultMarker } from '../../../forge/text/marker.ts';
 import { needsApproval } from '../../../protocol/checks.ts';
@@ -6,25 +6,29 @@ import { isRecheck } from '../../../protocol/values/task-key.ts';
 import { isEnded } from '../../../view/text/task-text.ts';
 import { hasRunChecks, holdCauseOf } from '../../../view/work.ts';
 import { describeHead } from '../../report/head-text.ts';
+import type { Rule } from '../facts/fact.ts';
+import { hasOpenTask, type PlanInput } from './input.ts';
 import { findMissingChecks } from './merge/requirements.ts';
 import { areOldFailuresAccepted, mayAcceptOldFailures } from './merge/result-warnings.ts';
-import { isRecheckBlind } from './recheck.ts';
-import { formatCodeSpans, type PlanInput, type PullAction, type PullQuery, unlessPerformed } from './state.ts';
+import { hasRecheckLostTests } from './recheck.ts';
+import { formatCodeSpans, type PullAction, unlessPerformed } from './steps.ts';
 
-/** Returns the next correction of what a person's push, a crash or an older PC has left behind. */
-export const planVerdict = (input: PlanInput): PullAction | PullQuery | null =>
-  planHold(input) ??
-  (input.trackedPull.task === null ? planResultComment(input) : (planDescription(input) ?? planReady(input)));
+/** The PC that pushes a commit normally does this. The poller steps in after a crash, a recheck or a person's push. */
+export function* planVerdict(input: PlanInput): Rule<PullAction | null> {
+  if (input.trackedPull.task === null) return planHold(input) ?? planResultComment(input);
+  return planHold(input) ?? planDescription(input) ?? (yield* planReady(input));
+}
 
-/** Each commit is held once, so a person can overrule the mesh. */
+/** Converts a failing pull request to a draft and turns off auto-merge, once per commit, so that a person can undo it. */
 function planHold(input: PlanInput): PullAction | null {
   const { pull, work, holds, trackedPull } = input;
   const checkedBy = work?.head?.checkedBy;
   const cause = holdCauseOf(checkedBy);
   if (!checkedBy || cause === null || holds.commits.includes(pull.head)) return null;
-  // A base branch that turns red is no reason to write on every pull request.
+  // If the base branch starts to fail, do not comment on every open pull request.
   if (cause === 'base' && isRecheck(checkedBy)) return null;
-  // A first commit that fails opens as a draft. If it is none, or the cause is an old one, a person has ended the draft.
+  // If the first commit failed, or the previous one failed in the same way, the pull request was already a draft. A
+  // person has then marked it as ready, and the mesh respects that.
   const previous = work.steps.slice(0, work.steps.indexOf(checkedBy)).findLast(hasRunChecks);
   const mayDraft = trackedPull.task !== null && previous !== undefined && holdCauseOf(previous) !== cause;
   if (pull.autoMergeBy === null && (pull.isDraft || !mayDraft)) return null;
@@ -38,7 +42,7 @@ function planHold(input: PlanInput): PullAction | null {
 }
 
 function toSection({ pull, work }: PlanInput): VerdictSection | null {
-  // The head may be the commit that is being published, whose verdict the mesh does not have yet.
+  // While a task is publishing, the head may be its new commit, whose test result has not arrived yet.
   if (!work?.head || work.current.state === 'publishing') return null;
   const { verdict, checkedBy } = work.head;
   return {
@@ -47,7 +51,7 @@ function toSection({ pull, work }: PlanInput): VerdictSection | null {
     text: describeHead(work.head),
     cause: holdCauseOf(checkedBy),
     recheck: checkedBy && isRecheck(checkedBy) ? checkedBy.id.slice(0, 8) : undefined,
-    // The cost of a running agent changes all the time. The list of parts has the total cost of an issue in parts.
+    // Show the cost only once the agent has ended. For an issue in parts, the list of parts shows the cost instead.
     costUsd: isEnded(work.current) && !work.origin.afterParts ? work.costUsd : null,
   };
 }
@@ -57,14 +61,14 @@ function planDescription(input: PlanInput): PullAction | null {
   const section = toSection(input);
   if (section === null) return null;
   const checkedBy = work?.head?.checkedBy;
-  // What an older PC wrote about the first commit is true, and has the logs.
+  // An older version describes the first commit in another format. Keep that text, which is correct and has the logs.
   const isTrue = checkedBy?.id === trackedPull.task && !hasSection(pull.body);
   if (isTrue || withSection(pull.body, section) === pull.body) return null;
   const id = `describe ${pull.head} ${checkedBy?.id}${section.costUsd ? ` ${section.costUsd}` : ''}`;
   return unlessPerformed(input, { type: 'describe', id, section });
 }
 
-/** The description of somebody else's pull request is theirs, so the result is one comment that the mesh keeps current. */
+/** The mesh does not edit the description of somebody else's pull request. It keeps the test result in one comment. */
 function planResultComment(input: PlanInput): PullAction | null {
   const { pull, work } = input;
   const section = toSection(input);
@@ -77,15 +81,19 @@ function planResultComment(input: PlanInput): PullAction | null {
   });
 }
 
-/** `markReady` leaves a draft that a person has made. */
-function planReady(input: PlanInput): PullAction | PullQuery | null {
-  const { pull, work, holds, tasks } = input;
+/**
+ * Marks the mesh's draft as ready for review once the cause is gone. `markReady` does not touch a draft that a person
+ * made.
+ */
+function* planReady(input: PlanInput): Rule<PullAction | null> {
+  const { pull, work, holds } = input;
   const checkedBy = work?.head?.checkedBy;
-  if (!pull.isDraft || !checkedBy || tasks.some(({ hasEnded }) => !hasEnded)) return null;
-  // A worker may hold a commit for a reason that its result does not show, such as deleted tests that it could not count.
+  if (!pull.isDraft || !checkedBy || hasOpenTask(input)) return null;
+  // A commit can be a draft for a cause that its result does not show, such as deleted tests. Only a recheck clears
+  // that.
   const { verified, oldTests } = checkedBy.result ?? {};
   const endsHold = isRecheck(checkedBy) && (verified || !needsApproval(oldTests));
-  const isCleared = !isHeld(input) && !isRecheckBlind(work) && (endsHold || !holds.commits.includes(pull.head));
+  const isCleared = !isHeld(input) && !hasRecheckLostTests(work) && (endsHold || !holds.commits.includes(pull.head));
   const hasCiPassed =
     pull.checks.length > 0 &&
     pull.checks.every(({ state }) => state === 'passed') &&
@@ -93,12 +101,12 @@ function planReady(input: PlanInput): PullAction | PullQuery | null {
   const isReady =
     isCleared ||
     (holdCauseOf(checkedBy) === 'base' && hasCiPassed) ||
-    (!input.isStopped && mayAcceptOldFailures(input) && areOldFailuresAccepted(input));
-  if (isReady !== true) return isReady || null;
+    (!input.isStopped && mayAcceptOldFailures(input) && (yield* areOldFailuresAccepted(input)));
+  if (!isReady) return null;
   return unlessPerformed(input, { type: 'ready', id: `ready ${checkedBy.id} ${holds.draftedAt}` });
 }
 
-/** Whether the head's verdict forbids a merge. After a change has failed, only checks that pass clear it. */
+/** Whether the test results block the merge. After a change has failed, only a verified result unblocks the merge. */
 export function isHeld({ work }: PlanInput): boolean {
   if (holdCauseOf(work?.head?.checkedBy) !== null) return true;
   if (work?.head?.verdict === 'passed') return false;

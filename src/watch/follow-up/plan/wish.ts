@@ -1,4 +1,4 @@
-/** What people want of one pull request. */
+/** Sums up the labels and `/peer` commands that apply to one pull request. */
 import type { WallMs } from '../../../protocol/values/ids.ts';
 import { type Command, isMergeLabel } from '../../commands/command.ts';
 import type { Horizon } from '../../commands/horizon.ts';
@@ -11,30 +11,30 @@ export interface PullWish {
   /** If set, the mesh starts nothing and merges nothing. */
   readonly isStopped: boolean;
   /**
-   * Set if only a `/peer merge` or the merge label stands, after a stop or on somebody else's pull request. The mesh then tests and merges.
-   * No agent runs, and no comment is a request.
+   * Set if people have asked only for a merge, with `/peer merge` or the merge label. The mesh then tests and merges
+   * the pull request, but starts no agent.
    */
   readonly isMergeOnly: boolean;
-  /** The last stop. No approval from before it counts. */
+  /** The last `/peer stop`, removal of the label or closing of the issue. It cancels all earlier approvals. */
   readonly lastStop: Pick<Command, 'at' | 'comment' | 'source'> | null;
-  /** A stop that has no record on the forge yet. */
+  /** A stop that the mesh has not yet confirmed with a comment. */
   readonly unrecordedStop: Command | null;
   /** When a person last resumed the work after a stop. */
   readonly resumedAt: WallMs | null;
   /** When a person last wrote `/peer` or added the label. */
   readonly askedAt: WallMs | null;
   readonly restriction: Restriction;
-  /** The last `/peer` by a person who may start agents. See `admission.ts`. */
-  readonly goAhead: Pick<Command, 'at' | 'comment'> | null;
+  /** The last `/peer` comment by a person who may start agents. */
+  readonly lastPeerComment: Pick<Command, 'at' | 'comment'> | null;
   /** The bot that has opened the pull request. */
   readonly bot: string | null;
-  /** The event that has set the merge label, if that label is there and may be. */
+  /** Who added the merge label, and when. Null if the label is absent or does not count. */
   readonly mergeLabel: Pick<Command, 'at' | 'by'> | null;
   /** Whether the pull request is a bot's, and has had the merge label at any time. */
   readonly hadMergeLabel: boolean;
-  /** The comments whose command the mesh has answered or refused, or that may ask another mesh for a merge. */
+  /** The comments with a command that the mesh has answered or refused, or that is meant for a colleague's mesh. */
   readonly answeredIds: readonly number[];
-  /** The comments whose command is older than the horizon. */
+  /** The comments with a command that is too old to count. */
   readonly expiredIds: readonly number[];
 }
 
@@ -46,7 +46,7 @@ export const runningWish: PullWish = {
   resumedAt: null,
   askedAt: null,
   restriction: {},
-  goAhead: null,
+  lastPeerComment: null,
   bot: null,
   mergeLabel: null,
   hadMergeLabel: false,
@@ -57,10 +57,10 @@ export const runningWish: PullWish = {
 interface WishFacts extends Pick<PullWish, 'bot'> {
   readonly mergeLabel: Command | null;
   readonly tracked: TrackedPull;
-  /** The commands on the pull request and its issue, and what they say. */
+  /** The commands on the pull request and on its issue. `own` sums them up. */
   readonly commands: readonly Command[];
   readonly own: Wish;
-  /** `own`, together with the commands on the parent of a part. */
+  /** Like `own`, but also includes the commands on the parent issue, if the issue is a part. */
   readonly wish: Wish;
   /** The comments that were refused because their author had no write access. */
   readonly refusedIds: readonly number[];
@@ -80,9 +80,9 @@ export function toPullWish(facts: WishFacts): PullWish {
   const stop = own.isStopped && own.lastStop?.answer === undefined ? own.lastStop : null;
   const idsOf = (some: readonly Command[]): readonly number[] =>
     some.flatMap(({ source, comment }) => (source === 'comment' ? (comment ?? []) : []));
-  const isGoAhead = ({ type, comment, by }: Command): boolean =>
+  const isPeerComment = ({ type, comment, by }: Command): boolean =>
     type === 'start' && comment !== null && !restriction.bots?.some(({ login }) => login === by?.login);
-  // Without `--only-from`, a comment gets an answer in any case.
+  // A repeated stop gets no confirmation, unless it is a comment and `--only-from` is off.
   const isSilentStop = own.isRepeatedStop && (stop?.comment === null || (stop?.at ?? 0) < restrictedUntil(restriction));
   return {
     isStopped: !runsAgents && !wantsMerge,
@@ -92,7 +92,7 @@ export function toPullWish(facts: WishFacts): PullWish {
     resumedAt: wish.resumedAt,
     askedAt: (wish.startedAt ?? 0) >= horizon.at ? wish.startedAt : null,
     restriction,
-    goAhead: commands.findLast(isGoAhead) ?? null,
+    lastPeerComment: commands.findLast(isPeerComment) ?? null,
     bot,
     mergeLabel,
     hadMergeLabel: bot !== null && commands.some(isMergeLabel),

@@ -86,7 +86,7 @@ test('in any history, each request gets one answer, each event one run, and the 
     expect([world.isResting, world.tasks.length]).toEqual([true, tasks]);
   });
   await fc.assert(property, { numRuns: 1_000 });
-  expect([...seen].sort()).toEqual(['rerun', 'say', 'submit', 'update-branch', 'warn']);
+  expect([...seen].sort()).toEqual(['comment', 'rerun', 'submit', 'update-branch', 'warn']);
 });
 
 test('a pull request that rests needs nothing however much time passes, so it need not be read', async () => {

@@ -1,16 +1,13 @@
+import { BaseChecks } from '../../../../src/forge/base-checks.ts';
+import { defaultCheckSelection } from '../../../../src/forge/counted-checks.ts';
 import type { LineComment, PullCheck } from '../../../../src/forge/reviews.ts';
+import type { ForgeRepository } from '../../../../src/forge/server.ts';
 import { type CommitId, type TaskId, wallMs } from '../../../../src/protocol/values/ids.ts';
 import type { OpenPull, PullFeedback } from '../../../../src/watch/follow-up/open-pull.ts';
-import {
-  type ActionResult,
-  emptyPullCache,
-  type PullAction,
-  type PullQuery,
-  type PullQueryResults,
-} from '../../../../src/watch/follow-up/plan/state.ts';
+import type { ActionResult, PullAction } from '../../../../src/watch/follow-up/plan/steps.ts';
 import { runningWish } from '../../../../src/watch/follow-up/plan/wish.ts';
 import type { FollowUpDraft, FollowUpTask } from '../../../../src/watch/follow-up/pull-mesh.ts';
-import { runPlan } from '../../../../src/watch/follow-up/run-plan.ts';
+import { PullPlanner } from '../../../../src/watch/follow-up/pull-planner.ts';
 
 /** What happens to the next write or question. `lost`: GitHub carries it out, and its answer does not arrive. */
 export type Fault = 'refused' | 'lost';
@@ -69,7 +66,7 @@ export class PullWorld {
   };
   readonly #mayMerge: boolean;
   readonly #rerun = new Set<string>();
-  #record = { cache: emptyPullCache };
+  #planner = new PullPlanner();
   #lastId = 0;
 
   constructor(mayMerge: boolean) {
@@ -113,7 +110,7 @@ export class PullWorld {
   }
 
   restart(): void {
-    this.#record = { cache: emptyPullCache };
+    this.#planner = new PullPlanner();
   }
 
   /** The agent of the open task answers what its prompt had, and may push. */
@@ -141,7 +138,7 @@ export class PullWorld {
       baseTip: null,
       askedAt: null,
       notices: [],
-      hasOwnOrder: false,
+      isMergeScheduledByMesh: false,
       holds: { commits: [] },
       mergeRules: { requiredChecks: new Set(['test']), requiresResolvedThreads: false },
       queueState: { type: 'none' },
@@ -156,10 +153,12 @@ export class PullWorld {
     } as const;
     this.isResting = false;
     try {
-      const { isIdle } = await runPlan(snapshot, this.#record, wallMs(this.nowMs), {
-        runQuery: async (question) => this.#unlessFault(() => this.#answer(question)),
-        perform: async (action) => this.#unlessFault(() => this.#perform(action)),
-      });
+      const now = wallMs(this.nowMs);
+      const forge = this.#openForge();
+      const checks = new BaseChecks(forge, 'main', defaultCheckSelection, () => now);
+      const loaders = { forge, checks, watchBase: undefined, warn: () => {} };
+      const perform = async (action: PullAction) => this.#unlessFault(() => this.#perform(action));
+      const { isIdle } = await this.#planner.run({ snapshot, loaders }, now, perform);
       this.isResting = isIdle;
     } catch (error) {
       if (!(error instanceof Fails)) throw error;
@@ -174,13 +173,28 @@ export class PullWorld {
     return result;
   }
 
-  #answer({ topic, checks = [] }: PullQuery): PullQueryResults[keyof PullQueryResults] {
-    if (topic === 'rules') return { demand: 'checks', wait: this.pull.checks[0]?.state === 'passed' ? null : 'ci' };
-    if (topic === 'lastReset' || topic === 'endedBasePull') return null;
-    if (topic === 'isHeadLongLived' || topic === 'editsChecksFile') return false;
-    if (topic === 'conversations')
-      return { resolvedThreadIds: new Set(this.resolved), openCount: 0, isResolutionRequired: false };
-    return topic === 'failures' ? checks.map((check) => ({ ...check, step: null, log: 'no', annotations: [] })) : [];
+  /** Answers only the requests that the facts of this pull request need. */
+  #openForge(): ForgeRepository {
+    const answer = (value: unknown) => async () => this.#unlessFault(() => value);
+    const reviews = {
+      fetchRuleState: answer({ demand: 'checks', wait: this.pull.checks[0]?.state === 'passed' ? null : 'ci' }),
+      fetchThreadStatus: answer({
+        resolvedThreadIds: new Set(this.resolved),
+        openCount: 0,
+        isResolutionRequired: false,
+      }),
+      fetchFailureDetails: answer({ step: null, log: 'no', annotations: [] }),
+      findLastReset: answer(null),
+      listPushes: answer([]),
+      countMergesInto: answer(0),
+    };
+    const host = {
+      fetchInfo: answer({ defaultBranch: 'main' }),
+      listProtectionPatterns: answer([]),
+      findMergeBase: answer(null),
+      findBlobId: answer(null),
+    };
+    return { reviews, host } as unknown as ForgeRepository;
   }
 
   #perform(action: PullAction): ActionResult {
@@ -189,7 +203,7 @@ export class PullWorld {
       case 'submit':
         this.#submit(action.draft);
         return 'changed';
-      case 'say':
+      case 'comment':
         if (!this.said.includes(action.id)) this.said.push(action.id);
         return 'done';
       case 'rerun':

@@ -32,3 +32,10 @@ export const forgetsStops: Tampering = {
     changeRecords((record) => (isOldStop(record) ? null : record)).forge?.(server);
   },
 };
+
+/** Replaces a rule with one that asks for no fact, and always has this result. */
+export const answering = <Result>(result: Result) =>
+  function* (): Generator<never, Result, unknown> {
+    yield* [];
+    return result;
+  };

@@ -15,7 +15,7 @@ import * as posts from '../../../../src/watch/follow-up/plan/posts.ts';
 import * as recheck from '../../../../src/watch/follow-up/plan/recheck.ts';
 import { anna, mallory, type StoredPull } from '../forge.ts';
 import type { Tampering } from '../world.ts';
-import { changeAnswers, changeRecords, forgetsStops, hidesStops } from './faults.ts';
+import { answering, changeAnswers, changeRecords, forgetsStops, hidesStops } from './faults.ts';
 import { playScript, runScript, type Script, until } from './script.ts';
 
 const startsAfresh: Tampering = {
@@ -138,7 +138,7 @@ test.each<readonly [rule: number, fault: string, plant: Plant, script: Script]>(
   [
     7,
     'a pull request never gives up its turn',
-    () => vi.spyOn(pacing, 'isInLine').mockReturnValue(true),
+    () => vi.spyOn(pacing, 'takesTurn').mockReturnValue(true),
     afterPull(
       ({ person }) => person.file(),
       ({ person, forge }) => [person.pushToMain(false), person.review(forge.pulls.get(4) as StoredPull, 'approved')],
@@ -153,13 +153,13 @@ test.each<readonly [rule: number, fault: string, plant: Plant, script: Script]>(
   [
     9,
     'words after a yes are overheard',
-    () => vi.spyOn(posts, 'listWords').mockReturnValue([]),
+    () => vi.spyOn(posts, 'listWriterPosts').mockReturnValue([]),
     afterPull(({ person }, pull) => [person.review(pull, 'approved'), setTimeout(() => person.remark(2), 2_000)]),
   ],
   [
     9,
     'only required checks count',
-    () => vi.spyOn(ci, 'judgeCi').mockReturnValue({ blocker: null, warnings: [], isPending: false }),
+    () => vi.spyOn(ci, 'judgeCi').mockImplementation(answering({ blocker: null, warnings: [], isPending: false })),
     approveWhileLintRuns,
   ],
   [

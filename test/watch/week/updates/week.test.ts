@@ -6,6 +6,7 @@ import * as botUpdates from '../../../../src/watch/follow-up/plan/bot-updates.ts
 import * as heads from '../../../../src/watch/follow-up/plan/merge/heads.ts';
 import { seedAfter } from '../../../sim/seeds.ts';
 import { isLongRun } from '../../../support/vitest/long-run.ts';
+import { answering } from '../scripts/faults.ts';
 import { simulateUpdateWeek } from './week.ts';
 
 /** WEEK_SEEDS chooses other seeds, such as `1-500` or `42`. */
@@ -24,12 +25,12 @@ describe('a planted fault', () => {
     [
       /^foreign commit: /,
       'every commit counts as the bot’s',
-      () => vi.spyOn(heads, 'isPushedByBot').mockReturnValue(true),
+      () => vi.spyOn(heads, 'findPusher').mockImplementation(answering('bot')),
     ],
     [
       /^second agent: /,
       'each rebase gets a repair',
-      () => vi.spyOn(botUpdates, 'gateRepair').mockReturnValue('allowed'),
+      () => vi.spyOn(botUpdates, 'areRepairsPaused').mockImplementation(answering(false)),
     ],
   ])('shows as %s if %s', async (violation, _, plant) => {
     plant();

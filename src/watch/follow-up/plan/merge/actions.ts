@@ -1,7 +1,9 @@
-/** What the mesh does about the decision of `decideMerge`. */
-import { onceMarker } from '../../../../forge/text/marker.ts';
+/** Turns the decision of `decideMerge` into a merge, a branch update, or a removal from the merge queue. */
+import { formatPullMarker, markerIdOf, type PullMarker } from '../../../../forge/text/pull-marker.ts';
+import type { MergeReasonType } from '../../../../view/merge-reason.ts';
 import { rowOf } from '../../../../view/text/merge-table.ts';
-import { type PlanInput, type PullAction, unlessPerformed } from '../state.ts';
+import type { PlanInput } from '../input.ts';
+import { type PullAction, unlessPerformed } from '../steps.ts';
 import { approvalOf, listMergeCommands } from './approval.ts';
 import { type MergeDecision, pendingUpdateAgeMs } from './decide.ts';
 
@@ -11,34 +13,41 @@ export function planMerge(input: PlanInput, { reason }: MergeDecision): PullActi
   return needsUpdate ? { type: 'update-branch', id: `update ${input.pull.head}` } : null;
 }
 
-/** The mesh may share its login with a person. So it takes each order back once, and they can give it again. */
-export function planTakeBack(input: PlanInput, { reason, approval }: MergeDecision): PullAction | null {
-  const { pull, queueState, hasOwnOrder } = input;
-  if (!hasOwnOrder) return null;
-  const once = (order: 'auto-merge' | 'queue', id: string, text: string) =>
+/** Says why a pull request with this reason must leave the merge queue. Returns null if it may stay. */
+function findDequeueCause(type: MergeReasonType): string | null {
+  if (type === 'stopped') return 'the work was stopped';
+  if (type === 'label-removed') return 'the merge label was removed';
+  if (type === 'base-ended') return 'the pull request of its base branch has ended';
+  if (['agent-working', 'request-waiting', 'draft'].includes(type)) return 'the pull request needs more work';
+  return rowOf(type).wire === 'consent' ? 'it needs a new approval, or a label blocks the merge' : null;
+}
+
+/**
+ * Removes the pull request from the merge queue, or turns off the forge's auto-merge. The mesh does each only once,
+ * because it may share its account with a person, who must be able to overrule it.
+ */
+export function planUnschedule(input: PlanInput, { reason, approval }: MergeDecision): PullAction | null {
+  const { pull, queueState, askedAt } = input;
+  if (!input.isMergeScheduledByMesh) return null;
+  const once = (type: 'dequeue' | 'disable-auto-merge', marker: PullMarker, text: string) =>
     pull.conversation.some(
-      ({ body, by }) => body.includes(onceMarker(id)) && (by?.isBot || by?.login === ownerOfOrder(input)),
+      ({ body, by }) => body.includes(formatPullMarker(marker)) && (by?.isBot || by?.login === schedulerOf(input)),
     )
       ? null
-      : unlessPerformed(input, { type: 'take-back', order, id, text: `**issue-mesh** ${text}` });
+      : unlessPerformed(input, { type, id: markerIdOf(marker), marker, text: `**issue-mesh** ${text}` });
   if (queueState.type !== 'queued') {
     const text =
       'turned off auto-merge, which its account had turned on, because it now tests each merge first. If you turned on auto-merge yourself, turn it on again, and it will stay on.';
-    return once('auto-merge', 'took back auto-merge', text);
+    return once('disable-auto-merge', { type: 'auto-merge-off' }, text);
   }
-  const cause = reason && rowOf(reason.type).dequeue;
-  if (!cause) return null;
-  const saidAt = Math.max(
-    approvalOf(approval)?.at ?? 0,
-    ...[...pull.decisions, ...listMergeCommands(input)].map(({ at }) => at),
-  );
-  return once(
-    'queue',
-    `dequeued ${pull.head} ${saidAt} ${input.askedAt}`,
-    `removed this pull request from the merge queue, because ${cause}.`,
-  );
+  const cause = reason && findDequeueCause(reason.type);
+  if (cause === null) return null;
+  const times = [...pull.decisions, ...listMergeCommands(input)].map(({ at }) => at);
+  const approvedAt = Math.max(approvalOf(approval)?.at ?? 0, ...times);
+  const text = `removed this pull request from the merge queue, because ${cause}.`;
+  return once('dequeue', { type: 'dequeued', commit: pull.head, approvedAt, askedAt }, text);
 }
 
-/** Returns the login that has told the forge to merge the pull request, or null. */
-export const ownerOfOrder = ({ pull, queueState }: Pick<PlanInput, 'pull' | 'queueState'>): string | null =>
+/** Returns the login that has added the pull request to the merge queue, or has turned on the forge's auto-merge. */
+export const schedulerOf = ({ pull, queueState }: Pick<PlanInput, 'pull' | 'queueState'>): string | null =>
   queueState.type === 'queued' ? queueState.by : pull.autoMergeBy;

@@ -1,15 +1,17 @@
 /** Decides what a failing, unfinished or missing check means for the merge. Every check counts, required or not. */
-import { failsAlike, hasFailed, isSameCheck, type PullCheck } from '../../../../forge/reviews.ts';
+import { failsAlike, hasFailed, isSameCheck, type PullCheck, type Push } from '../../../../forge/reviews.ts';
 import type { MergeReason } from '../../../../view/merge-reason.ts';
-import { type PlanInput, type PullQuery, queryIfStale } from '../state.ts';
+import type { Rule } from '../../facts/fact.ts';
+import { facts } from '../../facts/table.ts';
+import type { PlanInput } from '../input.ts';
 import { isAccepted, type KeyedWarning, listAnsweredNotices, withKey } from './acceptance.ts';
 import { type ApprovalState, approvalOf } from './approval.ts';
-import { listHeads, planPushesQuery } from './heads.ts';
+import { findLastPushTime, listHeads } from './heads.ts';
 import { findMissingChecks, missingCheckTimeoutMs } from './requirements.ts';
 
 export interface CiState {
   readonly blocker: MergeReason | null;
-  /** The checks that give no result, unless a person has accepted that. */
+  /** Warnings about the checks without a result, except for the warnings that a person has accepted. */
   readonly warnings: readonly KeyedWarning[];
   /** Whether a check is running, or is expected to start. */
   readonly isPending: boolean;
@@ -22,36 +24,31 @@ interface OpenCheck extends KeyedWarning {
 }
 
 export const runningCheckTimeoutMs = 3_600_000;
-/** A head may have been replaced before any check saw it. */
+/** How many earlier head commits to search for checks. A commit may have been replaced before CI started on it. */
 const maxEarlierHeads = 3;
-/** A check on an earlier head may still be running, or may be run again. */
-const earlierFailuresTtlMs = 5 * 60_000;
 
-const isRed = ({ state }: PullCheck): boolean => state === 'failed' || state === 'stopped';
+const isFailing = ({ state }: PullCheck): boolean => state === 'failed' || state === 'stopped';
 const isUnfinished = ({ state }: PullCheck): boolean => state === 'running' || state === 'waiting';
 
-export function judgeCi(input: PlanInput, state: ApprovalState): CiState | PullQuery {
+export function* judgeCi(input: PlanInput, state: ApprovalState): Rule<CiState> {
   const { pull, mergeRules } = input;
-  const failures = planPushesQuery(input) ?? listOwnFailures(input);
-  if ('type' in failures) return failures;
-  const stuck = [...failures, ...pull.checks.filter(isUnfinished)].filter(({ hasNoResult }) => hasNoResult);
-  const failure = explainFailures(
-    input,
-    failures.filter(({ hasNoResult }) => !hasNoResult),
-  );
-  if (failure?.type === 'checks-running') return { blocker: null, warnings: [], isPending: true };
-  if (failure !== null) return { blocker: failure, warnings: [], isPending: false };
-  const missing = listMissingChecks(input, state);
-  if ('type' in missing) return missing;
+  const pushedAt = yield* findLastPushTime(input);
+  const failures = yield* listOwnFailures(input);
+  const withResult = failures.filter(({ check }) => !check.hasNoResult);
+  if (withResult.length > 0) {
+    const isPending = withResult.every(({ mayBeInherited }) => mayBeInherited) && !(yield* isCiOverdue(input));
+    return { blocker: isPending ? null : explainFailures(input, withResult), warnings: [], isPending };
+  }
+  const unfinished = pull.checks.filter(isUnfinished);
+  const stuck = [...failures.map(({ check }) => check), ...unfinished.filter(({ hasNoResult }) => hasNoResult)];
   const open = [
     ...stuck.map((check) => toStuckRun(input, check)),
-    ...listRunningChecks(input, state),
-    ...missing,
+    ...listRunningChecks(input, state, pushedAt),
+    ...(yield* listMissingChecks(input, state)),
   ].filter((one) => mergeRules.requiredChecks.has(one.check.name) || !isAccepted(input, state, one));
   const overdue = open.filter(({ isOverdue }) => isOverdue);
-  const isPending = open.length > overdue.length || expectsBaseCheck(input);
-  if (typeof isPending !== 'boolean') return isPending;
-  // A run without jobs does not show which checks it would have reported.
+  const isPending = open.length > overdue.length || (yield* expectsBaseCheck(input));
+  // If a required check is missing, assume that it belongs to a stuck workflow run, which does not list its checks.
   const [run] = pull.areChecksComplete && findMissingChecks(pull.checks, input).length > 0 ? stuck : [];
   if (run !== undefined)
     return { blocker: isPending ? null : { type: 'required-run-stuck', check: run }, warnings: [], isPending };
@@ -65,66 +62,55 @@ export function judgeCi(input: PlanInput, state: ApprovalState): CiState | PullQ
   };
 }
 
-const pushTimeOf = (input: PlanInput): number => listHeads(input).at(-1)?.at ?? input.now;
+/** Whether CI has had more than an hour since the last push. */
+export function* isCiOverdue(input: PlanInput): Rule<boolean> {
+  return input.now - (yield* findLastPushTime(input)) >= runningCheckTimeoutMs;
+}
 
-export const isHeadSilent = (input: PlanInput): boolean => input.now - pushTimeOf(input) >= runningCheckTimeoutMs;
+/** CI gets 5 minutes to start, counted from the last push or from the opening of the pull request, whichever is later. */
+function* mayCiStillStart(input: PlanInput): Rule<boolean> {
+  return input.now - Math.max(yield* findLastPushTime(input), input.pull.openedAt) < missingCheckTimeoutMs;
+}
 
-/** Some CI services build only pull requests, and a branch may be pushed long before its pull request is opened. */
-const isPushNew = (input: PlanInput): boolean =>
-  input.now - Math.max(pushTimeOf(input), input.pull.openedAt) < missingCheckTimeoutMs;
+export const isRunningIn = (checks: readonly PullCheck[], check: PullCheck): boolean =>
+  checks.some((one) => isSameCheck(one, check) && one.state === 'running');
 
-const planBaseQuery = (input: PlanInput) => queryIfStale(input, 'baseChecks', input.pull.base, 0);
-const planMergeBaseQuery = (input: PlanInput) => queryIfStale(input, 'mergeBaseChecks', input.pull.head, 0);
-
-const hasState = (checks: readonly PullCheck[] = [], check: PullCheck, state: PullCheck['state']): boolean =>
-  checks.some((one) => isSameCheck(one, check) && one.state === state);
-
-/** Compares a failing check with the same check on the base branch and on earlier heads. */
-function compareFailure({ cache }: PlanInput, check: PullCheck) {
-  const { baseChecks, mergeBaseChecks, earlierFailures } = cache.queryResults;
-  const failsOnTip = failsAlike(baseChecks?.value ?? [], check);
-  const failsOnMergeBase = failsAlike(mergeBaseChecks?.value ?? [], check);
-  const runsOnTip = hasFailed(check) && hasState(baseChecks?.value, check, 'running');
-  const mayFailOnMergeBase = failsOnMergeBase || hasState(mergeBaseChecks?.value, check, 'running');
-  const hasFailedEarlier = earlierFailures?.value.some((one) => isSameCheck(one, check)) === true;
-  return {
-    failsOnTip,
-    runsOnTip,
-    isInherited: failsOnTip && failsOnMergeBase && !hasFailedEarlier,
-    mayBeInherited: check.obstacle === undefined && runsOnTip && mayFailOnMergeBase && !hasFailedEarlier,
-  };
+interface OwnFailure {
+  readonly check: PullCheck;
+  readonly failsOnBaseTip: boolean;
+  /** The same check is still running on the base branch, and may show that the failure comes from there. */
+  readonly mayBeInherited: boolean;
 }
 
 /**
- * Leaves out the failures for which the change is not at fault: the check fails on both the tip of the base branch and
- * the merge base, and no earlier head failed it while its own merge base did not. Without the last condition, updating
- * the branch from a base that has since started to fail would excuse the pull request's own failure.
+ * Lists the failing checks, except those inherited from the base branch. An inherited check fails on both the merge base
+ * and the tip of the base branch, and no earlier commit of the pull request has broken it first.
  */
-function listOwnFailures(input: PlanInput): readonly PullCheck[] | PullQuery {
-  const red = input.pull.checks.filter(isRed);
-  if (red.length === 0) return [];
-  const commits = listHeads(input)
-    .slice(0, -1)
-    .map(({ commit }) => commit);
-  const mayFailOnTip = red.map((check) => compareFailure(input, check)).some((one) => one.failsOnTip || one.runsOnTip);
-  const query =
-    planBaseQuery(input) ??
-    (mayFailOnTip
-      ? (planMergeBaseQuery(input) ??
-        queryIfStale(input, 'earlierFailures', commits.join(), earlierFailuresTtlMs, { commits }))
-      : null);
-  return query ?? red.filter((check) => !compareFailure(input, check).isInherited);
+function* listOwnFailures(input: PlanInput): Rule<readonly OwnFailure[]> {
+  const failing = input.pull.checks.filter(isFailing);
+  if (failing.length === 0) return [];
+  const onTip = yield* facts.baseTipChecks();
+  const runsOnTip = (check: PullCheck): boolean => hasFailed(check) && isRunningIn(onTip, check);
+  const mustCompare = failing.some((check) => failsAlike(onTip, check) || runsOnTip(check));
+  const earlierHeads = (yield* listHeads(input)).slice(0, -1).map(({ commit }) => commit);
+  const onMergeBase = mustCompare ? yield* facts.mergeBaseChecks() : [];
+  const brokenEarlier = mustCompare ? yield* facts.ownFailuresOf(earlierHeads) : [];
+  return failing.flatMap((check) => {
+    const failsOnBaseTip = failsAlike(onTip, check);
+    const failsOnMergeBase = failsAlike(onMergeBase, check);
+    if (brokenEarlier.some((one) => isSameCheck(one, check))) return { check, failsOnBaseTip, mayBeInherited: false };
+    if (failsOnBaseTip && failsOnMergeBase) return [];
+    const mayFailOnBoth = runsOnTip(check) && (failsOnMergeBase || isRunningIn(onMergeBase, check));
+    return { check, failsOnBaseTip, mayBeInherited: check.obstacle === undefined && mayFailOnBoth };
+  });
 }
 
-function explainFailures(input: PlanInput, failures: readonly PullCheck[]): MergeReason | null {
-  if (failures.length === 0) return null;
-  if (failures.every((check) => compareFailure(input, check).mayBeInherited) && !isHeadSilent(input))
-    return { type: 'checks-running' };
-  // The pull request's page does not show a run that has ended outside its jobs.
-  const run = failures.find(({ obstacle }) => obstacle !== undefined);
+function explainFailures({ pull }: PlanInput, failures: readonly OwnFailure[]): MergeReason {
+  // Name a workflow run that has ended without a failing job, because the pull request's page does not show it.
+  const run = failures.find(({ check }) => check.obstacle !== undefined)?.check;
   if (run !== undefined) return { type: run.obstacle === 'cancelled' ? 'run-cancelled' : 'run-failed', check: run };
-  const check = failures.find((one) => compareFailure(input, one).failsOnTip);
-  return check ? { type: 'check-not-inherited', check, base: input.pull.base } : { type: 'check-failed' };
+  const check = failures.find(({ failsOnBaseTip }) => failsOnBaseTip)?.check;
+  return check ? { type: 'check-not-inherited', check, base: pull.base } : { type: 'check-failed' };
 }
 
 function toStuckRun({ pull }: PlanInput, check: PullCheck): OpenCheck {
@@ -132,23 +118,22 @@ function toStuckRun({ pull }: PlanInput, check: PullCheck): OpenCheck {
   return { ...withKey({ type, checks: [check] }, pull.head, check.name), check, isOverdue: true };
 }
 
-/**
- * Versions up to 0.2 listed overdue checks in comments without keys. Returns the time of the last such comment that a
- * `/peer merge` has answered, or 0.
- */
-const legacyAcceptanceTimeOf = (input: PlanInput, state: ApprovalState, topic: RegExp): number =>
-  listAnsweredNotices(input, state).findLast((notice) => topic.test(notice.topic))?.at ?? 0;
+/** Versions up to 0.2 listed overdue checks without keys. Returns the time of the last list that a person has accepted. */
+const findOldAcceptanceTime = (input: PlanInput, state: ApprovalState, checks: 'running' | 'any'): number =>
+  listAnsweredNotices(input, state).findLast(
+    ({ marker }) => marker.type === 'overdue-checks' && (checks === 'any' || marker.wereRunning),
+  )?.at ?? 0;
 
-/** A job that waits for the approval of its environment is listed beside its run, which has the warning. */
+/** If a job waits for approval, its workflow run is listed as waiting too. Only the run gets a warning. */
 const waitsWithItsRun = ({ pull, mergeRules }: PlanInput, { name, state, workflowId }: PullCheck): boolean =>
   state === 'waiting' &&
   !mergeRules.requiredChecks.has(name) &&
   pull.checks.some((run) => run.obstacle === 'approval' && run.workflowId === workflowId);
 
-/** The checks are overdue together, once none of them has reported for an hour. */
-function listRunningChecks(input: PlanInput, state: ApprovalState): readonly OpenCheck[] {
+/** Running checks become overdue together, once none of them has reported anything for an hour. */
+function listRunningChecks(input: PlanInput, state: ApprovalState, pushedAt: number): readonly OpenCheck[] {
   const { pull, mergeRules, now } = input;
-  const [pushedAt, acceptedAt] = [pushTimeOf(input), legacyAcceptanceTimeOf(input, state, /^silence /)];
+  const acceptedAt = findOldAcceptanceTime(input, state, 'running');
   const running = pull.checks
     .filter((check) => isUnfinished(check) && !check.hasNoResult && !waitsWithItsRun(input, check))
     .filter(({ name, heardAt = pushedAt }) => heardAt >= acceptedAt || mergeRules.requiredChecks.has(name));
@@ -161,28 +146,34 @@ function listRunningChecks(input: PlanInput, state: ApprovalState): readonly Ope
 }
 
 /**
- * A skipped check is not expected again: a skipped matrix job is named `test`, and `test (20)` once it runs. Nor is a
- * job expected whose workflow has a run on the head, because that run counts as running until all its jobs are done.
+ * Whether to wait for a check that another commit had. A skipped check is not expected, because it may get another name
+ * when it runs. A job is not expected if its workflow has started, because the mesh waits for that run anyway.
  */
 const isExpected = ({ isSkipped, workflowId }: PullCheck, { pull }: PlanInput): boolean =>
   !isSkipped && (workflowId === undefined || !pull.checks.some((check) => check.workflowId === workflowId));
 
 /**
- * A bot sets its statuses only on its own commits, and some only to report a failure, such as `renovate/artifacts`.
- * GitHub does not say who has set a status, so the name decides there.
+ * Whether the check is a bot's status, such as `renovate/artifacts`, that will not appear on the new head commit. A bot
+ * sets statuses only on its own commits, and sets some of them only to report a failure.
  */
-function isPastBotStatus({ name, setBy, state }: PullCheck, input: PlanInput, approval: ApprovalState): boolean {
-  const isSetByBot = input.bot !== null && (setBy === undefined ? name.startsWith('renovate/') : setBy === input.bot);
+function isPastBotStatus(
+  { name, setBy, state }: PullCheck,
+  { bot }: PlanInput,
+  approval: ApprovalState,
+  lastPush?: Push,
+): boolean {
+  // GitHub does not say who has set a status, so the name decides there.
+  const isSetByBot = bot !== null && (setBy === undefined ? name.startsWith('renovate/') : setBy === bot);
   if (!isSetByBot) return false;
-  if (listHeads(input).at(-1)?.by === input.bot) return state === 'failed';
-  // "Update branch" must not take the merge label past a release that is too new, or a lock file that is not updated.
+  if (lastPush?.by === bot) return state === 'failed';
+  // With only the merge label, the status must have passed. Otherwise "Update branch" would skip the bot's objection.
   return state === 'passed' || approvalOf(approval)?.type !== 'label';
 }
 
-/** Lists the checks of the previous head that have not appeared on this one. */
-function listMissingChecks(input: PlanInput, state: ApprovalState): readonly OpenCheck[] | PullQuery {
-  const heads = listHeads(input);
-  const acceptedAt = legacyAcceptanceTimeOf(input, state, /^(?:silence|missing-checks) /);
+/** Lists the checks that the previous head commit had, and that the current head commit does not have yet. */
+function* listMissingChecks(input: PlanInput, state: ApprovalState): Rule<readonly OpenCheck[]> {
+  const heads = yield* listHeads(input);
+  const acceptedAt = findOldAcceptanceTime(input, state, 'any');
   const firstIndex = heads.findLastIndex(({ at }) => at < acceptedAt);
   const commits = heads
     .slice(Math.max(firstIndex, 0), -1)
@@ -190,29 +181,19 @@ function listMissingChecks(input: PlanInput, state: ApprovalState): readonly Ope
     .slice(-maxEarlierHeads)
     .reverse();
   if (commits.length === 0) return [];
-  const query = queryIfStale(input, 'earlierChecks', commits.join(), Infinity, { commits });
-  if (query !== null) return query;
-  const { commit, checks = [] } = input.cache.queryResults.earlierChecks?.value ?? {};
+  const { commit, checks = [] } = (yield* facts.firstCheckedOf(commits)) ?? {};
+  const isOverdue = !(yield* mayCiStillStart(input));
   return checks
-    .filter((earlier) => !isPastBotStatus(earlier, input, state))
+    .filter((earlier) => !isPastBotStatus(earlier, input, state, heads.at(-1)))
     .filter((earlier) => isExpected(earlier, input) && !input.pull.checks.some(({ name }) => name === earlier.name))
-    .map((check) => ({
-      ...withKey({ type: 'check-missing', checks: [check] }, commit, check.name),
-      check,
-      isOverdue: !isPushNew(input),
-    }));
+    .map((check) => ({ ...withKey({ type: 'check-missing', checks: [check] }, commit, check.name), check, isOverdue }));
 }
 
-/** CI may not have noticed a new head yet. The checks of the base branch show whether there is any CI to wait for. */
-function expectsBaseCheck(input: PlanInput): boolean | PullQuery {
-  if (!isPushNew(input)) return false;
-  const { baseChecks, recentBaseChecks } = input.cache.queryResults;
-  // The tip itself may be too new to have checks, or may have skipped them.
-  const isTipUnchecked = baseChecks?.value.every(({ isSkipped }) => isSkipped) === true;
-  const query =
-    planBaseQuery(input) ??
-    (isTipUnchecked ? queryIfStale(input, 'recentBaseChecks', input.pull.head, Infinity) : null);
-  const isAwaited = (expected: PullCheck): boolean =>
-    isExpected(expected, input) && !input.pull.checks.some((check) => isSameCheck(check, expected));
-  return query ?? (isTipUnchecked ? recentBaseChecks : baseChecks)?.value.some(isAwaited) === true;
+/** Right after a push, CI may not have started yet. The checks of the base branch show which checks to wait for. */
+function* expectsBaseCheck(input: PlanInput): Rule<boolean> {
+  if (!(yield* mayCiStillStart(input))) return false;
+  const onTip = yield* facts.baseTipChecks();
+  // The newest commit of the base branch may have no checks yet, or may have skipped CI.
+  const onBase = onTip.every(({ isSkipped }) => isSkipped) ? yield* facts.checksNearMergeBase() : onTip;
+  return onBase.some((one) => isExpected(one, input) && !input.pull.checks.some((check) => isSameCheck(check, one)));
 }

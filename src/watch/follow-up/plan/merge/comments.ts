@@ -1,25 +1,23 @@
-/** What the mesh says on a pull request about the decision of `decideMerge`. The words are in `mergeTable`. */
+/** The comments that tell people why a pull request is not merged. The texts of the reasons are in `mergeTable`. */
 import { clip } from '../../../../base/lines.ts';
 import { sanitizeSummary } from '../../../../forge/text/summary.ts';
 import type { TaskKey } from '../../../../protocol/values/ids.ts';
 import type { MergeReason } from '../../../../view/merge-reason.ts';
 import { type Markdown, rowOf } from '../../../../view/text/merge-table.ts';
 import { describeMergeReason } from '../../../../view/text/merge-text.ts';
-import { noAgentTopicOf } from '../context.ts';
-import { commentOnce, formatCodeSpans, type PlanInput, type PullAction } from '../state.ts';
-import { areListed, groupWarnings, type KeyedWarning, toListTopic } from './acceptance.ts';
+import type { PlanInput } from '../input.ts';
+import { commentOnce, formatCodeSpans, type PullAction } from '../steps.ts';
+import { areListed, groupWarnings, type KeyedWarning } from './acceptance.ts';
 import {
   type Approval,
   approvalOf,
   type CommandFlaw,
-  endTopicOf,
   findFlaw,
   findLabelApproval,
   findMergeCommand,
   listMergeCommands,
 } from './approval.ts';
-import type { MergeDecision } from './decide.ts';
-import { listRequirements } from './requirements.ts';
+import { type MergeDecision, reasonsForPush } from './decide.ts';
 import { describeNeeds } from './status.ts';
 
 const notMerged = '**issue-mesh** has not merged this pull request.';
@@ -35,70 +33,63 @@ const markdown: Markdown = {
   },
 };
 
-/** Answers a need for an agent, which may not work on this pull request. */
-export const planNoAgentComment = (input: PlanInput, key: TaskKey, reason: MergeReason): PullAction | null =>
-  commentOnce(input, noAgentTopicOf(key), `**issue-mesh** has not started an agent. ${explain(input, reason)}`);
+/** Explains why no agent may work on this pull request, although one is needed. */
+export const planNoAgentComment = (input: PlanInput, taskKey: TaskKey, reason: MergeReason): PullAction | null =>
+  commentOnce(input, { type: 'no-agent', taskKey }, `**issue-mesh** has not started an agent. ${explain(reason)}`);
 
-export const planRequirementComment = (input: PlanInput): PullAction | null =>
-  listRequirements(input)
+export const planRequirementComment = (input: PlanInput, { requirements }: MergeDecision): PullAction | null =>
+  requirements
     .map((reason) => {
-      const row = rowOf(reason.type);
-      const id = `waits for ${encodeURIComponent(row.needs?.(reason) ?? '')}`;
-      return row.announce === undefined ? null : commentOnce(input, id, row.announce(reason, markdown));
+      const { needs, announce } = rowOf(reason.type);
+      const marker = { type: 'requirement', needs: needs?.(reason) ?? '' } as const;
+      return announce === undefined ? null : commentOnce(input, marker, announce(reason, markdown));
     })
     .find((action) => action !== null) ?? null;
 
-/** Says once for each approval what a person must do. `isAtRest`: the mesh has nothing else to try. */
-export function planReasonComment(input: PlanInput, decision: MergeDecision, isAtRest: boolean): PullAction | null {
-  const { reason } = decision;
+/** Tells people, once per approval and reason, what they must do. `isIdle` is true if the mesh has nothing left to try. */
+export function planReasonComment(input: PlanInput, decision: MergeDecision, isIdle: boolean): PullAction | null {
+  const { reason, warnings, requirements } = decision;
   const approval = approvalOf(decision.approval) ?? findMergeCommand(input) ?? findLabelApproval(input);
   const flawComment = planFlawComment(input, approval);
   if (flawComment !== null || approval === undefined || reason === null) return flawComment;
-  if (decision.warnings !== undefined) return planWarningList(input, decision.warnings, approval);
-  if (hasOlderVersionSaid(input, reason, approval)) return null;
-  if (!isCommentDue(input, reason, approval, isAtRest)) return null;
-  const { needsPush, hint } = rowOf(reason.type);
-  const needsAgent = input.isMergeOnly && needsPush;
-  const advice = needsAgent ? 'No agent is working on this pull request. To start one, comment `/peer`.' : hint;
-  const id =
-    decision.approval?.type === 'ended' ? endTopicOf(approval) : `not merged ${approval.id} ${topicOf(input, reason)}`;
-  return commentOnce(input, id, [notMerged, explain(input, reason), advice].filter(Boolean).join(' '));
+  if (warnings !== undefined) return planWarningList(input, warnings, approval);
+  if (!isCommentDue(input, reason, approval, isIdle)) return null;
+  const needsAgent = input.isMergeOnly && reasonsForPush.includes(reason.type);
+  const advice = needsAgent
+    ? 'No agent is working on this pull request. To start one, comment `/peer`.'
+    : rowOf(reason.type).hint;
+  const text = [notMerged, explain(reason, requirements), advice].filter(Boolean).join(' ');
+  const approvalId = approval.id;
+  if (decision.approval?.type === 'cancelled')
+    return commentOnce(input, { type: 'approval-cancelled', approvalId }, text);
+  // A problem with a CI check is reported again for each new commit.
+  const commit = 'check' in reason || 'checks' in reason ? input.pull.head : null;
+  return commentOnce(input, { type: 'not-merged', approvalId, reason: reason.type, commit }, text);
 }
 
 function planWarningList(input: PlanInput, warnings: readonly KeyedWarning[], approval: Approval): PullAction | null {
   if (areListed(input, warnings)) return null;
-  const items = groupWarnings(warnings).map((warning) => `- ${explain(input, warning)}`);
+  const items = groupWarnings(warnings).map((warning) => `- ${explain(warning)}`);
   const these = items.length === 1 ? 'this warning' : 'these warnings';
   const text = `${notMerged} Read ${these} first:\n\n${items.join('\n')}\n\nTo accept ${these}, comment \`/peer merge\`.`;
-  return commentOnce(input, toListTopic(warnings, approval), text);
+  // The marker names the approval, so a new `/peer merge` posts the list again if someone has deleted it.
+  return commentOnce(input, { type: 'warnings', approvalId: approval.id, keys: warnings.map(({ key }) => key) }, text);
 }
 
-/** One approval gets one comment on each topic. A check's trouble is news again on each commit. */
-function topicOf({ pull }: PlanInput, reason: MergeReason): string {
-  if ('check' in reason || 'checks' in reason) return `${reason.type} ${pull.head}`;
-  return reason.type;
-}
-
-/** Versions up to 0.2 named the topic after the released value. Only a sentence without details is sure to be the same. */
-function hasOlderVersionSaid({ notices }: PlanInput, { type }: MergeReason, { id }: Approval): boolean {
-  const { wire, needs, explain } = rowOf(type);
-  return !needs && !explain && notices.some(({ topic }) => topic === `not merged ${id} ${wire}`);
-}
-
-function isCommentDue({ cache }: PlanInput, { type }: MergeReason, approval: Approval, isAtRest: boolean): boolean {
-  // `planRequirementComment` has said all there is to say.
+function isCommentDue({ refusal }: PlanInput, { type }: MergeReason, approval: Approval, isIdle: boolean): boolean {
+  // `planRequirementComment` already comments on an empty pull request.
   if (type === 'no-changes') return false;
   // The forge may refuse once because the base branch has just moved.
-  if (type === 'merge-refused' && cache.refusal?.at === cache.refusal?.since) return false;
+  if (type === 'merge-refused' && refusal?.at === refusal?.since) return false;
   const isCommand = approval.type === 'command' || approval.type === 'label';
-  return { always: true, 'on-command': isCommand, 'after-repairs': isCommand && isAtRest, never: false }[
+  return { always: true, 'on-command': isCommand, 'after-repairs': isCommand && isIdle, never: false }[
     rowOf(type).comment
   ];
 }
 
-const explain = (input: PlanInput, reason: MergeReason): string =>
+const explain = (reason: MergeReason, requirements: readonly MergeReason[] = []): string =>
   rowOf(reason.type).explain?.(reason, markdown) ??
-  `The merge ${sanitizeSummary(clip(describeMergeReason(reason.type, describeNeeds(input, reason)), 1_000))}.`;
+  `The merge ${sanitizeSummary(clip(describeMergeReason(reason.type, describeNeeds(reason, requirements)), 1_000))}.`;
 
 const flawTexts: Readonly<Record<CommandFlaw, string>> = {
   'in-review': 'is part of a review',
@@ -108,12 +99,12 @@ const flawTexts: Readonly<Record<CommandFlaw, string>> = {
   'given-to-agent': 'was already passed to an agent as an instruction',
 };
 
-/** Answers the last `/peer merge` if it does not count, unless an approval has come with it or after it. */
+/** Explains why the last `/peer merge` was ignored, unless the pull request has been approved since. */
 function planFlawComment(input: PlanInput, approval: Approval | undefined): PullAction | null {
   const command = listMergeCommands(input).at(-1);
   if (command === undefined || command.at < (approval?.at ?? 0)) return null;
   const flaw = approval?.type === 'review' && approval.id === command.id ? null : findFlaw(input, command);
   if (flaw === null) return null;
   const text = `**issue-mesh** ignored a \`/peer merge\` that ${flawTexts[flaw]}. To merge this pull request, post a new comment that contains only \`/peer merge\`.`;
-  return commentOnce(input, `no yes ${command.id}`, text);
+  return commentOnce(input, { type: 'ignored-merge', commentId: command.id }, text);
 }

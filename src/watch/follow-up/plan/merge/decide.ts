@@ -1,209 +1,235 @@
 /**
- * The mesh merges a pull request that has an approval, no blocker, no warning that is not accepted, and nothing left to
- * wait for. It leaves no standing order on the forge. `decideMerge` says at each poll whether to merge now, and the
- * follower asks once more right before it does. docs/reference/merge-rules.md explains the conditions.
+ * The mesh merges a pull request that has an approval, no blocker, no unaccepted warning, and nothing left to wait for.
+ * `decideMerge` runs at each poll, and once more right before the merge. See docs/reference/merge-rules.md.
  */
-import type { RuleState } from '../../../../forge/reviews.ts';
 import { isRecheck } from '../../../../protocol/values/task-key.ts';
-import type { MergeReason } from '../../../../view/merge-reason.ts';
-import { rowOf } from '../../../../view/text/merge-table.ts';
+import type { MergeReason, MergeReasonType, Requirement } from '../../../../view/merge-reason.ts';
 import { isEnded } from '../../../../view/text/task-text.ts';
 import { hasRunChecks } from '../../../../view/work.ts';
+import type { Rule } from '../../facts/fact.ts';
+import { facts } from '../../facts/table.ts';
 import { isLeftToBot } from '../bot-updates.ts';
 import { findWaitingRequest } from '../context.ts';
+import { hasOpenTask, type PlanInput } from '../input.ts';
 import { canRecheck, endOf, findOpenRecheck, isBaseTooBusy, isVerdictCurrent } from '../recheck.ts';
-import { type PlanInput, type PullQuery, queryIfStale } from '../state.ts';
 import { isHeld } from '../verdict.ts';
 import { groupWarnings, type KeyedWarning } from './acceptance.ts';
 import {
-  type Approval,
   type ApprovalState,
   approvalOf,
-  findHoldLabel,
   findMergeCommand,
   judgeApprovals,
+  judgeMergeCommand,
   listDecisions,
-  withLabelApproval,
 } from './approval.ts';
-import { findEndedBase, findLongLivedHead } from './branches.ts';
-import { isHeadSilent, judgeCi } from './ci.ts';
+import { isCiOverdue, judgeCi } from './ci.ts';
 import { findLabelObstacle } from './label-evidence.ts';
 import { listRequirements } from './requirements.ts';
 import { areOldFailuresAccepted, listResultWarnings, mayAcceptOldFailures } from './result-warnings.ts';
 
 export interface MergeDecision {
-  /** The first thing that keeps the pull request from being merged. Null if the mesh merges now. */
+  /** The first reason why the pull request cannot be merged. Null if the mesh merges it now. */
   readonly reason: MergeReason | null;
-  /** Set if `reason` is a warning: all those that need a `/peer merge`. */
+  /** If `reason` is a warning, these are all the warnings that a `/peer merge` must accept. */
   readonly warnings?: readonly KeyedWarning[];
-  /** What the mesh must ask the forge before it can say more. */
-  readonly query?: PullQuery;
-  /** Absent if the decision did not get that far. */
-  readonly approval?: ApprovalState;
+  readonly requirements: readonly Requirement[];
+  /** Absent if a rule has blocked the merge before any rule asked for the approval. */
+  readonly approval?: ApprovalState | undefined;
 }
 
-/** What one rule finds. Null if the rule has nothing against the merge. */
-type Finding =
-  | MergeReason
-  | { readonly type: 'warnings'; readonly warnings: readonly KeyedWarning[] }
-  | PullQuery
-  | null;
+interface MergeInput extends PlanInput, Pick<MergeDecision, 'requirements'> {
+  approval(): Rule<ApprovalState>;
+}
+
+/** What one rule has against the merge. Null if the rule has no objection. */
+type Finding = MergeReason | { readonly type: 'warnings'; readonly warnings: readonly KeyedWarning[] } | null;
+
+/** The first rule with a finding decides. If no rule has a finding, the mesh merges. */
+const mergeRules: readonly ((input: MergeInput) => Finding | Rule<Finding>)[] = [
+  ({ isStopped }) => (isStopped ? { type: 'stopped' } : null),
+  (input) => (isAgentWorking(input) ? { type: 'agent-working' } : null),
+  (input) => (findWaitingRequest(input) ? { type: 'request-waiting' } : null),
+  findDraft,
+  findConflict,
+  // An empty pull request comes before failed tests, because nobody needs to fix those here.
+  ({ pull }) => (pull.isEmpty ? { type: 'no-changes', base: pull.base } : null),
+  (input) => (haveTestsFailed(input) ? { type: 'tests-failed' } : null),
+  (input) => (listDecisions(input, 'changes-requested').length > 0 ? { type: 'changes-requested' } : null),
+  findChecksFileEdit,
+  findCancellationOrHoldLabel,
+  findEndedBase,
+  findResultWarnings,
+  findLabelObstacle,
+  findQueueReason,
+  ({ requirements }) => requirements[0] ?? null,
+  findMissingApproval,
+  // Only a pull request with a valid approval gets this far.
+  findRequiredReview,
+  findCiReason,
+  findUnmetProtection,
+  findRefusal,
+  findOwnStep,
+];
+
+/** A new commit on the pull request's branch is the usual remedy for these reasons. */
+export const reasonsForPush: readonly MergeReasonType[] = [
+  'conflict',
+  'tests-failed',
+  'check-failed',
+  'updating',
+  'unapproved-behind',
+];
 
 /** After a refusal, the mesh waits as long as the refusals have lasted, within these bounds. */
 export const retryDelayMs = { min: 2_000, max: 10 * 60_000 };
-/** How long a pull request keeps its turn while the forge is not ready to merge it. */
-const forgePatienceMs = 2 * 60_000;
+/** How long the forge may take to get ready for a merge, or to update a branch, before the mesh reports a problem. */
+export const forgePatienceMs = 2 * 60_000;
 
-function toDecision(finding: Finding): MergeDecision {
-  if (finding?.type === 'ask') return { reason: { type: 'forge-pending' }, query: finding };
-  if (finding?.type !== 'warnings') return { reason: finding };
-  const { warnings } = finding;
-  return { reason: groupWarnings(warnings)[0] ?? { type: 'forge-pending' }, warnings };
-}
-
-/** This function is pure. */
-export function decideMerge(input: PlanInput): MergeDecision {
-  const decision = applyRules(input);
-  const longLivedHead = decision.reason && rowOf(decision.reason.type).needsPush && findLongLivedHead(input);
-  return longLivedHead ? { ...decision, ...toDecision(longLivedHead) } : decision;
-}
-
-function applyRules(input: PlanInput): MergeDecision {
-  const objection = findObjection(input);
-  // A `/peer merge` that came too early leaves the mesh's draft as it is. Its author needs to hear why.
-  if (objection?.type === 'draft' && mayAcceptOldFailures(input) && findMergeCommand(input)) {
-    const command = judgeApprovals(input, null);
-    if (command.type === 'ask') return toDecision(command);
-    return toDecision((areOldFailuresAccepted(input) === false && findResultWarnings(input, command)) || objection);
+export function* decideMerge(input: PlanInput): Rule<MergeDecision> {
+  const requirements = yield* listRequirements(input);
+  let approval: ApprovalState | undefined;
+  const mergeInput: MergeInput = {
+    ...input,
+    requirements,
+    *approval() {
+      approval ??= yield* judgeApprovals(input);
+      return approval;
+    },
+  };
+  for (const rule of mergeRules) {
+    const result = rule(mergeInput);
+    const finding = result !== null && 'next' in result ? yield* result : result;
+    if (finding === null) continue;
+    if (finding.type === 'warnings') {
+      const { warnings } = finding;
+      return { reason: groupWarnings(warnings)[0] ?? { type: 'forge-pending' }, warnings, requirements, approval };
+    }
+    const longLivedHead = reasonsForPush.includes(finding.type) ? yield* findLongLivedHead(input) : null;
+    return { reason: longLivedHead ?? finding, requirements, approval };
   }
-  if (objection !== null) return toDecision(objection);
-  const rules = input.autoMerge === 'off' ? null : readRules(input);
-  if (rules !== null && 'type' in rules) return toDecision(rules);
-  const approval = withLabelApproval(input, judgeApprovals(input, rules?.demand ?? null));
-  if (approval.type === 'ask') return toDecision(approval);
-  const finding =
-    findChecksFileEdit(input, approval) ??
-    findHold(input, approval) ??
-    (approval.type === 'given' ? findEndedBase(input) : null) ??
-    findResultWarnings(input, approval) ??
-    findLabelObstacle(input, approval) ??
-    findQueueReason(input, approval) ??
-    listRequirements(input)[0] ??
-    (approval.type === 'given'
-      ? (findForgeReason(input, approval) ?? findRefusal(input, approval.approval) ?? findOwnStep(input))
-      : explainMissingApproval(input, rules));
-  return { ...toDecision(finding), approval };
+  return { reason: null, requirements, approval };
 }
 
-/** Returns what holds the merge, with or without an approval. */
-function findObjection(input: PlanInput): Finding {
-  const { pull, work, tasks, baseTip } = input;
-  if (input.isStopped) return { type: 'stopped' };
-  const hasOpenStep = work !== null && !isRecheck(work.current) && !isEnded(work.current);
-  if (tasks.some(({ hasEnded }) => !hasEnded) || hasOpenStep) return { type: 'agent-working' };
-  if (findWaitingRequest(input) !== null) return { type: 'request-waiting' };
-  if (pull.isDraft) return { type: 'draft' };
-  if (pull.isMergeable === false) return explainConflict(input);
-  // An empty pull request has the failures of its base branch, or old ones. Nobody needs to fix those here.
-  if (pull.isEmpty) return { type: 'no-changes', base: pull.base };
-  if (isVerdictCurrent(work, baseTip) && isHeld(input) && !mayAcceptOldFailures(input)) return { type: 'tests-failed' };
-  return listDecisions(input, 'changes-requested').length > 0 ? { type: 'changes-requested' } : null;
+/** The mesh never updates or repairs a long-lived branch such as `develop`. See `forge/long-lived.ts`. */
+export function* findLongLivedHead({ pull }: PlanInput): Rule<MergeReason | null> {
+  const isLongLived = pull.fork === null && (yield* facts.isHeadLongLived());
+  return isLongLived ? { type: 'long-lived-head', branch: pull.branch } : null;
 }
 
-function explainConflict(input: PlanInput): Finding {
-  const isLeft = isLeftToBot(input);
-  return typeof isLeft === 'boolean' ? { type: isLeft ? 'bot-rebases' : 'conflict' } : isLeft;
+const isAgentWorking = (input: PlanInput): boolean =>
+  hasOpenTask(input) || (input.work !== null && !isRecheck(input.work.current) && !isEnded(input.work.current));
+
+const haveTestsFailed = (input: PlanInput): boolean =>
+  isVerdictCurrent(input.work, input.baseTip) && isHeld(input) && !mayAcceptOldFailures(input);
+
+function* findDraft(input: MergeInput): Rule<Finding> {
+  if (!input.pull.isDraft) return null;
+  // A `/peer merge` from before the test result does not accept failing tests. The warning tells its author so.
+  const isTooEarly = mayAcceptOldFailures(input) && findMergeCommand(input) && !(yield* areOldFailuresAccepted(input));
+  const warnings = isTooEarly && (yield* findResultWarnings({ ...input, approval: () => judgeMergeCommand(input) }));
+  return warnings || { type: 'draft' };
 }
 
-/** A pull request could otherwise choose its own checks. With `--allow-workflows`, an agent can change that file too. */
-function findChecksFileEdit(input: PlanInput, approval: ApprovalState): Finding {
-  if (approval.type !== 'given') return null;
-  return (
-    queryIfStale(input, 'editsChecksFile', `${input.pull.head} ${input.pull.base}`, Infinity) ??
-    (input.cache.queryResults.editsChecksFile?.value ? { type: 'edits-checks-file' } : null)
-  );
+function* findConflict(input: PlanInput): Rule<Finding> {
+  if (input.pull.isMergeable !== false) return null;
+  return { type: (yield* isLeftToBot(input)) ? 'bot-rebases' : 'conflict' };
 }
 
-function findHold(input: PlanInput, approval: ApprovalState): Finding {
-  if (approval.type === 'ended') return approval.reason;
-  const label = findHoldLabel(input);
+/** Only a person may merge a change of `.peer/checks.yml`. Otherwise a pull request could choose its own checks. */
+function* findChecksFileEdit({ approval }: MergeInput): Rule<Finding> {
+  const isApproved = (yield* approval()).type === 'given';
+  return isApproved && (yield* facts.editsChecksFile()) ? { type: 'edits-checks-file' } : null;
+}
+
+/** Matches labels such as `do-not-merge/hold` or `status: on hold`, once their punctuation is replaced by spaces. */
+const holdLabelPattern = /\b(?:(?:do not|don ?t|no) merge|donotmerge|dnm|hold|wip|work in progress|blocked)\b/i;
+
+function* findCancellationOrHoldLabel({ pull, approval }: MergeInput): Rule<Finding> {
+  const state = yield* approval();
+  if (state.type === 'cancelled') return state.reason;
+  const label = pull.labels.find((name) => holdLabelPattern.test(name.replaceAll(/[\W_]+/g, ' ')));
   if (label !== undefined) return { type: 'hold-label', label };
-  return approval.type === 'unknown' ? { type: 'forge-pending' } : null;
+  return state.type === 'unknown' ? { type: 'forge-pending' } : null;
 }
 
-/** The warnings about CI come with these, so that one `/peer merge` can accept them all. */
-function findResultWarnings(input: PlanInput, approval: ApprovalState): Finding {
-  const warnings = listResultWarnings(input, approval);
-  if ('type' in warnings) return warnings;
+/** In a stack, a merge into the branch of a finished pull request would never reach the default branch. */
+function* findEndedBase({ pull, approval }: MergeInput): Rule<Finding> {
+  const endedPull = (yield* approval()).type === 'given' ? yield* facts.endedPullOfBase() : null;
+  return endedPull === null ? null : { type: 'base-ended', base: pull.base, pull: endedPull };
+}
+
+/** Returns the warnings about the test result together with those about CI, so that one `/peer merge` accepts all. */
+function* findResultWarnings(input: MergeInput): Rule<Finding> {
+  const state = yield* input.approval();
+  const warnings = yield* listResultWarnings(input, state);
   if (warnings.length === 0) return null;
-  if (approval.type !== 'given') return { type: 'warnings', warnings };
-  const ci = judgeCi(input, approval);
-  return 'type' in ci ? ci : (ci.blocker ?? { type: 'warnings', warnings: [...warnings, ...ci.warnings] });
+  if (state.type !== 'given') return { type: 'warnings', warnings };
+  const ci = yield* judgeCi(input, state);
+  return ci.blocker ?? { type: 'warnings', warnings: [...warnings, ...ci.warnings] };
 }
 
-function findQueueReason({ queueState, work, askedAt, hadMergeLabel }: PlanInput, approval: ApprovalState): Finding {
+function* findQueueReason({ queueState, work, askedAt, hadMergeLabel, approval }: MergeInput): Rule<Finding> {
   if (queueState.type === 'none') return null;
+  const state = yield* approval();
   if (queueState.type === 'queued')
-    return { type: hadMergeLabel && approval.type === 'missing' ? 'label-removed' : 'in-queue' };
+    return { type: hadMergeLabel && state.type === 'missing' ? 'label-removed' : 'in-queue' };
   const lastPush = work?.steps.findLast((step) => !isRecheck(step) && hasRunChecks(step));
-  const renewedAt = Math.max(approvalOf(approval)?.at ?? 0, askedAt ?? 0, endOf(lastPush));
+  const renewedAt = Math.max(approvalOf(state)?.at ?? 0, askedAt ?? 0, endOf(lastPush));
   return renewedAt < queueState.at ? { type: 'left-queue' } : null;
 }
 
-/** Without an approval, the mesh does nothing for the merge. `rules` is null without `--auto-merge`. */
-function explainMissingApproval(input: PlanInput, rules: RuleState | null): MergeReason {
-  const { pull, work, baseTip, mayMerge } = input;
-  if (rules !== null) return { type: rules.demand === 'nothing' ? 'unprotected' : 'review-required' };
+/** Blocks every merge that has no valid approval, with the reason that tells a person what to do next. */
+function* findMissingApproval({ pull, work, baseTip, mayMerge, autoMerge, approval }: MergeInput): Rule<Finding> {
+  if ((yield* approval()).type === 'given') return null;
+  if (autoMerge !== 'off')
+    return { type: (yield* facts.protection()).demand === 'nothing' ? 'unprotected' : 'review-required' };
   if (findOpenRecheck(work) !== undefined) return { type: 'rechecking' };
   if (!mayMerge) return { type: 'by-hand' };
   if (pull.isBehind) return { type: 'unapproved-behind' };
-  // If only the base branch has moved, the pull request is as ready for a review as it was.
   if (!isVerdictCurrent(work, baseTip))
     return { type: work?.head?.checkedBy ? 'unapproved-old-result' : 'unapproved-untested' };
   return { type: pull.isMergeable === null ? 'forge-pending' : 'not-approved' };
 }
 
-/** Returns what the branch's rules or the checks have against the merge. */
-function findForgeReason(input: PlanInput, approval: ApprovalState): Finding {
-  const rules = readRules(input);
-  if ('type' in rules) return rules;
-  if (rules.wait === 'review') return { type: 'review-required' };
-  const ciReason = findCiReason(input, approval);
-  if (ciReason !== null || rules.wait === null) return ciReason;
-  if (rules.wait !== 'ci') return { type: rules.wait === 'forge' ? 'forge-pending' : 'rule-not-met' };
-  // The mesh excuses a failure that comes from the base branch, but a rule does not.
-  const { pull, mergeRules } = input;
-  if (pull.checks.some(({ name, state }) => state === 'failed' && mergeRules.requiredChecks.has(name)))
-    return { type: 'check-failed' };
-  return { type: isHeadSilent(input) ? 'check-hidden' : 'checks-running' };
+function* findRequiredReview(): Rule<Finding> {
+  return (yield* facts.protection()).wait === 'review' ? { type: 'review-required' } : null;
 }
 
-function findCiReason(input: PlanInput, approval: ApprovalState): Finding {
-  const ci = judgeCi(input, approval);
-  if ('type' in ci) return ci;
-  const { blocker, warnings, isPending } = ci;
+function* findCiReason(input: MergeInput): Rule<Finding> {
+  const { blocker, warnings, isPending } = yield* judgeCi(input, yield* input.approval());
   if (blocker !== null) return blocker;
   if (warnings.length === 0) return isPending ? { type: 'checks-running' } : null;
-  // The first test of somebody else's pull request may add to the warnings.
+  // Test an untested pull request before listing its warnings, because the test result may add more warnings.
   const isTestDue = !input.work?.head?.checkedBy && !input.pull.isBehind && canRecheck(input);
   return (isTestDue && findOwnStep(input)) || { type: 'warnings', warnings };
 }
 
-/** Returns a reason while the mesh waits to ask the forge again for a merge or an update. */
-function findRefusal(input: PlanInput, approval: Approval): Finding {
-  const { pull, cache, now } = input;
-  // A forge may accept an update, and then leave the head as it is.
+function* findUnmetProtection(input: PlanInput): Rule<Finding> {
+  const { wait } = yield* facts.protection();
+  if (wait === null) return null;
+  if (wait !== 'ci') return { type: wait === 'forge' ? 'forge-pending' : 'rule-not-met' };
+  // The mesh excuses a failure that comes from the base branch, but branch protection does not.
+  if (input.pull.checks.some(({ name, state }) => state === 'failed' && input.mergeRules.requiredChecks.has(name)))
+    return { type: 'check-failed' };
+  return { type: (yield* isCiOverdue(input)) ? 'check-hidden' : 'checks-running' };
+}
+
+/** After the forge has refused a merge or a branch update, returns a reason until it is time to try again. */
+function* findRefusal(input: MergeInput): Rule<Finding> {
+  const { pull, refusal, now } = input;
+  // A forge may accept the request to update a branch, and then not update it.
   if ((pendingUpdateAgeMs(input) ?? 0) >= forgePatienceMs) return { type: 'update-failed' };
-  if (cache.refusal?.head !== pull.head) return null;
-  const { since, at, cause } = cache.refusal;
-  if (cause?.kind === 'final' && approval.at <= at) return { type: 'merge-impossible', message: cause.reason };
+  if (refusal?.head !== pull.head) return null;
+  const { since, at, cause } = refusal;
+  const approvedAt = approvalOf(yield* input.approval())?.at ?? 0;
+  if (cause?.kind === 'final' && approvedAt <= at) return { type: 'merge-impossible', message: cause.reason };
   if (now - at >= Math.min(Math.max(at - since, retryDelayMs.min), retryDelayMs.max)) return null;
   return cause?.kind !== 'fixable' && at - since < forgePatienceMs
     ? { type: 'forge-pending' }
     : { type: 'merge-refused', message: cause?.reason ?? null };
 }
 
-/** Returns the next of the mesh's own steps. */
+/** Returns what the mesh itself must still do: merge another pull request, update the branch, or run a recheck. */
 function findOwnStep(input: PlanInput): Finding {
   const { pull, work, baseTip, isMergeOnly } = input;
   if (input.isAnotherPullNext) return { type: 'other-pull-first' };
@@ -214,24 +240,8 @@ function findOwnStep(input: PlanInput): Finding {
   return findOpenRecheck(work) === undefined ? { type: 'recheck-failed', isMergeOnly } : { type: 'no-pc-for-recheck' };
 }
 
-/** Returns how long ago the mesh asked for an update of this head. Null if it has not, or may ask again. */
-export function pendingUpdateAgeMs({ pull, cache, now }: PlanInput): number | null {
-  const at = cache.performedActions.findLast(({ id }) => id === `update ${pull.head}`)?.at;
+/** Returns how long ago the mesh asked the forge to update the branch. Null if it has not asked, or may ask again. */
+export function pendingUpdateAgeMs({ pull, performedActions, now }: PlanInput): number | null {
+  const at = performedActions.findLast(({ id }) => id === `update ${pull.head}`)?.at;
   return at !== undefined && now - at < retryDelayMs.max ? now - at : null;
-}
-
-/** The forge's answer may lag, and it sends no event when its rules change. */
-const ruleTtlMs = { forge: 0, rules: 60_000, other: 5 * 60_000 };
-
-function readRules(input: PlanInput): RuleState | PullQuery {
-  const { head, base, decisions, checks } = input.pull;
-  const key = [
-    head,
-    base,
-    decisions.map(({ id, verdict }) => id + verdict),
-    checks.map(({ name, state }) => name + state),
-  ];
-  const known = input.cache.queryResults.rules?.value;
-  const ttlMs = ruleTtlMs[known?.wait === 'forge' || known?.wait === 'rules' ? known.wait : 'other'];
-  return queryIfStale(input, 'rules', key.join(), ttlMs) ?? (known as RuleState);
 }

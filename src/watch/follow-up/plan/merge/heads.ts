@@ -1,112 +1,104 @@
-/** The commits that a pull request has had as its head, and how each came from the one before. */
+/** The commits that have been the head of a pull request, and how each came from the one before. */
 import type { Push, TimelineEvent } from '../../../../forge/reviews.ts';
 import { type CommitId, wallMs } from '../../../../protocol/values/ids.ts';
 import { parsePullKey } from '../../../../protocol/values/task-key.ts';
 import type { TaskJson } from '../../../../view/task-json.ts';
 import { findOpeningStep } from '../../../../view/work.ts';
+import type { Rule } from '../../facts/fact.ts';
+import { facts } from '../../facts/table.ts';
+import type { PlanInput } from '../input.ts';
 import { endOf } from '../recheck.ts';
-import { type PlanInput, type PullQuery, queryIfStale } from '../state.ts';
 
-/** How long a forge may take to list a push. */
-const pushLagMs = 2 * 60_000;
-export const gitRetryMs = 5 * 60_000;
-
-/** Returns the pushes that the forge lists, or else the latest possible times of those that the mesh knows. */
-function listKnownPushes({ pull, work, cache }: PlanInput): readonly Push[] {
+/** Returns the pushes that the forge lists. If the forge has no list, returns the pushes of the mesh's own tasks. */
+function* listKnownPushes({ pull, work }: PlanInput): Rule<readonly Push[]> {
   const ofSteps = (work?.steps ?? []).flatMap((step) =>
     step.result?.commit ? { commit: step.result.commit, at: wallMs(endOf(step)) } : [],
   );
   const first = findOpeningStep(work)?.result?.commit;
-  const pushes = cache.queryResults.pushes?.value ?? ofSteps.slice(first ? 1 : 0);
+  const pushes = (yield* facts.pushes()).listed ?? ofSteps.slice(first ? 1 : 0);
   const opening = first && pushes[0]?.commit !== first ? [{ commit: first, at: pull.openedAt }] : [];
   const all = [...opening, ...pushes].sort((a, b) => a.at - b.at);
   return all.filter(({ commit }, index) => commit !== all[index - 1]?.commit);
 }
 
-export const isPushListLagging = (input: PlanInput): boolean =>
-  listKnownPushes(input).at(-1)?.commit !== input.pull.head && input.now - seenAt(input) < pushLagMs;
-
-const seenAt = ({ cache, now }: PlanInput) => cache.head?.since ?? now;
-
-export const planPushesQuery = (input: PlanInput): PullQuery | null =>
-  queryIfStale(input, 'pushes', input.pull.head, isPushListLagging(input) ? 0 : Number.POSITIVE_INFINITY);
-
-/** Oldest first. The last one is the present head. It needs `planPushesQuery`. */
-export function listHeads(input: PlanInput): readonly Push[] {
-  const [known, commit] = [listKnownPushes(input), input.pull.head];
-  return known.at(-1)?.commit === commit ? known : [...known, { commit, at: seenAt(input) }];
+export function* isPushListLagging(input: PlanInput): Rule<boolean> {
+  return (yield* facts.pushes()).mayLag && (yield* listKnownPushes(input)).at(-1)?.commit !== input.pull.head;
 }
 
-/** In doubt, an event in the same second is not earlier. */
+/** Lists the head commits, oldest first. The last entry is always the current head. */
+export function* listHeads(input: PlanInput): Rule<readonly Push[]> {
+  const known = yield* listKnownPushes(input);
+  const commit = input.pull.head;
+  return known.at(-1)?.commit === commit ? known : [...known, { commit, at: input.headSeenAt }];
+}
+
+export function* findLastPushTime(input: PlanInput): Rule<number> {
+  return (yield* listHeads(input)).at(-1)?.at ?? input.now;
+}
+
+/** Two events in the same second are ordered by their sequence numbers. Without those, the result is false. */
 export const isBefore = (event: TimelineEvent, other: TimelineEvent): boolean =>
   event.at === other.at ? (event.sequence ?? Infinity) < (other.sequence ?? 0) : event.at < other.at;
 
-/** A push in the same second counts as later, unless the timeline lists it first or the pull request began with it. */
-export function findHeadAt(input: PlanInput, moment: TimelineEvent): CommitId | undefined {
-  const [firstPush] = input.cache.queryResults.pushes?.value ?? [];
+/** Returns the commit that was the head at that moment. Before any push, that is the pull request's first commit. */
+export function* findHeadAt(input: PlanInput, moment: TimelineEvent): Rule<CommitId | undefined> {
+  const [firstPush] = (yield* facts.pushes()).listed ?? [];
   const openedWith = firstPush !== undefined && firstPush.at <= input.pull.openedAt ? firstPush.commit : undefined;
   const first = findOpeningStep(input.work)?.result?.commit ?? openedWith;
-  return listHeads(input).findLast((push) => isBefore(push, moment))?.commit ?? first;
+  return (yield* listHeads(input)).findLast((push) => isBefore(push, moment))?.commit ?? first;
 }
 
 /**
- * Whether the bot that has opened the pull request has pushed all of it. With `allowsCleanMerges`, anybody may have merged
- * the base branch into it. Returns null if that is not known yet.
+ * Says whether the bot that has opened the pull request has pushed all its commits. With `allowsCleanMerges`, anybody may
+ * have merged the base branch into the pull request. `unknown` means that a later poll must ask again.
  */
-export function isPushedByBot(input: PlanInput, allowsCleanMerges: boolean): boolean | null | PullQuery {
-  const { bot, pull, cache } = input;
-  const query = planPushesQuery(input);
-  if (query !== null) return query;
-  const listed = cache.queryResults.pushes?.value ?? [];
-  if (listed.at(-1)?.commit !== pull.head) return isPushListLagging(input) ? null : false;
+export function* findPusher(input: PlanInput, allowsCleanMerges: boolean): Rule<'bot' | 'others' | 'unknown'> {
+  const { bot } = input;
+  const { listed, hasHead } = yield* facts.pushes();
+  if (listed === null || !hasHead) return (yield* isPushListLagging(input)) ? 'unknown' : 'others';
   const start = listed.findLastIndex(({ by, replacesBranch }) => by === bot && replacesBranch);
-  if (start < 0) return false;
+  if (start < 0) return 'others';
   const pushes = listed.slice(start);
-  if (pushes.every(({ by }) => by === bot)) return true;
-  if (!allowsCleanMerges) return false;
-  const cleanMerges = cache.queryResults.cleanMerges?.value;
-  return (
-    queryIfStale(input, 'cleanMerges', pull.head, cleanMerges ? Infinity : gitRetryMs) ??
-    (cleanMerges
-      ? pushes.every(({ by, commit }, index) => by === bot || cleanMerges.get(commit) === pushes[index - 1]?.commit)
-      : null)
-  );
+  if (pushes.every(({ by }) => by === bot)) return 'bot';
+  if (!allowsCleanMerges) return 'others';
+  const cleanMerges = yield* facts.cleanMerges();
+  if (cleanMerges === 'retry') return 'unknown';
+  const isAllowed = ({ by, commit }: Push, index: number): boolean =>
+    by === bot || cleanMerges.get(commit) === pushes[index - 1]?.commit;
+  return pushes.every(isAllowed) ? 'bot' : 'others';
 }
 
-export const hasNote = ({ history }: TaskJson): boolean => history.some(({ event }) => event === 'note');
-
-/** Returns the commit that the step has repaired, unless a person had a say in that step. */
-function repairedCommitOf(step: TaskJson): CommitId | null {
-  const { kind, id } = parsePullKey(step.key)?.event ?? {};
-  const isRepair = (kind === 'checks' || kind === 'conflict') && step.round === 1 && !hasNote(step);
-  return isRepair && id !== step.result?.commit ? (id as CommitId) : null;
-}
-
-/** A repair builds on whatever was pushed while it waited or ran. Only the forge's list shows that nothing was. */
-function followsDirectly({ cache }: PlanInput, commit: CommitId, previous: CommitId | null): boolean {
-  const commits = cache.queryResults.pushes?.value?.map((push) => push.commit) ?? [];
-  return previous !== null && commits[commits.indexOf(commit) - 1] === previous;
+/** Returns the commit that the task has repaired. Returns null if a person has given the task any instruction. */
+function repairedCommitOf({ key, round, history, result }: TaskJson): CommitId | null {
+  const { kind, id } = parsePullKey(key)?.event ?? {};
+  const hasNote = history.some(({ event }) => event === 'note');
+  const isRepair = (kind === 'checks' || kind === 'conflict') && round === 1 && !hasNote;
+  return isRepair && id !== result?.commit ? (id as CommitId) : null;
 }
 
 /**
- * Returns the mesh's repairs that lead from `start` to the head. Clean merges of the base may lie between them. Returns
- * null if there is any other commit.
+ * Returns the mesh's repairs that lead from the commit `start` to the head. Clean merges of the base branch may lie
+ * between the repairs, but no other commit may.
  */
-export function traceRepairs(input: PlanInput, start: string | undefined): readonly TaskJson[] | PullQuery | null {
-  const { pull, work, cache } = input;
+export function* traceRepairs(
+  { pull, work }: PlanInput,
+  start: string | undefined,
+): Rule<readonly TaskJson[] | 'other-commit' | 'unknown'> {
+  const pushed = (yield* facts.pushes()).listed?.map(({ commit }) => commit) ?? [];
   const repairs: TaskJson[] = [];
   const visited = new Set<CommitId>();
   for (let commit = pull.head; commit !== start; ) {
     visited.add(commit);
-    const repair = work?.steps.find(
-      (step) => step.result?.commit === commit && followsDirectly(input, commit, repairedCommitOf(step)),
-    );
-    const cleanMerges = cache.queryResults.cleanMerges?.value;
-    const query = repair ? null : queryIfStale(input, 'cleanMerges', pull.head, cleanMerges ? Infinity : gitRetryMs);
-    if (query !== null) return query;
-    const previous = repair ? repairedCommitOf(repair) : cleanMerges?.get(commit);
-    if (!previous || visited.has(previous)) return null;
-    if (repair) repairs.push(repair);
+    // A repair also contains whatever was pushed while the agent ran, so it must directly follow the repaired commit.
+    let previous = pushed[pushed.indexOf(commit) - 1];
+    const repair = work?.steps.find((step) => step.result?.commit === commit && repairedCommitOf(step) === previous);
+    if (repair !== undefined) repairs.push(repair);
+    else {
+      const cleanMerges = yield* facts.cleanMerges();
+      if (cleanMerges === 'retry') return 'unknown';
+      previous = cleanMerges.get(commit);
+    }
+    if (previous === undefined || visited.has(previous)) return 'other-commit';
     commit = previous;
   }
   return repairs;

@@ -1,31 +1,30 @@
-/** Nobody looks at an update that the merge label approves. So it needs more evidence than one that a person approves. */
-
+/** No person looks at an update that the merge label approves, so such an update must meet more conditions. */
 import type { MergeReason } from '../../../../view/merge-reason.ts';
 import type { TaskJson } from '../../../../view/task-json.ts';
+import type { Rule } from '../../facts/fact.ts';
+import { facts } from '../../facts/table.ts';
+import type { PlanInput } from '../input.ts';
 import { isVerdictCurrent } from '../recheck.ts';
-import { type PlanInput, type PullQuery, queryIfStale } from '../state.ts';
 import type { ApprovalState } from './approval.ts';
-import { gitRetryMs } from './heads.ts';
 
-export function findLabelObstacle(input: PlanInput, state: ApprovalState): MergeReason | PullQuery | null {
+export function* findLabelObstacle(input: PlanInput & { approval(): Rule<ApprovalState> }): Rule<MergeReason | null> {
+  const state = yield* input.approval();
   if (state.type !== 'given' || state.approval.type !== 'label') return null;
-  return findRevertedUpdate(input) ?? findMissingEvidence(input);
+  return (yield* findRevertedUpdate(input)) ?? findMissingEvidence(input);
 }
 
-/** After a revert, a bot may propose the same update again. A person who adds the label wants that. */
-function findRevertedUpdate(input: PlanInput): MergeReason | PullQuery | null {
-  if (!input.mergeLabel?.by?.isBot) return null;
-  const pull = input.cache.queryResults.sameUpdate?.value ?? null;
-  const query = queryIfStale(input, 'sameUpdate', input.pull.head, pull === 'unknown' ? gitRetryMs : Infinity);
-  if (query !== null || pull === null) return query;
-  if (typeof pull === 'number') return { type: 'update-reverted', pull };
-  return { type: pull === 'unknown' ? 'forge-pending' : 'update-not-compared' };
+/** After a revert, a bot may propose the same update again. Only a person's label can approve that update. */
+function* findRevertedUpdate({ mergeLabel }: PlanInput): Rule<MergeReason | null> {
+  const pull = mergeLabel?.by?.isBot ? yield* facts.sameUpdate() : null;
+  if (pull === 'retry') return { type: 'forge-pending' };
+  if (pull === 'not-comparable') return { type: 'update-not-compared' };
+  return pull === null ? null : { type: 'update-reverted', pull };
 }
 
 function findMissingEvidence({ work, baseTip }: PlanInput): MergeReason | null {
   const result = work?.head?.checkedBy?.result;
   if (!result || result.verified || isBuiltWithoutTests(result)) return null;
-  // A recheck may get past a failure or a failed download. It is not worth a run after each merge to look for new tests.
+  // An outdated result gets a recheck, which may pass. If the project has no tests, a recheck cannot help.
   return isVerdictCurrent(work, baseTip) || lacksTests(result) ? { type: 'update-unverified' } : null;
 }
 
@@ -34,7 +33,7 @@ type Result = NonNullable<TaskJson['result']>;
 const lacksTests = ({ verified, testProblem }: Result): boolean =>
   verified === null && (testProblem?.code ?? 'no-tests') === 'no-tests';
 
-/** Every other check that the mesh can run must have passed too. */
+/** In a project without tests, a passing build is enough, provided that no other check has failed. */
 const isBuiltWithoutTests = ({ isUpdateBuilt, checks = [] }: Result): boolean =>
   isUpdateBuilt === true &&
   checks.every(({ result }) => ['passed', 'no-tests', 'ci-only', 'untouched'].includes(result));

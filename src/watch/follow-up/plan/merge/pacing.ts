@@ -1,51 +1,75 @@
-/** Which pull request is merged next, and which ones the poller must keep reading. */
-import { rowOf } from '../../../../view/text/merge-table.ts';
+/** Which pull request is merged next, and which pull requests the poller must keep reading. */
+import { countBlockingThreads } from '../../../../forge/reviews.ts';
+import type { MergeReasonType } from '../../../../view/merge-reason.ts';
+import type { Rule } from '../../facts/fact.ts';
+import { hasOpenTask, type PlanInput } from '../input.ts';
 import { canRecheck } from '../recheck.ts';
-import type { PlanInput } from '../state.ts';
 import { approvalOf } from './approval.ts';
-import { isHeadSilent } from './ci.ts';
+import { isCiOverdue } from './ci.ts';
 import { type MergeDecision, retryDelayMs } from './decide.ts';
-import { countBlockingThreads, findMissingChecks, isHeadNew } from './requirements.ts';
+import { findMissingChecks, isHeadNew } from './requirements.ts';
 
-/** Whether only the mesh's own steps stand between the pull request and its merge. The others then wait. */
-export function isInLine(input: PlanInput, { reason, approval }: MergeDecision): boolean {
+/** Whether the merge waits only for a branch update or a recheck. The other pull requests then wait for this one. */
+export function takesTurn(input: PlanInput, { reason, approval }: MergeDecision): boolean {
   if (approval?.type !== 'given') return false;
-  if (reason === null) return true;
-  const { turn, needsPush } = rowOf(reason.type);
-  // The step is an update of the branch, or else a recheck.
-  return turn === 'takes' && (needsPush === true || canRecheck(input));
+  if (reason === null || reason.type === 'updating') return true;
+  return (reason.type === 'rechecking' || reason.type === 'base-too-busy') && canRecheck(input);
 }
 
-/** Whether a pull request that had its turn keeps it. Otherwise every branch would be updated after every merge. */
-export function keepsTurn(input: PlanInput, { reason }: MergeDecision, inLineAt: number): boolean {
-  const turn = reason && rowOf(reason.type).turn;
-  if (turn === 'briefly') return input.now - inLineAt < retryDelayMs.max;
+/** A pull request stays next in line while its CI runs. Otherwise every branch would be updated after every merge. */
+export function keepsTurn(input: PlanInput, { reason }: MergeDecision, tookTurnAt: number): boolean {
+  if (reason?.type === 'forge-pending') return input.now - tookTurnAt < retryDelayMs.max;
+  if (reason?.type !== 'checks-running' && reason?.type !== 'check-failed') return false;
   const states = input.pull.checks.map(({ state }) => state);
-  const mayStart = isHeadNew(input) && !states.includes('failed');
-  return turn === 'while-ci-runs' && (states.includes('running') || mayStart);
+  return states.includes('running') || (isHeadNew(input) && !states.includes('failed'));
 }
 
-/**
- * Whether the next step can change although the pull request's fingerprint stays the same. If so, the
- * pull request must be read at every poll.
- */
-export function mustKeepReading(input: PlanInput, decision: MergeDecision): boolean {
+/** Whether the pull request must be read at every poll, because it can change while its fingerprint stays the same. */
+export function* mustKeepReading(input: PlanInput, decision: MergeDecision): Rule<boolean> {
   const { checks, isMergeable } = input.pull;
-  if (isMergeable === null || input.queueState.type === 'queued' || countBlockingThreads(input) > 0) return true;
-  // No fingerprint is sure to show that a request was deleted.
-  if (input.tasks.some(({ hasEnded }) => !hasEnded)) return true;
+  if (isMergeable === null || input.queueState.type === 'queued') return true;
+  if (countBlockingThreads(input.threads, input.mergeRules) > 0) return true;
+  // A deleted comment may not change the fingerprint, but must cancel the task that works on it.
+  if (hasOpenTask(input)) return true;
   if (checks.some(({ state }) => state === 'running')) return true;
   if (isHeadNew(input) && findMissingChecks(checks, input).length > 0) return true;
   if (!input.areChecksInFingerprint && (isHeadNew(input) || checks.some(({ state }) => state !== 'passed')))
     return true;
-  return isInLine(input, decision) || canReasonEndUnseen(input, decision);
+  return takesTurn(input, decision) || (yield* mustPollReason(input, decision));
 }
 
-/** A fingerprint shows no rules, only the worst result of all checks, and none of the checks on the base branch. */
-function canReasonEndUnseen(input: PlanInput, { reason, approval }: MergeDecision): boolean {
-  if (reason === null || !rowOf(reason.type).isPolled) return false;
-  // Nobody waits for these, and they may stay for weeks.
+/** These reasons can end unnoticed: a fingerprint covers neither branch protection nor single checks. */
+const polledReasons: Partial<Record<MergeReasonType, 'always' | 'if-approved' | 'for-an-hour-if-approved'>> = {
+  'checks-running': 'always',
+  'forge-pending': 'always',
+  'check-failed': 'if-approved',
+  'check-not-inherited': 'if-approved',
+  'check-hidden': 'if-approved',
+  'run-failed': 'if-approved',
+  'run-cancelled': 'if-approved',
+  'run-needs-approval': 'if-approved',
+  'run-without-jobs': 'if-approved',
+  'required-run-stuck': 'if-approved',
+  'required-check-waits': 'if-approved',
+  'required-check-absent': 'if-approved',
+  'rule-not-met': 'if-approved',
+  'code-owner-review': 'if-approved',
+  'open-conversations': 'if-approved',
+  'no-changes': 'if-approved',
+  'merge-refused': 'if-approved',
+  'update-failed': 'if-approved',
+  'check-missing': 'for-an-hour-if-approved',
+  'check-stalled': 'for-an-hour-if-approved',
+  'checks-expired': 'for-an-hour-if-approved',
+  'required-check-late': 'for-an-hour-if-approved',
+  'long-lived-head': 'for-an-hour-if-approved',
+};
+
+function* mustPollReason(input: PlanInput, { reason, approval }: MergeDecision): Rule<boolean> {
+  const polling = reason && polledReasons[reason.type];
+  if (!polling || polling === 'always') return polling === 'always';
+  if (approval?.type !== 'given' && input.autoMerge === 'off') return false;
+  // With `--auto-merge` alone, no person is waiting for the merge, and CI may stay broken for weeks.
   if (reason.type === 'check-failed' && approvalOf(approval)?.type === 'implied') return false;
-  if (rowOf(reason.type).isPolled === 'first-hour' && isHeadSilent(input)) return false;
-  return rowOf(reason.type).kind === 'wait' || approval?.type === 'given' || input.autoMerge !== 'off';
+  return polling === 'if-approved' || !(yield* isCiOverdue(input));
 }

@@ -1,23 +1,23 @@
 /**
- * The warnings about the mesh's own results. The pull request shows each result as soon as it exists. So a person who
- * approves afterwards has seen the warning, and the mesh need not list it first.
+ * The warnings about the mesh's own test results. The pull request shows each result at once, so an approval that comes
+ * after the result also accepts the warning.
  */
 import { needsApproval } from '../../../../protocol/checks.ts';
 import { addsNoFailure, hasOldFailures } from '../../../../protocol/merging.ts';
 import type { TaskJson } from '../../../../view/task-json.ts';
 import { findOpeningStep, hasRunChecks } from '../../../../view/work.ts';
+import type { Rule } from '../../facts/fact.ts';
+import type { PlanInput } from '../input.ts';
 import { endOf, isVerdictCurrent } from '../recheck.ts';
-import type { PlanInput, PullQuery } from '../state.ts';
 import { isAccepted, type KeyedWarning, withKey } from './acceptance.ts';
-import { type ApprovalState, isStanding, judgeApprovals, listDecisions } from './approval.ts';
+import { type ApprovalState, isAutomatic, judgeMergeCommand, listDecisions } from './approval.ts';
 
 /** Lists the warnings that nobody has seen or accepted. */
-export function listResultWarnings(input: PlanInput, state: ApprovalState): readonly KeyedWarning[] | PullQuery {
+export function* listResultWarnings(input: PlanInput, state: ApprovalState): Rule<readonly KeyedWarning[]> {
   const { pull, work, baseTip } = input;
-  // If the base branch has moved since the result, the recheck comes first: the tests may pass by now.
+  // An outdated result causes no warning, because the tests may pass in the recheck.
   const failsOnBase = isVerdictCurrent(work, baseTip) && hasOldFailures(work?.head?.checkedBy?.result ?? {});
-  const isFailureAccepted = !failsOnBase || areOldFailuresAccepted(input);
-  if (typeof isFailureAccepted !== 'boolean') return isFailureAccepted;
+  const isFailureAccepted = !failsOnBase || (yield* areOldFailuresAccepted(input));
   const types = [
     hasUnseenOmission(input, state) && 'work-left-out',
     hasUnseenTestEdits(input, state) && 'edited-tests',
@@ -39,9 +39,9 @@ export const mayAcceptOldFailures = ({ work, mayMerge }: PlanInput): boolean =>
  * Many suites have a few tests that fail on every commit, for example because they need the internet. Only `/peer merge`
  * accepts them. An approving review does not.
  */
-export function areOldFailuresAccepted(input: PlanInput): boolean | PullQuery {
-  const state = judgeApprovals(input, null);
-  if (state.type !== 'given') return state.type === 'ask' && state;
+export function* areOldFailuresAccepted(input: PlanInput): Rule<boolean> {
+  const state = yield* judgeMergeCommand(input);
+  if (state.type !== 'given') return false;
   return (
     state.approval.at >= findReportTime(input) ||
     isAccepted(input, state, withKey({ type: 'old-failures' }, input.pull.head))
@@ -54,14 +54,14 @@ function findReportTime({ work }: PlanInput): number {
   const first = steps
     .slice(steps.findLastIndex(({ result }) => result?.verified) + 1)
     .find(({ result }) => hasOldFailures(result ?? {}));
-  // The first result is in the description from the start, a moment before its task ends.
+  // The description shows the first result from the moment the pull request opens, so every approval comes later.
   return first === findOpeningStep(work) ? 0 : endOf(first);
 }
 
-/** Whether a step has left work out, and no person has approved the merge since. */
+/** Whether an agent has left some of its work out, and no person has approved the merge since. */
 function hasUnseenOmission({ work }: PlanInput, state: ApprovalState): boolean {
   if (state.type !== 'given') return false;
-  const unseenSteps = isStanding(state.approval) ? (work?.steps ?? []) : state.repairs;
+  const unseenSteps = isAutomatic(state.approval) ? (work?.steps ?? []) : state.repairs;
   return unseenSteps.some(({ result }) => result?.incomplete);
 }
 
@@ -71,18 +71,18 @@ function hasUnseenTestEdits(input: PlanInput, state: ApprovalState): boolean {
   const given = state.type === 'given' ? state : null;
   const repairs = given?.repairs.map(({ result }) => result) ?? [];
   if (repairs.some((result) => needsApproval(result?.oldTests) && !result?.hasSameTests)) return true;
-  // A later step may not run the old tests at all. That does not undo what they have said.
+  // Use the last task that ran the base commit's tests, because later tasks may have skipped them.
   if (!needsApproval(input.work?.steps.findLast(({ result }) => result?.oldTests)?.result?.oldTests)) return false;
-  return given === null || isStanding(given.approval) || repairs.some((result) => !result?.verified);
+  return given === null || isAutomatic(given.approval) || repairs.some((result) => !result?.verified);
 }
 
 const couldNotRun = ({ result }: TaskJson): boolean =>
   result?.verified === null && result.testProblem !== undefined && result.testProblem.code !== 'no-tests';
 
-/** On somebody else's pull request, an approval may come before the first result. */
+/** Whether someone approved a pull request without CI before the mesh reported that it cannot run the tests. */
 function isUntestedUnseen({ work, pull }: PlanInput, state: ApprovalState): boolean {
   const checkedBy = work?.head?.checkedBy;
-  // A run that gives no result is no substitute for the tests.
+  // A workflow run without a result, such as one that waits for approval, does not count as CI.
   const hasCi = pull.checks.some(({ hasNoResult }) => !hasNoResult);
   if (state.type !== 'given' || findOpeningStep(work) !== null || hasCi) return false;
   return !!checkedBy && couldNotRun(checkedBy) && state.approval.at < endOf(work.steps.find(couldNotRun));

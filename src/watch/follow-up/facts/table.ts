@@ -1,0 +1,167 @@
+/** Everything about a pull request that is too expensive to read at each poll. A rule writes `yield* facts.pushes()`. */
+import { CodedError } from '../../../base/exit.ts';
+import { isTransient } from '../../../base/retry.ts';
+import { ForgeError, nullIfInaccessible } from '../../../forge/errors.ts';
+import { findEndedPullFrom, findLongLivedCause } from '../../../forge/long-lived.ts';
+import { changesFile, compareRepairs, findSameUpdate } from '../../../forge/pull-commits.ts';
+import { PullRequestForge } from '../../../forge/pull-request-forge.ts';
+import { countBlockingThreads, type PullCheck, type RuleState } from '../../../forge/reviews.ts';
+import { checksFile } from '../../../protocol/checks.ts';
+import type { CommitId } from '../../../protocol/values/ids.ts';
+import { defineFact, type FactSource } from './fact.ts';
+
+const minuteMs = 60_000;
+/** How long a forge may take to list a push. */
+const pushLagMs = 2 * minuteMs;
+
+const onePoll = () => 0;
+const fiveMinutes = () => 5 * minuteMs;
+const forever = () => Infinity;
+const untilRetry = (value: unknown) => (value === 'retry' || value === 'not-comparable' ? 5 * minuteMs : Infinity);
+const byHead = ({ pull }: FactSource) => pull.head;
+const byBase = ({ pull }: FactSource) => pull.base;
+const byCommits = (_: FactSource, commits: readonly CommitId[]) => commits;
+
+/** Turns an error of git into a warning. The result is `retry` if the error may be temporary. */
+const orWarn = <Value>({ warn }: FactSource, request: Promise<Value>) =>
+  request.catch((error) => {
+    if (!(error instanceof CodedError) || error instanceof ForgeError) throw error;
+    warn(error.message);
+    return isTransient(error) ? ('retry' as const) : ('not-comparable' as const);
+  });
+
+export const facts = {
+  /** What branch protection requires, and what is still missing. The forge sends no event when its rules change. */
+  protection: defineFact({
+    load: async ({ forge, pull }): Promise<RuleState> =>
+      (await nullIfInaccessible(forge.reviews.fetchRuleState(pull.number))) ?? { demand: 'review', wait: 'rules' },
+    key: ({ pull: { head, decisions, checks } }) => [
+      head,
+      decisions.map(({ id, verdict }) => [id, verdict]),
+      checks.map(({ name, state }) => [name, state]),
+    ],
+    lifetimeMs: ({ wait }) => (wait === 'forge' ? 0 : wait === 'rules' ? minuteMs : 5 * minuteMs),
+    isReloadedBeforeMerge: true,
+  }),
+  missingCodeOwners: defineFact({
+    load: async ({ forge, pull }) => (await forge.reviews.listMissingCodeOwners?.(pull.number)) ?? [],
+    key: ({ pull }) => [pull.head, pull.pendingReviewerCount, pull.reviewDecision],
+    lifetimeMs: forever,
+    isReloadedBeforeMerge: false,
+  }),
+  /** Which review threads are resolved. Null if the token cannot read that. Resolving a thread sends no event. */
+  threads: defineFact({
+    load: ({ forge, pull }, _age: 'recent' | 'current') =>
+      nullIfInaccessible(forge.reviews.fetchThreadStatus(pull.number)),
+    key: ({ pull }) => pull.comments.length,
+    lifetimeMs: (threads, { mergeRules }, age) =>
+      age === 'current' ? 0 : countBlockingThreads(threads, mergeRules) > 0 ? minuteMs : 5 * minuteMs,
+    isReloadedBeforeMerge: false,
+  }),
+  /** Why the merge queue has removed the pull request. More of the queue's checks may fail after the removal. */
+  queueRemoval: defineFact({
+    load: async ({ forge, checks, pull }, _eventId: number) => {
+      const removal = await forge.reviews.mergeQueue?.findRemoval(pull.number);
+      return removal ? { ...removal, checks: await checks.listOn(removal.testedCommit) } : null;
+    },
+    key: ({ pull }, eventId) => [pull.head, eventId],
+    lifetimeMs: fiveMinutes,
+    isReloadedBeforeMerge: false,
+  }),
+  baseTipChecks: defineFact({
+    load: ({ checks, baseTip }) => checks.listOn(baseTip),
+    key: byBase,
+    lifetimeMs: onePoll,
+    isReloadedBeforeMerge: true,
+  }),
+  mergeBaseChecks: defineFact({
+    load: ({ checks, pull }) => checks.listOnMergeBase(pull.head),
+    key: byHead,
+    lifetimeMs: onePoll,
+    isReloadedBeforeMerge: true,
+  }),
+  checksNearMergeBase: defineFact({
+    load: ({ checks, pull }) => checks.listNearMergeBase(pull.head),
+    key: byHead,
+    lifetimeMs: forever,
+    isReloadedBeforeMerge: false,
+  }),
+  ownFailuresOf: defineFact({
+    load: ({ checks }, commits: readonly CommitId[]) => checks.listOwnFailures(commits),
+    key: byCommits,
+    lifetimeMs: fiveMinutes,
+    isReloadedBeforeMerge: true,
+  }),
+  firstCheckedOf: defineFact({
+    load: ({ checks }, commits: readonly CommitId[]) => checks.findFirstChecked(commits),
+    key: byCommits,
+    lifetimeMs: forever,
+    isReloadedBeforeMerge: false,
+  }),
+  failureDetails: defineFact({
+    load: ({ forge }, checks: readonly PullCheck[], _taskKey: string) =>
+      Promise.all(checks.map(async (check) => ({ ...check, ...(await forge.reviews.fetchFailureDetails(check)) }))),
+    key: (_, checks, taskKey) => [checks, taskKey],
+    lifetimeMs: forever,
+    isReloadedBeforeMerge: false,
+  }),
+  /** The pushes that the forge lists. `mayLag` is true if the list lacks the head commit, which was only just pushed. */
+  pushes: defineFact({
+    load: async ({ forge, pull, headAgeMs }) => {
+      const listed = await forge.reviews.listPushes(pull);
+      const hasHead = listed?.at(-1)?.commit === pull.head;
+      return { listed, hasHead, mayLag: !hasHead && headAgeMs < pushLagMs };
+    },
+    key: byHead,
+    lifetimeMs: ({ hasHead, mayLag }) => (hasHead ? Infinity : mayLag ? 0 : 5 * minuteMs),
+    isReloadedBeforeMerge: false,
+  }),
+  /** Maps each commit that only merges the base branch, as "Update branch" does, to the commit before it. */
+  cleanMerges: defineFact({
+    load: async (source) => {
+      const merges = await orWarn(source, new PullRequestForge(source.forge).findCleanMerges(source.pull));
+      return merges === 'not-comparable' ? new Map<CommitId, CommitId>() : merges;
+    },
+    key: byHead,
+    lifetimeMs: untilRetry,
+    isReloadedBeforeMerge: false,
+  }),
+  editsChecksFile: defineFact({
+    load: ({ forge, pull, baseTip }) => changesFile(forge, pull, baseTip, checksFile),
+    key: byHead,
+    lifetimeMs: forever,
+    isReloadedBeforeMerge: false,
+  }),
+  /** When the pull request was last reopened or given another base branch. Both can happen between two polls. */
+  lastReset: defineFact({
+    load: ({ forge, pull }) => forge.reviews.findLastReset(pull.number),
+    key: byBase,
+    lifetimeMs: fiveMinutes,
+    isReloadedBeforeMerge: true,
+  }),
+  repairEffect: defineFact({
+    load: (source, commits: readonly CommitId[]) =>
+      orWarn(source, compareRepairs(source.forge, source.pull.base, source.baseTip, commits)),
+    key: byCommits,
+    lifetimeMs: untilRetry,
+    isReloadedBeforeMerge: false,
+  }),
+  sameUpdate: defineFact({
+    load: (source) => orWarn(source, findSameUpdate(source.forge, source.pull)),
+    key: byHead,
+    lifetimeMs: untilRetry,
+    isReloadedBeforeMerge: false,
+  }),
+  isHeadLongLived: defineFact({
+    load: async ({ forge, pull, watchBase }) => (await findLongLivedCause(forge, pull.branch, watchBase)) !== null,
+    key: ({ pull }) => pull.branch,
+    lifetimeMs: fiveMinutes,
+    isReloadedBeforeMerge: false,
+  }),
+  endedPullOfBase: defineFact({
+    load: ({ forge, pull, watchBase }) => findEndedPullFrom(forge, pull.base, watchBase),
+    key: byBase,
+    lifetimeMs: fiveMinutes,
+    isReloadedBeforeMerge: true,
+  }),
+};

@@ -1,0 +1,27 @@
+/** If an agent's repair of a bot's pull request ends without a commit, another repair starts only after `/peer`. */
+import type { TaskKey, WallMs } from '../../../protocol/values/ids.ts';
+import { parsePullKey } from '../../../protocol/values/task-key.ts';
+import { isRequested } from '../../../view/work.ts';
+import type { FollowUpTask } from '../pull-mesh.ts';
+import type { PlanInput } from './input.ts';
+
+/** A repair that changes nothing reports the commit that it started from, which may be a newer one of `botCommits`. */
+export function isEmptyRepair(
+  task: FollowUpTask,
+  { bot, resumedAt }: PlanInput,
+  botCommits: readonly string[] = [],
+): boolean {
+  const { key, hasEnded, startedAt, cancelledAt, commit } = task;
+  if (bot === null || !hasEnded || isRequested(task)) return false;
+  if (cancelledAt !== null) return startedAt !== undefined && (resumedAt ?? 0) < cancelledAt;
+  return commit === null || commit === parsePullKey(key)?.event.id || botCommits.includes(commit);
+}
+
+/** Returns the time of a `/peer` comment that asks to repeat the empty repair with this key, or null. */
+export function findRetryTime(input: PlanInput, key: TaskKey): WallMs | null {
+  const { tasks, lastPeerComment } = input;
+  if (lastPeerComment === null) return null;
+  const { at, comment } = lastPeerComment;
+  if (tasks.some(({ commentIds }) => commentIds?.includes(comment ?? 0))) return null;
+  return tasks.some((task) => task.key === key && isEmptyRepair(task, input) && (task.endedAt ?? 0) < at) ? at : null;
+}

@@ -1,0 +1,95 @@
+/** What every rule knows about a pull request without asking for a fact. */
+import type { PastHolds } from '../../../forge/hold.ts';
+import type { MergeRefusal } from '../../../forge/merge-refusal.ts';
+import type { MergeRules, QueueState, ThreadStatus } from '../../../forge/reviews.ts';
+import { isSameMarker, type PostedMarker, type PullMarker } from '../../../forge/text/pull-marker.ts';
+import type { Comment } from '../../../forge/tracker.ts';
+import { type CommitId, type WallMs, wallMs } from '../../../protocol/values/ids.ts';
+import type { Work } from '../../../view/work.ts';
+import type { OpenPull } from '../open-pull.ts';
+import type { FollowUpTask, TrackedPull } from '../pull-mesh.ts';
+import type { PullWish } from './wish.ts';
+
+/** A comment that the mesh has posted with `commentOnce`. */
+export interface Notice extends Pick<Comment, 'id' | 'at'> {
+  readonly marker: PostedMarker;
+}
+
+/** The state of an open pull request on the forge and in the mesh, at one poll. */
+export interface PullSnapshot extends PullWish {
+  readonly pull: OpenPull;
+  readonly trackedPull: TrackedPull;
+  /**
+   * The follow-up tasks of the pull request. Read the tasks before `pull`. Otherwise a task could end between the two
+   * reads, and the comments that it answered would look unanswered.
+   */
+  readonly tasks: readonly FollowUpTask[];
+  /** All tasks of the pull request, with the test result of its head commit. Null if there is no task. */
+  readonly work: Work | null;
+  /** The newest commit of the base branch. Null if that branch was deleted. */
+  readonly baseTip: CommitId | null;
+  readonly holds: PastHolds;
+  /** The mesh's one-time comments on the pull request, oldest first. */
+  readonly notices: readonly Notice[];
+  /** The text of an agent's last reply in the conversation. */
+  readonly lastReply?: string | undefined;
+  readonly mergeRules: MergeRules;
+  readonly queueState: QueueState;
+  /** The logins of the participants who have write access. */
+  readonly writers: ReadonlySet<string>;
+  /** Whether the pull request's fingerprint, which is used to detect changes, covers its checks. */
+  readonly areChecksInFingerprint: boolean;
+  /** Whether the mesh has reached its limit of open tasks. */
+  readonly isMeshFull: boolean;
+  /** When this PC was updated from a version before 0.3.0. */
+  readonly updatedAt?: number | undefined;
+  /** False if only a person may merge this pull request. */
+  readonly mayMerge: boolean;
+  /** Whether `--auto-merge` applies. Older versions applied it only to protected branches, which is `with-rules`. */
+  readonly autoMerge: 'off' | 'with-rules' | 'any-branch';
+  /** Whether the mesh, and not a person, seems to have turned on the forge's auto-merge or used the merge queue. */
+  readonly isMergeScheduledByMesh: boolean;
+  /** Whether another pull request is about to be merged into the base branch, so that a recheck now would be wasted. */
+  readonly isAnotherPullNext: boolean;
+}
+
+/** What this PC has seen and done in earlier polls of the pull request. */
+export interface PollMemory {
+  readonly lastSeen?: Pick<OpenPull, 'head' | 'base'>;
+  /** When this PC first saw the head commit. */
+  readonly headSeenAt: WallMs;
+  /** When this PC first saw that the head commit has a conflict. */
+  readonly conflictSeenAt?: WallMs | undefined;
+  /** The forge has refused to merge or update this commit. `since` is the first refusal, and `at` is the latest. */
+  readonly refusal?: {
+    readonly head: CommitId;
+    readonly since: WallMs;
+    readonly at: WallMs;
+    readonly cause: MergeRefusal | null;
+  };
+  readonly performedActions: readonly { readonly id: string; readonly at: WallMs; readonly outcome: string }[];
+}
+
+export const emptyMemory: PollMemory = { headSeenAt: wallMs(0), performedActions: [] };
+
+export function recordPoll(memory: PollMemory, { head, base, isMergeable }: OpenPull, now: WallMs): PollMemory {
+  const isSameHead = memory.lastSeen?.head === head;
+  const knownConflictAt = isSameHead && isMergeable !== true ? memory.conflictSeenAt : undefined;
+  return {
+    ...memory,
+    lastSeen: { head, base },
+    headSeenAt: isSameHead ? memory.headSeenAt : now,
+    conflictSeenAt: knownConflictAt ?? (isMergeable === false ? now : undefined),
+  };
+}
+
+export interface PlanInput extends PullSnapshot, PollMemory {
+  /** Which review threads are resolved. Null if there are no threads, or if the token cannot read their state. */
+  readonly threads: ThreadStatus | null;
+  readonly now: WallMs;
+}
+
+export const findNotice = ({ notices }: PullSnapshot, marker: PullMarker): Notice | undefined =>
+  notices.find((notice) => isSameMarker(notice.marker, marker));
+
+export const hasOpenTask = ({ tasks }: PullSnapshot): boolean => tasks.some(({ hasEnded }) => !hasEnded);

@@ -1,0 +1,46 @@
+import { inlineCode } from '../../../base/lines.ts';
+import type { Hold } from '../../../forge/hold.ts';
+import type { PullCheck } from '../../../forge/reviews.ts';
+import type { VerdictSection } from '../../../forge/text/description.ts';
+import { markerIdOf, type PullMarker } from '../../../forge/text/pull-marker.ts';
+import type { TaskKey } from '../../../protocol/values/ids.ts';
+import type { Note } from '../../../protocol/values/notes.ts';
+import type { Command } from '../../commands/command.ts';
+import type { FollowUpDraft } from '../pull-mesh.ts';
+import type { PlanInput } from './input.ts';
+
+/** A side effect on the forge or the mesh. Actions are deduplicated by `id`. */
+export type PullAction = { readonly id: string } & (
+  | { readonly type: 'comment' | 'dequeue' | 'disable-auto-merge'; readonly marker: PullMarker; readonly text: string }
+  | { readonly type: 'record-stop'; readonly stop: Command }
+  | { readonly type: 'warn'; readonly problem: string }
+  | { readonly type: 'submit'; readonly draft: FollowUpDraft }
+  | { readonly type: 'cancel'; readonly reason: string; readonly key?: string }
+  | { readonly type: 'tell'; readonly key: TaskKey; readonly note: Note }
+  | { readonly type: 'rerun'; readonly checks: readonly PullCheck[] }
+  | { readonly type: 'retitle'; readonly title: string }
+  | { readonly type: 'merge' | 'update-branch' | 'ready' }
+  | { readonly type: 'hold'; readonly hold: Hold }
+  | { readonly type: 'describe' | 'show-result'; readonly section: VerdictSection }
+);
+
+/** After `changed`, the snapshot is outdated. After `later`, nothing has happened, and the next poll tries again. */
+export type ActionResult = 'done' | 'changed' | 'later';
+
+/**
+ * `wait` and `idle` both end the poll. After `wait`, the next poll plans again. After `idle`, the pull request is not
+ * read until something changes on the forge or in the mesh.
+ */
+export type PullStep = PullAction | { readonly type: 'wait' } | { readonly type: 'idle' };
+
+export const waitStep: PullStep = { type: 'wait' };
+
+export const unlessPerformed = ({ performedActions }: PlanInput, action: PullAction): PullAction | null =>
+  performedActions.some(({ id }) => id === action.id) ? null : action;
+
+/** Returns an action that posts the comment unless one with this marker exists. Returns null once that action has run. */
+export const commentOnce = (input: PlanInput, marker: PullMarker, text: string): PullAction | null =>
+  unlessPerformed(input, { type: 'comment', id: markerIdOf(marker), marker, text });
+
+export const formatCodeSpans = (names: readonly string[]): string =>
+  names.map((name) => inlineCode(name, 1_000)).join(', ');

@@ -1,0 +1,85 @@
+import type { MergeRefusal } from '../../forge/merge-refusal.ts';
+import type { CommitId, WallMs } from '../../protocol/values/ids.ts';
+import { FactDriver, type Poll } from './facts/driver.ts';
+import type { FactSource } from './facts/fact.ts';
+import { emptyMemory, type PlanInput, type PullSnapshot, recordPoll } from './plan/input.ts';
+import { decideMerge, type MergeDecision } from './plan/merge/decide.ts';
+import { planPullStep, withThreads } from './plan/plan.ts';
+import type { ActionResult, PullAction } from './plan/steps.ts';
+
+/** Far more than the number of actions in one poll, or in all follow-ups of a pull request. */
+const maxRecordedActions = 1_000;
+
+/** The state of a pull request at one poll, and the means to load more facts about it. */
+export interface PullReading {
+  readonly snapshot: PullSnapshot;
+  readonly loaders: Pick<FactSource, 'forge' | 'checks' | 'watchBase' | 'warn'>;
+}
+
+/**
+ * Runs the rules in `plan/` for one pull request, from poll to poll. A restart loses this object, which only costs extra
+ * requests: markers keep comments from being repeated, and keys do the same for tasks. Async methods throw ForgeError.
+ */
+export class PullPlanner {
+  readonly facts = new FactDriver();
+  memory = emptyMemory;
+  #pollCount = 0;
+
+  /** Performs the actions of one poll. `isIdle` means that no action is needed until the pull request changes. */
+  async run(reading: PullReading, now: WallMs, perform: (action: PullAction) => Promise<ActionResult>) {
+    const poll = this.#beginPoll(reading, now);
+    let outcome: ActionResult = 'done';
+    let isIdle = false;
+    while (outcome === 'done') {
+      const step = await this.facts.run(planPullStep(await this.#readInput(reading, poll)), poll);
+      isIdle = step.type === 'idle';
+      if (step.type === 'idle' || step.type === 'wait') break;
+      outcome = await perform(step);
+      if (outcome !== 'later') this.#recordAction(step.id, outcome, now);
+    }
+    const input = await this.#readInput(reading, poll);
+    // After an action, the snapshot is outdated, so more facts are not worth a request.
+    const pending: MergeDecision = { reason: { type: 'forge-pending' }, requirements: [] };
+    return { isIdle, input, decision: this.facts.runFromCache(decideMerge(input), poll) ?? pending };
+  }
+
+  /**
+   * Decides again with new facts, right before a merge. `readLast` reads what can change at any moment, such as the tip
+   * of the base branch, or returns null to cancel the merge. No request follows `readLast`.
+   */
+  async confirmMerge(reading: PullReading, now: WallMs, readLast: () => Promise<Partial<PlanInput> | null>) {
+    this.facts.forgetVolatile();
+    const poll = this.#beginPoll(reading, now);
+    const input = await this.#readInput(reading, poll);
+    if ((await this.facts.run(decideMerge(input), poll)).reason !== null) return false;
+    const latest = await readLast();
+    return latest !== null && this.facts.runFromCache(decideMerge({ ...input, ...latest }), poll)?.reason === null;
+  }
+
+  /** Returns the input of the rules, and performs no action. */
+  read(reading: PullReading, now: WallMs): Promise<PlanInput> {
+    return this.#readInput(reading, this.#beginPoll(reading, now));
+  }
+
+  recordRefusal(head: CommitId, cause: MergeRefusal | null, at: WallMs): void {
+    const { refusal } = this.memory;
+    this.memory = { ...this.memory, refusal: { head, cause, at, since: refusal?.head === head ? refusal.since : at } };
+  }
+
+  #recordAction(id: string, outcome: ActionResult, at: WallMs): void {
+    const performedActions = [...this.memory.performedActions, { id, at, outcome }].slice(-maxRecordedActions);
+    this.memory = { ...this.memory, performedActions };
+  }
+
+  #beginPoll({ snapshot, loaders }: PullReading, now: WallMs): Poll {
+    if (snapshot.pull.base !== this.memory.lastSeen?.base) this.facts.forgetAll();
+    this.memory = recordPoll(this.memory, snapshot.pull, now);
+    this.#pollCount += 1;
+    const source = { ...snapshot, ...loaders, headAgeMs: now - this.memory.headSeenAt };
+    return { number: this.#pollCount, source, now };
+  }
+
+  #readInput({ snapshot }: PullReading, poll: Poll): Promise<PlanInput> {
+    return this.facts.run(withThreads({ ...snapshot, ...this.memory, now: poll.now }, 'recent'), poll);
+  }
+}
