@@ -63,8 +63,8 @@ export const findTargets = (work: MovedWork, adverts: readonly Advert[]): readon
  * Returns the PCs that the task waits for. If there are none, any PC publishes the work with its saved verdict. A recheck
  * has no saved verdict, so it returns to its first PC.
  */
-export function findAwaitedPcs(work: MovedWork, adverts: readonly Advert[]): readonly PeerId[] {
-  const targets = findTargets(work, adverts);
+export function findAwaitedPcs(work: MovedWork, adverts: readonly Advert[], isOverdue: boolean): readonly PeerId[] {
+  const targets = isOverdue ? [] : findTargets(work, adverts);
   if (targets.length > 0 || !isRecheck(work.body)) return targets;
   const firstPeer = work.moves[0]?.peer;
   return adverts.flatMap((advert) =>

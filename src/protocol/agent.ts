@@ -53,10 +53,12 @@ export interface Job {
    */
   readonly mustTest: boolean;
   /**
-   * Set if another PC could not judge the finished work, and this PC must test it. With `mayPassOn`, the work still has
-   * time to go to a third PC. `coverage` is what the earlier verdict of a recheck has proven.
+   * Set if another PC could not judge the finished work, and this PC must test it. `coverage` is what the earlier verdict
+   * of a recheck has proven.
    */
-  readonly retest?: { readonly mayPassOn: boolean; readonly coverage?: Coverage };
+  readonly retest?: { readonly coverage?: Coverage };
+  /** Set if the PC that has finished moved work is there. If this PC cannot restore the work, it must not start afresh. */
+  readonly mustRestore?: true;
   /** Set if this PC has no quota or budget. The attempt may then only test and publish finished work. */
   readonly isUnfunded?: true;
   /**

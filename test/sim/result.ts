@@ -95,6 +95,8 @@ export interface TaskHistory {
   readonly endedMs: number | null;
   /** How long its agent takes at speed 1, without interruptions. */
   readonly workMs: number;
+  /** How long the forge took to accept its result, whatever the PC's speed. */
+  readonly forgeMs: number;
   readonly specialty: string | null;
   /** Whether only a PC with that specialty may take the task. */
   readonly isSpecialtyRequired: boolean;

@@ -166,7 +166,7 @@ class Run {
       lastEvents: judge.findings.length === 0 ? [] : log.about(judge.suspect),
       tasks: history.histories(
         (task) => this.#phaseOf(task) ?? 'lost',
-        (task) => this.#workers.workMs(task),
+        (task) => this.#workers.durationsOf(task),
       ),
       faults: history.faults,
       failoversMs: failovers.ms,

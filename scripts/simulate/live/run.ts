@@ -218,7 +218,7 @@ class LiveRun {
       occurred: named.counts,
       trace: '',
       lastEvents: judge.findings.length === 0 ? [] : log.about(judge.suspect),
-      tasks: history.histories(stateOf, (task) => this.#workers.workMs(task)),
+      tasks: history.histories(stateOf, (task) => this.#workers.durationsOf(task)),
       faults: history.faults,
       failoversMs: failovers.ms,
       headlessFailoversMs: failovers.headlessMs,

@@ -1,5 +1,6 @@
 /**
- * The oracle for placement: one scheduler that sees all PCs and tasks at once, without faults or latency. It follows the
+ * The oracle for placement: one scheduler that sees all PCs and tasks at once, without faults, and without any
+ * time for its own decisions. It follows the
  * rules of docs/guides/placement.md, and shares no code with the bidder. Like the mesh, it does not know how long a task
  * will take, so its schedule is not the shortest possible one.
  */
@@ -8,7 +9,7 @@ import type { Pc, TaskHistory } from '../../../test/sim/result.ts';
 
 export type PlannedTask = Pick<
   TaskHistory,
-  'submittedMs' | 'workMs' | 'specialty' | 'isSpecialtyRequired' | 'priority'
+  'submittedMs' | 'workMs' | 'forgeMs' | 'specialty' | 'isSpecialtyRequired' | 'priority'
 >;
 
 /** The time for which a task has used a slot of a PC. */
@@ -54,12 +55,13 @@ export function scheduleCentrally(tasks: readonly PlannedTask[], pcs: readonly P
     }
     const { waiting, pc } = chosen;
     const { task } = waiting;
-    const durationMs = (task.workMs * (needsOnlyTests(waiting) ? checksShare : 1)) / pc.speed;
+    const mustMove = !isFit(pc) && pcs.some((other) => isFit(other) && mayTake(other, task));
+    const workMs = (task.workMs * (needsOnlyTests(waiting) ? checksShare : 1)) / pc.speed;
+    const durationMs = workMs + (mustMove ? 0 : task.forgeMs);
     const booking = { pc: pc.name, fromMs: nowMs, untilMs: nowMs + durationMs };
     const bookings = [...waiting.bookings, booking];
     running = [...running, booking];
     queue.delete(waiting);
-    const mustMove = !isFit(pc) && pcs.some((other) => isFit(other) && mayTake(other, task));
     if (mustMove) queue.add({ task, readyMs: booking.untilMs, bookings });
     else placements.push({ task, bookings, isVerified: pc.lacks !== 'tests' });
   }

@@ -65,7 +65,7 @@ export class Delivery {
    * saved first, so that no later attempt publishes the earlier one.
    */
   async publishSavedWork(
-    { attempt }: Checkpoint,
+    { attempt, session }: Checkpoint,
     repair: (repair: Repair) => Promise<AttemptResult> | null,
   ): Promise<AttemptResult> {
     const { workspace, signal, reportProgress } = this.#context;
@@ -85,12 +85,14 @@ export class Delivery {
     const work = { ...message, commit: snapshot.commit, verdict, strandedWork };
     if (checked !== null) {
       const isReplaced = verdict === checked.verdict && job.retest !== undefined;
-      const needsSaving = isReplaced && (verdict.type !== 'passed' || listUnjudged(verdict).length > 0);
-      const isSaved = needsSaving ? await this.#save(work) : hasSavedVerdict;
-      const { base, merge } = checked;
+      // A checkpoint of another agent would lose the conversation. A clean pass is not worth that.
+      const losesSession = session !== null && session !== this.#deps.executor.sessionFormat;
+      const isCleanPass = verdict.type === 'passed' && listUnjudged(verdict).length === 0;
+      const isSaved = isReplaced && !(losesSession && isCleanPass) ? await this.#save(work) : hasSavedVerdict;
+      const { base, merge, contentHash = '' } = checked;
       const finished = { type: 'finished', ...work, base, merge, strandedWork: [] } as const;
-      const repairing =
-        isReplaced && isChangeAtFault(verdict) && repair({ work: finished, fixCount: message.fixCount });
+      const mayRepair = isReplaced && isSaved && isChangeAtFault(verdict);
+      const repairing = mayRepair && repair({ work: finished, contentHash, fixCount: message.fixCount });
       if (repairing) return repairing;
       this.#reportTests(checked.verdict, isSaved ? verdict : null);
     }

@@ -15,6 +15,7 @@ import {
 } from '../../protocol/agent.ts';
 import type { Checkpoint } from '../../protocol/checkpoint.ts';
 import { eventIdOf } from '../../protocol/record.ts';
+import { leftUntested } from '../../protocol/task/findings.ts';
 import { planQuestion } from '../../protocol/task/plan.ts';
 import { existingBranchOf, isPlanning } from '../../protocol/task/source.ts';
 import { Limits } from '../../protocol/values/limits.ts';
@@ -313,7 +314,7 @@ export class JobRun {
   async #runAgent(attempt: OpenAttempt, { forgeRejections = [], repair }: AgentPurpose = {}): Promise<AttemptResult> {
     const { executor, publisher, sandbox, workspace, checkpointer } = attempt;
     // The work has turned out to need an agent, and another PC may have one.
-    if (this.#job.isUnfunded) return refusedResult({ code: 'other' });
+    if (this.#job.isUnfunded) return refusedResult(leftUntested);
     const budgetProblem = budgetExhaustedReason(this.#job, executor);
     if (budgetProblem !== null) return failedResult(budgetProblem, null, true);
     await markIfSessionIsMissing(this.#job, workspace.sessionDir);
@@ -333,9 +334,6 @@ export class JobRun {
       );
     if (this.#needsCheckpoint(outcome, publisher) && !workLoop.hasFilledDisk) await checkpointer.save();
     this.#signal.throwIfAborted();
-    // The next attempt publishes the saved work with its failing verdict.
-    if (repair && outcome.type !== 'finished' && outcome.type !== 'quota')
-      return failedResult('the agent has not repaired what the checks found', this.#costUsd);
     // A question, a plan or a reply is published too. `Delivery` confirms the grant for finished work.
     if (outcome.type !== 'finished') await this.#confirmGrant(attempt.forge);
     const delivery = this.#createDelivery(attempt);
@@ -438,7 +436,9 @@ export class JobRun {
       intervalMs,
       report: this.#sendReport,
       hadSecrets: () => this.#hadSecrets,
-      acknowledgedNoteKeys: () => this.notes.acknowledgedKeys,
+      // Without an agent, the work has heard what it had when it came.
+      acknowledgedNoteKeys: () =>
+        this.#workLoop === null ? (this.#job.saved?.checkpoint.heard ?? []) : this.notes.acknowledgedKeys,
       whileSuspended: (read) => whileSuspended(new ProcessTree(this.#processTagPrefix), read),
       log: (text) => this.#reporter.log(text),
     });

@@ -8,7 +8,7 @@ import type { Workspace } from '../../git/workspace/workspace.ts';
 import type { BasePolicy, OpenWorkspaceRequest } from '../../git/workspace/workspaces.ts';
 import { isHandover, type Job } from '../../protocol/agent.ts';
 import type { Checkpoint, SavedWork } from '../../protocol/checkpoint.ts';
-import { createWorkMoved } from '../../protocol/task/findings.ts';
+import { leftUntested } from '../../protocol/task/findings.ts';
 import { handoverOf } from '../../protocol/task/source.ts';
 import { shortTaskId, type TaskId } from '../../protocol/values/ids.ts';
 import { HostFaultError } from '../../sandbox/host-fault-error.ts';
@@ -115,8 +115,7 @@ async function tryRestore<T>(
     signal.throwIfAborted();
     // Rethrow network and disk errors: starting afresh would pay for the same work twice.
     if (refusalCauseOf(error) !== null) throw error;
-    // The PC that has moved the work here still has it.
-    if (job.retest?.mayPassOn) throw new HostFaultError(createWorkMoved({ base: '' }, []), messageOf(error));
+    if (job.mustRestore) throw new HostFaultError(leftUntested, messageOf(error));
     reportProgress(`${fallbackText}: ${messageOf(error)}`);
     return null;
   }

@@ -12,6 +12,8 @@ export interface CheckedMerge {
   readonly base: Base;
   readonly merge: TrialMerge;
   readonly verdict: Verdict;
+  /** Of the merge's files. Absent for a conflict. */
+  readonly contentHash?: string;
 }
 
 /** Checks a commit without an agent, merged with the newest tip of its base branch. A conflict's verdict has no `base`. */
@@ -25,10 +27,11 @@ export async function checkMerge(context: TestContext, commit: CommitId, mustTes
   try {
     if (mustTest) await tests.requireExecutables();
     const deadline = createTestDeadline(task.body.limits.idleMs, signal);
-    const verdict = { ...(await tests.verify(await tests.readChange(merge.commit, signal), deadline)), base };
+    const change = await tests.readChange(merge.commit, signal);
+    const verdict = { ...(await tests.verify(change, deadline)), base };
     signal.throwIfAborted();
     for (const line of listLogLines(verdict, task.body.repository)) reportProgress(line);
-    return { base, merge, verdict };
+    return { base, merge, verdict, contentHash: change.contentHash };
   } finally {
     await tests.close();
   }

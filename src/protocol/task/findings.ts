@@ -42,7 +42,7 @@ const fitsOlderPeers = (cause: object): boolean => encodeCbor(cause).length <= L
 /** The cause of a `refused` outcome with which a PC moves finished work, and of its declines afterwards. */
 export const workMovedSchema = extensible({
   code: z.literal('work-moved'),
-  /** The first digits of the base commit that the checks ran with. Empty if the PC could not restore the work. */
+  /** The first digits of the base commit that the checks ran with. Empty if no check has run: see `leftUntested`. */
   base: baseSchema,
   checks: z.array(unjudgedCheckSchema).max(maxMovedChecks),
   /** Set if only a PC with a sandbox may test the work. */
@@ -91,6 +91,11 @@ export function createWorkMoved(
     ? cause
     : createWorkMoved(fields, cause.checks.slice(0, -1));
 }
+
+/** The cause with which a PC leaves moved work to others, for example because it cannot restore the checkpoint. */
+export const leftUntested: WorkMoved = { code: 'work-moved', base: '', checks: [] };
+
+export const isLeftUntested = ({ base }: WorkMoved): boolean => base === '';
 
 /** The history event with which a PC says that the move of its attempt no longer counts against it. */
 export const fitAgainEvent = 'fit-again';

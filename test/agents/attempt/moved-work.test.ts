@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import { beforeEach, describe, expect, test } from 'vitest';
 import type { Job } from '../../../src/protocol/agent.ts';
 import { resultBranchOf } from '../../../src/protocol/task/branch-names.ts';
+import { wallMs } from '../../../src/protocol/values/ids.ts';
 import { promptKey } from '../../../src/protocol/values/task-key.ts';
 import { type Attempt, usePc, validMs } from '../pc.ts';
 import { jobFor, savedWork } from '../support.ts';
@@ -42,7 +43,7 @@ async function move(attempt: Attempt): Promise<Job> {
   agents.stop(job.run, 'moved');
   await reports.wait('stopped');
   const saved = savedWork(job.task, reports.lastCheckpoint) ?? job.saved;
-  return { ...jobFor(job.task, job.attempt + 1), saved, retest: { mayPassOn: true } };
+  return { ...jobFor(job.task, job.attempt + 1), saved, retest: {}, mustRestore: true };
 }
 
 const movedFromStudio = (agent: string): Promise<Job> => move(startOn('studio', agent, jobFor(pc.task())));
@@ -59,6 +60,19 @@ test('a PC reports the check that it cannot judge, with its error, and another P
   expect(await second.answered()).toMatchObject({ verified: true });
   expect(second.reports.of('tested')).toMatchObject([{ report: { isPass: true, pending: [] } }]);
   expect(pc.forge.pulls).toMatchObject([{ isDraft: false, body: expect.stringContaining('Rebuild the index first.') }]);
+  expect(countAgentRuns()).toBe(1);
+});
+
+test("the second PC saves its pass, with the person's messages that the agent has heard", async () => {
+  const notes = [{ key: 'note-1', by: null, at: wallMs(1), text: 'Keep it short.' }];
+  const job = await move(startOn('studio', harmless, { ...jobFor(pc.task()), notes }));
+  const second = startOn('tower', harmless, { ...job, notes });
+  await second.reports.wait('ready');
+  await second.agents.close();
+  const saved = savedWork(job.task, second.reports.lastCheckpoint);
+  expect(await startOn('studio', harmless, { ...jobFor(job.task, 3), saved, notes }).answered()).toMatchObject({
+    verified: true,
+  });
   expect(countAgentRuns()).toBe(1);
 });
 
@@ -98,10 +112,22 @@ describe('a bug that only the second PC can see', () => {
     const second = startOn('tower', 'echo half >> cart.c; echo repairing; sleep 60', await movedFromStudio(harmful));
     await second.said('repairing');
     const saved = savedWork(second.job.task, await second.handedOver());
-    const third = startOn('studio', harmless, { ...jobFor(second.job.task, 3), saved, retest: { mayPassOn: true } });
+    const third = startOn('studio', harmless, { ...jobFor(second.job.task, 3), saved, retest: {} });
     const result = await third.answered();
     expect([result.verified, result.testProblem, third.reports.of('tested')]).toEqual([false, undefined, []]);
     expect(pc.fileOf(second.job.task, 'cart.c')).not.toContain('half');
+  });
+
+  test('is published with its failing verdict if the agent asks a question, without another run of the checks', async () => {
+    const second = startOn('tower', "echo 'QUESTION: Is 6 right?'", await movedFromStudio(harmful));
+    expect(await second.answered()).toMatchObject({ verified: false });
+    expect(countAgentRuns()).toBe(2);
+  });
+
+  test('gets no second chance to pass if the agent changes nothing', async () => {
+    const second = startOn('tower', 'true', await movedFromStudio(harmful));
+    expect(await second.answered()).toMatchObject({ verified: false });
+    expect(countAgentRuns()).toBe(2);
   });
 
   test('gets no more repairs than one PC would have asked for', async () => {

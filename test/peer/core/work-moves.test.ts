@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { isTerminal } from '../../../src/protocol/state.ts';
 import type { Draft } from '../../../src/protocol/task/draft.ts';
+import { leftUntested } from '../../../src/protocol/task/findings.ts';
 import { formatRepository } from '../../../src/protocol/task/repository.ts';
 import type { TaskId } from '../../../src/protocol/values/ids.ts';
 import { pullKey } from '../../../src/protocol/values/task-key.ts';
@@ -134,6 +135,30 @@ describe('work that its PC cannot judge', () => {
     const mesh = new Mesh([studio, tower]);
     mesh.world.refuseCheckpoints('tower');
     expect(mesh.finish().path).toBe('studio');
+  });
+
+  it('returns to its PC if the other one cannot restore it, and no agent starts afresh', () => {
+    const mesh = new Mesh([studio, tower]);
+    const task = mesh.submit();
+    mesh.world.until('tower has the work', () => mesh.world.running('tower').length === 1, 2 * minuteMs);
+    const [job] = mesh.world.running('tower');
+    expect(job).toMatchObject({ retest: {}, mustRestore: true });
+    if (job !== undefined) mesh.world.report('tower', job.run, { type: 'refused', why: leftUntested });
+    expect(mesh.finish(task).path).toBe('studio tower studio');
+    expect(mesh.payingPcs).toEqual(['studio']);
+  });
+
+  it("does not count as a sign that a PC's broken agent works again", () => {
+    const mesh = new Mesh([studio, tower]);
+    const crash = { type: 'failed', reason: 'exit 1', final: true, costUsd: null, diedAtOnce: true } as const;
+    const task = mesh.submit();
+    for (const _ of [1, 2]) {
+      mesh.submit();
+      mesh.world.until('tower works', () => mesh.world.running('tower').length === 1);
+      for (const { run } of mesh.world.running('tower')) mesh.world.report('tower', run, crash);
+    }
+    expect(mesh.finish(task)).toMatchObject({ path: 'studio tower', verified: true });
+    expect(mesh.world.peerView('tower', 'tower')?.advert.unavailable?.why.code).toBe('agent-fails');
   });
 
   it.skipIf(whyNotReleased !== null)(whyNotReleased ?? 'does not move to a PC with an older version', async () => {

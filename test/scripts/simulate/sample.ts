@@ -24,6 +24,7 @@ export const taskOf = (fields: Partial<TaskHistory> = {}): TaskHistory => ({
   submittedMs: 0,
   endedMs: 60_000,
   workMs: 50_000,
+  forgeMs: 0,
   specialty: null,
   isSpecialtyRequired: false,
   priority: 'normal',

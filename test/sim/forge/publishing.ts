@@ -75,6 +75,8 @@ export class Publishing {
   #branch: string;
   /** The tip of the pull request's branch on which a follow-up builds. Null for other tasks. */
   start: CommitId | null = null;
+  /** How long the requests to the forge have taken. */
+  forgeMs = 0;
 
   constructor(parts: PublishingParts) {
     this.#parts = parts;
@@ -259,7 +261,10 @@ export class Publishing {
 
   *#request<T>(kind: RequestKind, carryOut: () => T): Waiting<T | typeof lost> {
     const { wire, host } = this.#parts;
-    return yield* waitFor<T | typeof lost>((resume) => wire.request(host, kind, carryOut, resume), false);
+    const sentAtMs = host.clocks().monoMs;
+    const answer = yield* waitFor<T | typeof lost>((resume) => wire.request(host, kind, carryOut, resume), false);
+    this.forgeMs += host.clocks().monoMs - sentAtMs;
+    return answer;
   }
 
   #resultOf({ number, state, place }: Pull, commit: CommitId): TaskResult {

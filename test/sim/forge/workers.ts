@@ -16,14 +16,22 @@ import {
 } from '../../../src/protocol/agent.ts';
 import type { Task } from '../../../src/protocol/record.ts';
 import { resultBranchOf } from '../../../src/protocol/task/branch-names.ts';
-import { createWorkMoved } from '../../../src/protocol/task/findings.ts';
+import { createWorkMoved, leftUntested } from '../../../src/protocol/task/findings.ts';
 import { formatRepository, type Repository } from '../../../src/protocol/task/repository.ts';
-import { type BlobId, type CommitId, type RunId, type WallMs, wallMs } from '../../../src/protocol/values/ids.ts';
+import {
+  type BlobId,
+  type CommitId,
+  type RunId,
+  type TaskId,
+  type WallMs,
+  wallMs,
+} from '../../../src/protocol/values/ids.ts';
 import { addUsd } from '../../../src/protocol/values/money.ts';
 import type { Note } from '../../../src/protocol/values/notes.ts';
 import { isRecheckTask } from '../oracles/money/rechecks.ts';
 import type { AgentHost, VirtualAgents } from '../pc/agents.ts';
 import type { Random } from '../random.ts';
+import type { TaskHistory } from '../result.ts';
 import { checksShare, flawless, VirtualChecks } from './checks.ts';
 import type { VirtualForge } from './forge.ts';
 import { type Ending, Publishing, sleeping, VirtualGrants } from './publishing.ts';
@@ -95,6 +103,7 @@ export class Workers implements VirtualAgents {
   readonly #saved = new Map<BlobId, number>();
   /** What each finished checkpoint contains besides. */
   readonly #finished = new Map<BlobId, FinishedWork>();
+  readonly #forgeMs = new Map<TaskId, number>();
   #traits: AgentTraits;
   #areFree = false;
 
@@ -124,6 +133,11 @@ export class Workers implements VirtualAgents {
     return Math.round(this.#random.fork(`work ${body.key}`).magnitude(...this.#traits.workMs));
   }
 
+  /** How long the task's agent takes at speed 1, and how long its last attempt has waited for the forge. */
+  durationsOf(task: Task): Pick<TaskHistory, 'workMs' | 'forgeMs'> {
+    return { workMs: this.workMs(task), forgeMs: this.#forgeMs.get(task.id) ?? 0 };
+  }
+
   start(host: AgentHost, job: Job): void {
     const grants = new VirtualGrants(host);
     const random = this.#random.fork(`${host.peer} ${job.run}`);
@@ -142,6 +156,7 @@ export class Workers implements VirtualAgents {
     const steps = new Coroutine(this.#attempt(work, random), (ending) =>
       host.after(ending === null ? random.between(...stopMs) : 0, () => {
         this.#running.delete(keyOf(host.peer, job.run));
+        if (ending?.type === 'done') this.#forgeMs.set(job.task.id, publishing.forgeMs);
         host.report(job.run, withCost(ending ?? { type: 'stopped' }, work.costUsd));
       }),
     );
@@ -198,9 +213,7 @@ export class Workers implements VirtualAgents {
     if (obstacle !== null) return obstacle;
     const finished = yield* this.#goOn(work);
     if (finished !== null) return yield* this.#publishSaved(work, finished, random, luck !== null);
-    if (job.retest?.mayPassOn && work.savedShare === 0)
-      return { type: 'refused', why: createWorkMoved({ base: '' }, []) };
-    if (job.isUnfunded) return { type: 'refused', why: { code: 'other' } };
+    if ((job.mustRestore && work.savedShare === 0) || job.isUnfunded) return { type: 'refused', why: leftUntested };
     if (isSpent(work)) return failed('nothing is left of what the task may cost', true);
     work.hears = 'now';
     sayHeard(work);
@@ -239,12 +252,11 @@ export class Workers implements VirtualAgents {
     yield* sleeping(host, checksShare * this.#durationMs(work));
     const { own, chosen } = this.#check(work, saved.hasBug, saved);
     const commit = publishing.commit();
-    if (chosen === own && (isChangeAtFault(own) || listUnjudged(own).length > 0))
-      this.#saveFinished(work, commit, own, saved.hasBug);
+    if (chosen === own) this.#saveFinished(work, commit, own, saved.hasBug);
     if (isChangeAtFault(own) && !job.isUnfunded && !isSpent(work)) {
       yield* sleeping(host, checksShare * this.#durationMs(work));
       this.#charge(work, checksShare * this.#durationMs(work));
-      return isUnlucky ? failed('the repair did not finish') : yield* this.#finish(work, !random.chance(repairedBugs));
+      return yield* this.#finish(work, isUnlucky || !random.chance(repairedBugs));
     }
     host.report(job.run, { type: 'tested', report: toTestReport(own, chosen) });
     return withResult(yield* publishing.publish(commit), chosen);

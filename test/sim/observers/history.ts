@@ -41,13 +41,16 @@ export class History implements Observer {
   }
 
   /** In the order of submission. */
-  histories(stateOf: (task: TaskId) => string, workMsOf: (task: Task) => number): readonly TaskHistory[] {
+  histories(
+    stateOf: (task: TaskId) => string,
+    durationsOf: (task: Task) => Pick<TaskHistory, 'workMs' | 'forgeMs'>,
+  ): readonly TaskHistory[] {
     return [...this.#lives.values()].map(({ task, attempts, ...life }) => ({
       ...life,
       id: task.id,
       title: task.body.title,
       state: stateOf(task.id),
-      workMs: workMsOf(task),
+      ...durationsOf(task),
       specialty: task.body.requires.specialties[0] ?? null,
       isSpecialtyRequired: task.body.requires.explicit,
       priority: task.body.priority,

@@ -24,8 +24,8 @@ export const moneyMutants: readonly Mutant[] = [
     edits: [
       {
         file: 'src/peer/core/worker/availability.ts',
-        find: '!isRecheck(body) && !isMovedWork(body, state)',
-        replace: '!isMovedWork(body, state)',
+        find: '!isRecheck(body) && (',
+        replace: '(',
       },
     ],
   },

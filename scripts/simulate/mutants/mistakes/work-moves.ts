@@ -21,7 +21,9 @@ export const workMoveMutants: readonly Mutant[] = [
     mistake: 'W1: a PC bids for the work that it has just moved, and publishes it untested',
     breaks: ['I27'],
     profile: 'calm',
-    edits: [editOf('src/peer/core/worker/work-mover.ts')('now >= deadline || isTarget(work, this.#self)', 'true')],
+    edits: [
+      editOf('src/peer/core/worker/work-mover.ts')('if (isTarget(work, this.#self)) return null;', 'return null;'),
+    ],
   },
   {
     id: 'blamed-work-moves',

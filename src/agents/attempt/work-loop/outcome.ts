@@ -25,6 +25,8 @@ export interface FinishedOutcome {
 /** Finished work of another PC, in which this PC's checks have found a bug. */
 export interface Repair {
   readonly work: FinishedOutcome;
+  /** Of the files that the checks have run on. */
+  readonly contentHash: string;
   /** How often agents have already been asked for a fix. */
   readonly fixCount: number;
 }

@@ -12,7 +12,7 @@ import { listLogLines } from '../../testing/verdict-text.ts';
 import type { ChangeUnderTest } from '../../testing/verifier.ts';
 import type { Clarifier } from '../clarifier.ts';
 import type { WorkLoopDeps } from './deps.ts';
-import type { CheckedWork, UnclearWork } from './outcome.ts';
+import type { CheckedWork, Repair, UnclearWork } from './outcome.ts';
 
 interface WorkCheckerDeps extends WorkLoopDeps {
   readonly findLeftOutWork: Clarifier['findLeftOutWork'];
@@ -34,6 +34,11 @@ export class WorkChecker {
 
   constructor(deps: WorkCheckerDeps) {
     this.#deps = deps;
+  }
+
+  /** Takes over a verdict, so that the same files do not get a second chance to pass. */
+  remember({ contentHash, work }: Repair): void {
+    this.#lastTested = { content: contentHash, verdict: work.verdict };
   }
 
   async commitAndTest(summary: string | null): Promise<CheckedWork | UnclearWork> {

@@ -89,8 +89,7 @@ export class WorkLoop {
   async #runToOutcome(repair: Repair | null): Promise<WorkOutcome> {
     try {
       this.#conversation.open();
-      this.fixCount = repair?.fixCount ?? 0;
-      const result = await (repair === null ? this.#doTask() : this.#fixUntilDone(repair.work.summary, repair.work));
+      const result = await (repair === null ? this.#doTask() : this.#repair(repair));
       if (result.type === 'finished') this.#logStrandedWork(result);
       if (result.type !== 'finished' || !this.#deps.notes.hasPending) return result;
       // The message may call the work off.
@@ -107,6 +106,15 @@ export class WorkLoop {
     const outcome = await this.#clarifier.readFirst(firstRun, this.#conversation.isAnsweringPerson);
     if (outcome.type === 'planned' || outcome.type === 'unchanged') return outcome;
     return outcome.type === 'finished' ? this.#fixUntilDone(outcome.summary, null) : this.#toUnfinishedOutcome(outcome);
+  }
+
+  /** If the agent gives up or asks a question, the work is published with its failing verdict. */
+  async #repair(repair: Repair): Promise<WorkOutcome> {
+    this.fixCount = repair.fixCount;
+    this.#checker.remember(repair);
+    const outcome = await this.#fixUntilDone(repair.work.summary, repair.work);
+    const isGivenUp = !['finished', 'interrupted', 'quota'].includes(outcome.type);
+    return isGivenUp ? (this.#lastFinished?.work ?? outcome) : outcome;
   }
 
   /** The workspace is deleted after publishing, so the log keeps the changes that are left out. */

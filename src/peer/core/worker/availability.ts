@@ -1,10 +1,11 @@
 import { decline } from '../../../election/eligibility.ts';
-import { isMovedWork } from '../../../election/work-moves.ts';
+import { isMovedWork, workMovesOf } from '../../../election/work-moves.ts';
 import type { AgentReport } from '../../../protocol/agent.ts';
 import { type Cause, maxSuggestedFixes } from '../../../protocol/causes.ts';
 import type { Decline } from '../../../protocol/coordination/bids.ts';
 import type { Advert } from '../../../protocol/mesh/hello.ts';
 import type { Task } from '../../../protocol/record.ts';
+import { isLeftUntested } from '../../../protocol/task/findings.ts';
 import { formatRepository } from '../../../protocol/task/repository.ts';
 import { type PeerId, type TaskId, type WallMs, wallMs } from '../../../protocol/values/ids.ts';
 import { isRecheck } from '../../../protocol/values/task-key.ts';
@@ -75,8 +76,9 @@ export class Availability {
   }
 
   /** Updates the agent's health and the backoffs from an agent's report. */
-  onReport({ body }: Task, report: AgentReport, step: Step): void {
-    if (!isRecheck(body)) this.#health.onReport(body.key, report);
+  onReport(entry: CatalogueEntry, report: AgentReport, step: Step): void {
+    const { body } = entry.task;
+    if (needsAgent(entry)) this.#health.onReport(body.key, report);
     const cause = report.type === 'refused' ? report.why : report.type === 'done' ? report.cannotTest : undefined;
     if (cause === undefined || cause.code === 'work-moved') return;
     const until = wallMs(step.wallMs + (isTransient(cause) ? transientBackoffMs : repositoryBackoffMs));
@@ -139,9 +141,12 @@ export class Availability {
   }
 }
 
-/** A recheck and moved work are only tested and published, which needs no quota. */
+/**
+ * A recheck and moved work are only tested and published, which needs no quota. If a PC has left moved work untested, the
+ * work may need an agent after all.
+ */
 export const needsAgent = ({ task: { body }, state }: Pick<CatalogueEntry, 'task' | 'state'>): boolean =>
-  !isRecheck(body) && !isMovedWork(body, state);
+  !isRecheck(body) && (!isMovedWork(body, state) || workMovesOf(state).some(({ cause }) => isLeftUntested(cause)));
 
 const isTransient = ({ code }: Cause): boolean =>
   code === 'unreachable' || code === 'rate-limit' || code === 'mirror-in-use' || code === 'memory-full';

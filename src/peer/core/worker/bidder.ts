@@ -145,11 +145,12 @@ export class Bidder {
   }
 
   onReport(task: Task, report: AgentReport, step: Step): void {
-    this.#deps.availability.onReport(task, report, step);
+    const entry = this.#deps.catalogue.get(task.id);
+    if (entry === undefined) return;
+    this.#deps.availability.onReport(entry, report, step);
     // Keep the queue position of a task whose attempt failed, although its leader has not reopened it yet.
-    const state = this.#deps.catalogue.get(task.id)?.state;
-    if (state !== undefined && report.type === 'failed' && !report.final)
-      this.#waiting.markInterrupted(task.id, state.attemptsStarted + 1, step);
+    if (report.type === 'failed' && !report.final)
+      this.#waiting.markInterrupted(task.id, entry.state.attemptsStarted + 1, step);
   }
 
   /** Bids again if a pause, a usage limit or a backoff has expired, or if a periodic check is due. */

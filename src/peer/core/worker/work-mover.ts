@@ -1,5 +1,5 @@
 import { type CheckFault, findCheckFaults } from '../../../election/check-faults.ts';
-import { decline } from '../../../election/eligibility.ts';
+import { decline, seemsAble } from '../../../election/eligibility.ts';
 import {
   findAwaitedPcs,
   findTargets,
@@ -14,7 +14,14 @@ import type { Decline } from '../../../protocol/coordination/bids.ts';
 import type { Advert } from '../../../protocol/mesh/hello.ts';
 import type { TaskBody } from '../../../protocol/record.ts';
 import { activePhase } from '../../../protocol/state.ts';
-import { createWorkMoved, fitAgainEvent, type TestReport, type WorkMoved } from '../../../protocol/task/findings.ts';
+import {
+  createWorkMoved,
+  fitAgainEvent,
+  isLeftUntested,
+  leftUntested,
+  type TestReport,
+  type WorkMoved,
+} from '../../../protocol/task/findings.ts';
 import { formatRepository } from '../../../protocol/task/repository.ts';
 import { type TaskId, type WallMs, wallMs } from '../../../protocol/values/ids.ts';
 import type { Membership } from '../mesh/membership.ts';
@@ -86,18 +93,22 @@ export class WorkMover {
     const moves = workMovesOf(entry.state);
     const work = this.#toMovedWork(entry, moves, now);
     const deadline = this.#deadlineOf(moves);
-    if (now >= deadline || isTarget(work, this.#self)) return null;
-    if (findAwaitedPcs(work, this.#willingPcs(entry)).length === 0) return null;
-    return decline(createWorkMoved({ base: '' }, []), deadline);
+    const hasLeftIt = moves.some(({ peer, cause }) => peer === this.#config.self && isLeftUntested(cause));
+    if (hasLeftIt && this.#isAuthorThere(entry)) return decline(leftUntested);
+    if (isTarget(work, this.#self)) return null;
+    const isAwaited = findAwaitedPcs(work, this.#willingPcs(entry), now >= deadline).length > 0;
+    return isAwaited ? decline(leftUntested, now < deadline ? deadline : null) : null;
   }
 
-  /** Returns the job's `retest` if this PC is to test the task's moved work. */
-  findRetest(entry: CatalogueEntry, now: WallMs): Job['retest'] {
+  /** Returns what a job must know if its work has been moved. */
+  jobFieldsFor(entry: CatalogueEntry, now: WallMs): Pick<Job, 'retest' | 'mustRestore'> {
+    if (!isMovedWork(entry.task.body, entry.state)) return {};
     const moves = workMovesOf(entry.state);
-    if (!isMovedWork(entry.task.body, entry.state) || !isTarget(this.#toMovedWork(entry, moves, now), this.#self))
-      return undefined;
     const coverage = moves.findLast(({ cause }) => cause.coverage !== undefined)?.cause.coverage;
-    return { mayPassOn: now < this.#deadlineOf(moves), ...(coverage && { coverage }) };
+    return {
+      ...(isTarget(this.#toMovedWork(entry, moves, now), this.#self) && { retest: { ...(coverage && { coverage }) } }),
+      ...(this.#isAuthorThere(entry) && { mustRestore: true }),
+    };
   }
 
   /**
@@ -121,6 +132,14 @@ export class WorkMover {
 
   get #self(): Pick<Advert, 'peer' | 'sandbox'> {
     return { peer: this.#config.self, sandbox: this.#config.sandbox ?? null };
+  }
+
+  /** Whether another PC has saved the finished work, and can take the task. That PC has its own copy. */
+  #isAuthorThere({ task, state: { attempts, checkpoint } }: CatalogueEntry): boolean {
+    const author = attempts.find(({ number }) => number === checkpoint?.attempt)?.worker;
+    return this.#membership
+      .otherAdverts()
+      .some((advert) => advert.peer === author && seemsAble(advert, task.body, false));
   }
 
   #deadlineOf([first]: readonly WorkMove[]): WallMs {

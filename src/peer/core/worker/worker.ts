@@ -101,7 +101,6 @@ export class Worker {
     const savedWork = savedWorkOf({ task, state: { ...state, checkpoint } });
     const funding = this.#funds.allocate(run.id, task, earlierCostUsd, mayRunAgent, step);
     run.agent = funding.agent;
-    const retest = this.#mover.findRetest(entry, step.wallMs);
     const earlierModels = state.attempts.flatMap(({ model }) => model ?? []);
     step.startAgent({
       run: run.id,
@@ -112,7 +111,7 @@ export class Worker {
       ...funding,
       earlierCostUsd,
       mustTest,
-      ...(retest && { retest }),
+      ...this.#mover.jobFieldsFor(entry, step.wallMs),
       ...(failures !== undefined && { failures }),
       ...(earlierModels.length > 0 && { earlierModels }),
       ...(notes && { notes }),
