@@ -38,6 +38,8 @@ const minFreeBytes = 1024 ** 3;
 /** Minimum number of free inodes: enough for one clone with its dependencies. */
 const minFreeInodes = 50_000;
 const problemsWithOwnRow = ['store-lost', 'undeletable-files'];
+/** The mesh works in spite of someone else's mesh on the network, and of a PC that cannot test a repository. */
+const harmlessProblems = ['other-mesh', 'unfit'];
 const unusedSandboxWarning =
   'the running peer does not use a sandbox, although one works on this PC: restart the peer with `--sandbox auto`';
 
@@ -318,10 +320,9 @@ async function checkPeer(client: ControlClient): Promise<Finding | readonly Find
       ? []
       : [warningFinding(sanitizeLine(`${name} takes no work: ${unavailableReason}`))]),
     ...refused.map(({ reason }) => badFinding(sanitizeLine(reason))),
-    // Someone else's mesh on the same network is only a warning.
     ...problems
       .filter(({ type }) => !problemsWithOwnRow.includes(type))
-      .map(({ type, text }) => (type === 'other-mesh' ? warningFinding : badFinding)(sanitizeLine(text))),
+      .map(({ type, text }) => (harmlessProblems.includes(type) ? warningFinding : badFinding)(sanitizeLine(text))),
   ];
   if (findings.length > 0) return findings;
   const otherPeerCount = peers.length - 1;

@@ -14,6 +14,7 @@ import { createSubmissionLookups } from './forge/peer-queries.ts';
 import { printBilling } from './output/billing.ts';
 import { printSubmission } from './output/print-submission.ts';
 import { withProgress } from './output/progress.ts';
+import { applyFlagsToOpenTask } from './resubmit.ts';
 import { parseSubmitFlags, type SubmitFlags } from './submit-flags.ts';
 import { rememberCloneOrWarn, warnAboutLocalWork } from './work/local-work.ts';
 
@@ -107,7 +108,7 @@ async function* submitDrafts(
       const summary = `${drafts.length - index} of ${drafts.length} tasks were not submitted`;
       throw failedError(`${summary}, starting with "${sanitizeTitle(draft.title)}": ${reply.reason}`);
     }
-    yield reply;
+    yield applyFlagsToOpenTask(context, client, flags, reply);
   }
 }
 

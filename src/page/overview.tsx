@@ -14,6 +14,7 @@ import { formatWaitingCount } from '../view/text/queue-text.ts';
 import { isUpForReview, listRowFacts, rowLabel, stateTexts } from '../view/text/status-label.ts';
 import { createNameLookup, failureText, type PeerNameLookup } from '../view/text/task-text.ts';
 import type { Tone } from '../view/text/tone.ts';
+import { cannotTestText } from '../view/text/unfit-text.ts';
 import { findMergeReason, removesTests, type Work } from '../view/work.ts';
 import { Line } from './text.tsx';
 
@@ -201,6 +202,7 @@ function troublesOf({ peers, versions, names, problems }: StatusJson): readonly 
 
 function PeerCard({ peer, title }: { peer: PeerJson; title: string | undefined }) {
   const { text, tone } = peerActivity(peer, title, Date.now());
+  const limit = cannotTestText(peer);
   return (
     <p class="card">
       <strong>{peer.name}</strong>
@@ -215,6 +217,7 @@ function PeerCard({ peer, title }: { peer: PeerJson; title: string | undefined }
         ))}
         <span>{slotsText(peer)} in use</span>
       </span>
+      {limit !== null && <span class="warn">{limit}</span>}
     </p>
   );
 }

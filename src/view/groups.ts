@@ -1,4 +1,6 @@
-import { priorityRank } from '../protocol/values/names.ts';
+import { type QueuedTask, queueOrderOf } from '../election/queue.ts';
+import { findPendingMove } from './attempts.ts';
+import type { TaskJson } from './task-json.ts';
 import type { Work } from './work.ts';
 
 /** The groups of `peer status` and of the page, most urgent first. `person` is "Needs you". */
@@ -91,8 +93,17 @@ const byOldest = (a: Work, b: Work): number =>
 /** Orders waiting work as it will start. A request has no task yet, so it comes last. */
 const byStartOrder = (a: Work, b: Work): number =>
   Number(a.waitsFor === 'request') - Number(b.waitsFor === 'request') ||
-  priorityRank(b.current.priority) - priorityRank(a.current.priority) ||
-  byOldest(a, b);
+  compareQueued(toQueuedTask(a.current), toQueuedTask(b.current));
+
+const compareQueued = queueOrderOf();
+
+const toQueuedTask = (task: TaskJson): QueuedTask => ({
+  id: task.id,
+  priority: task.priority,
+  createdAt: Date.parse(task.createdAt),
+  specialties: task.requires,
+  isMoved: findPendingMove(task) !== undefined,
+});
 
 /** The groups with a special sort order. All other groups show the latest change first. */
 const sortOrders: Readonly<Partial<Record<GroupName, (a: Work, b: Work) => number>>> = {

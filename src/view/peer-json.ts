@@ -30,6 +30,21 @@ export const peerJsonSchema = z.object({
    * data.
    */
   noGitHub: z.object({ reason: z.string(), why: localApiCauseSchema }).nullable(),
+  /**
+   * The checks that fail on this PC, and have passed on the PC `passesOn` with the same base commit. `error` may be
+   * empty. Absent if there are none.
+   */
+  cannotTest: z
+    .array(
+      z.object({
+        repository: z.string(),
+        check: z.string(),
+        error: z.string(),
+        passesOn: peerIdSchema,
+        until: timestampSchema,
+      }),
+    )
+    .exactOptional(),
   /** Time since the last contact with the PC. 0 while it is connected. */
   lastSeenMs: z.number(),
   connected: z.boolean(),

@@ -223,6 +223,8 @@ export const taskJsonSchema = z.object({
        * `subject` names the command, host, path, version, service or variable concerned.
        */
       testProblem: z.object({ code: z.string(), subject: z.string() }).exactOptional(),
+      /** Set with `testProblem` while every PC that has tested this work is known to be unfit for the repository. */
+      isFromUnfitPc: z.literal(true).exactOptional(),
       /**
        * The checks, those that did not pass first. The OpenAPI document lists the results and the reasons.
        */

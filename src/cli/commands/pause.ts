@@ -30,7 +30,7 @@ export function addPauseCommand(program: Command, context: Context): void {
 export function addResumeCommand(program: Command, context: Context): void {
   program
     .command('resume')
-    .description('take tasks again, also after a usage limit or rejected credentials')
+    .description('take tasks again, also after a usage limit, rejected credentials or failing checks')
     .option('--json', 'as JSON')
     .addHelpText('after', '\nExample:\n  peer resume')
     .action(async ({ json }: { readonly json?: boolean }) => {

@@ -30,6 +30,7 @@ import { type Context, clientOf } from '../context.ts';
 import { findWatchJson, parseOtherRepositories, requireOnForge } from '../forge/other-repositories.ts';
 import { describePipeline, findErrorLine, orderChecks, summarizeDryRun } from './checks.ts';
 import { buildFixPrompt } from './fix-prompt.ts';
+import { compareWithMesh } from './mesh-findings.ts';
 
 const timeLimits = { wallMs: defaultTaskTimeoutMs, idleMs: defaultIdleTimeoutMs };
 /** How many trailing lines of a failed command's output are shown. */
@@ -109,12 +110,16 @@ export async function dryRunRepository(
     const broken = dryRunResult.environment.find(({ tail }) => tail);
     if (broken?.tail)
       err([sanitizeLine(broken.text), ...broken.tail.split('\n').slice(-maxTailLines).map(sanitizeLine)].join('\n  '));
-    const allChecks = [...orderChecks(checks, dryRunResult), ...summary.checks];
+    const ownFaults = await compareWithMesh(clientOf(context), formatRepository(repository), dryRunResult.verdict);
+    const allChecks = [...orderChecks(checks, dryRunResult), ...summary.checks, ...ownFaults];
     const { verdict, environment, checksFile } = dryRunResult;
     // No file of the repository gives this PC a sandbox or a server, or overrides its own test command.
     const hasOwnCommand = projectSettingsFor(repository, options).verify !== null;
     const isPcAtFault =
-      !isSandboxed || hasOwnCommand || environment.some(({ kind, state }) => kind === 'service' && state === 'broken');
+      !isSandboxed ||
+      hasOwnCommand ||
+      ownFaults.length > 0 ||
+      environment.some(({ kind, state }) => kind === 'service' && state === 'broken');
     const lacksRepository = verdict?.neededRepositories !== undefined;
     const isVerified = verdict?.type === 'passed';
     const fixPrompt =

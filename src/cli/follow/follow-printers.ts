@@ -1,5 +1,6 @@
 import { sanitizeLine } from '../../base/console-text.ts';
 import { clip } from '../../base/lines.ts';
+import { currentProgressOf } from '../../view/attempts.ts';
 import type { TaskJson } from '../../view/task-json.ts';
 import {
   checkResultText,
@@ -83,7 +84,8 @@ export function createTextPrinter(context: Context): TaskPrinter {
    * status is unchanged.
    */
   const takeNewStatusLines = (task: TaskJson, nameOf: PeerNameLookup): readonly TimedLine[] => {
-    const { progress, worker } = task;
+    const { worker } = task;
+    const progress = currentProgressOf(task);
     const waitReason = explainWait(task);
     const statusText = waitReason ?? (progress === null ? '' : `${nameOf(worker)}: ${progress.text}`);
     if (statusText === '' || statusText === lastStatusText || isEnded(task)) return [];

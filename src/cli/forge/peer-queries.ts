@@ -49,15 +49,8 @@ export function createSubmissionLookups(client: ControlClient, env: Environment)
       const peerResult = await requestWithFallback('forgeTarget', { body: { repository, base, path } }, lookUpLocally);
       return peerResult.type !== 'there' && (await hasShellLogin(env)) ? lookUpLocally() : peerResult;
     },
-    hasTaskFor: async (issue) => {
-      try {
-        await client.task(issue);
-        return true;
-      } catch (error) {
-        if (hasCode(error, 'not-found')) return false;
-        throw error;
-      }
-    },
+    findTaskFor: (issue) =>
+      client.task(issue).catch((error) => (hasCode(error, 'not-found') ? null : Promise.reject(error))),
     isOnlyPeer: async () => (await client.peers()).peers.every(({ self }) => self),
   };
 }

@@ -56,10 +56,14 @@ export function describeStatus(status: StatusJson, nowMs: number, columns: numbe
  */
 function problemLines({ problems, peer, peers, names, lost }: StatusJson): readonly string[] {
   const whyOff = problems.find(({ type }) => type === 'disk-full')?.text;
-  if (peers.every(({ self }) => !self))
-    return [sanitizeLine(whyOff ?? 'No peer is running on this PC. To start one, run `peer start`.')];
   const otherProblems = problems.filter((problem) => !isAlert(problem));
-  if (otherProblems.length > 0) return otherProblems.map(({ text }) => `problem: ${sanitizeLine(text)}`);
+  const toLine = ({ text }: { readonly text: string }): string => `problem: ${sanitizeLine(text)}`;
+  if (peers.every(({ self }) => !self))
+    return [
+      sanitizeLine(whyOff ?? 'No peer is running on this PC. To start one, run `peer start`.'),
+      ...problems.filter(({ type }) => type === 'unfit').map(toLine),
+    ];
+  if (otherProblems.length > 0) return otherProblems.map(toLine);
   if (peers.length > 1 || lost.length > 0) return [];
   const hasKnownOtherPeers = Object.keys(names).some((peerId) => peerId !== peer);
   return hasKnownOtherPeers

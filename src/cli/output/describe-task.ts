@@ -1,4 +1,5 @@
 import { formatDateTime, formatLocalTime, sanitizeLine } from '../../base/console-text.ts';
+import { ScoreCriteria } from '../../election/score.ts';
 import { parseIssueKey } from '../../protocol/values/task-key.ts';
 import {
   type Attempt,
@@ -92,7 +93,7 @@ export function describeTask(
       listShownAttempts(task).map(attemptRow(task, nameOf, work?.published ? work.current : task)),
     ),
     formatTableSection(['STEP', 'AT', 'STATE', 'WORKER', ''], steps.map(stepRow(task, nameOf))),
-    formatTableSection(['BIDDER', 'SCORE', ''], isVerbose ? task.bids.map(bidRow(nameOf)) : []),
+    formatTableSection(['BIDDER', 'RANK', ''], isVerbose ? task.bids.map(bidRow(nameOf, task.bids)) : []),
     formatTableSection(
       ['ATTEMPT', 'SAVED', 'AT', 'COMMIT', ''],
       isVerbose ? task.attempts.flatMap(checkpointRows(task)) : [],
@@ -253,25 +254,24 @@ const stepRow = (shownTask: TaskJson, nameOf: PeerNameLookup) => (step: TaskJson
   step.title,
 ];
 
+/** Scores that differ only in a late criterion look equal when rounded, so the row has the rank. */
 const bidRow =
-  (nameOf: PeerNameLookup) =>
+  (nameOf: PeerNameLookup, bids: readonly BidJson[]) =>
   ({ peer, score, parts, decline }: BidJson) =>
     decline === null
-      ? [nameOf(peer), score.toFixed(2), formatScoreBreakdown(parts)]
+      ? [nameOf(peer), `${1 + bids.filter((other) => other.score > score).length}`, formatScoreBreakdown(parts)]
       : [nameOf(peer), '-', `declined: ${causeText(decline.why, decline.until, formatLocalTime)}`];
 
-/**
- * Display labels for the components of a bid's score. `warm` means that the bidder already has a clone of the
- * repository.
- */
-const scoreLabels: Readonly<Record<string, string>> = {
+/** `warm` means that the bidder already has a clone of the repository. */
+const scoreLabels: Readonly<Record<(typeof ScoreCriteria)[number]['part'], string>> = {
+  fit: 'can test',
   specialty: 'specialty',
   freeSlots: 'free slots',
+  idleCores: 'idle cores',
   warm: 'warm clone',
-  success: 'past success',
 };
 
 const formatScoreBreakdown = (parts: BidJson['parts']): string =>
-  Object.entries(parts)
-    .map(([part, value]) => `${scoreLabels[part] ?? part} ${value.toFixed(2)}`)
-    .join(', ');
+  ScoreCriteria.flatMap(({ part }) =>
+    parts[part] === undefined ? [] : `${scoreLabels[part]} ${parts[part].toFixed(2)}`,
+  ).join(', ');

@@ -23,6 +23,7 @@ import {
   statusWord,
   submitterText,
 } from '../../view/text/task-text.ts';
+import { describeUnfitPc } from '../../view/text/unfit-text.ts';
 import type { PeerRow } from './rows.ts';
 import { type ScreenState, selectedWork } from './state.ts';
 import { type Line, type Style, span } from './terminal/text.ts';
@@ -34,6 +35,7 @@ const stylesByLabel: Readonly<Record<string, readonly Style[]>> = {
   failed: ['red'],
   limit: ['red'],
   next: ['bold'],
+  problem: ['bold'],
   stalled: ['bold'],
 };
 
@@ -118,11 +120,12 @@ export function peerDetailLines(
   return fieldLines(fields, width, maxLinesPerField);
 }
 
-function peerFields({ nowMs, tasks, titleOf }: ScreenState, peer: PeerJson): readonly DetailRow[] {
+function peerFields({ nowMs, tasks, titleOf, nameOf }: ScreenState, peer: PeerJson): readonly DetailRow[] {
   const activeTasks = [...tasks.values()].filter((task) => task.worker === peer.peer && hasActiveWorker(task));
   return [
     ['load', slotsText(peer)],
     ['limit', unavailableText(peer, nowMs)],
+    ...describeUnfitPc(peer, nameOf).map((text): DetailRow => ['problem', text]),
     ...activeTasks.map((task, index): DetailRow => [index === 0 ? 'works on' : '', titleOf(task)]),
     ['agent', agentsText(peer, nowMs)],
     ['sandbox', peer.executor === null ? null : (peer.sandbox ?? 'none: agents there can read all your files')],

@@ -6,6 +6,7 @@ import { isCostUnknown, lostPeerText, peerActivity, titlesByWorker } from '../..
 import { isUpForReview, rowLabel } from '../../view/text/status-label.ts';
 import { rowTitle } from '../../view/text/titles.ts';
 import type { StatusLabel, Tone } from '../../view/text/tone.ts';
+import { cannotTestText } from '../../view/text/unfit-text.ts';
 import { fitFacts, reviewTitleWidthOf } from '../output/fit-facts.ts';
 import { type PeerRow, type TaskRow, taskRows } from './rows.ts';
 import type { ScreenState } from './state.ts';
@@ -91,7 +92,14 @@ function renderPeerLine(
   const { executor, spentTodayUsd } = peer;
   const cost = isCostUnknown(peer) ? '-' : formatUsd(spentTodayUsd ?? 0);
   const cells = peerCells([loadOf(peer), specialtiesOf(peer), executor ?? 'none', cost], columns);
-  return [...nameCells, ...cells, statusSpan(peerActivity(peer, taskTitleByWorker.get(peer.peer), state.nowMs))];
+  const limit = cannotTestText(peer);
+  const limitSpans = limit === null ? [] : [span(limit, 'bold'), span(' · ', 'dim')];
+  return [
+    ...nameCells,
+    ...cells,
+    ...limitSpans,
+    statusSpan(peerActivity(peer, taskTitleByWorker.get(peer.peer), state.nowMs)),
+  ];
 }
 
 /** Renders the line above the task list, such as `1–10 of 25 tasks`. The line is empty if all tasks are visible. */

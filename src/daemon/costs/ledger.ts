@@ -50,7 +50,10 @@ export type Ledger = z.infer<typeof ledgerSchema>;
 
 export const emptyLedger: Ledger = { rows: [], added: {}, seenAt: 0, gaps: [] };
 
-export type LedgerView = Pick<View, 'tasks' | 'rounds' | 'peers' | 'watches' | 'tombstones' | 'forgottenUntil'>;
+export type LedgerView = Pick<
+  View,
+  'tasks' | 'rounds' | 'peers' | 'watches' | 'unfitPcs' | 'tombstones' | 'forgottenUntil'
+>;
 
 /** Adds the tasks that have ended since the last update. */
 export function updateLedger(stored: Ledger, view: LedgerView, nowMs: number): Ledger {

@@ -51,6 +51,7 @@ const formatAttemptEnd = ({ how, question }: LogFields): unknown =>
 const attemptEndTexts: Readonly<Record<string, string>> = {
   superseded: 'another PC continues the task',
   drained: 'interrupted; the next attempt continues its work',
+  refused: 'left to another PC',
   quota: 'its agent takes no more work for now',
 };
 

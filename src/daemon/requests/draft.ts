@@ -23,8 +23,9 @@ import { withPlan } from '../../protocol/task/source.ts';
 import type { HostId } from '../../protocol/values/ids.ts';
 import { Limits } from '../../protocol/values/limits.ts';
 import type { Priority } from '../../protocol/values/names.ts';
-import { promptKey } from '../../protocol/values/task-key.ts';
+import { formatTaskKey, promptKey } from '../../protocol/values/task-key.ts';
 import { defaultLabel, hasPlanLabel } from '../../protocol/watch.ts';
+import type { TaskJson } from '../../view/task-json.ts';
 import { priorityOfLabels } from '../../watch/intake/priority-labels.ts';
 import type { IssueSnapshot } from '../../watch/issue-text/read-issue.ts';
 import { loadNormalizedConfig } from '../startup/config.ts';
@@ -36,6 +37,8 @@ export interface TaskOptions {
   readonly requires?: readonly string[];
   /** If absent, the issue's labels decide. */
   readonly priority?: Priority;
+  /** The priority to which the issue's previous task was changed. It applies if no label names one. */
+  readonly inheritedPriority?: Priority | undefined;
   /** The branch to start from. */
   readonly base?: string;
   /** The command that tests the change. */
@@ -157,8 +160,8 @@ function parseTargetCandidates({ repo = '', base, path }: TaskOptions): Pick<Sub
 export interface SubmissionLookups {
   fetchIssue(repository: IssueSnapshot['repository'], number: number, allComments: boolean): Promise<IssueSnapshot>;
   checkTarget(target: TaskTarget): Promise<TargetCheckResult>;
-  /** Whether a task exists or existed for the issue, given as `acme/widgets#7`. */
-  hasTaskFor(issue: string): Promise<boolean>;
+  /** Returns the latest task of the issue, given as `acme/widgets#7`, even if that task has been pruned. */
+  findTaskFor(issue: string): Promise<TaskJson | null>;
   /**
    * Whether this is the only known peer. Any other peer might have a token or key for a repository that this peer
    * cannot reach.
@@ -180,13 +183,18 @@ export async function buildCheckedDraft(
     request.type === 'prompt'
       ? contentFromPrompt(request)
       : contentFromIssue(context, await fetchSubmittableIssue(context, flags, request, lookups));
-  const draft = await buildDraft(context, flags, content);
+  const issueName = flags.again === true ? formatTaskKey(content.key) : null;
+  const inheritedPriority = issueName === null ? undefined : changedPriorityOf(await lookups.findTaskFor(issueName));
+  const draft = await buildDraft(context, { ...flags, inheritedPriority }, content);
   const [firstDraft = draft, ...fallbacks] = (request.targetCandidates ?? []).map((target) => ({
     ...draft,
     ...target,
   }));
   return findDraftWithExistingTarget(context, firstDraft, fallbacks, lookups);
 }
+
+const changedPriorityOf = (task: TaskJson | null): Priority | undefined =>
+  task?.history.some(({ event }) => event === 'priority') && task.priority !== 'newer' ? task.priority : undefined;
 
 /**
  * Whether the error says that the repository, branch or folder does not exist. The control API reports that case with
@@ -228,13 +236,13 @@ async function fetchSubmittableIssue(
 ): Promise<IssueSnapshot> {
   const issue = await lookups.fetchIssue(repository, number, allComments === true);
   const name = `${slugOf(issue.repository)}#${number}`;
-  if (issue.state === 'open' || again === true || (await lookups.hasTaskFor(name))) {
+  if (issue.state === 'open' || again === true || (await lookups.findTaskFor(name)) !== null) {
     const { blockedBy = [], solvedBy = [] } = issue;
     if (blockedBy.length > 0)
       warn(() => `issue #${number} is blocked by ${blockedBy.join(', ')}, but the work starts anyway`);
     // Skip the warning if the issue already has a task: the pull request may be the mesh's own, and the submit reply
     // mentions it.
-    if (solvedBy.length > 0 && !(await lookups.hasTaskFor(name)))
+    if (solvedBy.length > 0 && !(await lookups.findTaskFor(name)))
       warn(() => `${solvedBy.join(', ')} would close issue #${number} already, but the work starts anyway`);
     return issue;
   }
@@ -284,7 +292,7 @@ export async function buildDraft(
     verify: flags.verify ?? null,
     allowWorkflows: flags.allowWorkflows ?? settingFor(content.repository, config.allowWorkflows ?? {}) ?? false,
     requires: await withSpecialist(requires, locateHome(env).folder, (text) => warn(() => text)),
-    priority: flags.priority ?? priorityOfLabels(labels) ?? 'normal',
+    priority: flags.priority ?? priorityOfLabels(labels) ?? flags.inheritedPriority ?? 'normal',
     limits: {
       wallMs: flags.timeout ?? defaultTaskTimeoutMs,
       idleMs: defaultIdleTimeoutMs,

@@ -9,6 +9,7 @@ import { ForgeError } from '../../forge/errors.ts';
 import { openForge } from '../../forge/open.ts';
 import type { ControlAppDeps } from '../../peer/control/app.ts';
 import { ControlError } from '../../peer/control/errors.ts';
+import { foundTaskJson } from '../../peer/control/json.ts';
 import { findTask } from '../../peer/control/lookup.ts';
 import type { TaskRequest } from '../../peer/control/schemas.ts';
 import { HomeError } from '../../peer/home/errors.ts';
@@ -52,7 +53,10 @@ const createLookups = (service: PeerService, env: ProcessContext['env']): Submis
   fetchIssue: (repository, number, allComments) =>
     fetchIssueWithBlockers(openForge(env).repository(repository), number, allComments),
   checkTarget: (target) => checkTarget(env, target),
-  hasTaskFor: async (issue) => findTask(service.view(), issue).type !== 'none',
+  findTaskFor: async (issue) => {
+    const found = findTask(service.view(), issue);
+    return found.type === 'none' || found.type === 'several' ? null : foundTaskJson(service.view(), found);
+  },
   isOnlyPeer: async () =>
     service
       .view()

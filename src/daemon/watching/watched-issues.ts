@@ -7,17 +7,26 @@ import { forgeAddress } from '../../forge/http/address.ts';
 import type { RepositoryName } from '../../forge/names.ts';
 import { openForge } from '../../forge/open.ts';
 import { taskJson } from '../../peer/control/json.ts';
+import { explainUnchangedPriority } from '../../peer/control/tasks/priority.ts';
 import type { Reply } from '../../peer/core/step/io.ts';
 import type { Log } from '../../peer/driver.ts';
 import type { PeerService } from '../../peer/service.ts';
 import { draftOf as draftOfTask } from '../../protocol/record.ts';
-import { isTerminal } from '../../protocol/state.ts';
+import { isTerminal, priorityOf } from '../../protocol/state.ts';
 import { type Draft, draftSchema } from '../../protocol/task/draft.ts';
 import { existingBranchOf } from '../../protocol/task/source.ts';
-import { type CommitId, type PeerId, type TaskId, type TaskKey, wallMs } from '../../protocol/values/ids.ts';
+import {
+  type CommitId,
+  type PeerId,
+  type TaskId,
+  type TaskKey,
+  type WallMs,
+  wallMs,
+} from '../../protocol/values/ids.ts';
 import { Limits } from '../../protocol/values/limits.ts';
+import type { Priority } from '../../protocol/values/names.ts';
 import type { Note } from '../../protocol/values/notes.ts';
-import { isRecheck, parseIssueKey } from '../../protocol/values/task-key.ts';
+import { formatTaskKey, isRecheck, parseIssueKey } from '../../protocol/values/task-key.ts';
 import { type PullRequestStatus, watchKeyOf } from '../../protocol/watch.ts';
 import { piecesOfWork, type Work, workWithStep } from '../../view/work.ts';
 import { type Command, toTrigger } from '../../watch/commands/command.ts';
@@ -44,6 +53,7 @@ import type { PreparedTask } from '../../watch/parts/mesh.ts';
 import { planCancellation } from '../../watch/tasks/cancellation.ts';
 import { listRounds } from '../../watch/tasks/issue-rounds.ts';
 import { listNotesFor, listTasksToTell } from '../../watch/tasks/notes.ts';
+import { findTaskToPrioritize } from '../../watch/tasks/priority.ts';
 import { buildDraft, contentFromIssue, contentFromPrompt, type SubmissionContext } from '../requests/draft.ts';
 import { PartsTasks } from './parts-tasks.ts';
 import { alsoUnderFormerNames, type TaskLookup, underCurrentNames } from './renamed-view.ts';
@@ -169,6 +179,16 @@ export class WatchedIssues implements WatcherMesh {
         await this.#service.sendCommand({ type: 'cancel', task, reason: 'its request was deleted' });
   }
 
+  async prioritize(key: TaskKey, priority: Priority, labelledAt: WallMs): Promise<boolean> {
+    const task = findTaskToPrioritize(this.#lookup(), key, priority, labelledAt);
+    const reply = task && (await this.#service.sendCommand({ type: 'prioritize', task, priority }));
+    if (reply?.type !== 'priority-unchanged') return true;
+    if (reply.outdated.length === 0) return false;
+    const reason = `${formatTaskKey(key)} keeps its priority: ${explainUnchangedPriority(this.#service, reply)}`;
+    this.#log('warn', 'watch', { reason });
+    return true;
+  }
+
   async tellAgent(key: TaskKey, note: Note): Promise<void> {
     for (const task of listTasksToTell(this.#lookup(), key, note))
       await this.#service.sendCommand({ type: 'note', task, note });
@@ -241,7 +261,9 @@ export class WatchedIssues implements WatcherMesh {
   ): Promise<Draft> {
     const originalTask = originalTaskId === null ? null : this.#lookup().task(originalTaskId);
     const baseDraft =
-      originalTask === null ? await this.#draftForExternalPull(draft, repository) : draftOfTask(originalTask.task);
+      originalTask === null
+        ? await this.#draftForExternalPull(draft, repository)
+        : { ...draftOfTask(originalTask.task), priority: priorityOf(originalTask.task.body, originalTask.state) };
     if (isRecheck(draft)) {
       const { specialist: _, ...requires } = baseDraft.requires;
       return { ...baseDraft, ...draft, requires, answers: [], limits: { ...baseDraft.limits, budgetUsd: null } };

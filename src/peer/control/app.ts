@@ -88,6 +88,7 @@ export function createControlApp(service: PeerService, onStop: OnStop, deps: Con
       await persistPause(false);
       return service.sendCommand({ type: 'resume' });
     },
+    checksPassed: ({ body }) => service.sendCommand({ type: 'checks-passed', ...body }),
     stop: (_, c) => stop(c, false),
     restart: (_, c) => stop(c, true),
     ...taskHandlers(service, createDraft, deps.completeDraft),

@@ -23,11 +23,14 @@ import { addUsd } from '../../protocol/values/money.ts';
 import { knownOrNewer, Priorities, TriggerEvents } from '../../protocol/values/names.ts';
 import type { LineCounts } from '../../protocol/values/schemas.ts';
 import type { PullRequestStatus } from '../../protocol/watch.ts';
+import { listStartedAttempts } from '../../view/attempts.ts';
 import type { PeerJson } from '../../view/peer-json.ts';
 import { withStatus } from '../../view/status.ts';
 import type { BidJson, ChangeSize, PullJson, TaskJson } from '../../view/task-json.ts';
 import { causeText, historyEventText, stallText, toIsoTime } from '../../view/text/cause-text.ts';
-import type { PeerView, SpendView, Stall, TaskView } from '../core/step/io.ts';
+import { createNameLookup } from '../../view/text/task-text.ts';
+import { describeUnfitPc } from '../../view/text/unfit-text.ts';
+import type { PeerView, SpendView, Stall, TaskView, UnfitView } from '../core/step/io.ts';
 import { findRoundLinks, noRoundLinks, type RoundLinks } from '../core/tasks/rounds.ts';
 import type { View } from '../core/view.ts';
 import { formatProblem } from '../problems.ts';
@@ -131,13 +134,25 @@ function triggerJson(source: TaskSource): TaskJson['trigger'] {
 }
 
 /** Converts all tasks to JSON. Each task links to its previous round and, if it was retried, to the latest round. */
-export function tasksJson(view: Pick<View, 'tasks' | 'rounds' | 'peers' | 'watches'>): TaskJson[] {
-  const [peers, watches] = [view.peers(), view.watches()];
+export function tasksJson(view: TaskSurroundings & Pick<View, 'tasks'>): TaskJson[] {
+  const [peers, watches, unfitPcs] = [view.peers(), view.watches(), view.unfitPcs()];
   return view
     .tasks()
     .map((task) =>
       taskJson({ ...task, stalled: refreshStall(task, peers) }, roundLinksOf(view, task.task.body), watches),
-    );
+    )
+    .map((task) => markIfFromUnfitPc(task, unfitPcs));
+}
+
+type TaskSurroundings = Pick<View, 'rounds' | 'peers' | 'watches' | 'unfitPcs'>;
+
+function markIfFromUnfitPc(task: TaskJson, unfitPcs: readonly UnfitView[]): TaskJson {
+  const { result, repository } = task;
+  if (result?.testProblem === undefined) return task;
+  const testers = listStartedAttempts(task).filter(({ outcome }) => outcome === 'done' || outcome === 'refused');
+  const isUnfit = (peer: string): boolean => unfitPcs.some((one) => one.peer === peer && one.repository === repository);
+  const isFromUnfitPc = testers.length > 0 && testers.every(({ worker }) => isUnfit(worker));
+  return isFromUnfitPc ? { ...task, result: { ...result, isFromUnfitPc } } : task;
 }
 
 const roundLinksOf = (view: Pick<View, 'rounds'>, { key, round }: Pick<Tombstone, 'key' | 'round'>): RoundLinks =>
@@ -199,17 +214,27 @@ function prunedResultJson(result: TaskResult, { endedAt, resolution }: Tombstone
 }
 
 /** Converts a lookup result, either a full task or a tombstone, to JSON. */
-export const foundTaskJson = (view: Pick<View, 'rounds' | 'peers' | 'watches'>, task: FoundTask): TaskJson =>
-  task.type === 'found'
-    ? taskJson(
-        { ...task.view, stalled: refreshStall(task.view, view.peers()) },
-        roundLinksOf(view, task.view.task.body),
-        view.watches(),
-      )
-    : tombstoneJson(task.tombstone, roundLinksOf(view, task.tombstone));
+export function foundTaskJson(view: TaskSurroundings, found: FoundTask): TaskJson {
+  if (found.type !== 'found') return tombstoneJson(found.tombstone, roundLinksOf(view, found.tombstone));
+  const refreshed = { ...found.view, stalled: refreshStall(found.view, view.peers()) };
+  const task = taskJson(refreshed, roundLinksOf(view, found.view.task.body), view.watches());
+  return markIfFromUnfitPc(task, view.unfitPcs());
+}
 
-export function peerJson({ self, connected, lastSeenMs, advert, spentTodayUsd }: PeerView): PeerJson {
+export function peerJson(
+  { self, connected, lastSeenMs, advert, spentTodayUsd }: PeerView,
+  unfitPcs: readonly UnfitView[] = [],
+): PeerJson {
   const { peer, name, specialties, capacity, running, executor, sandbox, unavailable, noGitHub, version } = advert;
+  const cannotTest = unfitPcs
+    .filter((unfit) => unfit.peer === peer)
+    .map(({ repository, check, error, passesOn, until }) => ({
+      repository,
+      check,
+      error,
+      passesOn,
+      until: toIsoTime(until),
+    }));
   return {
     peer,
     name,
@@ -222,6 +247,7 @@ export function peerJson({ self, connected, lastSeenMs, advert, spentTodayUsd }:
     sandbox: sandbox ?? null,
     unavailable: unavailable && unavailableJson(unavailable),
     noGitHub: noGitHub === undefined ? null : { reason: causeText(noGitHub, null, null), why: noGitHub },
+    ...(cannotTest.length > 0 && { cannotTest }),
     lastSeenMs: Math.round(lastSeenMs),
     connected,
     version,
@@ -257,13 +283,17 @@ export function peersJson(service: PeerService, watchService: WatchService = stu
     .flatMap(({ watch: { owner, name, maxOpen = 0 }, queued: waiting }) =>
       waiting ? { repository: `${owner}/${name}`, waiting, maxOpen } : [],
     );
+  const unfitPcs = view.unfitPcs();
+  const peers = view.peers().map((peer) => peerJson(peer, unfitPcs));
+  const names = Object.fromEntries(view.names());
+  const nameOf = createNameLookup({ peers, names });
   return {
     peer: service.self,
     name: service.name,
     mesh: service.mesh,
     addresses: [...service.addresses()],
-    peers: view.peers().map(peerJson),
-    names: Object.fromEntries(view.names()),
+    peers,
+    names,
     versions: Object.fromEntries(view.versions()),
     spend: spendJson(view.spend()),
     lost: view.lostPeers().map(({ peer, name, lostAt }) => ({ peer, name, lostAt: toIsoTime(lostAt) })),
@@ -271,6 +301,7 @@ export function peersJson(service: PeerService, watchService: WatchService = stu
     problems: [
       ...service.problems().map((problem) => ({ type: problem.type, text: formatProblem(problem) })),
       ...findWatchProblems(service, watchService),
+      ...peers.flatMap((peer) => describeUnfitPc(peer, nameOf)).map((text) => ({ type: 'unfit', text })),
     ],
     ...(queues.length > 0 && { queues }),
   };
@@ -295,7 +326,7 @@ export function nodeJson(service: PeerService): NodeJson {
     startedAt: service.startedAt.toISOString(),
     addresses: [...service.addresses()],
     traffic: service.traffic(),
-    advert: selfView === undefined ? null : peerJson(selfView),
+    advert: selfView === undefined ? null : peerJson(selfView, service.view().unfitPcs()),
   };
 }
 

@@ -71,7 +71,8 @@ export const routes = {
   }),
   submit: post('/api/tasks', {
     access: 'write',
-    summary: 'Submits an issue or a prompt. Returns the existing task if there is one, unless `again` is true.',
+    summary:
+      'Submits an issue or a prompt. Returns the existing task if there is one, unless `again` is true. `priority` also changes an open task.',
     pageFields: ['repo', 'issue', 'prompt', 'plan'],
     body: { TaskRequest: schemas.taskRequestSchema, Submission: work.submissionSchema },
     response: { Submitted: schemas.submitReplySchema },
@@ -182,6 +183,14 @@ export const routes = {
   // These move work between a user's clone and the mesh. They name local files, and take only whole task ids.
   work: get('/api/tasks/{id}/work', { response: { SavedWork: work.workJsonSchema } }),
   lineage: get('/api/tasks/{id}/lineage', { response: { Lineage: work.lineageSchema } }),
+  prioritize: post('/api/tasks/{id}/priority', {
+    body: { Priority: schemas.priorityRequestSchema },
+    response: { Task: taskJsonSchema },
+  }),
+  checksPassed: post('/api/checks-passed', {
+    body: { ChecksPassed: schemas.checksPassedSchema },
+    response: 'application/json',
+  }),
   take: post('/api/tasks/{id}/take', {
     body: { Take: work.takeOverRequestSchema },
     response: { Taken: work.takeOverReplySchema },

@@ -111,6 +111,11 @@ export const taskRequestSchema = z
   .meta({ oneOf: [{ required: ['issue'] }, { required: ['prompt'] }] });
 export type TaskRequest = z.infer<typeof taskRequestSchema>;
 
+export const priorityRequestSchema = z.strictObject({ priority: z.enum(Priorities) });
+
+/** `peer doctor --repo` has verified the repository on this PC. `notPassed` names the checks that it has not proven. */
+export const checksPassedSchema = z.strictObject({ repository: z.string(), notPassed: z.array(z.string()) });
+
 /** The query of `GET /api/tasks/{id}/log`. Defaults to the start of the latest attempt. */
 export const logQuerySchema = z.object({
   attempt: z.coerce.number().int().positive().optional(),
@@ -146,7 +151,13 @@ const submitReplyBase = z.object({ view: taskJsonSchema.optional(), notes: z.arr
 export const submitReplySchema = z.discriminatedUnion('type', [
   submitReplyBase.extend({ type: z.literal('submitted'), task: taskIdSchema }),
   /** The task was submitted before. `ended` is true if it is no longer open. */
-  submitReplyBase.extend({ type: z.literal('existing'), task: taskIdSchema, ended: z.boolean() }),
+  submitReplyBase.extend({
+    type: z.literal('existing'),
+    task: taskIdSchema,
+    ended: z.boolean(),
+    /** For an open task: the options, such as `model`, in which it differs from the submission. It keeps its own. */
+    differences: z.array(z.string()).exactOptional(),
+  }),
   /**
    * The task is not yet stored on a majority of its electors (the peers that keep its state). `stored` and `electors`
    * are counts. The peer keeps retrying.

@@ -50,7 +50,7 @@ export function causeText(cause: Cause, until: Timestamp | null, formatTime: Tim
     ? { name: 'it', possessive: 'its', isSingular }
     : { name: 'they', possessive: 'their', isSingular };
   const { summary, detail, fix } = describeCause(cause, subject, ' there');
-  return summary + inParentheses(detail, fix ?? nextTryText(until, formatTime));
+  return summary + inParentheses(detail, fix ?? nextTryText(cause, until, formatTime));
 }
 
 /** Formats a cause for a user at the affected PC: `this PC's disk is full (0.1 GiB free): free some disk space`. */
@@ -67,13 +67,16 @@ function declinedText(groups: readonly DeclineGroupOrJson[], formatTime: TimeFor
   if (groups.length === 0) return 'no PC has answered';
   const texts = groups.map((group) => {
     const { summary, fix } = describeCause(group.why, subjectOf(group), ' there');
-    return summary + inParentheses(fix ?? nextTryText(group.until, formatTime));
+    return summary + inParentheses(fix ?? nextTryText(group.why, group.until, formatTime));
   });
   return texts.join('; ');
 }
 
-const nextTryText = (until: Timestamp | null, formatTime: TimeFormatter): string | undefined =>
-  until === null || formatTime === null ? undefined : `next try at ${formatTime(until)}`;
+function nextTryText({ code }: Cause, until: Timestamp | null, formatTime: TimeFormatter): string | undefined {
+  if (until === null || formatTime === null) return undefined;
+  // After that time, the PC publishes moved work with its own result.
+  return `${code === 'work-moved' ? 'until' : 'next try at'} ${formatTime(until)}`;
+}
 
 function inParentheses(...notes: readonly (string | undefined)[]): string {
   const presentNotes = notes.filter((note) => note !== undefined);

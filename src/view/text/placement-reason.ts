@@ -1,6 +1,7 @@
 import { groupDeclines } from '../../election/placement.ts';
 import { ScoreCriteria } from '../../election/score.ts';
 import { wallMs } from '../../protocol/values/ids.ts';
+import { hasMovedWork } from '../attempts.ts';
 import type { BidJson, TaskJson } from '../task-json.ts';
 import type { PeerNameLookup } from './task-text.ts';
 import { formatWaitReason } from './wait-reason.ts';
@@ -23,15 +24,14 @@ export function explainPlacement({ worker, bids, attempts }: TaskJson, nameOf: P
   const competingBid = otherBids.find(({ decline }) => decline === null);
   const declineGroups = groupDeclines(
     otherBids.flatMap(({ peer, decline }) => {
-      if (decline === null) return [];
+      if (decline === null || decline.why.code === 'work-moved') return [];
       const until = decline.until === null ? null : wallMs(Date.parse(decline.until));
       return [{ name: nameOf(peer), decline: { type: 'decline', why: decline.why, until } }];
     }),
   );
-  const reason =
-    competingBid === undefined
-      ? 'no other PC offered to take the task'
-      : explainWinningBid(winningBid, competingBid, attempts, nameOf);
+  const mover = attempts.findLast((attempt) => hasMovedWork(attempt) && attempt.worker !== worker);
+  const soleReason = mover ? `${nameOf(mover.worker)} has moved its work` : 'no other PC offered to take the task';
+  const reason = competingBid ? explainWinningBid(winningBid, competingBid, attempts, nameOf) : soleReason;
   return `${nameOf(worker)}: ${reason}${declineGroups.length === 0 ? '' : `; ${formatWaitReason({ type: 'declined', declined: declineGroups })}`}`;
 }
 

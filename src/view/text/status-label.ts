@@ -1,5 +1,5 @@
 import { formatElapsed, formatLocalTime } from '../../base/console-text.ts';
-import { countAttempts } from '../attempts.ts';
+import { countTries, findPendingMove } from '../attempts.ts';
 import { followUpGoalOf } from '../follow-ups.ts';
 import { type GroupName, pullTrackingMs, type WorkRow } from '../groups.ts';
 import { isInParts } from '../parts.ts';
@@ -68,6 +68,8 @@ export function stateTexts(work: Work, nameOf: PeerNameLookup, nowMs: number): r
       followUpGoalOf(current) ?? (current.afterParts && 'checking the finished parts'),
       ...(waitsFor === 'pc' ? queueTexts(current) : []),
       stepText(work, nameOf, nowMs),
+      // Whoever must help needs the reason first.
+      ...(waitsFor === 'help' && current.state === 'open' ? queueTexts(current) : []),
       pull?.requestWaiting && 'a request is waiting',
     ];
     return texts.filter((text) => typeof text === 'string');
@@ -93,16 +95,19 @@ function stepText({ current, waitsFor }: Work, nameOf: PeerNameLookup, nowMs: nu
   if (current.question !== null) return `asks: ${splitQuestion(current.question).questionText}`;
   if (waitsFor === 'retry') return `failed: ${current.reason}`;
   if (waitsFor === 'agent') return runningTaskText(current, nameOf, nowMs);
+  if (findPendingMove(current) && current.waiting?.type !== 'unreachable') return 'waits for another PC to test it';
   return current.waiting === null ? 'looking for a PC' : formatWaitReason(current.waiting, true);
 }
 
 function runningTaskText(task: TaskJson, nameOf: PeerNameLookup, nowMs: number): string {
   const startedAt = task.attempts.at(-1)?.startedAt;
   const elapsed = startedAt === undefined ? null : formatElapsed(nowMs - Date.parse(startedAt));
-  const attempt = countAttempts(task);
+  const attempt = countTries(task);
+  const move = task.state === 'assigned' ? findPendingMove(task) : undefined;
   return [
     nameOf(task.worker),
     task.state === 'publishing' ? 'publishing' : elapsed,
+    move && move.worker !== task.worker && `tests the work of ${nameOf(move.worker)}`,
     attempt > 1 && `attempt ${attempt}`,
   ]
     .filter(Boolean)

@@ -1,6 +1,7 @@
 import { formatElapsed, formatLocalTime, sanitizeName } from '../../base/console-text.ts';
 import { formatUsd } from '../../protocol/values/money.ts';
 import { parsePullKey } from '../../protocol/values/task-key.ts';
+import { currentProgressOf } from '../attempts.ts';
 import { totalCostOf } from '../parts.ts';
 import type { TaskJson } from '../task-json.ts';
 import { isBad, type Work } from '../work.ts';
@@ -35,7 +36,8 @@ export function taskDetails(
   nameOf: PeerNameLookup,
   nowMs: number = Date.now(),
 ): readonly DetailRow[] {
-  const { id, result, cancelPending, retriedAs, retryOf, duplicateOf, progress } = task;
+  const { id, result, cancelPending, retriedAs, retryOf, duplicateOf } = task;
+  const progress = currentProgressOf(task);
   // The first task's budget covers its follow-ups.
   const [costUsd, budgetUsd] = [work?.costUsd ?? task.costUsd, (work?.origin ?? task).budgetUsd];
   const head = work?.head;

@@ -7,8 +7,9 @@ import {
   shellQuote,
 } from '../../base/console-text.ts';
 import { majorityOf } from '../../election/majority.ts';
+import type { TestProblem } from '../../protocol/causes.ts';
 import { formatUsd } from '../../protocol/values/money.ts';
-import { type Attempt, isAboutBusyRefusal, ordinalOf, wasRefusedBeforeStart } from '../attempts.ts';
+import { type Attempt, hasMovedWork, isAboutBusyRefusal, ordinalOf, wasRefusedBeforeStart } from '../attempts.ts';
 import { isInParts } from '../parts.ts';
 import type { PullJson, TaskJson } from '../task-json.ts';
 import { hasWayOut, testProblemText, wayOutText } from './checks/test-problem-text.ts';
@@ -176,7 +177,7 @@ export function resultText(task: TaskJson): string {
   if (branchState !== undefined) return `branch ${branch} (${branchState})`;
   const checksFailText = `not ready: its checks fail (see \`peer logs ${id.slice(0, 8)}\`)`;
   const notPassedText = verified === null ? 'not tested' : checksFailText;
-  const wayOut = testProblem && hasWayOut(testProblem) ? `; to get the tests running, ${wayOutText(repository)}` : '';
+  const wayOut = testProblem === undefined ? '' : describeWayOut(task, testProblem);
   const testsSuffix =
     verified === true
       ? ''
@@ -189,6 +190,13 @@ export function resultText(task: TaskJson): string {
   if (pullRequest === null) return `branch ${branch}${suffix}; see it with \`${gitShowCommand(repository, branch)}\``;
   const statusText = pullStateOrUnknownText(pullRequest);
   return `${pullRequest.url}${statusText === '' ? '' : ` (${statusText})`}${suffix}`;
+}
+
+/** No change of the repository helps a PC on which a check fails that passes elsewhere. */
+function describeWayOut({ id, repository, result }: TaskJson, problem: TestProblem): string {
+  if (result?.isFromUnfitPc)
+    return `; the checks pass on another PC: when that PC is free, run \`peer retry ${id.slice(0, 8)}\``;
+  return hasWayOut(problem) ? `; to get the tests running, ${wayOutText(repository)}` : '';
 }
 
 type AgentReview = NonNullable<NonNullable<TaskJson['result']>['secondLook']>;
@@ -283,6 +291,7 @@ const outcomeWords: Readonly<Record<string, string>> = {
 /** Describes how an attempt ended, such as `failed`, `asked` or `was lost`. Returns null while it runs. */
 export function outcomeText(attempt: Attempt, task: TaskJson): string | null {
   if (wasRefusedBeforeStart(attempt)) return 'did not start';
+  if (hasMovedWork(attempt)) return 'moved its work';
   if (attempt.taken) return 'was taken over';
   const hasAsked = (task.question ?? task.answered ?? null) !== null && attempt === task.attempts.at(-1);
   return hasAsked ? 'asked' : attempt.outcome && (outcomeWords[attempt.outcome] ?? attempt.outcome);

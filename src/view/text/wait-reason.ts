@@ -21,7 +21,7 @@ export function formatWaitReason(waiting: StallInfo, isShort = false): string {
  * `other` and `newer` (known only to a newer version) are included, because no fix can be suggested for them.
  */
 const transientCauses: readonly Cause['code'][] = [
-  ...(['unreachable', 'rate-limit', 'mirror-in-use', 'memory-full'] as const),
+  ...(['unreachable', 'rate-limit', 'mirror-in-use', 'memory-full', 'work-moved'] as const),
   ...(['busy', 'draining', 'usage-limit', 'api-down', 'daily-budget', 'mesh-budget', 'other', 'newer'] as const),
 ];
 

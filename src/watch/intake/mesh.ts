@@ -1,5 +1,6 @@
 import type { RepositoryName } from '../../forge/names.ts';
-import type { TaskId, TaskKey } from '../../protocol/values/ids.ts';
+import type { TaskId, TaskKey, WallMs } from '../../protocol/values/ids.ts';
+import type { Priority } from '../../protocol/values/names.ts';
 import type { Watch, WatchKey } from '../../protocol/watch.ts';
 import type { Command } from '../commands/command.ts';
 import type { Restriction } from '../commands/restriction.ts';
@@ -44,6 +45,8 @@ export interface WatcherMesh extends FollowUpMesh {
   cancelTasks(key: TaskKey, command: Command): Promise<void>;
   /** Cancels the open task with this key, because the comment that asked for it is gone. */
   withdrawTask(key: TaskKey): Promise<void>;
+  /** Applies a label from `labelledAt` to the open task with this key. Returns false if the next poll must try again. */
+  prioritize(key: TaskKey, priority: Priority, labelledAt: WallMs): Promise<boolean>;
   /** Returns the keys of the work that counts against the watch's `maxOpen`. */
   listTakenSlots(repository: RepositoryName): ReadonlySet<TaskKey>;
   listExpiredPulls(repository: RepositoryName): readonly ExpiredPull[];

@@ -15,6 +15,7 @@ import { ExpiredPulls } from '../follow-up/expired-pulls.ts';
 import { Follower } from '../follow-up/follower.ts';
 import { watchedCommands } from '../follow-up/pull-commands.ts';
 import type { FollowedRepository } from '../follow-up/pull-mesh.ts';
+import { PriorityLabelChanges } from './label-changes.ts';
 import { followRequests } from './later-words.ts';
 import type { WatcherMesh } from './mesh.ts';
 import { Performer, type RejectedTrigger, type TriggerListener } from './performer.ts';
@@ -32,6 +33,7 @@ export class RepositoryWatcher {
   readonly #sources: Sources;
   readonly #performer: Performer;
   readonly #reconciler: Reconciler;
+  readonly #priorityLabels: PriorityLabelChanges;
   readonly #pullRequestFollower: Follower;
   readonly #expiredPulls: ExpiredPulls;
   #listsVersion: string | undefined;
@@ -49,6 +51,7 @@ export class RepositoryWatcher {
     this.#sources = sources;
     this.#performer = new Performer(sources, onTrigger);
     this.#reconciler = new Reconciler(sources, this.#performer);
+    this.#priorityLabels = new PriorityLabelChanges(sources);
     this.#pullRequestFollower = new Follower({
       forge: sources.forge,
       mesh,
@@ -158,6 +161,7 @@ export class RepositoryWatcher {
       );
       await followRequests(this.#forge, this.#mesh, writers, issue, { now: this.#now(), heardAt });
     }
+    await this.#priorityLabels.apply();
     await families.takeOrders();
     // Poll the pull requests first, because a merge may unblock an issue or a part.
     await this.#pullRequestFollower.poll(this.watch);

@@ -1,8 +1,10 @@
 /** Says what an open request becomes: the answer to an agent's question or plan, or a new task. Both throw ForgeError. */
+
 import type { ForgeRepository } from '../../forge/server.ts';
 import { makesParts } from '../../protocol/parts/orders.ts';
 import { findPlan } from '../../protocol/task/plan.ts';
 import { Limits } from '../../protocol/values/limits.ts';
+import { Priorities } from '../../protocol/values/names.ts';
 import { issueKey } from '../../protocol/values/task-key.ts';
 import type { Watch } from '../../protocol/watch.ts';
 import { toTrigger } from '../commands/command.ts';
@@ -61,6 +63,7 @@ export async function readNewTask(
   if (issue.state === 'closed') return null;
   const lastTask = findLatestTask(lookup, issueKey(forge.name, request.issue));
   const flags = {
+    inheritedPriority: Priorities.find((priority) => priority === lastTask?.state.priority),
     plan: type === 'plan' || needsPlan(issue.labels, label, source === 'comment', lastTask),
     ...(specialties.length > 0 && { requires: specialties }),
     ...(budgetUsd !== null && { budgetUsd }),

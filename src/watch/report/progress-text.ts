@@ -5,7 +5,7 @@ import { decodeCancelCause } from '../../protocol/parts/cancel-causes.ts';
 import type { Draft } from '../../protocol/task/draft.ts';
 import { formatUsd } from '../../protocol/values/money.ts';
 import { type PullEvent, parsePullKey } from '../../protocol/values/task-key.ts';
-import { countAttempts } from '../../view/attempts.ts';
+import { countTries, findPendingMove, listMovedChecks } from '../../view/attempts.ts';
 import { isInParts } from '../../view/parts.ts';
 import type { PullJson, TaskJson } from '../../view/task-json.ts';
 import { rowOf } from '../../view/text/merge-table.ts';
@@ -40,7 +40,7 @@ type WorkerNameLookup = ((peer: string) => string) | null;
 export function formatProgress(work: Work, nameOf: WorkerNameLookup, otherBase: string | null = null): string {
   const { current, steps, costUsd, status, failures } = work;
   const models = modelsText({ attempts: steps.flatMap(({ attempts }) => attempts) });
-  const attemptCount = countAttempts(current);
+  const attemptCount = countTries(current);
   const details = [
     `task \`${current.id.slice(0, 8)}\``,
     attemptCount > 1 && `${attemptCount} attempts`,
@@ -171,10 +171,13 @@ function formatState(task: TaskJson, nameOf: WorkerNameLookup): string {
   if (task.afterParts && task.result?.nothingToDo) return 'is done: see below.';
   const pull = parsePullKey(task.key);
   const goal = pull === null ? '' : ` to ${followUpGoals[pull.event.kind]} #${pull.number}`;
+  const moveText = formatMove(task, nameOf);
   switch (task.state) {
     case 'open':
+      if (moveText !== null) return `is waiting for another PC to test the change. ${moveText}`;
       return task.waiting === null ? 'is looking for a PC.' : formatWaiting(task.id, task.waiting);
     case 'assigned':
+      if (moveText !== null) return `is testing the change${location}. ${moveText}`;
       return `has been working${location}${goal} since ${formatWorkingSince(task)}`;
     case 'publishing':
       return `is publishing the result${location}.`;
@@ -191,6 +194,15 @@ function formatState(task: TaskJson, nameOf: WorkerNameLookup): string {
     case 'cancelled':
       return 'stopped: the task was cancelled.';
   }
+}
+
+/** Leaves out the error, which may show paths of the PC. */
+function formatMove(task: TaskJson, nameOf: WorkerNameLookup): string | null {
+  const move = findPendingMove(task);
+  const [check] = move === undefined ? [] : listMovedChecks(move);
+  if (move === undefined || check === undefined) return null;
+  const place = nameOf === null ? 'the previous PC' : sanitizeLine(nameOf(move.worker));
+  return `${inlineCode(check.name)} does not pass on ${place}, even without the change.`;
 }
 
 function formatWorkingSince({ attempts, history }: TaskJson): string {

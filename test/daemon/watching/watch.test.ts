@@ -172,6 +172,19 @@ test('`--backlog` also submits open issues that somebody with write access has l
   ]);
 });
 
+test('`--backlog` submits the issues with their priority, the highest first', async () => {
+  for (const number of [7, 8, 10]) setup.github.label(number, 'peer', 'bob');
+  setup.github.label(7, 'priority: low', 'bob');
+  setup.github.label(10, 'P0', 'bob');
+  expect(await watch('--backlog')).toBe(0);
+  const drafts = service.commands.flatMap((command) => (command.type === 'submit' ? command.draft : []));
+  expect(drafts.map(({ title, priority }) => `${title} ${priority}`)).toEqual([
+    'Issue 10 high',
+    'Issue 8 normal',
+    'Issue 7 low',
+  ]);
+});
+
 test('`--max-open` takes a whole number from 0 to 100, and stays until it is given again', async () => {
   for (const text of ['-1', '101', '2.5', '1e1', '0x2', 'two', '']) {
     expect(await watch(`--max-open=${text}`), text).toBe(2);

@@ -222,6 +222,16 @@ describe.skipIf(program === null)('the page, in Chromium if it is on the PATH', 
     await page.getByRole('main').getByText('Dismissed', { exact: true }).waitFor();
   });
 
+  it("shows each PC's specialties and slots, and the specialty and priority of a waiting task", async () => {
+    await using context = await browser.newContext({ viewport: desktop });
+    const [link, id] = await Promise.all([linkOf(), submit('Train it', '--requires', 'gpu', '--priority', 'high')]);
+    const page = await signIn(context, link);
+    await page.getByRole('link', { name: /Train it.*offer gpu.*high priority/ }).waitFor();
+    const card = page.locator('p.card', { hasText: 'laptop' });
+    expect(await card.locator('.facts').innerText()).toMatch(/^general\s+\d of 2 slots in use$/);
+    await peer.cancel(id);
+  });
+
   it('only reads with a plain link, which works once, and not after `peer status --sign-out`', async () => {
     await using context = await browser.newContext({ viewport: phone });
     const [link, id] = await Promise.all([linkOf(), submit('Fix the greeting, too')]);

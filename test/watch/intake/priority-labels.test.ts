@@ -1,6 +1,12 @@
 import { expect, test } from 'vitest';
+import type { TaskView } from '../../../src/peer/core/step/io.ts';
+import { roundOf } from '../../../src/peer/core/tasks/rounds.ts';
+import { setPriority } from '../../../src/protocol/state.ts';
+import { wallMs } from '../../../src/protocol/values/ids.ts';
 import { issueKey } from '../../../src/protocol/values/task-key.ts';
 import { priorityOfLabels } from '../../../src/watch/intake/priority-labels.ts';
+import { findTaskToPrioritize } from '../../../src/watch/tasks/priority.ts';
+import { makeView } from '../../peer/control/fake-service.ts';
 import { WatchedWorld } from './watched-world.ts';
 
 const spellings = {
@@ -53,4 +59,41 @@ test('issues get a free slot by priority, and then by the age of their label', a
 
   expect(Object.keys(world.started)).toEqual(['#4', '#2', '#5', '#3', '#1']);
   watcher.close();
+});
+
+test('a changed priority label is applied to the open task, once, and again if no leader has confirmed it', async () => {
+  await using world = await WatchedWorld.start();
+  const key = issueKey({ owner: 'acme', name: 'widgets' }, 1);
+  world.github.label(1, 'peer', 'anna');
+  const watcher = world.watcher('alpha');
+  const afterPolls = async (): Promise<readonly string[]> => {
+    await world.clock.pass(3 * 60_000);
+    return world.prioritized.splice(0);
+  };
+  world.github.label(1, 'bug', 'anna');
+  expect(await afterPolls()).toEqual([]);
+  world.github.label(1, 'P0', 'anna');
+  expect(await afterPolls()).toEqual([`${key} high`]);
+  world.github.label(1, 'priority-low', 'anna');
+  expect(await afterPolls()).toEqual([`${key} high`]);
+
+  world.hasMajority = false;
+  world.github.label(1, 'P0', 'anna', 'unlabeled');
+  expect((await afterPolls()).length).toBeGreaterThan(1);
+  world.hasMajority = true;
+  expect(await afterPolls()).toEqual([`${key} low`]);
+  watcher.close();
+});
+
+test('a label changes no priority that was set after it', () => {
+  const made = makeView('Fix it');
+  const { id, body } = made.task;
+  const find = (view: TaskView, labelledAt: number) => {
+    const lookup = { tasks: () => [view], task: () => view, rounds: () => [roundOf(view.task, view.state)] };
+    return findTaskToPrioritize(lookup, body.key, 'high', wallMs(body.createdAt + labelledAt));
+  };
+  const story = [{ at: wallMs(body.createdAt + 60_000), by: body.submitter, event: 'priority', detail: '' }];
+  const changed = { ...made, story, state: setPriority(made.state, 'low') };
+  expect([find(made, -5_000), find(made, 5_000)]).toEqual([null, id]);
+  expect([find(changed, 5_000), find(changed, 65_000)]).toEqual([null, id]);
 });

@@ -29,6 +29,8 @@ export class WatchedWorld implements AsyncDisposable {
   /** Whether the repository is left to a newer program. */
   isLeft = false;
   readonly takenSlots = new Set<TaskKey>();
+  readonly prioritized: string[] = [];
+  hasMajority = true;
   onStart: (key: TaskKey) => void = () => {};
   /** Whether too many tasks are open. */
   isFull = false;
@@ -100,6 +102,7 @@ export class WatchedWorld implements AsyncDisposable {
       cancelTasks: async (key) => {
         for (const stored of this.#keysOf(key)) this.end(stored);
       },
+      prioritize: async (key, priority) => this.prioritized.push(`${key} ${priority}`) > 0 && this.hasMajority,
       sendNote: async () => {},
       tellAgent: async () => {},
       withdrawTask: async () => {},

@@ -1,4 +1,5 @@
 import type { Context } from 'hono';
+import { asField } from '../../../base/option-text.ts';
 import { type Draft, localDraftSchema } from '../../../protocol/task/draft.ts';
 import { handoverOf } from '../../../protocol/task/source.ts';
 import { type TaskId, wallMs } from '../../../protocol/values/ids.ts';
@@ -16,9 +17,12 @@ import {
   findTaskToRetry,
 } from '../lookup.ts';
 import type { Handlers } from '../routes.ts';
+import type { TaskRequest } from '../schemas.ts';
+import { describeIgnoredOptions, listDifferingOptions } from './ignored-options.ts';
 import { followOrder, sendOrder } from './parts.ts';
+import { changePriority, hasPriority } from './priority.ts';
 import { type RetryResult, retryTask } from './retry.ts';
-import { bindLocalPathToThisPc, type CreateDraft, submitReplyJson } from './submission.ts';
+import { bindLocalPathToThisPc, type CreateDraft, submitReplyJson, waitForTask } from './submission.ts';
 
 const logChunkBytes = 256 * 1024;
 
@@ -46,7 +50,18 @@ export function taskHandlers(
       const draft = completeDraft(bindLocalPathToThisPc(validateRequest(built.draft, localDraftSchema), service.self));
       if (handoverOf(draft) !== null) throw new ControlError('bad-request', 'use `peer submit --here` for a handover');
       const reply = await service.sendCommand({ type: 'submit', draft, again: body.again });
-      return respond(c, { reply, notices: built.notes });
+      const open = reply.type === 'existing' && !reply.ended ? await waitForTask(service, reply.task) : null;
+      if (open?.type !== 'found') return respond(c, { reply, notices: built.notes });
+      const differences = listDifferingOptions(draft, open.view.task.body);
+      // A draft does not say which options the user has given, so the CLI does this itself.
+      const notices = 'draft' in body ? [] : await applyToOpenTask(service, open.view.task.id, body, differences);
+      const response = await respond(c, { reply, notices: [...built.notes, ...notices] });
+      return { ...response, ...(differences.length > 0 && { differences }) };
+    },
+    prioritize: async ({ id, body }) => {
+      const { task } = identify(requireTask(service, id));
+      await changePriority(service, task, body.priority);
+      return foundTaskJson(service.view(), requireTask(service, task));
     },
     retry: async ({ id, body }, c) => {
       const found = requireTask(service, id, body.answer === undefined && !body.approve ? findTaskToRetry : findTask);
@@ -75,6 +90,19 @@ export function taskHandlers(
       return { type: 'dismissed', task: task.id, title: task.title };
     },
   };
+}
+
+/** Gives an open task the priority of a repeated submission. Returns a note on the fields that have no effect. */
+async function applyToOpenTask(
+  service: PeerService,
+  task: TaskId,
+  request: TaskRequest,
+  differences: readonly string[],
+): Promise<readonly string[]> {
+  const { priority } = request;
+  if (priority !== undefined && !hasPriority(service, task, priority)) await changePriority(service, task, priority);
+  const ignored = differences.filter((field) => field in request);
+  return ignored.length === 0 ? [] : [describeIgnoredOptions(ignored)(asField)];
 }
 
 /** Returns why the task cannot be dismissed, or null if it can. */
