@@ -20,11 +20,11 @@ export async function compareWithMesh(
   // Names of repositories on a forge ignore case.
   const known = (self?.cannotTest ?? []).filter((one) => one.repository.toLowerCase() === repository.toLowerCase());
   if (self === undefined || known.length === 0) return [];
-  const { isPass, notPassed } = toTestReport(verdict, null);
+  const { isPass, notPassed, unjudged } = toTestReport(verdict, null);
   if (isPass)
     for (const name of new Set(known.map((one) => one.repository)))
       await client.call('checksPassed', { body: { repository: name, notPassed: [...notPassed] } });
   return known
-    .filter(({ check }) => !isPass || notPassed.includes(check))
+    .filter(({ check }) => notPassed.includes(check) || unjudged.some(({ name }) => name === check))
     .map((one) => ({ name: 'this PC', ...badFinding(failingCheckText(self.name, one, createNameLookup(mesh))) }));
 }
