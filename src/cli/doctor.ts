@@ -120,13 +120,20 @@ export async function describeWhatIsMissing(
  */
 async function runStartupChecks(startOptions: Parameters<typeof checkStart>[0], client: ControlClient) {
   const report = await checkStart(startOptions);
-  const probes = await probeAgents(report);
   const isPeerRunning = await client.isPeerRunning();
+  const probes = (await probeAgents(report)).map((check) => (isPeerRunning ? asTerminalCheck(check) : check));
   const checks = isPeerRunning ? await describeRunningPeer(report, client) : report.checks;
   const afterAgents = checks.findLastIndex(({ name }) => name === 'executor') + 1;
   const hasSandbox = report.hasSandbox && checks.every(({ detail }) => detail !== unusedSandboxWarning);
   return { checks: checks.toSpliced(afterAgents, 0, ...probes), hasSandbox };
 }
+
+/** A running peer, such as the service, may have other keys than this terminal. */
+const asTerminalCheck = ({ name, state, detail }: Check): Check => ({
+  name,
+  state: state === 'bad' ? 'warning' : state,
+  detail: `with the variables of this terminal, ${detail}`,
+});
 
 async function probeAgents({ startup }: StartReport): Promise<readonly Check[]> {
   if (startup === null || 'reason' in startup.offer.agentChoice) return [];

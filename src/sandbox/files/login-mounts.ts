@@ -4,7 +4,8 @@
  */
 import { readdirSync, readlinkSync, statSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
-import type { LoginNeeds } from '../sandbox.ts';
+import { messageOf } from '../../base/exit.ts';
+import { type LoginNeeds, SandboxError } from '../sandbox.ts';
 import { isWithin, type Mount, tryRealpath } from './visible-files.ts';
 
 export interface LoginMounts {
@@ -44,17 +45,16 @@ export async function createLoginMounts(login: LoginNeeds, earlier: readonly Mou
   const isVisible = (path: string): boolean =>
     earlier.some((mount) => 'source' in mount && mount.source === mount.path && isWithin(path, mount.path));
   const isOutside = (path: string): boolean => !isWithin(path, mountPath);
+  const isLoginFile = (path: string): boolean =>
+    path === join(mountPath, accountFileName) || path.startsWith(join(mountPath, credentialsFileName));
   // The CLI's own installer may have put it into the login folder.
   const programs = earlier.filter(
     ({ type, path }) => type === 'read-only' && isWithin(dirname(path), mountPath) && !isLoginFile(path),
   );
-  function isLoginFile(path: string): boolean {
-    return path === join(mountPath, accountFileName) || path.startsWith(join(mountPath, credentialsFileName));
-  }
 
   const masks: Mount[] = [];
   const linkedFiles: Mount[] = [];
-  for (const entry of readdirSync(folder, { withFileTypes: true })) {
+  for (const entry of readLoginFolder(folder)) {
     const path = join(mountPath, entry.name);
     if (Object.hasOwn(mountOverrides, entry.name) || programs.some((program) => program.path === path)) continue;
     if (!entry.isSymbolicLink()) {
@@ -92,6 +92,14 @@ export async function createLoginMounts(login: LoginNeeds, earlier: readonly Mou
       ...linkedFiles.filter(({ path }) => isOutside(path)).map(({ path }): Mount => ({ type: 'masked', path })),
     ],
   };
+}
+
+function readLoginFolder(folder: string) {
+  try {
+    return readdirSync(folder, { withFileTypes: true });
+  } catch (error) {
+    throw new SandboxError(`the sandbox needs ${folder}, which cannot be read: ${messageOf(error)}`);
+  }
 }
 
 const isLock = (name: string): boolean => name.includes('.lock');

@@ -1,13 +1,16 @@
 // @module-tag slow
 
 import { execFileSync } from 'node:child_process';
-import { readFileSync } from 'node:fs';
+import { mkdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { absentProxy } from '../../../src/agents/executors/cli/probe-launch.ts';
 import type { Check } from '../../../src/daemon/checks/finding.ts';
+import { serveControl } from '../../../src/peer/control/server.ts';
+import { socketPath } from '../../../src/peer/home/socket.ts';
 import { writeFiles } from '../../agents/specialists/files.ts';
 import { useFolder } from '../../agents/support.ts';
+import { FakeService } from '../../peer/control/fake-service.ts';
 import { whyNoSandbox } from '../../sandbox/support.ts';
 import { runCli } from '../../support/cli.ts';
 import { makeBareRepository } from '../../support/git/repository.ts';
@@ -45,6 +48,11 @@ describe.skipIf(reason !== null)(reason ?? 'the first run on a PC', () => {
     expect(await findChecks('agent start')).toMatchObject([
       { state: 'bad', detail: expect.stringMatching(/wrapper-settings: No such file.*allowPaths/) },
     ]);
+    // The running peer may have another environment.
+    mkdirSync(at('peer'));
+    const control = await serveControl(new FakeService(), socketPath({ folder: at('peer') }), () => {});
+    expect(await findChecks('agent start')).toMatchObject([{ state: 'warning' }]);
+    await control.close();
   });
 
   it('the doctor gives the agent no way to renew its login', async () => {
