@@ -110,12 +110,12 @@ export class BaseFolder {
     return parseJsonAs(stateSchema, await readFile(join(this.#dir, 'base.json'), 'utf8').catch(() => ''));
   }
 
-  /** Returns the disk space of the base and its views, and the time of its last use. That is 0 without a valid base. */
-  async readUsage(): Promise<{ readonly bytes: number; readonly usedAtMs: number }> {
+  /** Returns the disk space of one copy, the views, and the time of the last use. That is 0 without a valid base. */
+  async readUsage(): Promise<{ readonly bytes: number; readonly views: Set<number>; readonly usedAtMs: number }> {
     const state = await this.readState();
-    if (state === null) return { bytes: 0, usedAtMs: 0 };
-    const viewCount = (await readdir(this.#dir)).filter((name) => /^view-\d+$/.test(name)).length;
-    return { bytes: state.bytes * (1 + viewCount), usedAtMs: (await lstat(this.#dir)).mtimeMs };
+    if (state === null) return { bytes: 0, views: new Set(), usedAtMs: 0 };
+    const views = (await readdir(this.#dir)).flatMap((name) => /^view-(\d+)$/.exec(name)?.[1] ?? []).map(Number);
+    return { bytes: state.bytes, views: new Set(views), usedAtMs: (await lstat(this.#dir)).mtimeMs };
   }
 
   /**
@@ -222,6 +222,19 @@ export class BaseFolder {
       this.leasedViews.size === 0 && (await exists(this.#dir)) ? moveToTrash(this.#dir, this.#trashDir) : null,
     );
     await remove?.();
+  }
+
+  /** Returns whether it has removed the view. The view's record stays, because it may describe the base. */
+  removeViewUnlessLeased(view: number): Promise<boolean> {
+    return this.#runExclusive(async () => {
+      if (this.leasedViews.has(view) || !(await exists(this.#viewDir(view)))) return false;
+      const { mtime } = await lstat(this.#dir);
+      this.#cleanViews.delete(view);
+      await this.#remove(this.#viewDir(view));
+      // The folder's time is that of the last use.
+      await utimes(this.#dir, mtime, mtime);
+      return true;
+    });
   }
 
   /** Resolves when the operations that have started are over. */

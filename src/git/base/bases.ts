@@ -15,6 +15,8 @@ import { BaseFolder, type BaseState, type SaveRequest } from './base.ts';
  */
 
 export const maxTotalBytes = 20 * 1024 ** 3;
+/** A task needs one view for its agent, and one for its checks. Further views only let jobs run side by side. */
+const neededViewCount = 2;
 export const maxUnusedMs = 30 * 24 * 60 * 60_000;
 
 /** Names a base. */
@@ -138,14 +140,29 @@ export class Bases {
     });
   }
 
-  /** Removes expired bases, then the least recently used until the rest fit the limit. Also an older version's cache. */
+  /**
+   * Removes expired bases and an older version's cache. Then removes spare views, and only after those the least
+   * recently used bases, until the rest fits the limit.
+   */
   async prune(): Promise<void> {
     const ids = await readdir(join(this.#stateDir, 'downloads')).catch(() => []);
-    const bases = await Promise.all(ids.map(async (id) => ({ id, ...(await this.#folderOf(id).readUsage()) })));
-    let remainingBytes = maxTotalBytes;
-    for (const { id, bytes, usedAtMs } of bases.toSorted((a, b) => b.usedAtMs - a.usedAtMs)) {
-      remainingBytes -= bytes;
-      if (remainingBytes < 0 || Date.now() - usedAtMs > maxUnusedMs) await this.evict(id);
+    const all = await Promise.all(ids.map(async (id) => ({ id, ...(await this.#folderOf(id).readUsage()) })));
+    const isExpired = ({ usedAtMs }: (typeof all)[number]): boolean => Date.now() - usedAtMs > maxUnusedMs;
+    for (const { id } of all.filter(isExpired)) await this.evict(id);
+    const bases = all.filter((base) => !isExpired(base)).toSorted((a, b) => a.usedAtMs - b.usedAtMs);
+    let excessBytes = bases.reduce((sum, { bytes, views }) => sum + bytes * (1 + views.size), -maxTotalBytes);
+    for (const { id, bytes, views } of bases) {
+      for (const view of [...views].filter((one) => one > neededViewCount).toSorted((a, b) => b - a)) {
+        if (excessBytes <= 0 || !(await this.#folderOf(id).removeViewUnlessLeased(view))) continue;
+        views.delete(view);
+        excessBytes -= bytes;
+      }
+    }
+    for (const { id, bytes, views } of bases) {
+      if (excessBytes <= 0) return;
+      // A base that is in use goes at the end of its last lease. No newer one must go in its place.
+      await this.evict(id);
+      excessBytes -= bytes * (1 + views.size);
     }
   }
 
@@ -160,10 +177,15 @@ export class Bases {
    */
   async handOver(key: BaseKey, stateDir: string, mirrorDir: string): Promise<void> {
     await this.close();
-    if (!this.#sandboxRemapsClones || (await this.readCommit(key)) === null) return;
+    if (!(await this.canHandOver(key, stateDir, mirrorDir))) return;
     await mkdir(join(stateDir, 'downloads'), { recursive: true, mode: 0o700 });
     const target = join(stateDir, 'downloads', idOf({ ...key, mirrorDir }));
     await rename(join(this.#stateDir, 'downloads', idOf(key)), target).catch(() => {});
+  }
+
+  async canHandOver(key: BaseKey, stateDir: string, mirrorDir: string): Promise<boolean> {
+    const files = await readdir(join(stateDir, 'downloads', idOf({ ...key, mirrorDir }))).catch(() => []);
+    return this.#sandboxRemapsClones && files.length === 0 && (await this.readCommit(key)) !== null;
   }
 
   /** Stops the resets. The next process finishes them. */

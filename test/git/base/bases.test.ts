@@ -1,7 +1,7 @@
 // @module-tag slow
 
 import { spawnSync } from 'node:child_process';
-import { existsSync, mkdirSync, readdirSync, readFileSync, symlinkSync, utimesSync } from 'node:fs';
+import { existsSync, mkdirSync, readdirSync, readFileSync, symlinkSync, utimesSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, onTestFinished, test } from 'vitest';
 import { messageOf } from '../../../src/base/exit.ts';
@@ -221,5 +221,48 @@ describe('a base', () => {
     await bases.prune();
     expect([readdirSync(downloads()).length, existsSync(join(downloads(), old))]).toEqual([1, false]);
     expect((await take({ mirrorDir: 'gears' })).state).not.toBeNull();
+  });
+});
+
+describe('above the limit of all bases', () => {
+  /** Makes a base with this many views, and lets it count as that large. Returns its folder. */
+  async function buildLarge(mirrorDir: string, viewCount: number, sizeGib: number): Promise<string> {
+    const others = existsSync(downloads()) ? readdirSync(downloads()) : [];
+    await build({ mirrorDir });
+    const views = [];
+    while (views.length < viewCount) views.push(await take({ mirrorDir }));
+    for (const view of views) await view.close();
+    await restart();
+    const dir = join(downloads(), readdirSync(downloads()).find((id) => !others.includes(id)) ?? '');
+    sizes.set(dir, sizeGib * gib);
+    return dir;
+  }
+  const sizes = new Map<string, number>();
+
+  /** The bases were used in the order in which they were built. */
+  async function prune(): Promise<void> {
+    for (const [index, [dir, bytes]] of [...sizes].entries()) {
+      const file = join(dir, 'base.json');
+      writeFileSync(file, JSON.stringify({ ...JSON.parse(readFileSync(file, 'utf8')), bytes }));
+      utimesSync(dir, new Date(), new Date(Date.now() - (sizes.size - index) * 60_000));
+    }
+    sizes.clear();
+    await bases.prune();
+  }
+  const listViews = (dir: string) => readdirSync(dir).filter((name) => /^view-\d$/.test(name));
+
+  test('spare views go first, and only as many as needed', async () => {
+    const [small, large] = [await buildLarge('gears', 2, 0.1), await buildLarge('widgets', 6, 3)];
+    await prune();
+    expect([listViews(small).length, listViews(large).length]).toEqual([2, 5]);
+    const views = [];
+    while (views.length < 6) views.push(await take());
+    expect(views.map(({ state }) => state?.hasClone)).toEqual(Array(6).fill(true));
+  });
+
+  test('the least recently used base goes next, and no other', async () => {
+    const dirs = [await buildLarge('a', 2, 3), await buildLarge('b', 2, 3), await buildLarge('c', 2, 3)];
+    await prune();
+    expect(dirs.map((dir) => existsSync(dir))).toEqual([false, true, true]);
   });
 });
