@@ -21,6 +21,7 @@ import { codeTtlMs as signInLinkTtlMs, signInTtlMs } from '../../src/peer/contro
 import { settings } from '../../src/peer/home/settings/table.ts';
 import { maxAgeMs as maxCheckCacheAgeMs } from '../../src/project/run/memory.ts';
 import { maxFileBytes as maxLentFileBytes } from '../../src/project/run/setup/lend.ts';
+import { maxUnlockedAgeMs } from '../../src/project/run/setup/record.ts';
 import { setupTimeoutMs, testTimeoutMs } from '../../src/project/run/shell/shell.ts';
 import { maxPassAgeMs } from '../../src/project/run/starting-commit.ts';
 import { maxTimeoutMs as maxTestTimeoutMs } from '../../src/project/run/time-limit.ts';
@@ -89,6 +90,7 @@ limit only if its row names a setting.
 | Limit | Value | Setting |
 | --- | --- | --- |
 | Time for installing and building | [${duration(setupTimeoutMs)}](setup.md#detected-commands) | |
+| Age at which an install without a lock file expires | [${duration(maxUnlockedAgeMs)}](setup.md#when-the-peer-installs-again) | |
 | Time for each test command | [${duration(testTimeoutMs)}](test-results.md#time-limits) | \`timeout-minutes\`, up to [${duration(maxTestTimeoutMs)}](test-results.md#time-limits) |
 | Time for all other jobs together, such as linters | As long as the tests took, and at least [${duration(allowanceMsFor(0))}](test-results.md#how-the-checks-run) | |
 | Time for which the peer remembers that the base commit has passed its tests | [${duration(maxPassAgeMs)}](test-results.md#cached-information-about-checks) | |
