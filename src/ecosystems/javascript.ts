@@ -18,6 +18,7 @@ import {
   readPackage,
 } from './node-package.ts';
 import { findImpliedSuites, hasTestsWithoutManifest } from './node-test-files.ts';
+import { findSingleRunOption } from './node-watch.ts';
 
 const lockFiles = {
   npm: ['package-lock.json', 'npm-shrinkwrap.json'],
@@ -226,10 +227,13 @@ async function findSuites(
     if (script === undefined) continue;
     const testCommand = script === 'test' && manager !== 'bun' ? `${manager} test` : `${manager} run ${script}`;
     const failsWithoutTests = /\b(?:jest|vitest|react-scripts test)\b/.test(pkg.manifest.scripts[script] ?? '');
+    const option = findSingleRunOption(pkg.manifest.scripts[script] ?? '');
+    const singleRun = option === undefined ? testCommand : `${testCommand}${manager === 'npm' ? ' --' : ''} ${option}`;
     suites.push({
-      ...createCommand(pkg.tree, testCommand, await toTestLine(root, pkg, script, testCommand)),
+      ...createCommand(pkg.tree, testCommand, await toTestLine(root, pkg, script, singleRun)),
+      ...(option !== undefined && { promptLine: singleRun }),
       ...(build !== null && { build }),
-      ...(failsWithoutTests && { noTestsCheck: createNoTestsCheck(testCommand) }),
+      ...(failsWithoutTests && { noTestsCheck: createNoTestsCheck(singleRun) }),
     });
   }
   return suites;
@@ -289,6 +293,6 @@ const testFileExpressions = [
  */
 function createNoTestsCheck(testCommand: string): string {
   const findCommand = `find . -name node_modules -prune -o -type f '(' ${testFileExpressions.join(' -o ')} ')' -print`;
-  const rerunCommand = `${testCommand}${testCommand.startsWith('npm') ? ' --' : ''} --passWithNoTests`;
+  const rerunCommand = `${testCommand}${/^npm (?!.* -- )/.test(testCommand) ? ' --' : ''} --passWithNoTests`;
   return `[ $code = 1 ] && ! ${findCommand} | grep -q . && ${rerunCommand}`;
 }

@@ -31,15 +31,15 @@ import type { Pipeline } from './pipeline.ts';
 import { addOtherRepositories } from './read/needed-repositories.ts';
 import { printChecksFile } from './read/print-checks-file.ts';
 import { readPipeline } from './read/read-pipeline.ts';
-import { listSteps } from './results.ts';
+import { lacksInstall, listSteps } from './results.ts';
 import { type Checkout, type SetupResult, withNewCheckout } from './run/checkout.ts';
 import type { Target } from './run/job.ts';
 import { CheckMemory } from './run/memory.ts';
 import type { Programs } from './run/programs.ts';
-import { predict } from './run/rehearse.ts';
+import { type JobListener, predict } from './run/rehearse.ts';
 import { fingerprintSetup } from './run/setup/fingerprint.ts';
-import { createTestDeadline, type ShellEvent } from './run/shell/shell.ts';
-import { StartingCommit } from './run/starting-commit.ts';
+import { createSetupDeadline, createTestDeadline, type ShellEvent } from './run/shell/shell.ts';
+import { openStartingCommit, StartingCommit } from './run/starting-commit.ts';
 import type { ProjectSettings } from './settings.ts';
 
 export interface DryRunRequest {
@@ -50,7 +50,7 @@ export interface DryRunRequest {
   readonly openSandbox: () => Sandbox;
   /** Null without a sandbox. */
   readonly sandboxName: string | null;
-  /** The state folder. It gets the warm checkout, so that the first task does not install again. */
+  /** The state folder. It gets the warm checkout and the passed jobs, so that the first task repeats neither. */
   readonly stateDir: string;
   readonly identity: GitIdentity;
   readonly hasPrivateNetwork: boolean;
@@ -62,6 +62,9 @@ export interface DryRunRequest {
   readonly onCloned: (branch: string, durationMs: number) => void;
   /** Called before anything runs. */
   readonly onRead: (pipeline: Pipeline) => void;
+  readonly onJob: JobListener;
+  /** Called after the checks, before the setup that an agent gets. */
+  readonly onWarmingUp: () => void;
   readonly onEvent: (event: ShellEvent) => void;
   readonly onNotice: (text: string) => void;
 }
@@ -81,7 +84,7 @@ export interface DryRunResult {
 
 /**
  * Rehearses a repository's checks as a task does, but without an agent. It has a mirror, a warm checkout and a memory of
- * its own, because a running peer owns the real ones.
+ * its own, because a running peer owns the real ones, and nothing that is remembered may spare it a job.
  * @throws GitError or WorkspaceError.
  */
 export async function dryRun(request: DryRunRequest): Promise<DryRunResult> {
@@ -155,10 +158,11 @@ export async function dryRun(request: DryRunRequest): Promise<DryRunResult> {
       );
     const deadline = createTestDeadline(limits.idleMs, signal);
     const target = { commit, tree, pipeline, changedPaths: [], withCheckout };
-    const { verdict, gap, input } = await predict(
-      target,
-      new StartingCommit(target, new CheckMemory(null), ''),
-      deadline,
+    const { tools } = await request.programs.provideTools(pipeline.tools, { signal, onProgress: request.onNotice });
+    const remembered = await openStartingCommit(target, repository, { home: stateDir, sandboxName, tools, others });
+    const start = new StartingCommit(target, new CheckMemory(null), '');
+    const { verdict, gap, input } = await predict(target, start, deadline, request.onJob).finally(() =>
+      remembered.adoptPasses(start, pipeline.jobs),
     );
     const first = checkouts.find(({ setup }) => setup !== null);
     const setup = first?.setup ?? (await withCheckout(deadline, (checkout) => checkout.setUpForChecks(deadline)));
@@ -167,15 +171,24 @@ export async function dryRun(request: DryRunRequest): Promise<DryRunResult> {
       chooseWay(suite, input).filter((run) => !(suite.firstWay.includes(run) && isOrdinaryCheck(suite, input))),
     );
     // Without bubblewrap, installed files contain the path of this temporary clone.
-    if (request.hasPrivateNetwork) await bases.handOver(baseKey, stateDir, new Mirrors(stateDir).dirOf(remote.url));
-    const failingIds = listSteps(input.start).flatMap(({ id, type }) => (type === 'failed' ? [id] : []));
+    const ownMirrorDir = new Mirrors(stateDir).dirOf(remote.url);
+    if (request.hasPrivateNetwork && (await bases.canHandOver(baseKey, stateDir, ownMirrorDir))) {
+      if (verdict.type === 'passed' && typeof settings.setup !== 'string') {
+        request.onWarmingUp();
+        await withCheckout(deadline, (checkout) => checkout.setUpForAgent(createSetupDeadline(limits, signal)));
+      }
+      await bases.handOver(baseKey, stateDir, ownMirrorDir);
+    }
+    const failingIds = listSteps(input.start).flatMap((step) =>
+      step.type === 'failed' && !lacksInstall(step) ? step.id : [],
+    );
     const unableJobIds = Object.entries(input.start).flatMap(([id, job]) => (findWhyUnable(job, tree.paths) ? id : []));
     const fullVerdict = await addOtherRepositories(verdict, { repository, url: remote.url, others, tree, pipeline });
     return {
       others,
       setup,
       pipeline,
-      environment: verdict.environment ?? checkouts[0]?.toolchain.tools.map(describeTool) ?? [],
+      environment: verdict.environment ?? tools.map(describeTool),
       checksFile: printChecksFile({ pipeline, way, failingIds, unableJobIds }),
       verdict: settings.verify === false ? null : fullVerdict,
       gap,

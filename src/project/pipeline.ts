@@ -180,6 +180,12 @@ export interface ScriptStep extends StepBase {
   readonly contexts: Readonly<Record<string, unknown>>;
   /** Whether CI has set up a Python that it can install into. */
   readonly hasPython: boolean;
+  /** The folder whose `.venv` stands for that Python. By default, the top of the clone. */
+  readonly venvFolder?: string;
+  /** The projects that it needs, and whose install the peer does in place of the job's. It fails if one of those has. */
+  readonly installIds?: readonly string[];
+  /** What is left to do, if anything, once these projects are installed without a fallback. */
+  readonly afterInstall?: { readonly projectIds: readonly string[]; readonly script: string | null };
   /** Whether the next step starts while this one runs. */
   readonly isBackground: boolean;
   /** Whether it runs because of how an earlier step has ended. */

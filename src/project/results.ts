@@ -15,6 +15,8 @@ export interface JobResult {
   /** Why its last steps have not run. */
   readonly cause: Cause | null;
   readonly unlockedInstalls?: InstallTimes;
+  /** The names of the fallbacks that have left out a project itself, or all its packages. */
+  readonly partialInstalls?: readonly string[];
 }
 
 /** By project id, when an install without a lock file has run. A later one may have got other releases. */
@@ -129,6 +131,9 @@ export const hasPassed = (step: StepResult | undefined): boolean => step?.type =
 
 /** Whatever a step is called, it runs tests if it counts them. */
 export const runsTests = ({ role, tests }: StepResult): boolean => role === 'test' || tests !== null;
+
+/** Such a step has not run at all. */
+export const lacksInstall = (step: StepResult): boolean => step.type === 'failed' && step.failure.stage === 'install';
 
 export const isTimeout = (step: StepResult): boolean => step.type === 'failed' && step.failure.exitCode === null;
 

@@ -1,11 +1,8 @@
-import { createHash } from 'node:crypto';
-import { join } from 'node:path';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { messageOf } from '../../base/exit.ts';
 import { isInSideFolder } from '../../ecosystems/folders.ts';
 import { mayHoldTests } from '../../ecosystems/table.ts';
 import type { Tree } from '../../ecosystems/tree.ts';
-import { copiesKeyOf } from '../../git/other-repositories.ts';
 import type { ViewTarget } from '../../git/workspace/baseline.ts';
 import { noResult } from '../../project/judge/old-tests.ts';
 import { createVerdict, type Verdict } from '../../project/judge/verdict.ts';
@@ -14,13 +11,10 @@ import { findCheckEdits, listEditedPaths } from '../../project/read/test-edits.t
 import type { Checkout } from '../../project/run/checkout.ts';
 import type { Target } from '../../project/run/job.ts';
 import { measureIdleCores } from '../../project/run/job-queue.ts';
-import { CheckMemory } from '../../project/run/memory.ts';
 import { listUnknownJobs, rehearse } from '../../project/run/rehearse.ts';
-import { fingerprintTools } from '../../project/run/setup/fingerprint.ts';
 import { createTestDeadline, type Deadline } from '../../project/run/shell/shell.ts';
-import { StartingCommit } from '../../project/run/starting-commit.ts';
+import { openStartingCommit, type StartingCommit } from '../../project/run/starting-commit.ts';
 import { verifyChange } from '../../project/run/verify.ts';
-import { formatRepository } from '../../protocol/task/repository.ts';
 import { isPlanning } from '../../protocol/task/source.ts';
 import { isRecheck } from '../../protocol/values/task-key.ts';
 import type { StepDeps } from '../attempt/job-deps.ts';
@@ -158,12 +152,8 @@ export class Verifier {
     const { task, home, sandboxes, others } = this.#context;
     const baseline = await this.#reader.readStart();
     if (this.#start?.commit === baseline.commit) return this.#start;
-    const name = createHash('sha256').update(formatRepository(task.body.repository)).digest('hex').slice(0, 16);
-    // What fails for lack of a tool may work once its install has.
-    const versions = this.#agentCheckout.toolchain.tools.map(({ request, version }) => `${request.name} ${version}`);
-    const pc = [sandboxes.name, await fingerprintTools(join(home, 'config.json')), ...versions].join(' ');
-    const memory = new CheckMemory(join(home, 'checks', `${name}.json`));
-    this.#start = new StartingCommit(baseline, memory, pc + copiesKeyOf(others));
+    const pc = { home, sandboxName: sandboxes.name, tools: this.#agentCheckout.toolchain.tools, others };
+    this.#start = await openStartingCommit(baseline, task.body.repository, pc);
     return this.#start;
   }
 

@@ -28,22 +28,21 @@ export function addDoctorCommand(program: Command, context: Context): void {
       'after',
       '\nExamples:\n  peer doctor\n  peer doctor --repo acme/widgets\n  peer doctor --repo acme/widgets --fix\n\nThe exit code is 1 if a row is marked BAD, and 0 otherwise, even with warnings.\nIf --fix starts a task, the output and the exit code are those of `peer run`.',
     )
-    .action(async ({ json, repo, with: others, fix = false }: DoctorFlags) => {
+    .action(async (doctorFlags: DoctorFlags) => {
+      const { json, repo, with: others, fix = false } = doctorFlags;
       if (fix && repo === undefined)
         throw usageError('--fix needs --repo, such as `peer doctor --repo acme/widgets --fix`');
       if (others !== undefined && repo === undefined)
         throw usageError('--with needs --repo, such as `peer doctor --repo acme/web --with acme/api`');
-      const { checks, settings, advice, fixPrompt, checksFile } = await runChecks(context, repo, others, fix);
+      const { checks, settings, advice, fixPrompt, checksFile } = await runChecks(context, doctorFlags);
       const isHealthy = checks.every(({ state }) => state !== 'bad');
-      const rows = checks.map(toRow);
-      const layout = { terminalWidth: context.columns, overflow: 'wrap' } as const;
       const startsTask = fix && repo !== undefined && fixPrompt !== null;
       // Pass `columns: null` to skip wrapping: the table already fits the terminal.
       print<'doctor'>(
         { ...context, columns: null, ...(startsTask && { out: context.err }) },
         json && !startsTask,
         { ok: isHealthy, checks, ...(settings && { settings }), ...(checksFile && { checksFile }) },
-        formatTable(['', 'CHECK', 'FOUND'], rows, layout) + advice,
+        formatChecks(context, checks) + advice,
       );
       if (startsTask) {
         const { run } = await import('../run/run.ts');
@@ -63,7 +62,7 @@ export function addDoctorCommand(program: Command, context: Context): void {
 /**
  * Checks this PC, or dry-runs `repo` if given. `settings` holds the lines that the user should add to the config file.
  */
-async function runChecks(context: Context, repo: string | undefined, others: DoctorFlags['with'], fix: boolean) {
+async function runChecks(context: Context, { json, repo, with: others, fix }: DoctorFlags) {
   const flags = await loadSavedStartFlags(context);
   if (repo === undefined) {
     const { describeWhatIsMissing, runDoctorChecks } = await import('../doctor.ts');
@@ -81,7 +80,9 @@ async function runChecks(context: Context, repo: string | undefined, others: Doc
     lacksRepository,
     fixPrompt,
     checksFile,
-  } = await dryRunRepository(context, repo, flags, others);
+  } = await dryRunRepository(context, repo, flags, others, (found) =>
+    (json ? context.err : context.out)(formatChecks(context, found)),
+  );
   const settingsText = settings.map((line) => `\n  ${line}`).join(',');
   const advice = [
     checksFile &&
@@ -102,6 +103,9 @@ async function runChecks(context: Context, repo: string | undefined, others: Doc
     advice: advice.map((text) => (text ? `\n\n${text}` : '')).join(''),
   };
 }
+
+const formatChecks = ({ columns }: Context, checks: readonly Check[]): string =>
+  formatTable(['', 'CHECK', 'FOUND'], checks.map(toRow), { terminalWidth: columns, overflow: 'wrap' });
 
 const stateLabels: Readonly<Record<Check['state'], string>> = { good: 'ok', warning: '!', bad: 'BAD' };
 

@@ -66,6 +66,15 @@ function failureOf(step: SetupStep): CommandFailure | undefined {
   return step.type === 'ran' ? step.installFailure : undefined;
 }
 
+function describeFailedInstall({ steps }: DryRunResult['setup']): string | undefined {
+  const step = steps.find(failureOf);
+  const failure = step && failureOf(step);
+  return (
+    failure &&
+    `${inlineCode(formatWithFolder(failure.command, step.command.folder), 80)} (it ${failure.exitDescription})`
+  );
+}
+
 /** Puts the environment between the clone and the commands. A way that the other one has replaced is not bad. */
 export function orderChecks(
   checks: readonly Check[],
@@ -127,7 +136,9 @@ export function summarizeDryRun(
       settings,
     };
   const broken = environment.find(({ state }) => state === 'broken');
-  if (broken !== undefined) checks.push({ name: 'first fault', ...badFinding(sanitizeLine(broken.text)) });
+  // Nothing else works without the packages.
+  const fault = describeFailedInstall(setup) ?? broken?.text;
+  if (fault !== undefined) checks.push({ name: 'first fault', ...badFinding(sanitizeLine(fault)) });
   const [setupError] = setup.steps.flatMap((step) => failureOf(step)?.summary.errors ?? []);
   // These two problems say only that a command fails.
   const isUnexplained = ['fails-on-base', 'not-comparable'].includes(verdict.problem?.code ?? '');

@@ -39,13 +39,14 @@ const progressIntervalMs = 10_000;
 
 /**
  * Runs `peer doctor --repo`: clones, sets up and tests a repository without an agent. Progress and the output of failed
- * commands go to stderr.
+ * commands go to stderr. If the user stops it, `onStopped` gets what it has found, and it throws.
  */
 export async function dryRunRepository(
   context: Context,
   repo: string,
   flags: StartFlags,
-  otherTexts?: readonly string[],
+  otherTexts: readonly string[] | undefined,
+  onStopped: (checks: readonly Check[]) => void,
 ) {
   const { env, err } = context;
   const home = locateHome(env);
@@ -83,6 +84,8 @@ export async function dryRunRepository(
     err('stopping, and deleting the temporary clone …');
     abortController.abort(usageError('the test run was stopped'));
   };
+  const listener = createCommandListener(context, checks);
+  let isWarmingUp = false;
   process.once('SIGINT', onSignal).once('SIGTERM', onSignal);
   try {
     err(`cloning ${sanitizeLine(formatRepository(repository))} …`);
@@ -103,7 +106,12 @@ export async function dryRunRepository(
       onCloned: (branch, tookMs) =>
         checks.push({ name: 'clone', ...goodFinding(`${sanitizeLine(branch)} (${formatElapsed(tookMs)})`) }),
       onRead: (pipeline) => err(describePipeline(pipeline).join('\n') || 'found no tests or other checks to run'),
-      onEvent: createCommandListener(context, checks),
+      onJob: ({ name }, number, count) => err(`job ${number} of ${count}: ${sanitizeLine(name)}`),
+      onWarmingUp: () => {
+        isWarmingUp = true;
+        err('preparing the warm checkout for the first task …');
+      },
+      onEvent: (event) => isWarmingUp || listener(event),
       onNotice: (text) => err(`  ${sanitizeLine(text)}`),
     });
     const summary = summarizeDryRun(dryRunResult, formatRepository(repository), isSandboxed);
@@ -135,6 +143,9 @@ export async function dryRunRepository(
       fixPrompt,
       checksFile,
     };
+  } catch (error) {
+    if (abortController.signal.aborted) onStopped(checks);
+    throw error;
   } finally {
     process.off('SIGINT', onSignal).off('SIGTERM', onSignal);
     if (sandboxes.isInPlace) await removeVisibleFolderIfEmpty(scratchFolder);
@@ -168,25 +179,35 @@ function createCommandListener({ err, isTerminal }: Context, checks: Check[]): (
     } else if (event.type === 'started') {
       err(`${name} …`);
     } else {
-      const { stage, failure, tests, durationMs } = event;
-      const durationText = `(${formatElapsed(durationMs)})`;
-      const hasNoTests =
-        stage === 'test' && (failure === null ? tests?.passed === 0 : failure.exitCode === noTestsExitCode);
+      const { stage, failure } = event;
+      const check = toCheck(name, event);
+      err(`  ${check.state === 'good' ? 'passed: ' : ''}${check.detail}`);
       // Each job has a setup of its own. The preparing steps are listed with the environment.
       if (listedNames.has(name) || stage === 'prepare') return;
       listedNames.add(name);
-      if (hasNoTests) checks.push({ name: stage, ...warningFinding(`${name} ran no test ${durationText}`) });
-      else if (failure === null) checks.push({ name: stage, ...goodFinding(`${name} ${durationText}`) });
-      else {
-        // The verdict says whether the failure of an install or of a step of CI matters.
-        const toFinding = stage === 'install' || stage === 'check' ? warningFinding : badFinding;
-        const errorLine = (stage === 'install' ? failure.summary.errors[0] : undefined) ?? findErrorLine(failure.tail);
-        const quote = errorLine === undefined ? '' : `: ${sanitizeLine(oneLine(errorLine, 200))}`;
-        checks.push({ name: stage, ...toFinding(`${name} ${failure.exitDescription} ${durationText}${quote}`) });
+      checks.push(check);
+      if (failure !== null && !hasNoTests(event)) {
         const { output } = toFailureReport(failure, '', failure.tail.split('\n').slice(-maxTailLines).join('\n'));
         if (output !== '') err(output.replaceAll(/^/gm, '  '));
       }
     }
     lastPrintedAt = performance.now();
   };
+}
+
+type EndEvent = Extract<ShellEvent, { type: 'ended' }>;
+
+const hasNoTests = ({ stage, failure, tests }: EndEvent): boolean =>
+  stage === 'test' && (failure === null ? tests?.passed === 0 : failure.exitCode === noTestsExitCode);
+
+function toCheck(name: string, event: EndEvent): Check {
+  const { stage, failure, durationMs } = event;
+  const durationText = `(${formatElapsed(durationMs)})`;
+  if (hasNoTests(event)) return { name: stage, ...warningFinding(`${name} ran no test ${durationText}`) };
+  if (failure === null) return { name: stage, ...goodFinding(`${name} ${durationText}`) };
+  // The verdict says whether the failure of an install or of a step of CI matters.
+  const toFinding = stage === 'install' || stage === 'check' ? warningFinding : badFinding;
+  const errorLine = (stage === 'install' ? failure.summary.errors[0] : undefined) ?? findErrorLine(failure.tail);
+  const quote = errorLine === undefined ? '' : `: ${sanitizeLine(oneLine(errorLine, 200))}`;
+  return { name: stage, ...toFinding(`${name} ${failure.exitDescription} ${durationText}${quote}`) };
 }

@@ -202,12 +202,13 @@ async function findPipInstall(
 function createPipCommand(project: Tree, name: string, runs: readonly (readonly string[])[]): InstallFallback {
   // Remove .venv on failure: a partial environment would hide the system packages. Leave a committed .venv alone.
   const cleanUpScript = project.pathsMatching(/^\.venv\//).length > 0 ? '' : 'rm -rf .venv; ';
-  const toScript = (createVenv: string, install: string): string =>
+  // Bytecode of an earlier run would look current for a file of the same size and second.
+  const toScript = (createVenv: string, install: string, lastOption = ''): string =>
     [
       `{ [ -d .venv ] || ${createVenv}; }`,
-      ...runs.map((args) => `${install} ${args.map(quoteIfNeeded).join(' ')}`),
+      ...runs.map((args) => `${install}${args === runs.at(-1) ? lastOption : ''} ${args.map(quoteIfNeeded).join(' ')}`),
     ].join(' && ');
-  const uvScript = toScript('uv venv -q .venv', 'uv pip install -q --compile-bytecode');
+  const uvScript = toScript('uv venv -q .venv', 'uv pip install -q', ' --compile-bytecode');
   const pipScript = toScript('python3 -m venv .venv', '.venv/bin/pip install -q --retries 1');
   const line = `if command -v uv > /dev/null; then ${uvScript}; else ${pipScript}; fi || { ${cleanUpScript}exit 1; }`;
   return { ...createCommand(project, name, line), isUnlocked: true };

@@ -69,7 +69,7 @@ export const python: Ecosystem = {
   isImplicitRootProject: (root) =>
     root.pathsMatching(/^(?:tests?\/(?:(?:unit|integration)\/)?)?test_[^/]*\.py$/).length > 0,
   implicitProjectPattern: /^(.+?)\/tests?\/test_[^/]*\.py$/,
-  isSeparateProject: async (inner) => inner.has('pyproject.toml', 'setup.py'),
+  isSeparateProject: async (inner, outer) => inner.has('pyproject.toml', 'setup.py') || hasAllTestsOf(outer, inner),
   findInstallCommand: async (project) => findInstallCommand(project, (await findSuite(project))?.name === 'pytest'),
   findRefreshCommand: async (project) => findReinstallCommand(await findEnvironment(project)),
   readOwnDependencies: async (project) => readOwnDependencies(await findEnvironment(project)),
@@ -77,6 +77,17 @@ export const python: Ecosystem = {
 };
 
 const usesUv = async (project: Tree): Promise<boolean> => (await findUvProjects(project)).length > 0;
+
+/** The install of a project that has its own manifest never reads the `requirements.txt` of a subfolder. */
+async function hasAllTestsOf(outer: Tree, inner: Tree): Promise<boolean> {
+  const count = inner.pathsMatching(testFilePattern).length;
+  const hasAll = count > 0 && count === outer.pathsMatching(testFilePattern).length;
+  const isApplication = inner.has('requirements.txt') && !/(?:^|\/)tests?(?:\/|$)/.test(inner.folder);
+  return hasAll && isApplication && !outer.has('manage.py') && !(await configuresPytest(outer));
+}
+
+const configuresPytest = async (project: Tree): Promise<boolean> =>
+  project.has('pytest.ini') || project.anyContentMatches(manifestNames, /^\[tool[.:]pytest/m);
 
 async function usesPytest(project: Tree, testFiles: readonly string[]): Promise<boolean> {
   const configFiles = [...manifestNames, 'tox.ini', ...project.pathsMatching(requirementsFilePattern)];
@@ -122,26 +133,24 @@ async function createUnittestCommand(project: Tree, testFiles: readonly string[]
 }
 
 /**
- * Leaves the tests of a uv workspace to its member, if that has all of them. They may need its folder and settings. With
+ * Leaves the tests to a subproject, such as a member of a uv workspace, if that has all of them. They may need its folder and settings. With
  * tests in several members, only the root's run shows that a change of one does not break another.
  */
 async function findOwnTestFiles(project: Tree): Promise<readonly string[]> {
   const testFiles = project.pathsMatching(testFilePattern);
   const [root, ...members] = await findUvProjects(project);
   const hasAll = (member: Tree): boolean => member.pathsMatching(testFilePattern).length === testFiles.length;
-  return root?.folder === project.folder && members.some(hasAll) ? [] : testFiles;
+  if (root?.folder === project.folder && members.some(hasAll)) return [];
+  for (const path of project.pathsMatching(/\/requirements\.txt$/))
+    if (await hasAllTestsOf(project, project.subtree(folderOf(path)))) return [];
+  return testFiles;
 }
 
 async function findSuite(project: Tree): Promise<TestSuite | null> {
   const testFiles = await findOwnTestFiles(project);
   const owner = await findManifestOwner(project);
   const isPytest = (await usesPytest(project, testFiles)) || (owner !== project && (await usesPytest(owner, [])));
-  if (
-    testFiles.length === 0 &&
-    !project.has('pytest.ini') &&
-    !(await project.anyContentMatches(manifestNames, /^\[tool[.:]pytest/m))
-  )
-    return null;
+  if (testFiles.length === 0 && !(await configuresPytest(project))) return null;
   const customRunner = isPytest ? null : await findCustomRunner(project, testFiles);
   const runner = customRunner ?? { ...createCommand(project, 'pytest'), substituteCheck: canCreateVenvCheck };
   // pytest, and unittest since Python 3.12, exit with code 5 if they find no tests.

@@ -2,7 +2,14 @@
 import { inlineCode } from '../../base/lines.ts';
 import type { Job } from '../pipeline.ts';
 import { tools } from '../read/tools/table.ts';
-import { nameService, type ProvidedTool, type Results, type ServiceStatus, type StepResult } from '../results.ts';
+import {
+  lacksInstall,
+  nameService,
+  type ProvidedTool,
+  type Results,
+  type ServiceStatus,
+  type StepResult,
+} from '../results.ts';
 import type { EnvironmentRow } from './verdict.ts';
 
 const maxListed = 6;
@@ -52,17 +59,18 @@ function describeStep(step: StepResult, declaredIn: string): EnvironmentRow {
 }
 
 function describeJob({ id, declaredIn, leftOut, missingEnv }: Job, results: Results): readonly EnvironmentRow[] {
-  const { services = [], variables = [], steps = [] } = results[id] ?? {};
+  const { services = [], variables = [], steps = [], partialInstalls = [] } = results[id] ?? {};
   const lacks = [...missingEnv, ...leftOut.filter(({ cause }) => cause.code !== 'publishes').map(({ name }) => name)];
   const denied = steps.flatMap((step) => (step.type === 'failed' && step.failure.obstacle?.subject) || []);
   const toRow = (kind: EnvironmentRow['kind'], state: EnvironmentRow['state'], names: readonly string[], note = '') =>
     names.length === 0 ? [] : [{ kind, state, text: list([...new Set(names)].map(code)) + note, declaredIn }];
   return [
+    ...toRow('step', 'works', partialInstalls),
     ...services.flatMap(describeService),
     ...toRow('variables', 'works', variables),
     ...toRow('step', 'missing', lacks, ' (only in CI)'),
     ...steps
-      .filter(({ role, type }) => role === 'prepare' && type !== 'skipped')
+      .filter((one) => one.role === 'prepare' && one.type !== 'skipped' && !lacksInstall(one))
       .map((one) => describeStep(one, declaredIn)),
     ...toRow('sandbox', 'missing', denied, ' (the sandbox denies it)'),
   ];

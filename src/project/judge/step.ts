@@ -7,6 +7,7 @@ import {
   type FailedStep,
   findStep,
   type JobResult,
+  lacksInstall,
   nameService,
   type Results,
   type StepResult,
@@ -137,6 +138,8 @@ export function findWhyUnable(job: JobResult, paths: readonly string[]): Cause |
   const first = job.steps.find((step) => step.type === 'failed');
   const hasChecked = job.steps.some((step) => (step.type === 'passed' && isChecking(step)) || step.tests?.passed);
   if (first === undefined || hasChecked || first.failure.exitCode === null || findFailedService(job)) return null;
+  // The job has cost no time, and the install may work tomorrow.
+  if (lacksInstall(first)) return null;
   const { obstacle, summary, tail } = first.failure;
   const subject = toProblemSubject(first.name);
   if (obstacle !== null) return obstacle;

@@ -6,6 +6,7 @@ import {
   type FailedStep,
   findStep,
   hasPassed,
+  lacksInstall,
   nameService,
   type Results,
   runsTests,
@@ -252,7 +253,9 @@ function explain(
   const haveTestsFailed = result !== 'not-run' && step.tests !== null;
   const type = isRequired && (haveTestsFailed || !isPcAtFault) ? 'failed' : 'not-run';
   const { steps = [] } = Object.values(input.change).find((job) => job.steps.includes(step)) ?? {};
-  const earlier = steps.slice(0, steps.indexOf(step)).find((one) => one.type === 'failed' && one.role === 'prepare');
+  // The install comes before every step.
+  const earlierSteps = lacksInstall(step) ? [] : steps.slice(0, steps.indexOf(step));
+  const earlier = earlierSteps.find((one) => one.type === 'failed' && one.role === 'prepare');
   const earlierFailure = cause?.code === 'ci-service' ? undefined : earlier && judgeStep(earlier, input).failure;
   const failures = [earlierFailure, failure].flatMap((one) => one ?? []);
   const { command = step.name, folder = step.folder } = failures[0] ?? {};

@@ -4,8 +4,17 @@ import { isInFolder } from '../../ecosystems/tree.ts';
 import { checksFile } from '../../protocol/checks.ts';
 import { type Cause, isChecking, type Job, type Pipeline, type ScriptStep, type StepRole } from '../pipeline.ts';
 import { nameService } from '../results.ts';
-import { ecosystemOf, findRole, isBuild, isOwnInstall, plainInstallPattern, toolInstallPattern } from './commands.ts';
+import {
+  ecosystemOf,
+  findRole,
+  isBuild,
+  isOwnInstall,
+  mayRunTests,
+  plainInstallPattern,
+  toolInstallPattern,
+} from './commands.ts';
 import type { Project } from './projects.ts';
+import { adaptPythonSteps } from './python-steps.ts';
 import { findWorkFolder, listCommands, type ScriptCommand, withoutCommands } from './script.ts';
 import type { CiJob, CiStep } from './workflows/workflow.ts';
 
@@ -38,13 +47,16 @@ export function assignRoles(ciJob: CiJob, projects: readonly Project[], pc: PcFa
   const installed = ciJob.steps.flatMap(({ commands }) =>
     commands.flatMap((one) => findInstalled(one, projects) ?? []),
   );
-  const steps = ciJob.steps
+  const remaining = ciJob.steps
     .flatMap((step) => withoutInstalls(step, projects))
     .map((step) => withMakeLine(step, projects))
     .filter((step, index, all) => !waitsForServices(step, all.slice(0, index), ciJob));
-  const used = steps
-    .filter(canRun)
-    .flatMap(({ commands }) => commands.flatMap((command) => findUsedProjects(command, projects)));
+  const usedBy = ({ commands }: CiStep) => commands.flatMap((command) => findUsedProjects(command, projects));
+  const used = remaining.filter(canRun).flatMap(usedBy);
+  const { steps, repeated } = adaptPythonSteps(ciJob, remaining, used, projects);
+  // Without the install scripts, the job's own install may work where the peer's fails.
+  const needed = ciJob.steps.some(({ script }) => script.includes('--ignore-scripts')) ? [] : installed;
+  const installIdsOf = (step: CiStep) => usedBy(step).flatMap((one) => (needed.includes(one) ? one.id : []));
   const byWords = steps.filter((step) => !step.isBackground && hasRole(step, 'test'));
   const testSteps = byWords.length > 0 ? byWords : guessTestStep(ciJob, steps);
   const firstTestIndex = steps.findIndex((step) => testSteps.includes(step));
@@ -62,8 +74,8 @@ export function assignRoles(ciJob: CiJob, projects: readonly Project[], pc: PcFa
   };
   return {
     ...ciJob,
-    steps: steps.map((step, index) => ({ ...step, role: roleOf(step, index) })),
-    projectIds: [...new Set([...installed, ...used].map(({ id }) => id))],
+    steps: steps.map((step, index) => ({ ...step, role: roleOf(step, index), installIds: installIdsOf(step) })),
+    projectIds: [...new Set([...installed, ...used, ...repeated].map(({ id }) => id))],
     isGuess: byWords.length === 0,
     obstacle: findObstacle(ciJob, pc),
   };
@@ -115,16 +127,30 @@ const waitsForServices = ({ script }: CiStep, earlier: readonly CiStep[], { serv
 
 const saysTests = (name: string): boolean => /^(?:run )?(?:the |unit |all )?tests?(?:$| with | suite)/i.test(name);
 
+/** Such a step comes before or after the tests, as "Apply migrations" and "Capture the server's log" do. */
+const choreTitlePattern =
+  /\b(?:logs?|reports?|results?|summary|upload|clean ?up|stop|tear ?down|migrat\w*|seed|install|set ?up|wait)\b/i;
+
+/** No command of the job is known to run tests. */
 function guessTestStep(job: CiJob, steps: readonly CiStep[]): readonly CiStep[] {
+  // This job only prepares the machine of GitHub's own agent.
+  if (job.id.endsWith(':copilot-setup-steps')) return [];
+  const mayTest = ({ title, script, commands }: CiStep): boolean =>
+    isFileTestJob(job) ||
+    saysTests(title) ||
+    (commands.some(mayRunTests) && (script.startsWith(title) || !choreTitlePattern.test(title)));
   const isForTests = isFileTestJob(job) || job.services.length > 0;
   const candidates = steps.filter(
     (step) =>
+      mayTest(step) &&
       !step.isBackground &&
       step.leftOut?.code !== 'publishes' &&
       (isForTests ? hasRole(step, 'other', 'lint', 'docker') : hasRole(step, 'other')),
   );
   const named = candidates.filter(({ title }) => saysTests(title));
-  return (named.length === 0 && (isForTests || saysTests(job.group)) ? candidates : named).slice(-1);
+  return (
+    named.length === 0 && (isForTests || saysTests(job.group) || /:tests?$/.test(job.id)) ? candidates : named
+  ).slice(-1);
 }
 
 function findObstacle({ services, steps }: CiJob, { isConfined, servicesStartedBy }: PcFacts): Cause | null {

@@ -80,6 +80,17 @@ export function findRole({ words, text }: ScriptCommand): Role {
   return testIndex === -1 || prepares ? 'other' : 'test';
 }
 
+/** Whether an unknown command could be the tests. One that handles files, waits or prepares a database cannot. */
+export function mayRunTests(command: ScriptCommand): boolean {
+  const [program = '', ...args] = command.words;
+  return (
+    !['shell', 'install'].includes(findRole(command)) &&
+    !utilityPattern.test(program) &&
+    !/^(?:export|tail|head|kill|pkill|alembic)$/.test(program) &&
+    ![program, ...args].some((word) => !word.startsWith('-') && preparingWordPattern.test(posix.basename(word)))
+  );
+}
+
 /** The programs that run the tests of only one ecosystem. A script or `make` may run those of any. */
 const runners: Readonly<Record<string, RegExp>> = {
   JavaScript: /^(?:p?np[mx]|yarn|bunx?|node|deno|jest|vitest|mocha)$/,

@@ -1,8 +1,10 @@
 /** Tells a detected test command that may run no tests. Such a command must prove itself with a test count. */
+import { posix } from 'node:path';
 import type { ProjectCommand } from '../../ecosystems/ecosystem.ts';
-import { mayHoldTests } from '../../ecosystems/table.ts';
-import type { Tree } from '../../ecosystems/tree.ts';
+import { ecosystems, mayHoldTests } from '../../ecosystems/table.ts';
+import { folderOf, isInFolder, type Tree } from '../../ecosystems/tree.ts';
 import { type Doubt, isProse } from '../pipeline.ts';
+import { findRole, hasOwnRunners } from './commands.ts';
 import { expandCommand } from './expand-command.ts';
 import type { ScriptCommand } from './script.ts';
 
@@ -36,13 +38,23 @@ const isLinter = (command: ScriptCommand): boolean =>
 /** Shell scripts and their inputs follow no language's convention, as in `test.sh` and `testsuite/sum.in`. */
 const otherTestFilePattern = /(?:^|\/)(?:(?:run|unit)?tests?[.-][^/]*$|(?:testsuite|e2e)\/)|\.bats$/;
 
-const hasTestFiles = ({ paths }: Tree): boolean =>
+const hasTestFiles = (paths: readonly string[]): boolean =>
   paths.some(
     (path) => (mayHoldTests(path) || otherTestFilePattern.test(path)) && !isProse(path) && !/(?:^|\/)\./.test(path),
   );
 
+function withoutSubprojects({ paths }: Tree): readonly string[] {
+  const isManifest = (path: string): boolean =>
+    ecosystems.some((one) => hasOwnRunners(one.name) && one.markerFilePattern.test(posix.basename(path)));
+  const folders = new Set(paths.filter(isManifest).map(folderOf));
+  const subprojects = [...folders].filter((folder) => folder !== '' && !mayHoldTests(`${folder}/`));
+  return paths.filter((path) => !subprojects.some((folder) => isInFolder(path, folder)));
+}
+
 export async function findDoubt(project: Tree, command: ProjectCommand): Promise<Doubt | undefined> {
   const commands = await expandCommand(project.root, command);
   if (commands.every((one) => isNeutral(one) || isLinter(one))) return 'only-linters';
-  return hasTestFiles(project) ? undefined : 'no-test-files';
+  // At the top of several projects, `make check` often looks for their tools. Their test files are not its own.
+  const isOnlyCheck = command.name === 'make check' && commands.every((one) => findRole(one) !== 'test');
+  return hasTestFiles(isOnlyCheck ? withoutSubprojects(project) : project.paths) ? undefined : 'no-test-files';
 }

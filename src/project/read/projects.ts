@@ -220,8 +220,8 @@ async function findDependents(project: Project, projects: readonly Project[]): P
       const manifests = other.tree.paths.filter(
         (name) => !name.includes('/') && ecosystem.markerFilePattern.test(name),
       );
-      // Tests without a manifest of their own have the packages of the project below them.
-      const hasItsPackages = other.install?.folder === tree.folder && isInFolder(tree.folder, other.tree.folder);
+      // Tests without a manifest have its packages. Those in the folder of some script do not test it.
+      const hasItsPackages = other.install?.folder === tree.folder && /^(?:tests?(?:\/.*)?)?$/.test(other.tree.folder);
       if (
         hasItsPackages ||
         (await other.tree.anyContentMatches(manifests, new RegExp(`${start}${path}/?(?:[\\s"'[]|$)`)))

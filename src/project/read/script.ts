@@ -70,8 +70,19 @@ function readWords(
   return { words: words.map(({ value }) => value), assignments };
 }
 
-/** Puts the shell's empty command in the place of each of `commands`, which are in the order of the script. */
-export const withoutCommands = (script: string, commands: readonly ScriptCommand[]): string =>
+/** Gives each of `commands` another text. They are in the order of the script. */
+export const replaceCommands = (
+  script: string,
+  commands: readonly ScriptCommand[],
+  toText: (command: ScriptCommand) => string,
+): string =>
   commands
     .filter(({ hasHereDoc }) => !hasHereDoc)
-    .reduceRight((rest, { start, text }) => `${rest.slice(0, start)}:${rest.slice(start + text.length)}`, script);
+    .reduceRight(
+      (rest, one) => rest.slice(0, one.start) + toText(one) + rest.slice(one.start + one.text.length),
+      script,
+    );
+
+/** Puts the shell's empty command in the place of each of `commands`. */
+export const withoutCommands = (script: string, commands: readonly ScriptCommand[]): string =>
+  replaceCommands(script, commands, () => ':');

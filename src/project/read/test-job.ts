@@ -25,7 +25,7 @@ export interface TestStep {
 }
 
 const needsBrowser = ({ group, steps }: RoledJob, { text }: ScriptCommand): boolean =>
-  /playwright|cypress|browser|(?<! test )test:system/i.test(`${group} ${text}`) ||
+  /playwright|cypress|browser(?!s[= ])|(?<! test )test:system/i.test(`${group} ${text}`) ||
   (steps.some(({ script }) => script.includes('playwright install')) && text.includes('e2e'));
 
 function mayTest(command: ScriptCommand, { ecosystem, folder }: Subject): boolean {
@@ -54,10 +54,13 @@ export function findTestStep(jobs: readonly RoledJob[], subject: Subject): TestS
     const canServe = job.services.some(findServiceKind) && job.services.every(({ image }) => image !== '');
     const usesService = Object.values(variablesOf(one)).some((value) => namesService(value, job.services));
     const serviceRank = job.services.length === 0 ? 1 : canServe ? 2 + Number(usesService) : 0;
-    return [isOwn, command.folder === subject.folder, serviceRank, !job.isGuess].map(Number).join('');
+    return [!job.isGuess, isOwn, command.folder === subject.folder, serviceRank].map(Number).join('');
   };
   const fileJobs = jobs.filter(isFileTestJob);
-  const candidates = listTestSteps(fileJobs.length > 0 ? fileJobs : jobs, subject);
+  // A guess in another folder says too little to give the subject its job's steps and services.
+  const candidates = listTestSteps(fileJobs.length > 0 ? fileJobs : jobs, subject).filter(
+    ({ job, command }) => !job.isGuess || isFileTestJob(job) || isInFolder(`${command.folder}/`, subject.folder),
+  );
   return candidates.toSorted((a, b) => rankOf(b).localeCompare(rankOf(a)))[0];
 }
 

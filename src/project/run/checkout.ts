@@ -361,6 +361,17 @@ export class Checkout {
     return step?.failure ?? null;
   }
 
+  /** Whether the project's install has worked without a fallback. */
+  isFullyInstalled(projectId: string): boolean {
+    const install = this.#projects.find(({ id }) => id === projectId)?.install;
+    return this.#setup.steps.some(({ type, command }) => command === install && ['ran', 'restored'].includes(type));
+  }
+
+  /** The installs that have left out the project itself, or all packages. */
+  get partialInstalls(): readonly ProjectCommand[] {
+    return this.#setup.steps.flatMap(({ command }) => ('omits' in command ? command : []));
+  }
+
   /** Runs the detected builds of these suites, each once. Returns the first failure that keeps a check from running. */
   async build(suites: Step['builds'], deadline: Deadline, activate = (command: ProjectCommand) => command) {
     for (const { projectId, folder } of suites) {

@@ -1,5 +1,6 @@
 import type { Tree } from '../../ecosystems/tree.ts';
 import {
+  formatWithFolder,
   isBuildStep,
   isChecking,
   type Job,
@@ -140,6 +141,7 @@ export async function describeJob(checkout: Checkout, runner: StepRunner, job: J
   return {
     tools: checkout.toolchain.tools,
     unlockedInstalls: checkout.unlockedInstalls,
+    partialInstalls: checkout.partialInstalls.map(({ name, folder }) => formatWithFolder(name, folder)),
     services: checkout.services.statusesOf(job.services, checkout.shell.hasServers),
     variables: names.filter((name) => !/^(?:CI$|SHELL$|GITHUB_)/.test(name)),
   };

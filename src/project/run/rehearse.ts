@@ -39,10 +39,20 @@ export function listUnknownJobs(pipeline: Pipeline, start: StartingCommit, forVe
   });
 }
 
-export async function rehearse(target: Target, start: StartingCommit, jobs: readonly Job[], deadline: Deadline) {
+/** Called when a job's turn has come. The first has the number 1. */
+export type JobListener = (job: Job, number: number, count: number) => void;
+
+export async function rehearse(
+  target: Target,
+  start: StartingCommit,
+  jobs: readonly Job[],
+  deadline: Deadline,
+  onJob?: JobListener,
+) {
   const { pipeline } = target;
   let [testsMs, usedMs] = [0, 0];
-  for (const job of jobs) {
+  for (const [index, job] of jobs.entries()) {
+    onJob?.(job, index + 1, jobs.length);
     const input = toJudgeInput(pipeline, start);
     const testIds = stepIdsOf(pipeline.suites.flatMap((suite) => findNeededRuns(suite, input)));
     const limitMs = coldFactor * allowanceMsFor(testsMs);
@@ -67,9 +77,9 @@ export async function rehearse(target: Target, start: StartingCommit, jobs: read
 }
 
 /** Returns the verdict of a harmless change, and why a change to some other source file would not be verified. */
-export async function predict(target: Target, start: StartingCommit, deadline: Deadline) {
+export async function predict(target: Target, start: StartingCommit, deadline: Deadline, onJob?: JobListener) {
   const { pipeline } = target;
-  await rehearse(target, start, quickestFirst(pipeline, start), deadline);
+  await rehearse(target, start, quickestFirst(pipeline, start), deadline, onJob);
   const input = toJudgeInput(pipeline, start);
   const verdict: Verdict = judge({ ...input, pipeline: { ...pipeline, sources: [] } });
   return { verdict, input, gap: verdict.type === 'passed' ? judge(input).reason : null };

@@ -1,17 +1,43 @@
 import { createHash } from 'node:crypto';
+import { join } from 'node:path';
 import { testSettingsPattern } from '../../ecosystems/check-settings.ts';
 import { ecosystems, isManifestOf, mayHoldTests } from '../../ecosystems/table.ts';
+import { copiesKeyOf, type OtherRepository } from '../../git/other-repositories.ts';
+import { formatRepository, type Repository } from '../../protocol/task/repository.ts';
 import { findFailedService, findWhyUnable } from '../judge/step.ts';
 import type { SuiteInput } from '../judge/suite.ts';
 import { type Job, type Pipeline, type Suite, stepIdsOf, type TestRun } from '../pipeline.ts';
-import { hasPassed, type InstallTimes, isTimeout, type JobResult, runsTests } from '../results.ts';
+import { hasPassed, type InstallTimes, isTimeout, type JobResult, type ProvidedTool, runsTests } from '../results.ts';
 import { type JobRequest, type JobRun, mergeResults, runJob, type Target } from './job.ts';
-import type { CheckMemory, JobMemory } from './memory.ts';
+import { CheckMemory, type JobMemory } from './memory.ts';
+import { fingerprintTools } from './setup/fingerprint.ts';
 
 /** Tests can begin to fail without a new commit, for example because of the date. */
 export const maxPassAgeMs = 60 * 60_000;
 
 const isManifest = (path: string): boolean => ecosystems.some((ecosystem) => isManifestOf(ecosystem, path));
+
+/** What a job's result depends on besides the commit. */
+export interface PcState {
+  /** The state folder. */
+  readonly home: string;
+  readonly sandboxName: string | null;
+  readonly tools: readonly ProvidedTool[];
+  readonly others: readonly OtherRepository[];
+}
+
+/** Opens a commit with what this PC remembers of its repository. */
+export async function openStartingCommit(
+  target: Pick<Target, 'commit' | 'tree'>,
+  repository: Repository,
+  { home, sandboxName, tools, others }: PcState,
+): Promise<StartingCommit> {
+  const name = createHash('sha256').update(formatRepository(repository)).digest('hex').slice(0, 16);
+  // What fails for lack of a tool may work once its install has.
+  const versions = tools.map(({ request, version }) => `${request.name} ${version}`);
+  const pc = [sandboxName, await fingerprintTools(join(home, 'config.json')), ...versions].join(' ');
+  return new StartingCommit(target, new CheckMemory(join(home, 'checks', `${name}.json`)), pc + copiesKeyOf(others));
+}
 
 /**
  * The commit before the change. Only its runs in this attempt can excuse a failure. Memory never makes anything pass:
@@ -47,6 +73,20 @@ export class StartingCommit {
     this.#memory.set(job.id, { ...this.recall(job), ...news });
   }
 
+  /** Takes over the jobs that have passed in a run that has its own memory. Nothing of a failed job is kept. */
+  adoptPasses(other: StartingCommit, jobs: readonly Job[]): void {
+    for (const job of jobs) {
+      const { isGreen, durationMs, counts } = other.recall(job);
+      if (!isGreen || !Object.values(counts).every((count) => count.hasPassed)) continue;
+      this.remember(job, {
+        isGreen,
+        durationMs,
+        whyUnable: undefined,
+        counts: { ...this.recall(job).counts, ...counts },
+      });
+    }
+  }
+
   #recallCounts({ jobs }: Pipeline) {
     return jobs.flatMap((job) => Object.entries(this.recall(job).counts));
   }
@@ -69,15 +109,15 @@ export class StartingCommit {
     return here.length < stepIds.length ? null : here.every(([, count]) => count.hasPassed);
   }
 
-  /** Whether the step has passed on this commit so recently that a failure must come from the change. */
+  /** Whether the step has passed on this commit so recently, and with the same packages, that a failure must come from the change. */
   hasPassedRecently(pipeline: Pipeline, stepId: string): boolean {
     return this.#recallCounts(pipeline).some(
-      ([id, { commit, hasPassed, endedAtMs = 0, unlockedInstalls }]) =>
+      ([id, { commit, hasPassed, endedAtMs = 0, unlockedInstalls = {} }]) =>
         id === stepId &&
         commit === this.commit &&
         hasPassed &&
         Math.abs(Date.now() - endedAtMs) < maxPassAgeMs &&
-        !this.#hasOlderPackages(unlockedInstalls),
+        Object.entries(unlockedInstalls).every(([project, atMs]) => atMs === (this.#renewedSince[project] ?? atMs)),
     );
   }
 

@@ -21,8 +21,8 @@ export const noTestsExitCode = 93;
 /** Linux's limit for one argument is 128 KiB, and all variables of a step are passed in one. */
 const maxCommandFileBytes = 100 * 1024;
 
-/** In CI, `actions/setup-python` gives a job a Python that it can install into. Here, that is the clone's `.venv`. */
-const pythonSetup = `export VIRTUAL_ENV="$PWD/.venv"
+/** In CI, `actions/setup-python` gives a job a Python that it can install into. Here, that is the project's `.venv`. */
+const pythonSetup = `export VIRTUAL_ENV="$venv"
 [ -x "$VIRTUAL_ENV/bin/pip" ] || {
   { [ -d "$VIRTUAL_ENV" ] || python3 -m venv --without-pip "$VIRTUAL_ENV"; } &&
   { uv pip install pip || "$VIRTUAL_ENV/bin/python" -m ensurepip --default-pip; }
@@ -148,8 +148,11 @@ export class StepRunner {
     return toPassed(step, tests, await findRewrittenPaths());
   }
 
-  async #runScript(step: ScriptStep, deadline: Deadline, keepsSources: boolean) {
+  async #runScript(written: ScriptStep, deadline: Deadline, keepsSources: boolean) {
     const checkout = this.#checkout;
+    const { afterInstall } = written;
+    const rest = afterInstall?.projectIds.every((id) => checkout.isFullyInstalled(id)) ? afterInstall : written;
+    const step = { ...written, script: rest.script ?? '' };
     const { texts, isSkipped, ...evaluated } = await this.#evaluate(step);
     const { script, dir } = texts;
     const report = (outcome: string, outputs: Variables): void => {
@@ -159,6 +162,16 @@ export class StepRunner {
     if (isSkipped || script === undefined || dir === undefined) {
       report('skipped', {});
       return { type: 'skipped' } as const;
+    }
+    for (const id of step.installIds ?? []) {
+      const failure = await checkout.ensureInstalled(id, this.#buildDeadline);
+      if (failure === null) continue;
+      report('failure', {});
+      return step.mayFail ? ({ type: 'skipped' } as const) : ({ type: 'failed', failure } as const);
+    }
+    if (rest.script === null) {
+      report('success', {});
+      return { type: 'passed' } as const;
     }
     await checkout.build(step.builds, this.#buildDeadline);
     const folder = posix.join(runnerFolder, randomUUID());
@@ -224,8 +237,11 @@ export class StepRunner {
       `printf '%s\\n' ${shellQuote(event)} > ${shellQuote(runnerEnv.GITHUB_EVENT_PATH ?? '/dev/null')}`,
       // CI has no lent files, so a step may write its own `.env`.
       ...this.#checkout.lentPaths.map((path) => `chmod -f u+w ${shellQuote(`./${path}`)}`),
+      `venv="$PWD"/${shellQuote(posix.join(step.venvFolder ?? '', '.venv'))}`,
+      // A script that makes its own `.venv` expects none to be there.
+      'export UV_VENV_CLEAR=1',
       ...(step.hasPython ? [pythonSetup] : []),
-      `PATH=${this.#pathDirs.map((one) => `${shellQuote(one)}:`).join('')}${shellQuote(dir)}/.venv/bin:"$PWD/.venv/bin:$HOME/.local/bin:$HOME/go/bin:$PATH:$HOME/.cargo/bin"`,
+      `PATH=${this.#pathDirs.map((one) => `${shellQuote(one)}:`).join('')}${shellQuote(dir)}/.venv/bin:"$venv/bin:$PWD/.venv/bin:$HOME/.local/bin:$HOME/go/bin:$PATH:$HOME/.cargo/bin"`,
       `cd ${shellQuote(dir)} || exit`,
       `exec env -- ${quoteAll(...words)}${step.isBackground ? ' &' : ''}`,
     ].join('\n');

@@ -280,7 +280,8 @@ function readScript(title: string, step: Step, scope: StepScope): CiStep {
   const mentions = [script, dir, ...conditions, ...Object.values(env)].join();
   const usedContexts = ['github', 'runner', ...['matrix', 'inputs'].filter((name) => mentions.includes(`${name}.`))];
   const [firstLine = '', ...otherLines] = script.trim().split('\n');
-  const main = commands.find((command) => ['lint', 'test'].includes(findRole(command)))?.text ?? firstLine;
+  const findText = (...roles: readonly string[]) => commands.find((one) => roles.includes(findRole(one)))?.text;
+  const main = findText('lint', 'test') ?? (/^set -/.test(firstLine) ? findText('other') : undefined) ?? firstLine;
   return {
     type: 'script',
     id: scope.id,

@@ -1,5 +1,7 @@
 /** Lines that state an error, the most telling kind first. */
 const errorPatterns = [
+  // A version of Node that `engines` forbids, as Yarn 1, pnpm and npm report it
+  /The engine "\w+" is incompatible .*|^Expected version: .* Got: .*|(?<=^npm (?:error|ERR!) notsup )Required: .* Actual: .*/,
   // A package that npm, pnpm, Yarn, pip or uv cannot find
   /^(?:404 .*'\S+@\S+' |notarget No matching version|(?:Missing|Invalid): .*lock file|\S+ is not in the npm registry).*/,
   /^(?:error Couldn't find |➤ YN00(?:35|82): |ERROR: No matching distribution|╰─▶ Because ).*/,
@@ -14,8 +16,9 @@ const errorPatterns = [
   /^(?:ERR_PNPM_\w+ |4\d\d \w[\w ]* - GET |ERESOLVE |error [A-Z]|× Failed to |ERROR: [A-Z]).*/,
 ];
 
-/** Rust and CMake print the message of an error on the line after its location. */
-const locationLinePattern = / panicked at \S+:$|^CMake Error at .*:$/;
+/** Rust and CMake print the message of an error on the line after its location. pnpm and npm give each version a line. */
+const locationLinePattern =
+  / panicked at \S+:$|^CMake Error at .*:$|^Expected version: |^npm (?:error|ERR!) notsup Required: /;
 /** unittest says this before the traceback that has the cause. */
 const wrapperPattern = /^ImportError: Failed to import test module/;
 

@@ -77,11 +77,12 @@ export function describeOldFailures(facts: OldFailures | undefined): readonly st
   const shown = names.slice(0, maxOldFailureNames).map((name) => inlineCode(name, maxOldFailureNameLength));
   const moreCount = omittedNames + names.length - shown.length;
   const list = `${shown.join(', ')}${moreCount > 0 ? `, and ${moreCount} more` : ''}`;
+  const hasRunTests = facts.passed !== null || facts.failed !== null || names.length > 0;
   return [
     describeCounts(facts),
     names.length > 0 && `Failing both with and without this change: ${list}.`,
     firstError !== null && `First error: ${inlineCode(firstError, 300)}`,
-    'A test runner may stop at its first failure, so some tests may not have run.',
+    hasRunTests && 'A test runner may stop at its first failure, so some tests may not have run.',
   ].filter((line) => typeof line === 'string');
 }
 

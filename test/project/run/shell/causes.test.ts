@@ -14,6 +14,14 @@ test.each([
     `npm error code E404\nnpm error 404 Not Found - GET https://registry.test/@acme%2fgone\nnpm error 404\nnpm error 404  The requested resource '@acme/gone@1.0.0' could not be found or you do not have permission to access it.\n${npmLog}`,
     "'@acme/gone@1.0.0'",
   ],
+  [
+    'ERR_PNPM_UNSUPPORTED_ENGINE Unsupported environment\n\nExpected version: 18.17.1\nGot: v18.20.8\n',
+    'Expected version: 18.17.1 Got: v18.20.8',
+  ],
+  [
+    `npm error code EBADENGINE\nnpm error notsup Required: {"node":"18.17.1"}\nnpm error notsup Actual:   {"node":"v18.20.8"}\n${npmLog}`,
+    'Required: {"node":"18.17.1"} notsup Actual: {"node":"v18.20.8"}',
+  ],
   [`npm ERR! code ETARGET\nnpm ERR! notarget No matching version found for gone@9.\n${npmLog}`, 'gone@9'],
   [
     `npm error code EUSAGE\nnpm error\nnpm error \`npm ci\` can only install packages when your package.json and package-lock.json are in sync.\nnpm error Missing: gone@1.0.0 from lock file\n${npmLog}`,

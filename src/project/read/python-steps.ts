@@ -1,0 +1,68 @@
+/**
+ * In CI, a job has one Python that it installs into. Here that is the `.venv` of the job's project, which has the
+ * project's packages already.
+ */
+import { findRole } from './commands.ts';
+import type { Project } from './projects.ts';
+import { listCommands, replaceCommands, type ScriptCommand, withoutCommands } from './script.ts';
+import type { CiJob, CiStep } from './workflows/workflow.ts';
+
+const environmentOf = ({ install, tree }: Project): string => install?.environmentFolder ?? tree.folder;
+
+const findRepeated = ({ words, folder, assignments }: ScriptCommand, projects: readonly Project[]) =>
+  projects.find(
+    ({ install }) => assignments.length === 0 && install?.folder === folder && install.isRepeatedBy?.(words),
+  );
+
+/** After such a command, the packages may differ from the peer's. Getting the manager itself changes none. */
+const mayChangePackages = ({ text, words }: ScriptCommand): boolean =>
+  /\b(?:pip3?|venv|virtualenv|conda|uv (?:sync|add|remove)|poetry (?:install|add|env))\b/.test(text) &&
+  !/^(?:(?:source|\.) \.venv\/bin\/activate|uv venv(?: \.venv)?|(?:python3? -m )?pip3? install (?:-U |--upgrade )?(?:pip |uv |poetry )*(?:uv|poetry))$/.test(
+    words.join(' '),
+  );
+
+/** uv refuses to make a `.venv` that exists, and the Python of the system is read-only. */
+function adaptUv({ text, words }: ScriptCommand): string {
+  if (words[0] === 'uv' && words[1] === 'venv' && !/ (?:-c|--(?:no-)?clear|--allow-existing)\b/.test(text))
+    return text.replace(/\buv\s+venv\b/, 'uv venv --allow-existing');
+  return /\buv pip /.test(text) ? text.replaceAll(/(\buv pip .*?) --system(?=\s|$)/g, '$1') : text;
+}
+
+/** `used` are the projects whose packages the job's commands need. Returns the steps, and the projects that they add. */
+export function adaptPythonSteps(
+  { env }: CiJob,
+  steps: readonly CiStep[],
+  used: readonly Project[],
+  projects: readonly Project[],
+): { readonly steps: readonly CiStep[]; readonly repeated: readonly Project[] } {
+  const runnable = steps.filter(({ leftOut }) => leftOut === null);
+  const repeated = runnable.flatMap(({ commands }) => commands.flatMap((one) => findRepeated(one, projects) ?? []));
+  const own = [...repeated, ...used].filter(({ ecosystem }) => ecosystem.name === 'Python');
+  const [first = '', ...others] = new Set(own.map(environmentOf));
+  const venvFolder = others.length === 0 ? first : '';
+  const inVenv = repeated.filter((project) => environmentOf(project) === venvFolder);
+  let hasOtherPackages = false;
+  const adapt = (step: CiStep): CiStep => {
+    const script = replaceCommands(step.script, step.commands, adaptUv);
+    const commands = script === step.script ? step.commands : listCommands(script, step.folder);
+    const skipped = step.commands.flatMap((command, index) => {
+      const project = hasOtherPackages ? undefined : findRepeated(command, inVenv);
+      hasOtherPackages ||= project === undefined && mayChangePackages(command);
+      return project ? [{ project, command: commands[index] ?? command }] : [];
+    });
+    const rest = withoutCommands(
+      script,
+      skipped.map(({ command }) => command),
+    );
+    const isEmpty = listCommands(rest, '').every((command) => findRole(command) === 'shell');
+    const projectIds = [...new Set(skipped.map(({ project }) => project.id))];
+    return {
+      ...step,
+      script,
+      ...(venvFolder !== '' && { venvFolder }),
+      ...('UV_SYSTEM_PYTHON' in { ...env, ...step.env } && { env: { ...step.env, UV_SYSTEM_PYTHON: '0' } }),
+      ...(skipped.length > 0 && { afterInstall: { projectIds, script: isEmpty ? null : rest } }),
+    };
+  };
+  return { steps: steps.map((step) => (runnable.includes(step) ? adapt(step) : step)), repeated: inVenv };
+}
