@@ -4,6 +4,7 @@
  */
 import type { TestSuite } from '../ecosystems/ecosystem.ts';
 import type { CheckReason } from '../protocol/checks.ts';
+import type { BrowserInstall } from './browser-kinds.ts';
 
 export const toolNames = [
   'node',
@@ -28,6 +29,8 @@ export interface Pipeline {
   /** Set for a change to nothing but dependencies: the steps that build its projects or check their types. */
   readonly updateBuildIds?: readonly string[];
   readonly tools: readonly ToolRequest[];
+  /** Absent if no project depends on Playwright. */
+  readonly browsers?: readonly BrowserRequest[];
   /** Without a private network, the port of a service would be that of the person's own database. */
   readonly servicesStartedBy: 'peer' | 'setup' | 'nobody';
   /** The tests of the projects that the change affects. */
@@ -67,6 +70,15 @@ export interface ToolRequest {
   readonly range: string | null;
   /** The plain version that the repository names. It is preferred to the others that fit. */
   readonly pin: string | null;
+}
+
+/** The browsers that the Playwright of one package needs. */
+export interface BrowserRequest extends BrowserInstall {
+  readonly projectId: string;
+  /** Where its CLI runs, relative to the clone. */
+  readonly folder: string;
+  /** False for Python. */
+  readonly isNode: boolean;
 }
 
 /** Why something cannot run here. `subject` names the host, service, variable or the like. */
@@ -194,6 +206,8 @@ export interface ScriptStep extends StepBase {
   readonly usesGit: boolean;
   /** Whether it seems to build, and to write no data that a second run would add to. */
   readonly seemsToBuild: boolean;
+  /** Whether it seems to run tests in a browser. */
+  readonly usesBrowser?: boolean;
 }
 
 export type Step = CommandStep | ScriptStep;
@@ -216,6 +230,9 @@ export const isChecking = ({ role }: Pick<Step, 'role'>): boolean => role === 't
 /** Its time counts against no allowance, and the agent's next clone gets its output. */
 export const isBuildStep = (step: Step): boolean =>
   step.type === 'script' && step.seemsToBuild && !isChecking(step) && !step.isBackground;
+
+/** It gets the time limit of tests, and its time counts against no allowance. */
+export const isBrowserStep = (step: Step): boolean => step.type === 'script' && step.usesBrowser === true;
 
 export const stepIdsOf = (way: readonly TestRun[]): readonly string[] => way.flatMap(({ stepIds }) => stepIds);
 

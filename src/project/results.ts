@@ -1,12 +1,13 @@
 /** What happened when the jobs of a pipeline ran on one commit, as plain data. `run/` makes it, and `judge/` reads it. */
 import type { Obstacle } from '../protocol/causes.ts';
-import type { Cause, Service, Step, ToolRequest } from './pipeline.ts';
+import type { BrowserRequest, Cause, Service, Step, ToolRequest } from './pipeline.ts';
 
 /** By the id of their job. */
 export type Results = Readonly<Record<string, JobResult>>;
 
 export interface JobResult {
   readonly tools: readonly ProvidedTool[];
+  readonly browsers?: readonly ProvidedBrowsers[];
   readonly services: readonly ServiceStatus[];
   /** The names of the variables that its tests got. */
   readonly variables: readonly string[];
@@ -78,6 +79,8 @@ export interface FailureSummary {
   readonly unloadedFiles?: readonly string[];
   /** The last program that the output calls missing. `docker` also stands for its daemon. For people to read. */
   readonly missingProgram?: string | null;
+  /** Why Playwright could not start a browser: the builds and channels that it has not found, or `missingLibraries`. */
+  readonly browserFaults?: readonly string[];
   /** Hash of the whole output, with durations and temporary paths removed. */
   readonly digest: string;
   /** Whether the output points to a line of the sources, as that of a compiler or linter does. */
@@ -101,6 +104,15 @@ export interface ProvidedTool {
   /** False without a problem if this is the nearest version that can be had. */
   readonly fits: boolean;
   readonly problem: Problem | null;
+}
+
+export interface ProvidedBrowsers {
+  readonly request: BrowserRequest;
+  /** What the installed Playwright asks for, such as `chromium-1200`. */
+  readonly builds: readonly string[];
+  readonly missingBuilds: readonly string[];
+  /** That of the download, if builds are missing. */
+  readonly failure: CommandFailure | null;
 }
 
 export type ServiceStatus = { readonly service: Service } & (
@@ -136,6 +148,11 @@ export const runsTests = ({ role, tests }: StepResult): boolean => role === 'tes
 export const lacksInstall = (step: StepResult): boolean => step.type === 'failed' && step.failure.stage === 'install';
 
 export const isTimeout = (step: StepResult): boolean => step.type === 'failed' && step.failure.exitCode === null;
+
+export const missingLibraries = 'system libraries';
+
+export const browserFaultsOf = (step: StepResult | undefined): readonly string[] =>
+  (step?.type === 'failed' && step.failure.summary.browserFaults) || [];
 
 export const nameService = ({ service }: Pick<ServiceStatus, 'service'>): string =>
   service.image.replace(/@.*/, '') || service.name;

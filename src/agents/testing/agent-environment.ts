@@ -7,6 +7,7 @@ import { exists } from '../../base/files/inspect.ts';
 import { clip, inlineCode } from '../../base/lines.ts';
 import { spawnJob } from '../../base/supervisor.ts';
 import { readCloneFile, type Tree } from '../../ecosystems/tree.ts';
+import { nameBrowsers } from '../../project/browser-kinds.ts';
 import { describeEnvironment, listEnvironment } from '../../project/judge/environment.ts';
 import type { FailureReport } from '../../project/judge/verdict.ts';
 import {
@@ -20,7 +21,7 @@ import {
   type TestRun,
   usualWayOf,
 } from '../../project/pipeline.ts';
-import { type JobResult, listSteps, type StepResult } from '../../project/results.ts';
+import { type JobResult, listSteps, type ProvidedBrowsers, type StepResult } from '../../project/results.ts';
 import type { Checkout } from '../../project/run/checkout.ts';
 import { describeJob, openJob } from '../../project/run/job.ts';
 import { collide } from '../../project/run/services/services.ts';
@@ -39,6 +40,11 @@ const stopFileName = 'stop-servers';
 
 const linesOf = (text: string | null): readonly string[] =>
   (text ?? '').split(/\r?\n/).filter((line) => /\w/.test(line));
+
+const describeBrowsers = ({ builds, missingBuilds }: ProvidedBrowsers): string =>
+  missingBuilds.length > 0
+    ? `The download of Playwright's ${nameBrowsers(missingBuilds)} has failed, so the tests that need it cannot run here. Leave them as they are.`
+    : `Playwright has ${nameBrowsers(builds)} here. You cannot download another build. If you update Playwright, the checks get the new one.`;
 
 export class AgentEnvironment {
   /** After `handOver`, it has the shell of the tests. */
@@ -179,6 +185,7 @@ export class AgentEnvironment {
       .join(', ');
     return [
       line && line + advice,
+      ...new Set(this.#checkout.browsers.provided.map(describeBrowsers)),
       preparing &&
         `These steps have run here, and run before the checks: ${preparing}. Repeat them after a migration or a merge.${this.#offerRestart()}`,
       spare && `If the test command below fails without your change too, the tests of CI count: ${spare}.`,

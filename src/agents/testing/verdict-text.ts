@@ -116,7 +116,8 @@ export const listWarnings = (verdict: Verdict): readonly string[] => [
 ];
 
 /** What the passing tests do not show. */
-const listGaps = ({ testsLeftToCi, unrunPaths }: Verdict): readonly string[] => [
+const listGaps = ({ testsLeftToCi, unrunPaths, missingBrowsers = [] }: Verdict): readonly string[] => [
+  ...missingBrowsers.map((text) => `The checks ran without ${text}.`),
   ...namePaths('Only CI runs the tests of', testsLeftToCi),
   ...namePaths('The checks did not run', unrunPaths),
 ];

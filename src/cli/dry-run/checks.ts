@@ -113,6 +113,7 @@ export function summarizeDryRun(
     ...setup.steps.flatMap(({ type, command: { name, program } }) =>
       type === 'lacks-program' ? [warn('install', `\`${name}\` needs \`${program}\`, which is not on this PC`)] : [],
     ),
+    ...(verdict?.missingBrowsers ?? []).map((text) => warn('browser', `the checks ran without ${text}`)),
     ...(gap === null ? [] : [warn('test', `${gap}, so a change there cannot be verified`)]),
     ...(hasSetupFailed ? [{ name: 'setup', ...badFinding('it has failed') }] : []),
     ...(verdict?.checks ?? [])

@@ -125,6 +125,7 @@ export async function dryRunRepository(
     const hasOwnCommand = projectSettingsFor(repository, options).verify !== null;
     const isPcAtFault =
       !isSandboxed ||
+      verdict?.missingBrowsers !== undefined ||
       hasOwnCommand ||
       ownFaults.length > 0 ||
       environment.some(({ kind, state }) => kind === 'service' && state === 'broken');

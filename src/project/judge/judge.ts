@@ -3,6 +3,7 @@ import { inlineCode } from '../../base/lines.ts';
 import { type CheckReason, CheckResults } from '../../protocol/checks.ts';
 import { isChecking, isProse, type Job, jobsOf, stepIdsOf, type ToolRequest } from '../pipeline.ts';
 import { findStep, hasPassed, listSteps, type StepResult } from '../results.ts';
+import { listDownloadRows, withBrowserLacks } from './browsers.ts';
 import { listEnvironment } from './environment.ts';
 import { findUncountedTestFiles, type NewTestsInput } from './new-tests.ts';
 import { collectOldFailures } from './old-failures.ts';
@@ -21,12 +22,13 @@ export function judge(input: JudgeInput): Verdict {
   const { pipeline, change } = input;
   const suites = pipeline.suites.map((suite) => judgeSuite(suite, input));
   const ways = suites.flatMap(({ suite, way }) => [...suite.firstWay, ...way]);
-  const verdict = decide(suites, input);
+  const verdict = withBrowserLacks(decide(suites, input), stepIdsOf(ways), input);
   const uncounted = verdict.type === 'passed' ? findUncountedTestFiles(suites, input) : null;
   const checks = [
     ...suites.flatMap(({ rows }) => rows),
     ...(uncounted?.rows ?? []),
     ...pipeline.jobs.flatMap((job) => listJobRows(job, stepIdsOf(ways), input)),
+    ...listDownloadRows(change),
     ...pipeline.jobs.flatMap(listLeftOut),
     ...pipeline.untouched.map((command): CheckReport => ({ ...command, result: 'untouched' })),
   ];

@@ -13,7 +13,7 @@ import {
   type UnjudgedCheck,
 } from '../../protocol/task/findings.ts';
 import { formatWithFolder, type Pipeline } from '../pipeline.ts';
-import type { Results } from '../results.ts';
+import { browserFaultsOf, type Results } from '../results.ts';
 import { describeTool } from './environment.ts';
 import { listErrors } from './old-failures.ts';
 import { type CheckReport, isChangeAtFault, type Verdict } from './verdict.ts';
@@ -110,6 +110,7 @@ export function withCheckErrors(verdict: Verdict, { jobs }: Pick<Pipeline, 'jobs
       return [
         ...tools.filter(({ fits }) => !fits).map((tool) => describeTool(tool).text),
         ...services.flatMap((status) => (status.type === 'failed' ? [status.problem.message] : [])),
+        ...(own.some((step) => browserFaultsOf(step).length > 0) ? describeCause(check) : []),
         ...own.flatMap((step) => (step.type === 'failed' ? listErrors(step.failure).slice(0, 1) : [])),
       ];
     });
@@ -124,6 +125,8 @@ function describeCause({ cause }: CheckReport): readonly string[] {
     case 'missing-program':
     case 'missing-version':
       return [`${cause.subject} is missing`];
+    case 'download':
+      return ['a download has failed'];
     case 'too-slow':
       return ['it takes too long'];
     case 'no-sandbox':

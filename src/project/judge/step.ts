@@ -2,6 +2,7 @@
 import type { CheckResult } from '../../protocol/checks.ts';
 import { type Cause, isChecking, type Pipeline, stepIdsOf } from '../pipeline.ts';
 import {
+  browserFaultsOf,
   type CommandFailure,
   type CommandStage,
   type FailedStep,
@@ -12,12 +13,13 @@ import {
   type Results,
   type StepResult,
 } from '../results.ts';
+import { findBrowserCause } from './browsers.ts';
 import { compareFailures, failureLinesOf, findTestName, namesFailedTest, toFailureReport } from './failures.ts';
 import { type FailureReport, toProblemSubject } from './verdict.ts';
 
 /** The same jobs on two commits. */
 export interface Comparison {
-  readonly pipeline: Pick<Pipeline, 'sources' | 'suites'>;
+  readonly pipeline: Pick<Pipeline, 'sources' | 'suites' | 'browsers'>;
   readonly change: Results;
   /** As far as they have run. A step that has not is taken to pass. */
   readonly start: Results;
@@ -93,6 +95,8 @@ function judgeFailure(step: FailedStep, before: StepResult | undefined, comparis
   const notRun = (cause: Cause): Judgement => ({ result: 'not-run', cause, failure: report });
   // The change may rightly need a dependency from a blocked host.
   if (failure.stage === 'install' && failure.obstacle?.code === 'blocked-host') return notRun(failure.obstacle);
+  const browserCause = findBrowserCause(step, comparison);
+  if (browserCause) return notRun(browserCause);
   if (isFailedDownload(step)) return notRun(failure.obstacle ?? { code: 'download', subject: toProblemSubject(name) });
   // Unless the step is known to do without the service, nobody can tell whether the change has a fault.
   const service = role === 'check' ? undefined : findFailedService(jobOf(comparison.change, step));
@@ -140,6 +144,8 @@ export function findWhyUnable(job: JobResult, paths: readonly string[]): Cause |
   if (first === undefined || hasChecked || first.failure.exitCode === null || findFailedService(job)) return null;
   // The job has cost no time, and the install may work tomorrow.
   if (lacksInstall(first)) return null;
+  // So may the download of a browser.
+  if (job.steps.some((step) => browserFaultsOf(step).length > 0)) return null;
   const { obstacle, summary, tail } = first.failure;
   const subject = toProblemSubject(first.name);
   if (obstacle !== null) return obstacle;

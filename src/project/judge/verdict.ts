@@ -91,6 +91,8 @@ export const verdictSchema = z.object({
   uncountedTestFiles: texts.optional(),
   /** The test jobs that a verified change has not passed, because they cannot run here. */
   testsLeftToCi: texts.optional(),
+  /** The browsers that the checks have lacked, each with the cause, as Markdown. */
+  missingBrowsers: texts.optional(),
   environment: z.array(environmentRowSchema).readonly().optional(),
   /** Set if there are no tests, the change only updates dependencies, and their projects pass a build or a type check. */
   isUpdateBuilt: z.literal(true).optional(),

@@ -57,7 +57,7 @@ export function assignRoles(ciJob: CiJob, projects: readonly Project[], pc: PcFa
   // Without the install scripts, the job's own install may work where the peer's fails.
   const needed = ciJob.steps.some(({ script }) => script.includes('--ignore-scripts')) ? [] : installed;
   const installIdsOf = (step: CiStep) => usedBy(step).flatMap((one) => (needed.includes(one) ? one.id : []));
-  const byWords = steps.filter((step) => !step.isBackground && hasRole(step, 'test'));
+  const byWords = steps.filter((step) => !step.isBackground && (hasRole(step, 'test') || step.browserTests?.length));
   const testSteps = byWords.length > 0 ? byWords : guessTestStep(ciJob, steps);
   const firstTestIndex = steps.findIndex((step) => testSteps.includes(step));
   const roleOf = (step: CiStep, index: number): StepRole => {
@@ -165,6 +165,7 @@ function findObstacle({ services, steps }: CiJob, { isConfined, servicesStartedB
 
 export function toScriptStep({
   commands: _,
+  browserTests: _browserTests,
   missingEnv: __,
   leftOut: ___,
   title: ____,

@@ -2,6 +2,7 @@
 import { posix } from 'node:path';
 import { stringify } from 'yaml';
 import { shellQuote } from '../../base/console-text.ts';
+import { toInstallName } from '../browser-kinds.ts';
 import {
   isChecking,
   type Job,
@@ -80,6 +81,10 @@ const printTools = ({ tools: requests }: Pipeline) =>
     return [{ uses, with: version === null ? undefined : { [input]: version.replaceAll(' or ', ' || ') } }];
   });
 
+/** The setup does this step, and reads from it which browsers to download. */
+const printBrowsers = ({ browsers = [] }: Pipeline) =>
+  [...new Set(browsers.map((one) => `${one.isNode ? 'npx ' : ''}${toInstallName(one)}`))].map((run) => ({ run }));
+
 /** What the steps themselves do not say: where they expect the clone, and that they install into a Python. */
 const printActions = (jobs: readonly Job[], known: readonly { readonly uses: string }[] = []) => {
   const path = jobs.find(({ checkoutPath }) => checkoutPath !== '.')?.checkoutPath;
@@ -119,7 +124,7 @@ export function printChecksFile({ pipeline, way, failingIds, unableJobIds = [] }
     test: {
       services: printServices(testJobs.flatMap(({ services }) => services)),
       env: second ? undefined : unlessEmpty(envOf(first)),
-      steps: [...printActions(testJobs, printTools(pipeline)), ...testSteps],
+      steps: [...printActions(testJobs, printTools(pipeline)), ...printBrowsers(pipeline), ...testSteps],
     },
   };
   const replacedJobs = jobsOf(

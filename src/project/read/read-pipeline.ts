@@ -6,6 +6,8 @@ import { isInFolder, type Tree } from '../../ecosystems/tree.ts';
 import { checksFile } from '../../protocol/checks.ts';
 import { type Cause, isChecking, isProse, type Job, type Pipeline } from '../pipeline.ts';
 import type { ProjectSettings } from '../settings.ts';
+import { readBrowsers } from './browsers/ci-steps.ts';
+import { findBrowserCommands, findBrowserOnlyProjects } from './browsers/only-tests.ts';
 import { isBuildCheck, listUpdateBuildIds } from './build-checks.ts';
 import { assignRoles, canRun, isFileTestJob, type PcFacts, type RoledJob, type RoledStep } from './ci-jobs.ts';
 import { ecosystemOf } from './commands.ts';
@@ -39,11 +41,20 @@ export async function readPipeline(request: PipelineRequest): Promise<Pipeline> 
   const pc: PcFacts = { isConfined, servicesStartedBy };
   const projects = await findProjects(tree, folder, request.changedPaths ?? []);
   const source = { ...request, files: start.paths, readFile: (path: string) => start.read(path) };
-  const ciJobs = (await readWorkflows({ ...source, changedPaths: null })).map((job) => assignRoles(job, projects, pc));
+  const { browsers, jobs: written } = await readBrowsers(
+    await readWorkflows({ ...source, changedPaths: null }),
+    projects,
+    tree,
+  );
+  const ciJobs = written.map((job) => assignRoles(job, projects, pc));
   const changedPaths = request.changedPaths ?? listTaskPaths(folder, projects, ciJobs);
   const own = await readOwnCommands(request, projects, changedPaths);
-  const ways =
-    settings.verify === false ? { suites: [], jobs: [] } : chooseWays(request, ciJobs, own, projects, changedPaths);
+  const browserOnly = await findBrowserOnlyProjects(projects, browsers);
+  const choose = (tests: OwnCommands['tests']) =>
+    chooseWays(request, ciJobs, { ...own, tests }, { projects, browserOnly }, changedPaths);
+  let ways = settings.verify === false ? { suites: [], jobs: [] } : choose(own.tests);
+  const browserTests = settings.verify === null ? await findBrowserCommands(browserOnly, ways.suites, own) : [];
+  if (browserTests.length > 0) ways = choose([...own.tests, ...browserTests]);
   const started = request.changedPaths === null || ciJobs.length === 0 ? ciJobs : await readWorkflows(source);
   const runs = ways.suites.flatMap((suite) => [...suite.firstWay, ...suite.secondWay, ...suite.serviceRuns]);
   const isWanted = ({ id, steps, leftOut }: Job): boolean =>
@@ -61,6 +72,7 @@ export async function readPipeline(request: PipelineRequest): Promise<Pipeline> 
     ...(otherCheckouts.length > 0 && { otherCheckouts }),
     ...(updateBuildIds.length > 0 && { updateBuildIds }),
     tools: await readTools(request, projects, ciJobs),
+    ...(browsers.length > 0 && { browsers }),
     servicesStartedBy,
     suites: ways.suites.map(({ projectIds: _, ...suite }) => suite),
     jobs,
@@ -112,7 +124,7 @@ function chooseWays(
   { settings: { setup, lend, verify }, isConfined }: PipelineRequest,
   jobs: readonly RoledJob[],
   own: OwnCommands,
-  projects: readonly Project[],
+  { projects, browserOnly }: Readonly<Record<'projects' | 'browserOnly', readonly Project[]>>,
   changedPaths: readonly string[],
 ): Ways {
   const hasFile = jobs.some(isFileTestJob);
@@ -130,7 +142,8 @@ function chooseWays(
   );
   const owners = touched.filter(({ id }) => untested.some(({ testedBy }) => testedBy.includes(id)));
   const leftToCi = tests.length > 0 ? owners : touched.length > 0 ? touched : [null];
-  return { ...ways, suites: [...ways.suites, ...leftToCi.flatMap((project) => readCiOnlyWays(jobs, project))] };
+  const ciSuites = leftToCi.flatMap((one) => readCiOnlyWays(jobs, one, one !== null && browserOnly.includes(one)));
+  return { ...ways, suites: [...ways.suites, ...ciSuites] };
 }
 
 /** Whether a job that can run here starts a test runner of the command's ecosystem, in the folder of its project. */

@@ -13,6 +13,8 @@ export interface Subject {
   readonly ecosystem: string;
   readonly folder: string;
   readonly command?: TestSuite;
+  /** Set if it has no other tests. Otherwise browser tests never stand in for its own. */
+  readonly allowsBrowser?: boolean;
 }
 
 /** A step that tests a subject, in its job. */
@@ -37,9 +39,17 @@ export function listTestSteps(jobs: readonly RoledJob[], subject: Subject): read
   const own = subject.command;
   return jobs.flatMap((job) =>
     job.steps.flatMap((step) => {
+      const isBrowserTest = ({ text }: ScriptCommand): boolean => step.browserTests?.includes(text) === true;
+      const counts = (command: ScriptCommand): boolean =>
+        isBrowserTest(command)
+          ? subject.allowsBrowser || (own !== undefined && coversCommand(command, own))
+          : (subject.allowsBrowser && step.usesBrowser) || !needsBrowser(job, command);
       const commands = (step.role === 'test' ? step.commands : [])
-        .filter((command) => findRole(command) === 'test' || (job.isGuess && findRole(command) !== 'shell'))
-        .filter((command) => isFileTestJob(job) || (mayTest(command, subject) && !needsBrowser(job, command)));
+        .filter(
+          (command) =>
+            isBrowserTest(command) || findRole(command) === 'test' || (job.isGuess && findRole(command) !== 'shell'),
+        )
+        .filter((command) => isFileTestJob(job) || (mayTest(command, subject) && counts(command)));
       const ownCommand = commands.find((command) => own !== undefined && coversCommand(command, own));
       const command = ownCommand ?? commands.at(-1);
       return command === undefined ? [] : [{ job, step, command, isOwn: ownCommand !== undefined }];

@@ -184,9 +184,15 @@ export function readWays(jobs: readonly RoledJob[], tests: readonly OwnCommand[]
 }
 
 /** For projects without a command of their own. `folder` is that of the project, or of the repository. */
-export function readCiOnlyWays(jobs: readonly RoledJob[], project: Project | null): Ways['suites'] {
+export function readCiOnlyWays(
+  jobs: readonly RoledJob[],
+  project: Project | null,
+  isBrowserOnly: boolean,
+): Ways['suites'] {
   const subject = { ecosystem: (project?.ecosystem ?? make).name, folder: project?.tree.folder ?? '' };
-  const testSteps = listTestSteps(jobs, subject);
+  const plainSteps = listTestSteps(jobs, subject);
+  const allowsBrowser = plainSteps.length === 0 && isBrowserOnly;
+  const testSteps = allowsBrowser ? listTestSteps(jobs, { ...subject, allowsBrowser }) : plainSteps;
   const ways = { firstWay: [], ...toCiWays(testSteps, subject), projectIds: project ? [project.id] : [] };
   return ways.secondWay.length === 0 ? [] : [{ id: project?.id ?? 'CI', isRequired: false, ...ways }];
 }

@@ -17,6 +17,7 @@ import type { CommandFailure, InstallTimes, StepResult } from '../results.ts';
 import type { ProjectSettings } from '../settings.ts';
 import type { Programs } from './programs.ts';
 import { Services } from './services/services.ts';
+import { Browsers, toBrowserVariables } from './setup/browsers.ts';
 import { isWrapper } from './setup/builder.ts';
 import { type SetupStep, WarmSetupError } from './setup/installer.ts';
 import { type LendResult, lendFiles, removeLentFiles } from './setup/lend.ts';
@@ -93,6 +94,7 @@ export class Checkout {
   readonly tree: Tree;
   readonly toolchain: Toolchain;
   readonly services: Services;
+  readonly browsers: Browsers;
   readonly pipeline: Pipeline;
   /** The installs and builds that have failed. */
   readonly setupFailures = new Map<CommandFailure, ProjectCommand>();
@@ -133,6 +135,12 @@ export class Checkout {
     });
     this.sandbox = withToolchain(this.services.sandbox, toolchain);
     this.shell = new Shell({ ...options, sandbox: this.sandbox });
+    this.browsers = new Browsers({
+      ...options,
+      sandbox: this.sandbox,
+      requests: pipeline.browsers ?? [],
+      failedDownloads: options.programs.failedDownloads,
+    });
     const { files, built } = options.view;
     const { before } = options;
     const treeOf = (otherFiles = files) => (otherFiles === files ? tree : Tree.of(tree.clone, otherFiles));
@@ -172,6 +180,7 @@ export class Checkout {
     const variables = Object.assign(
       {},
       toolchain.variables,
+      pipeline.browsers && toBrowserVariables(options.sandbox, options.paths),
       ...projects.map((one) => one.ecosystem.findCacheVariables?.(one.tree)),
     );
     return new Checkout(options, tree, projects, pipeline, { ...toolchain, variables }, customSetup);
@@ -222,7 +231,7 @@ export class Checkout {
     await this.#setup.cleanForAgent();
     const lendResult = await this.#provideFiles(deadline);
     const builds = await this.#withPublicAccess(async () => {
-      await this.#setup.installPackages(deadline);
+      await this.#install(deadline);
       // Other work may have outdated a tracked output. If the setup built it, it would count as an artifact, and stay
       // unpublished.
       return this.#setup.finishForAgent(deadline, settings.verify === null && view.isTrusted);
@@ -253,8 +262,9 @@ export class Checkout {
     const { saveChange } = this.#options.view;
     await this.#setup.cleanForChecks(needs);
     const lendResult = await this.#provideFiles(deadline);
-    await this.#withPublicAccess(() => this.#setup.installPackages(deadline));
+    await this.#withPublicAccess(() => this.#install(deadline));
     const { record, baseRecord, freshIds, outdatedIds } = this.#setup;
+    const { hasDownloaded } = this.browsers;
     const request = { setup: record, hasRunCommands: this.shell.hasRunCommands };
     const isNew = (id: string): boolean =>
       record.installs[id]?.key !== baseRecord.installs[id]?.key || (outdatedIds.has(id) && id in this.unlockedInstalls);
@@ -263,8 +273,19 @@ export class Checkout {
     const isBuilt = baseRecord.built.length > 0 || Object.values(baseRecord.installs).some((one) => one.isRefreshed);
     if (this.#canSave([]) && (hasNewPackages || (!isBuilt && (freshIds.size > 0 || this.#behindCount > 0))))
       await this.#save(request);
-    if (this.#canSave([]) && freshIds.size > 0 && saveChange) await this.#save(request, saveChange);
+    else if (hasDownloaded) await this.#save({ setup: null, hasRunCommands: true, onlyPaths: [] });
+    if (this.#canSave([]) && (freshIds.size > 0 || hasDownloaded) && saveChange) await this.#save(request, saveChange);
     return { lendResult };
+  }
+
+  async #install(deadline: Deadline): Promise<void> {
+    await this.#setup.installPackages(deadline);
+    await this.browsers.provide(
+      this.#setup.projects.map(({ id }) => id),
+      deadline,
+    );
+    if (this.#options.view.isTrusted) await this.browsers.prune();
+    this.shell.hasRunCommands ||= this.browsers.hasDownloaded;
   }
 
   get #testJobs() {
@@ -358,6 +379,7 @@ export class Checkout {
     const project = this.#projects.find(({ id }) => id === projectId);
     const step = project && (await this.#setup.ensureInstalled(project, deadline));
     if (step) this.setupFailures.set(step.failure, step.command);
+    else await this.browsers.provide([projectId], deadline);
     return step?.failure ?? null;
   }
 

@@ -1,6 +1,7 @@
 import type { Tree } from '../../ecosystems/tree.ts';
 import {
   formatWithFolder,
+  isBrowserStep,
   isBuildStep,
   isChecking,
   type Job,
@@ -40,7 +41,7 @@ export interface Purpose {
 export interface JobRequest extends Omit<Purpose, 'signal'> {
   /** The steps that decide. They and those before them have the full time of a test command. */
   readonly testIds: readonly string[];
-  /** The time for the steps after those, without their builds. With 0, they do not run. */
+  /** The time for the steps after those, without their builds and browser tests. With 0, they do not run. */
   readonly restMs: number;
   /** The starting commit. */
   readonly base: string;
@@ -62,6 +63,8 @@ export interface JobRun {
 }
 
 const setupIdPrefix = 'setup ';
+
+const hasOwnTime = (step: Step): boolean => isBuildStep(step) || isBrowserStep(step);
 
 /** Goes on after a failed step, so that a broken one hides no later one. Only a change's failed tests end it early. */
 export function runJob(target: Target, job: Job, request: JobRequest): Promise<JobRun> {
@@ -97,7 +100,7 @@ export function runJob(target: Target, job: Job, request: JobRequest): Promise<J
     const rest = haveFailed || request.restMs <= 0 ? [] : job.steps.slice(tests.length);
     // Every job builds from the start, which must not cost it the time for its checks.
     const buildMs = () =>
-      rest.filter(isBuildStep).reduce((sum, { id }) => sum + (durationsMs[id] ?? 0), checkout.buildMs);
+      rest.filter(hasOwnTime).reduce((sum, { id }) => sum + (durationsMs[id] ?? 0), checkout.buildMs);
     const restStartedAt = performance.now() - buildMs();
     const usedMs = (): number => performance.now() - buildMs() - restStartedAt;
     const limited: Deadline = {
@@ -105,7 +108,7 @@ export function runJob(target: Target, job: Job, request: JobRequest): Promise<J
       remainingLimits: (timeoutMs) => limitDeadline(deadline, request.restMs - usedMs()).remainingLimits(timeoutMs),
     };
     const isOver = (): boolean => rest.length > 0 && limited.remainingLimits().wallMs <= 1;
-    for (const step of rest) if (!isOver()) steps.push(await run(step, isBuildStep(step) ? deadline : limited));
+    for (const step of rest) if (!isOver()) steps.push(await run(step, hasOwnTime(step) ? deadline : limited));
     const cause = isOver() ? ({ code: 'too-slow', subject: '' } as const) : null;
     const restMs = rest.length === 0 ? null : usedMs();
     const install = installs.find(({ type }) => type !== 'lacks-program')?.command;
@@ -142,6 +145,7 @@ export async function describeJob(checkout: Checkout, runner: StepRunner, job: J
     tools: checkout.toolchain.tools,
     unlockedInstalls: checkout.unlockedInstalls,
     partialInstalls: checkout.partialInstalls.map(({ name, folder }) => formatWithFolder(name, folder)),
+    browsers: checkout.browsers.provided,
     services: checkout.services.statusesOf(job.services, checkout.shell.hasServers),
     variables: names.filter((name) => !/^(?:CI$|SHELL$|GITHUB_)/.test(name)),
   };

@@ -1,5 +1,5 @@
 import type { Service, ToolRequest } from '../pipeline.ts';
-import type { Problem } from '../results.ts';
+import type { CommandFailure, Problem } from '../results.ts';
 import type { ServiceKind } from '../service-kinds.ts';
 import { provideServer, type ServerProgram } from './services/programs.ts';
 import type { FailedSetupStep } from './setup/installer.ts';
@@ -14,6 +14,8 @@ export class Programs {
   readonly startedAtMs = Date.now();
   /** By the hash of the files and the project. */
   readonly failedInstalls = new Map<string, FailedSetupStep>();
+  /** By the builds of Playwright's browsers that are missing. */
+  readonly failedDownloads = new Map<string, CommandFailure>();
   readonly #packages: Pick<Packages, 'install'>;
   readonly #toolchains = new Map<string, Toolchain>();
   readonly #servers = new Map<string, ServerProgram | Problem>();

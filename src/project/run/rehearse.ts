@@ -2,7 +2,7 @@
 import { type JudgeInput, judge } from '../judge/judge.ts';
 import { findNeededRuns } from '../judge/suite.ts';
 import type { Verdict } from '../judge/verdict.ts';
-import { type Job, type Pipeline, stepIdsOf, usualWayOf } from '../pipeline.ts';
+import { isBrowserStep, type Job, type Pipeline, stepIdsOf, usualWayOf } from '../pipeline.ts';
 import { isTimeout } from '../results.ts';
 import type { Target } from './job.ts';
 import type { Deadline } from './shell/shell.ts';
@@ -56,7 +56,7 @@ export async function rehearse(
     const input = toJudgeInput(pipeline, start);
     const testIds = stepIdsOf(pipeline.suites.flatMap((suite) => findNeededRuns(suite, input)));
     const limitMs = coldFactor * allowanceMsFor(testsMs);
-    const restMs = usedMs < 2 * limitMs ? limitMs : 0;
+    const restMs = usedMs < 2 * limitMs || job.steps.some(isBrowserStep) ? limitMs : 0;
     if (restMs === 0 && !job.steps.some(({ id }) => testIds.includes(id))) {
       start.results[job.id] = {
         tools: [],

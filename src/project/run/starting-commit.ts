@@ -7,7 +7,15 @@ import { formatRepository, type Repository } from '../../protocol/task/repositor
 import { findFailedService, findWhyUnable } from '../judge/step.ts';
 import type { SuiteInput } from '../judge/suite.ts';
 import { type Job, type Pipeline, type Suite, stepIdsOf, type TestRun } from '../pipeline.ts';
-import { hasPassed, type InstallTimes, isTimeout, type JobResult, type ProvidedTool, runsTests } from '../results.ts';
+import {
+  browserFaultsOf,
+  hasPassed,
+  type InstallTimes,
+  isTimeout,
+  type JobResult,
+  type ProvidedTool,
+  runsTests,
+} from '../results.ts';
 import { type JobRequest, type JobRun, mergeResults, runJob, type Target } from './job.ts';
 import { CheckMemory, type JobMemory } from './memory.ts';
 import { fingerprintTools } from './setup/fingerprint.ts';
@@ -162,7 +170,7 @@ export class StartingCommit {
     this.results[job.id] = mergeResults(this.results[job.id], result);
     if (findFailedService(result)) return run;
     const counts = result.steps
-      .filter((step) => runsTests(step) && !isTimeout(step))
+      .filter((step) => runsTests(step) && !isTimeout(step) && browserFaultsOf(step).length === 0)
       .map((step) => [
         step.id,
         {

@@ -9,6 +9,7 @@
  */
 
 import { mayHoldTests } from '../../ecosystems/table.ts';
+import { listFailedDownloads } from '../judge/browsers.ts';
 import { type JudgeInput, judge } from '../judge/judge.ts';
 import { judgeOldTests, noResult, requireCount, seemsWeakened } from '../judge/old-tests.ts';
 import { withCheckErrors } from '../judge/retest.ts';
@@ -16,6 +17,7 @@ import { commandNotFoundCode, findFailedService, isBlamed } from '../judge/step.
 import { chooseWay, countBefore, countOf, findNeededRuns, hidesLostTests, skipsMore, stepsOf } from '../judge/suite.ts';
 import { isChangeAtFault, type Verdict } from '../judge/verdict.ts';
 import {
+  isBrowserStep,
   type Job,
   jobsOf,
   type Pipeline,
@@ -150,6 +152,18 @@ class Verification {
     // A count that was taken early does not know how many tests the change has, nor which way decides.
     await this.#queue.finish(suites.map((suite) => (signal) => this.#count(suite, signal)));
     await this.#settle(jobs.filter((job) => !decided.has(job)));
+    await this.#queue.finish([(signal) => this.#compareBrowsers(signal)]);
+  }
+
+  /** If the change lacks a browser, a setup of the starting commit must show whether that lacks the same. */
+  async #compareBrowsers(signal: AbortSignal): Promise<void> {
+    const { before, start, deadline } = this.#request;
+    for (const job of before.pipeline.jobs) {
+      const known = listFailedDownloads(start.results).flatMap(({ missingBuilds }) => missingBuilds);
+      const missing = this.#results[job.id]?.browsers?.flatMap(({ missingBuilds }) => missingBuilds) ?? [];
+      if (job.id in start.results || missing.every((build) => known.includes(build))) continue;
+      await start.run(before, job, { testIds: [], restMs: 0, deadline: { ...deadline, signal } }, narrowJob(job, []));
+    }
   }
 
   #finish(keys: readonly (Job | Suite)[]): Promise<void> {
@@ -192,7 +206,8 @@ class Verification {
     const decides = job.steps.some(({ id }) => testIds.includes(id));
     this.#allowancesMs.set(job, decides ? Infinity : allowanceMsFor(this.#testsMs));
     const { durationMs: knownMs = 0, whyUnable, skipCount = 0 } = start.recall(job);
-    const isTooSlow = !testIds.includes(job.steps.at(-1)?.id ?? '') && knownMs >= this.#leftMs && part === job;
+    const sharesTime = part === job && !job.steps.some(isBrowserStep);
+    const isTooSlow = !testIds.includes(job.steps.at(-1)?.id ?? '') && knownMs >= this.#leftMs && sharesTime;
     const cause = (!decides && whyUnable) || (isTooSlow ? ({ code: 'too-slow', subject: '' } as const) : null);
     // The time may be that of a busy PC. So the job is rehearsed again, with exponential backoff.
     if (isTooSlow)
@@ -204,7 +219,7 @@ class Verification {
       this.#results[job.id] = { tools: [], services: [], variables: [], steps: [], cause };
       return;
     }
-    const limitMs = isTooSlow ? 0 : part === job ? this.#leftMs : allowanceMsFor(this.#testsMs);
+    const limitMs = isTooSlow ? 0 : sharesTime ? this.#leftMs : allowanceMsFor(this.#testsMs);
     const label = idleMeter === null || decides ? undefined : job.name;
     const request = { testIds, restMs: limitMs, base: start.commit, deadline: { ...deadline, signal }, label };
     const baseDurationsMs = start.recallDurationsMs(job);

@@ -57,6 +57,7 @@ const downloadGlobs = [
   '.cache/node/corepack/v1/*/*',
   '.cache/node/corepack/lastKnownGood.json',
   '.cache/{node-gyp,ms-playwright,Cypress}/*',
+  'Library/Caches/ms-playwright/*',
   '.cache/puppeteer/*/*',
   '.local/share/pnpm/.tools/*/*',
   '.gradle/wrapper/dists/*/*/gradle-*{[0-9],.ok}',

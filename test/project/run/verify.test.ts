@@ -239,6 +239,19 @@ describe('the peer remembers', () => {
     expect((await verify(files, withLintError, options)).type).toBe('failed');
   });
 
+  test('no time of browser tests, which run even after another job has used up the allowance', async () => {
+    const slowStep = useSlowSteps();
+    const [fuzz, pages] = [slowStep('fuzz', 121, 121), `${slowStep('pages', 300, 300)} && npm run e2e`];
+    const manifest = { scripts: { e2e: 'exit 0; playwright test' }, peerDependencies: { playwright: '*' } };
+    const files = {
+      ...suite,
+      'package.json': JSON.stringify({ ...manifest, peerDependenciesMeta: { playwright: { optional: true } } }),
+      '.npmrc': 'offline=true\naudit=false',
+      ...workflow({ fuzz: job([fuzz, 'echo never']), pages: job([pages]) }),
+    };
+    for (const _ of [1, 2]) expect((await verify(files, harmless)).rows).toContain('pages passed');
+  });
+
   test('that a job has used up the allowance, and rehearses it less and less often', async () => {
     const step = useSlowSteps()('fuzz', 121, 121);
     const files = { ...suite, ...workflow({ fuzz: job([step, 'echo never']) }) };

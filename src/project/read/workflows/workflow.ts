@@ -32,6 +32,8 @@ export interface CiStep extends Omit<ScriptStep, 'role' | 'builds'> {
   readonly title: string;
   /** Empty for an action. */
   readonly commands: readonly ScriptCommand[];
+  /** The texts of the commands that are known to run browser tests, and no others. */
+  readonly browserTests?: readonly string[];
   /** The variables that it lacks, because their value is a secret or unknown. */
   readonly missingEnv: readonly string[];
   /** Set if only CI can run it. */

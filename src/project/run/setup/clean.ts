@@ -10,6 +10,7 @@ import type { Tree } from '../../../ecosystems/tree.ts';
 import { removePaths } from '../../../git/base/clean.ts';
 import type { View } from '../../../git/base/view.ts';
 import type { Project } from '../../read/projects.ts';
+import { browsersFolder } from './browsers.ts';
 import { listPackagePaths, toUntracked } from './outputs.ts';
 import type { Install, SetupRecord } from './record.ts';
 
@@ -81,7 +82,7 @@ const knownCaches = sharedCacheFolders.flatMap((folder) =>
 
 /** Leaves downloads, and the build caches of Go and ccache. `home` belongs to a sandbox, and is never the user's. */
 export async function cleanHome(home: string, { downloads }: SetupRecord): Promise<void> {
-  await removePaths(home, listSharedCaches(home), [...knownCaches, ...downloads]);
+  await removePaths(home, listSharedCaches(home), [...knownCaches, browsersFolder, ...downloads]);
   await removePaths(
     home,
     ecosystems.flatMap(({ findOwnHomeFiles }) => findOwnHomeFiles?.(home) ?? []),

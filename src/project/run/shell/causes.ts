@@ -1,4 +1,5 @@
 import type { FailureSummary } from '../../results.ts';
+import { findBrowserFault } from './browser-faults.ts';
 
 /** How shells, `make`, `env`, Go and Node report a program that they cannot start. */
 const missingProgramPatterns = [
@@ -21,12 +22,14 @@ const fileHeadingPattern = /^(?:FAIL (?:\S+ )?(\S+\.\w+)(?: \([^()]*\))?|(\S+\.[
 const failedToLoadPattern = /^(?:● Test suite failed to run|# Unhandled error between tests)$/;
 
 const maxUnloadedFiles = 200;
+const maxBrowserFaults = 10;
 
 const findGroup = (pattern: RegExp, line: string): string | undefined => pattern.exec(line)?.slice(1).find(Boolean);
 
-/** Collects why tests have not run, to show it to people. Nothing is decided by it. */
+/** Collects why tests have not run, to show it to people. Only a missing browser decides anything. */
 export class CauseCollector {
   readonly #unloadedFiles = new Set<string>();
+  readonly #browserFaults = new Set<string>();
   #currentFile: string | undefined;
   #missingProgram: string | null = null;
 
@@ -38,9 +41,15 @@ export class CauseCollector {
     for (const pattern of missingProgramPatterns)
       this.#missingProgram = pattern.exec(line)?.[1] ?? this.#missingProgram;
     if (missingDockerPattern.test(line)) this.#missingProgram = 'docker';
+    const browserFault = findBrowserFault(line);
+    if (browserFault && this.#browserFaults.size < maxBrowserFaults) this.#browserFaults.add(browserFault);
   }
 
-  end(): Pick<FailureSummary, 'unloadedFiles' | 'missingProgram'> {
-    return { unloadedFiles: [...this.#unloadedFiles], missingProgram: this.#missingProgram };
+  end(): Pick<FailureSummary, 'unloadedFiles' | 'missingProgram' | 'browserFaults'> {
+    return {
+      unloadedFiles: [...this.#unloadedFiles],
+      missingProgram: this.#missingProgram,
+      ...(this.#browserFaults.size > 0 && { browserFaults: [...this.#browserFaults] }),
+    };
   }
 }

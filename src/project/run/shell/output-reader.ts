@@ -7,6 +7,9 @@ import { GoEvents } from './go-events.ts';
 import { PrefixStripper } from './prefixes.ts';
 import { TestCounter } from './test-count.ts';
 
+/** Playwright fills the heading of a failed test with a rule, whose length depends on the line number. */
+const rulePattern = /(?<=\S) ─+$/;
+
 /** Reads the counts, the failures and an excerpt from the output of one command. */
 export class OutputReader {
   readonly #prefixes = new PrefixStripper();
@@ -43,7 +46,7 @@ export class OutputReader {
   #read(line: string): string {
     this.#show(line);
     // Without a sandbox, the starting commit is tested in another folder.
-    const text = oneLine(line.replaceAll(this.#clone, ''), 500).replaceAll(/ +/g, ' ');
+    const text = oneLine(line.replaceAll(this.#clone, ''), 500).replaceAll(/ +/g, ' ').replace(rulePattern, '');
     const bare = this.#prefixes.strip(text);
     const kind = this.#failures.push(text, bare);
     if (kind === 'passed') return bare;

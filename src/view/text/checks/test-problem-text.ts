@@ -4,7 +4,16 @@ import type { TestProblem } from '../../../protocol/causes.ts';
 
 /** The other problems lie in the change, or pass by themselves. */
 export const hasWayOut = ({ code }: TestProblem): boolean =>
-  !['removed', 'no-count', 'unrun-file', 'download', 'unreadable', 'missing-version'].includes(code);
+  ![
+    'removed',
+    'no-count',
+    'unrun-file',
+    'download',
+    'unreadable',
+    'missing-version',
+    'no-browser',
+    'browser-libraries',
+  ].includes(code);
 
 export const wayOutText = (repository: string): string =>
   `run ${toInlineCode(`peer doctor --repo ${quoteIfNeeded(repository)} --fix`)}`;
@@ -49,6 +58,10 @@ function describeProblem(problem: TestProblem, pcDescription: string): string {
       return `the steps of \`.peer/checks.yml\` need a sandbox, and ${pcDescription} has none`;
     case 'download':
       return `a download has failed in ${subject}`;
+    case 'no-browser':
+      return `the tests need the browser ${subject}, which is not on ${pcDescription}`;
+    case 'browser-libraries':
+      return `the browser lacks system libraries on ${pcDescription}, which ${subject} installs`;
     case 'unreadable':
       return `there is a mistake in ${subject}`;
     case 'ci-variable':
