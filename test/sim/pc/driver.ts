@@ -50,12 +50,13 @@ export class Driver {
   readonly #nodes: readonly Node[];
   readonly #boots: Random;
   readonly #copies: VirtualCopies;
-  readonly #values = new SeenValues();
+  readonly #values: SeenValues;
 
   constructor(parts: DriverParts) {
     this.#parts = parts;
     this.#boots = parts.random('boots');
     this.#nodes = [...parts.nodes.values()];
+    this.#values = new SeenValues(this.#nodes.map(({ spec }) => spec.program ?? today));
     this.doors = new Doors(this, parts.queue);
     this.network = parts.network({
       peers: [...parts.nodes.keys()],

@@ -69,7 +69,7 @@ export function programOf(version: OtherVersion): Program {
 }
 
 const lacking: Readonly<Record<Release, readonly string[]>> = {
-  first: ['note', 'incompatible-peer', 'sender of a copy', 'admit', 'remove-member', 'kept sessions'],
+  first: ['note', 'incompatible-peer', 'sender of a copy', 'admit', 'remove-member', 'kept sessions', 'newer causes'],
   second: ['kept sessions'],
   third: ['kept sessions'],
   fourth: [],
@@ -82,21 +82,29 @@ const lacking: Readonly<Record<Release, readonly string[]>> = {
 
 const lackedByAll = ['prioritize', 'tested'];
 
+const releasedModules = [
+  'peer/core/core.ts',
+  'protocol/codec.ts',
+  'protocol/record.ts',
+  'protocol/timing.ts',
+  'protocol/values/cbor.ts',
+];
+
 async function released(release: Release): Promise<Program> {
   const { releasedFolder, whyNotReleased } = await import('../../support/programs/other-programs.ts');
   if (whyNotReleased !== null) throw new Error(whyNotReleased);
-  const parts = ['peer/core/core.ts', 'protocol/codec.ts', 'protocol/record.ts', 'protocol/timing.ts'].map(
-    (file) => import(pathToFileURL(join(releasedFolder(release), 'src', file)).href),
-  );
+  const parts = releasedModules.map((file) => import(pathToFileURL(join(releasedFolder(release), 'src', file)).href));
   const exports = Object.assign({}, ...(await Promise.all(parts)));
   const hasOldNames = release === 'first' || release === 'second';
-  const renamed = hasOldNames ? { Core: withCurrentNames(exports) } : { openTask: exports.verifyTask };
+  // Only a release's own encoder recognizes its placeholders for newer values, and forwards the originals.
+  const renamed = hasOldNames
+    ? { Core: withCurrentNames(exports) }
+    : { openTask: exports.verifyTask, toBytes: exports.encodeCbor };
   // Older releases bring their own `decodeFrame`.
   return {
     decodeFrame: frameDecoderOf(exports),
     ...exports,
     ...renamed,
-    toBytes: encodeCbor,
     lacks: [...lacking[release], ...lackedByAll],
   };
 }
@@ -201,14 +209,24 @@ function taskIn(record: SignedRecord, to: Program): { readonly type: 'task'; rea
  */
 export class SeenValues {
   readonly #known = new Map<string, TaskState>();
+  readonly #losesNewerCauses: boolean;
+
+  /** The first release stores a cause that it does not know as `other`. Beside it, the two count as one value. */
+  constructor(programs: readonly Program[]) {
+    this.#losesNewerCauses = programs.some(({ lacks }) => lacks.includes('newer causes'));
+  }
 
   seen(task: TaskId, register: StoredRegister, program: Program): StoredRegister {
     const { accepted, initial } = register;
     if (accepted === null) return register;
-    const bytes = Buffer.from(program.toBytes(accepted.value)).toString('latin1');
+    const encoded = program.toBytes(accepted.value);
+    const bytes = Buffer.from(this.#losesNewerCauses ? withoutNewerCauses(encoded) : encoded).toString('latin1');
     const key = [task, initial?.generation?.id, bytes].join(' ');
     const value = this.#known.get(key) ?? accepted.value;
     this.#known.set(key, value);
     return { ...register, accepted: { ...accepted, value } };
   }
 }
+
+const withoutNewerCauses = (bytes: Uint8Array): Uint8Array =>
+  encodeCbor(changed(decodeCbor(bytes), (one) => (one.code === 'work-moved' ? { code: 'other' } : one)));
