@@ -8,7 +8,7 @@ import { secrets } from '../src/base/secrets/secrets.ts';
 import { normalizeEnv } from '../src/base/user-input/variables.ts';
 import { signalled } from './demo/signalled.ts';
 import { readOptions } from './live/options.ts';
-import { formatReport, formatResult, formatSummary } from './live/report.ts';
+import { formatReport, formatResult, formatSummary, formatUntried } from './live/report.ts';
 import { runLiveTest } from './live/run.ts';
 import { StepRunner } from './live/step-runner.ts';
 
@@ -36,6 +36,8 @@ try {
 } catch (error) {
   print(`The report cannot be saved (${messageOf(error)}), so it follows here.\n\n${report}`);
 }
+const untried = formatUntried(steps.results);
+if (untried !== null) print(untried);
 
 const hasFailed = steps.results.some(({ outcome }) => outcome === 'failed');
 const exitCode = signalNumber > 0 ? 128 + signalNumber : hasFailed ? ExitCodes.failed : ExitCodes.done;

@@ -50,6 +50,12 @@ export function formatSummary(results: readonly StepResult[]): string {
   return `${counts.join(', ')}, in ${formatSeconds(results.reduce((sum, { durationMs }) => sum + durationMs, 0))}`;
 }
 
+/** Names the steps that were skipped or not run, because the exit code does not show them. Null if there are none. */
+export function formatUntried(results: readonly StepResult[]): string | null {
+  const names = results.filter(({ outcome }) => outcome === 'skipped' || outcome === 'not run').map(({ name }) => name);
+  return names.length === 0 ? null : `Not tried: ${names.join(', ')}. The lines above say why.`;
+}
+
 /** Markdown, without secrets and without the path of the user's home folder. */
 export function formatReport(
   { repository, agent }: Pick<LiveOptions, 'repository' | 'agent'>,

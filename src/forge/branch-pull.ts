@@ -1,5 +1,5 @@
 import { nullIfNotFound } from './errors.ts';
-import { isIntegrationBranch } from './long-lived.ts';
+import { hasLongLivedName, isIntegrationBranch } from './long-lived.ts';
 import type { RepositoryName } from './names.ts';
 import type { ForgeServer } from './server.ts';
 
@@ -13,7 +13,10 @@ export interface BranchPull {
   readonly base: string;
   readonly isOpen: boolean;
   readonly isInFork: boolean;
-  /** Whether other pull requests were merged into its branch, as into `develop`. People do not push to such a branch. */
+  /**
+   * Whether its branch is named like `develop`, or other pull requests were merged into it. Work goes into a new branch
+   * then.
+   */
   readonly isIntegrationBranch: boolean;
 }
 
@@ -34,6 +37,6 @@ export async function findBranchPull(server: ForgeServer, query: PullQuery): Pro
     base,
     isOpen: state === 'open',
     isInFork: fork !== null,
-    isIntegrationBranch: await isIntegrationBranch(reviews, branch),
+    isIntegrationBranch: (fork === null && hasLongLivedName(branch)) || (await isIntegrationBranch(reviews, branch)),
   };
 }

@@ -8,7 +8,11 @@ import { ForgeError } from './errors.ts';
 import type { Pull, Reviews } from './reviews.ts';
 import type { ForgeRepository } from './server.ts';
 
-export type LongLivedCause = 'default' | 'watch-base' | 'protected' | 'integration';
+export type LongLivedCause = 'default' | 'watch-base' | 'name' | 'protected' | 'integration';
+
+/** People often push straight to these branches, so they may have neither a protection rule nor merged pull requests. */
+export const hasLongLivedName = (branch: string): boolean =>
+  ['dev', 'develop', 'staging', 'production'].includes(branch);
 
 /** If the forge hides a protection rule, it counts as one with a wildcard only for a branch with such a name. */
 const topicBranchPattern = /^(?:peer|renovate|dependabot|feat(?:ure)?|(?:bug|hot)?fix|chore|docs|task|issue|users)\//i;
@@ -28,6 +32,7 @@ export async function findLongLivedCause(
 ): Promise<LongLivedCause | null> {
   if (branch === (await host.fetchInfo()).defaultBranch) return 'default';
   if (branch === watchBase) return 'watch-base';
+  if (hasLongLivedName(branch)) return 'name';
   const namesBranch = (pattern: string | null): boolean =>
     pattern === null ? !topicBranchPattern.test(branch) : pattern === branch;
   if ((await host.listProtectionPatterns(branch)).some(namesBranch)) return 'protected';
@@ -37,6 +42,7 @@ export async function findLongLivedCause(
 const descriptions: Readonly<Record<LongLivedCause, string>> = {
   default: 'is the default branch',
   'watch-base': 'is the base branch of `peer watch`',
+  name: 'has the name of a long-lived branch',
   protected: 'is a protected branch',
   integration: 'is a branch that other pull requests are merged into',
 };
@@ -80,6 +86,20 @@ export async function deleteHeadBranch(
 ): Promise<void> {
   await assertShortLived(forge, branch, watchBase);
   await forge.host.deleteBranch(branch);
+}
+
+/** Deletes the branch of a pull request that the mesh has merged, unless someone still uses it. @throws ForgeError */
+export async function deleteMergedBranch(
+  forge: ForgeRepository,
+  { branch, head, fork }: Pull,
+  watchBase: string | undefined,
+): Promise<void> {
+  const { host, reviews } = forge;
+  if (fork !== null) return;
+  // Deleting a branch closes the pull requests from it and into it.
+  if ((await reviews.listOpenPulls()).some((pull) => pull.base === branch || pull.branch === branch)) return;
+  // The forge may have deleted the branch already, and a commit pushed since the merge would be lost.
+  if ((await host.findBranch(branch))?.commit === head) await deleteHeadBranch(forge, branch, watchBase);
 }
 
 /**

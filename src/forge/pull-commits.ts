@@ -36,21 +36,3 @@ export async function compareRepairs(
   const path = await new PullRequestForge(forge).findUndoneFile({ approved, repairs, baseTip });
   return path === null ? 'kept' : { undonePath: path };
 }
-
-/** A bot proposes the newest version, so a reverted update was among the last ones from its branch. */
-const maxEarlierUpdates = 5;
-
-/** Returns a merged pull request from the same branch that has made the same change. */
-export async function findSameUpdate(
-  forge: ForgeRepository,
-  { branch, base, head }: Pick<Pull, 'branch' | 'base' | 'head'>,
-): Promise<number | 'not-comparable' | null> {
-  const pulls = await forge.reviews.listPullsFrom(branch);
-  const merged = pulls.filter((pull) => pull.state === 'merged' && pull.base === base).slice(0, maxEarlierUpdates);
-  if (merged.length === 0) return null;
-  const mergeBase = await forge.host.findMergeBase(base, head);
-  if (mergeBase === null) return 'not-comparable';
-  const heads = merged.map((pull) => pull.head);
-  const same = await new PullRequestForge(forge).findHeadWithUpdate({ head, mergeBase }, heads);
-  return merged.find((pull) => pull.head === same)?.number ?? null;
-}

@@ -12,7 +12,7 @@ import type { AttachedImage, BranchTip, Forge, NewPullRequest, PullText, PushReq
 import { pushBranch, readTip, removeBranch } from './git/branches.ts';
 import { findCleanMerges } from './git/clean-merges.ts';
 import { RefusalError, workaroundFor } from './git/refusal.ts';
-import { findHeadWithUpdate, findUndoneFile, type RepairedChange, type Revision } from './git/undone-change.ts';
+import { findUndoneFile, type RepairedChange } from './git/undone-change.ts';
 import { findHolds, type Hold, holdPull } from './hold.ts';
 import { assertShortLived } from './long-lived.ts';
 import { type RepositoryName, slugOf } from './names.ts';
@@ -185,10 +185,6 @@ export class PullRequestForge implements Forge {
 
   async findUndoneFile(change: RepairedChange): Promise<string | null> {
     return findUndoneFile(await this.remote(), change, this.#scratchDir);
-  }
-
-  async findHeadWithUpdate(update: Revision, earlierHeads: readonly CommitId[]): Promise<CommitId | null> {
-    return findHeadWithUpdate(await this.remote(), update, earlierHeads, this.#scratchDir);
   }
 
   async push(request: PushRequest): Promise<PushResult> {

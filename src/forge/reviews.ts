@@ -58,6 +58,12 @@ export const latestDecisions = (reviews: readonly Review[]): readonly Review[] =
   ...new Map(reviews.filter(({ verdict }) => verdict !== 'commented').map((review) => [review.by, review])).values(),
 ];
 
+/** Combines the latest decision of each reviewer. */
+export function reviewDecisionOf(reviews: readonly Review[]): 'approved' | 'changes-requested' | null {
+  const latest = latestDecisions(reviews).map(({ verdict }) => verdict);
+  return (['changes-requested', 'approved'] as const).find((verdict) => latest.includes(verdict)) ?? null;
+}
+
 export const countApprovals = (reviews: readonly Review[]): number =>
   latestDecisions(reviews).filter(({ verdict }) => verdict === 'approved').length;
 
@@ -256,6 +262,8 @@ export interface CommitChecks {
   readonly excusedSince?: WallMs | undefined;
 }
 
+export const maxPullsByAuthor = 100;
+
 /** A repository's pull requests. See `server.ts` for the rules of all methods. */
 export interface Reviews {
   /** Throws `not-found` if the number is not that of a pull request. */
@@ -265,6 +273,11 @@ export interface Reviews {
    * Unless `isThorough`, it may miss those that ended long ago.
    */
   listPullsFrom(branch: string, isThorough?: boolean): Promise<readonly Pull[]>;
+  /**
+   * Lists an account's newest `maxPullsByAuthor` pull requests from branches of the repository itself, in any state,
+   * newest first. It may miss those that are not among the repository's newest 1,000.
+   */
+  listPullsBy(author: string): Promise<readonly Pull[]>;
   /** Lists the open pull requests from branches of the repository itself. */
   listOpenPulls(): Promise<readonly Pull[]>;
   /** Counts the merged ones among the last few closed pull requests into this branch. */

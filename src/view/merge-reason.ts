@@ -71,7 +71,9 @@ type OtherReason =
       | 'base-too-busy'
       | 'no-pc-for-recheck'
     >
-  /** `pull` has made the same change, and was merged. */
+  /** A person has removed the merge label from `pull`, which updates the same dependency. */
+  | { readonly type: 'update-vetoed'; readonly pull: number }
+  /** `pull` has brought the same version, which the base branch no longer has. */
   | { readonly type: 'update-reverted'; readonly pull: number }
   | { readonly type: 'hold-label'; readonly label: string }
   | { readonly type: 'check-not-inherited'; readonly check: NamedCheck; readonly base: string }

@@ -1,6 +1,6 @@
 import { homedir } from 'node:os';
 import { describe, expect, it } from 'vitest';
-import { formatReport, formatResult } from '../../scripts/live/report.ts';
+import { formatReport, formatResult, formatUntried } from '../../scripts/live/report.ts';
 import { StepRunner } from '../../scripts/live/step-runner.ts';
 import { waitForWorkflow } from '../../scripts/live/steps/ci.ts';
 import { Pending, waitFor } from '../../scripts/live/wait.ts';
@@ -67,4 +67,12 @@ it("the live test's report masks tokens and the home folder in logs, and keeps a
   const log = `using ${token}\nin ${homedir()}/.claude\n\`\`\`\n# Not a heading`;
   const report = formatReport({ repository, agent: null }, {}, [], [{ title: 'Log', text: log }]);
   expect(report).toContain('## Log\n\n````text\nusing ***\nin ~/.claude\n```\n# Not a heading\n````\n');
+});
+
+it('names the steps that were not tried, for the last line', () => {
+  const passed = { name: 'token', durationMs: 1, outcome: 'passed', seen: 'a token' } as const;
+  const skipped = { name: 'bot', durationMs: 1, outcome: 'skipped', cause: 'a setting', remedy: 'change it' } as const;
+  const notRun = { name: 'peer:merge', durationMs: 0, outcome: 'not run', cause: 'it needs the step "bot"' } as const;
+  expect(formatUntried([passed])).toBeNull();
+  expect(formatUntried([passed, skipped, notRun])).toMatch(/^Not tried: bot, peer:merge\./);
 });

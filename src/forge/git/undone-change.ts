@@ -1,11 +1,9 @@
 import { createTempFolder } from '../../base/files/temp-folder.ts';
-import { type GitOptions, type GitRemote, git, quietFetchArgs } from '../../git/git.ts';
+import type { GitOptions, GitRemote } from '../../git/git.ts';
 import { gitList, readCommitFile } from '../../git/git-queries.ts';
 import { isManifest } from '../../git/manifests.ts';
-import { initBare } from '../../git/mirror.ts';
 import type { CommitId } from '../../protocol/values/ids.ts';
-
-const timeoutMs = 5 * 60_000;
+import { fetchCommits } from './fetch-commits.ts';
 
 /** A head of a pull request, and the newest commit that it shares with the base branch. */
 export interface Revision {
@@ -50,47 +48,6 @@ export async function findUndoneFile(
     }
   }
   return null;
-}
-
-/**
- * Returns the first of `earlierHeads` that already has an update: one of the lines that it adds to a manifest, or else
- * all that it adds to its other files, such as a lock file. Returns null if there is none.
- *
- * @throws GitError
- */
-export async function findHeadWithUpdate(
-  remote: GitRemote,
-  update: Revision,
-  earlierHeads: readonly CommitId[],
-  scratchDir: string,
-): Promise<CommitId | null> {
-  await using folder = await createTempFolder('updates-', scratchDir);
-  const options = await fetchCommits(remote, [update.head, update.mergeBase, ...earlierHeads], folder.path);
-  const files = await listChangedFiles(update.mergeBase, update.head, options);
-  const manifests = files.filter(isManifest);
-  for (const head of earlierHeads) {
-    const differing = new Set(await listChangedFiles(head, update.head, options));
-    const matches: boolean[] = [];
-    for (const path of manifests.length > 0 ? manifests : files)
-      matches.push(...(differing.has(path) ? await matchAddedLines(path, update, head, options) : [true]));
-    if (manifests.length > 0 ? matches.includes(true) : matches.length > 0 && !matches.includes(false)) return head;
-  }
-  return null;
-}
-
-/** Says for each line that the update adds to the file whether `earlierHead` has it too. */
-async function matchAddedLines(path: string, update: Revision, earlierHead: CommitId, options: GitOptions) {
-  const earlier = await countAddedLines(path, { ...update, head: earlierHead }, options);
-  const added = [...(await countAddedLines(path, update, options))].filter(([, count]) => count > 0);
-  return added.map(([line, count]) => (earlier.get(line) ?? 0) >= count);
-}
-
-async function fetchCommits(remote: GitRemote, commits: readonly [CommitId, ...CommitId[]], gitDir: string) {
-  const options = { gitDir, signal: AbortSignal.timeout(timeoutMs) };
-  await initBare(gitDir, commits[0]);
-  const args = ['-c', 'protocol.version=2', ...quietFetchArgs, '--depth=1', '--', remote.url, ...new Set(commits)];
-  await git(args, { ...options, remote });
-  return options;
 }
 
 const listChangedFiles = (from: CommitId, to: CommitId, options: GitOptions): Promise<readonly string[]> =>

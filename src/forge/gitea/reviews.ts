@@ -5,6 +5,7 @@ import { ForgeError, nullIfNotFound } from '../errors.ts';
 import {
   countApprovals,
   type MergeRules,
+  maxPullsByAuthor,
   type NewPull,
   type Pull,
   type PullCheck,
@@ -92,6 +93,20 @@ export class GiteaReviews implements Reviews {
     const fromBranch = pulls.filter(isFromBranch);
     const byNumber = new Map(fromBranch.map((pull) => [pull.number, this.#toPull(pull)]));
     return [...byNumber.values()].sort((a, b) => b.number - a.number);
+  }
+
+  async listPullsBy(author: string): Promise<readonly Pull[]> {
+    const list = async (maxPages: number) =>
+      (await this.#listPulls({ state: 'all', poster: author }, maxPages))
+        .filter(hasOwnBranch)
+        .map((pull) => this.#toPull(pull));
+    const newest = await list(2);
+    // Older servers ignore `poster`, and list everybody's pull requests.
+    const pulls = newest.every((pull) => pull.author === author) ? newest : await list(20);
+    return pulls
+      .filter((pull) => pull.author === author)
+      .sort((a, b) => b.number - a.number)
+      .slice(0, maxPullsByAuthor);
   }
 
   async listOpenPulls(): Promise<readonly Pull[]> {

@@ -53,6 +53,23 @@ export class RepositoryClient {
     return items;
   }
 
+  /** Reads a list until `count` of its items match, and returns those. */
+  async listMatching<T>(
+    item: z.ZodType<T>,
+    path: string,
+    query: Query,
+    { isMatch, count, maxPages }: { isMatch(item: T): boolean; readonly count: number; readonly maxPages: number },
+  ): Promise<readonly T[]> {
+    const matches: T[] = [];
+    let pageCount = 0;
+    for await (const page of this.#pages(path, query)) {
+      matches.push(...this.api.parse(z.array(item), page).filter(isMatch));
+      pageCount += 1;
+      if (matches.length >= count || pageCount >= maxPages) break;
+    }
+    return matches.slice(0, count);
+  }
+
   /** Reads a list that is sorted newest first, as far as its items are recent. Returns them oldest first. */
   async listRecent<T>(
     schema: z.ZodType<T>,

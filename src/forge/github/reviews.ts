@@ -1,6 +1,6 @@
 import { z } from 'zod';
 import { nullIfInaccessible, nullIfNotFound } from '../errors.ts';
-import type { Pull, Push, Reviews, ThreadStatus } from '../reviews.ts';
+import { maxPullsByAuthor, type Pull, type Push, type Reviews, type ThreadStatus } from '../reviews.ts';
 import { loginOf } from '../tracker.ts';
 import { Checks } from './checks.ts';
 import { pageSize, type RepositoryClient } from './client.ts';
@@ -46,6 +46,16 @@ export function createReviews(client: RepositoryClient): Reviews {
       });
       // Filter again: if GitHub cannot parse `head`, it ignores the filter and lists every pull request.
       return pulls.filter((pull) => pull.branch === branch && pull.fork === null).sort((a, b) => b.number - a.number);
+    },
+    listPullsBy(author) {
+      // This list cannot be filtered by author. It is sorted newest first.
+      const isMatch = (pull: Pull): boolean => pull.author === author && pull.fork === null;
+      return client.listMatching(
+        pullSchema,
+        '/pulls',
+        { state: 'all' },
+        { isMatch, count: maxPullsByAuthor, maxPages: 10 },
+      );
     },
     listOpenPulls: async () =>
       (await client.list(pullSchema, '/pulls', { state: 'open' })).filter(({ fork }) => fork === null),

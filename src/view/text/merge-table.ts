@@ -161,6 +161,13 @@ export const mergeTable: MergeTable = {
     explain: () =>
       'The merge label needs the result “Verified”, or a passing build or type check in a project without tests. The test result says what is missing. To merge without that, comment `/peer merge`.',
   },
+  'update-vetoed': {
+    ...cancelled,
+    text: 'someone has removed the merge label from another update of the same dependency, so close the pull request or comment `/peer merge`',
+    needs: ({ pull }) => `a \`/peer merge\`, because #${pull} lost its merge label`,
+    explain: ({ pull }) =>
+      `Someone removed the merge label from #${pull}, which updates the same dependency, so the bot’s own merge label does not count. Close this pull request, or comment \`/peer merge\` to merge this update and allow later ones again.`,
+  },
   'update-reverted': {
     ...cancelled,
     text: 'the same update was merged before and then reverted, so close the pull request or comment `/peer merge`',
@@ -170,7 +177,7 @@ export const mergeTable: MergeTable = {
   },
   'update-not-compared': {
     ...cancelled,
-    text: 'the mesh cannot tell whether the same update was reverted before, so comment `/peer merge`',
+    text: 'the mesh cannot tell whether someone has refused or reverted this update before, so comment `/peer merge`',
     needs: () => 'a `/peer merge`, because git cannot compare it with earlier updates',
   },
   'label-removed': {

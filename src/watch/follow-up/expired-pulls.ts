@@ -30,7 +30,7 @@ export class ExpiredPulls {
 
   async #say({ number, expiredAt }: ExpiredPull): Promise<void> {
     if ((await this.#forge.reviews.fetchPull(number)).state !== 'open') return;
-    // Any such comment since the expiry is enough. Another PC may have reported a later expiry, with another marker.
+    // Look for any such comment since the expiry, because another PC may have posted one with a different marker.
     const said = await this.#comments.list(number, unfollowedMarkerPrefix);
     if (said.some(({ at }) => at >= expiredAt)) return;
     const marker = formatPullMarker({ type: 'unfollowed', at: expiredAt });

@@ -3,7 +3,7 @@ import { isTransient } from '../../base/retry.ts';
 import { ensureSection, MeshComments } from '../../forge/comments.ts';
 import { ForgeError, nullIfRefused } from '../../forge/errors.ts';
 import { holdPull } from '../../forge/hold.ts';
-import { findLongLivedCause, updateHeadBranch } from '../../forge/long-lived.ts';
+import { deleteMergedBranch, findLongLivedCause, updateHeadBranch } from '../../forge/long-lived.ts';
 import { toMergeRefusal } from '../../forge/merge-refusal.ts';
 import type { Pull, PullFingerprint } from '../../forge/reviews.ts';
 import { formatResultComment } from '../../forge/text/description.ts';
@@ -17,7 +17,6 @@ import { rowOf } from '../../view/text/merge-table.ts';
 import { toStopRecord } from '../commands/answers.ts';
 import { isMergeCommand } from '../commands/grammar.ts';
 import { formatStop } from '../commands/stop-text.ts';
-import { deleteMergedBranch } from './merged-branch.ts';
 import type { OpenPull } from './open-pull.ts';
 import { describeDroppedRequests } from './plan/dropped-requests.ts';
 import type { PullSnapshot } from './plan/input.ts';
@@ -129,9 +128,7 @@ export class Follower {
     return { followUps, notes };
   }
 
-  /**
-   * Marks the requests that have a reply on the forge as answered, because this PC may not know the tasks that replied.
-   */
+  /** Marks a request as answered if the mesh has replied to it. This PC may not know the task that wrote the reply. */
   async #withAnswered(tracked: TrackedPull, { conversation }: OpenPull): Promise<TrackedPull> {
     const ids = [...(tracked.acknowledgedCommentIds ?? [])];
     for (const { by, body } of conversation) {
@@ -178,7 +175,7 @@ export class Follower {
       },
       onEnded: async (end, read) => {
         state.hasTurn = false;
-        // Forget cached facts: this pull request may be reopened, and those stacked on it have lost their base.
+        // Forget the cached facts of this pull request, which may be reopened, and of the pull requests stacked on it.
         const stacked = [...this.#states.values()].filter(({ base }) => read !== undefined && base === read.branch);
         for (const one of [state, ...stacked]) one.planner.facts.forgetVolatile();
         const work = read ? mesh.findWork(repository, read.number, read.head) : null;
@@ -348,23 +345,24 @@ export class Follower {
       }
     } catch (error) {
       if (!(error instanceof ForgeError) || error.code === 'unauthorized') throw error;
-      const isMerging = action.type === 'merge' || action.type === 'update-branch';
+      const { type } = action;
+      const isMerging = type === 'merge' || type === 'update-branch';
       // HTTP 500 on a merge or a branch update counts as a refusal, because it may never go away.
       if (isTransient(error) && !(isMerging && error.status === 500)) throw error;
       if (isMerging) {
-        const refusal = toMergeRefusal(error);
-        if (state.planner.memory.refusal?.cause?.reason !== refusal.reason)
+        const cause = toMergeRefusal(error);
+        if (state.planner.memory.refusal?.cause?.reason !== cause.reason)
           mesh.warnAutoMergeProblem(repository, `#${number}: ${error.message}`);
-        state.planner.recordRefusal(head, refusal, this.#deps.now());
+        state.planner.recordRefusal({ action: type, head, cause, at: this.#deps.now() });
         return 'later';
       }
-      // Warn and continue with the other actions. A locked conversation is a typical cause.
+      // If the forge refuses an action, such as a comment in a locked conversation, warn and continue.
       mesh.warnFollowUpProblem(repository, number, error.message);
       return 'done';
     }
   }
 
-  /** Reads everything once more, the tip of the base branch last, and merges if the decision stands. */
+  /** Reads the pull request once more, and merges it only if the rules still allow that. */
   async #merge(repository: FollowedRepository, tracked: TrackedPull, state: FollowState): Promise<void> {
     const { forge, mesh, now, mayStillMerge } = this.#deps;
     const { number } = tracked;
@@ -382,6 +380,6 @@ export class Follower {
     });
     if (!isConfirmed) return;
     if (await forge.reviews.merge(number, head, isLongLived, read.base)) state.mergedHead = head;
-    else state.planner.recordRefusal(head, null, now());
+    else state.planner.recordRefusal({ action: 'merge', head, cause: null, at: now() });
   }
 }

@@ -8,6 +8,7 @@ import {
   type Pull,
   type PullCheck,
   type Review,
+  reviewDecisionOf,
 } from '../../forge/reviews.ts';
 import type { ForgeRepository } from '../../forge/server.ts';
 import { isByMesh, isMeshPullComment, parseAnsweredThread } from '../../forge/text/replies.ts';
@@ -53,7 +54,6 @@ export interface OpenPull extends Pick<Pull, PullFacts | PullFlags | 'openedAt'>
   /** The line comments. Within each thread, the oldest comes first. */
   readonly comments: readonly LineComment[];
   readonly reviews: readonly PullFeedback[];
-  /** The top-level comments. */
   readonly conversation: readonly Comment[];
   /** The top-level comments on the pull request, on its issue and on the parent issue. */
   readonly relatedComments: readonly Comment[];
@@ -62,7 +62,7 @@ export interface OpenPull extends Pick<Pull, PullFacts | PullFlags | 'openedAt'>
   /** The CI checks of the head commit, without the ignored ones. */
   readonly checks: readonly PullCheck[];
   readonly areChecksComplete: boolean;
-  /** The time of the first check that versions up to 0.2 would have waited for, but that no longer counts. */
+  /** When the first check appeared that versions up to 0.2 would have waited for, but that this version ignores. */
   readonly excusedSince?: WallMs;
   /** Set if the head has no checks, but may have had some that the forge has deleted for their age. */
   readonly haveChecksExpired?: true;
@@ -145,12 +145,6 @@ export function findPushObstacle({ number, fork }: Pull): string | null {
   if (fork === 'deleted') return `the fork of #${number} was deleted`;
   if (fork === null || fork.isWritable) return null;
   return `#${number} comes from a fork, and its author does not let maintainers push to it`;
-}
-
-/** Combines the latest decision of each reviewer. */
-function reviewDecisionOf(reviews: readonly Review[]): OpenPull['reviewDecision'] {
-  const latest = latestDecisions(reviews).map(({ verdict }) => verdict);
-  return (['changes-requested', 'approved'] as const).find((verdict) => latest.includes(verdict)) ?? null;
 }
 
 /**

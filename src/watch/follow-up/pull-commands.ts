@@ -2,6 +2,7 @@
 import type { ForgeRepository } from '../../forge/server.ts';
 import { isByMesh } from '../../forge/text/replies.ts';
 import type { Comment } from '../../forge/tracker.ts';
+import type { RelatedUpdate } from '../../forge/updates/history.ts';
 import type { TaskKey, WallMs } from '../../protocol/values/ids.ts';
 import { issueKey } from '../../protocol/values/task-key.ts';
 import { hasLabel, mergeLabelOf, type Watch } from '../../protocol/watch.ts';
@@ -10,10 +11,11 @@ import { findBotAuthor } from '../commands/bots.ts';
 import { type Command, parseCommand, withoutText } from '../commands/command.ts';
 import type { Histories } from '../commands/histories.ts';
 import { afterExpiry, type Horizon } from '../commands/horizon.ts';
-import { findMergeLabel, mayCarryMergeLabel } from '../commands/merge-label.ts';
+import { findMergeLabel, mayCarryMergeLabel, type UpdateDecision } from '../commands/merge-label.ts';
 import type { TimelineReader } from '../commands/read-timeline.ts';
 import { isListedAt, type Restriction } from '../commands/restriction.ts';
 import { byTime, type Timeline } from '../commands/timeline.ts';
+import { readUpdateDecisions } from '../commands/update-decisions.ts';
 import { findWish, joinWithParent, type Wish } from '../commands/wish.ts';
 import type { Writers } from '../commands/writers.ts';
 import { listAllEntries } from '../parts/read-family.ts';
@@ -29,6 +31,7 @@ export interface CommandSource {
   /** Whether a top-level comment on the pull request, or on its issue, asks for a change to it. */
   isWorkRequest(comment: Comment, pull: number): boolean;
   readWish(tracked: TrackedPull, pull: OpenPull, tasks: readonly FollowUpTask[]): Promise<PullWish>;
+  listUpdateDecisions(pulls: readonly RelatedUpdate[]): Promise<readonly UpdateDecision[]>;
   /**
    * A value that changes with each comment or label on the pull request or its issue. A fingerprint omits the issue.
    */
@@ -57,6 +60,7 @@ export const requestsOnly = ({ forge, writers, mesh }: RequestDeps): CommandSour
     parseCommand(body, { isSpecialty: (name) => mesh.isSpecialty(name) })?.hasInstructions === true &&
     (issue === pull || findPullFor({ at, text: body }, mesh.rounds(issueKey(forge.name, issue))) === pull),
   readWish: async () => runningWish,
+  listUpdateDecisions: async () => [],
   versionOf: () => null,
 });
 
@@ -85,6 +89,7 @@ export function watchedCommands(deps: WatchDeps): CommandSource {
       const mergeLabel = label !== null && pull.fork === null && mayCarryMergeLabel(label, bot) ? label : null;
       return toPullWish({ bot, mergeLabel, tracked, commands, own, wish, refusedIds, horizon, restriction, unlisted });
     },
+    listUpdateDecisions: (pulls) => readUpdateDecisions(deps, pulls),
     versionOf: ({ number, issue }) => {
       const { from, liftedAt } = deps.watch();
       const versions = [number, issue?.number ?? [], issue?.parent ?? []]

@@ -19,7 +19,7 @@ export interface TrackedPull {
   readonly acknowledgedCommentIds?: readonly number[];
   /** For an adopted pull request: when a user last asked the mesh to follow it. */
   readonly askedAt?: WallMs;
-  /** For an adopted pull request that the mesh has opened: when its first two weeks ended. */
+  /** For one of the mesh's own pull requests that was resumed after its first two weeks: when those weeks ended. */
   readonly expiredAt?: number | undefined;
   /** Set if only a person may merge the pull request. */
   readonly needsPerson?: boolean;
@@ -38,7 +38,6 @@ export interface FollowUpTask {
   /** Whether the task has finished successfully. */
   readonly isDone?: boolean;
   readonly cancelledAt: WallMs | null;
-  /** The commit that the task pushed. */
   readonly commit: CommitId | null;
   /** The ids of the reviews and top-level comments that the task answered. */
   readonly answeredCommentIds: readonly number[];
@@ -56,11 +55,10 @@ export interface FollowUpTask {
   /** When the task's last attempt began. Absent if no attempt has begun. */
   readonly startedAt?: WallMs | undefined;
   readonly endedAt?: WallMs | null;
-  /** Whether the agent has ended with a question. */
+  /** Whether the agent has stopped to ask a question. */
   readonly hasAsked?: boolean;
 }
 
-/** A follow-up task that has not been submitted yet. */
 export interface FollowUpDraft {
   readonly key: TaskKey;
   readonly title: string;

@@ -1,19 +1,18 @@
-import type { MergeRefusal } from '../../forge/merge-refusal.ts';
-import type { CommitId, WallMs } from '../../protocol/values/ids.ts';
+import type { WallMs } from '../../protocol/values/ids.ts';
 import { FactDriver, type Poll } from './facts/driver.ts';
-import type { FactSource } from './facts/fact.ts';
-import { emptyMemory, type PlanInput, type PullSnapshot, recordPoll } from './plan/input.ts';
+import type { FactLoaders } from './facts/fact.ts';
+import { emptyMemory, type PlanInput, type PullSnapshot, type Refusal, recordPoll } from './plan/input.ts';
 import { decideMerge, type MergeDecision } from './plan/merge/decide.ts';
 import { planPullStep, withThreads } from './plan/plan.ts';
 import type { ActionResult, PullAction } from './plan/steps.ts';
 
-/** Far more than the number of actions in one poll, or in all follow-ups of a pull request. */
+/** How many performed actions to remember. A pull request normally needs far fewer in its whole life. */
 const maxRecordedActions = 1_000;
 
 /** The state of a pull request at one poll, and the means to load more facts about it. */
 export interface PullReading {
   readonly snapshot: PullSnapshot;
-  readonly loaders: Pick<FactSource, 'forge' | 'checks' | 'watchBase' | 'warn'>;
+  readonly loaders: FactLoaders;
 }
 
 /**
@@ -38,7 +37,7 @@ export class PullPlanner {
       if (outcome !== 'later') this.#recordAction(step.id, outcome, now);
     }
     const input = await this.#readInput(reading, poll);
-    // After an action, the snapshot is outdated, so more facts are not worth a request.
+    // Use only cached facts for the status: if any is missing, an action has just run, and the next poll decides anew.
     const pending: MergeDecision = { reason: { type: 'forge-pending' }, requirements: [] };
     return { isIdle, input, decision: this.facts.runFromCache(decideMerge(input), poll) ?? pending };
   }
@@ -61,9 +60,10 @@ export class PullPlanner {
     return this.#readInput(reading, this.#beginPoll(reading, now));
   }
 
-  recordRefusal(head: CommitId, cause: MergeRefusal | null, at: WallMs): void {
+  recordRefusal(refused: Omit<Refusal, 'since'>): void {
     const { refusal } = this.memory;
-    this.memory = { ...this.memory, refusal: { head, cause, at, since: refusal?.head === head ? refusal.since : at } };
+    const since = refusal?.head === refused.head ? refusal.since : refused.at;
+    this.memory = { ...this.memory, refusal: { ...refused, since } };
   }
 
   #recordAction(id: string, outcome: ActionResult, at: WallMs): void {

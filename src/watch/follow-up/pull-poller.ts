@@ -107,7 +107,7 @@ export class PullPoller {
       fingerprint && digestOf(number, [fingerprint.value, handler.ownState(fingerprint)], this.#now());
     if (last?.digest !== undefined && last.digest === digest()) return { ...last, at: this.#now() };
     const isRecent = this.#now() - pollState.lastReadAt < rereadIntervalMs;
-    // A fingerprint lacks the end time, so a merged or closed pull request is read once.
+    // Do not read a pull request again once it is known to be merged or closed.
     if (
       last?.state === 'merged' ||
       (last?.state === 'closed' && (fingerprint ? fingerprint.state === 'closed' : isRecent))
@@ -144,7 +144,9 @@ export class PullPoller {
   }
 }
 
-/** The digest is the same on every PC. It also changes once a day, to force a full read. */
+/**
+ * Hashes the state of a pull request, so that any PC can see whether it has changed. The hash also changes once a day.
+ */
 function digestOf(number: number, state: unknown, now: number): string {
   // The golden ratio spreads the full reads of all pull requests evenly over the day.
   const day = Math.floor(now / fullReadIntervalMs + ((number * 0.618034) % 1));

@@ -7,10 +7,12 @@ import type { LineComment, MergeRules, Pull } from '../../forge/reviews.ts';
 import type { ForgeRepository } from '../../forge/server.ts';
 import { eventMarkerPrefix, onceMarkerPrefix } from '../../forge/text/marker.ts';
 import { parsePullMarker } from '../../forge/text/pull-marker.ts';
+import { UpdateHistory } from '../../forge/updates/history.ts';
 import type { CommitId, WallMs } from '../../protocol/values/ids.ts';
 import { isRecheck, parsePullKey } from '../../protocol/values/task-key.ts';
 import type { Work } from '../../view/work.ts';
 import { hasInstructions, isOnlyAboutMerging, parsePeerCommand } from '../commands/grammar.ts';
+import type { FactLoaders } from './facts/fact.ts';
 import { type OpenPull, readOpenPull } from './open-pull.ts';
 import type { Notice, PullSnapshot } from './plan/input.ts';
 import { listAnswers } from './plan/posts.ts';
@@ -18,7 +20,6 @@ import { endOf, hasFoundConflict, isVerdictCurrent } from './plan/recheck.ts';
 import type { PullWish } from './plan/wish.ts';
 import type { CommandSource } from './pull-commands.ts';
 import type { FollowUpMesh, FollowUpTask, TrackedPull } from './pull-mesh.ts';
-import type { PullReading } from './pull-planner.ts';
 
 export interface ReaderDeps {
   readonly forge: ForgeRepository;
@@ -29,17 +30,6 @@ export interface ReaderDeps {
   readonly listIgnoredChecks?: () => readonly string[];
 }
 
-type ForgeFacts =
-  | 'pull'
-  | 'work'
-  | 'baseTip'
-  | 'holds'
-  | 'notices'
-  | 'lastReply'
-  | 'writers'
-  | 'mergeRules'
-  | 'queueState';
-
 export const rulesTtlMs = 5 * 60_000;
 /** For this long after a push, a forge may still show the conflict that the push has resolved. */
 const conflictLagMs = 2 * 60_000;
@@ -48,24 +38,22 @@ const conflictLagMs = 2 * 60_000;
 export class PullReader {
   readonly #deps: ReaderDeps;
   readonly #comments: MeshComments;
+  readonly #updates: UpdateHistory;
   readonly #rulesByBase = new Map<string, { readonly at: number; readonly rules: MergeRules }>();
   readonly #tipsByBase = new Map<string, CommitId | null>();
 
   constructor(deps: ReaderDeps, comments: MeshComments) {
     this.#deps = deps;
     this.#comments = comments;
+    this.#updates = new UpdateHistory(deps.forge);
   }
 
-  /** The tip of a base branch is read once in each poll, and again around a merge. */
+  /** Clears the cached tips of the base branches. Called at the start of each poll, and right before a merge. */
   forgetTips(): void {
     this.#tipsByBase.clear();
   }
 
-  async read(
-    tracked: TrackedPull,
-    listed: Pull,
-    tasks: readonly FollowUpTask[],
-  ): Promise<Pick<PullSnapshot, ForgeFacts> & PullWish> {
+  async read(tracked: TrackedPull, listed: Pull, tasks: readonly FollowUpTask[]) {
     const { forge, mesh, now, commands } = this.#deps;
     const read = await this.#withTrueHead(listed);
     const withCommands = await readOpenPull(
@@ -104,7 +92,7 @@ export class PullReader {
       pull,
       work,
       writers,
-      queueState: (await forge.reviews.mergeQueue?.fetchState(pull.number)) ?? { type: 'none' },
+      queueState: (await forge.reviews.mergeQueue?.fetchState(pull.number)) ?? ({ type: 'none' } as const),
       baseTip,
       holds: await findHolds(this.#comments, pull.conversation),
       notices: await this.#listNotices(pull),
@@ -113,10 +101,12 @@ export class PullReader {
     };
   }
 
-  loadersFor({ pull, mergeRules }: PullSnapshot, watchBase: string | undefined): PullReading['loaders'] {
-    const { forge, mesh, now } = this.#deps;
+  loadersFor({ pull, mergeRules }: PullSnapshot, watchBase: string | undefined): FactLoaders {
+    const { forge, mesh, now, commands } = this.#deps;
     return {
       forge,
+      commands,
+      updates: this.#updates,
       watchBase,
       checks: new BaseChecks(forge, pull.base, this.#checkSelectionOf(mergeRules), now),
       warn: (problem) => mesh.warnAutoMergeProblem(forge.name, `#${pull.number}: ${problem}`),
@@ -176,7 +166,7 @@ function withoutBareCommands(pull: OpenPull, { answeredIds, expiredIds }: PullWi
   };
 }
 
-/** Returns when an agent pushed a head commit that should have no conflict with `baseTip`, or 0 if none did. */
+/** If an agent has just resolved a conflict or merged the base branch, returns the time of its push. Otherwise 0. */
 function resolutionTimeOf(work: Work | null, baseTip: CommitId | null): number {
   const step = work?.head?.checkedBy;
   if (!step?.continues || isRecheck(step)) return 0;

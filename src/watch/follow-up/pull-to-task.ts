@@ -4,6 +4,7 @@ import type { TaskSource } from '../../protocol/task/source.ts';
 import { type TaskKey, type WallMs, wallMs } from '../../protocol/values/ids.ts';
 import { Limits } from '../../protocol/values/limits.ts';
 import { type PullEvent, pullKey } from '../../protocol/values/task-key.ts';
+import { isNonActionable } from '../commands/courtesy.ts';
 import { hasPeerCommand } from '../commands/grammar.ts';
 import type { OpenPull, PullFeedback } from './open-pull.ts';
 
@@ -127,36 +128,13 @@ function findReviewNeed(pull: OpenPull, context: FollowUpContext): FollowUpNeed 
   return { kind: 'reviews', key: keyOf(pull, 'review', `${newestRequest.id}`), threads, reviews };
 }
 
-const praisePattern =
-  /^(?:lgtm|thanks?|thx|good|great|nice|neat|cool|awesome|perfect|excellent|amazing|lovely|love|ship|shipit)$/i;
-/** Words that may surround thanks, praise or agreement without requesting work. */
-const fillerPattern =
-  /^(?:looks?|to|me|you|very|so|much|a|lot|this|that|is|it|work|job|one|all|well|done|really|and|for|the|by)$/i;
-/**
- * Words of agreement. In a reply, such a word approves a suggestion and so requests work. Elsewhere it is only a
- * courtesy.
- */
-const agreementPattern = /^(?:\+1|ok|okay|fine|agreed|understood|got|makes|sense|sounds?)$/i;
-
-/** Whether a comment requests no work: it has no words, or only words of courtesy. */
-export function isNonActionable(body: string, isReply = false): boolean {
-  if (/[?👎]/u.test(body)) return false;
-  const words = body.match(/\+1\b|[\p{L}\p{N}]+/gu) ?? [];
-  const isCourtesyWord = (word: string): boolean =>
-    praisePattern.test(word) || (!isReply && agreementPattern.test(word));
-  return (
-    words.length === 0 ||
-    (words.some(isCourtesyWord) && words.every((word) => isCourtesyWord(word) || fillerPattern.test(word)))
-  );
-}
-
 type AuthoredComment = Pick<LineComment, 'by' | 'body'>;
 
 const botSuffix = '[bot]';
 
 /**
- * Whether a comment is from an authorized user or from the mesh, which comments as a bot when it uses an app. The
- * mesh's hidden marker counts only in a bot's comment, because anyone can copy the marker.
+ * Whether a comment is from a user with write access, or from the mesh logged in as an app. Anyone can copy the mesh's
+ * hidden marker, so the marker alone is not enough.
  */
 const isTrustedComment = ({ by, body }: AuthoredComment, { canRequestWork }: FollowUpContext): boolean =>
   canRequestWork(by) || (by.endsWith(botSuffix) && isMeshPullComment(body));

@@ -69,24 +69,24 @@ const forPerson = (fix: string) => ({
 describe('the long-lived branch of a pull request', () => {
   async function continueStaging() {
     const world = await onGitHub();
-    const tip = pc.personPushes({}, 'staging');
+    const tip = pc.personPushes({}, 'preview');
     const job = world.jobOf({
-      source: { type: 'prompt', continues: { branch: 'staging', pull: null, adopted: true } },
+      source: { type: 'prompt', continues: { branch: 'preview', pull: null, adopted: true } },
     });
-    return { ...world, job, hasMoved: () => person(pc.origin, 'rev-parse', 'staging') !== tip };
+    return { ...world, job, hasMoved: () => person(pc.origin, 'rev-parse', 'preview') !== tip };
   }
-  const refused = { type: 'failed', final: true, reason: expect.stringMatching(/^`staging` is a protected branch/) };
+  const refused = { type: 'failed', final: true, reason: expect.stringMatching(/^`preview` is a protected branch/) };
 
   test('starts no agent', async () => {
     const { github, attempt, job, told } = await continueStaging();
-    github.protectBranches('staging');
+    github.protectBranches('preview');
     expect((await attempt(writes, job)).ending).toMatchObject(refused);
     expect(told()).toBeNull();
   });
 
   test('gets no commit, even if it was protected while the agent worked', async () => {
     const { github, attempt, job, hasMoved } = await continueStaging();
-    expect((await attempt(writes, job, () => github.protectBranches('staging'))).ending).toMatchObject(refused);
+    expect((await attempt(writes, job, () => github.protectBranches('preview'))).ending).toMatchObject(refused);
     expect(hasMoved()).toBe(false);
   });
 });

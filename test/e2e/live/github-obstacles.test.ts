@@ -37,6 +37,7 @@ describe('npm run test:live on the fake GitHub', () => {
     expect(await second.process.ended(), second.output + second.report).toBe(0);
     expect(second.output).toContain('marked by an earlier run');
     expect(second.exceptions).toEqual({ bot: 'skipped', 'peer:merge': 'not run' });
+    expect(second.output.trimEnd().split('\n').at(-1)).toMatch(/^Not tried: bot, peer:merge\./);
     expect(second.output).toMatch(/remedy: .*Allow GitHub Actions to create and approve pull requests/);
     expect(scratch.github.pulls().map(({ state }) => state)).toEqual(['open', 'merged']);
   });

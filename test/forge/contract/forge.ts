@@ -1,6 +1,7 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { describe, expect, test } from 'vitest';
 import { PullRequestForge } from '../../../src/forge/pull-request-forge.ts';
+import { UpdateHistory } from '../../../src/forge/updates/history.ts';
 import type { CommitId } from '../../../src/protocol/values/ids.ts';
 import { wallMs } from '../../../src/protocol/values/ids.ts';
 import { fetchIssue } from '../../../src/watch/issue-text/read-issue.ts';
@@ -217,6 +218,19 @@ function reviewsContract(start: () => Promise<ForgeWorld>): void {
     const pull = await world.forge.reviews.createPull({ ...newPull, ...fields });
     return { ...world.forge, head, number: pull.number };
   }
+
+  test('an account’s earlier update can be compared after its merge and the deletion of its branch', async () => {
+    await using world = await start();
+    const { reviews, host, number, head } = await openPull(world);
+    await world.merge(number);
+    await host.deleteBranch(branch);
+    await world.commit('next');
+    const next = await reviews.createPull({ ...newPull, branch: 'next' });
+    expect(await reviews.listPullsBy(world.logins.writer)).toEqual([]);
+    expect(await reviews.listPullsBy(world.logins.mesh)).toMatchObject([next, { head }].map(({ head }) => ({ head })));
+    const related = await new UpdateHistory(world.forge).listRelated(next, null);
+    expect(related).toMatchObject([{ number: next.number }, { number, state: 'merged', isReverted: false }]);
+  });
 
   test('a branch gets one pull request, which is found until after its merge', async () => {
     await using world = await start();

@@ -2,7 +2,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { createTempFolder } from '../../../src/base/files/temp-folder.ts';
-import { findHeadWithUpdate, findUndoneFile } from '../../../src/forge/git/undone-change.ts';
+import { findUndoneFile } from '../../../src/forge/git/undone-change.ts';
 import type { CommitId } from '../../../src/protocol/values/ids.ts';
 import { commitFiles, git, makeBareRepository } from '../../support/git/repository.ts';
 
@@ -49,28 +49,4 @@ test.each<[string, readonly Files[], string | null]>([
     baseTip: commitFiles(bare, 'main', { 'package-lock.json': 'newer\n' }) as CommitId,
   };
   expect(await findUndoneFile({ url: bare, authorization: null }, change, folder.path)).toBe(undone);
-});
-
-const lockOnly = (text: string): Files => ({ 'package-lock.json': text });
-
-test.each<[string, Files, Files, boolean]>([
-  ['the same change', update, update, true],
-  ['the same version with another lock file', update, { ...update, ...lockOnly('left 2.0\nother\n') }, true],
-  ['a group that has it', update, { 'package.json': manifest('"left": "2.0"', '"right": "3.0"') }, true],
-  ['a newer version', update, { 'package.json': manifest('"left": "2.1"'), ...lockOnly('left 2.1\n') }, false],
-  ['the same change of a lock file', lockOnly('a 2\nb 2\n'), lockOnly('a 2\n'), true],
-  ['another change of a lock file', lockOnly('a 2\nb 2\n'), lockOnly('a 2\nb 3\n'), false],
-])('after a reverted update, a bot proposes %s', async (_, reverted, proposed, isSame) => {
-  await using folder = await createTempFolder('undone-', tmpdir());
-  const bare = makeBareRepository(join(folder.path, 'origin.git'), before);
-  const earlier = commitFiles(bare, 'earlier', reverted, ['main']) as CommitId;
-  const mergeBase = commitFiles(bare, 'main', { 'notes.md': 'later\n' }) as CommitId;
-  const head = commitFiles(bare, 'update', proposed, ['main']) as CommitId;
-  const found = await findHeadWithUpdate(
-    { url: bare, authorization: null },
-    { head, mergeBase },
-    [earlier],
-    folder.path,
-  );
-  expect(found).toBe(isSame ? earlier : null);
 });

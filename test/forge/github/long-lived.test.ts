@@ -17,7 +17,7 @@ test.each([
   ['write', 'release/1.0', 'release/1.0', 'protected'],
   ['write', '*', 'topic', null],
   // GitHub hides the pattern from an administrator whose token may not read the settings.
-  ['admin', 'staging', 'staging', 'protected'],
+  ['admin', 'preview', 'preview', 'protected'],
   ['admin', 'release/1.0', 'release/1.0', 'protected'],
   ['admin', '**', 'peer/issue-7', null],
 ] as const)('with %s access, the classic protection of %s makes %s: %s', async (access, pattern, branch, cause) => {

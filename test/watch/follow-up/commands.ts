@@ -6,5 +6,6 @@ export const commandsOf = (writers: readonly string[], wish: () => Partial<PullW
   canRequestWork: async (login) => writers.includes(login),
   isWorkRequest: ({ body }) => body.startsWith('/peer '),
   readWish: async () => ({ ...runningWish, ...wish() }),
+  listUpdateDecisions: async () => [],
   versionOf: wish,
 });

@@ -6,6 +6,7 @@ import { type CommitId, type TaskId, type WallMs, wallMs } from '../../../src/pr
 import type { PullRequestStatus } from '../../../src/protocol/watch.ts';
 import { piecesOfWork } from '../../../src/view/work.ts';
 import { Follower } from '../../../src/watch/follow-up/follower.ts';
+import type { PullWish } from '../../../src/watch/follow-up/plan/wish.ts';
 import type { FollowedRepository, FollowUpDraft, FollowUpTask } from '../../../src/watch/follow-up/pull-mesh.ts';
 import { pollingForge } from '../../forge/polling.ts';
 import type { FakeRepository } from '../../support/fake-github/given.ts';
@@ -24,6 +25,7 @@ export class Followed implements AsyncDisposable {
   readonly pull: number;
   readonly tasks: (FollowUpTask & FollowUpDraft)[] = [];
   isBudgetSpent = false;
+  wish: Partial<PullWish> = {};
   told: PullRequestStatus | undefined;
   readonly warnings: string[] = [];
   #pushedAt = 0;
@@ -46,7 +48,7 @@ export class Followed implements AsyncDisposable {
     this.#follower = new Follower({
       forge: pollingForge(env, now).repository(name),
       now,
-      commands: commandsOf(['anna', 'mesh-bot']),
+      commands: commandsOf(['anna', 'mesh-bot'], () => this.wish),
       mayStillMerge: async () => true,
       listAdoptedPulls: () => [],
       mesh: {
@@ -125,6 +127,10 @@ export class Followed implements AsyncDisposable {
   end(commit: CommitId | null): void {
     const last = this.tasks.pop();
     if (last !== undefined) this.tasks.push({ ...last, commit, hasEnded: true });
+  }
+
+  now(): number {
+    return this.#clock.ms;
   }
 
   async look(afterMs = 0): Promise<void> {

@@ -261,6 +261,11 @@ function reviewsOf(forge: MemoryForge, seen: Seen): Reviews {
         .filter((pull) => pull.branch === branch)
         .map(toPull)
         .reverse(),
+    listPullsBy: async (author) =>
+      existing()
+        .map(toPull)
+        .filter((pull) => pull.author === author)
+        .reverse(),
     listOpenPulls: async () => forge.openPulls().map(toPull),
     listCommitMessages: async (number) =>
       historyOf(pullOf(number).head).map(({ trailers }) =>

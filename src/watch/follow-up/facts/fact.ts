@@ -1,24 +1,31 @@
 import type { BaseChecks } from '../../../forge/base-checks.ts';
 import type { MergeRules } from '../../../forge/reviews.ts';
 import type { ForgeRepository } from '../../../forge/server.ts';
+import type { UpdateHistory } from '../../../forge/updates/history.ts';
 import type { CommitId } from '../../../protocol/values/ids.ts';
 import type { OpenPull } from '../open-pull.ts';
+import type { CommandSource } from '../pull-commands.ts';
 
 /** A pure function that asks for facts with `yield*`, as an async function would with `await`. */
 export type Rule<Result> = Generator<FactRequest, Result, unknown>;
 
-/** What the facts of one pull request are loaded from, during one poll. */
-export interface FactSource {
+export interface FactLoaders {
   readonly forge: ForgeRepository;
   readonly checks: BaseChecks;
+  readonly updates: UpdateHistory;
+  readonly commands: Pick<CommandSource, 'listUpdateDecisions'>;
   /** The `--base` of `peer watch`. */
   readonly watchBase: string | undefined;
+  warn(problem: string): void;
+}
+
+/** What the facts of one pull request are loaded from, during one poll. */
+export interface FactSource extends FactLoaders {
   readonly pull: OpenPull;
   readonly baseTip: CommitId | null;
   readonly mergeRules: MergeRules;
   /** The time since this PC first saw the head commit. */
   readonly headAgeMs: number;
-  warn(problem: string): void;
 }
 
 export interface Fact<Value = unknown, Args extends readonly unknown[] = readonly unknown[]> {

@@ -3,9 +3,10 @@ import { CodedError } from '../../../base/exit.ts';
 import { isTransient } from '../../../base/retry.ts';
 import { ForgeError, nullIfInaccessible } from '../../../forge/errors.ts';
 import { findEndedPullFrom, findLongLivedCause } from '../../../forge/long-lived.ts';
-import { changesFile, compareRepairs, findSameUpdate } from '../../../forge/pull-commits.ts';
+import { changesFile, compareRepairs } from '../../../forge/pull-commits.ts';
 import { PullRequestForge } from '../../../forge/pull-request-forge.ts';
 import { countBlockingThreads, type PullCheck, type RuleState } from '../../../forge/reviews.ts';
+import type { RelatedUpdate } from '../../../forge/updates/history.ts';
 import { checksFile } from '../../../protocol/checks.ts';
 import type { CommitId } from '../../../protocol/values/ids.ts';
 import { defineFact, type FactSource } from './fact.ts';
@@ -58,7 +59,7 @@ export const facts = {
       age === 'current' ? 0 : countBlockingThreads(threads, mergeRules) > 0 ? minuteMs : 5 * minuteMs,
     isReloadedBeforeMerge: false,
   }),
-  /** Why the merge queue has removed the pull request. More of the queue's checks may fail after the removal. */
+  /** Why the merge queue has removed the pull request, and which of the queue's checks have failed so far. */
   queueRemoval: defineFact({
     load: async ({ forge, checks, pull }, _eventId: number) => {
       const removal = await forge.reviews.mergeQueue?.findRemoval(pull.number);
@@ -132,7 +133,7 @@ export const facts = {
     lifetimeMs: forever,
     isReloadedBeforeMerge: false,
   }),
-  /** When the pull request was last reopened or given another base branch. Both can happen between two polls. */
+  /** When the pull request was last reopened or given another base branch. Either event cancels earlier approvals. */
   lastReset: defineFact({
     load: ({ forge, pull }) => forge.reviews.findLastReset(pull.number),
     key: byBase,
@@ -146,11 +147,19 @@ export const facts = {
     lifetimeMs: untilRetry,
     isReloadedBeforeMerge: false,
   }),
-  sameUpdate: defineFact({
-    load: (source) => orWarn(source, findSameUpdate(source.forge, source.pull)),
+  /** The bot's recent pull requests that update one of the same dependencies as this one. */
+  relatedUpdates: defineFact({
+    load: (source) => orWarn(source, source.updates.listRelated(source.pull, source.baseTip)),
     key: byHead,
-    lifetimeMs: untilRetry,
-    isReloadedBeforeMerge: false,
+    lifetimeMs: fiveMinutes,
+    isReloadedBeforeMerge: true,
+  }),
+  /** On which of these pull requests a person has removed the merge label, and which ones a person has approved. */
+  decisionsOn: defineFact({
+    load: ({ commands }, pulls: readonly RelatedUpdate[]) => commands.listUpdateDecisions(pulls),
+    key: ({ pull }, pulls) => [pulls, pull.posts.length],
+    lifetimeMs: fiveMinutes,
+    isReloadedBeforeMerge: true,
   }),
   isHeadLongLived: defineFact({
     load: async ({ forge, pull, watchBase }) => (await findLongLivedCause(forge, pull.branch, watchBase)) !== null,

@@ -13,7 +13,7 @@ export type Written = Pick<Post, 'id' | 'by' | 'at' | 'body' | 'issue'> & Partia
 export function isAdmitted({ restriction, lastPeerComment, pull, trackedPull }: PullSnapshot, post: Written): boolean {
   const { id, by, at, body, editedAt = at, issue = pull.number } = post;
   if (isListedAt(restriction, by, at)) return true;
-  // A command on the issue, or on somebody else's pull request, may be meant for the colleague's own mesh.
+  // On the issue or on somebody else's pull request, a colleague's command may be meant for their own mesh.
   const isOwnPull = trackedPull.task !== null || trackedPull.expiredAt !== undefined;
   if (lastPeerComment === null || issue !== pull.number || (!isOwnPull && hasPeerCommand(body))) return false;
   // Timestamps have whole seconds, so within one second the comment ids give the order.

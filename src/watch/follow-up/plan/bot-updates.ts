@@ -36,7 +36,7 @@ export function* planRebaseComment(input: PlanInput): Rule<PullAction | null> {
 const pausedMarkerOf = ({ lastPeerComment }: PlanInput) =>
   ({ type: 'repairs-paused', commentId: lastPeerComment?.comment ?? 0 }) as const;
 
-/** After a repair without a commit, no agent starts until `/peer`. Otherwise each rebase by the bot would cost one. */
+/** After a repair without a commit, wait for `/peer`. Otherwise each rebase by the bot would start another agent. */
 export function* areRepairsPaused(input: PlanInput): Rule<boolean> {
   const { bot, tasks, lastPeerComment } = input;
   if (bot === null) return false;

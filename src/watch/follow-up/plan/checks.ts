@@ -1,9 +1,11 @@
 import { failsAlike, type PullCheck } from '../../../forge/reviews.ts';
 import { toConventionalTitle } from '../../../forge/text/conventional-commits.ts';
+import { findUnfixableCause } from '../../../forge/unfixable-checks.ts';
 import type { Rule } from '../facts/fact.ts';
 import { facts } from '../facts/table.ts';
 import type { FailedCheck } from '../open-pull.ts';
 import { type ChecksNeed, type FollowUpContext, findMergeChecksNeed } from '../pull-to-task.ts';
+import { needsUpdateFirst, planUpdateForFailure } from './inherited-failures.ts';
 import type { PlanInput } from './input.ts';
 import { findMissingChecks } from './merge/requirements.ts';
 import { commentOnce, formatCodeSpans, type PullAction, type PullStep, unlessPerformed, waitStep } from './steps.ts';
@@ -31,6 +33,8 @@ export function* triageFailedChecks(input: PlanInput, need: ChecksNeed): Rule<Pu
   // request, so an idle pull request would miss the fix.
   if (failedChecks.length === 0)
     return commentOnce(input, { type: 'fails-on-base' }, baseFailureText(input, baseFailureNames)) ?? waitStep;
+  if (!need.isFromQueue && (yield* needsUpdateFirst(input, failedChecks)))
+    return yield* planUpdateForFailure(input, failedChecks);
   // Rerun first, in case the tests are flaky. Skip that for the merge queue, which does not wait for reruns.
   const rerunStep = need.isFromQueue
     ? null
@@ -53,29 +57,6 @@ function performThenWait({ performedActions, now }: PlanInput, action: PullActio
   const performedAction = performedActions.find(({ id }) => id === action.id);
   if (performedAction === undefined) return action;
   return performedAction.outcome === 'changed' && now - performedAction.at < restartGraceMs ? waitStep : null;
-}
-
-/**
- * Matches checks that validate a pull request's metadata, such as its title. The API does not say what a check
- * validates, so the pattern looks at names and error messages.
- */
-const metadataCheckPattern =
-  /\b(?:PR|pull[ _-]?request)(?:'s)?[ _-]+(title|description|body|label|checklist|milestone)s?\b|\bsemantic[ _-](?:PR|pull)\b/i;
-const metadataCheckNamePattern =
-  /^(?:(?:check|lint|validate|required?)[ _-])?(title|label)s?(?:[ _-](?:check|lint))?$/i;
-
-/**
- * Returns why no commit can fix a check: `start` if it never started, or the pull request field that it examines.
- * Returns null if a commit may fix it.
- */
-function findUnfixableCause({ name, step: failedJobStep, outputText, log, hasNoSteps }: FailedCheck): string | null {
-  // A check from another service never has steps. Its output text tells it apart from a job that never started.
-  if (hasNoSteps && outputText === '') return 'start';
-  const errors = (log ?? '').split('\n').filter((line) => line.startsWith('##[error]'));
-  const match =
-    metadataCheckNamePattern.exec(name) ??
-    metadataCheckPattern.exec([name, failedJobStep, outputText.split('\n', 1)[0], ...errors].join('\n'));
-  return match && (match[1] ?? 'title').toLowerCase();
 }
 
 /**

@@ -100,7 +100,7 @@ function moveReplyBeforeUnread({ pull, tasks }: PlanInput, thread: number, comme
   return comments.filter((comment) => comment !== reply).toSpliced(firstUnread, 0, reply);
 }
 
-/** Returns the review comments that ask for work and have no task yet, even if their delay has not passed. */
+/** Returns the comments that request work and have no task yet, including those that were posted only seconds ago. */
 export function findWaitingRequest(input: PlanInput): FollowUpNeed | null {
   const context = { ...buildFollowUpContext(input), now: wallMs(Number.MAX_SAFE_INTEGER) };
   const need = findNeed(withoutHandledComments(input), context);

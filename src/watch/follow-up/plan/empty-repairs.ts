@@ -5,7 +5,7 @@ import { isRequested } from '../../../view/work.ts';
 import type { FollowUpTask } from '../pull-mesh.ts';
 import type { PlanInput } from './input.ts';
 
-/** A repair that changes nothing reports the commit that it started from, which may be a newer one of `botCommits`. */
+/** Whether a repair pushed nothing. Its result then has no commit, or an existing one such as one of `botCommits`. */
 export function isEmptyRepair(
   task: FollowUpTask,
   { bot, resumedAt }: PlanInput,

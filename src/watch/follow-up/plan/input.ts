@@ -39,7 +39,6 @@ export interface PullSnapshot extends PullWish {
   readonly writers: ReadonlySet<string>;
   /** Whether the pull request's fingerprint, which is used to detect changes, covers its checks. */
   readonly areChecksInFingerprint: boolean;
-  /** Whether the mesh has reached its limit of open tasks. */
   readonly isMeshFull: boolean;
   /** When this PC was updated from a version before 0.3.0. */
   readonly updatedAt?: number | undefined;
@@ -53,6 +52,15 @@ export interface PullSnapshot extends PullWish {
   readonly isAnotherPullNext: boolean;
 }
 
+/** The forge has refused to merge or update this head commit. `since` is the first refusal, and `at` is the latest. */
+export interface Refusal {
+  readonly action: 'merge' | 'update-branch';
+  readonly head: CommitId;
+  readonly since: WallMs;
+  readonly at: WallMs;
+  readonly cause: MergeRefusal | null;
+}
+
 /** What this PC has seen and done in earlier polls of the pull request. */
 export interface PollMemory {
   readonly lastSeen?: Pick<OpenPull, 'head' | 'base'>;
@@ -60,13 +68,7 @@ export interface PollMemory {
   readonly headSeenAt: WallMs;
   /** When this PC first saw that the head commit has a conflict. */
   readonly conflictSeenAt?: WallMs | undefined;
-  /** The forge has refused to merge or update this commit. `since` is the first refusal, and `at` is the latest. */
-  readonly refusal?: {
-    readonly head: CommitId;
-    readonly since: WallMs;
-    readonly at: WallMs;
-    readonly cause: MergeRefusal | null;
-  };
+  readonly refusal?: Refusal;
   readonly performedActions: readonly { readonly id: string; readonly at: WallMs; readonly outcome: string }[];
 }
 

@@ -1,9 +1,9 @@
-/** An agent gets the current text of comments by users with write access. This file finds what a task has not got. */
+/** Compares the current comments with those that a task has received, to find new, edited and deleted requests. */
 import { isRecheck, parsePullKey } from '../../../protocol/values/task-key.ts';
+import { isNonActionable } from '../../commands/courtesy.ts';
 import { hasPeerCommand, isOnlyCommand, toNoteText } from '../../commands/grammar.ts';
 import { isComment, type OpenPull, type Post } from '../open-pull.ts';
 import type { FollowUpTask } from '../pull-mesh.ts';
-import { isNonActionable } from '../pull-to-task.ts';
 import { isAdmitted } from './admission.ts';
 import type { PullSnapshot } from './input.ts';
 
@@ -45,7 +45,7 @@ export const hasReceived = ({ commentIds = [], notes = [] }: FollowUpTask, id: n
 /** Whether the comment was edited after the task had received it. An edit after the task's reply does not count. */
 export function hasOldText(task: FollowUpTask, post: Post): boolean {
   const { id, body, at, editedAt, thread = 0 } = post;
-  // For a line comment, `moveReplyBeforeUnread` compares the edit with the reply in the thread instead.
+  // Edits of line comments are handled by `moveReplyBeforeUnread` in `context.ts`.
   const isAfterReply = task.isDone && post.place !== 'line' && editedAt > (task.endedAt ?? 0);
   if (editedAt === at || isAfterReply) return false;
   const note = isComment(post) && task.notes?.find((one) => one.id === id);

@@ -3,8 +3,9 @@ import { hasSection, type VerdictSection, withSection } from '../../../forge/tex
 import { resultMarker } from '../../../forge/text/marker.ts';
 import { needsApproval } from '../../../protocol/checks.ts';
 import { isRecheck } from '../../../protocol/values/task-key.ts';
+import type { TaskJson } from '../../../view/task-json.ts';
 import { isEnded } from '../../../view/text/task-text.ts';
-import { hasRunChecks, holdCauseOf } from '../../../view/work.ts';
+import { hasRunChecks, holdCauseOf, type Work } from '../../../view/work.ts';
 import { describeHead } from '../../report/head-text.ts';
 import type { Rule } from '../facts/fact.ts';
 import { hasOpenTask, type PlanInput } from './input.ts';
@@ -13,7 +14,7 @@ import { areOldFailuresAccepted, mayAcceptOldFailures } from './merge/result-war
 import { hasRecheckLostTests } from './recheck.ts';
 import { formatCodeSpans, type PullAction, unlessPerformed } from './steps.ts';
 
-/** The PC that pushes a commit normally does this. The poller steps in after a crash, a recheck or a person's push. */
+/** Updates the draft state and the shown test result, if a crash, a recheck or a push has left them outdated. */
 export function* planVerdict(input: PlanInput): Rule<PullAction | null> {
   if (input.trackedPull.task === null) return planHold(input) ?? planResultComment(input);
   return planHold(input) ?? planDescription(input) ?? (yield* planReady(input));
@@ -89,8 +90,7 @@ function* planReady(input: PlanInput): Rule<PullAction | null> {
   const { pull, work, holds } = input;
   const checkedBy = work?.head?.checkedBy;
   if (!pull.isDraft || !checkedBy || hasOpenTask(input)) return null;
-  // A commit can be a draft for a cause that its result does not show, such as deleted tests. Only a recheck clears
-  // that.
+  // A pull request may be a draft for a cause that the result omits, such as deleted tests. Only a recheck ends that.
   const { verified, oldTests } = checkedBy.result ?? {};
   const endsHold = isRecheck(checkedBy) && (verified || !needsApproval(oldTests));
   const isCleared = !isHeld(input) && !hasRecheckLostTests(work) && (endsHold || !holds.commits.includes(pull.head));
@@ -106,10 +106,24 @@ function* planReady(input: PlanInput): Rule<PullAction | null> {
   return unlessPerformed(input, { type: 'ready', id: `ready ${checkedBy.id} ${holds.draftedAt}` });
 }
 
-/** Whether the test results block the merge. After a change has failed, only a verified result unblocks the merge. */
-export function isHeld({ work }: PlanInput): boolean {
+/** Whether the test results block the merge. A failure keeps blocking later commits until they show that it is fixed. */
+export function isHeld({ work }: Pick<PlanInput, 'work'>): boolean {
   if (holdCauseOf(work?.head?.checkedBy) !== null) return true;
-  if (work?.head?.verdict === 'passed') return false;
-  const deciding = work?.steps.findLast((step) => step.result?.verified || (holdCauseOf(step) ?? 'base') !== 'base');
-  return holdCauseOf(deciding) !== null;
+  if (work === null || work.head?.verdict === 'passed') return false;
+  const sinceVerified = work.steps.slice(work.steps.findLastIndex(({ result }) => result?.verified) + 1);
+  return sinceVerified.some((step) => (holdCauseOf(step) ?? 'base') !== 'base' && !isFixedOnHead(step, work));
+}
+
+/** Whether each check that failed in this task has passed on the head. Failed or removed tests need a verified result. */
+function isFixedOnHead(step: TaskJson, { head, steps }: Work): boolean {
+  const failed = step.result?.checks?.filter(({ result }) => result === 'failed') ?? [];
+  if (holdCauseOf(step) !== 'change' || step.result?.failedTests !== undefined || failed.length === 0) return false;
+  const { checks = [], isUpdateBuilt } = head?.checkedBy?.result ?? {};
+  // A successful install has no entry in `checks`, so a passing build stands for it. An agent could have deleted a
+  // check, so this applies only if no agent has pushed.
+  const hasInstalled = isUpdateBuilt === true && steps.filter(hasRunChecks).every(isRecheck);
+  return failed.every(({ command }) => {
+    const onHead = checks.filter((check) => check.command === command);
+    return onHead.length === 0 ? hasInstalled : onHead.every(({ result, tests }) => result === 'passed' && !tests);
+  });
 }

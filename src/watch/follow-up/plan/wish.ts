@@ -82,7 +82,7 @@ export function toPullWish(facts: WishFacts): PullWish {
     some.flatMap(({ source, comment }) => (source === 'comment' ? (comment ?? []) : []));
   const isPeerComment = ({ type, comment, by }: Command): boolean =>
     type === 'start' && comment !== null && !restriction.bots?.some(({ login }) => login === by?.login);
-  // A repeated stop gets no confirmation, unless it is a comment and `--only-from` is off.
+  // If the work was already stopped, confirm another stop only if it is a comment and `--only-from` is off.
   const isSilentStop = own.isRepeatedStop && (stop?.comment === null || (stop?.at ?? 0) < restrictedUntil(restriction));
   return {
     isStopped: !runsAgents && !wantsMerge,

@@ -2,12 +2,14 @@ import { BaseChecks } from '../../../../src/forge/base-checks.ts';
 import { defaultCheckSelection } from '../../../../src/forge/counted-checks.ts';
 import type { LineComment, PullCheck } from '../../../../src/forge/reviews.ts';
 import type { ForgeRepository } from '../../../../src/forge/server.ts';
+import { UpdateHistory } from '../../../../src/forge/updates/history.ts';
 import { type CommitId, type TaskId, wallMs } from '../../../../src/protocol/values/ids.ts';
 import type { OpenPull, PullFeedback } from '../../../../src/watch/follow-up/open-pull.ts';
 import type { ActionResult, PullAction } from '../../../../src/watch/follow-up/plan/steps.ts';
 import { runningWish } from '../../../../src/watch/follow-up/plan/wish.ts';
 import type { FollowUpDraft, FollowUpTask } from '../../../../src/watch/follow-up/pull-mesh.ts';
 import { PullPlanner } from '../../../../src/watch/follow-up/pull-planner.ts';
+import { commandsOf } from '../commands.ts';
 
 /** What happens to the next write or question. `lost`: GitHub carries it out, and its answer does not arrive. */
 export type Fault = 'refused' | 'lost';
@@ -156,7 +158,14 @@ export class PullWorld {
       const now = wallMs(this.nowMs);
       const forge = this.#openForge();
       const checks = new BaseChecks(forge, 'main', defaultCheckSelection, () => now);
-      const loaders = { forge, checks, watchBase: undefined, warn: () => {} };
+      const loaders = {
+        forge,
+        checks,
+        updates: new UpdateHistory(forge),
+        commands: commandsOf([]),
+        watchBase: undefined,
+        warn: () => {},
+      };
       const perform = async (action: PullAction) => this.#unlessFault(() => this.#perform(action));
       const { isIdle } = await this.#planner.run({ snapshot, loaders }, now, perform);
       this.isResting = isIdle;

@@ -2,6 +2,7 @@ import { describe, expect, test } from 'vitest';
 import { anna, bert, mallory, type StoredPull, updater } from '../forge.ts';
 import { Steady } from '../scripts/script.ts';
 import { hourMs } from '../world.ts';
+import type { Release } from './bot.ts';
 import { type UpdateSettings, type UpdateWorld, withUpdates } from './world.ts';
 
 const both = ['peer', 'peer:merge'];
@@ -28,6 +29,10 @@ async function outcomeOf(world: UpdateWorld, pull: StoredPull) {
 function hold(world: UpdateWorld, pull: StoredPull): () => void {
   world.label(pull, 'hold', true);
   return () => world.label(pull, 'hold', false);
+}
+
+function approve({ forge }: UpdateWorld, { reviews, head }: StoredPull, by: string): void {
+  reviews.push({ id: forge.nextId(), by, body: '', at: forge.now(), verdict: 'approved', commit: head.id });
 }
 
 const saying = (text: string) => expect.stringContaining(text);
@@ -81,7 +86,7 @@ describe('the label', () => {
       for (const step of [
         () => world.say(pull, '/peer merge'),
         () => world.bot.rebase(pull),
-        () => world.bot.replace(pull, 'a 3', 'passed'),
+        () => world.bot.replace(pull, { a: 3 }, 'passed'),
         () => world.push(pull, true),
         release,
       ]) {
@@ -102,7 +107,7 @@ describe('the label', () => {
       if (restarts) await world.restart();
       expect(await outcomeOf(world, pull)).toEqual(['open', 0]);
       expect(world.noticesOn(pull.number)).toEqual([saying('No agent is working')]);
-      world.bot.replace(pull, 'a 3', 'passed');
+      world.bot.replace(pull, { a: 3 }, 'passed');
       expect([await outcomeOf(world, pull), world.forge.branches.size]).toEqual([['merged', 0], 0]);
     })(),
   );
@@ -201,14 +206,17 @@ describe('the label', () => {
   test(
     'of the bot does not merge a reverted update again, but a newer version',
     play(async (world) => {
-      await outcomeOf(world, world.bot.open('a', 2, 'passed', both));
+      const first = world.bot.open('a', 2, 'passed', both);
+      await world.settle();
+      world.revert(first);
       const again = world.bot.open('a', 2, 'passed', both);
       expect([await outcomeOf(world, again), world.noticesOn(again.number)]).toEqual([
         ['open', 0],
         [saying('#1 has made the same change')],
       ]);
-      world.bot.replace(again, 'a 3', 'passed');
+      world.bot.replace(again, { a: 3 }, 'passed');
       expect(await outcomeOf(world, again)).toEqual(['merged', 0]);
+      world.revert(again);
       const byPerson = world.bot.open('a', 3, 'passed', []);
       world.label(byPerson, 'peer:merge', true);
       expect(await outcomeOf(world, byPerson)).toEqual(['merged', 0]);
@@ -313,6 +321,139 @@ test(
     expect(await outcomeOf(world, pull)).toEqual(['open', 0]);
   }),
 );
+
+test(
+  'a push that the forge lists late does not cancel the label, even if the next poll comes after 130 s',
+  play(async (world) => {
+    const pull = world.bot.open('a', 2, 'passed', ['peer:merge']);
+    const release = hold(world, pull);
+    await world.settle();
+    world.bot.rebase(pull);
+    world.unlistedPushes.add(pull.head.id);
+    release();
+    await world.pass(61_000);
+    world.unlistedPushes.clear();
+    world.sleep(130_000);
+    await world.settle();
+    expect(world.noticesOn(pull.number).filter((text) => text.includes('pushed by the bot'))).toEqual([]);
+    expect(pull.state).toBe('merged');
+  }),
+);
+
+describe('Dependabot', () => {
+  const playDependabot = (script: (world: UpdateWorld) => Promise<void>) => play(script, { isDependabot: true });
+  const label = ['peer:merge'];
+
+  /** Anna removes the label from version 2 of `a`. Returns the pull request for version 3, which replaces it. */
+  async function vetoAndSupersede(world: UpdateWorld, release: Release = { a: 2 }): Promise<StoredPull> {
+    const first = world.bot.openGroup(release, 'passed', label);
+    world.label(first, 'peer:merge', false);
+    await world.pass(2_000);
+    return world.bot.supersede(first, { a: 3 }, 'passed', label);
+  }
+
+  test(
+    'does not get a vetoed dependency merged in a newer version or in a group, but others',
+    playDependabot(async (world) => {
+      const newer = await vetoAndSupersede(world);
+      const [group, other] = [
+        world.bot.openGroup({ a: 3, b: 2 }, 'passed', label),
+        world.bot.open('c', 2, 'passed', label),
+      ];
+      await world.settle();
+      await world.restart();
+      await world.settle();
+      expect([newer.state, group.state, other.state]).toEqual(['open', 'open', 'merged']);
+      for (const { number } of [newer, group]) expect(world.noticesOn(number)).toEqual([saying('merge label from #1')]);
+    }),
+  );
+
+  test.each<[string, string, (world: UpdateWorld, pull: StoredPull) => unknown]>([
+    ['Anna’s `/peer merge`', 'merged', (world, pull) => world.say(pull, '/peer merge')],
+    ['Anna’s label', 'merged', (world, pull) => world.label(pull, 'peer:merge', true)],
+    ['Anna’s approving review', 'merged', (world, pull) => approve(world, pull, anna.login)],
+    ['Anna’s own merge', 'merged', (world, pull) => world.forge.end(pull, anna)],
+    ['a stranger’s `/peer merge`', 'open', (world, pull) => world.say(pull, '/peer merge', mallory)],
+    ['a stranger’s approving review', 'open', (world, pull) => approve(world, pull, mallory.login)],
+    ['a `/peer merge` with a condition', 'open', (world, pull) => world.say(pull, '/peer merge\nOnly after Friday.')],
+    ['the bot’s own merge', 'open', (world, pull) => world.forge.end(pull, world.bot.account)],
+  ])('after a veto and %s on a later update, the next one is %s', async (_, state, decide) => {
+    await withUpdates(new Steady(0), { isDependabot: true }, async (world) => {
+      const second = await vetoAndSupersede(world);
+      hold(world, second);
+      await world.settle();
+      decide(world, second);
+      await world.settle();
+      const third = world.bot.open('a', 4, 'passed', label);
+      expect(await outcomeOf(world, third), world.story.join('\n')).toEqual([state, 0]);
+    });
+  });
+
+  test(
+    'stays vetoed if the mesh then merges an update that Anna had approved before',
+    playDependabot(async (world) => {
+      const minor = world.bot.open('a', 2, 'passed', label);
+      const release = hold(world, minor);
+      await world.settle();
+      world.say(minor, '/peer merge');
+      await world.settle();
+      const major = world.bot.open('a', 3, 'passed', label);
+      world.label(major, 'peer:merge', false);
+      release();
+      await world.settle();
+      const next = world.bot.supersede(major, { a: 4 }, 'passed', label);
+      expect([await outcomeOf(world, next), minor.state]).toEqual([['open', 0], 'merged']);
+    }),
+  );
+
+  test(
+    'needs an approval for each dependency of a vetoed group',
+    playDependabot(async (world) => {
+      world.say(await vetoAndSupersede(world, { a: 2, b: 2 }), '/peer merge');
+      await world.settle();
+      const pulls = [world.bot.open('a', 4, 'passed', label), world.bot.open('b', 2, 'passed', label)];
+      await world.settle();
+      expect(pulls.map(({ state }) => state)).toEqual(['merged', 'open']);
+    }),
+  );
+
+  test(
+    'does not get an update merged if Anna vetoes another one while it waits',
+    playDependabot(async (world) => {
+      const [minor, major] = [world.bot.open('a', 2, 'passed', label), world.bot.open('a', 3, 'failed', label)];
+      const running = {
+        name: 'slow',
+        state: 'running',
+        url: null,
+        jobId: null,
+        annotatedRunId: null,
+        outputText: '',
+      } as const;
+      world.forge.workflow.listChecks = (commit) => (commit === minor.head.id ? [running] : []);
+      await world.pass(4 * 60_000);
+      world.label(major, 'peer:merge', false);
+      world.forge.workflow.listChecks = () => [];
+      expect([await outcomeOf(world, minor), world.noticesOn(minor.number)]).toEqual([
+        ['open', 0],
+        [saying('from #2')],
+      ]);
+    }),
+  );
+
+  test.each([
+    [true, 'open'],
+    [false, 'merged'],
+  ])('proposes a merged version again in a group (reverted: %s), which is then %s', (isReverted, state) =>
+    playDependabot(async (world) => {
+      const first = world.bot.openGroup({ a: 2, b: 2 }, 'passed', label);
+      await world.settle();
+      if (isReverted) world.revert(first);
+      const again = world.bot.openGroup({ a: 2, b: 3 }, 'passed', label);
+      expect(await outcomeOf(world, again)).toEqual([state, 0]);
+      expect(world.noticesOn(again.number)).toEqual(isReverted ? [saying('#1 has made the same change')] : []);
+    })(),
+  );
+});
 
 describe('a conflict', () => {
   async function startConflict(world: UpdateWorld, labels = both): Promise<StoredPull> {

@@ -2,6 +2,8 @@
 // @module-tag promise (with --only-from, only the listed accounts start agents)
 
 import { afterEach, describe, expect, test, vi } from 'vitest';
+import * as update from '../../../../src/forge/updates/update.ts';
+import * as mergeLabel from '../../../../src/watch/commands/merge-label.ts';
 import * as botUpdates from '../../../../src/watch/follow-up/plan/bot-updates.ts';
 import * as heads from '../../../../src/watch/follow-up/plan/merge/heads.ts';
 import { seedAfter } from '../../../sim/seeds.ts';
@@ -26,6 +28,16 @@ describe('a planted fault', () => {
       /^foreign commit: /,
       'every commit counts as the bot’s',
       () => vi.spyOn(heads, 'findPusher').mockImplementation(answering('bot')),
+    ],
+    [
+      /^veto: /,
+      'a veto ends with its pull request',
+      () => vi.spyOn(mergeLabel, 'listUpdateDecisions').mockReturnValue([]),
+    ],
+    [
+      /^revert: /,
+      'no two updates have the same version',
+      () => vi.spyOn(update, 'listRepeatedVersions').mockReturnValue([]),
     ],
     [
       /^second agent: /,

@@ -1,6 +1,6 @@
 import { vi } from 'vitest';
 import { onFailure } from '../../../../src/base/supervisor.ts';
-import * as undoneChange from '../../../../src/forge/git/undone-change.ts';
+import * as updatePatches from '../../../../src/forge/git/update-patches.ts';
 import type { ForgeServer } from '../../../../src/forge/server.ts';
 import type { Account } from '../../../../src/forge/tracker.ts';
 import type { PeerService } from '../../../../src/peer/service.ts';
@@ -18,13 +18,14 @@ import { type Pc, startPc } from '../pc.ts';
 import { useMemoryForIo } from '../seams.ts';
 import { plainSettings } from '../settings.ts';
 import { minuteMs, monday } from '../world.ts';
-import { Bot } from './bot.ts';
+import { Bot, type Release } from './bot.ts';
 import { findViolations } from './rules.ts';
 
 export interface UpdateSettings {
   readonly hasFaults?: boolean;
   /** The bot has an ordinary account with write access, as on Gitea. */
   readonly lacksBotAccounts?: boolean;
+  readonly isDependabot?: boolean;
 }
 
 /** Lets `live` act in a new world, in virtual time, and checks the rules once it is quiet. */
@@ -38,13 +39,7 @@ export async function withUpdates(
   const stopListening = onFailure(({ error }) => world.onBug(error));
   try {
     using _ = useMemoryForIo(world.forge);
-    // The commits of the week have no files.
-    using __ = vi
-      .spyOn(undoneChange, 'findHeadWithUpdate')
-      .mockImplementation(
-        async (_remote, { head }, earlierHeads) =>
-          earlierHeads.find((one) => world.releaseOf(one) === world.releaseOf(head)) ?? null,
-      );
+    using __ = useManifest(world);
     await world.restart();
     await live(world);
     await world.settle();
@@ -56,6 +51,32 @@ export async function withUpdates(
   }
 }
 
+const toLine = (name: string, version: number): string => `"${name}": "^${version}.0.0",`;
+
+/** The commits of the week have no files. To git, they appear to have a `package.json`. */
+function useManifest(world: UpdateWorld): Disposable {
+  const header = 'diff --git a/package.json b/package.json\n--- a/package.json\n+++ b/package.json\n@@ -1 +1 @@\n';
+  const spies = [
+    vi.spyOn(updatePatches, 'readPatches').mockImplementation(async function* (_remote, commitCounts) {
+      for (const head of commitCounts.keys()) {
+        const changes = Object.entries(world.releaseOf(head));
+        yield [head, header + changes.map(([name, to]) => `-${toLine(name, 1)}\n+${toLine(name, to)}\n`).join('')];
+      }
+    }),
+    vi.spyOn(updatePatches, 'readFiles').mockImplementation(async () => {
+      const lines = [...packageNames].map((name) => toLine(name, world.versionOnMain(name)));
+      return new Map([['package.json', lines.join('\n')]]);
+    }),
+  ];
+  return {
+    [Symbol.dispose]() {
+      for (const spy of spies) spy.mockRestore();
+    },
+  };
+}
+
+export const packageNames = 'abcdef';
+
 /** A repository whose watch allows one bot. Anna may write. */
 export class UpdateWorld {
   readonly forge: MemoryForge;
@@ -66,14 +87,19 @@ export class UpdateWorld {
   readonly writers = new Set([anna, bert, meshAccount].map(({ login }) => login));
   readonly story: string[] = [];
   readonly bugs: string[] = [];
+  /** When Anna has reverted each of these merged updates. */
+  readonly reverts = new Map<StoredPull, number>();
+  /** The pushes of these heads are not listed yet. */
+  readonly unlistedPushes = new Set<string>();
   readonly #watch: Watch;
   readonly #lacksBotAccounts: boolean;
   #pc: Pc | null = null;
   #toldAt = 0;
 
-  constructor(random: Random, { hasFaults = false, lacksBotAccounts = false }: UpdateSettings) {
+  constructor(random: Random, { hasFaults = false, lacksBotAccounts = false, isDependabot = false }: UpdateSettings) {
     const { tell, fates } = this;
-    const account = lacksBotAccounts ? { ...updater, login: 'renovate', isBot: false } : updater;
+    const botName = isDependabot ? 'dependabot' : 'renovate';
+    const account = { ...updater, login: lacksBotAccounts ? botName : `${botName}[bot]`, isBot: !lacksBotAccounts };
     const forge = new MemoryForge({ ...plainSettings, demand: 'nothing' }, random.fork('forge'), tell, () => {});
     if (lacksBotAccounts) this.writers.add(account.login);
     this.#lacksBotAccounts = lacksBotAccounts;
@@ -104,8 +130,30 @@ export class UpdateWorld {
   onBug = (error: unknown): void => void this.bugs.push(`bug: ${error instanceof Error ? error.stack : error}`);
 
   /** Returns the release that a commit, or the bot's commit below it, updates to. */
-  releaseOf(commit: StoredPull['head']['id']): string | undefined {
-    return this.bot.releases.get(historyOf(this.forge.commits.get(commit) ?? null).at(-1)?.id ?? '');
+  releaseOf(commit: StoredPull['head']['id']): Release {
+    return this.bot.releases.get(historyOf(this.forge.commits.get(commit) ?? null).at(-1)?.id ?? '') ?? {};
+  }
+
+  /** The merged updates that Anna has not reverted, in the order of their merges. */
+  listKeptUpdates(): readonly StoredPull[] {
+    return [...this.forge.pulls.values()]
+      .filter((pull) => pull.state === 'merged' && !this.reverts.has(pull))
+      .sort((a, b) => (a.endedAt ?? 0) - (b.endedAt ?? 0));
+  }
+
+  /** Every dependency begins at version 1. */
+  versionOnMain(name: string): number {
+    return (
+      this.listKeptUpdates()
+        .flatMap(({ head }) => this.releaseOf(head.id)[name] ?? [])
+        .at(-1) ?? 1
+    );
+  }
+
+  revert(pull: StoredPull): void {
+    this.tell(`anna reverts #${pull.number}`);
+    this.reverts.set(pull, this.forge.now());
+    this.forge.moveMain({});
   }
 
   /** The tasks for which an agent may run, oldest first. */
@@ -188,8 +236,16 @@ export class UpdateWorld {
 
   #openForge = (wire: Wire): ForgeServer => {
     const server = openMemoryForge(this.forge, wire);
-    server.repository(repository).tracker.hasWriteAccess = (login) =>
-      wire('hasWriteAccess', async () => this.writers.has(login));
+    const { tracker, reviews } = server.repository(repository);
+    const { listCommitMessages, listPushes } = reviews;
+    tracker.hasWriteAccess = (login) => wire('hasWriteAccess', async () => this.writers.has(login));
+    // The bot's commit is the oldest, which the forge in memory lists last.
+    reviews.listCommitMessages = async (number) => {
+      const [first] = historyOf(this.forge.pulls.get(number)?.head ?? null).slice(-1);
+      return (await listCommitMessages(number)).toSpliced(-1, 1, this.bot.messageOf(first?.id ?? ''));
+    };
+    reviews.listPushes = async (pull) =>
+      (await listPushes(pull))?.filter(({ commit }) => !this.unlistedPushes.has(commit)) ?? null;
     return Object.assign(server, this.#lacksBotAccounts && { lacksBotAccounts: true });
   };
 }

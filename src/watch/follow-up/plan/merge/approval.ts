@@ -43,7 +43,7 @@ export type ApprovalState =
 export const approvalOf = (state: ApprovalState | undefined): Approval | undefined =>
   state !== undefined && 'approval' in state ? state.approval : undefined;
 
-/** An automatic approval does not show that a person has looked at the pull request, so it accepts no warning. */
+/** The merge label and `--auto-merge` do not show that a person has read the warnings, so they accept none. */
 export const isAutomatic = ({ type }: Approval): boolean => type === 'implied' || type === 'label';
 
 export const listDecisions = ({ pull, writers }: PlanInput, verdict: Review['verdict']): readonly Review[] =>
@@ -78,7 +78,7 @@ export function findMergeCommand(input: PlanInput): Approval | undefined {
   return post && { type: 'command', id: post.id, at: post.at };
 }
 
-/** The merge label decides only if no other approval is valid, for example after the bot has pushed a new commit. */
+/** Returns the state of the approval. The merge label is considered only if there is no other valid approval. */
 export function* judgeApprovals(input: PlanInput): Rule<ApprovalState> {
   const state = yield* input.autoMerge === 'off' ? judgeMergeCommand(input) : judgeAutoMerge(input);
   const label = findLabelApproval(input);
@@ -136,7 +136,7 @@ function* judgeApproval(input: PlanInput, approval: Approval): Rule<ApprovalStat
 
 /** Once the mesh has reported an approval as cancelled, deleting the comment that cancelled it must not restore it. */
 function wasReportedAsCancelled({ notices }: PlanInput, { type, id, at }: Approval): boolean {
-  // The report names only the newest approval, but the same event has cancelled the automatic approvals too.
+  // The mesh's comment names only one approval, but it also applies to the merge label and to `--auto-merge`.
   return notices.some(
     ({ marker, at: reportedAt }) =>
       marker.type === 'approval-cancelled' &&
@@ -157,7 +157,7 @@ function wasBlockedByOlderVersion(input: PlanInput, approval: Approval): boolean
     return marker.approvalId === approval.id || approval.type === 'implied';
   };
   if (notices.some(reportsBlock)) return true;
-  // Those versions did not always comment. Their statuses have no `reason`, which shows when one of them last polled.
+  // Those versions also blocked merges without a comment. A status without `reason` shows when such a version polled.
   const { merge, reason, at = 0 } = trackedPull.lastStatus ?? {};
   const polledUntil = Math.max(updatedAt, merge && reason === undefined ? at : 0);
   return approval.type !== 'label' && approval.at < polledUntil && (pull.excusedSince ?? Infinity) <= polledUntil;
@@ -198,9 +198,7 @@ function* judgeRepairs(input: PlanInput, approval: Approval, repairs: readonly T
 /** GitHub dates some line comments up to 3 s after their review. Only a change after this margin counts as an edit. */
 const reviewCommentLagMs = 10_000;
 
-/**
- * A stop cancels every earlier approval except the implied one, so `--auto-merge` continues once the work is resumed.
- */
+/** A stop cancels every earlier approval by a person or a label. `--auto-merge` alone continues after a resume. */
 function isBeforeStop({ type, id, at }: Approval, { lastStop }: PlanInput): boolean {
   if (lastStop === null || type === 'implied' || at > lastStop.at) return false;
   return at < lastStop.at || type !== 'command' || lastStop.source !== 'comment' || id < (lastStop.comment ?? Infinity);

@@ -48,7 +48,7 @@ export function* judgeCi(input: PlanInput, state: ApprovalState): Rule<CiState> 
   ].filter((one) => mergeRules.requiredChecks.has(one.check.name) || !isAccepted(input, state, one));
   const overdue = open.filter(({ isOverdue }) => isOverdue);
   const isPending = open.length > overdue.length || (yield* expectsBaseCheck(input));
-  // If a required check is missing, assume that it belongs to a stuck workflow run, which does not list its checks.
+  // A workflow run without jobs lists no checks. If a required check is missing, name that run as the likely cause.
   const [run] = pull.areChecksComplete && findMissingChecks(pull.checks, input).length > 0 ? stuck : [];
   if (run !== undefined)
     return { blocker: isPending ? null : { type: 'required-run-stuck', check: run }, warnings: [], isPending };
@@ -118,7 +118,7 @@ function toStuckRun({ pull }: PlanInput, check: PullCheck): OpenCheck {
   return { ...withKey({ type, checks: [check] }, pull.head, check.name), check, isOverdue: true };
 }
 
-/** Versions up to 0.2 listed overdue checks without keys. Returns the time of the last list that a person has accepted. */
+/** Returns the time of the last list of overdue checks that a version up to 0.2 posted and a person accepted, or 0. */
 const findOldAcceptanceTime = (input: PlanInput, state: ApprovalState, checks: 'running' | 'any'): number =>
   listAnsweredNotices(input, state).findLast(
     ({ marker }) => marker.type === 'overdue-checks' && (checks === 'any' || marker.wereRunning),
@@ -166,7 +166,7 @@ function isPastBotStatus(
   const isSetByBot = bot !== null && (setBy === undefined ? name.startsWith('renovate/') : setBy === bot);
   if (!isSetByBot) return false;
   if (lastPush?.by === bot) return state === 'failed';
-  // With only the merge label, the status must have passed. Otherwise "Update branch" would skip the bot's objection.
+  // If only the merge label approves, keep waiting for a status that has not passed, even after "Update branch".
   return state === 'passed' || approvalOf(approval)?.type !== 'label';
 }
 

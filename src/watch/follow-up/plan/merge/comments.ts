@@ -79,7 +79,7 @@ function planWarningList(input: PlanInput, warnings: readonly KeyedWarning[], ap
 function isCommentDue({ refusal }: PlanInput, { type }: MergeReason, approval: Approval, isIdle: boolean): boolean {
   // `planRequirementComment` already comments on an empty pull request.
   if (type === 'no-changes') return false;
-  // The forge may refuse once because the base branch has just moved.
+  // Do not report the first refusal, which may only mean that the base branch has just got a new commit.
   if (type === 'merge-refused' && refusal?.at === refusal?.since) return false;
   const isCommand = approval.type === 'command' || approval.type === 'label';
   return { always: true, 'on-command': isCommand, 'after-repairs': isCommand && isIdle, never: false }[

@@ -51,7 +51,7 @@ const mergeRules: readonly ((input: MergeInput) => Finding | Rule<Finding>)[] = 
   (input) => (findWaitingRequest(input) ? { type: 'request-waiting' } : null),
   findDraft,
   findConflict,
-  // An empty pull request comes before failed tests, because nobody needs to fix those here.
+  // Report an empty pull request before its failed tests, because it should be closed and not fixed.
   ({ pull }) => (pull.isEmpty ? { type: 'no-changes', base: pull.base } : null),
   (input) => (haveTestsFailed(input) ? { type: 'tests-failed' } : null),
   (input) => (listDecisions(input, 'changes-requested').length > 0 ? { type: 'changes-requested' } : null),
@@ -80,7 +80,7 @@ export const reasonsForPush: readonly MergeReasonType[] = [
   'unapproved-behind',
 ];
 
-/** After a refusal, the mesh waits as long as the refusals have lasted, within these bounds. */
+/** Bounds for the delay before retrying a merge that the forge has refused. The delay doubles with each refusal. */
 export const retryDelayMs = { min: 2_000, max: 10 * 60_000 };
 /** How long the forge may take to get ready for a merge, or to update a branch, before the mesh reports a problem. */
 export const forgePatienceMs = 2 * 60_000;
@@ -124,7 +124,7 @@ const haveTestsFailed = (input: PlanInput): boolean =>
 
 function* findDraft(input: MergeInput): Rule<Finding> {
   if (!input.pull.isDraft) return null;
-  // A `/peer merge` from before the test result does not accept failing tests. The warning tells its author so.
+  // If `/peer merge` came before the tests failed, show the warning about those tests, and not just "draft".
   const isTooEarly = mayAcceptOldFailures(input) && findMergeCommand(input) && !(yield* areOldFailuresAccepted(input));
   const warnings = isTooEarly && (yield* findResultWarnings({ ...input, approval: () => judgeMergeCommand(input) }));
   return warnings || { type: 'draft' };
@@ -152,7 +152,7 @@ function* findCancellationOrHoldLabel({ pull, approval }: MergeInput): Rule<Find
   return state.type === 'unknown' ? { type: 'forge-pending' } : null;
 }
 
-/** In a stack, a merge into the branch of a finished pull request would never reach the default branch. */
+/** If the base branch's own pull request is merged or closed, a merge into that branch would never reach `main`. */
 function* findEndedBase({ pull, approval }: MergeInput): Rule<Finding> {
   const endedPull = (yield* approval()).type === 'given' ? yield* facts.endedPullOfBase() : null;
   return endedPull === null ? null : { type: 'base-ended', base: pull.base, pull: endedPull };

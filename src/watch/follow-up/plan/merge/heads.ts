@@ -36,7 +36,7 @@ export function* findLastPushTime(input: PlanInput): Rule<number> {
   return (yield* listHeads(input)).at(-1)?.at ?? input.now;
 }
 
-/** Two events in the same second are ordered by their sequence numbers. Without those, the result is false. */
+/** Whether `event` is known to be earlier. Within one second, only sequence numbers can show that. */
 export const isBefore = (event: TimelineEvent, other: TimelineEvent): boolean =>
   event.at === other.at ? (event.sequence ?? Infinity) < (other.sequence ?? 0) : event.at < other.at;
 
@@ -89,7 +89,7 @@ export function* traceRepairs(
   const visited = new Set<CommitId>();
   for (let commit = pull.head; commit !== start; ) {
     visited.add(commit);
-    // A repair also contains whatever was pushed while the agent ran, so it must directly follow the repaired commit.
+    // A repair counts only if nobody else has pushed between the failing commit and the repair's commit.
     let previous = pushed[pushed.indexOf(commit) - 1];
     const repair = work?.steps.find((step) => step.result?.commit === commit && repairedCommitOf(step) === previous);
     if (repair !== undefined) repairs.push(repair);

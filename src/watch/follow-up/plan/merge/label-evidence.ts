@@ -1,4 +1,5 @@
 /** No person looks at an update that the merge label approves, so such an update must meet more conditions. */
+import type { RelatedUpdate } from '../../../../forge/updates/history.ts';
 import type { MergeReason } from '../../../../view/merge-reason.ts';
 import type { TaskJson } from '../../../../view/task-json.ts';
 import type { Rule } from '../../facts/fact.ts';
@@ -10,21 +11,36 @@ import type { ApprovalState } from './approval.ts';
 export function* findLabelObstacle(input: PlanInput & { approval(): Rule<ApprovalState> }): Rule<MergeReason | null> {
   const state = yield* input.approval();
   if (state.type !== 'given' || state.approval.type !== 'label') return null;
-  return (yield* findRevertedUpdate(input)) ?? findMissingEvidence(input);
+  return (yield* findVetoOrRevert(input)) ?? findMissingEvidence(input);
 }
 
-/** After a revert, a bot may propose the same update again. Only a person's label can approve that update. */
-function* findRevertedUpdate({ mergeLabel }: PlanInput): Rule<MergeReason | null> {
-  const pull = mergeLabel?.by?.isBot ? yield* facts.sameUpdate() : null;
-  if (pull === 'retry') return { type: 'forge-pending' };
-  if (pull === 'not-comparable') return { type: 'update-not-compared' };
-  return pull === null ? null : { type: 'update-reverted', pull };
+/** A bot labels an update even if a person has refused or reverted it before, so the bot's own label must not count. */
+function* findVetoOrRevert({ mergeLabel }: PlanInput): Rule<MergeReason | null> {
+  const related = mergeLabel?.by?.isBot ? yield* facts.relatedUpdates() : [];
+  if (related === 'retry') return { type: 'forge-pending' };
+  if (related === 'not-comparable') return { type: 'update-not-compared' };
+  const reverted = related.find(({ isReverted }) => isReverted);
+  return reverted ? { type: 'update-reverted', pull: reverted.number } : yield* findVeto(related);
+}
+
+/** Removing the merge label is a veto on each dependency of that update, until a person approves an update of it. */
+function* findVeto(related: readonly RelatedUpdate[]): Rule<MergeReason | null> {
+  const decisions = yield* facts.decisionsOn(related);
+  const dependenciesOf = (pull: number) => related.find(({ number }) => number === pull)?.sharedDependencies ?? [];
+  const isApprovedAfter = (vetoAt: number, dependency: string): boolean =>
+    decisions.some(
+      ({ type, pull, at }) => type === 'approval' && at > vetoAt && dependenciesOf(pull).includes(dependency),
+    );
+  const veto = decisions.find(
+    ({ type, pull, at }) => type === 'veto' && dependenciesOf(pull).some((one) => !isApprovedAfter(at, one)),
+  );
+  return veto ? { type: 'update-vetoed', pull: veto.pull } : null;
 }
 
 function findMissingEvidence({ work, baseTip }: PlanInput): MergeReason | null {
   const result = work?.head?.checkedBy?.result;
   if (!result || result.verified || isBuiltWithoutTests(result)) return null;
-  // An outdated result gets a recheck, which may pass. If the project has no tests, a recheck cannot help.
+  // Do not block on an outdated result, because the recheck may pass, unless the project has no tests at all.
   return isVerdictCurrent(work, baseTip) || lacksTests(result) ? { type: 'update-unverified' } : null;
 }
 

@@ -38,7 +38,9 @@ export function* mustKeepReading(input: PlanInput, decision: MergeDecision): Rul
   return takesTurn(input, decision) || (yield* mustPollReason(input, decision));
 }
 
-/** These reasons can end unnoticed: a fingerprint covers neither branch protection nor single checks. */
+/**
+ * Keep polling for these reasons, because a change in branch protection or in one check may not alter the fingerprint.
+ */
 const polledReasons: Partial<Record<MergeReasonType, 'always' | 'if-approved' | 'for-an-hour-if-approved'>> = {
   'checks-running': 'always',
   'forge-pending': 'always',

@@ -54,7 +54,7 @@ function findReportTime({ work }: PlanInput): number {
   const first = steps
     .slice(steps.findLastIndex(({ result }) => result?.verified) + 1)
     .find(({ result }) => hasOldFailures(result ?? {}));
-  // The description shows the first result from the moment the pull request opens, so every approval comes later.
+  // The first task's result was in the description from the start, so every approval counts as later.
   return first === findOpeningStep(work) ? 0 : endOf(first);
 }
 

@@ -1,0 +1,114 @@
+/**
+ * Says what a bot's dependency update changes, and compares two updates. This file is pure.
+ *
+ * Dependabot lists the updated dependencies in its commit message. For other bots, a dependency is identified by the line
+ * that holds its version: `"react": "^18.2.0"` and `"react": "19.0.0"` in one file are the same dependency.
+ */
+import { isManifest } from '../../git/manifests.ts';
+
+/** A line that sets a version. */
+export interface VersionLine {
+  readonly path: string;
+  /** The line without its versions, such as `"react": ""`. */
+  readonly subject: string;
+  readonly version: string;
+}
+
+export interface Update {
+  /** The dependencies that the commit messages name. Empty for most bots. */
+  readonly names: readonly string[];
+  readonly removed: readonly VersionLine[];
+  readonly added: readonly VersionLine[];
+  /** True if the lines may be side effects, as in a lock file, so that one line alone does not identify the update. */
+  readonly isVague: boolean;
+}
+
+const subjectKeyOf = ({ path, subject }: VersionLine): string => `${path}: ${subject}`;
+const versionKeyOf = (line: VersionLine): string => `${subjectKeyOf(line)} ${line.version}`;
+
+/** Matches a version with its operator, such as `^1.2.3`, `>=2.0` or `v4`, and a commit id or digest. */
+const versionPattern = /[<>=~^]*\s*(?<![\w.-])(?:[0-9a-f]{32,}|v?\d[\w.+-]*)/g;
+/** Matches a line that does not name its dependency, such as `<version></version>` or `"version": ""`. */
+const namelessPattern = /^(?:\W|version|tag|ref|rev)*$/i;
+
+/** A minified file may be one huge line, on which the patterns would be slow. */
+const maxLineLength = 500;
+
+const withoutVersions = (line: string): string => line.replace(versionPattern, '').trim().replace(/,$/, '');
+
+/** Lock files and `pom.xml` name a dependency on the line above its version. */
+function toVersionLine(path: string, wholeLine: string, previousLine = ''): VersionLine {
+  const line = wholeLine.slice(0, maxLineLength);
+  const rest = withoutVersions(line);
+  const subject = namelessPattern.test(rest)
+    ? `${withoutVersions(previousLine.slice(0, maxLineLength))} ${rest}`
+    : rest;
+  const version = (line.match(versionPattern) ?? []).map((one) => one.replace(/^[<>=~^\s]+/, '')).join(' ');
+  return { path, subject, version };
+}
+
+/** Reads the added or the removed lines of patches that have at least one line of context. */
+function readChangedLines(patch: string, sign: '+' | '-'): readonly VersionLine[] {
+  return patch.split(/^diff --git /m).flatMap((file) => {
+    const [header = '', ...hunks] = file.split(/^@@ .*\n/m);
+    const path = /^(?:\+\+\+ b|--- a)\/(.*?)\t?$/m.exec(header)?.[1] ?? /^a\/(.*) b\//.exec(header)?.[1] ?? '';
+    // A binary file, such as `bun.lockb`, has no lines. The id of its content stands in for a version.
+    const blobs = /^index (\w+)\.\.(\w+).*\nBinary files /m.exec(header);
+    if (blobs !== null) return { path, subject: '', version: blobs[sign === '+' ? 2 : 1] ?? '' };
+    return hunks.flatMap((hunk) => {
+      const lines = hunk.split('\n').filter((line) => line.startsWith(' ') || line.startsWith(sign));
+      return lines.flatMap((line, index) =>
+        line.startsWith(sign) ? toVersionLine(path, line.slice(1), lines[index - 1]?.slice(1)) : [],
+      );
+    });
+  });
+}
+
+/** Reads the list `updated-dependencies`, which Dependabot appends to its commit messages for other programs. */
+const readNames = (message: string): readonly string[] =>
+  [...message.matchAll(/^- dependency-name: *["']?(.+?)["']?\s*$/gm)].flatMap(([, name]) => name ?? []);
+
+/** Whether the line is about this dependency itself: `react` is in `"node_modules/react"`, but not in `"@types/react"`. */
+const mentions = ({ subject }: VersionLine, name: string): boolean =>
+  subject.split(/node_modules\/|(?<=\w)@|[^\w@./-]+/).some((word) => word.toLowerCase() === name.toLowerCase());
+
+/** A line that only moves, or only gains a comma, changes no version. */
+function withoutUnchanged(lines: readonly VersionLine[], opposite: readonly VersionLine[]): readonly VersionLine[] {
+  const unchanged = new Set(opposite.map(versionKeyOf));
+  return lines.filter((line) => !unchanged.has(versionKeyOf(line)));
+}
+
+export function parseUpdate(messages: readonly string[], patch: string): Update {
+  const names = [...new Set(messages.flatMap(readNames))];
+  const [before, after] = [readChangedLines(patch, '-'), readChangedLines(patch, '+')];
+  const [removed, added] = [withoutUnchanged(before, after), withoutUnchanged(after, before)];
+  // Every dependency in a `requirements.txt` may have lines with hashes.
+  const hasVersion = ({ subject, version }: VersionLine): boolean => version !== '' && !subject.startsWith('--hash');
+  // Unrelated updates often change the same lines of a lock file, so use those lines only if there are no better ones.
+  const isDirect = (line: VersionLine): boolean =>
+    hasVersion(line) && (isManifest(line.path) || names.some((name) => mentions(line, name)));
+  const select = [isDirect, hasVersion].find((test) => added.some(test)) ?? (() => true);
+  return { names, removed: removed.filter(select), added: added.filter(select), isVague: select !== isDirect };
+}
+
+/** Lists the dependencies of `update` that `other` updates too, in any version. */
+export function listSharedDependencies(update: Update, other: Update): readonly string[] {
+  if (update.names.length > 0 && other.names.length > 0) return update.names.filter((one) => other.names.includes(one));
+  const keysOf = ({ removed, added }: Update) => new Set([...removed, ...added].map(subjectKeyOf));
+  const otherKeys = keysOf(other);
+  return [...keysOf(update)].filter((key) => otherKeys.has(key));
+}
+
+/** Lists the lines with which `update` sets a version that `other` has set too. */
+export function listRepeatedVersions(update: Update, other: Update): readonly VersionLine[] {
+  const otherKeys = new Set(other.added.map(versionKeyOf));
+  const repeated = update.added.filter((line) => otherKeys.has(versionKeyOf(line)));
+  return update.isVague && repeated.length < update.added.length ? [] : repeated;
+}
+
+/** Whether the text of a file has the versions of all these lines, wherever the text mentions their dependencies. */
+export function hasVersions(text: string, wanted: readonly VersionLine[]): boolean {
+  const lines = text.split('\n').map((line, index, all) => toVersionLine('', line, all[index - 1]));
+  const bySubject = Map.groupBy(lines, ({ subject }) => subject);
+  return wanted.every(({ subject, version }) => bySubject.get(subject)?.every((line) => line.version === version));
+}
