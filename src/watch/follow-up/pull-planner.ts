@@ -1,9 +1,9 @@
 import type { WallMs } from '../../protocol/values/ids.ts';
 import { FactDriver, type Poll } from './facts/driver.ts';
 import type { FactLoaders } from './facts/fact.ts';
-import { emptyMemory, type PlanInput, type PullSnapshot, type Refusal, recordPoll } from './plan/input.ts';
+import { emptyMemory, type PlanInput, type PullSnapshot, type Refusal, recordPoll, withThreads } from './plan/input.ts';
 import { decideMerge, type MergeDecision } from './plan/merge/decide.ts';
-import { planPullStep, withThreads } from './plan/plan.ts';
+import { planPullStep } from './plan/plan.ts';
 import type { ActionResult, PullAction } from './plan/steps.ts';
 
 /** How many performed actions to remember. A pull request normally needs far fewer in its whole life. */
@@ -27,17 +27,18 @@ export class PullPlanner {
   /** Performs the actions of one poll. `isIdle` means that no action is needed until the pull request changes. */
   async run(reading: PullReading, now: WallMs, perform: (action: PullAction) => Promise<ActionResult>) {
     const poll = this.#beginPoll(reading, now);
+    const readInput = () => ({ ...reading.snapshot, ...this.memory, now });
     let outcome: ActionResult = 'done';
     let isIdle = false;
     while (outcome === 'done') {
-      const step = await this.facts.run(planPullStep(await this.#readInput(reading, poll)), poll);
+      const step = await this.facts.run(planPullStep(readInput()), poll);
       isIdle = step.type === 'idle';
       if (step.type === 'idle' || step.type === 'wait') break;
       outcome = await perform(step);
       if (outcome !== 'later') this.#recordAction(step.id, outcome, now);
     }
-    const input = await this.#readInput(reading, poll);
-    // Use only cached facts for the status: if any is missing, an action has just run, and the next poll decides anew.
+    // Use only cached facts for the status. If any is missing, an action has just run, and the next poll decides anew.
+    const input = this.facts.runFromCache(withThreads(readInput()), poll) ?? { ...readInput(), threads: null };
     const pending: MergeDecision = { reason: { type: 'forge-pending' }, requirements: [] };
     return { isIdle, input, decision: this.facts.runFromCache(decideMerge(input), poll) ?? pending };
   }
@@ -80,6 +81,6 @@ export class PullPlanner {
   }
 
   #readInput({ snapshot }: PullReading, poll: Poll): Promise<PlanInput> {
-    return this.facts.run(withThreads({ ...snapshot, ...this.memory, now: poll.now }, 'recent'), poll);
+    return this.facts.run(withThreads({ ...snapshot, ...this.memory, now: poll.now }), poll);
   }
 }

@@ -6,6 +6,8 @@ import { isSameMarker, type PostedMarker, type PullMarker } from '../../../forge
 import type { Comment } from '../../../forge/tracker.ts';
 import { type CommitId, type WallMs, wallMs } from '../../../protocol/values/ids.ts';
 import type { Work } from '../../../view/work.ts';
+import type { Rule } from '../facts/fact.ts';
+import { facts } from '../facts/table.ts';
 import type { OpenPull } from '../open-pull.ts';
 import type { FollowUpTask, TrackedPull } from '../pull-mesh.ts';
 import type { PullWish } from './wish.ts';
@@ -85,10 +87,18 @@ export function recordPoll(memory: PollMemory, { head, base, isMergeable }: Open
   };
 }
 
-export interface PlanInput extends PullSnapshot, PollMemory {
+export interface PollInput extends PullSnapshot, PollMemory {
+  readonly now: WallMs;
+}
+
+export interface PlanInput extends PollInput {
   /** Which review threads are resolved. Null if there are no threads, or if the token cannot read their state. */
   readonly threads: ThreadStatus | null;
-  readonly now: WallMs;
+}
+
+/** Adds the state of the review threads, which nearly every rule needs. A `recent` state may be minutes old. */
+export function* withThreads(input: PollInput, age: 'recent' | 'current' = 'recent'): Rule<PlanInput> {
+  return { ...input, threads: input.pull.comments.length === 0 ? null : yield* facts.threads(age) };
 }
 
 export const findNotice = ({ notices }: PullSnapshot, marker: PullMarker): Notice | undefined =>

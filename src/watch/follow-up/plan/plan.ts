@@ -2,7 +2,6 @@ import { parsePullKey } from '../../../protocol/values/task-key.ts';
 import { toNoteText } from '../../commands/grammar.ts';
 import { toRemarkNote } from '../../tasks/notes.ts';
 import type { Rule } from '../facts/fact.ts';
-import { facts } from '../facts/table.ts';
 import type { FailedCheck } from '../open-pull.ts';
 import { buildFollowUpPrompt, followUpTitle, formatLastMessage } from '../prompt.ts';
 import {
@@ -18,7 +17,7 @@ import { areRepairsPaused, isLeftToBot, planPausedRepairsComment, planRebaseComm
 import { findQueueNeed, planQueueRemovalComment, triageFailedChecks } from './checks.ts';
 import { planColleagueComment } from './colleagues.ts';
 import { buildFollowUpContext, findWaitingRequest, isHeadTrusted, withoutHandledComments } from './context.ts';
-import { hasOpenTask, type PlanInput } from './input.ts';
+import { hasOpenTask, type PlanInput, type PollInput, withThreads } from './input.ts';
 import { planMerge, planUnschedule } from './merge/actions.ts';
 import { planNoAgentComment, planReasonComment, planRequirementComment } from './merge/comments.ts';
 import { decideMerge, findLongLivedHead, type MergeDecision } from './merge/decide.ts';
@@ -34,22 +33,15 @@ import { planVerdict } from './verdict.ts';
  */
 export const maxFollowUps = 20;
 
-/** Adds the state of the review threads, which nearly every rule needs. A `recent` state may be minutes old. */
-export function* withThreads(input: Omit<PlanInput, 'threads'>, age: 'recent' | 'current'): Rule<PlanInput> {
-  return { ...input, threads: input.pull.comments.length === 0 ? null : yield* facts.threads(age) };
-}
-
 /** Returns the next step for an open pull request. */
-export function* planPullStep(input: PlanInput): Rule<PullStep> {
-  const step = yield* planNextStep(input);
+export function* planPullStep(input: PollInput): Rule<PullStep> {
+  const step = planStopRecord(input) ?? (yield* planVerdict(input)) ?? (yield* planNextStep(yield* withThreads(input)));
   if (step.type !== 'submit' || step.draft.source.threads.length === 0) return step;
   // Plan again with current data, so that no agent is paid to answer a thread that someone has just resolved.
   return yield* planNextStep(yield* withThreads(input, 'current'));
 }
 
 function* planNextStep(input: PlanInput): Rule<PullStep> {
-  const correction = planStopRecord(input) ?? (yield* planVerdict(input));
-  if (correction !== null) return correction;
   const decision = yield* decideMerge(input);
   const step =
     planUnschedule(input, decision) ??
@@ -106,7 +98,7 @@ function planRemarkNote(input: PlanInput): PullAction | null {
   return null;
 }
 
-function planStopRecord(input: PlanInput): PullAction | null {
+function planStopRecord(input: PollInput): PullAction | null {
   const stop = input.unrecordedStop;
   return stop && unlessPerformed(input, { type: 'record-stop', id: `stop ${stop.comment} ${stop.at}`, stop });
 }

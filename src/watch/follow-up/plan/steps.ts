@@ -7,7 +7,7 @@ import type { TaskKey } from '../../../protocol/values/ids.ts';
 import type { Note } from '../../../protocol/values/notes.ts';
 import type { Command } from '../../commands/command.ts';
 import type { FollowUpDraft } from '../pull-mesh.ts';
-import type { PlanInput } from './input.ts';
+import type { PollInput } from './input.ts';
 
 /** A side effect on the forge or the mesh. Actions are deduplicated by `id`. */
 export type PullAction = { readonly id: string } & (
@@ -35,11 +35,11 @@ export type PullStep = PullAction | { readonly type: 'wait' } | { readonly type:
 
 export const waitStep: PullStep = { type: 'wait' };
 
-export const unlessPerformed = ({ performedActions }: PlanInput, action: PullAction): PullAction | null =>
+export const unlessPerformed = ({ performedActions }: PollInput, action: PullAction): PullAction | null =>
   performedActions.some(({ id }) => id === action.id) ? null : action;
 
 /** Returns an action that posts the comment unless one with this marker exists. Returns null once that action has run. */
-export const commentOnce = (input: PlanInput, marker: PullMarker, text: string): PullAction | null =>
+export const commentOnce = (input: PollInput, marker: PullMarker, text: string): PullAction | null =>
   unlessPerformed(input, { type: 'comment', id: markerIdOf(marker), marker, text });
 
 export const formatCodeSpans = (names: readonly string[]): string =>

@@ -8,20 +8,20 @@ import { isEnded } from '../../../view/text/task-text.ts';
 import { hasRunChecks, holdCauseOf, type Work } from '../../../view/work.ts';
 import { describeHead } from '../../report/head-text.ts';
 import type { Rule } from '../facts/fact.ts';
-import { hasOpenTask, type PlanInput } from './input.ts';
+import { hasOpenTask, type PollInput, withThreads } from './input.ts';
 import { findMissingChecks } from './merge/requirements.ts';
 import { areOldFailuresAccepted, mayAcceptOldFailures } from './merge/result-warnings.ts';
 import { hasRecheckLostTests } from './recheck.ts';
 import { formatCodeSpans, type PullAction, unlessPerformed } from './steps.ts';
 
 /** Updates the draft state and the shown test result, if a crash, a recheck or a push has left them outdated. */
-export function* planVerdict(input: PlanInput): Rule<PullAction | null> {
+export function* planVerdict(input: PollInput): Rule<PullAction | null> {
   if (input.trackedPull.task === null) return planHold(input) ?? planResultComment(input);
   return planHold(input) ?? planDescription(input) ?? (yield* planReady(input));
 }
 
 /** Converts a failing pull request to a draft and turns off auto-merge, once per commit, so that a person can undo it. */
-function planHold(input: PlanInput): PullAction | null {
+function planHold(input: PollInput): PullAction | null {
   const { pull, work, holds, trackedPull } = input;
   const checkedBy = work?.head?.checkedBy;
   const cause = holdCauseOf(checkedBy);
@@ -42,7 +42,7 @@ function planHold(input: PlanInput): PullAction | null {
   });
 }
 
-function toSection({ pull, work }: PlanInput): VerdictSection | null {
+function toSection({ pull, work }: PollInput): VerdictSection | null {
   // While a task is publishing, the head may be its new commit, whose test result has not arrived yet.
   if (!work?.head || work.current.state === 'publishing') return null;
   const { verdict, checkedBy } = work.head;
@@ -57,7 +57,7 @@ function toSection({ pull, work }: PlanInput): VerdictSection | null {
   };
 }
 
-function planDescription(input: PlanInput): PullAction | null {
+function planDescription(input: PollInput): PullAction | null {
   const { pull, work, trackedPull } = input;
   const section = toSection(input);
   if (section === null) return null;
@@ -70,7 +70,7 @@ function planDescription(input: PlanInput): PullAction | null {
 }
 
 /** The mesh does not edit the description of somebody else's pull request. It keeps the test result in one comment. */
-function planResultComment(input: PlanInput): PullAction | null {
+function planResultComment(input: PollInput): PullAction | null {
   const { pull, work } = input;
   const section = toSection(input);
   const hasComment = pull.conversation.some(({ body }) => body.startsWith(resultMarker));
@@ -86,7 +86,7 @@ function planResultComment(input: PlanInput): PullAction | null {
  * Marks the mesh's draft as ready for review once the cause is gone. `markReady` does not touch a draft that a person
  * made.
  */
-function* planReady(input: PlanInput): Rule<PullAction | null> {
+function* planReady(input: PollInput): Rule<PullAction | null> {
   const { pull, work, holds } = input;
   const checkedBy = work?.head?.checkedBy;
   if (!pull.isDraft || !checkedBy || hasOpenTask(input)) return null;
@@ -101,13 +101,13 @@ function* planReady(input: PlanInput): Rule<PullAction | null> {
   const isReady =
     isCleared ||
     (holdCauseOf(checkedBy) === 'base' && hasCiPassed) ||
-    (!input.isStopped && mayAcceptOldFailures(input) && (yield* areOldFailuresAccepted(input)));
+    (!input.isStopped && mayAcceptOldFailures(input) && (yield* areOldFailuresAccepted(yield* withThreads(input))));
   if (!isReady) return null;
   return unlessPerformed(input, { type: 'ready', id: `ready ${checkedBy.id} ${holds.draftedAt}` });
 }
 
 /** Whether the test results block the merge. A failure keeps blocking later commits until they show that it is fixed. */
-export function isHeld({ work }: Pick<PlanInput, 'work'>): boolean {
+export function isHeld({ work }: Pick<PollInput, 'work'>): boolean {
   if (holdCauseOf(work?.head?.checkedBy) !== null) return true;
   if (work === null || work.head?.verdict === 'passed') return false;
   const sinceVerified = work.steps.slice(work.steps.findLastIndex(({ result }) => result?.verified) + 1);

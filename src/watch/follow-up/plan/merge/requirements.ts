@@ -7,7 +7,7 @@ import { sanitizeSummary } from '../../../../forge/text/summary.ts';
 import type { Requirement } from '../../../../view/merge-reason.ts';
 import type { Rule } from '../../facts/fact.ts';
 import { facts } from '../../facts/table.ts';
-import type { PlanInput } from '../input.ts';
+import type { PlanInput, PollInput } from '../input.ts';
 
 /** How long after a push an expected check may take to appear. */
 export const missingCheckTimeoutMs = 5 * 60_000;
@@ -44,7 +44,7 @@ export const isHeadNew = (input: PlanInput): boolean => headAgeMs(input) < newHe
  * Returns the required checks that have not reported, for example because their workflow's path filter skips the
  * changed files.
  */
-export const findMissingChecks = (checks: readonly PullCheck[], { mergeRules }: PlanInput): readonly string[] =>
+export const findMissingChecks = (checks: readonly PullCheck[], { mergeRules }: PollInput): readonly string[] =>
   [...mergeRules.requiredChecks].filter((name) => !checks.some((check) => check.name === name));
 
 /**

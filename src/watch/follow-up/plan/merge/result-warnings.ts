@@ -7,7 +7,7 @@ import { addsNoFailure, hasOldFailures } from '../../../../protocol/merging.ts';
 import type { TaskJson } from '../../../../view/task-json.ts';
 import { findOpeningStep, hasRunChecks } from '../../../../view/work.ts';
 import type { Rule } from '../../facts/fact.ts';
-import type { PlanInput } from '../input.ts';
+import type { PlanInput, PollInput } from '../input.ts';
 import { endOf, isVerdictCurrent } from '../recheck.ts';
 import { isAccepted, type KeyedWarning, withKey } from './acceptance.ts';
 import { type ApprovalState, isAutomatic, judgeMergeCommand, listDecisions } from './approval.ts';
@@ -30,7 +30,7 @@ export function* listResultWarnings(input: PlanInput, state: ApprovalState): Rul
 }
 
 /** Whether `/peer merge` can accept the head's failing tests. A command given with `--verify` must always pass. */
-export const mayAcceptOldFailures = ({ work, mayMerge }: PlanInput): boolean =>
+export const mayAcceptOldFailures = ({ work, mayMerge }: PollInput): boolean =>
   mayMerge &&
   addsNoFailure(work?.head?.checkedBy?.result ?? {}) &&
   !work?.steps.some(({ hasVerifyCommand }) => hasVerifyCommand);
