@@ -109,11 +109,14 @@ export function withBrowserLacks(verdict: Verdict, testIds: readonly string[], i
   return createVerdict(type, { problem, failures: verdict.failures, missingBrowsers });
 }
 
-/** With such a row, another PC tests the work. */
-export const listDownloadRows = (change: Results): readonly CheckReport[] =>
+/**
+ * With such a row, another PC tests the work. A verified change has no problem that names the browser, and rows that
+ * have not run are folded away. Its download has failed on the starting commit too, so its row says that.
+ */
+export const listDownloadRows = ({ type }: Verdict, change: Results): readonly CheckReport[] =>
   listFailedDownloads(change).map((download) => ({
     name: toInstallName(download.request),
     folder: download.request.folder,
-    result: 'not-run',
+    result: type === 'passed' ? 'fails-on-base' : 'not-run',
     cause: describeDownload(download).cause,
   }));

@@ -28,7 +28,7 @@ export function judge(input: JudgeInput): Verdict {
     ...suites.flatMap(({ rows }) => rows),
     ...(uncounted?.rows ?? []),
     ...pipeline.jobs.flatMap((job) => listJobRows(job, stepIdsOf(ways), input)),
-    ...listDownloadRows(change),
+    ...listDownloadRows(verdict, change),
     ...pipeline.jobs.flatMap(listLeftOut),
     ...pipeline.untouched.map((command): CheckReport => ({ ...command, result: 'untouched' })),
   ];
