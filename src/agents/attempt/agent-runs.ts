@@ -2,9 +2,11 @@ import { randomUUID } from 'node:crypto';
 import { join } from 'node:path';
 import type { Job } from '../../protocol/agent.ts';
 import { formatUsd, remainingUsd } from '../../protocol/values/money.ts';
+import { LoginLinks } from '../../sandbox/files/login-links.ts';
 import { AwakeClock } from '../../sandbox/limits/awake-clock.ts';
 import { openTmpDir } from '../../sandbox/processes/environment.ts';
 import { type AttemptPaths, type LoginNeeds, noSandbox, type Sandbox } from '../../sandbox/sandbox.ts';
+import { meshLogEvent } from '../executors/cli/output.ts';
 import {
   costLimitOf,
   defaultAttemptBudgetUsd,
@@ -63,14 +65,19 @@ export class AgentRuns {
     }: AgentRunOptions,
   ): Promise<ExecutorOutcome> {
     const { job, signal } = this.#deps;
+    const isConfined = sandbox.name !== noSandbox.name;
     let loginNeeds: LoginNeeds | undefined;
+    let loginLinks: LoginLinks | undefined;
     const confine: ExecutorContext['confine'] = async (command, sandboxNeeds) => {
       loginNeeds = sandboxNeeds.login ?? loginNeeds;
       await registerLoginSecrets(loginNeeds);
       const env = { ...command.env, ...(runOptions.outputDir && { PEER_OUTPUT_DIR: runOptions.outputDir }) };
-      return sandbox.confine({ ...command, env }, sandboxNeeds, attemptPaths);
+      const confined = await sandbox.confine({ ...command, env }, sandboxNeeds, attemptPaths);
+      const { clone, stateDir, writableDirs } = attemptPaths;
+      if (isConfined && sandbox.isInPlace !== true && loginNeeds !== undefined)
+        loginLinks ??= new LoginLinks(loginNeeds, [clone, stateDir, ...writableDirs]);
+      return confined;
     };
-    const isConfined = sandbox.name !== noSandbox.name;
     const tmpDir = await openTmpDir(join(runOptions.folder, 'tmp'), isConfined);
     const context: ExecutorContext = {
       task: job.task,
@@ -78,7 +85,7 @@ export class AgentRuns {
       ...runOptions,
       signal,
       confine,
-      limits: this.#limitsForExecutor(executor, timeoutMs),
+      limits: this.#limitsForExecutor(executor, timeoutMs, isReview),
       sandboxCwd: sandbox.toSandboxPath(runOptions.cwd, attemptPaths),
       otherDirs: (attemptPaths.others ?? []).map(({ dir }) => sandbox.toSandboxPath(dir, attemptPaths)),
       tmpDir: tmpDir.path,
@@ -97,6 +104,10 @@ export class AgentRuns {
       clearInterval(clockTimer);
       this.#spentMs += clock.tick();
       this.#usage.endRun();
+      for (const path of (await loginLinks?.restore()) ?? [])
+        this.#onEvent(
+          meshLogEvent(`restored a link that was replaced while the agent ran: the replacement is ${path}`),
+        );
       await tmpDir.close();
       // The agent's CLI may have refreshed its login tokens, so register them for redaction again.
       await registerLoginSecrets(loginNeeds);
@@ -128,11 +139,14 @@ export class AgentRuns {
    * Returns the limits of the next run. A run that is billed by usage is also capped at today's remaining budget. The
    * cap is applied here because `job.spendableUsd` omits it if the task's main agent is prepaid or runs on another PC.
    */
-  #limitsForExecutor({ isPrepaid }: Executor, timeoutMs: number): RunLimits {
+  #limitsForExecutor({ isPrepaid }: Executor, timeoutMs: number, isReview: boolean): RunLimits {
     const { leftTodayUsd } = this.#deps.job;
     const limits = this.#remainingLimits(timeoutMs);
-    if (isPrepaid === true || leftTodayUsd === undefined) return limits;
-    return { ...limits, costUsd: Math.min(costLimitOf(limits), remainingUsd(leftTodayUsd, this.#usage.spentUsd)) };
+    if (leftTodayUsd === undefined) return limits;
+    const cappedUsd = Math.min(costLimitOf(limits), remainingUsd(leftTodayUsd, this.#usage.spentUsd));
+    if (isPrepaid !== true) return { ...limits, costUsd: cappedUsd };
+    // The core limits the extra usage of the main agent, but not that of a reviewer.
+    return isReview ? { ...limits, extraUsageUsd: cappedUsd } : limits;
   }
 
   #remainingLimits(timeoutMs = Infinity): RunLimits {

@@ -20,6 +20,8 @@ export interface RunLimits extends TimeLimits {
   readonly costUsd: number | null;
   /** How much of `defaultAttemptBudgetUsd` is already spent, for example by the attempt's earlier runs. */
   readonly spentUsd?: number;
+  /** The maximum cost of a subscription's extra usage, if it is lower than the maximum cost. */
+  readonly extraUsageUsd?: number;
 }
 
 export const defaultAttemptBudgetUsd = 5;

@@ -20,6 +20,7 @@ import type { WatchedRepository } from '../../watch/intake/mesh.ts';
 import { priorityOfLabels } from '../../watch/intake/priority-labels.ts';
 import type { OpenOrder, PartsMesh, PreparedTask } from '../../watch/parts/mesh.ts';
 import { findLatestTask } from '../../watch/tasks/known-task.ts';
+import { findChosenPriority } from '../../watch/tasks/priority.ts';
 import { buildDraft, contentFromIssue, type SubmissionContext } from '../requests/draft.ts';
 import type { TaskLookup } from './renamed-view.ts';
 
@@ -143,9 +144,7 @@ export class PartsTasks implements PartsMesh {
 
   /** The mesh opens the issue of a part without the labels of its parent. */
   #findParentPriority(repository: RepositoryName, { part }: PreparedTask['role']): Priority | null {
-    const parent = part && findLatestTask(this.#lookup(), issueKey(repository, part.parent));
-    const source = parent?.task.body.source;
-    return source?.type === 'issue' ? priorityOfLabels(source.labels) : null;
+    return part === undefined ? null : findChosenPriority(this.#lookup(), issueKey(repository, part.parent));
   }
 
   #tasksOf(repository: RepositoryName): readonly TaskView[] {

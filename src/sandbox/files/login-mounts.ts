@@ -15,7 +15,7 @@ export interface LoginMounts {
 }
 
 /** Claude Code's account file. It lies next to the credentials only if the user has relocated the config folder. */
-const accountFileName = '.claude.json';
+export const accountFileName = '.claude.json';
 /** Subfolder in which the agent CLI saves the shell functions that its commands need. */
 export const shellSnapshotsDir = 'shell-snapshots';
 

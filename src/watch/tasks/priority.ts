@@ -1,6 +1,6 @@
 import { isTerminal, priorityOf } from '../../protocol/state.ts';
 import type { TaskId, TaskKey, WallMs } from '../../protocol/values/ids.ts';
-import type { Priority } from '../../protocol/values/names.ts';
+import { Priorities, type Priority } from '../../protocol/values/names.ts';
 import { findLatestTask, type TaskLookup } from './known-task.ts';
 
 /** A forge reports times in whole seconds. */
@@ -24,4 +24,12 @@ export function findTaskToPrioritize(
   const triggeredAt = round === 1 && source.type === 'issue' ? source.trigger?.at : undefined;
   const setAt = latest.story.findLast(({ event }) => event === 'priority')?.at ?? triggeredAt ?? createdAt;
   return labelledAt + forgePrecisionMs > setAt ? latest.task.id : null;
+}
+
+/** Returns the priority that a person has chosen for an issue, without the step that an answer adds. */
+export function findChosenPriority(lookup: TaskLookup, key: TaskKey): Priority | null {
+  const rounds = lookup.rounds(key).toSorted((a, b) => a.round - b.round);
+  const tasks = rounds.flatMap(({ task }) => lookup.task(task) ?? []);
+  const changed = tasks.findLast(({ state }) => state.priority !== undefined)?.state.priority;
+  return Priorities.find((known) => known === (changed ?? tasks[0]?.task.body.priority)) ?? null;
 }

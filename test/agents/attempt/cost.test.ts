@@ -90,11 +90,16 @@ test('the pull request and the core learn the models, but no text in their place
   expect(reports.of('details')).toEqual([{ type: 'details', details: { model: 'claude-sonnet-5-6' } }]);
 });
 
-test('a billed reviewer gets only what is left of today, also beside an agent with a plan', async () => {
+test.each([
+  ['an API key', false],
+  ['extra usage', true],
+])('a reviewer with %s gets only what is left of today, also beside an agent with a plan', async (_, isPrepaid) => {
   const reviewer: Executor = {
     ...dear(overLimit),
+    isPrepaid,
     run: async ({ limits }, onEvent) => {
-      onEvent({ type: 'usage', inputTokens: 1, outputTokens: 1, costUsd: costLimitOf(limits) });
+      const costUsd = limits.extraUsageUsd ?? costLimitOf(limits);
+      onEvent({ type: 'usage', inputTokens: 1, outputTokens: 1, costUsd });
       return { type: 'finished', summary: 'NO REMARKS' };
     },
   };

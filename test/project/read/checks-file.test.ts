@@ -25,6 +25,7 @@ test.each([
   `${file}    timeout-minutes: '30'\n`,
   `${file}    timeout-minutes: \${{ matrix.minutes }}\n`,
   `# 30\u00a0min\n${file.replace('./all', 'grep "5\u00a0km" out')}`,
+  file.replace('./all', 'echo テスト\u3000開始'),
 ])('is no mistake: %#', (text) => {
   expect(findMistake(text)).toBeNull();
 });

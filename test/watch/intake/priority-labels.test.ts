@@ -5,7 +5,7 @@ import { setPriority } from '../../../src/protocol/state.ts';
 import { wallMs } from '../../../src/protocol/values/ids.ts';
 import { issueKey } from '../../../src/protocol/values/task-key.ts';
 import { priorityOfLabels } from '../../../src/watch/intake/priority-labels.ts';
-import { findTaskToPrioritize } from '../../../src/watch/tasks/priority.ts';
+import { findChosenPriority, findTaskToPrioritize } from '../../../src/watch/tasks/priority.ts';
 import { makeView } from '../../peer/control/fake-service.ts';
 import { WatchedWorld } from './watched-world.ts';
 
@@ -96,4 +96,13 @@ test('a label changes no priority that was set after it', () => {
   const changed = { ...made, story, state: setPriority(made.state, 'low') };
   expect([find(made, -5_000), find(made, 5_000)]).toEqual([null, id]);
   expect([find(changed, 5_000), find(changed, 65_000)]).toEqual([null, id]);
+});
+
+test("parts get the priority that a person has chosen for their parent, also after the parent's submission", () => {
+  const made = makeView('Fix it');
+  const find = (view: TaskView) => {
+    const lookup = { tasks: () => [view], task: () => view, rounds: () => [roundOf(view.task, view.state)] };
+    return findChosenPriority(lookup, view.task.body.key);
+  };
+  expect([find(made), find({ ...made, state: setPriority(made.state, 'high') })]).toEqual(['normal', 'high']);
 });

@@ -193,7 +193,7 @@ export class ClaudeCodeExecutor implements Executor {
     const loginAbort = new AbortController();
     // The CLI's own limit would also count the calls that the subscription covers.
     const budgetAbort = new AbortController();
-    const budgetUsd = costLimitOf(limits);
+    const budgetUsd = limits.extraUsageUsd ?? costLimitOf(limits);
     const exit = await runWithTimeLimits(
       await confine(commandWithStdin, { ...sandboxNeeds, readablePaths: executable.readablePaths, writablePaths: [] }),
       limits,

@@ -1,7 +1,7 @@
-import { symlink } from 'node:fs/promises';
+import { readdir, symlink } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
-import { tryRealpath } from '../../../sandbox/files/visible-files.ts';
-import type { SandboxNeeds } from '../../../sandbox/sandbox.ts';
+import { isWithin, tryRealpath } from '../../../sandbox/files/visible-files.ts';
+import { SandboxError, type SandboxNeeds } from '../../../sandbox/sandbox.ts';
 import type { ApiProxy } from '../api-proxy/server.ts';
 import type { LaunchContext } from '../executor.ts';
 import { loginFile } from './login.ts';
@@ -50,11 +50,12 @@ const loginMountPath = '/run/issue-mesh/login';
  * follows links, and then writes beside the real file.
  */
 export async function setUpUserLoginAccess(
-  { userCli, chatGptUrl }: Pick<CodexSettings, 'userCli' | 'chatGptUrl'>,
+  { userCli, chatGptUrl }: Pick<CodexSettings, 'chatGptUrl'> & { readonly userCli: { readonly configDir: string } },
   { isConfined, isInPlace }: Pick<LaunchContext, 'isConfined' | 'isInPlace'>,
   codexHome: string,
 ): Promise<CodexModelAccess> {
   const file = await tryRealpath(join(userCli.configDir, loginFile));
+  if (isConfined) await assertFolderIsForLogin(file, userCli.configDir);
   await symlink(isConfined && !isInPlace ? join(loginMountPath, basename(file)) : file, join(codexHome, loginFile));
   const names = { program: 'Codex', key: 'CODEX_API_KEY' };
   const login = {
@@ -72,4 +73,15 @@ export async function setUpUserLoginAccess(
     config: { openai_base_url: `${chatGptUrl}/codex`, chatgpt_base_url: `${chatGptUrl}/backend-api/` },
     sandboxNeeds: { hosts: [...openAiHosts, new URL(chatGptUrl).host], login },
   };
+}
+
+/** The sandbox can create files beside the real login. In a folder such as the home, the user's shell would run them. */
+async function assertFolderIsForLogin(file: string, configDir: string): Promise<void> {
+  if (isWithin(file, configDir) || isWithin(file, await tryRealpath(configDir))) return;
+  const [names, codexNames] = await Promise.all([readdir(dirname(file)), readdir(configDir)]);
+  if (names.every((name) => name.startsWith(basename(file)) || name.endsWith('.json') || codexNames.includes(name)))
+    return;
+  throw new SandboxError(
+    `the login of Codex is a link to ${file}, and Codex must be able to write beside it: move that file into a folder of its own`,
+  );
 }

@@ -17,8 +17,11 @@ const timeout = {
     .optional(),
 };
 
-/** Web pages and chats indent with these. Neither YAML nor a shell takes them for a space. */
-const oddSpace = /[\u00a0\u2000-\u200a\u202f\u3000]/;
+/**
+ * Web pages and chats indent with these. Neither YAML nor a shell takes them for a space. After a character of a script
+ * such as Japanese, they are ordinary text.
+ */
+const oddSpace = /(?<=^|[\t\n -~])[\u00a0\u2000-\u200a\u202f\u3000]/;
 const oddSpaceMistake = 'replace the no-break or other special space with a plain space';
 const hasOddSpace = (code: string): boolean => oddSpace.test(code.replaceAll(/"[^"]*"|'[^']*'|#.*/g, ''));
 /** A here-document is text, in which such a space may be meant. */
