@@ -38,7 +38,7 @@ export const javascript: Ecosystem = {
     /(?:^|\/)(?:package\.json|package-lock\.json|npm-shrinkwrap\.json|pnpm-(?:lock|workspace)\.yaml|yarn\.lock|bun\.lockb?|\.npmrc|\.yarnrc(?:\.yml)?|\.?bunfig\.toml|\.?pnpmfile\.[cm]?js|\.yarnclean)$|\.(?:patch|tgz|gyp|cc)$/,
   // Yarn's own program and plugins, pnpm's hooks with what they load, and patches and archives with other endings
   includePattern:
-    /(?:\byarn-?[pP]ath|\b[pP]npmfile|- path)"?[:= ]+["']?([^\s"']+)|(?:\brequire\(|\bfrom )'?"?(\.[^\s"']+)|\b([\w.@+%-]{1,200}\.(?:diff|tar|tar\.gz))["'\s]/g,
+    /(?:\byarn-?[pP]ath|\b[pP]npmfile|- path)"?[:= ]+["']?([^\s"']+)|^[^"\n]{0,200}\b(?:require\(|from )["'](\.[^\s"']+)|\b([\w.@+%-]{1,200}\.(?:diff|tar|tar\.gz))["'\s]/gm,
   testFiles: testFilePattern,
   lockFiles: Object.fromEntries(
     Object.values(lockFiles).flatMap((names) => names.map((name) => [name, 'package.json'])),

@@ -16,8 +16,8 @@ export interface JobResult {
   /** Why its last steps have not run. */
   readonly cause: Cause | null;
   readonly unlockedInstalls?: InstallTimes;
-  /** The names of the fallbacks that have left out a project itself, or all its packages. */
-  readonly partialInstalls?: readonly string[];
+  /** The installs that have left out the project itself. */
+  readonly partialInstalls?: readonly Pick<Step, 'name' | 'folder'>[];
 }
 
 /** By project id, when an install without a lock file has run. A later one may have got other releases. */

@@ -6,7 +6,7 @@ import { parseJsonAs } from '../../base/parse-json.ts';
 import { globInProject } from '../compiled-packages.ts';
 import { createCommand, type ProjectCommand } from '../ecosystem.ts';
 import { readCloneFile, type Tree } from '../tree.ts';
-import { readIndexOptions } from './manifests.ts';
+import { readIndexOptions, readPyproject } from './manifests.ts';
 
 /** Installers write this `direct_url.json` for a package that they have built from a local folder: see PEP 610. */
 const localOriginSchema = z.object({
@@ -42,6 +42,8 @@ async function findLocalPackages(project: Tree): Promise<readonly LocalPackage[]
 
 /** Returns the `Requires-Dist` of their metadata. */
 export async function readOwnDependencies(project: Tree): Promise<string> {
+  // Poetry spells them differently from the build backend, and installs only what its own files name.
+  if (project.has('poetry.lock') || (await readPyproject(project)).tool.poetry !== undefined) return '';
   const packages = await findLocalPackages(project);
   const texts = await Promise.all(
     packages.map(({ metadataPath }) => metadataPath && readCloneFile(project.clone, metadataPath)),

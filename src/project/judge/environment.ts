@@ -59,13 +59,12 @@ function describeStep(step: StepResult, declaredIn: string): EnvironmentRow {
 }
 
 function describeJob({ id, declaredIn, leftOut, missingEnv }: Job, results: Results): readonly EnvironmentRow[] {
-  const { services = [], variables = [], steps = [], partialInstalls = [] } = results[id] ?? {};
+  const { services = [], variables = [], steps = [] } = results[id] ?? {};
   const lacks = [...missingEnv, ...leftOut.filter(({ cause }) => cause.code !== 'publishes').map(({ name }) => name)];
   const denied = steps.flatMap((step) => (step.type === 'failed' && step.failure.obstacle?.subject) || []);
   const toRow = (kind: EnvironmentRow['kind'], state: EnvironmentRow['state'], names: readonly string[], note = '') =>
     names.length === 0 ? [] : [{ kind, state, text: list([...new Set(names)].map(code)) + note, declaredIn }];
   return [
-    ...toRow('step', 'works', partialInstalls),
     ...services.flatMap(describeService),
     ...toRow('variables', 'works', variables),
     ...toRow('step', 'missing', lacks, ' (only in CI)'),

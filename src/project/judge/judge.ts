@@ -29,6 +29,9 @@ export function judge(input: JudgeInput): Verdict {
     ...(uncounted?.rows ?? []),
     ...pipeline.jobs.flatMap((job) => listJobRows(job, stepIdsOf(ways), input)),
     ...listDownloadRows(verdict, change),
+    ...Object.values(change)
+      .flatMap(({ partialInstalls = [] }) => partialInstalls)
+      .map((install): CheckReport => ({ ...install, result: 'passed' })),
     ...pipeline.jobs.flatMap(listLeftOut),
     ...pipeline.untouched.map((command): CheckReport => ({ ...command, result: 'untouched' })),
   ];

@@ -138,6 +138,7 @@ function guessTestStep(job: CiJob, steps: readonly CiStep[]): readonly CiStep[] 
   const mayTest = ({ title, script, commands }: CiStep): boolean =>
     isFileTestJob(job) ||
     saysTests(title) ||
+    /\b(?:and|then) (?:run )?tests?\b/i.test(title) ||
     (commands.some(mayRunTests) && (script.startsWith(title) || !choreTitlePattern.test(title)));
   const isForTests = isFileTestJob(job) || job.services.length > 0;
   const candidates = steps.filter(

@@ -87,7 +87,9 @@ export function mayRunTests(command: ScriptCommand): boolean {
     !['shell', 'install'].includes(findRole(command)) &&
     !utilityPattern.test(program) &&
     !/^(?:export|tail|head|kill|pkill|alembic)$/.test(program) &&
-    ![program, ...args].some((word) => !word.startsWith('-') && preparingWordPattern.test(posix.basename(word)))
+    ![program, ...args].some(
+      (word) => !/^-|and[_-]tests?/.test(word) && preparingWordPattern.test(posix.basename(word)),
+    )
   );
 }
 

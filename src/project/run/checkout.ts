@@ -389,9 +389,11 @@ export class Checkout {
     return this.#setup.steps.some(({ type, command }) => command === install && ['ran', 'restored'].includes(type));
   }
 
-  /** The installs that have left out the project itself, or all packages. */
+  /** The installs that have left out the project itself. */
   get partialInstalls(): readonly ProjectCommand[] {
-    return this.#setup.steps.flatMap(({ command }) => ('omits' in command ? command : []));
+    return this.#setup.steps.flatMap(({ command }) =>
+      'omits' in command && command.omits === 'project' ? command : [],
+    );
   }
 
   /** Runs the detected builds of these suites, each once. Returns the first failure that keeps a check from running. */

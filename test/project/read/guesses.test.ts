@@ -21,6 +21,13 @@ describe('in a job with a service and no known test command', () => {
     expect(await listTestSteps(workflow({ e2e: job(['./scenarios.sh', step], services) }))).toEqual(['./scenarios.sh']);
   });
 
+  test.each<[string | object, string]>([
+    ['./migrate-and-test.rb', './migrate-and-test.rb'],
+    [{ name: 'Migrate and run tests', run: './ci' }, './ci'],
+  ])('the last step is the tests if it prepares them too: %j', async (step, name) => {
+    expect(await listTestSteps(workflow({ e2e: job(['./start', step], services) }))).toEqual([name]);
+  });
+
   test("nothing is the tests if the job prepares GitHub's own agent", async () => {
     expect(await listTestSteps(workflow({ 'copilot-setup-steps': job(['./bin/database'], services) }))).toEqual([]);
   });

@@ -13,7 +13,13 @@ async function inputsAmong(files: Texts, others: readonly string[]): Promise<rea
   return others.filter((path) => isInput(path) || isCopied(path));
 }
 
-const npm = (fields: object = {}) => JSON.stringify({ main: 'index.js', dependencies: { a: '1' }, ...fields });
+const npm = (fields: object = {}) =>
+  JSON.stringify({
+    main: 'index.js',
+    scripts: { test: `node -e "require('./index.js')"` },
+    dependencies: { a: '1' },
+    ...fields,
+  });
 
 test.each<[string, Texts, readonly string[]]>([
   ['the manifests and settings of any folder', { 'web/package.json': npm() }, ['.npmrc', 'lib/deep/package.json']],

@@ -168,6 +168,8 @@ export class Installer {
     for (const next of allowed) {
       // Stop on success, or if the command was killed: a fallback would hang too.
       if (failure === null || failure.exitCode === null) break;
+      // A registry that is out of order says nothing about the project.
+      if (next.omits === 'project' && failure.summary.hasFailedDownload && failure.obstacle === null) continue;
       if ((await shell.run('install', next, deadline)) === null) [failure, fallback] = [null, next];
     }
     const outdatedByChange = isUnchanged ? [] : outdatedLocks.filter((path) => !before?.outdatedLocks.includes(path));

@@ -127,7 +127,7 @@ describe('an application that its build backend cannot package', () => {
     }
     pc.personPushes();
     const { verified, log } = await inSandbox('echo "# note" > app/a.py');
-    expect([verified, log], log).toEqual([true, expect.stringMatching(/Environment: .*without the project itself/)]);
+    expect([verified, log], log).toEqual([true, expect.stringMatching(/without the project itself`: passes/)]);
   });
 
   test('is the fault of the change that makes it so, also without a warm checkout', async ({ skip }) => {
