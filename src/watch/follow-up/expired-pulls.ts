@@ -30,7 +30,7 @@ export class ExpiredPulls {
 
   async #say({ number, expiredAt }: ExpiredPull): Promise<void> {
     if ((await this.#forge.reviews.fetchPull(number)).state !== 'open') return;
-    // Look for any such comment since the expiry, because another PC may have posted one with a different marker.
+    // Another PC may have posted this notice with a different marker, so accept any such notice since the expiry.
     const said = await this.#comments.list(number, unfollowedMarkerPrefix);
     if (said.some(({ at }) => at >= expiredAt)) return;
     const marker = formatPullMarker({ type: 'unfollowed', at: expiredAt });

@@ -128,7 +128,7 @@ export class Follower {
     return { followUps, notes };
   }
 
-  /** Marks a request as answered if the mesh has replied to it. This PC may not know the task that wrote the reply. */
+  /** Marks a request as answered if the mesh has replied to it, even if the replying task is unknown to this PC. */
   async #withAnswered(tracked: TrackedPull, { conversation }: OpenPull): Promise<TrackedPull> {
     const ids = [...(tracked.acknowledgedCommentIds ?? [])];
     for (const { by, body } of conversation) {
@@ -212,8 +212,8 @@ export class Follower {
   }
 
   /**
-   * Returns a value that changes when an idle pull request must be read again although its fingerprint is the same, for
-   * example because its turn has come.
+   * Returns a value that changes when the poller must read an unchanged pull request again, for example because that
+   * pull request is now the next one to merge.
    */
   #wakeUpStateOf({ number, lastStatus }: TrackedPull, { reason, base, hasTurn }: FollowState): unknown {
     const waits = [reason && rowOf(reason).wire, lastStatus?.merge];

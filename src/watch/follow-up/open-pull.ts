@@ -43,7 +43,6 @@ export type FailedCheck = PullCheck & FailureDetails;
 type PullFacts = 'number' | 'title' | 'body' | 'url' | 'author' | 'head' | 'base' | 'pendingReviewerCount' | 'labels';
 type PullFlags = 'isDraft' | 'autoMergeBy' | 'isMergeable' | 'isBehind' | 'isEmpty';
 
-/** An open pull request with its feedback and checks. */
 export interface OpenPull extends Pick<Pull, PullFacts | PullFlags | 'openedAt'> {
   readonly repository: RepositoryName;
   /** The head branch, or `pull/12/head` for a fork. */
@@ -62,9 +61,9 @@ export interface OpenPull extends Pick<Pull, PullFacts | PullFlags | 'openedAt'>
   /** The CI checks of the head commit, without the ignored ones. */
   readonly checks: readonly PullCheck[];
   readonly areChecksComplete: boolean;
-  /** When the first check appeared that versions up to 0.2 would have waited for, but that this version ignores. */
+  /** Versions up to 0.2 waited for some checks that this version ignores. This is when the first of them appeared. */
   readonly excusedSince?: WallMs;
-  /** Set if the head has no checks, but may have had some that the forge has deleted for their age. */
+  /** Set if the head commit has no checks, and is so old that the forge may have deleted its checks. */
   readonly haveChecksExpired?: true;
   /** The latest decision of each reviewer. */
   readonly decisions: readonly Review[];
@@ -148,15 +147,15 @@ export function findPushObstacle({ number, fork }: Pull): string | null {
 }
 
 /**
- * A review requests work unless its author has approved since. A mere comment counts too: users cannot request changes
- * on their own pull requests, and the mesh may have opened this one with the user's token. A `/peer` line counts even
- * in an approval.
+ * A review requests work unless its author has approved since. A review that only comments counts too: the mesh may
+ * have opened the pull request with the user's token, and users cannot request changes on their own pull requests. A
+ * `/peer` line counts even in an approval.
  */
 const requestsWork = ({ by, verdict, body }: Review, index: number, reviews: readonly Review[]): boolean =>
   verdict !== 'dismissed' &&
   (hasPeerCommand(body) || !reviews.slice(index).some((later) => later.verdict === 'approved' && later.by === by));
 
-/** If a forge rejects a reply in a thread, the mesh posts it in the conversation. Puts such a reply into its thread. */
+/** If the forge rejects a thread reply, the mesh posts a top-level comment. This sorts that comment into its thread. */
 function insertThreadReply(comments: readonly LineComment[], { id, by, body, at }: Comment): readonly LineComment[] {
   const thread = parseAnsweredThread(body);
   const index = comments.findLastIndex((comment) => comment.thread === thread && comment.at <= at);

@@ -33,7 +33,8 @@ export interface CommandSource {
   readWish(tracked: TrackedPull, pull: OpenPull, tasks: readonly FollowUpTask[]): Promise<PullWish>;
   listUpdateDecisions(pulls: readonly RelatedUpdate[]): Promise<readonly UpdateDecision[]>;
   /**
-   * A value that changes with each comment or label on the pull request or its issue. A fingerprint omits the issue.
+   * Returns a value that changes with each comment or label on the pull request or its issue. The poller needs this
+   * value because its own quick test for changes does not cover the issue.
    */
   versionOf(tracked: TrackedPull): unknown;
 }
@@ -121,9 +122,7 @@ async function readTimeline({ deps, pull, isOwnPull, from }: Reading, place: num
   return deps.timelines.read({ events, comments, isPull }, { isOwnPull: isPull && isOwnPull });
 }
 
-/**
- * Lists the commands on the issue since the work began. If the mesh's own merge closed the issue, that is not a stop.
- */
+/** Lists the issue's commands since the work began. Closing the issue is a stop, unless the mesh's merge closed it. */
 async function readIssueCommands(reading: Reading, issue: number, askedAt: WallMs): Promise<readonly Command[]> {
   const { forge, mesh } = reading.deps;
   const rounds = mesh.rounds(issueKey(forge.name, issue));

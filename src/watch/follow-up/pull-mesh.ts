@@ -19,7 +19,7 @@ export interface TrackedPull {
   readonly acknowledgedCommentIds?: readonly number[];
   /** For an adopted pull request: when a user last asked the mesh to follow it. */
   readonly askedAt?: WallMs;
-  /** For one of the mesh's own pull requests that was resumed after its first two weeks: when those weeks ended. */
+  /** Set if a user resumed the mesh's own pull request after its two-week limit: the time when that limit passed. */
   readonly expiredAt?: number | undefined;
   /** Set if only a person may merge the pull request. */
   readonly needsPerson?: boolean;
@@ -78,7 +78,7 @@ export interface FollowUpMesh {
   listMeshPulls(repository: RepositoryName): readonly TrackedPull[];
   /** Whether the mesh has reached its limit of open tasks. */
   isFull(): boolean;
-  /** Lists the tasks of the pull request that has this key prefix, without rechecks. */
+  /** Lists a pull request's tasks, except for rechecks. `prefix` is the start that their task keys share. */
   listFollowUps(prefix: string): readonly FollowUpTask[];
   /** Returns the piece of work that a pull request belongs to, given its head commit. */
   findWork(repository: RepositoryName, pull: number, head: CommitId): Work | null;
@@ -96,7 +96,6 @@ export interface FollowUpMesh {
   /** Cancels the open tasks whose key starts with the prefix. */
   cancelFollowUps(prefix: string, reason: string): Promise<void>;
   warnFollowUpProblem(repository: RepositoryName, number: number, problem: string): void;
-  /** Warns this PC's user that pull requests cannot be merged automatically. */
   warnAutoMergeProblem(repository: RepositoryName, problem: string): void;
   broadcastPulls(pulls: readonly PullRequestStatus[]): Promise<void>;
 }

@@ -44,8 +44,8 @@ export class PullPlanner {
   }
 
   /**
-   * Decides again with new facts, right before a merge. `readLast` reads what can change at any moment, such as the tip
-   * of the base branch, or returns null to cancel the merge. No request follows `readLast`.
+   * Decides again with fresh facts, right before a merge. `readLast` reads what can change at any moment, such as the
+   * base branch's tip, or returns null to cancel the merge. It is the last request, so its data is as new as possible.
    */
   async confirmMerge(reading: PullReading, now: WallMs, readLast: () => Promise<Partial<PlanInput> | null>) {
     this.facts.forgetVolatile();

@@ -7,9 +7,8 @@ import { type PullRequestStatus, watchKeyOf } from '../../protocol/watch.ts';
 import type { OpenPull } from './open-pull.ts';
 import type { FollowUpMesh, TrackedPull } from './pull-mesh.ts';
 
-/** What the caller does with one pull request in one poll. */
 export interface PullHandler {
-  /** The caller's own state, as JSON. An idle pull request is skipped until this or its fingerprint changes. */
+  /** The caller's state, as JSON. When this value changes, the poller reads even an unchanged pull request again. */
   ownState(fingerprint: PullFingerprint): unknown;
   onOpen(
     pull: Pull,
@@ -20,8 +19,8 @@ export interface PullHandler {
     >
   >;
   /**
-   * `pull` is passed only the first time that the merge or closing is seen. Return false to get it again at the next
-   * poll.
+   * Called for a merged or closed pull request. `pull` is passed only when the poller first sees that state. Return
+   * false to be called with `pull` again at the next poll.
    */
   onEnded?(state: 'merged' | 'closed', pull?: Pull): Promise<boolean>;
   /** Returns whether to go on with the other pull requests. */
@@ -29,13 +28,13 @@ export interface PullHandler {
 }
 
 /**
- * How often to reread a closed pull request, which may be reopened. If fingerprints cannot be loaded, idle pull
- * requests are also skipped for this long, so that one failed request does not cause thousands more.
+ * How often to reread a closed pull request, which may be reopened. Also, if the one request that tests all pull
+ * requests for changes fails, those with nothing to do are skipped for this long, to avoid thousands of requests.
  */
 const rereadIntervalMs = 5 * 60_000;
 /** How often to rebroadcast an unchanged state, because gossip can get lost. */
 const rebroadcastIntervalMs = 5 * 60_000;
-/** How often to read an idle pull request anyway, because its fingerprint misses changes such as new permissions. */
+/** How often to read even a seemingly unchanged pull request, to notice changes such as new permissions. */
 const fullReadIntervalMs = 24 * 3_600_000;
 
 interface PollState {
@@ -117,8 +116,8 @@ export class PullPoller {
     }
     pollState.lastReadAt = this.#now();
     const read = await nullIfNotFound(this.#forge.reviews.fetchPull(number));
-    // A 404 means that the pull request was deleted, unless access to the repository was lost. In that case, this
-    // throws.
+    // A 404 means that the pull request was deleted, or that access to the repository was lost. `fetchInfo` throws in
+    // the second case.
     if (read === null) await this.#forge.host.fetchInfo();
     const state = read?.state ?? 'closed';
     const common = { repository: watchKeyOf(this.#forge.name), number, state, isStopped: false };
@@ -138,15 +137,14 @@ export class PullPoller {
     const { checks, reviewDecision: review, head } = pull;
     const size = read.size && { size: read.size };
     const status = { ...common, ...details, ...size, at: this.#now(), checks: summarizeChecks(checks), review, head };
-    // The fingerprint and the pull request come from different APIs. If one of them lags, do not mark it as idle.
+    // The quick test for changes (`fingerprint`) and `pull` come from different APIs, and either can lag. If they
+    // disagree, store no digest, so that the next poll reads the pull request again.
     const isSame = fingerprint?.head === head && fingerprint.baseTip?.startsWith(details.base ?? '') !== false;
     return isIdle && isSame ? { ...status, digest: digest() } : status;
   }
 }
 
-/**
- * Hashes the state of a pull request, so that any PC can see whether it has changed. The hash also changes once a day.
- */
+/** Hashes a pull request's state, so that any PC can detect a change. The hash also changes daily, to force a read. */
 function digestOf(number: number, state: unknown, now: number): string {
   // The golden ratio spreads the full reads of all pull requests evenly over the day.
   const day = Math.floor(now / fullReadIntervalMs + ((number * 0.618034) % 1));

@@ -26,7 +26,6 @@ export interface ReaderDeps {
   readonly mesh: FollowUpMesh;
   readonly now: () => WallMs;
   readonly commands: CommandSource;
-  /** Returns the names that the watch's `--ignore-check` has given. */
   readonly listIgnoredChecks?: () => readonly string[];
 }
 
@@ -149,8 +148,8 @@ export class PullReader {
 }
 
 /**
- * Removes the commands that give an agent nothing to do. A bare `/peer` in a thread stays: it asks to answer the
- * thread.
+ * Removes the commands that give an agent nothing to do. Keeps a bare `/peer` that is a reply in a thread, because it
+ * asks the agent to answer that thread.
  */
 function withoutBareCommands(pull: OpenPull, { answeredIds, expiredIds }: PullWish): OpenPull {
   const isBareCommand = ({ body }: Pick<LineComment, 'body'>, isReply: boolean): boolean => {

@@ -14,8 +14,8 @@ const keyOf = ({ repository, number }: OpenPull, kind: PullEvent['kind'], id: st
   pullKey(repository, number, { kind, id });
 
 /**
- * Follow-up work that an open pull request needs. The key identifies the triggering event, so submitting the same need
- * twice is harmless.
+ * A reason to start a follow-up task: review comments, failed checks or a conflict. `key` identifies the event that
+ * caused it, so submitting the same follow-up twice is harmless.
  */
 export type FollowUpNeed =
   | {
@@ -53,11 +53,10 @@ export interface FollowUpContext {
    * it and later resumed the work, or changed a request in it.
    */
   effectiveKey(key: TaskKey): TaskKey;
-  /** Whether a need with this key has been handled or is being handled. */
+  /** Whether the follow-up with this key has already been started or refused. */
   isHandled(key: TaskKey): boolean;
   /** Whether a task has already answered the review body or top-level comment with this id. */
   hasReply(reviewId: number): boolean;
-  /** Whether this user is authorized to give the mesh work. */
   canRequestWork(login: string): boolean;
   /** Whether `--only-from` allows this comment to start an agent. */
   isAdmitted(post: LineComment | PullFeedback): boolean;
@@ -74,13 +73,13 @@ export const maxRepliesPerThread = 5;
 /** Maximum number of consecutive commits to fix checks. After that, a user must step in. */
 export const maxCheckFixes = 3;
 
-/** Returns the pull request's most urgent unhandled need, or null. */
+/** Returns the most urgent follow-up that the pull request needs and has not had yet, or null. */
 export function findNeed(pull: OpenPull, context: FollowUpContext): FollowUpNeed | null {
   const candidates = [findReviewNeed(pull, context), findConflictNeed(pull), findChecksNeed(pull, context)].filter(
     (need) => need !== null,
   );
   const needs = candidates.map((need): FollowUpNeed => ({ ...need, key: context.effectiveKey(need.key) }));
-  // Skip needs that already had a task, even if it failed, so that they do not block other needs.
+  // Skip a follow-up that already had a task, even a failed one, so that it does not block the other follow-ups.
   return needs.find(({ key }) => !context.isHandled(key)) ?? null;
 }
 
@@ -102,7 +101,7 @@ function listThreadRequests(pull: OpenPull, context: FollowUpContext) {
 export const listExhaustedThreads = (pull: OpenPull, context: FollowUpContext): readonly LineComment[] =>
   listThreadRequests(pull, context).flatMap(({ request, isExhausted }) => (isExhausted ? request : []));
 
-/** Lists the requests that have no answer, whether or not a task has tried. */
+/** Lists the requests that have no answer, including those that a task has tried and failed to answer. */
 export function listOpenRequests(pull: OpenPull, context: FollowUpContext) {
   const isForOtherBot = createBotMentionMatcher(otherBotNames(pull));
   const threadRequests = listThreadRequests(pull, context)
@@ -187,13 +186,12 @@ function groupIntoThreads(
 }
 
 /**
- * Returns a need if the pull request has a conflict. The key contains the head commit and not the base commit, because
- * the base may move many times a day while the conflict stays the same.
+ * Returns a follow-up to resolve a conflict, if there is one. The key contains the head commit and not the base commit,
+ * because the base branch may move many times a day while the conflict stays the same.
  */
 const findConflictNeed = (pull: OpenPull): FollowUpNeed | null =>
   pull.isMergeable === false ? { kind: 'conflict', key: keyOf(pull, 'conflict', pull.head) } : null;
 
-/** Whether the checks still fail after the maximum number of fix attempts. */
 export const hasExhaustedCheckFixes = (
   { checks }: OpenPull,
   { checkFixCount }: Pick<FollowUpContext, 'checkFixCount'>,
@@ -203,8 +201,8 @@ const haveChecksFailed = (checks: readonly PullCheck[]): boolean =>
   checks.every(({ state }) => state !== 'running') && checks.some(({ state }) => state === 'failed');
 
 /**
- * Returns a need if all checks have finished and some failed. The key contains the head commit, so each commit gets one
- * follow-up.
+ * Returns a follow-up to fix the checks, if all have finished and some failed. The key contains the head commit, so
+ * each commit gets one follow-up.
  */
 function findChecksNeed(pull: OpenPull, { checkFixCount }: FollowUpContext): ChecksNeed | null {
   if (!haveChecksFailed(pull.checks) || checkFixCount >= maxCheckFixes) return null;
@@ -213,8 +211,8 @@ function findChecksNeed(pull: OpenPull, { checkFixCount }: FollowUpContext): Che
 }
 
 /**
- * Like `findChecksNeed`, but for the merge queue or a recheck. Returns null if the mesh already tried to fix this
- * commit, or has reached the attempt limit.
+ * Returns the need for a task that fixes checks which failed in the merge queue or in a recheck. Returns null if the
+ * mesh has already tried to fix this head commit, or has made `maxCheckFixes` tries in a row.
  */
 export function findMergeChecksNeed(
   pull: OpenPull,

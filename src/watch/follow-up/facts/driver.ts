@@ -43,7 +43,6 @@ export class FactDriver {
     this.#cache.clear();
   }
 
-  /** Forgets the facts that must be loaded again before a merge. */
   forgetVolatile(): void {
     for (const fact of this.#cache.keys()) if (fact.isReloadedBeforeMerge) this.#cache.delete(fact);
   }

@@ -14,7 +14,7 @@ export interface FactLoaders {
   readonly checks: BaseChecks;
   readonly updates: UpdateHistory;
   readonly commands: Pick<CommandSource, 'listUpdateDecisions'>;
-  /** The `--base` of `peer watch`. */
+  /** The base branch that the user has chosen with `peer watch --base`. */
   readonly watchBase: string | undefined;
   warn(problem: string): void;
 }

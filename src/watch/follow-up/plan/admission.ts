@@ -1,6 +1,6 @@
 /**
- * With `--only-from`, a colleague's request starts no agent until a listed user comments `/peer` after it. Without that
- * flag, every user with write access may start an agent.
+ * `--only-from` lists the users who may start agents. Anyone else's request waits until a listed user comments `/peer`
+ * after it. Without that flag, every user with write access may start an agent.
  */
 import { hasPeerCommand } from '../../commands/grammar.ts';
 import { isListedAt } from '../../commands/restriction.ts';

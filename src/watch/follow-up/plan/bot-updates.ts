@@ -12,11 +12,10 @@ export const rebaseTimeoutMs = 24 * 3_600_000;
 /** How long the mesh waits before it comments on a conflict. Most bots rebase sooner, so that no comment is needed. */
 const rebaseCommentDelayMs = 3_600_000;
 
-/** Whether the pull request has a conflict that the mesh leaves to the bot. */
 export function* isLeftToBot(input: PlanInput): Rule<boolean> {
   const { bot, pull, lastPeerComment, now, conflictSeenAt = now } = input;
   if (bot === null || pull.isMergeable !== false) return false;
-  // After a restart, or on another PC, the time of the mesh's comment shows how old the conflict is.
+  // A restart loses `conflictSeenAt`. The time of the "waiting for the bot" comment then shows the conflict's age.
   const commentedAt = findNotice(input, { type: 'waits-for-rebase', commit: pull.head })?.at ?? Infinity;
   if (now - Math.min(conflictSeenAt, commentedAt - rebaseCommentDelayMs) >= rebaseTimeoutMs) return false;
   // A bot does not rebase a branch that has somebody else's commit.
@@ -36,11 +35,11 @@ export function* planRebaseComment(input: PlanInput): Rule<PullAction | null> {
 const pausedMarkerOf = ({ lastPeerComment }: PlanInput) =>
   ({ type: 'repairs-paused', commentId: lastPeerComment?.comment ?? 0 }) as const;
 
-/** After a repair without a commit, wait for `/peer`. Otherwise each rebase by the bot would start another agent. */
+/** If an agent's repair pushed nothing, wait for `/peer`. Otherwise each rebase by the bot would start a new agent. */
 export function* areRepairsPaused(input: PlanInput): Rule<boolean> {
   const { bot, tasks, lastPeerComment } = input;
   if (bot === null) return false;
-  // The mesh's comment keeps repairs paused even after the old task has been pruned.
+  // Old tasks get deleted, so the comment that announced the pause also keeps repairs paused.
   if (findNotice(input, pausedMarkerOf(input))) return true;
   const botCommits = (yield* facts.pushes()).listed?.flatMap(({ by, commit }) => (by === bot ? commit : []));
   return tasks.some(

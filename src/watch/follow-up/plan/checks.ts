@@ -13,7 +13,6 @@ import { commentOnce, formatCodeSpans, type PullAction, type PullStep, unlessPer
 /** How long the forge may take to show that a check has restarted. */
 const restartGraceMs = 60_000;
 
-/** Failed checks that a new commit may fix. */
 export interface FixableChecks {
   readonly type: 'fixable';
   readonly need: ChecksNeed;
@@ -29,8 +28,8 @@ export function* triageFailedChecks(input: PlanInput, need: ChecksNeed): Rule<Pu
   const failsOnBase = (check: PullCheck): boolean => failsAlike(onBaseTip, check);
   const failedChecks = need.failedChecks.filter((check) => !failsOnBase(check));
   const baseFailureNames = need.failedChecks.filter(failsOnBase).map(({ name }) => name);
-  // Every failed check also fails on the base. Wait instead of going idle: a fix on the base does not change the pull
-  // request, so an idle pull request would miss the fix.
+  // Every failed check also fails on the base branch. Keep polling: a fix on the base branch does not change the pull
+  // request, so the poller would otherwise skip the pull request and miss the fix.
   if (failedChecks.length === 0)
     return commentOnce(input, { type: 'fails-on-base' }, baseFailureText(input, baseFailureNames)) ?? waitStep;
   if (!need.isFromQueue && (yield* needsUpdateFirst(input, failedChecks)))

@@ -7,8 +7,8 @@ import type { PlanInput } from './input.ts';
 import { commentOnce, type PullAction } from './steps.ts';
 
 /**
- * With `--only-from`, tells a colleague that a listed user must comment `/peer` before an agent starts. The mesh says
- * so only on its own pull requests, because elsewhere the request may be meant for another mesh.
+ * If a request comes from a user whom `--only-from` does not list, replies that a listed user must comment `/peer`.
+ * Replies only on the mesh's own pull requests, because elsewhere the request may be meant for another mesh.
  */
 export function planColleagueComment(input: PlanInput): PullAction | null {
   const { restriction, lastPeerComment, trackedPull } = input;

@@ -12,7 +12,6 @@ import { findRetryTime } from './empty-repairs.ts';
 import { findNotice, type PlanInput } from './input.ts';
 import { hasEditedRequest, hasOldText, wasWithdrawn } from './posts.ts';
 
-/** Derives what the planner knows about earlier follow-ups and about who may request work. */
 export function buildFollowUpContext(input: PlanInput): FollowUpContext {
   const { pull, trackedPull, tasks, writers, resumedAt, performedActions, now } = input;
   const resumeTime = resumedAt ?? wallMs(0);
@@ -32,7 +31,7 @@ export function buildFollowUpContext(input: PlanInput): FollowUpContext {
   return {
     now,
     effectiveKey,
-    // Also check the performed actions: some follow-ups never get a task, for example because the budget is spent.
+    // Some follow-ups never get a task, for example if the budget is spent. So also check past actions and comments.
     isHandled: (key) =>
       tasks.some((task) => task.key === key) ||
       performedActions.some(({ id }) => id === key) ||
@@ -60,7 +59,7 @@ function countCommitsThatFixChecks(tasks: readonly FollowUpTask[], head: CommitI
 export function withoutHandledComments(input: PlanInput): OpenPull {
   const { pull, trackedPull, writers, threads: status } = input;
   if (input.isMergeOnly) return { ...pull, comments: [], reviews: [] };
-  // If someone else opened the pull request, that author's comments answer the reviewers, unless they say `/peer`.
+  // On someone else's pull request, the author's comments are replies to reviewers, unless they contain `/peer`.
   const externalAuthor = trackedPull.task === null ? pull.author : null;
   const isAuthorsAnswer = ({ by, body }: Pick<LineComment, 'by' | 'body'>): boolean =>
     by === externalAuthor && !hasPeerCommand(body);
@@ -108,7 +107,7 @@ export function findWaitingRequest(input: PlanInput): FollowUpNeed | null {
 }
 
 /**
- * Whether a user with write access has vouched for the head commit. In a fork, an outsider can push after the work was
+ * Whether the mesh may run the head commit's code. In a fork, someone without write access can push after the work was
  * requested, and an agent would then run unreviewed code.
  */
 export const isHeadTrusted = ({

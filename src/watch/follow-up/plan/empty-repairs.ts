@@ -5,7 +5,7 @@ import { isRequested } from '../../../view/work.ts';
 import type { FollowUpTask } from '../pull-mesh.ts';
 import type { PlanInput } from './input.ts';
 
-/** Whether a repair pushed nothing. Its result then has no commit, or an existing one such as one of `botCommits`. */
+/** Whether a repair task pushed nothing: its result has no commit, or a commit that existed before the task. */
 export function isEmptyRepair(
   task: FollowUpTask,
   { bot, resumedAt }: PlanInput,
@@ -17,7 +17,7 @@ export function isEmptyRepair(
   return commit === null || commit === parsePullKey(key)?.event.id || botCommits.includes(commit);
 }
 
-/** Returns the time of a `/peer` comment that asks to repeat the empty repair with this key, or null. */
+/** If the repair with this key pushed nothing, returns when a person asked for a retry with `/peer`. Otherwise null. */
 export function findRetryTime(input: PlanInput, key: TaskKey): WallMs | null {
   const { tasks, lastPeerComment } = input;
   if (lastPeerComment === null) return null;

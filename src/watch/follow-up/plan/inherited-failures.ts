@@ -16,7 +16,7 @@ export function* needsUpdateFirst(input: PlanInput, failedChecks: readonly PullC
   if (input.pull.fork !== null) return false;
   const onMergeBase = yield* facts.mergeBaseChecks();
   if (!failedChecks.every((check) => failsAlike(onMergeBase, check)) || (yield* findLongLivedHead(input))) return false;
-  // Skip the update if a person has commented `/peer` since the last push and the mesh's last comment on the failure.
+  // A `/peer` comment asks for an agent instead of an update, if it is newer than both the last push and these notices.
   const notices = [findNotice(input, { type: 'fails-on-base' }), findNotice(input, refusedMarkerOf(input))];
   const lastNewsAt = Math.max(yield* findLastPushTime(input), ...notices.map((notice) => notice?.at ?? 0));
   return (input.lastPeerComment?.at ?? 0) <= lastNewsAt;

@@ -1,4 +1,4 @@
-/** What every rule knows about a pull request without asking for a fact. */
+/** The data about a pull request that every rule gets. More expensive data is loaded on demand, as facts. */
 import type { PastHolds } from '../../../forge/hold.ts';
 import type { MergeRefusal } from '../../../forge/merge-refusal.ts';
 import type { MergeRules, QueueState, ThreadStatus } from '../../../forge/reviews.ts';
@@ -39,14 +39,14 @@ export interface PullSnapshot extends PullWish {
   readonly queueState: QueueState;
   /** The logins of the participants who have write access. */
   readonly writers: ReadonlySet<string>;
-  /** Whether the pull request's fingerprint, which is used to detect changes, covers its checks. */
+  /** Whether the poller's quick test for changes (the fingerprint) notices when a CI check changes. */
   readonly areChecksInFingerprint: boolean;
   readonly isMeshFull: boolean;
   /** When this PC was updated from a version before 0.3.0. */
   readonly updatedAt?: number | undefined;
   /** False if only a person may merge this pull request. */
   readonly mayMerge: boolean;
-  /** Whether `--auto-merge` applies. Older versions applied it only to protected branches, which is `with-rules`. */
+  /** Where `--auto-merge` applies. `with-rules` means only on protected branches, as set by older versions. */
   readonly autoMerge: 'off' | 'with-rules' | 'any-branch';
   /** Whether the mesh, and not a person, seems to have turned on the forge's auto-merge or used the merge queue. */
   readonly isMergeScheduledByMesh: boolean;

@@ -33,7 +33,6 @@ import { planVerdict } from './verdict.ts';
  */
 export const maxFollowUps = 20;
 
-/** Returns the next step for an open pull request. */
 export function* planPullStep(input: PollInput): Rule<PullStep> {
   const step = planStopRecord(input) ?? (yield* planVerdict(input)) ?? (yield* planNextStep(yield* withThreads(input)));
   if (step.type !== 'submit' || step.draft.source.threads.length === 0) return step;
@@ -86,7 +85,7 @@ function planRemarkNote(input: PlanInput): PullAction | null {
   const task = input.tasks.find(({ hasEnded }) => !hasEnded);
   if (task === undefined) return null;
   const { key, createdAt = 0, startedAt = Number.POSITIVE_INFINITY } = task;
-  // Only the poller puts comments into a prompt. A task from the web page or a terminal needs all of them as notes.
+  // Only a prompt that the poller wrote contains comments. So send all comments to a task from the page or a terminal.
   const isByPoller = parsePullKey(key) !== null && input.tasks.filter((one) => one.key === key).length === 1;
   for (const { id, by, at, body } of listRemarks(input)) {
     const note = toRemarkNote(id, by, at, toNoteText(body));
@@ -103,7 +102,7 @@ function planStopRecord(input: PollInput): PullAction | null {
   return stop && unlessPerformed(input, { type: 'record-stop', id: `stop ${stop.comment} ${stop.at}`, stop });
 }
 
-/** Tells a reviewer why a request gets no answer. The reviewer may not know that the work was stopped. */
+/** Tells a reviewer, who might be unaware of the stop, that their request gets no answer while the work is stopped. */
 function planStopComment(input: PlanInput): PullAction | null {
   if (findWaitingRequest(input) === null) return null;
   const text =

@@ -76,7 +76,7 @@ export function canRecheck(input: PlanInput): boolean {
   return mayRecheck(input) && listTries(input).length < maxTries;
 }
 
-/** Whether the base branch changes faster than the tests run: the last two rechecks were fine, but came too late. */
+/** Whether the base branch changes faster than the tests run: two rechecks in a row were outdated before the merge. */
 export function isBaseTooBusy({ work, now }: PlanInput): boolean {
   const lastTwo = work?.steps.filter(isEnded).slice(-2) ?? [];
   const wasInVain = (step: TaskJson): boolean =>
@@ -89,9 +89,9 @@ export function isBaseTooBusy({ work, now }: PlanInput): boolean {
 }
 
 /**
- * Returns a value that changes when an idle pull request may need a recheck. The value includes the tip of the base
- * branch only if a new tip starts a recheck at once. Otherwise each push to the base branch would wake all pull
- * requests.
+ * Returns a value that changes when a pull request may need a recheck, so that the poller stops skipping it. The tip of
+ * the base branch is included only if a new tip would start a recheck at once. If it were always included, each push to
+ * the base branch would make the poller read every pull request.
  */
 export function recheckStateOf(work: Work | null, baseTip: string | null): unknown {
   const last = listRechecks(work).at(-1);
@@ -101,9 +101,7 @@ export function recheckStateOf(work: Work | null, baseTip: string | null): unkno
   return [last?.id, last && isEnded(last), isOld && [followsTip && baseTip]];
 }
 
-/**
- * Starts a recheck if someone is waiting for its result. An approved pull request gets one only when it has its turn.
- */
+/** Starts a recheck if someone is waiting for its result. An approved pull request waits until it is next to merge. */
 export function planRecheck(input: PlanInput, hasTurn: boolean, isApproved: boolean): PullAction | null {
   const { pull, work, baseTip, askedAt, isMergeOnly, trackedPull } = input;
   if (!mayRecheck(input)) return null;

@@ -24,7 +24,7 @@ export type PullAction = { readonly id: string } & (
   | { readonly type: 'describe' | 'show-result'; readonly section: VerdictSection }
 );
 
-/** After `changed`, the snapshot is outdated. After `later`, nothing has happened, and the next poll tries again. */
+/** `changed`: the pull request must be read again. `later`: end this poll, and plan again at the next poll. */
 export type ActionResult = 'done' | 'changed' | 'later';
 
 /**
@@ -38,7 +38,7 @@ export const waitStep: PullStep = { type: 'wait' };
 export const unlessPerformed = ({ performedActions }: PollInput, action: PullAction): PullAction | null =>
   performedActions.some(({ id }) => id === action.id) ? null : action;
 
-/** Returns an action that posts the comment unless one with this marker exists. Returns null once that action has run. */
+/** Returns an action that posts the comment unless its marker is already posted. Null if the action has already run. */
 export const commentOnce = (input: PollInput, marker: PullMarker, text: string): PullAction | null =>
   unlessPerformed(input, { type: 'comment', id: markerIdOf(marker), marker, text });
 

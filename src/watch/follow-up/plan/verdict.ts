@@ -20,7 +20,7 @@ export function* planVerdict(input: PollInput): Rule<PullAction | null> {
   return planHold(input) ?? planDescription(input) ?? (yield* planReady(input));
 }
 
-/** Converts a failing pull request to a draft and turns off auto-merge, once per commit, so that a person can undo it. */
+/** Makes a failing pull request a draft and turns off auto-merge. Acts once per commit, so a person can undo both. */
 function planHold(input: PollInput): PullAction | null {
   const { pull, work, holds, trackedPull } = input;
   const checkedBy = work?.head?.checkedBy;
@@ -28,8 +28,8 @@ function planHold(input: PollInput): PullAction | null {
   if (!checkedBy || cause === null || holds.commits.includes(pull.head)) return null;
   // If the base branch starts to fail, do not comment on every open pull request.
   if (cause === 'base' && isRecheck(checkedBy)) return null;
-  // If the first commit failed, or the previous one failed in the same way, the pull request was already a draft. A
-  // person has then marked it as ready, and the mesh respects that.
+  // If the first commit failed, or the previous commit failed in the same way, the mesh has already made the pull
+  // request a draft. If a person has since marked it as ready, do not make it a draft again.
   const previous = work.steps.slice(0, work.steps.indexOf(checkedBy)).findLast(hasRunChecks);
   const mayDraft = trackedPull.task !== null && previous !== undefined && holdCauseOf(previous) !== cause;
   if (pull.autoMergeBy === null && (pull.isDraft || !mayDraft)) return null;
@@ -52,7 +52,7 @@ function toSection({ pull, work }: PollInput): VerdictSection | null {
     text: describeHead(work.head),
     cause: holdCauseOf(checkedBy),
     recheck: checkedBy && isRecheck(checkedBy) ? checkedBy.id.slice(0, 8) : undefined,
-    // Show the cost only once the agent has ended. For an issue in parts, the list of parts shows the cost instead.
+    // Show the cost only once the agent has ended. If the issue was split into parts, their list shows the cost.
     costUsd: isEnded(work.current) && !work.origin.afterParts ? work.costUsd : null,
   };
 }
@@ -62,7 +62,7 @@ function planDescription(input: PollInput): PullAction | null {
   const section = toSection(input);
   if (section === null) return null;
   const checkedBy = work?.head?.checkedBy;
-  // An older version describes the first commit in another format. Keep that text, which is correct and has the logs.
+  // Older versions wrote the first commit's test result in another format. Keep that text: it is correct and has logs.
   const isTrue = checkedBy?.id === trackedPull.task && !hasSection(pull.body);
   if (isTrue || withSection(pull.body, section) === pull.body) return null;
   const id = `describe ${pull.head} ${checkedBy?.id}${section.costUsd ? ` ${section.costUsd}` : ''}`;
@@ -83,14 +83,15 @@ function planResultComment(input: PollInput): PullAction | null {
 }
 
 /**
- * Marks the mesh's draft as ready for review once the cause is gone. `markReady` does not touch a draft that a person
- * made.
+ * Marks a draft as ready for review once the reason for the draft, such as failing tests, is gone. If a person made the
+ * pull request a draft, `markReady` leaves it a draft.
  */
 function* planReady(input: PollInput): Rule<PullAction | null> {
   const { pull, work, holds } = input;
   const checkedBy = work?.head?.checkedBy;
   if (!pull.isDraft || !checkedBy || hasOpenTask(input)) return null;
-  // A pull request may be a draft for a cause that the result omits, such as deleted tests. Only a recheck ends that.
+  // A task's result omits some reasons for a draft, such as deleted tests. So if the mesh made the pull request a draft
+  // at this commit, only a recheck can show that the reason is gone.
   const { verified, oldTests } = checkedBy.result ?? {};
   const endsHold = isRecheck(checkedBy) && (verified || !needsApproval(oldTests));
   const isCleared = !isHeld(input) && !hasRecheckLostTests(work) && (endsHold || !holds.commits.includes(pull.head));
@@ -106,7 +107,7 @@ function* planReady(input: PollInput): Rule<PullAction | null> {
   return unlessPerformed(input, { type: 'ready', id: `ready ${checkedBy.id} ${holds.draftedAt}` });
 }
 
-/** Whether the test results block the merge. A failure keeps blocking later commits until they show that it is fixed. */
+/** Whether the test results block the merge. An earlier commit's failure blocks until a later result shows a fix. */
 export function isHeld({ work }: Pick<PollInput, 'work'>): boolean {
   if (holdCauseOf(work?.head?.checkedBy) !== null) return true;
   if (work === null || work.head?.verdict === 'passed') return false;
@@ -114,13 +115,14 @@ export function isHeld({ work }: Pick<PollInput, 'work'>): boolean {
   return sinceVerified.some((step) => (holdCauseOf(step) ?? 'base') !== 'base' && !isFixedOnHead(step, work));
 }
 
-/** Whether each check that failed in this task has passed on the head. Failed or removed tests need a verified result. */
+/** Whether each check that failed in `step` passes on the head commit. Always false for failed or removed tests. */
 function isFixedOnHead(step: TaskJson, { head, steps }: Work): boolean {
   const failed = step.result?.checks?.filter(({ result }) => result === 'failed') ?? [];
   if (holdCauseOf(step) !== 'change' || step.result?.failedTests !== undefined || failed.length === 0) return false;
   const { checks = [], isUpdateBuilt } = head?.checkedBy?.result ?? {};
-  // A successful install has no entry in `checks`, so a passing build stands for it. An agent could have deleted a
-  // check, so this applies only if no agent has pushed.
+  // A command that failed earlier may be missing from `checks` for two reasons: it is an install that now succeeds
+  // (those are not listed), or an agent has deleted the check. So it counts as fixed only if the build has passed,
+  // which proves the install, and no agent has pushed.
   const hasInstalled = isUpdateBuilt === true && steps.filter(hasRunChecks).every(isRecheck);
   return failed.every(({ command }) => {
     const onHead = checks.filter((check) => check.command === command);

@@ -26,7 +26,7 @@ export interface PullWish {
   readonly restriction: Restriction;
   /** The last `/peer` comment by a person who may start agents. */
   readonly lastPeerComment: Pick<Command, 'at' | 'comment'> | null;
-  /** The bot that has opened the pull request. */
+  /** The login of the bot that opened the pull request, such as Renovate. Null for any other pull request. */
   readonly bot: string | null;
   /** Who added the merge label, and when. Null if the label is absent or does not count. */
   readonly mergeLabel: Pick<Command, 'at' | 'by'> | null;
@@ -57,10 +57,10 @@ export const runningWish: PullWish = {
 interface WishFacts extends Pick<PullWish, 'bot'> {
   readonly mergeLabel: Command | null;
   readonly tracked: TrackedPull;
-  /** The commands on the pull request and on its issue. `own` sums them up. */
+  /** The commands on the pull request and on its issue. The field `own` says what they ask for, taken together. */
   readonly commands: readonly Command[];
   readonly own: Wish;
-  /** Like `own`, but also includes the commands on the parent issue, if the issue is a part. */
+  /** What the commands on the pull request, on its issue and on any parent issue ask for, taken together. */
   readonly wish: Wish;
   /** The comments that were refused because their author had no write access. */
   readonly refusedIds: readonly number[];
@@ -82,7 +82,7 @@ export function toPullWish(facts: WishFacts): PullWish {
     some.flatMap(({ source, comment }) => (source === 'comment' ? (comment ?? []) : []));
   const isPeerComment = ({ type, comment, by }: Command): boolean =>
     type === 'start' && comment !== null && !restriction.bots?.some(({ login }) => login === by?.login);
-  // If the work was already stopped, confirm another stop only if it is a comment and `--only-from` is off.
+  // If the work was already stopped, reply to a further stop only if that stop is a comment and `--only-from` is off.
   const isSilentStop = own.isRepeatedStop && (stop?.comment === null || (stop?.at ?? 0) < restrictedUntil(restriction));
   return {
     isStopped: !runsAgents && !wantsMerge,

@@ -12,9 +12,7 @@ export interface KeyedWarning {
   readonly key: string;
 }
 
-/**
- * `subject` is what the warning is about, such as a commit. If the subject changes, the warning must be accepted again.
- */
+/** Gives a warning a key from its `subject`, such as a commit. With a new subject, it must be accepted again. */
 export const withKey = (warning: Warning, ...subject: readonly unknown[]): KeyedWarning => ({
   warning,
   key: createHash('sha256')

@@ -43,7 +43,7 @@ export type ApprovalState =
 export const approvalOf = (state: ApprovalState | undefined): Approval | undefined =>
   state !== undefined && 'approval' in state ? state.approval : undefined;
 
-/** The merge label and `--auto-merge` do not show that a person has read the warnings, so they accept none. */
+/** Whether the approval is the merge label or `--auto-merge`. Neither accepts warnings, as no person has read them. */
 export const isAutomatic = ({ type }: Approval): boolean => type === 'implied' || type === 'label';
 
 export const listDecisions = ({ pull, writers }: PlanInput, verdict: Review['verdict']): readonly Review[] =>
@@ -108,7 +108,7 @@ function* judgeAutoMerge(input: PlanInput): Rule<ApprovalState> {
   return implied.type === 'given' ? implied : (state ?? implied);
 }
 
-/** A bot's label is dated to the opening of the pull request, so that the bot cannot renew a cancelled approval. */
+/** Treats a label that a bot added as being as old as the pull request, so a bot cannot renew a cancelled approval. */
 export function findLabelApproval({ mergeLabel, mayMerge, pull }: PlanInput): Approval | undefined {
   if (mergeLabel === null || !mayMerge) return undefined;
   const at = mergeLabel.by?.isBot ? pull.openedAt : mergeLabel.at;
@@ -134,9 +134,13 @@ function* judgeApproval(input: PlanInput, approval: Approval): Rule<ApprovalStat
   return wasReportedAsCancelled(input, approval) ? cancelled(approval, { type: 'cancelled-earlier' }) : state;
 }
 
-/** Once the mesh has reported an approval as cancelled, deleting the comment that cancelled it must not restore it. */
+/**
+ * Whether the mesh has posted a notice that this approval is cancelled. The approval then stays cancelled, even if
+ * someone deletes the comment that caused the cancellation.
+ */
 function wasReportedAsCancelled({ notices }: PlanInput, { type, id, at }: Approval): boolean {
-  // The mesh's comment names only one approval, but it also applies to the merge label and to `--auto-merge`.
+  // The notice of a cancellation names only one approval. It also cancels a merge label that was added before the
+  // notice, and the approval that `--auto-merge` implies.
   return notices.some(
     ({ marker, at: reportedAt }) =>
       marker.type === 'approval-cancelled' &&
@@ -157,7 +161,8 @@ function wasBlockedByOlderVersion(input: PlanInput, approval: Approval): boolean
     return marker.approvalId === approval.id || approval.type === 'implied';
   };
   if (notices.some(reportsBlock)) return true;
-  // Those versions also blocked merges without a comment. A status without `reason` shows when such a version polled.
+  // Those versions also blocked merges without a comment. Only they sent statuses without `reason`, so such a status
+  // shows when an old version last polled.
   const { merge, reason, at = 0 } = trackedPull.lastStatus ?? {};
   const polledUntil = Math.max(updatedAt, merge && reason === undefined ? at : 0);
   return approval.type !== 'label' && approval.at < polledUntil && (pull.excusedSince ?? Infinity) <= polledUntil;
@@ -198,15 +203,13 @@ function* judgeRepairs(input: PlanInput, approval: Approval, repairs: readonly T
 /** GitHub dates some line comments up to 3 s after their review. Only a change after this margin counts as an edit. */
 const reviewCommentLagMs = 10_000;
 
-/** A stop cancels every earlier approval by a person or a label. `--auto-merge` alone continues after a resume. */
+/** A stop cancels every earlier approval, except the one that `--auto-merge` implies, which applies after a resume. */
 function isBeforeStop({ type, id, at }: Approval, { lastStop }: PlanInput): boolean {
   if (lastStop === null || type === 'implied' || at > lastStop.at) return false;
   return at < lastStop.at || type !== 'command' || lastStop.source !== 'comment' || id < (lastStop.comment ?? Infinity);
 }
 
-/**
- * Timestamps have whole seconds. If the order within a second is unknown, the post counts as later than the approval.
- */
+/** Whether the post is newer than the approval. If both have the same second and no known order, the answer is yes. */
 function isAfter(post: Post, approval: Approval): boolean {
   if (approval.type === 'review' && post.reviewId === approval.id)
     return post.editedAt > approval.at + reviewCommentLagMs;

@@ -62,7 +62,6 @@ export function* judgeCi(input: PlanInput, state: ApprovalState): Rule<CiState> 
   };
 }
 
-/** Whether CI has had more than an hour since the last push. */
 export function* isCiOverdue(input: PlanInput): Rule<boolean> {
   return input.now - (yield* findLastPushTime(input)) >= runningCheckTimeoutMs;
 }
@@ -78,13 +77,13 @@ export const isRunningIn = (checks: readonly PullCheck[], check: PullCheck): boo
 interface OwnFailure {
   readonly check: PullCheck;
   readonly failsOnBaseTip: boolean;
-  /** The same check is still running on the base branch, and may show that the failure comes from there. */
+  /** The same check is still running on the base branch. If it fails there too, the base branch may be the cause. */
   readonly mayBeInherited: boolean;
 }
 
 /**
- * Lists the failing checks, except those inherited from the base branch. An inherited check fails on both the merge base
- * and the tip of the base branch, and no earlier commit of the pull request has broken it first.
+ * Lists the failing checks, except those that the base branch has broken. The base branch is at fault if the check
+ * fails on both the merge base and the base branch's tip, and no earlier commit of the pull request broke it first.
  */
 function* listOwnFailures(input: PlanInput): Rule<readonly OwnFailure[]> {
   const failing = input.pull.checks.filter(isFailing);
@@ -118,7 +117,7 @@ function toStuckRun({ pull }: PlanInput, check: PullCheck): OpenCheck {
   return { ...withKey({ type, checks: [check] }, pull.head, check.name), check, isOverdue: true };
 }
 
-/** Returns the time of the last list of overdue checks that a version up to 0.2 posted and a person accepted, or 0. */
+/** Versions up to 0.2 listed overdue checks in a comment. Returns the time of the last accepted list, or 0. */
 const findOldAcceptanceTime = (input: PlanInput, state: ApprovalState, checks: 'running' | 'any'): number =>
   listAnsweredNotices(input, state).findLast(
     ({ marker }) => marker.type === 'overdue-checks' && (checks === 'any' || marker.wereRunning),
@@ -146,8 +145,8 @@ function listRunningChecks(input: PlanInput, state: ApprovalState, pushedAt: num
 }
 
 /**
- * Whether to wait for a check that another commit had. A skipped check is not expected, because it may get another name
- * when it runs. A job is not expected if its workflow has started, because the mesh waits for that run anyway.
+ * Whether to wait for a check that was seen on another commit. Do not wait for a skipped check, whose name may differ
+ * when it runs. Do not wait for a job whose workflow has started, because the mesh waits for the whole workflow anyway.
  */
 const isExpected = ({ isSkipped, workflowId }: PullCheck, { pull }: PlanInput): boolean =>
   !isSkipped && (workflowId === undefined || !pull.checks.some((check) => check.workflowId === workflowId));
@@ -189,7 +188,7 @@ function* listMissingChecks(input: PlanInput, state: ApprovalState): Rule<readon
     .map((check) => ({ ...withKey({ type: 'check-missing', checks: [check] }, commit, check.name), check, isOverdue }));
 }
 
-/** Right after a push, CI may not have started yet. The checks of the base branch show which checks to wait for. */
+/** Right after a push, CI might still be starting. The checks of the base branch show which checks to wait for. */
 function* expectsBaseCheck(input: PlanInput): Rule<boolean> {
   if (!(yield* mayCiStillStart(input))) return false;
   const onTip = yield* facts.baseTipChecks();

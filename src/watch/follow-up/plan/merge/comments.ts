@@ -46,7 +46,7 @@ export const planRequirementComment = (input: PlanInput, { requirements }: Merge
     })
     .find((action) => action !== null) ?? null;
 
-/** Tells people, once per approval and reason, what they must do. `isIdle` is true if the mesh has nothing left to try. */
+/** Comments on what blocks the merge, once per approval and reason. `isIdle`: the mesh has nothing left to try. */
 export function planReasonComment(input: PlanInput, decision: MergeDecision, isIdle: boolean): PullAction | null {
   const { reason, warnings, requirements } = decision;
   const approval = approvalOf(decision.approval) ?? findMergeCommand(input) ?? findLabelApproval(input);
@@ -72,7 +72,7 @@ function planWarningList(input: PlanInput, warnings: readonly KeyedWarning[], ap
   const items = groupWarnings(warnings).map((warning) => `- ${explain(warning)}`);
   const these = items.length === 1 ? 'this warning' : 'these warnings';
   const text = `${notMerged} Read ${these} first:\n\n${items.join('\n')}\n\nTo accept ${these}, comment \`/peer merge\`.`;
-  // The marker names the approval, so a new `/peer merge` posts the list again if someone has deleted it.
+  // The marker includes the approval's id. So if someone deletes the list, a new `/peer merge` gets a new list.
   return commentOnce(input, { type: 'warnings', approvalId: approval.id, keys: warnings.map(({ key }) => key) }, text);
 }
 

@@ -152,7 +152,7 @@ function* findCancellationOrHoldLabel({ pull, approval }: MergeInput): Rule<Find
   return state.type === 'unknown' ? { type: 'forge-pending' } : null;
 }
 
-/** If the base branch's own pull request is merged or closed, a merge into that branch would never reach `main`. */
+/** In stacked pull requests: once the lower one is merged or closed, a merge into its branch never reaches `main`. */
 function* findEndedBase({ pull, approval }: MergeInput): Rule<Finding> {
   const endedPull = (yield* approval()).type === 'given' ? yield* facts.endedPullOfBase() : null;
   return endedPull === null ? null : { type: 'base-ended', base: pull.base, pull: endedPull };

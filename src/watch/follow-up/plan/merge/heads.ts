@@ -36,7 +36,7 @@ export function* findLastPushTime(input: PlanInput): Rule<number> {
   return (yield* listHeads(input)).at(-1)?.at ?? input.now;
 }
 
-/** Whether `event` is known to be earlier. Within one second, only sequence numbers can show that. */
+/** Whether `event` is certainly before `other`. If both have the same second, their sequence numbers decide. */
 export const isBefore = (event: TimelineEvent, other: TimelineEvent): boolean =>
   event.at === other.at ? (event.sequence ?? Infinity) < (other.sequence ?? 0) : event.at < other.at;
 
@@ -77,8 +77,8 @@ function repairedCommitOf({ key, round, history, result }: TaskJson): CommitId |
 }
 
 /**
- * Returns the mesh's repairs that lead from the commit `start` to the head. Clean merges of the base branch may lie
- * between the repairs, but no other commit may.
+ * Returns the mesh's repair tasks that lead from the commit `start` to the head. Returns `other-commit` if any commit
+ * on the way is neither a repair nor a clean merge of the base branch.
  */
 export function* traceRepairs(
   { pull, work }: PlanInput,

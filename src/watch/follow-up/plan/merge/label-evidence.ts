@@ -1,4 +1,4 @@
-/** No person looks at an update that the merge label approves, so such an update must meet more conditions. */
+/** The merge label lets a bot's dependency update merge without a person's review, so extra conditions apply. */
 import type { RelatedUpdate } from '../../../../forge/updates/history.ts';
 import type { MergeReason } from '../../../../view/merge-reason.ts';
 import type { TaskJson } from '../../../../view/task-json.ts';
@@ -14,7 +14,7 @@ export function* findLabelObstacle(input: PlanInput & { approval(): Rule<Approva
   return (yield* findVetoOrRevert(input)) ?? findMissingEvidence(input);
 }
 
-/** A bot labels an update even if a person has refused or reverted it before, so the bot's own label must not count. */
+/** Blocks an update that the bot labelled itself, if a person has refused or reverted a related update before. */
 function* findVetoOrRevert({ mergeLabel }: PlanInput): Rule<MergeReason | null> {
   const related = mergeLabel?.by?.isBot ? yield* facts.relatedUpdates() : [];
   if (related === 'retry') return { type: 'forge-pending' };
@@ -23,7 +23,10 @@ function* findVetoOrRevert({ mergeLabel }: PlanInput): Rule<MergeReason | null> 
   return reverted ? { type: 'update-reverted', pull: reverted.number } : yield* findVeto(related);
 }
 
-/** Removing the merge label is a veto on each dependency of that update, until a person approves an update of it. */
+/**
+ * If a person removes the merge label from an update, each dependency in that update is vetoed. The veto ends when a
+ * person approves an update of that dependency.
+ */
 function* findVeto(related: readonly RelatedUpdate[]): Rule<MergeReason | null> {
   const decisions = yield* facts.decisionsOn(related);
   const dependenciesOf = (pull: number) => related.find(({ number }) => number === pull)?.sharedDependencies ?? [];
@@ -40,7 +43,7 @@ function* findVeto(related: readonly RelatedUpdate[]): Rule<MergeReason | null> 
 function findMissingEvidence({ work, baseTip }: PlanInput): MergeReason | null {
   const result = work?.head?.checkedBy?.result;
   if (!result || result.verified || isBuiltWithoutTests(result)) return null;
-  // Do not block on an outdated result, because the recheck may pass, unless the project has no tests at all.
+  // An outdated result does not block, because a recheck may pass. But if the project has no tests, block at once.
   return isVerdictCurrent(work, baseTip) || lacksTests(result) ? { type: 'update-unverified' } : null;
 }
 

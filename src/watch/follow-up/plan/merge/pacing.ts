@@ -9,7 +9,7 @@ import { isCiOverdue } from './ci.ts';
 import { type MergeDecision, retryDelayMs } from './decide.ts';
 import { findMissingChecks, isHeadNew } from './requirements.ts';
 
-/** Whether the merge waits only for a branch update or a recheck. The other pull requests then wait for this one. */
+/** Whether this pull request is next to merge: it lacks at most a branch update or a recheck. Others wait for it. */
 export function takesTurn(input: PlanInput, { reason, approval }: MergeDecision): boolean {
   if (approval?.type !== 'given') return false;
   if (reason === null || reason.type === 'updating') return true;
@@ -24,12 +24,13 @@ export function keepsTurn(input: PlanInput, { reason }: MergeDecision, tookTurnA
   return states.includes('running') || (isHeadNew(input) && !states.includes('failed'));
 }
 
-/** Whether the pull request must be read at every poll, because it can change while its fingerprint stays the same. */
+/** Whether to read the pull request at every poll, because the poller's quick test for changes could miss a change. */
 export function* mustKeepReading(input: PlanInput, decision: MergeDecision): Rule<boolean> {
   const { checks, isMergeable } = input.pull;
   if (isMergeable === null || input.queueState.type === 'queued') return true;
   if (countBlockingThreads(input.threads, input.mergeRules) > 0) return true;
-  // A deleted comment may not change the fingerprint, but must cancel the task that works on it.
+  // Keep reading while a task is open: if someone deletes the comment that started it, the task must be cancelled, and
+  // the poller's quick test for changes might not show the deletion.
   if (hasOpenTask(input)) return true;
   if (checks.some(({ state }) => state === 'running')) return true;
   if (isHeadNew(input) && findMissingChecks(checks, input).length > 0) return true;
@@ -39,7 +40,8 @@ export function* mustKeepReading(input: PlanInput, decision: MergeDecision): Rul
 }
 
 /**
- * Keep polling for these reasons, because a change in branch protection or in one check may not alter the fingerprint.
+ * While one of these reasons blocks the merge, the poller keeps reading the pull request. Its quick test for changes
+ * can miss a change in branch protection or in a single check.
  */
 const polledReasons: Partial<Record<MergeReasonType, 'always' | 'if-approved' | 'for-an-hour-if-approved'>> = {
   'checks-running': 'always',

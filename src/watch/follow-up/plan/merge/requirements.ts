@@ -14,7 +14,6 @@ export const missingCheckTimeoutMs = 5 * 60_000;
 /** For this long after a push, the pull request is read at every poll, because more checks may appear. */
 const newHeadMs = 10 * 60_000;
 
-/** Lists what people must provide before the forge allows the merge. */
 export function* listRequirements(input: PlanInput): Rule<readonly Requirement[]> {
   const { pull, mergeRules, threads } = input;
   if (pull.isEmpty) return [{ type: 'no-changes', base: pull.base }];
@@ -37,7 +36,6 @@ export function* listRequirements(input: PlanInput): Rule<readonly Requirement[]
 
 const headAgeMs = ({ headSeenAt, now }: PlanInput): number => now - headSeenAt;
 
-/** Whether the head commit is so new that more checks may still appear. */
 export const isHeadNew = (input: PlanInput): boolean => headAgeMs(input) < newHeadMs;
 
 /**
@@ -47,9 +45,7 @@ export const isHeadNew = (input: PlanInput): boolean => headAgeMs(input) < newHe
 export const findMissingChecks = (checks: readonly PullCheck[], { mergeRules }: PollInput): readonly string[] =>
   [...mergeRules.requiredChecks].filter((name) => !checks.some((check) => check.name === name));
 
-/**
- * A commit status that has been pending for long may still be running, so it does not count as waiting for a person.
- */
+/** Whether the check waits for a person. A pending commit status never counts, because it may still be running. */
 const needsUserAction = ({ state, pendingSince }: PullCheck): boolean =>
   state === 'stopped' || (state === 'waiting' && pendingSince === undefined);
 

@@ -58,7 +58,7 @@ function findReportTime({ work }: PlanInput): number {
   return first === findOpeningStep(work) ? 0 : endOf(first);
 }
 
-/** Whether an agent has left some of its work out, and no person has approved the merge since. */
+/** Whether an agent has reported its work as incomplete, and no person has approved the merge since. */
 function hasUnseenOmission({ work }: PlanInput, state: ApprovalState): boolean {
   if (state.type !== 'given') return false;
   const unseenSteps = isAutomatic(state.approval) ? (work?.steps ?? []) : state.repairs;
@@ -71,7 +71,7 @@ function hasUnseenTestEdits(input: PlanInput, state: ApprovalState): boolean {
   const given = state.type === 'given' ? state : null;
   const repairs = given?.repairs.map(({ result }) => result) ?? [];
   if (repairs.some((result) => needsApproval(result?.oldTests) && !result?.hasSameTests)) return true;
-  // Use the last task that ran the base commit's tests, because later tasks may have skipped them.
+  // Use the last task that ran the original, unedited tests, because later tasks may have skipped that run.
   if (!needsApproval(input.work?.steps.findLast(({ result }) => result?.oldTests)?.result?.oldTests)) return false;
   return given === null || isAutomatic(given.approval) || repairs.some((result) => !result?.verified);
 }
@@ -79,7 +79,7 @@ function hasUnseenTestEdits(input: PlanInput, state: ApprovalState): boolean {
 const couldNotRun = ({ result }: TaskJson): boolean =>
   result?.verified === null && result.testProblem !== undefined && result.testProblem.code !== 'no-tests';
 
-/** Whether someone approved a pull request without CI before the mesh reported that it cannot run the tests. */
+/** Whether the pull request has no CI, and was approved before the mesh reported that it cannot run the tests. */
 function isUntestedUnseen({ work, pull }: PlanInput, state: ApprovalState): boolean {
   const checkedBy = work?.head?.checkedBy;
   // A workflow run without a result, such as one that waits for approval, does not count as CI.
