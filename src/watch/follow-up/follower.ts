@@ -96,9 +96,7 @@ export class Follower {
     await this.#poller.poll(pulls, (tracked) => this.#handlerOf(repository, tracked), repository.autoMerge);
   }
 
-  /**
-   * Clears the cached checks when `--ignore-check` changes, so that the mesh does not wait for a newly ignored check.
-   */
+  /** Clears the cached checks when `--ignore-check` changes, so that the mesh stops waiting for an ignored check. */
   #forgetChecksIfSelectionChanged(): void {
     const ignoredChecks = this.#deps.listIgnoredChecks?.().join('\n') ?? '';
     if (ignoredChecks === this.#ignoredChecks) return;
@@ -175,7 +173,8 @@ export class Follower {
       },
       onEnded: async (end, read) => {
         state.hasTurn = false;
-        // Forget the cached facts of this pull request, which may be reopened, and of the pull requests stacked on it.
+        // Clear the cached facts that can change. This pull request may be reopened. And if another pull request
+        // targets this one's branch, its rules must notice that this one has ended.
         const stacked = [...this.#states.values()].filter(({ base }) => read !== undefined && base === read.branch);
         for (const one of [state, ...stacked]) one.planner.facts.forgetVolatile();
         const work = read ? mesh.findWork(repository, read.number, read.head) : null;
@@ -222,7 +221,7 @@ export class Follower {
     return hasTurn || (waits.includes('turn') && !this.#isAnotherPullNext(number, base));
   }
 
-  /** Reads the state of a pull request. Without `repository`, the rules never decide to merge it. */
+  /** Reads the state of a pull request. A caller that must not merge omits `repository`, which turns `mayMerge` off. */
   async #read(
     trackedPull: TrackedPull,
     read: Pull,
@@ -233,7 +232,7 @@ export class Follower {
     const { forge, mesh } = this.#deps;
     const facts = await this.#reader.read(trackedPull, read, tasks);
     const { pull, work, queueState } = facts;
-    // The forge's auto-merge may be left over from an older version, even if `--auto-merge` is off by now.
+    // Older versions turned on the forge's own auto-merge. It may still be on, even if `--auto-merge` is now off.
     const mayBeLeftOver = repository?.autoMerge === false && work?.origin.result?.base === undefined;
     const mayHaveScheduled = repository?.autoMerge || mayBeLeftOver || (repository && queueState.type === 'queued');
     const isOwn = trackedPull.task !== null;
@@ -293,7 +292,8 @@ export class Follower {
         }
         case 'cancel':
           await mesh.cancelFollowUps(action.key ?? pullKeyPrefix(repository, number), action.reason);
-          // Retry at the next poll: a task that is being published cannot be cancelled.
+          // A task cannot be cancelled while it is publishing. Return `later`, so that the next poll cancels it if
+          // needed.
           return 'later';
         case 'tell':
           await mesh.tellAgent(action.key, action.note);
@@ -347,7 +347,7 @@ export class Follower {
       if (!(error instanceof ForgeError) || error.code === 'unauthorized') throw error;
       const { type } = action;
       const isMerging = type === 'merge' || type === 'update-branch';
-      // HTTP 500 on a merge or a branch update counts as a refusal, because it may never go away.
+      // Rethrow temporary errors. But HTTP 500 on a merge or branch update may be permanent, so treat it as a refusal.
       if (isTransient(error) && !(isMerging && error.status === 500)) throw error;
       if (isMerging) {
         const cause = toMergeRefusal(error);

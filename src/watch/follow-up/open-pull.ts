@@ -32,7 +32,6 @@ export interface Post extends Pick<LineComment, 'id' | 'by' | 'body' | 'at' | 'e
   readonly place: 'conversation' | 'issue' | 'review' | 'line';
   /** For a top-level comment, the number of the issue or pull request on which it was posted. */
   readonly issue?: number;
-  /** For a line comment, the id of its thread. */
   readonly thread?: number;
 }
 
@@ -61,16 +60,14 @@ export interface OpenPull extends Pick<Pull, PullFacts | PullFlags | 'openedAt'>
   /** The CI checks of the head commit, without the ignored ones. */
   readonly checks: readonly PullCheck[];
   readonly areChecksComplete: boolean;
-  /** Versions up to 0.2 waited for some checks that this version ignores. This is when the first of them appeared. */
+  /** When the first check appeared that this version ignores, but that versions up to 0.2 waited for before a merge. */
   readonly excusedSince?: WallMs;
   /** Set if the head commit has no checks, and is so old that the forge may have deleted its checks. */
   readonly haveChecksExpired?: true;
   /** The latest decision of each reviewer. */
   readonly decisions: readonly Review[];
   readonly reviewDecision: 'approved' | 'changes-requested' | null;
-  /**
-   * When the last review was submitted. The empty review that a forge creates for a single line comment does not count.
-   */
+  /** When the last review was submitted, ignoring the empty review that a forge creates for a single line comment. */
   readonly reviewedAt?: WallMs | undefined;
 }
 
@@ -147,9 +144,9 @@ export function findPushObstacle({ number, fork }: Pull): string | null {
 }
 
 /**
- * A review requests work unless its author has approved since. A review that only comments counts too: the mesh may
- * have opened the pull request with the user's token, and users cannot request changes on their own pull requests. A
- * `/peer` line counts even in an approval.
+ * A review requests work unless its author has approved since. This includes a review of the type "Comment": if the
+ * mesh opened the pull request with a user's token, the forge does not let that user choose "Request changes". A review
+ * with a `/peer` line requests work even if it is an approval.
  */
 const requestsWork = ({ by, verdict, body }: Review, index: number, reviews: readonly Review[]): boolean =>
   verdict !== 'dismissed' &&

@@ -109,9 +109,7 @@ interface Reading {
   readonly from: number;
 }
 
-/**
- * Returns when the mesh began this work. On somebody else's pull request, that is the time of the mesh's first task.
- */
+/** Returns when the mesh began this work. On somebody else's pull request, that is when its first task was created. */
 const startOf = ({ task, issue }: TrackedPull, { openedAt }: OpenPull, tasks: readonly FollowUpTask[]): number =>
   task === null ? Math.min(...tasks.map(({ createdAt = Infinity }) => createdAt)) : (issue?.askedAt ?? openedAt);
 
@@ -155,7 +153,7 @@ async function readReviewCommands(
 }
 
 /**
- * A `/peer stop` in a review appears twice: in the review, and in the mesh's confirmation. Keeps only the confirmation.
+ * A `/peer stop` in a review is read twice: from the review, and from the mesh's reply. Keeps only the reply's copy.
  */
 const withoutRepeatedRecords = (commands: readonly Command[]): readonly Command[] =>
   commands.filter(

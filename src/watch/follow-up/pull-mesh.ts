@@ -19,7 +19,7 @@ export interface TrackedPull {
   readonly acknowledgedCommentIds?: readonly number[];
   /** For an adopted pull request: when a user last asked the mesh to follow it. */
   readonly askedAt?: WallMs;
-  /** Set if a user resumed the mesh's own pull request after its two-week limit: the time when that limit passed. */
+  /** The mesh follows its own pull request for two weeks. If a user resumed it after that: when the two weeks ended. */
   readonly expiredAt?: number | undefined;
   /** Set if only a person may merge the pull request. */
   readonly needsPerson?: boolean;
@@ -83,8 +83,8 @@ export interface FollowUpMesh {
   /** Returns the piece of work that a pull request belongs to, given its head commit. */
   findWork(repository: RepositoryName, pull: number, head: CommitId): Work | null;
   /**
-   * Submits a follow-up with the limits of `originalTask`. Uses the limits of `repository` if `originalTask` is null.
-   * After `later`, the caller must retry.
+   * Submits a follow-up with the limits, such as the budget, of `originalTask`, or of `repository` if that task is
+   * null. If the result is `later`, nothing was submitted, and the caller must try again.
    */
   submitFollowUp(
     originalTask: TaskId | null,
@@ -93,7 +93,6 @@ export interface FollowUpMesh {
   ): Promise<'done' | 'later' | 'budget-spent'>;
   /** Sends a note to the agent of the open task with this key. Repeating it changes nothing. */
   tellAgent(key: TaskKey, note: Note): Promise<void>;
-  /** Cancels the open tasks whose key starts with the prefix. */
   cancelFollowUps(prefix: string, reason: string): Promise<void>;
   warnFollowUpProblem(repository: RepositoryName, number: number, problem: string): void;
   warnAutoMergeProblem(repository: RepositoryName, problem: string): void;

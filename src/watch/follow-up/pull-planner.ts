@@ -16,8 +16,8 @@ export interface PullReading {
 }
 
 /**
- * Runs the rules in `plan/` for one pull request, from poll to poll. A restart loses this object, which only costs extra
- * requests: markers keep comments from being repeated, and keys do the same for tasks. Async methods throw ForgeError.
+ * Runs the rules in `plan/` for one pull request, from poll to poll. Losing this state in a restart is harmless: hidden
+ * markers prevent duplicate comments, and task keys prevent duplicate tasks. Async methods throw ForgeError.
  */
 export class PullPlanner {
   readonly facts = new FactDriver();
@@ -37,7 +37,8 @@ export class PullPlanner {
       outcome = await perform(step);
       if (outcome !== 'later') this.#recordAction(step.id, outcome, now);
     }
-    // Use only cached facts for the status. If any is missing, an action has just run, and the next poll decides anew.
+    // Compute the status from cached facts only, to save requests. A fact can be missing if an action ended the loop
+    // early. The status is then `forge-pending` until the next poll.
     const input = this.facts.runFromCache(withThreads(readInput()), poll) ?? { ...readInput(), threads: null };
     const pending: MergeDecision = { reason: { type: 'forge-pending' }, requirements: [] };
     return { isIdle, input, decision: this.facts.runFromCache(decideMerge(input), poll) ?? pending };

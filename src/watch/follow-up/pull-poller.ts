@@ -28,8 +28,8 @@ export interface PullHandler {
 }
 
 /**
- * How often to reread a closed pull request, which may be reopened. Also, if the one request that tests all pull
- * requests for changes fails, those with nothing to do are skipped for this long, to avoid thousands of requests.
+ * How often to reread a closed pull request, which may be reopened. Also, when the request that detects changes starts
+ * to fail, idle pull requests are skipped for this long, because reading them all could take thousands of requests.
  */
 const rereadIntervalMs = 5 * 60_000;
 /** How often to rebroadcast an unchanged state, because gossip can get lost. */
@@ -106,7 +106,7 @@ export class PullPoller {
       fingerprint && digestOf(number, [fingerprint.value, handler.ownState(fingerprint)], this.#now());
     if (last?.digest !== undefined && last.digest === digest()) return { ...last, at: this.#now() };
     const isRecent = this.#now() - pollState.lastReadAt < rereadIntervalMs;
-    // Do not read a pull request again once it is known to be merged or closed.
+    // Never read a merged pull request again. Read a closed one again only if it may have been reopened.
     if (
       last?.state === 'merged' ||
       (last?.state === 'closed' && (fingerprint ? fingerprint.state === 'closed' : isRecent))
@@ -125,8 +125,8 @@ export class PullPoller {
       const end = state === 'merged' ? state : 'closed';
       if ((await handler.onEnded?.(end, (last?.state !== end && read) || undefined)) === false) return undefined;
       const facts = {
-        // A deleted pull request counts as ended when it was last seen, so that later comments on its issue start new
-        // work.
+        // A deleted pull request has no end time. Use the time when it was last seen, so that comments on its issue
+        // after that time start new work.
         endedAt: read === null ? last?.at : (read.endedAt ?? undefined),
         endedBy: read?.mergedBy ?? undefined,
         ...(read?.state === 'merged' && { head: read.head }),
@@ -146,7 +146,7 @@ export class PullPoller {
 
 /** Hashes a pull request's state, so that any PC can detect a change. The hash also changes daily, to force a read. */
 function digestOf(number: number, state: unknown, now: number): string {
-  // The golden ratio spreads the full reads of all pull requests evenly over the day.
+  // Give each pull request its own start of the day. Multiples of the golden ratio spread those times evenly.
   const day = Math.floor(now / fullReadIntervalMs + ((number * 0.618034) % 1));
   return createHash('sha256')
     .update(JSON.stringify([state, day]))

@@ -1,7 +1,4 @@
-/**
- * Searches the mesh's tasks for the pull requests that it has opened, and for the follow-ups of each. This file is
- * pure.
- */
+/** Searches the mesh's tasks for the pull requests that the mesh has opened, and for the follow-ups of each. */
 import type { RepositoryName } from '../../forge/names.ts';
 import { endTimeOf, isTerminal, notesWithText } from '../../protocol/state.ts';
 import { existingBranchOf } from '../../protocol/task/source.ts';

@@ -45,12 +45,11 @@ export interface ReviewThread {
   readonly comments: readonly LineComment[];
 }
 
-/** What the mesh knows about a pull request's earlier follow-ups and its participants. */
 export interface FollowUpContext {
   readonly now: WallMs;
   /**
-   * Returns the task key to submit, normally `key` itself. Returns a new key if that task must run again: a user stopped
-   * it and later resumed the work, or changed a request in it.
+   * Returns the task key to submit, normally `key` itself. Returns a new key if that task must run again: a user
+   * stopped it and later resumed the work, or changed a request in it.
    */
   effectiveKey(key: TaskKey): TaskKey;
   /** Whether the follow-up with this key has already been started or refused. */
@@ -64,9 +63,7 @@ export interface FollowUpContext {
   readonly checkFixCount: number;
 }
 
-/**
- * How long to wait after a single line comment before an agent starts, because reviewers often write several in a row.
- */
+/** How long an agent's start is delayed after a single line comment, because reviewers often write several in a row. */
 export const lineCommentDebounceMs = 30_000;
 /** Maximum number of the mesh's replies in one thread. After that, a user must decide. */
 export const maxRepliesPerThread = 5;
@@ -146,9 +143,7 @@ const otherBotNames = ({ comments, reviews }: OpenPull): ReadonlySet<string> =>
     ),
   );
 
-/**
- * Returns a predicate for comments that address one of these bots rather than the mesh, such as `@coderabbitai ignore`.
- */
+/** Returns a test for comments that address one of these bots and not the mesh, such as `@coderabbitai ignore`. */
 const createBotMentionMatcher =
   (bots: ReadonlySet<string>) =>
   ({ body }: AuthoredComment): boolean =>

@@ -47,7 +47,7 @@ type Loader = (source: FactSource, ...args: never[]) => Promise<unknown>;
 type ValueOf<Load extends Loader> = Awaited<ReturnType<Load>>;
 type ArgsOf<Load extends Loader> = Parameters<Load> extends [unknown, ...infer Args] ? Args : [];
 
-/** Returns the function with which rules ask for the fact. Its types are those of the fact's `load`. */
+/** Turns a fact's definition into the function that rules call, such as `facts.pushes()`. `load` gives its types. */
 export const defineFact = <Load extends Loader>(
   fact: { load: Load } & Omit<Fact<ValueOf<Load>, ArgsOf<Load>>, 'load'>,
 ) =>

@@ -1,4 +1,7 @@
-/** Everything about a pull request that is too expensive to read at each poll. A rule writes `yield* facts.pushes()`. */
+/**
+ * Data about a pull request that is too expensive to read at each poll. It is loaded on demand and cached. A `Rule`
+ * asks for it with `yield*`, for example `yield* facts.pushes()`.
+ */
 import { CodedError } from '../../../base/exit.ts';
 import { isTransient } from '../../../base/retry.ts';
 import { ForgeError, nullIfInaccessible } from '../../../forge/errors.ts';
@@ -32,7 +35,7 @@ const orWarn = <Value>({ warn }: FactSource, request: Promise<Value>) =>
   });
 
 export const facts = {
-  /** What branch protection requires, and what is still missing. The forge sends no event when its rules change. */
+  /** What branch protection requires, and what the pull request lacks. Expires, as no event reports a rule change. */
   protection: defineFact({
     load: async ({ forge, pull }): Promise<RuleState> =>
       (await nullIfInaccessible(forge.reviews.fetchRuleState(pull.number))) ?? { demand: 'review', wait: 'rules' },
@@ -50,7 +53,7 @@ export const facts = {
     lifetimeMs: forever,
     isReloadedBeforeMerge: false,
   }),
-  /** Which review threads are resolved. Null if the token cannot read that. Resolving a thread sends no event. */
+  /** Which review threads are resolved. Null if the token lacks access. Expires, as no event reports a resolution. */
   threads: defineFact({
     load: ({ forge, pull }, _age: 'recent' | 'current') =>
       nullIfInaccessible(forge.reviews.fetchThreadStatus(pull.number)),
@@ -106,7 +109,7 @@ export const facts = {
     lifetimeMs: forever,
     isReloadedBeforeMerge: false,
   }),
-  /** The pushes that the forge lists. `mayLag` is true if the list lacks the head commit, which was only just pushed. */
+  /** The pushes that the forge lists. `mayLag` means that the head commit is missing, but was only just pushed. */
   pushes: defineFact({
     load: async ({ forge, pull, headAgeMs }) => {
       const listed = await forge.reviews.listPushes(pull);

@@ -13,7 +13,8 @@ export type Written = Pick<Post, 'id' | 'by' | 'at' | 'body' | 'issue'> & Partia
 export function isAdmitted({ restriction, lastPeerComment, pull, trackedPull }: PullSnapshot, post: Written): boolean {
   const { id, by, at, body, editedAt = at, issue = pull.number } = post;
   if (isListedAt(restriction, by, at)) return true;
-  // On the issue or on somebody else's pull request, a colleague's command may be meant for their own mesh.
+  // A listed user's `/peer` does not admit an unlisted user's comment on the issue, or their command on a pull request
+  // that the mesh did not open. The unlisted user may run a mesh too, and may have meant that mesh.
   const isOwnPull = trackedPull.task !== null || trackedPull.expiredAt !== undefined;
   if (lastPeerComment === null || issue !== pull.number || (!isOwnPull && hasPeerCommand(body))) return false;
   // Timestamps have whole seconds, so within one second the comment ids give the order.

@@ -35,11 +35,14 @@ export function* planRebaseComment(input: PlanInput): Rule<PullAction | null> {
 const pausedMarkerOf = ({ lastPeerComment }: PlanInput) =>
   ({ type: 'repairs-paused', commentId: lastPeerComment?.comment ?? 0 }) as const;
 
-/** If an agent's repair pushed nothing, wait for `/peer`. Otherwise each rebase by the bot would start a new agent. */
+/**
+ * Whether a bot's pull request gets no more repairs until someone comments `/peer`, because a repair pushed nothing.
+ * Without this pause, each rebase by the bot would start another agent on the same failure.
+ */
 export function* areRepairsPaused(input: PlanInput): Rule<boolean> {
   const { bot, tasks, lastPeerComment } = input;
   if (bot === null) return false;
-  // Old tasks get deleted, so the comment that announced the pause also keeps repairs paused.
+  // The task that pushed nothing is deleted when it gets old, so also look for the comment that announced the pause.
   if (findNotice(input, pausedMarkerOf(input))) return true;
   const botCommits = (yield* facts.pushes()).listed?.flatMap(({ by, commit }) => (by === bot ? commit : []));
   return tasks.some(

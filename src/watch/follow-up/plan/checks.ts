@@ -97,7 +97,7 @@ function* findQueueRemoval({ pull, queueState }: PlanInput) {
   const removal = queueState.type === 'removed' ? yield* facts.queueRemoval(queueState.eventId) : null;
   if (removal === null) return null;
   const isConflict = /conflict/i.test(removal.reason);
-  // Once the forge reports the conflict on the pull request itself, the normal conflict handling applies.
+  // Leave a conflict to `findConflictNeed`, unless only the merge queue sees it and the pull request is mergeable.
   if (isConflict && pull.isMergeable !== true) return null;
   return { ...removal, isConflict, failedChecks: removal.checks.filter(({ state }) => state === 'failed') };
 }

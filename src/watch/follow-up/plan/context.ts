@@ -45,7 +45,7 @@ export function buildFollowUpContext(input: PlanInput): FollowUpContext {
 }
 
 /**
- * Counts the consecutive commits, ending at `head`, that the mesh made to fix checks. A user's commit resets the count.
+ * Counts the consecutive commits, ending at `head`, that the mesh made to fix checks. Any other commit ends the run.
  */
 function countCommitsThatFixChecks(tasks: readonly FollowUpTask[], head: CommitId): number {
   const fixTask = tasks.find(({ key, commit }) => commit === head && parsePullKey(key)?.event.kind === 'checks');
@@ -55,7 +55,7 @@ function countCommitsThatFixChecks(tasks: readonly FollowUpTask[], head: CommitI
   return 1 + countCommitsThatFixChecks(otherTasks, previousHead);
 }
 
-/** Returns the pull request without the threads and reviews that users have already handled. */
+/** Returns the pull request without the comments that need no agent, such as those in resolved threads. */
 export function withoutHandledComments(input: PlanInput): OpenPull {
   const { pull, trackedPull, writers, threads: status } = input;
   if (input.isMergeOnly) return { ...pull, comments: [], reviews: [] };

@@ -66,7 +66,6 @@ export interface Refusal {
 /** What this PC has seen and done in earlier polls of the pull request. */
 export interface PollMemory {
   readonly lastSeen?: Pick<OpenPull, 'head' | 'base'>;
-  /** When this PC first saw the head commit. */
   readonly headSeenAt: WallMs;
   /** When this PC first saw that the head commit has a conflict. */
   readonly conflictSeenAt?: WallMs | undefined;
@@ -96,7 +95,7 @@ export interface PlanInput extends PollInput {
   readonly threads: ThreadStatus | null;
 }
 
-/** Adds the state of the review threads, which nearly every rule needs. A `recent` state may be minutes old. */
+/** Adds which review threads are resolved. `recent` allows a cached value up to 5 minutes old, `current` does not. */
 export function* withThreads(input: PollInput, age: 'recent' | 'current' = 'recent'): Rule<PlanInput> {
   return { ...input, threads: input.pull.comments.length === 0 ? null : yield* facts.threads(age) };
 }

@@ -27,10 +27,7 @@ import { findOpenRecheck, findRecheckNeed, planRecheck } from './recheck.ts';
 import { commentOnce, formatCodeSpans, type PullAction, type PullStep, unlessPerformed, waitStep } from './steps.ts';
 import { planVerdict } from './verdict.ts';
 
-/**
- * Maximum number of follow-ups per pull request. Otherwise a bot that reviews every commit would cause an endless,
- * costly loop.
- */
+/** The limit per pull request. Without it, a bot that reviews every commit would cause an endless, costly loop. */
 export const maxFollowUps = 20;
 
 export function* planPullStep(input: PollInput): Rule<PullStep> {
@@ -85,7 +82,8 @@ function planRemarkNote(input: PlanInput): PullAction | null {
   const task = input.tasks.find(({ hasEnded }) => !hasEnded);
   if (task === undefined) return null;
   const { key, createdAt = 0, startedAt = Number.POSITIVE_INFINITY } = task;
-  // Only a prompt that the poller wrote contains comments. So send all comments to a task from the page or a terminal.
+  // A task that a person started on the web page or in a terminal has no comments in its prompt, so send it the older
+  // comments too. A task that the poller started already has those.
   const isByPoller = parsePullKey(key) !== null && input.tasks.filter((one) => one.key === key).length === 1;
   for (const { id, by, at, body } of listRemarks(input)) {
     const note = toRemarkNote(id, by, at, toNoteText(body));

@@ -7,10 +7,7 @@ import type { FollowUpTask } from '../pull-mesh.ts';
 import { isAdmitted } from './admission.ts';
 import type { PullSnapshot } from './input.ts';
 
-/**
- * Lists the comments and reviews by users with write access, except for bare commands and approvals that only say
- * thanks.
- */
+/** Lists the posts by users with write access, except for bare commands and approvals that only say thanks. */
 export const listWriterPosts = ({ pull, writers }: PullSnapshot): readonly Post[] =>
   pull.posts.filter(
     (post) =>
@@ -22,10 +19,7 @@ const isPlainApproval = ({ id, place, body }: Post, { decisions }: OpenPull): bo
   isNonActionable(body) &&
   decisions.some((review) => review.id === id && review.verdict === 'approved');
 
-/**
- * Lists the comments that request no work and are newer than the last finished task. The next agent gets them as
- * context.
- */
+/** Lists the comments since the last finished task that request no work. The next agent gets them as context. */
 export function listRemarks(snapshot: PullSnapshot): readonly Post[] {
   const lastStep = snapshot.work?.steps.findLast((step) => !isRecheck(step) && step.state === 'done');
   const readAt = lastStep === undefined ? 0 : Date.parse(lastStep.createdAt) - timeResolutionMs;
@@ -86,7 +80,7 @@ export const listAnswers = ({ posts }: OpenPull, tasks: readonly FollowUpTask[])
     const askedAt = task.hasAsked ? task.endedAt : null;
     if (asked === undefined || askedAt == null) return [];
     const first = posts.find(({ by, at, body }) => by === asked && at > askedAt && body.trim() !== '');
-    // If a new round of the task began first, the person has already answered on the web page or in a terminal.
+    // A newer task with the same key means that the person has already answered on the web page or in a terminal.
     const isOver = tasks.some(
       ({ key, createdAt = 0 }) => key === task.key && createdAt > askedAt && createdAt < (first?.at ?? 0),
     );

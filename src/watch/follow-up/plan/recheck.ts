@@ -137,7 +137,7 @@ export function planRecheck(input: PlanInput, hasTurn: boolean, isApproved: bool
 /** No recheck is needed while an agent works or the pull request is in the merge queue, because both run the tests. */
 function mayRecheck(input: PlanInput): boolean {
   const { pull, trackedPull, work, baseTip, queueState, isMeshFull } = input;
-  // A fork's code runs only after a person has asked an agent to work on it.
+  // The mesh may test someone else's pull request before any agent has worked on it, but not an untrusted fork's code.
   const mayTestFirst = trackedPull.task === null && pull.fork === null;
   if (baseTip === null || !(work?.head || mayTestFirst)) return false;
   const isAtWork = hasOpenTask(input) || findWaitingRequest(input) !== null;

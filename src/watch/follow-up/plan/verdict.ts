@@ -26,7 +26,7 @@ function planHold(input: PollInput): PullAction | null {
   const checkedBy = work?.head?.checkedBy;
   const cause = holdCauseOf(checkedBy);
   if (!checkedBy || cause === null || holds.commits.includes(pull.head)) return null;
-  // If the base branch starts to fail, do not comment on every open pull request.
+  // If a recheck fails because the base branch is broken, do nothing. Otherwise every open pull request gets a comment.
   if (cause === 'base' && isRecheck(checkedBy)) return null;
   // If the first commit failed, or the previous commit failed in the same way, the mesh has already made the pull
   // request a draft. If a person has since marked it as ready, do not make it a draft again.
@@ -90,8 +90,8 @@ function* planReady(input: PollInput): Rule<PullAction | null> {
   const { pull, work, holds } = input;
   const checkedBy = work?.head?.checkedBy;
   if (!pull.isDraft || !checkedBy || hasOpenTask(input)) return null;
-  // A task's result omits some reasons for a draft, such as deleted tests. So if the mesh made the pull request a draft
-  // at this commit, only a recheck can show that the reason is gone.
+  // If the mesh made the pull request a draft at this commit, require a recheck. The result of an agent's task is not
+  // enough, because it omits some reasons for a draft, such as deleted tests.
   const { verified, oldTests } = checkedBy.result ?? {};
   const endsHold = isRecheck(checkedBy) && (verified || !needsApproval(oldTests));
   const isCleared = !isHeld(input) && !hasRecheckLostTests(work) && (endsHold || !holds.commits.includes(pull.head));
@@ -115,14 +115,14 @@ export function isHeld({ work }: Pick<PollInput, 'work'>): boolean {
   return sinceVerified.some((step) => (holdCauseOf(step) ?? 'base') !== 'base' && !isFixedOnHead(step, work));
 }
 
-/** Whether each check that failed in `step` passes on the head commit. Always false for failed or removed tests. */
+/** Whether each check that failed in `step` passes on the head. Only a check without tests, such as lint, qualifies. */
 function isFixedOnHead(step: TaskJson, { head, steps }: Work): boolean {
   const failed = step.result?.checks?.filter(({ result }) => result === 'failed') ?? [];
   if (holdCauseOf(step) !== 'change' || step.result?.failedTests !== undefined || failed.length === 0) return false;
   const { checks = [], isUpdateBuilt } = head?.checkedBy?.result ?? {};
-  // A command that failed earlier may be missing from `checks` for two reasons: it is an install that now succeeds
-  // (those are not listed), or an agent has deleted the check. So it counts as fixed only if the build has passed,
-  // which proves the install, and no agent has pushed.
+  // A command that failed earlier may be missing from `checks`. Either it is an install command, which is listed only
+  // when it fails, or an agent has deleted the check. So a missing command counts as fixed only if the build has passed
+  // (so the install worked) and no agent has pushed (so no agent deleted the check).
   const hasInstalled = isUpdateBuilt === true && steps.filter(hasRunChecks).every(isRecheck);
   return failed.every(({ command }) => {
     const onHead = checks.filter((check) => check.command === command);

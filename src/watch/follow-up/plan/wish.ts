@@ -15,13 +15,13 @@ export interface PullWish {
    * the pull request, but starts no agent.
    */
   readonly isMergeOnly: boolean;
-  /** The last `/peer stop`, removal of the label or closing of the issue. It cancels all earlier approvals. */
+  /** The last `/peer stop`, removal of the `peer` label or closing of the issue. It cancels all earlier approvals. */
   readonly lastStop: Pick<Command, 'at' | 'comment' | 'source'> | null;
   /** A stop that the mesh has not yet confirmed with a comment. */
   readonly unrecordedStop: Command | null;
   /** When a person last resumed the work after a stop. */
   readonly resumedAt: WallMs | null;
-  /** When a person last wrote `/peer` or added the label. */
+  /** When a person last wrote `/peer` or added the `peer` label. */
   readonly askedAt: WallMs | null;
   readonly restriction: Restriction;
   /** The last `/peer` comment by a person who may start agents. */
@@ -57,7 +57,7 @@ export const runningWish: PullWish = {
 interface WishFacts extends Pick<PullWish, 'bot'> {
   readonly mergeLabel: Command | null;
   readonly tracked: TrackedPull;
-  /** The commands on the pull request and on its issue. The field `own` says what they ask for, taken together. */
+  /** The commands on the pull request and on its issue. `own`, below, is their combined result, such as "stopped". */
   readonly commands: readonly Command[];
   readonly own: Wish;
   /** What the commands on the pull request, on its issue and on any parent issue ask for, taken together. */

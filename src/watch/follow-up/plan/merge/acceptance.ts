@@ -12,7 +12,10 @@ export interface KeyedWarning {
   readonly key: string;
 }
 
-/** Gives a warning a key from its `subject`, such as a commit. With a new subject, it must be accepted again. */
+/**
+ * Adds a key that hashes the warning's type and `subject`, such as the head commit. A person accepts a warning by its
+ * key, so the same warning about a new commit must be accepted again.
+ */
 export const withKey = (warning: Warning, ...subject: readonly unknown[]): KeyedWarning => ({
   warning,
   key: createHash('sha256')
@@ -28,8 +31,8 @@ export const areListed = ({ notices }: PlanInput, warnings: readonly KeyedWarnin
   notices.some((notice) => warnings.every((warning) => lists(notice, warning)));
 
 /**
- * Returns the mesh's comments that came before the last `/peer merge`. Returns none unless a person's approval is
- * valid.
+ * Returns the mesh's comments from before the last `/peer merge`, which accepts the warnings that they list. Returns an
+ * empty list if there is no valid approval by a person.
  */
 export function listAnsweredNotices(input: PlanInput, state: ApprovalState): readonly Notice[] {
   if (state.type !== 'given' || isAutomatic(state.approval)) return [];

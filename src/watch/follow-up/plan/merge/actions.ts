@@ -23,8 +23,8 @@ function findDequeueCause(type: MergeReasonType): string | null {
 }
 
 /**
- * Removes the pull request from the merge queue, or turns off the forge's auto-merge. The mesh does each only once: a
- * person may share the mesh's account, and must be able to queue the pull request or turn on auto-merge again.
+ * Removes the pull request from the merge queue, or turns off the forge's auto-merge. If the mesh uses a person's
+ * account, it cannot tell that person's actions from its own. So it acts only once, and the person can undo the action.
  */
 export function planUnschedule(input: PlanInput, { reason, approval }: MergeDecision): PullAction | null {
   const { pull, queueState, askedAt } = input;

@@ -1,6 +1,4 @@
-/**
- * Finds the approval to merge, and checks that nothing has cancelled it. No PC stores an approval: each poll reads it.
- */
+/** Finds the approval to merge, and checks that nothing has cancelled it. Each poll reads it anew from the forge. */
 import type { Review, TimelineEvent } from '../../../../forge/reviews.ts';
 import type { CommitId, WallMs } from '../../../../protocol/values/ids.ts';
 import { isRecheck, parsePullKey } from '../../../../protocol/values/task-key.ts';
@@ -20,8 +18,8 @@ import { findHeadAt, findPusher, isBefore, isPushListLagging, traceRepairs } fro
 
 export interface Approval {
   /**
-   * `command` is `/peer merge`, and `label` is `peer:merge`. `implied` means that `--auto-merge` needs no person's
-   * approval, because branch protection requires only checks.
+   * `command` is `/peer merge`, `review` is an approving review, and `label` is `peer:merge`. `implied` means that
+   * nobody has to approve, because `--auto-merge` is on and branch protection requires only passing checks.
    */
   readonly type: 'command' | 'review' | 'implied' | 'label';
   readonly id: number;
@@ -101,14 +99,17 @@ function* judgeAutoMerge(input: PlanInput): Rule<ApprovalState> {
     .sort((a, b) => a.at - b.at)
     .at(-1);
   const state = newest && (yield* judgeApproval(input, newest));
-  // If a stop has cancelled a person's approval, only a person may approve again.
+  // If a stop, such as `/peer stop`, has cancelled a person's approval, do not fall back to the `implied` approval.
   const mayBeImplied = state === undefined || (state.type === 'cancelled' && state.reason.type !== 'newer-stop');
   if (demand !== 'checks' || !mayBeImplied) return state ?? { type: 'missing' };
   const implied = yield* judgeApproval(input, { type: 'implied', id: 0, at: input.pull.openedAt });
   return implied.type === 'given' ? implied : (state ?? implied);
 }
 
-/** Treats a label that a bot added as being as old as the pull request, so a bot cannot renew a cancelled approval. */
+/**
+ * Returns the merge label as an approval. If a bot added the label, the approval is dated to the opening of the pull
+ * request. Otherwise the bot could renew a cancelled approval by adding the label again.
+ */
 export function findLabelApproval({ mergeLabel, mayMerge, pull }: PlanInput): Approval | undefined {
   if (mergeLabel === null || !mayMerge) return undefined;
   const at = mergeLabel.by?.isBot ? pull.openedAt : mergeLabel.at;
@@ -149,8 +150,8 @@ function wasReportedAsCancelled({ notices }: PlanInput, { type, id, at }: Approv
 }
 
 /**
- * Versions up to 0.2 waited for some CI checks that no longer count. If such a check has blocked this approval, updating
- * issue-mesh must not cause a surprise merge.
+ * Whether a version up to 0.2 blocked this approved merge because of CI. Those versions waited for some checks that are
+ * now ignored. The caller cancels such an approval, so that updating issue-mesh does not cause a surprise merge.
  */
 function wasBlockedByOlderVersion(input: PlanInput, approval: Approval): boolean {
   const { pull, notices, trackedPull, updatedAt = 0 } = input;
@@ -161,8 +162,8 @@ function wasBlockedByOlderVersion(input: PlanInput, approval: Approval): boolean
     return marker.approvalId === approval.id || approval.type === 'implied';
   };
   if (notices.some(reportsBlock)) return true;
-  // Those versions also blocked merges without a comment. Only they sent statuses without `reason`, so such a status
-  // shows when an old version last polled.
+  // Versions up to 0.2 could also wait for a check without commenting. So test whether the approval and a check that is
+  // now ignored both existed when such a version last polled. Only those versions sent a status without `reason`.
   const { merge, reason, at = 0 } = trackedPull.lastStatus ?? {};
   const polledUntil = Math.max(updatedAt, merge && reason === undefined ? at : 0);
   return approval.type !== 'label' && approval.at < polledUntil && (pull.excusedSince ?? Infinity) <= polledUntil;
@@ -200,10 +201,10 @@ function* judgeRepairs(input: PlanInput, approval: Approval, repairs: readonly T
   return cancelled(approval, { type: 'change-undone', path: effect.undonePath });
 }
 
-/** GitHub dates some line comments up to 3 s after their review. Only a change after this margin counts as an edit. */
+/** GitHub dates a review's line comments up to 3 s after the review. Only a time over 10 s later counts as an edit. */
 const reviewCommentLagMs = 10_000;
 
-/** A stop cancels every earlier approval, except the one that `--auto-merge` implies, which applies after a resume. */
+/** Whether a stop has cancelled the approval. The `implied` approval is exempt: it is valid again once work resumes. */
 function isBeforeStop({ type, id, at }: Approval, { lastStop }: PlanInput): boolean {
   if (lastStop === null || type === 'implied' || at > lastStop.at) return false;
   return at < lastStop.at || type !== 'command' || lastStop.source !== 'comment' || id < (lastStop.comment ?? Infinity);

@@ -48,7 +48,8 @@ export function* judgeCi(input: PlanInput, state: ApprovalState): Rule<CiState> 
   ].filter((one) => mergeRules.requiredChecks.has(one.check.name) || !isAccepted(input, state, one));
   const overdue = open.filter(({ isOverdue }) => isOverdue);
   const isPending = open.length > overdue.length || (yield* expectsBaseCheck(input));
-  // A workflow run without jobs lists no checks. If a required check is missing, name that run as the likely cause.
+  // A workflow run that never started its jobs reports none of their checks. So if a required check is missing, report
+  // the first such run as the likely cause.
   const [run] = pull.areChecksComplete && findMissingChecks(pull.checks, input).length > 0 ? stuck : [];
   if (run !== undefined)
     return { blocker: isPending ? null : { type: 'required-run-stuck', check: run }, warnings: [], isPending };
@@ -66,7 +67,7 @@ export function* isCiOverdue(input: PlanInput): Rule<boolean> {
   return input.now - (yield* findLastPushTime(input)) >= runningCheckTimeoutMs;
 }
 
-/** CI gets 5 minutes to start, counted from the last push or from the opening of the pull request, whichever is later. */
+/** CI gets 5 minutes to start, from the last push or from the opening of the pull request, whichever is later. */
 function* mayCiStillStart(input: PlanInput): Rule<boolean> {
   return input.now - Math.max(yield* findLastPushTime(input), input.pull.openedAt) < missingCheckTimeoutMs;
 }
@@ -82,8 +83,8 @@ interface OwnFailure {
 }
 
 /**
- * Lists the failing checks, except those that the base branch has broken. The base branch is at fault if the check
- * fails on both the merge base and the base branch's tip, and no earlier commit of the pull request broke it first.
+ * Lists the failing checks that count against the pull request. A check is left out if it also fails on both the merge
+ * base and the base branch's tip. Exception: a check that an earlier head of this pull request broke still counts.
  */
 function* listOwnFailures(input: PlanInput): Rule<readonly OwnFailure[]> {
   const failing = input.pull.checks.filter(isFailing);
@@ -105,7 +106,8 @@ function* listOwnFailures(input: PlanInput): Rule<readonly OwnFailure[]> {
 }
 
 function explainFailures({ pull }: PlanInput, failures: readonly OwnFailure[]): MergeReason {
-  // Name a workflow run that has ended without a failing job, because the pull request's page does not show it.
+  // A workflow run can fail or be cancelled outside its jobs, for example at startup. The pull request's page does not
+  // show such a run, so name it in the reason.
   const run = failures.find(({ check }) => check.obstacle !== undefined)?.check;
   if (run !== undefined) return { type: run.obstacle === 'cancelled' ? 'run-cancelled' : 'run-failed', check: run };
   const check = failures.find(({ failsOnBaseTip }) => failsOnBaseTip)?.check;
@@ -117,7 +119,10 @@ function toStuckRun({ pull }: PlanInput, check: PullCheck): OpenCheck {
   return { ...withKey({ type, checks: [check] }, pull.head, check.name), check, isOverdue: true };
 }
 
-/** Versions up to 0.2 listed overdue checks in a comment. Returns the time of the last accepted list, or 0. */
+/**
+ * Versions up to 0.2 listed overdue checks in a comment, and a later `/peer merge` meant "merge without them". Returns
+ * when the last comment that was accepted in this way was posted, or 0.
+ */
 const findOldAcceptanceTime = (input: PlanInput, state: ApprovalState, checks: 'running' | 'any'): number =>
   listAnsweredNotices(input, state).findLast(
     ({ marker }) => marker.type === 'overdue-checks' && (checks === 'any' || marker.wereRunning),
@@ -161,11 +166,12 @@ function isPastBotStatus(
   approval: ApprovalState,
   lastPush?: Push,
 ): boolean {
-  // GitHub does not say who has set a status, so the name decides there.
+  // GitHub does not say who has set a status. In that case, assume that the bot set those named `renovate/...`.
   const isSetByBot = bot !== null && (setBy === undefined ? name.startsWith('renovate/') : setBy === bot);
   if (!isSetByBot) return false;
   if (lastPush?.by === bot) return state === 'failed';
-  // If only the merge label approves, keep waiting for a status that has not passed, even after "Update branch".
+  // Someone else pushed last, so the bot will not set the status again. But if the approval is only the merge label, a
+  // status that had not passed must still count as missing. Otherwise "Update branch" would hide the bot's failure.
   return state === 'passed' || approvalOf(approval)?.type !== 'label';
 }
 

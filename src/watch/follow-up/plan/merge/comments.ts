@@ -46,7 +46,10 @@ export const planRequirementComment = (input: PlanInput, { requirements }: Merge
     })
     .find((action) => action !== null) ?? null;
 
-/** Comments on what blocks the merge, once per approval and reason. `isIdle`: the mesh has nothing left to try. */
+/**
+ * Comments on what blocks the merge, once per approval and reason. Some reasons are reported only if `isIdle`, which
+ * means that the mesh has no repair left to try.
+ */
 export function planReasonComment(input: PlanInput, decision: MergeDecision, isIdle: boolean): PullAction | null {
   const { reason, warnings, requirements } = decision;
   const approval = approvalOf(decision.approval) ?? findMergeCommand(input) ?? findLabelApproval(input);

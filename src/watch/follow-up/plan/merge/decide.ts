@@ -124,7 +124,8 @@ const haveTestsFailed = (input: PlanInput): boolean =>
 
 function* findDraft(input: MergeInput): Rule<Finding> {
   if (!input.pull.isDraft) return null;
-  // If `/peer merge` came before the tests failed, show the warning about those tests, and not just "draft".
+  // If `/peer merge` came before the test failures were reported, it has not accepted them. Return the warning about
+  // those failures, which tells the person more than the reason "draft".
   const isTooEarly = mayAcceptOldFailures(input) && findMergeCommand(input) && !(yield* areOldFailuresAccepted(input));
   const warnings = isTooEarly && (yield* findResultWarnings({ ...input, approval: () => judgeMergeCommand(input) }));
   return warnings || { type: 'draft' };
@@ -152,7 +153,7 @@ function* findCancellationOrHoldLabel({ pull, approval }: MergeInput): Rule<Find
   return state.type === 'unknown' ? { type: 'forge-pending' } : null;
 }
 
-/** In stacked pull requests: once the lower one is merged or closed, a merge into its branch never reaches `main`. */
+/** Blocks the merge if the base branch's own pull request has ended, because the change would never reach `main`. */
 function* findEndedBase({ pull, approval }: MergeInput): Rule<Finding> {
   const endedPull = (yield* approval()).type === 'given' ? yield* facts.endedPullOfBase() : null;
   return endedPull === null ? null : { type: 'base-ended', base: pull.base, pull: endedPull };
@@ -208,7 +209,7 @@ function* findUnmetProtection(input: PlanInput): Rule<Finding> {
   const { wait } = yield* facts.protection();
   if (wait === null) return null;
   if (wait !== 'ci') return { type: wait === 'forge' ? 'forge-pending' : 'rule-not-met' };
-  // The mesh excuses a failure that comes from the base branch, but branch protection does not.
+  // The mesh ignores a check that also fails on the base branch, but branch protection still blocks on a required one.
   if (input.pull.checks.some(({ name, state }) => state === 'failed' && input.mergeRules.requiredChecks.has(name)))
     return { type: 'check-failed' };
   return { type: (yield* isCiOverdue(input)) ? 'check-hidden' : 'checks-running' };

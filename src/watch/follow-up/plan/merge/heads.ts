@@ -40,7 +40,7 @@ export function* findLastPushTime(input: PlanInput): Rule<number> {
 export const isBefore = (event: TimelineEvent, other: TimelineEvent): boolean =>
   event.at === other.at ? (event.sequence ?? Infinity) < (other.sequence ?? 0) : event.at < other.at;
 
-/** Returns the commit that was the head at that moment. Before any push, that is the pull request's first commit. */
+/** Returns the commit that was the head at `moment`. Before any push, that is the head when the pull request opened. */
 export function* findHeadAt(input: PlanInput, moment: TimelineEvent): Rule<CommitId | undefined> {
   const [firstPush] = (yield* facts.pushes()).listed ?? [];
   const openedWith = firstPush !== undefined && firstPush.at <= input.pull.openedAt ? firstPush.commit : undefined;
@@ -49,7 +49,7 @@ export function* findHeadAt(input: PlanInput, moment: TimelineEvent): Rule<Commi
 }
 
 /**
- * Says whether the bot that has opened the pull request has pushed all its commits. With `allowsCleanMerges`, anybody may
+ * Says whether all commits were pushed by the bot that opened the pull request. With `allowsCleanMerges`, anybody may
  * have merged the base branch into the pull request. `unknown` means that a later poll must ask again.
  */
 export function* findPusher(input: PlanInput, allowsCleanMerges: boolean): Rule<'bot' | 'others' | 'unknown'> {
@@ -68,7 +68,10 @@ export function* findPusher(input: PlanInput, allowsCleanMerges: boolean): Rule<
   return pushes.every(isAllowed) ? 'bot' : 'others';
 }
 
-/** Returns the commit that the task has repaired. Returns null if a person has given the task any instruction. */
+/**
+ * Returns the commit whose failing checks or conflict the task fixed. Returns null if the task is not a repair, ended
+ * on that same commit, or got instructions from a person, since it may then have changed more than the repair needed.
+ */
 function repairedCommitOf({ key, round, history, result }: TaskJson): CommitId | null {
   const { kind, id } = parsePullKey(key)?.event ?? {};
   const hasNote = history.some(({ event }) => event === 'note');

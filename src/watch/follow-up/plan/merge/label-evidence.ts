@@ -43,7 +43,7 @@ function* findVeto(related: readonly RelatedUpdate[]): Rule<MergeReason | null> 
 function findMissingEvidence({ work, baseTip }: PlanInput): MergeReason | null {
   const result = work?.head?.checkedBy?.result;
   if (!result || result.verified || isBuiltWithoutTests(result)) return null;
-  // An outdated result does not block, because a recheck may pass. But if the project has no tests, block at once.
+  // An outdated test result does not block, as a recheck may pass. Without tests, a recheck cannot help, so block now.
   return isVerdictCurrent(work, baseTip) || lacksTests(result) ? { type: 'update-unverified' } : null;
 }
 

@@ -73,7 +73,7 @@ function* mustPollReason(input: PlanInput, { reason, approval }: MergeDecision):
   const polling = reason && polledReasons[reason.type];
   if (!polling || polling === 'always') return polling === 'always';
   if (approval?.type !== 'given' && input.autoMerge === 'off') return false;
-  // With `--auto-merge` alone, no person is waiting for the merge, and CI may stay broken for weeks.
+  // Stop polling failed checks if the approval is `implied`: no person waits for the merge, and CI may fail for weeks.
   if (reason.type === 'check-failed' && approvalOf(approval)?.type === 'implied') return false;
   return polling === 'if-approved' || !(yield* isCiOverdue(input));
 }

@@ -1,6 +1,4 @@
-/**
- * What branch protection requires of people, such as a review by a code owner. The mesh cannot provide these things.
- */
+/** What branch protection requires of people, such as a code owner's review. The mesh cannot provide these things. */
 import { clip } from '../../../../base/lines.ts';
 import { countBlockingThreads, type PullCheck } from '../../../../forge/reviews.ts';
 import { sanitizeSummary } from '../../../../forge/text/summary.ts';
@@ -38,14 +36,11 @@ const headAgeMs = ({ headSeenAt, now }: PlanInput): number => now - headSeenAt;
 
 export const isHeadNew = (input: PlanInput): boolean => headAgeMs(input) < newHeadMs;
 
-/**
- * Returns the required checks that have not reported, for example because their workflow's path filter skips the
- * changed files.
- */
+/** Returns the required checks that have not reported, for example because a path filter skips their workflow. */
 export const findMissingChecks = (checks: readonly PullCheck[], { mergeRules }: PollInput): readonly string[] =>
   [...mergeRules.requiredChecks].filter((name) => !checks.some((check) => check.name === name));
 
-/** Whether the check waits for a person. A pending commit status never counts, because it may still be running. */
+/** Whether the check waits for a person. A pending commit status does not count: it may just as well be running. */
 const needsUserAction = ({ state, pendingSince }: PullCheck): boolean =>
   state === 'stopped' || (state === 'waiting' && pendingSince === undefined);
 

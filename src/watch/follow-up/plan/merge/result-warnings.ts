@@ -29,15 +29,18 @@ export function* listResultWarnings(input: PlanInput, state: ApprovalState): Rul
     .filter((warning) => !isAccepted(input, state, warning));
 }
 
-/** Whether `/peer merge` can accept the head's failing tests. A command given with `--verify` must always pass. */
+/**
+ * Whether `/peer merge` may accept the head's failing tests, because they all fail on the base commit too. Never true
+ * if the user gave a test command with `--verify`, because that command must pass.
+ */
 export const mayAcceptOldFailures = ({ work, mayMerge }: PollInput): boolean =>
   mayMerge &&
   addsNoFailure(work?.head?.checkedBy?.result ?? {}) &&
   !work?.steps.some(({ hasVerifyCommand }) => hasVerifyCommand);
 
 /**
- * Many suites have a few tests that fail on every commit, for example because they need the internet. Only `/peer merge`
- * accepts them. An approving review does not.
+ * Whether `/peer merge` has accepted the tests that also fail on the base commit, such as tests that need the internet.
+ * An approving review cannot accept them.
  */
 export function* areOldFailuresAccepted(input: PlanInput): Rule<boolean> {
   const state = yield* judgeMergeCommand(input);
@@ -54,7 +57,8 @@ function findReportTime({ work }: PlanInput): number {
   const first = steps
     .slice(steps.findLastIndex(({ result }) => result?.verified) + 1)
     .find(({ result }) => hasOldFailures(result ?? {}));
-  // The first task's result was in the description from the start, so every approval counts as later.
+  // If the task that opened the pull request reported the failures, they were in the pull request's description from
+  // the start. Return 0, so that any `/peer merge` counts as given after the report.
   return first === findOpeningStep(work) ? 0 : endOf(first);
 }
 
@@ -71,7 +75,8 @@ function hasUnseenTestEdits(input: PlanInput, state: ApprovalState): boolean {
   const given = state.type === 'given' ? state : null;
   const repairs = given?.repairs.map(({ result }) => result) ?? [];
   if (repairs.some((result) => needsApproval(result?.oldTests) && !result?.hasSameTests)) return true;
-  // Use the last task that ran the original, unedited tests, because later tasks may have skipped that run.
+  // If an agent edits tests, their original versions are run too (`oldTests`). Not every task repeats that run, so use
+  // the last result that has it.
   if (!needsApproval(input.work?.steps.findLast(({ result }) => result?.oldTests)?.result?.oldTests)) return false;
   return given === null || isAutomatic(given.approval) || repairs.some((result) => !result?.verified);
 }
