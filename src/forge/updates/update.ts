@@ -19,6 +19,8 @@ export interface Update {
   readonly names: readonly string[];
   readonly removed: readonly VersionLine[];
   readonly added: readonly VersionLine[];
+  /** `added`, and the lines of lock files that it leaves out. */
+  readonly allAdded: readonly VersionLine[];
   /** True if the lines may be side effects, as in a lock file, so that one line alone does not identify the update. */
   readonly isVague: boolean;
 }
@@ -72,6 +74,9 @@ const readNames = (message: string): readonly string[] =>
 const mentions = ({ subject }: VersionLine, name: string): boolean =>
   subject.split(/node_modules\/|(?<=\w)@|[^\w@./-]+/).some((word) => word.toLowerCase() === name.toLowerCase());
 
+/** A manifest's line begins with the name of its dependency. */
+const nameOf = ({ subject }: VersionLine): string => /[\w@./-]+/.exec(subject)?.[0] ?? subject;
+
 /** A line that only moves, or only gains a comma, changes no version. */
 function withoutUnchanged(lines: readonly VersionLine[], opposite: readonly VersionLine[]): readonly VersionLine[] {
   const unchanged = new Set(opposite.map(versionKeyOf));
@@ -88,19 +93,34 @@ export function parseUpdate(messages: readonly string[], patch: string): Update 
   const isDirect = (line: VersionLine): boolean =>
     hasVersion(line) && (isManifest(line.path) || names.some((name) => mentions(line, name)));
   const select = [isDirect, hasVersion].find((test) => added.some(test)) ?? (() => true);
-  return { names, removed: removed.filter(select), added: added.filter(select), isVague: select !== isDirect };
+  const isVague = select !== isDirect;
+  return { names, removed: removed.filter(select), added: added.filter(select), allAdded: added, isVague };
 }
 
 /** Lists the dependencies of `update` that `other` updates too, in any version. */
 export function listSharedDependencies(update: Update, other: Update): readonly string[] {
   if (update.names.length > 0 && other.names.length > 0) return update.names.filter((one) => other.names.includes(one));
-  const keysOf = ({ removed, added }: Update) => new Set([...removed, ...added].map(subjectKeyOf));
-  const otherKeys = keysOf(other);
-  return [...keysOf(update)].filter((key) => otherKeys.has(key));
+  const lines = [...update.removed, ...update.added];
+  const otherLines = [...other.removed, ...other.added];
+  const otherKeys = new Set(otherLines.map(subjectKeyOf));
+  // One update of a dependency may change the manifest, and another only the lock file.
+  const isInOtherFile = (line: VersionLine): boolean =>
+    update.isVague !== other.isVague &&
+    otherLines.some((one) => (update.isVague ? mentions(line, nameOf(one)) : mentions(one, nameOf(line))));
+  const shared = lines.filter((line) => otherKeys.has(subjectKeyOf(line)) || isInOtherFile(line));
+  return [...new Set([...shared, ...listIncludedLockLines(update, other)].map(subjectKeyOf))];
+}
+
+/** Lists the lines of `other` if it has changed only a lock file, and `update` makes that whole change too. */
+function listIncludedLockLines(update: Update, other: Update): readonly VersionLine[] {
+  const keys = new Set(update.allAdded.map(versionKeyOf));
+  return other.isVague && other.added.every((line) => keys.has(versionKeyOf(line))) ? other.added : [];
 }
 
 /** Lists the lines with which `update` sets a version that `other` has set too. */
 export function listRepeatedVersions(update: Update, other: Update): readonly VersionLine[] {
+  const included = listIncludedLockLines(update, other);
+  if (included.length > 0) return included;
   const otherKeys = new Set(other.added.map(versionKeyOf));
   const repeated = update.added.filter((line) => otherKeys.has(versionKeyOf(line)));
   return update.isVague && repeated.length < update.added.length ? [] : repeated;

@@ -15,7 +15,7 @@ interface DecisionDeps {
 
 /**
  * Lists the vetoes on these pull requests, and the approvals that may have ended them. A person's merge counts as an
- * approval. Without a veto, this costs one request for each pull request that is not merged.
+ * approval. Without a veto, this costs one request for each pull request.
  *
  * @throws ForgeError
  */
@@ -25,10 +25,12 @@ export async function readUpdateDecisions(
 ): Promise<readonly UpdateDecision[]> {
   const { forge, timelines } = deps;
   const vetoes: UpdateDecision[] = [];
-  for (const { number } of pulls.filter(({ state }) => state !== 'merged')) {
+  for (const { number, state, endedAt } of pulls) {
     const events = (await nullIfNotFound(forge.tracker.listEvents(number))) ?? [];
     const timeline = await timelines.read({ events, comments: [], isPull: true });
-    vetoes.push(...listUpdateDecisions(timeline).filter(({ type }) => type === 'veto'));
+    // A merge ends the earlier vetoes on its own pull request.
+    const mergedAt = (state === 'merged' ? endedAt : null) ?? 0;
+    vetoes.push(...listUpdateDecisions(timeline).filter(({ type, at }) => type === 'veto' && at > mergedAt));
   }
   const firstVetoAt = Math.min(...vetoes.map(({ at }) => at));
   const approvals: UpdateDecision[] = [];

@@ -117,7 +117,7 @@ export class Follower {
     const notes: string[] = [];
     // A person is asking right now, so skip the delay that collects further review comments.
     const afterAllDelays = wallMs(Number.MAX_SAFE_INTEGER);
-    const reading = { snapshot: { ...snapshot, trackedPull, isMeshFull: false }, loaders };
+    const reading = { snapshot: { ...snapshot, trackedPull, isMeshFull: false, isAskedNow: true as const }, loaders };
     await new PullPlanner().run(reading, afterAllDelays, async (action) => {
       if (action.type === 'submit' && !isRecheck(action.draft)) followUps.push(action.draft);
       if (action.type === 'comment') notes.push(action.text);

@@ -89,8 +89,19 @@ test.each(Object.entries(formats))('without names, updates of %s are compared by
   const isOn = (versions: Versions) =>
     single.added.every((line) => hasVersions(format(versions)[line.path] ?? '', [line]));
   expect([isOn({ ...before, left: '2.0' }), isOn({ ...before, right: '2.0' })]).toEqual([true, false]);
-  // One common line of a lock file may be a side effect of two unrelated updates.
-  expect(compare(group, single)).toBe(format === npmLock ? 'same dependency' : 'same version');
+  expect(compare(group, single)).toBe('same version');
+});
+
+test('an update of only the lock file is compared with updates that also change the manifest', async () => {
+  const npm = formats.npm as Format;
+  const [lockOnly, ...others] = (await readUpdates(npm(before), [
+    [npmLock({ ...before, left: '1.1' })],
+    [npm({ ...before, left: '2.0' })],
+    [{ ...npm({ ...before, up: '2.0' }), ...npmLock({ ...before, left: '1.1', up: '2.0' }) }],
+    [npm({ ...before, up: '2.0' })],
+  ])) as [Update, Update, ...Update[]];
+  expect(others.map((other) => compare(other, lockOnly))).toEqual(['same dependency', 'same version', 'unrelated']);
+  expect(compare(lockOnly, others[0])).toBe('same dependency');
 });
 
 const naming = (...names: readonly string[]): string =>

@@ -33,6 +33,7 @@ export class Followed implements AsyncDisposable {
   readonly #gitDir: string;
   readonly #clock: { ms: number };
   readonly #follower: Follower;
+  readonly #deps: ConstructorParameters<typeof Follower>[0];
   readonly #watch: Partial<FollowedRepository>;
 
   private constructor(github: FakeGitHub, folder: string, clock: { ms: number }, watch: Partial<FollowedRepository>) {
@@ -45,7 +46,7 @@ export class Followed implements AsyncDisposable {
     this.pull = github.openPull({ title: 'Work', head: branch, base: 'main', author: 'mesh-bot' });
     const now = (): WallMs => wallMs(clock.ms);
     const env = { GITHUB_API_URL: github.apiUrl, GITHUB_SERVER_URL: github.serverUrl, GITHUB_TOKEN: 'writer' };
-    this.#follower = new Follower({
+    this.#deps = {
       forge: pollingForge(env, now).repository(name),
       now,
       commands: commandsOf(['anna', 'mesh-bot'], () => this.wish),
@@ -69,7 +70,8 @@ export class Followed implements AsyncDisposable {
           this.told = told;
         },
       },
-    });
+    };
+    this.#follower = new Follower(this.#deps);
   }
 
   static async start(
@@ -136,6 +138,13 @@ export class Followed implements AsyncDisposable {
   async look(afterMs = 0): Promise<void> {
     this.#clock.ms += afterMs;
     await this.#follower.poll({ ...name, budgetUsd: null, ...this.#watch });
+  }
+
+  /** The follow-ups that `peer run` would start. */
+  async listWaiting() {
+    const tracked = { number: this.pull, task: 'first' as TaskId, issue: null };
+    const pull = await this.#deps.forge.reviews.fetchPull(this.pull);
+    return (await new Follower(this.#deps).listWaiting(tracked, pull)).followUps;
   }
 
   /** What the mesh has said on the pull request. */

@@ -33,6 +33,11 @@ test('a failure that the merge base has too gets one update of the branch, and a
   expect([followed.head(), followed.tasks]).toMatchObject([updated, [{ source: { why: 'checks' } }]]);
 });
 
+test('`peer run` starts the agent without an update', async () => {
+  await using followed = await startAfterRepair();
+  expect(await followed.listWaiting()).toMatchObject([{ source: { why: 'checks' } }]);
+});
+
 test('the update waits for the result on the base branch', async () => {
   await using followed = await startAfterRepair(null);
   await followed.look(minute);

@@ -13,7 +13,7 @@ const refusedMarkerOf = ({ pull }: PlanInput) => ({ type: 'update-refused', comm
 /** Whether to update the branch before starting an agent, because the same checks fail on the merge base. */
 export function* needsUpdateFirst(input: PlanInput, failedChecks: readonly PullCheck[]): Rule<boolean> {
   // Never update a fork: the new commit would look like an unreviewed push by the fork's owner.
-  if (input.pull.fork !== null) return false;
+  if (input.pull.fork !== null || input.isAskedNow) return false;
   const onMergeBase = yield* facts.mergeBaseChecks();
   if (!failedChecks.every((check) => failsAlike(onMergeBase, check)) || (yield* findLongLivedHead(input))) return false;
   // A `/peer` comment asks for an agent instead of an update, if it is newer than both the last push and these notices.

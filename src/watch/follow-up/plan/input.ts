@@ -42,6 +42,8 @@ export interface PullSnapshot extends PullWish {
   /** Whether the poller's quick test for changes (the fingerprint) notices when a CI check changes. */
   readonly areChecksInFingerprint: boolean;
   readonly isMeshFull: boolean;
+  /** Set if a person has started `peer run` for the pull request. */
+  readonly isAskedNow?: true;
   /** When this PC was updated from a version before 0.3.0. */
   readonly updatedAt?: number | undefined;
   /** False if only a person may merge this pull request. */

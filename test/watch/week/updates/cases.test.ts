@@ -368,6 +368,18 @@ describe('Dependabot', () => {
     }),
   );
 
+  test(
+    'is vetoed if Anna removes the label from an update that is already merged',
+    playDependabot(async (world) => {
+      const first = world.bot.open('a', 2, 'passed', label);
+      await world.settle();
+      world.label(first, 'peer:merge', false);
+      const next = world.bot.open('a', 3, 'passed', label);
+      await world.settle();
+      expect([first.state, next.state]).toEqual(['merged', 'open']);
+    }),
+  );
+
   test.each<[string, string, (world: UpdateWorld, pull: StoredPull) => unknown]>([
     ['Anna’s `/peer merge`', 'merged', (world, pull) => world.say(pull, '/peer merge')],
     ['Anna’s label', 'merged', (world, pull) => world.label(pull, 'peer:merge', true)],
