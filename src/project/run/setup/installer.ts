@@ -150,17 +150,19 @@ export class Installer {
     // A change to what the install reads gets only the fallbacks that the base commit has needed. Further fallbacks
     // could mask a failure that the change has caused.
     const isInput = await this.#findInputs(project);
-    const isUnchanged = !tree.root
-      .changedSince(baselineTree)
-      .some((path) => isInput(path) || ecosystem.inputs.test(path));
+    const changedPaths = tree.root.changedSince(baselineTree);
+    const isUnchanged = !changedPaths.some((path) => isInput(path) || ecosystem.inputs.test(path));
     const hasSameLayout =
       describeLayout(baselineTree.subtree(command.folder)) === describeLayout(tree.root.subtree(command.folder));
     const before = earlier ?? baselineInstalls?.[project.id];
-    const neededIndex = fallbacks.findIndex(({ name }) => name === before?.fallback);
+    const indexOf = (install?: Install): number => fallbacks.findIndex(({ name }) => name === install?.fallback);
+    // A build backend may read any source file, such as the one with `__version__`. So the inputs and the layout decide
+    // only if no install says what the base commit has needed.
+    const mayOmitMore = changedPaths.length === 0 || (before === undefined && isUnchanged && hasSameLayout);
+    // The warm checkout may be of another branch than the base commit.
+    const omittingIndexes = [earlier, baselineInstalls?.[project.id]].map(indexOf).filter((at) => fallbacks[at]?.omits);
     const allowed = fallbacks.filter(({ omits }, index) =>
-      omits
-        ? (index <= neededIndex && fallbacks[neededIndex]?.omits) || (isUnchanged && hasSameLayout)
-        : index <= neededIndex || isUnchanged,
+      omits ? mayOmitMore || omittingIndexes.some((at) => index <= at) : index <= indexOf(before) || isUnchanged,
     );
     let { failure, outdatedLocks } = await this.#runGuarded(project, command, deadline);
     const firstFailure = failure;

@@ -81,9 +81,26 @@ test('a dependency that the build computes from a source file is gone once the c
   expect((await inSandbox('echo tax > shop/needs.py')).verified).toBe(false);
 });
 
+test('a change to a source file that breaks the install gets no fallback that leaves the project out', async () => {
+  const { 'shop/backend.py': backend = '', ...others } = pythonPackage('shop', '');
+  pushWithWheels('shop', {
+    ...others,
+    'shop/backend.py': `from about import __version__\n${backend}`,
+    'shop/about.py': '__version__ = "1"\n',
+    'shop/requirements.txt': `${offline}price==1`,
+    'shop/test_shop.py': toTest('True', 'price'),
+  });
+  // No warm checkout is made from such a branch, so each check installs from nothing.
+  pc.personPushes({}, 'task/3f9a01c2');
+  person(pc.origin, 'symbolic-ref', 'HEAD', 'refs/heads/task/3f9a01c2');
+  const { verified, log } = await inSandbox('sed -i s/__version__/version/ shop/about.py');
+  expect([verified, log.includes('without the project itself')], log).toEqual([false, false]);
+});
+
 test("a job's own `uv venv` and `uv pip install` work, and what the peer has installed is not repeated", async () => {
   const steps = [
-    'uv venv',
+    // uv 0.8 refuses this variable beside `--allow-existing`.
+    'uv venv && python3 -c "import os; assert not os.getenv(\'UV_VENV_CLEAR\')"',
     'uv pip install -r requirements.txt',
     'uv pip install --system --no-index --find-links wheels tax',
     'python3 -c "import price, tax, shop"',
