@@ -54,6 +54,8 @@ export interface SandboxNeeds {
   readonly services?: readonly { readonly host: string; readonly port: number }[];
   /** Runs the command as `nobody`. Databases refuse root, and Postgres a user that /etc/passwd does not list. */
   readonly isNobody?: boolean;
+  /** If set, the command gets only those variables of `passEnv` whose names match. */
+  readonly passedNamePattern?: RegExp;
 }
 
 /** Describes where an agent CLI, such as Claude Code, keeps its credentials. */

@@ -37,13 +37,14 @@ export async function withSharedAccess(
     open: (onDenied) => {
       const sandbox = sandboxes.open(onDenied);
       prepareSupervisor(settings.limits);
-      return withConfine(sandbox, (command, needs, attemptPaths) =>
-        sandbox.confine(
-          { ...command, env: { ...Object.fromEntries(passedEnv), ...command.env }, limits: settings.limits },
+      return withConfine(sandbox, (command, needs, attemptPaths) => {
+        const passed = passedEnv.filter(([name]) => needs.passedNamePattern?.test(name) ?? true);
+        return sandbox.confine(
+          { ...command, env: { ...Object.fromEntries(passed), ...command.env }, limits: settings.limits },
           { ...needs, readablePaths: [...needs.readablePaths, ...readablePaths] },
           attemptPaths,
-        ),
-      );
+        );
+      });
     },
   };
 }

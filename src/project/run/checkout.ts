@@ -140,6 +140,8 @@ export class Checkout {
       sandbox: this.sandbox,
       requests: pipeline.browsers ?? [],
       failedDownloads: options.programs.failedDownloads,
+      isTrusted: options.view.isTrusted,
+      listLentPaths: () => this.lentPaths,
     });
     const { files, built } = options.view;
     const { before } = options;

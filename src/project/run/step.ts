@@ -135,6 +135,7 @@ export class StepRunner {
     const checkout = this.#checkout;
     const { command, role, builds } = step;
     if (!(await checkout.canRun(command))) return { type: 'lacks-program', program: command.program } as const;
+    if (role === 'test') await checkout.browsers.provide(this.#job.projectIds, this.#buildDeadline);
     const activation = toActivationScript(await this.shellOf(step));
     const activate = (one: TestSuite): TestSuite => ({ ...one, line: activation + one.line });
     const findRewrittenPaths = await watchFiles(checkout.tree.clone, this.#changedPaths);
@@ -173,6 +174,8 @@ export class StepRunner {
       report('success', {});
       return { type: 'passed' } as const;
     }
+    // An earlier step may have installed Playwright.
+    if (step.usesBrowser) await checkout.browsers.provide(this.#job.projectIds, this.#buildDeadline);
     await checkout.build(step.builds, this.#buildDeadline);
     const folder = posix.join(runnerFolder, randomUUID());
     const stepDir = posix.join(checkout.commandsCloneDir, folder);
@@ -238,8 +241,8 @@ export class StepRunner {
       // CI has no lent files, so a step may write its own `.env`.
       ...this.#checkout.lentPaths.map((path) => `chmod -f u+w ${shellQuote(`./${path}`)}`),
       `venv="$PWD"/${shellQuote(posix.join(step.venvFolder ?? '', '.venv'))}`,
-      // A script that makes its own `.venv` expects none to be there.
-      'export UV_VENV_CLEAR=1',
+      // A script that makes its own `.venv` expects none to be there. uv 0.8 refuses the variable beside this option.
+      ...(step.script.includes('--allow-existing') ? [] : ['export UV_VENV_CLEAR=1']),
       ...(step.hasPython ? [pythonSetup] : []),
       `PATH=${this.#pathDirs.map((one) => `${shellQuote(one)}:`).join('')}${shellQuote(dir)}/.venv/bin:"$venv/bin:$PWD/.venv/bin:$HOME/.local/bin:$HOME/go/bin:$PATH:$HOME/.cargo/bin"`,
       `cd ${shellQuote(dir)} || exit`,

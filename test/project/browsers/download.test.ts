@@ -3,13 +3,18 @@
 /** Real Playwright downloads from a mirror on loopback. In its archives, a script starts this PC's Chromium. */
 import { execFileSync } from 'node:child_process';
 import { once } from 'node:events';
-import { cpSync, existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { cpSync, existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import { createRequire } from 'node:module';
 import type { AddressInfo } from 'node:net';
+import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { beforeEach, describe, expect, test, vi } from 'vitest';
-import { noSandboxFactory, withConfine } from '../../../src/sandbox/sandbox.ts';
+import { Browsers, browsersFolder, toBrowserVariables } from '../../../src/project/run/setup/browsers.ts';
+import { createTestDeadline } from '../../../src/project/run/shell/shell.ts';
+import { withToolchain } from '../../../src/project/run/tools/toolchain.ts';
+import { noSandboxFactory, sandboxHomeOf, withConfine } from '../../../src/sandbox/sandbox.ts';
+import { withSharedAccess } from '../../../src/sandbox/sharing.ts';
 import { jobFor } from '../../agents/support.ts';
 import { useVerify } from '../../agents/testing/support.ts';
 import { sandboxesFor, whyNoSandbox } from '../../sandbox/support.ts';
@@ -152,6 +157,16 @@ describe.skipIf(reason !== null)("Playwright's browser", { timeout: 600_000 }, (
     expect(await work(breakPage)).toMatchObject({ verified: false, downloadCount: 2 });
   });
 
+  test('is downloaded after a step of the job has installed Playwright', async () => {
+    pc.personPushes({
+      '.npmrc': 'offline=true\naudit=false\nupdate-notifier=false\nomit=dev\n',
+      'tools.sh': 'npm install --include=dev --no-package-lock',
+      ...workflow({ pages: job(['sh tools.sh', 'npx playwright install --only-shell chromium', 'npm run test:e2e']) }),
+    });
+    const { body, log } = await work(editPage);
+    expect(body, log).toContain('| `pages` | 1 test passes |');
+  });
+
   test.each([true, false])("is the user's own, and an update leaves that alone (sandbox: %s)", async (isConfined) => {
     const folder = join(home(), '.cache/ms-playwright');
     for (const build of ['chromium_headless_shell-1', 'ffmpeg-1'])
@@ -162,5 +177,72 @@ describe.skipIf(reason !== null)("Playwright's browser", { timeout: 600_000 }, (
     expect(result).toMatchObject({ verified: true, downloadCount: 2 });
     expect(result.log).toContain('started chromium-1');
     expect(list()).toEqual(before);
+  });
+});
+
+describe("a view's browsers", () => {
+  let root = '';
+  beforeEach(() => {
+    root = mkdtempSync(join(tmpdir(), 'browsers-'));
+    vi.stubEnv('HOME', join(root, 'person'));
+    return () => {
+      vi.unstubAllEnvs();
+      rmSync(root, { recursive: true });
+    };
+  });
+
+  /** Asks for `chromium-2`. Its download notes what it can read. */
+  const cli = `#!/bin/sh
+build=$PLAYWRIGHT_BROWSERS_PATH/chromium-2
+case "$*" in *--dry-run) echo "  Install location: $build"; exit; esac
+echo $(cat .env) $SHOP_KEY $PLAYWRIGHT_DOWNLOAD_HOST > seen
+mkdir "$build" && touch "$build/INSTALLATION_COMPLETE"`;
+  const toBuilds = (names: readonly string[]) =>
+    Object.fromEntries(names.map((name) => [`${name}/INSTALLATION_COMPLETE`, '']));
+
+  async function provide({ isTrusted = true, builds = [] as readonly string[] } = {}) {
+    const [clone, stateDir] = [join(root, 'clone'), join(root, 'state')];
+    const paths = { clone, stateDir, repositoryName: 'shop', writableDirs: [], readableDirs: [] };
+    const folder = join(sandboxHomeOf(paths), browsersFolder);
+    writeTree(clone, { 'node_modules/.bin/playwright': cli, '.env': 'lent' });
+    writeTree(folder, toBuilds(builds));
+    const env = { SHOP_KEY: 'passed', PLAYWRIGHT_DOWNLOAD_HOST: 'mirror' };
+    const sharing = { passEnv: Object.keys(env), allowPaths: [], limits: { tasks: 4096, memoryBytes: null } };
+    const shared = (await withSharedAccess(noSandboxFactory, sharing, env)).open(() => {});
+    const variables = toBrowserVariables(shared, paths);
+    const browsers = new Browsers({
+      sandbox: withToolchain(shared, { variables, binFolders: [], readablePaths: [] }),
+      paths,
+      tagPrefix: 'browsers-',
+      requests: [{ projectId: 'shop', folder: '', isNode: true, names: ['chromium'], options: [] }],
+      failedDownloads: new Map(),
+      isTrusted,
+      listLentPaths: () => ['.env'],
+      onEvent: () => {},
+      onNotice: () => {},
+    });
+    await browsers.provide(['shop'], createTestDeadline(60_000, new AbortController().signal));
+    await browsers.prune();
+    const read = (path: string): string => readFileSync(join(clone, path), 'utf8').trim();
+    return { provided: browsers.provided, names: readdirSync(folder).toSorted(), read };
+  }
+
+  test("include the user's complete builds that no step names", async () => {
+    writeTree(join(root, 'person/.cache/ms-playwright'), { ...toBuilds(['firefox-2']), 'webkit-2/half': '' });
+    const { names, provided } = await provide();
+    expect(names).toEqual(['chromium-2', 'firefox-2']);
+    expect(provided).toMatchObject([{ builds: ['chromium-2'], missingBuilds: [] }]);
+  });
+
+  test('lose an outdated build, and keep another browser that the setup command has downloaded', async () => {
+    expect((await provide({ builds: ['chromium-1', 'firefox-2'] })).names).toEqual(['chromium-2', 'firefox-2']);
+  });
+
+  test.each([
+    [true, 'lent passed mirror'],
+    [false, 'mirror'],
+  ])("are downloaded with the user's secrets only by trusted code (trusted: %s)", async (isTrusted, seen) => {
+    const { read } = await provide({ isTrusted });
+    expect([read('seen'), read('.env')]).toEqual([seen, 'lent']);
   });
 });

@@ -15,12 +15,16 @@ import { browsersPathVariable, completionMarker, downloadHosts, toInstallName } 
 import type { BrowserRequest, Variables } from '../../pipeline.ts';
 import type { CommandFailure, ProvidedBrowsers } from '../../results.ts';
 import { type Deadline, limitDeadline, Shell, type ShellOptions, setupTimeoutMs } from '../shell/shell.ts';
+import { withoutLentFiles } from './lend.ts';
 
 /** Relative to the view's home. */
 export const browsersFolder = '.cache/peer-browsers';
 
 /** A download that hangs leaves the other half of the setup's time to the builds. */
 const downloadTimeoutMs = setupTimeoutMs / 2;
+
+/** The variables of `passEnv` that a download needs: the mirror, its time limit, the platform and the proxy. */
+const downloadVariablePattern = /playwright_(?:\w+_)?download_|^playwright_\w*host_|_proxy$/i;
 
 export const toBrowserVariables = (sandbox: Sandbox, paths: AttemptPaths): Variables => ({
   [browsersPathVariable]: join(sandbox.isInPlace ? sandboxHomeOf(paths) : homedir(), browsersFolder),
@@ -59,21 +63,31 @@ function toCommand(request: BrowserRequest, toLine: (install: string) => string)
   return createCommand(request, name, lines.join('\n'));
 }
 
-/** Prints each build that Playwright asks for, after `complete` or `missing`. It needs no network. */
+/**
+ * Links all complete builds of the user's, because Playwright's configuration may use browsers that no step names. Then
+ * prints each requested build, after `complete` or `missing`. It needs no network.
+ */
 const toProbeLine = (install: string): string => `mkdir -p "$${browsersPathVariable}"
-${install} --dry-run | sed -n 's|^ *Install location:.*/\\([a-z][a-z0-9_.-]*-[0-9][0-9]*\\)$|\\1|p' | while read -r name; do
-  build=$${browsersPathVariable}/$name
-  [ -e "$build/${completionMarker}" ] || rm -rf "$build"
-  for folder in ${[...new Set(listUserFolders())].map(shellQuote).join(' ')}; do
-    if [ ! -e "$build" ] && [ -e "$folder/$name/${completionMarker}" ]; then ln -s "$folder/$name" "$build"; fi
+for build in "$${browsersPathVariable}"/*-[0-9]*; do [ -e "$build/${completionMarker}" ] || rm -rf "$build"; done
+for folder in ${[...new Set(listUserFolders())].map(shellQuote).join(' ')}; do
+  for own in "$folder"/*-[0-9]*; do
+    build=$${browsersPathVariable}/\${own##*/}
+    if [ ! -e "$build" ] && [ -e "$own/${completionMarker}" ]; then ln -s "$own" "$build"; fi
   done
-  if [ -e "$build" ]; then echo "complete $name"; else echo "missing $name"; fi
+done
+${install} --dry-run | sed -n 's|^ *Install location:.*/\\([a-z][a-z0-9_.-]*-[0-9][0-9]*\\)$|\\1|p' | while read -r name; do
+  if [ -e "$${browsersPathVariable}/$name" ]; then echo "complete $name"; else echo "missing $name"; fi
 done`;
+
+const withoutRevision = (build: string): string => build.replace(/-\d+$/, '');
 
 export interface BrowsersOptions extends ShellOptions {
   readonly requests: readonly BrowserRequest[];
   /** The downloads that have failed in the other views of this attempt, by their missing builds. */
   readonly failedDownloads: Map<string, CommandFailure>;
+  /** Whether the view holds only code of the trusted branch. */
+  readonly isTrusted: boolean;
+  readonly listLentPaths: () => readonly string[];
   readonly onNotice: (text: string) => void;
 }
 
@@ -103,12 +117,17 @@ export class Browsers {
     }
   }
 
-  /** Deletes the builds that the commit no longer asks for. A release of Playwright brings hundreds of megabytes. */
+  /**
+   * Deletes other revisions of the requested builds. A release of Playwright brings hundreds of megabytes. Other browsers
+   * stay, because the user's `setup` command may have downloaded them.
+   */
   async prune(): Promise<void> {
     const { requests, paths } = this.#options;
     if (!this.hasDownloaded || this.#provided.size < requests.length) return;
     const [home, needed] = [sandboxHomeOf(paths), this.provided.flatMap(({ builds }) => builds)];
-    const others = listEntries(join(home, browsersFolder)).filter(({ name }) => !needed.includes(name));
+    const others = listEntries(join(home, browsersFolder))
+      .filter((entry) => !entry.isSymbolicLink() && !needed.includes(entry.name))
+      .filter(({ name }) => needed.map(withoutRevision).includes(withoutRevision(name)));
     await removePaths(
       home,
       others.map(({ name }) => `${browsersFolder}/${name}`),
@@ -128,7 +147,7 @@ export class Browsers {
   }
 
   async #download(before: ProvidedBrowsers, deadline: Deadline): Promise<ProvidedBrowsers> {
-    const { sandbox, failedDownloads, onNotice } = this.#options;
+    const { sandbox, paths, failedDownloads, isTrusted, listLentPaths, onNotice } = this.#options;
     const command = toCommand(before.request, (install) => install);
     const earlier = failedDownloads.get(before.missingBuilds.join());
     if (earlier) {
@@ -136,10 +155,14 @@ export class Browsers {
       return { ...before, failure: earlier };
     }
     // Install scripts and the agent do not get these hosts: anyone can have a bucket on storage.googleapis.com.
-    const withHosts = withConfine(sandbox, (confined, needs, paths) =>
-      sandbox.confine(confined, { ...needs, hosts: downloadHosts }, paths),
+    // A change can replace the downloader, so there it gets none of the user's secrets.
+    const access = { hosts: downloadHosts, ...(!isTrusted && { passedNamePattern: downloadVariablePattern }) };
+    const withHosts = withConfine(sandbox, (confined, needs, attemptPaths) =>
+      sandbox.confine(confined, { ...needs, ...access }, attemptPaths),
     );
-    const failure = await this.#run({ sandbox: withHosts }, command, limitDeadline(deadline, downloadTimeoutMs));
+    const failure = await withoutLentFiles(paths.clone, isTrusted ? [] : listLentPaths(), () =>
+      this.#run({ sandbox: withHosts }, command, limitDeadline(deadline, downloadTimeoutMs)),
+    );
     // This also deletes half a build, and its sandbox ends the access to those hosts.
     const probed = await this.#probe(before.request, deadline);
     const after = probed.builds.length > 0 ? probed : before;

@@ -1,7 +1,7 @@
 import { appendFile, mkdir, readFile, rm, stat, writeFile } from 'node:fs/promises';
 import { homedir } from 'node:os';
 import { dirname, join } from 'node:path';
-import { exists, isInsideClone } from '../../../base/files/inspect.ts';
+import { exists, isInsideClone, lstatOrNull } from '../../../base/files/inspect.ts';
 import { registerFileSecrets } from '../../../base/secrets/private-text.ts';
 import type { LentFile } from '../../../git/commit/checks/leaks.ts';
 import { gitOutput } from '../../../git/git-queries.ts';
@@ -70,5 +70,30 @@ export async function removeLentFiles(clone: string, files: readonly LentFile[])
   for (const { path } of files) {
     const target = join(clone, path);
     if (await isInsideClone(clone, dirname(target))) await rm(target, { recursive: true, force: true });
+  }
+}
+
+/** Runs `action` while the clone lacks the lent files. They come back as they were, because a step may have edited them. */
+export async function withoutLentFiles<T>(
+  clone: string,
+  paths: readonly string[],
+  action: () => Promise<T>,
+): Promise<T> {
+  const removed: { readonly target: string; readonly content: Buffer; readonly mode: number }[] = [];
+  try {
+    for (const target of paths.map((path) => join(clone, path))) {
+      const stats = (await isInsideClone(clone, dirname(target))) ? lstatOrNull(target) : null;
+      if (!stats?.isFile()) continue;
+      removed.push({ target, content: await readFile(target), mode: stats.mode & 0o777 });
+      await rm(target);
+    }
+    return await action();
+  } finally {
+    for (const { target, content, mode } of removed) {
+      if (!(await isInsideClone(clone, dirname(target)))) continue;
+      await rm(target, { recursive: true, force: true });
+      await mkdir(dirname(target), { recursive: true });
+      await writeFile(target, content, { flag: 'wx', mode });
+    }
   }
 }
