@@ -97,7 +97,8 @@ function* findQueueRemoval({ pull, queueState }: PlanInput) {
   const removal = queueState.type === 'removed' ? yield* facts.queueRemoval(queueState.eventId) : null;
   if (removal === null) return null;
   const isConflict = /conflict/i.test(removal.reason);
-  // Leave a conflict to `findConflictNeed`, unless only the merge queue sees it and the pull request is mergeable.
+  // `findConflictNeed` handles conflicts with the base branch. If the pull request is mergeable, the conflict exists
+  // only in the merge queue, so report it here.
   if (isConflict && pull.isMergeable !== true) return null;
   return { ...removal, isConflict, failedChecks: removal.checks.filter(({ state }) => state === 'failed') };
 }

@@ -62,9 +62,10 @@ function planDescription(input: PollInput): PullAction | null {
   const section = toSection(input);
   if (section === null) return null;
   const checkedBy = work?.head?.checkedBy;
-  // Older versions wrote the first commit's test result in another format. Keep that text: it is correct and has logs.
-  const isTrue = checkedBy?.id === trackedPull.task && !hasSection(pull.body);
-  if (isTrue || withSection(pull.body, section) === pull.body) return null;
+  // Older versions of issue-mesh put the test result in the description without a marked section. If the head's result
+  // still comes from the task that opened the pull request, keep that text: it is up to date and includes logs.
+  const hasCurrentOldResult = checkedBy?.id === trackedPull.task && !hasSection(pull.body);
+  if (hasCurrentOldResult || withSection(pull.body, section) === pull.body) return null;
   const id = `describe ${pull.head} ${checkedBy?.id}${section.costUsd ? ` ${section.costUsd}` : ''}`;
   return unlessPerformed(input, { type: 'describe', id, section });
 }

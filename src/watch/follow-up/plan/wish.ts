@@ -82,7 +82,8 @@ export function toPullWish(facts: WishFacts): PullWish {
     some.flatMap(({ source, comment }) => (source === 'comment' ? (comment ?? []) : []));
   const isPeerComment = ({ type, comment, by }: Command): boolean =>
     type === 'start' && comment !== null && !restriction.bots?.some(({ login }) => login === by?.login);
-  // If the work was already stopped, reply to a further stop only if that stop is a comment and `--only-from` is off.
+  // A stop command changes nothing if the work is already stopped. Do not reply to it if it was a removed label or
+  // another event without a comment, or if it was given while `--only-from` applied.
   const isSilentStop = own.isRepeatedStop && (stop?.comment === null || (stop?.at ?? 0) < restrictedUntil(restriction));
   return {
     isStopped: !runsAgents && !wantsMerge,

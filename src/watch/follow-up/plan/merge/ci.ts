@@ -157,8 +157,8 @@ const isExpected = ({ isSkipped, workflowId }: PullCheck, { pull }: PlanInput): 
   !isSkipped && (workflowId === undefined || !pull.checks.some((check) => check.workflowId === workflowId));
 
 /**
- * Whether the check is a bot's status, such as `renovate/artifacts`, that will not appear on the new head commit. A bot
- * sets statuses only on its own commits, and sets some of them only to report a failure.
+ * Whether this check of an earlier commit is a bot's status, such as `renovate/artifacts`, that the mesh should not
+ * wait for. The bot will not set it again if somebody else pushed last, or if it only reported a failure.
  */
 function isPastBotStatus(
   { name, setBy, state }: PullCheck,
