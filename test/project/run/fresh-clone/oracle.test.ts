@@ -181,12 +181,15 @@ test('after a move from npm to pnpm, a package that only a sibling declares is g
   skip(!isInstalled('pnpm'), needsToolchain('pnpm'));
   const checkout = join(pc.folder, 'checkout');
   managers.npm?.packReleases(checkout);
-  const shared = {
-    'test/versions.test.js': "require('node:test')('loads', () => void require('rate'));\n",
-  };
-  const [before = {}, after = {}] = [managers.npm, managers.pnpm].map(
-    (manager) => manager && withLockFile(manager, { ...manager.files(baseDependencies), ...shared }, checkout),
-  );
+  const [before = {}, after = {}] = [managers.npm, managers.pnpm].map((manager) => {
+    const files = manager?.files(baseDependencies) ?? {};
+    const edits = {
+      // pnpm would copy this folder, and that alone makes the install a different one.
+      'package.json': `${files['package.json']}`.replace(',"included":"file:included"', ''),
+      'test/versions.test.js': "require('node:test')('loads', () => void require('rate'));\n",
+    };
+    return manager && withLockFile(manager, { ...files, ...edits }, checkout);
+  });
   pc.personPushes(before);
   await compare({ change: 'the move', isComplete: false }, before, after, 'pnpm install && pnpm test');
 });
