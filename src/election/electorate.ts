@@ -1,6 +1,7 @@
 import { sha256 } from '@noble/hashes/sha2.js';
 import { bytesToHex, utf8ToBytes } from '@noble/hashes/utils.js';
-import { compareStrings, type PeerId } from '../protocol/values/ids.ts';
+import { compareStrings } from '../protocol/values/compare-strings.ts';
+import type { PeerId } from '../protocol/values/ids.ts';
 
 /**
  * Returns how many electors a task gets: 5 if at least five peers are live, otherwise up to 3. Never 4, because four

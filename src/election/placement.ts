@@ -1,6 +1,7 @@
 import type { Cause, DeclineGroup } from '../protocol/causes.ts';
 import type { Bid, BidAnswer, Decline } from '../protocol/coordination/bids.ts';
-import { compareStrings, type PeerId } from '../protocol/values/ids.ts';
+import { compareStrings } from '../protocol/values/compare-strings.ts';
+import type { PeerId } from '../protocol/values/ids.ts';
 import { Limits } from '../protocol/values/limits.ts';
 import { rankByHash } from './electorate.ts';
 

@@ -1,5 +1,5 @@
 /** The order of the waiting tasks, and those of them that a free PC bids for. */
-import { compareStrings } from '../protocol/values/ids.ts';
+import { compareStrings } from '../protocol/values/compare-strings.ts';
 import { priorityRank } from '../protocol/values/names.ts';
 import { specialtyMatch } from './score.ts';
 

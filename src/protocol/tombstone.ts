@@ -12,7 +12,8 @@ import {
 import { type Stamp, stampSchema } from './summary.ts';
 import { formatRepository } from './task/repository.ts';
 import { extensible } from './values/bounds.ts';
-import { compareStrings, peerIdSchema, taskIdSchema, taskKeySchema, wallMsSchema } from './values/ids.ts';
+import { compareStrings } from './values/compare-strings.ts';
+import { peerIdSchema, taskIdSchema, taskKeySchema, wallMsSchema } from './values/ids.ts';
 import { Limits } from './values/limits.ts';
 import { Priorities } from './values/names.ts';
 import { openEnum } from './values/newer.ts';

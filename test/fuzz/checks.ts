@@ -2,7 +2,8 @@ import type { Effect } from '../../src/peer/core/step/io.ts';
 import type { DurableRecord, StoredState } from '../../src/peer/core/step/stored.ts';
 import { parseStoreEntries, recordToOperations } from '../../src/peer/store/format.ts';
 import { decodeGossip, encodeGossip } from '../../src/protocol/codec.ts';
-import { compareStrings, type WallMs, wallMs } from '../../src/protocol/values/ids.ts';
+import { compareStrings } from '../../src/protocol/values/compare-strings.ts';
+import { type WallMs, wallMs } from '../../src/protocol/values/ids.ts';
 import { Limits } from '../../src/protocol/values/limits.ts';
 import { decodeFrame, encodeFrame } from '../support/network/frames.ts';
 

@@ -4,7 +4,7 @@ import { basename, extname, join, relative, sep } from 'node:path';
 import { oneLine } from '../../base/lines.ts';
 import { codeOf } from '../../base/retry.ts';
 import { readText, TextError } from '../../base/user-input/text-file.ts';
-import { compareStrings } from '../../protocol/values/ids.ts';
+import { compareStrings } from '../../protocol/values/compare-strings.ts';
 import { resolveInstalledFile } from '../../sandbox/processes/install-snapshot.ts';
 import { type ParsedSpecialist, parseSpecialist, type SkippedSpecialistFile } from './parse.ts';
 import type { LoadedSpecialist, SpecialistOrigin, SpecialistProblem, SpecialistReadResult } from './specialist.ts';

@@ -6,7 +6,7 @@ import type { MemberView } from '../../peer/core/step/io.ts';
 import { shareableAddresses } from '../../peer/home/address.ts';
 import { encodeInvitation } from '../../peer/network/handshake/invitation.ts';
 import type { PeerService } from '../../peer/service.ts';
-import { compareStrings } from '../../protocol/values/ids.ts';
+import { compareStrings } from '../../protocol/values/compare-strings.ts';
 import type { Rollout } from '../updater/rollout.ts';
 import type { MeshFileWriter } from './mesh-file-writer.ts';
 

@@ -1,7 +1,7 @@
 import type { RolloutJson } from '../../peer/control/mesh-schemas.ts';
 import type { Handlers } from '../../peer/control/routes.ts';
 import type { PeerService } from '../../peer/service.ts';
-import { compareStrings } from '../../protocol/values/ids.ts';
+import { compareStrings } from '../../protocol/values/compare-strings.ts';
 import type { Rollout } from './rollout.ts';
 
 export function updateHandlers(service: PeerService, rollout: Rollout): Handlers {

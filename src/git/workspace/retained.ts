@@ -1,7 +1,8 @@
 import { mkdir, readdir, rename } from 'node:fs/promises';
 import { basename, join } from 'node:path';
 import { cleanUp } from '../../base/files/remove.ts';
-import { compareStrings, type TaskId } from '../../protocol/values/ids.ts';
+import { compareStrings } from '../../protocol/values/compare-strings.ts';
+import type { TaskId } from '../../protocol/values/ids.ts';
 import { sizeOnDisk } from '../folders.ts';
 import { readAttemptRecord } from './attempt-record.ts';
 

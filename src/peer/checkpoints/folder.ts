@@ -5,7 +5,8 @@ import { CodedError } from '../../base/exit.ts';
 import { syncToDisk } from '../../base/files/atomic.ts';
 import { freeDiskBytes, hashFile, isFile } from '../../base/files/inspect.ts';
 import { cleanUp } from '../../base/files/remove.ts';
-import { type BlobId, compareStrings, type TaskId } from '../../protocol/values/ids.ts';
+import { compareStrings } from '../../protocol/values/compare-strings.ts';
+import type { BlobId, TaskId } from '../../protocol/values/ids.ts';
 import { Limits } from '../../protocol/values/limits.ts';
 
 /** Keep two checkpoints, because a slow worker may still request the second newest. */

@@ -1,13 +1,7 @@
 import { createReadStream } from 'node:fs';
 import { setTimeout as delay } from 'node:timers/promises';
-import {
-  type BlobId,
-  blobIdSchema,
-  compareStrings,
-  type PeerId,
-  type TaskId,
-  taskIdSchema,
-} from '../../protocol/values/ids.ts';
+import { compareStrings } from '../../protocol/values/compare-strings.ts';
+import { type BlobId, blobIdSchema, type PeerId, type TaskId, taskIdSchema } from '../../protocol/values/ids.ts';
 import type { Network } from '../network/network.ts';
 import { CheckpointError, type CheckpointFolder } from './folder.ts';
 

@@ -1,5 +1,6 @@
 import { z } from 'zod';
-import { compareStrings, type PeerId, peerIdSchema } from '../values/ids.ts';
+import { compareStrings } from '../values/compare-strings.ts';
+import { type PeerId, peerIdSchema } from '../values/ids.ts';
 
 /**
  * The owner of a ballot or lease: one process lifetime of a peer. `incarnation` is persisted and increases with every

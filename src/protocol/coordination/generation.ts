@@ -1,5 +1,6 @@
 import { z } from 'zod';
-import { compareStrings, type GenerationId, generationIdSchema, type PeerId, peerIdSchema } from '../values/ids.ts';
+import { compareStrings } from '../values/compare-strings.ts';
+import { type GenerationId, generationIdSchema, type PeerId, peerIdSchema } from '../values/ids.ts';
 import { Limits } from '../values/limits.ts';
 
 /**

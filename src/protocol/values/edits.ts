@@ -1,5 +1,6 @@
 import { z } from 'zod';
-import { compareStrings, peerIdSchema } from './ids.ts';
+import { compareStrings } from './compare-strings.ts';
+import { peerIdSchema } from './ids.ts';
 
 /**
  * A Lamport timestamp that orders the edits of a replicated list. `by` is the edit's author. `count` exceeds the count

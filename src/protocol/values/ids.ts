@@ -48,9 +48,6 @@ export const taskOfRun = (run: RunId): TaskId => run.slice(0, run.indexOf('/')) 
 export const monoMs = (value: number): MonoMs => value as MonoMs;
 export const wallMs = (value: number): WallMs => value as WallMs;
 
-/** Compares by code unit, which gives the same order on every machine. Used wherever ids are sorted. */
-export const compareStrings = (a: string, b: string): number => (a < b ? -1 : a > b ? 1 : 0);
-
 /** Shortens a task id for display. Commands accept any unambiguous prefix. */
 export const shortTaskId = (id: TaskId): string => id.slice(0, 8);
 /** Shortens a peer id for display. Uses the suffix, because all peer ids share a prefix (the key type). */

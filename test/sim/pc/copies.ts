@@ -1,12 +1,6 @@
 import type { Effect } from '../../../src/peer/core/step/io.ts';
-import {
-  type BlobId,
-  compareStrings,
-  type PeerId,
-  type RunId,
-  type TaskId,
-  taskOfRun,
-} from '../../../src/protocol/values/ids.ts';
+import { compareStrings } from '../../../src/protocol/values/compare-strings.ts';
+import { type BlobId, type PeerId, type RunId, type TaskId, taskOfRun } from '../../../src/protocol/values/ids.ts';
 import type { VirtualNetwork } from '../network/network.ts';
 import type { Observation } from '../observers/observation.ts';
 import type { Random } from '../random.ts';

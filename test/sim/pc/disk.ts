@@ -9,7 +9,8 @@ import type {
 import { originGenerationId } from '../../../src/protocol/coordination/generation.ts';
 import type { SignedRecord } from '../../../src/protocol/record.ts';
 import type { Tombstone } from '../../../src/protocol/tombstone.ts';
-import { compareStrings, type GenerationId, type PeerId, type TaskId } from '../../../src/protocol/values/ids.ts';
+import { compareStrings } from '../../../src/protocol/values/compare-strings.ts';
+import type { GenerationId, PeerId, TaskId } from '../../../src/protocol/values/ids.ts';
 import type { WatchEntry, WatchKey } from '../../../src/protocol/watch.ts';
 
 /**

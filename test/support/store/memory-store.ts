@@ -8,7 +8,7 @@ import {
   type StoreCounts,
 } from '../../../src/peer/store/format.ts';
 import { type Store, type StoreContents, StoreError } from '../../../src/peer/store/store.ts';
-import { compareStrings } from '../../../src/protocol/values/ids.ts';
+import { compareStrings } from '../../../src/protocol/values/compare-strings.ts';
 
 /** What survives a crash: the synced bytes, and the owner of the lock. */
 export class MemoryDisk {

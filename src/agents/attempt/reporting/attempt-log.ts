@@ -4,7 +4,8 @@ import { join } from 'node:path';
 import { cleanUp } from '../../../base/files/remove.ts';
 import { secrets } from '../../../base/secrets/secrets.ts';
 import type { LogChunk, LogQuery, LogUnavailable } from '../../../protocol/agent.ts';
-import { compareStrings, type TaskId, wallMs } from '../../../protocol/values/ids.ts';
+import { compareStrings } from '../../../protocol/values/compare-strings.ts';
+import { type TaskId, wallMs } from '../../../protocol/values/ids.ts';
 import { Limits } from '../../../protocol/values/limits.ts';
 
 /** Maximum size of one log, so that an agent that never stops printing cannot fill the disk. */

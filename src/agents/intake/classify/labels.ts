@@ -1,4 +1,4 @@
-import { compareStrings } from '../../../protocol/values/ids.ts';
+import { compareStrings } from '../../../protocol/values/compare-strings.ts';
 import { Limits } from '../../../protocol/values/limits.ts';
 import { specialtySchema } from '../../../protocol/values/schemas.ts';
 import { specialtyOfLabel } from './guess-specialty.ts';

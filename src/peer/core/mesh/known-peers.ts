@@ -1,6 +1,7 @@
 import type { Advert } from '../../../protocol/mesh/hello.ts';
 import type { NamedPeer } from '../../../protocol/mesh/member.ts';
-import { compareStrings, type PeerId, type WallMs, wallMs } from '../../../protocol/values/ids.ts';
+import { compareStrings } from '../../../protocol/values/compare-strings.ts';
+import { type PeerId, type WallMs, wallMs } from '../../../protocol/values/ids.ts';
 import { setBounded } from '../../../protocol/values/set-bounded.ts';
 import type { Step } from '../step/step.ts';
 import type { StoredPeer, StoredState } from '../step/stored.ts';

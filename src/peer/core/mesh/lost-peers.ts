@@ -1,4 +1,5 @@
-import { compareStrings, type MonoMs, type PeerId } from '../../../protocol/values/ids.ts';
+import { compareStrings } from '../../../protocol/values/compare-strings.ts';
+import type { MonoMs, PeerId } from '../../../protocol/values/ids.ts';
 
 /** Peers that disconnected without announcing their shutdown. For display only: no decision depends on this list. */
 export class LostPeers {

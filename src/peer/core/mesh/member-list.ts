@@ -2,8 +2,9 @@ import { sha256 } from '@noble/hashes/sha2.js';
 import { bytesToHex } from '@noble/hashes/utils.js';
 import type { MemberListEntry, MeshKey } from '../../../protocol/mesh/member.ts';
 import { encodeCbor } from '../../../protocol/values/cbor.ts';
+import { compareStrings } from '../../../protocol/values/compare-strings.ts';
 import { compareEdits } from '../../../protocol/values/edits.ts';
-import { compareStrings, type PeerId } from '../../../protocol/values/ids.ts';
+import type { PeerId } from '../../../protocol/values/ids.ts';
 import { Limits } from '../../../protocol/values/limits.ts';
 
 /**

@@ -1,8 +1,8 @@
 import { type Advert, type Hello, supportedProtocols } from '../../../protocol/mesh/hello.ts';
 import type { Gossip } from '../../../protocol/messages.ts';
 import { stripNoteText, type TaskState } from '../../../protocol/state.ts';
+import { compareStrings } from '../../../protocol/values/compare-strings.ts';
 import {
-  compareStrings,
   type MonoMs,
   type Now,
   type PeerId,

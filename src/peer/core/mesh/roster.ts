@@ -1,7 +1,8 @@
 import { sha256 } from '@noble/hashes/sha2.js';
 import { bytesToHex, utf8ToBytes } from '@noble/hashes/utils.js';
 import type { Advert, Hello } from '../../../protocol/mesh/hello.ts';
-import { compareStrings, type PeerId } from '../../../protocol/values/ids.ts';
+import { compareStrings } from '../../../protocol/values/compare-strings.ts';
+import type { PeerId } from '../../../protocol/values/ids.ts';
 
 interface PeerPresence {
   /**

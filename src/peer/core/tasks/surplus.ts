@@ -1,4 +1,5 @@
-import { compareStrings, type TaskId, type WallMs } from '../../../protocol/values/ids.ts';
+import { compareStrings } from '../../../protocol/values/compare-strings.ts';
+import type { TaskId, WallMs } from '../../../protocol/values/ids.ts';
 import { Limits } from '../../../protocol/values/limits.ts';
 
 interface EndedTask {

@@ -1,8 +1,8 @@
 import { sha256 } from '@noble/hashes/sha2.js';
 import { bytesToHex } from '@noble/hashes/utils.js';
 import { encodeCbor } from '../../../protocol/values/cbor.ts';
+import { compareStrings } from '../../../protocol/values/compare-strings.ts';
 import { compareEdits } from '../../../protocol/values/edits.ts';
-import { compareStrings } from '../../../protocol/values/ids.ts';
 import { Limits } from '../../../protocol/values/limits.ts';
 import { type WatchEntry, type WatchKey, watchKeyOf } from '../../../protocol/watch.ts';
 

@@ -1,5 +1,6 @@
 import type { MessageOf } from '../../../protocol/messages.ts';
-import { type CommandId, compareStrings, type PeerId } from '../../../protocol/values/ids.ts';
+import { compareStrings } from '../../../protocol/values/compare-strings.ts';
+import type { CommandId, PeerId } from '../../../protocol/values/ids.ts';
 import { Limits } from '../../../protocol/values/limits.ts';
 import { type Watch, type WatchEntry, type WatchKey, watchKeyOf } from '../../../protocol/watch.ts';
 import type { Membership } from '../mesh/membership.ts';

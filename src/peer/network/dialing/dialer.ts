@@ -1,7 +1,8 @@
 import type { Connection } from '@libp2p/interface';
 import { multiaddr } from '@multiformats/multiaddr';
 import { spawnJob } from '../../../base/supervisor.ts';
-import { compareStrings, type PeerId } from '../../../protocol/values/ids.ts';
+import { compareStrings } from '../../../protocol/values/compare-strings.ts';
+import type { PeerId } from '../../../protocol/values/ids.ts';
 import { isDialable, isPeerId, peerIdInAddress } from '../address.ts';
 import type { NetworkLog } from '../events.ts';
 import { describeDialError, isKeyMismatch } from '../failures.ts';

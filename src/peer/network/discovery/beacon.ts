@@ -1,5 +1,5 @@
 import type { ResponsePacket } from 'multicast-dns';
-import { compareStrings } from '../../../protocol/values/ids.ts';
+import { compareStrings } from '../../../protocol/values/compare-strings.ts';
 import { nameSchema } from '../../../protocol/values/schemas.ts';
 import { meshTag } from '../handshake/mesh-key.ts';
 import { LanSocket } from './multicast.ts';
