@@ -79,6 +79,9 @@ test('a pull request that rests is read again when its checks fail, or when it i
   await using mesh = await withPulls(4);
   const poll = mesh.start('alpha');
   await poll();
+  // All pull requests have the same commit. If it were merged, the others would inherit their failure from the base.
+  const other = git(mesh.bare, 'commit-tree', 'main^{tree}', '-p', 'main', '-m', 'other work');
+  git(mesh.bare, 'update-ref', 'refs/heads/peer/issue-1', other);
   mesh.github.mergePull(mesh.pulls[0] ?? 0);
   mesh.github.discussion().check(mesh.commit, [{ ...passed, conclusion: 'failure' }]);
   await poll();
