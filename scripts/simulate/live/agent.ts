@@ -113,7 +113,7 @@ export class LiveAgents implements AgentRunner {
     if (running === undefined || report.type === 'checkpoint') return;
     if (report.type === 'ready') {
       this.#observer.see({ type: 'wants-grant', run, step: report.step });
-    } else if (report.type !== 'progress' && report.type !== 'heard') {
+    } else if (report.type !== 'progress' && report.type !== 'heard' && report.type !== 'tested') {
       this.#running.delete(run);
       this.#observer.see({ type: 'agent-ended', run, how: report.type });
     }

@@ -145,7 +145,7 @@ describe('what the oracles see of a live peer', () => {
     });
     await waitFor('the end', () => seen.includes('done'));
     expect(seen).toEqual(['agent-started', 'wants-grant', 'granted', 'done']);
-    expect(reports).toEqual(['ready', 'done']);
+    expect(reports).toEqual(['tested', 'ready', 'done']);
     agents.start(jobOf(2), () => {});
     await agents.close();
     expect(seen.slice(4)).toEqual(['agent-started', 'killed']);
