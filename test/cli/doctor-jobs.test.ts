@@ -1,6 +1,6 @@
 // @module-tag slow
 
-import { mkdirSync, readdirSync } from 'node:fs';
+import { globSync, mkdirSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import { job, workflow, writeTree } from '../project/support.ts';
@@ -28,9 +28,11 @@ async function run(args: readonly string[]) {
   return { stdout: world.stdout.slice(outCount).join('\n'), stderr: world.stderr.slice(errCount).join('\n') };
 }
 
+/** Returns the attempt's log. The output of `peer run` leaves out progress that follows too quickly. */
 async function runTask(repo: string, agent: string): Promise<string> {
-  const { stdout, stderr } = await run(['run', '--repo', repo, '--prompt', 'Add a note', '--command', agent]);
-  return `${stdout}\n${stderr}`;
+  await run(['run', '--repo', repo, '--prompt', 'Add a note', '--command', agent]);
+  const [log = ''] = globSync(join(world.home, 'logs', '*', '1.log'));
+  return readFileSync(log, 'utf8');
 }
 
 it('leaves the first task nothing to run on the base commit, and nothing to build for its agent', async () => {
