@@ -154,6 +154,8 @@ export const pythonPackage = (folder: string, project: string): Files => ({
 const pythonFiles = ({ sibling }: Dependencies): Files => ({
   '.gitignore': '.venv\n__pycache__\n',
   ...pythonPackage('common', `dependencies = ${JSON.stringify(toRequirements(sibling))}`),
+  // Only uv's project uses it. No test would cover its deletion, so a move to pip keeps it.
+  ...pythonPackage('taxes', 'dynamic = ["dependencies"]'),
   'api/tests/test_versions.py': pythonTest,
 });
 
@@ -225,7 +227,6 @@ export const managers: Readonly<Record<string, Manager>> = {
     lock: ['cd api && uv lock', 'api/uv.lock'],
     files: (dependencies) => ({
       ...pythonFiles(dependencies),
-      ...pythonPackage('taxes', 'dynamic = ["dependencies"]'),
       'taxes/needs.in': toRequirements(dependencies.included).join('\n'),
       'api/pyproject.toml': `[project]
 name = "api"
