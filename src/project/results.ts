@@ -16,8 +16,13 @@ export interface JobResult {
   /** Why its last steps have not run. */
   readonly cause: Cause | null;
   readonly unlockedInstalls?: InstallTimes;
-  /** The installs that have left out the project itself. */
-  readonly partialInstalls?: readonly Pick<Step, 'name' | 'folder'>[];
+  readonly partialInstalls?: readonly PartialInstall[];
+}
+
+/** An install that has left out the project itself, or all packages. */
+export interface PartialInstall extends Pick<Step, 'name' | 'folder'> {
+  /** Whether the change asks for other packages, and none were installed. `name` is then that of the usual install. */
+  readonly skipsChange: boolean;
 }
 
 /** By project id, when an install without a lock file has run. A later one may have got other releases. */

@@ -12,6 +12,7 @@ import type { Checkout } from '../../project/run/checkout.ts';
 import type { Target } from '../../project/run/job.ts';
 import { measureIdleCores } from '../../project/run/job-queue.ts';
 import { listUnknownJobs, rehearse } from '../../project/run/rehearse.ts';
+import type { FindInstallCommand } from '../../project/run/setup/installer.ts';
 import { createTestDeadline, type Deadline } from '../../project/run/shell/shell.ts';
 import { openStartingCommit, type StartingCommit } from '../../project/run/starting-commit.ts';
 import { verifyChange } from '../../project/run/verify.ts';
@@ -49,6 +50,8 @@ export class Verifier {
   readonly #agentCheckout: Checkout;
   readonly #reader: CommitReader;
   readonly #failedSuiteIds = new Set<string>();
+  /** The commands that install the projects on the base commit, by commit and project id. */
+  readonly #baselineCommands = new Map<string, string | undefined>();
   readonly #rehearsalAbort = new AbortController();
   #rehearsal = Promise.resolve();
   #start: StartingCommit | null = null;
@@ -157,6 +160,24 @@ export class Verifier {
     return this.#start;
   }
 
+  /** The agent's clone knows the command, unless it lacks the project or has started with earlier work. */
+  async #findBaselineCommand(projectId: string, changedPaths: readonly string[], deadline: Deadline) {
+    const baseline = await this.#reader.readStart();
+    const hasStartedOnBaseline = this.#agentCheckout.tree.changedSince(baseline.tree).length === 0;
+    const key = `${baseline.commit} ${projectId}`;
+    const known = hasStartedOnBaseline ? this.#agentCheckout.findInstallCommand(projectId) : undefined;
+    if (known !== undefined || this.#baselineCommands.has(key)) return known ?? this.#baselineCommands.get(key);
+    const pipeline = await this.#reader.readPipeline(baseline.tree, changedPaths);
+    const target = this.#toTarget(baseline, pipeline, changedPaths, 'without the change, ');
+    const command = await target.withCheckout({ signal: deadline.signal }, async (checkout) => {
+      await checkout.installPackages(deadline, { projectIds: [projectId] });
+      await checkout.ensureInstalled(projectId, deadline);
+      return checkout.findInstallCommand(projectId);
+    });
+    this.#baselineCommands.set(key, command);
+    return command;
+  }
+
   #toTarget(
     { commit, files, source }: ViewTarget,
     pipeline: Pipeline,
@@ -165,9 +186,11 @@ export class Verifier {
   ): Target {
     const { workspace, onEvent } = this.#context;
     const view = { commit, files, ...(source && { source }) };
+    const findBaselineCommand: FindInstallCommand = (projectId, deadline) =>
+      this.#findBaselineCommand(projectId, changedPaths, deadline);
     const at = {
       ...view,
-      ...(source && { before: this.#agentCheckout.initialState }),
+      ...(source && { before: { ...this.#agentCheckout.initialState, findBaselineCommand } }),
       folder: this.#reader.folder,
       changedPaths,
       readPipeline: async () => pipeline,

@@ -2,7 +2,7 @@
 import { inlineCode } from '../../base/lines.ts';
 import { type CheckReason, CheckResults } from '../../protocol/checks.ts';
 import { isChecking, isProse, type Job, jobsOf, stepIdsOf, type ToolRequest } from '../pipeline.ts';
-import { findStep, hasPassed, listSteps, type StepResult } from '../results.ts';
+import { findStep, hasPassed, listSteps, type PartialInstall, type Results, type StepResult } from '../results.ts';
 import { listDownloadRows, withBrowserLacks } from './browsers.ts';
 import { listEnvironment } from './environment.ts';
 import { findUncountedTestFiles, type NewTestsInput } from './new-tests.ts';
@@ -29,9 +29,7 @@ export function judge(input: JudgeInput): Verdict {
     ...(uncounted?.rows ?? []),
     ...pipeline.jobs.flatMap((job) => listJobRows(job, stepIdsOf(ways), input)),
     ...listDownloadRows(verdict, change),
-    ...Object.values(change)
-      .flatMap(({ partialInstalls = [] }) => partialInstalls)
-      .map((install): CheckReport => ({ ...install, result: 'passed' })),
+    ...listPartialInstalls(change).map(toInstallRow),
     ...pipeline.jobs.flatMap(listLeftOut),
     ...pipeline.untouched.map((command): CheckReport => ({ ...command, result: 'untouched' })),
   ];
@@ -52,6 +50,16 @@ export function judge(input: JudgeInput): Verdict {
     ...(hasDatabase && { hasEmptyDatabase: true }),
   };
 }
+
+const listPartialInstalls = (results: Results): readonly PartialInstall[] =>
+  Object.values(results).flatMap(({ partialInstalls = [] }) => partialInstalls);
+
+const toInstallRow = ({ name, folder, skipsChange }: PartialInstall): CheckReport => ({
+  name,
+  folder,
+  result: skipsChange ? 'not-run' : 'passed',
+  isInstall: true,
+});
 
 function decide(suites: readonly SuiteJudgement[], input: JudgeInput): Verdict {
   const { pipeline, change, startTools, failedSuiteIds } = input;
@@ -87,6 +95,8 @@ function decide(suites: readonly SuiteJudgement[], input: JudgeInput): Verdict {
   const untested = pipeline.sources.find(({ suiteIds }) => !suiteIds.some((id) => passedIds.includes(id)));
   if (untested !== undefined)
     return createVerdict('not-run', { reason: `no tests were found for ${inlineCode(untested.path)}` });
+  if (listPartialInstalls(change).some(({ skipsChange }) => skipsChange))
+    return createVerdict('not-run', { reason: "the tests ran with this PC's packages, and not with the change's" });
   const leftRuns = suites.flatMap(({ suite, way }) =>
     way === suite.firstWay ? [] : suite.secondWay.filter((run) => isLeftToCi(run, input)),
   );

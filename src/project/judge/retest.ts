@@ -58,7 +58,7 @@ export function listUnjudged(verdict: Verdict): readonly UnjudgedCheck[] {
 export const coverageOf = ({ type, checks }: Verdict): Coverage => ({
   isPass: type === 'passed',
   checks: checks
-    .filter(({ result, passedCount = 0 }) => result === 'passed' || passedCount > 0)
+    .filter(({ result, passedCount = 0, isInstall }) => !isInstall && (result === 'passed' || passedCount > 0))
     .map((check) => [checkIdOf(nameOf(check)), check.passedCount ?? 0, check.result === 'passed']),
 });
 

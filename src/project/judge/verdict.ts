@@ -16,6 +16,8 @@ const checkReportSchema = z.object({
   /** How many tests have passed, if the output says so. */
   passedCount: z.int().optional(),
   skippedCount: z.int().optional(),
+  /** Set if the row only says how the packages were installed. */
+  isInstall: z.literal(true).optional(),
 });
 export type CheckReport = z.infer<typeof checkReportSchema>;
 
@@ -98,6 +100,8 @@ export const verdictSchema = z.object({
   isUpdateBuilt: z.literal(true).optional(),
   /** Set if the tests had a database. It has no rows that a migration could fail on. */
   hasEmptyDatabase: z.literal(true).optional(),
+  /** Set if a check that fails on this verdict's PC is known to pass on another PC. */
+  isFromUnfitPc: z.literal(true).optional(),
 });
 export type Verdict = z.infer<typeof verdictSchema>;
 

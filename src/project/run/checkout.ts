@@ -3,7 +3,7 @@ import { messageOf } from '../../base/exit.ts';
 import { oneLine } from '../../base/lines.ts';
 import { parseJsonAs } from '../../base/parse-json.ts';
 import { createCommand, type ProjectCommand } from '../../ecosystems/ecosystem.ts';
-import { Tree } from '../../ecosystems/tree.ts';
+import { isInFolder, Tree } from '../../ecosystems/tree.ts';
 import type { SaveRequest } from '../../git/base/base.ts';
 import type { View } from '../../git/base/view.ts';
 import type { LentFile } from '../../git/commit/checks/leaks.ts';
@@ -13,13 +13,13 @@ import { withOtherRepositories } from '../../sandbox/other-repositories.ts';
 import { noSandbox, type Sandbox, sandboxHomeOf } from '../../sandbox/sandbox.ts';
 import { isBuildStep, jobsOf, type Pipeline, type Step, usualWayOf } from '../pipeline.ts';
 import { findProjects, type Project } from '../read/projects.ts';
-import type { CommandFailure, InstallTimes, StepResult } from '../results.ts';
+import type { CommandFailure, InstallTimes, PartialInstall, StepResult } from '../results.ts';
 import type { ProjectSettings } from '../settings.ts';
 import type { Programs } from './programs.ts';
 import { Services } from './services/services.ts';
 import { Browsers, toBrowserVariables } from './setup/browsers.ts';
 import { isWrapper } from './setup/builder.ts';
-import { type SetupStep, WarmSetupError } from './setup/installer.ts';
+import { type FindInstallCommand, type SetupStep, WarmSetupError } from './setup/installer.ts';
 import { type LendResult, lendFiles, removeLentFiles } from './setup/lend.ts';
 import { listCheckoutCommands } from './setup/other-checkouts.ts';
 import { listBuildCaches } from './setup/outputs.ts';
@@ -54,6 +54,7 @@ export interface CheckoutOptions extends ShellOptions {
 export interface StateBeforeChange {
   readonly baselineFiles: readonly GitFileEntry[] | undefined;
   readonly installs: Installs;
+  readonly findBaselineCommand?: FindInstallCommand;
 }
 
 export interface SetupResult {
@@ -160,6 +161,7 @@ export class Checkout {
       submodulePaths: files.filter(({ modeAndId }) => isGitlink(modeAndId)).map(({ path }) => path),
       baselineTree: treeOf(options.baselineFiles ?? before?.baselineFiles),
       baselineInstalls: before?.installs,
+      findBaselineCommand: before?.findBaselineCommand,
       attemptStartedAtMs: options.programs.startedAtMs,
       toolFolders: toolchain.binFolders,
       failedInstalls: options.programs.failedInstalls,
@@ -391,11 +393,19 @@ export class Checkout {
     return this.#setup.steps.some(({ type, command }) => command === install && ['ran', 'restored'].includes(type));
   }
 
-  /** The installs that have left out the project itself. */
-  get partialInstalls(): readonly ProjectCommand[] {
-    return this.#setup.steps.flatMap(({ command }) =>
-      'omits' in command && command.omits === 'project' ? command : [],
-    );
+  /** Returns the name of the command that has installed a project, or undefined if none has. */
+  findInstallCommand(projectId: string): string | undefined {
+    return this.#setup.findInstallCommand(projectId);
+  }
+
+  get partialInstalls(): readonly PartialInstall[] {
+    return this.#projects.flatMap(({ id, install, ecosystem, tree }) => {
+      const fallback = install?.fallbacks?.find(({ name }) => name === this.findInstallCommand(id));
+      if (!install || !fallback?.omits) return [];
+      const isManifest = (path: string): boolean => isInFolder(path, tree.folder) && ecosystem.inputs.test(path);
+      const skipsChange = fallback.omits === 'everything' && this.#options.changedPaths.some(isManifest);
+      return { name: (skipsChange ? install : fallback).name, folder: fallback.folder, skipsChange };
+    });
   }
 
   /** Runs the detected builds of these suites, each once. Returns the first failure that keeps a check from running. */

@@ -108,3 +108,9 @@ describe("the next PC's verdict", () => {
     expect([17, 18].map((count) => chooseVerdict(partly, passed(tests(count))).type)).toEqual(['failed', 'passed']);
   });
 });
+
+it("a PC's partial install is no check that the next PC must pass", () => {
+  const partial = row('pip install, without the project itself', 'passed', { isInstall: true });
+  const own = passed(tests(3), row('lint', 'passed'));
+  expect(chooseVerdict(passed(tests(3), partial, row('lint', 'fails-on-base')), own)).toBe(own);
+});

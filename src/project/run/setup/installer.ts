@@ -30,6 +30,9 @@ export type FailedSetupStep = Extract<SetupStep, { type: 'failed' }>;
 /** The setup cannot build on what the base has, and needs a fresh clone. */
 export class WarmSetupError extends Error {}
 
+/** Returns the name of the command that installs a project on the base commit, or undefined if none works. */
+export type FindInstallCommand = (projectId: string, deadline: Deadline) => Promise<string | undefined>;
+
 export interface InstallerOptions {
   readonly shell: Shell;
   /** A folder beside the clone that commands cannot write to. */
@@ -39,6 +42,8 @@ export interface InstallerOptions {
   readonly baselineTree: Tree;
   /** What the projects needed before the agent's changes, if no base says so. */
   readonly baselineInstalls?: Installs | undefined;
+  /** Set in the view of a check on the agent's commit. */
+  readonly findBaselineCommand?: FindInstallCommand | undefined;
   /** The folders of the tool versions that the repository asks for. */
   readonly toolFolders: readonly string[];
   /** No install expires during an attempt, so that its views have the same packages. */
@@ -51,10 +56,6 @@ const toolCachePattern = /(?:^|\/)\.(?:nx|turbo|npm|pnpm-store|[\w-]*cache)$/;
 
 export const hasInstallOutput = ({ tree, install }: Project): boolean =>
   install?.outputPath !== undefined && existsSync(join(tree.clone, tree.folder, install.outputPath));
-
-/** What a build backend looks at to find a project's packages. */
-const describeLayout = ({ paths }: Tree): string =>
-  [...new Set(paths.map((path) => /^(?:src\/)?[^/]+(?:\/__init__\.py$)?/.exec(path)?.[0]))].sort().join();
 
 /** Runs the detected install commands of a view's projects. */
 export class Installer {
@@ -144,7 +145,7 @@ export class Installer {
   }
 
   async #runWithFallbacks(project: Project, command: InstallCommand, earlier: Install | undefined, deadline: Deadline) {
-    const { shell, baselineTree, baselineInstalls } = this.#options;
+    const { shell, baselineTree, baselineInstalls, findBaselineCommand } = this.#options;
     const { tree, ecosystem } = project;
     const { fallbacks = [] } = command;
     // A change to what the install reads gets only the fallbacks that the base commit has needed. Further fallbacks
@@ -152,27 +153,26 @@ export class Installer {
     const isInput = await this.#findInputs(project);
     const changedPaths = tree.root.changedSince(baselineTree);
     const isUnchanged = !changedPaths.some((path) => isInput(path) || ecosystem.inputs.test(path));
-    const hasSameLayout =
-      describeLayout(baselineTree.subtree(command.folder)) === describeLayout(tree.root.subtree(command.folder));
     const before = earlier ?? baselineInstalls?.[project.id];
-    const indexOf = (install?: Install): number => fallbacks.findIndex(({ name }) => name === install?.fallback);
-    // A build backend may read any source file, such as the one with `__version__`. So the inputs and the layout decide
-    // only if no install says what the base commit has needed.
-    const mayOmitMore = changedPaths.length === 0 || (before === undefined && isUnchanged && hasSameLayout);
-    // The warm checkout may be of another branch than the base commit.
-    const omittingIndexes = [earlier, baselineInstalls?.[project.id]].map(indexOf).filter((at) => fallbacks[at]?.omits);
-    const allowed = fallbacks.filter(({ omits }, index) =>
-      omits ? mayOmitMore || omittingIndexes.some((at) => index <= at) : index <= indexOf(before) || isUnchanged,
-    );
+    const indexOf = (name?: string): number => fallbacks.findIndex((one) => one.name === name);
+    const mayOmit = async (index: number): Promise<boolean> => {
+      const omitsAsMuch = (name?: string) => index <= indexOf(name) && fallbacks[indexOf(name)]?.omits !== undefined;
+      if (changedPaths.length === 0) return true;
+      // A build backend may read any source file, such as the one with `__version__`. So a check asks the base commit.
+      if (findBaselineCommand) return omitsAsMuch(await findBaselineCommand(project.id, deadline));
+      // This is the agent's clone of resumed work, which decides no verdict.
+      return earlier === undefined ? isUnchanged : omitsAsMuch(earlier.fallback);
+    };
     let { failure, outdatedLocks } = await this.#runGuarded(project, command, deadline);
     const firstFailure = failure;
     let fallback: InstallFallback | undefined;
-    for (const next of allowed) {
+    for (const [index, next] of fallbacks.entries()) {
       // Stop on success, or if the command was killed: a fallback would hang too.
       if (failure === null || failure.exitCode === null) break;
       // A registry that is out of order says nothing about the project.
       if (next.omits === 'project' && failure.summary.hasFailedDownload && failure.obstacle === null) continue;
-      if ((await shell.run('install', next, deadline)) === null) [failure, fallback] = [null, next];
+      const isAllowed = next.omits ? await mayOmit(index) : isUnchanged || index <= indexOf(before?.fallback);
+      if (isAllowed && (await shell.run('install', next, deadline)) === null) [failure, fallback] = [null, next];
     }
     const outdatedByChange = isUnchanged ? [] : outdatedLocks.filter((path) => !before?.outdatedLocks.includes(path));
     if (outdatedByChange.length > 0) failure ??= toLockFailure(command, outdatedByChange);

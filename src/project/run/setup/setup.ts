@@ -88,6 +88,12 @@ export class Setup {
     return [...this.#steps.values()];
   }
 
+  /** Returns the name of the command that has installed a project, or undefined if none has. */
+  findInstallCommand(projectId: string): string | undefined {
+    const step = this.#steps.get(projectId);
+    return step?.type === 'ran' || step?.type === 'restored' ? step.command.name : undefined;
+  }
+
   /** The projects of the task's folder and of the job, and those that the base has installed, so that all stay current. */
   get projects(): readonly Project[] {
     const { projects, folder } = this.#options;
@@ -206,7 +212,7 @@ export class Setup {
 
   /** The projects whose packages are there, and whose install has not failed. */
   #listInstalled(projects: readonly Project[]): readonly Project[] {
-    return projects.filter(({ id }) => ['ran', 'restored'].includes(this.#steps.get(id)?.type ?? ''));
+    return projects.filter(({ id }) => this.findInstallCommand(id) !== undefined);
   }
 
   /** Repeats the part of an earlier install that depends on the sources. A first install has just done that. */

@@ -3,7 +3,7 @@
 import { spawnSync } from 'node:child_process';
 import { join } from 'node:path';
 import { beforeEach, describe, expect, test, vi } from 'vitest';
-import { type Files, person } from '../../../agents/support.ts';
+import { type Files, person, savedWork } from '../../../agents/support.ts';
 import { sandboxesFor, whyNoSandbox } from '../../../sandbox/support.ts';
 import { isLongRun, leftToLongRun, needsToolchain } from '../../../support/vitest/long-run.ts';
 import { job, workflow, writeTree } from '../../support.ts';
@@ -11,7 +11,7 @@ import { useSetup } from '../setup/support.ts';
 import { pythonPackage, writeWheels } from './managers.ts';
 
 const reason = await whyNoSandbox();
-const { pc, work } = useSetup();
+const { pc, start, work } = useSetup();
 const lacks = (...programs: readonly string[]): boolean => spawnSync('which', programs).status !== 0;
 
 beforeEach(({ skip }) => {
@@ -81,20 +81,58 @@ test('a dependency that the build computes from a source file is gone once the c
   expect((await inSandbox('echo tax > shop/needs.py')).verified).toBe(false);
 });
 
-test('a change to a source file that breaks the install gets no fallback that leaves the project out', async () => {
-  const { 'shop/backend.py': backend = '', ...others } = pythonPackage('shop', '');
-  pushWithWheels('shop', {
-    ...others,
-    'shop/backend.py': `from about import __version__\n${backend}`,
-    'shop/about.py': '__version__ = "1"\n',
-    'shop/requirements.txt': `${offline}price==1`,
-    'shop/test_shop.py': toTest('True', 'price'),
+describe('a build backend that reads a source file', () => {
+  const breaksInstall = 'sed -i s/__version__/version/ shop/about.py';
+  const hasPartialInstall = (log: string): boolean => log.includes('without the project itself` in `shop`: passes');
+
+  function pushShop(about: string): void {
+    const { 'shop/backend.py': backend = '', ...others } = pythonPackage('shop', '');
+    pushWithWheels('shop', {
+      ...others,
+      'shop/backend.py': `from about import __version__\n${backend}`,
+      'shop/about.py': about,
+      'shop/requirements.txt': `${offline}price==1`,
+      'shop/test_shop.py': toTest('True', 'price'),
+    });
+    // No warm checkout is made from such a branch, so each check installs from nothing.
+    pc.personPushes({}, 'task/3f9a01c2');
+    person(pc.origin, 'symbolic-ref', 'HEAD', 'refs/heads/task/3f9a01c2');
+  }
+
+  /** The first attempt saves its work untested. The second attempt starts with that work in its clone. */
+  async function resume(agent: string) {
+    const first = start({ executor: agent, setup: { commands: { [pc.origin]: false } } });
+    await first.reports.wait('ready');
+    await first.agents.close();
+    const job = { ...first.job, attempt: 2, saved: savedWork(first.job.task, first.reports.lastCheckpoint) };
+    const sandboxes = await sandboxesFor(pc.home, { allowHosts });
+    const verify = { commands: {}, maxFixes: 0 };
+    const next = pc.start('true', job, { meshSecret: 'other', sandboxes, setup, verify });
+    return { verified: (await next.published()).verified, log: await next.log() };
+  }
+
+  test.for([
+    ['a change', inSandbox],
+    ['resumed work', resume],
+  ] as const)('%s that breaks the install gets no fallback that leaves the project out', async ([, run]) => {
+    pushShop('__version__ = "1"\n');
+    const { verified, log } = await run(breaksInstall);
+    expect([verified, hasPartialInstall(log)], log).toEqual([false, false]);
   });
-  // No warm checkout is made from such a branch, so each check installs from nothing.
-  pc.personPushes({}, 'task/3f9a01c2');
-  person(pc.origin, 'symbolic-ref', 'HEAD', 'refs/heads/task/3f9a01c2');
-  const { verified, log } = await inSandbox('sed -i s/__version__/version/ shop/about.py');
-  expect([verified, log.includes('without the project itself')], log).toEqual([false, false]);
+
+  test('resumed work gets that fallback if the base commit needs it', async () => {
+    pushShop('');
+    const { verified, log } = await resume('mkdir shop/notes; touch shop/notes/a.py');
+    expect([verified, hasPartialInstall(log)], log).toEqual([true, true]);
+  });
+});
+
+test("the PC's own packages are named in the result, and do not vouch for a change of the requirements", async () => {
+  pushWithWheels('', { 'requirements.txt': `${offline}price==7`, 'test_shop.py': toTest('True', 'os') });
+  const harmless = await inSandbox('echo 1 > shop.py');
+  expect([harmless.verified, harmless.log]).toEqual([true, expect.stringContaining('own Python packages`: passes')]);
+  const update = await inSandbox('sed -i s/==7/==8/ requirements.txt');
+  expect([update.verified, update.log]).toEqual([undefined, expect.stringContaining('`pip install`: not run')]);
 });
 
 test("a job's own `uv venv` and `uv pip install` work, and what the peer has installed is not repeated", async () => {
