@@ -131,6 +131,10 @@ const saysTests = (name: string): boolean => /^(?:run )?(?:the |unit |all )?test
 const choreTitlePattern =
   /\b(?:logs?|reports?|results?|summary|upload|clean ?up|stop|tear ?down|migrat\w*|seed|install|set ?up|wait)\b/i;
 
+/** "Migrate and run tests" does more than a chore. */
+const isChoreTitle = (title: string): boolean =>
+  choreTitlePattern.test(title) && !/\b(?:and|then) (?:run )?tests?(?:$| with )/i.test(title);
+
 /** No command of the job is known to run tests. */
 function guessTestStep(job: CiJob, steps: readonly CiStep[]): readonly CiStep[] {
   // This job only prepares the machine of GitHub's own agent.
@@ -138,8 +142,7 @@ function guessTestStep(job: CiJob, steps: readonly CiStep[]): readonly CiStep[] 
   const mayTest = ({ title, script, commands }: CiStep): boolean =>
     isFileTestJob(job) ||
     saysTests(title) ||
-    /\b(?:and|then) (?:run )?tests?\b/i.test(title) ||
-    (commands.some(mayRunTests) && (script.startsWith(title) || !choreTitlePattern.test(title)));
+    (commands.some(mayRunTests) && (script.startsWith(title) || !isChoreTitle(title)));
   const isForTests = isFileTestJob(job) || job.services.length > 0;
   const candidates = steps.filter(
     (step) =>

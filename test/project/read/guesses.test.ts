@@ -17,6 +17,7 @@ describe('in a job with a service and no known test command', () => {
     ['npx prisma migrate deploy'],
     ['alembic upgrade head'],
     [{ name: 'Capture webapp log', run: 'if [ -f app.log ]; then tail app.log; fi' }],
+    [{ name: 'Collect logs and test results', run: 'tar cf out.tar logs' }],
   ])('the last step is not the tests if it is %j', async (step) => {
     expect(await listTestSteps(workflow({ e2e: job(['./scenarios.sh', step], services) }))).toEqual(['./scenarios.sh']);
   });
