@@ -12,6 +12,8 @@ export interface VersionLine {
   /** The line without its versions, such as `"react": ""`. */
   readonly subject: string;
   readonly version: string;
+  /** Whether it is a package's own version below its name, and not a range that another package asks for. */
+  readonly isEntry?: boolean;
 }
 
 export interface Update {
@@ -19,7 +21,7 @@ export interface Update {
   readonly names: readonly string[];
   readonly removed: readonly VersionLine[];
   readonly added: readonly VersionLine[];
-  /** `added`, and the lines of lock files that it leaves out. */
+  /** `added`, and the versions in lock files that it leaves out. */
   readonly allAdded: readonly VersionLine[];
   /** True if the lines may be side effects, as in a lock file, so that one line alone does not identify the update. */
   readonly isVague: boolean;
@@ -42,11 +44,10 @@ const withoutVersions = (line: string): string => line.replace(versionPattern, '
 function toVersionLine(path: string, wholeLine: string, previousLine = ''): VersionLine {
   const line = wholeLine.slice(0, maxLineLength);
   const rest = withoutVersions(line);
-  const subject = namelessPattern.test(rest)
-    ? `${withoutVersions(previousLine.slice(0, maxLineLength))} ${rest}`
-    : rest;
+  const isEntry = namelessPattern.test(rest);
+  const subject = isEntry ? `${withoutVersions(previousLine.slice(0, maxLineLength))} ${rest}` : rest;
   const version = (line.match(versionPattern) ?? []).map((one) => one.replace(/^[<>=~^\s]+/, '')).join(' ');
-  return { path, subject, version };
+  return { path, subject, version, isEntry };
 }
 
 /** Reads the added or the removed lines of patches that have at least one line of context. */
@@ -94,7 +95,8 @@ export function parseUpdate(messages: readonly string[], patch: string): Update 
     hasVersion(line) && (isManifest(line.path) || names.some((name) => mentions(line, name)));
   const select = [isDirect, hasVersion].find((test) => added.some(test)) ?? (() => true);
   const isVague = select !== isDirect;
-  return { names, removed: removed.filter(select), added: added.filter(select), allAdded: added, isVague };
+  const allAdded = added.filter(isVague ? select : hasVersion);
+  return { names, removed: removed.filter(select), added: added.filter(select), allAdded, isVague };
 }
 
 /** Lists the dependencies of `update` that `other` updates too, in any version. */
@@ -108,22 +110,27 @@ export function listSharedDependencies(update: Update, other: Update): readonly 
     update.isVague !== other.isVague &&
     otherLines.some((one) => (update.isVague ? mentions(line, nameOf(one)) : mentions(one, nameOf(line))));
   const shared = lines.filter((line) => otherKeys.has(subjectKeyOf(line)) || isInOtherFile(line));
-  return [...new Set([...shared, ...listIncludedLockLines(update, other)].map(subjectKeyOf))];
+  // A group may change one dependency in the manifest, and another only in the lock file.
+  const otherLockKeys = new Set(listComparedLines(other, update).map(subjectKeyOf));
+  const sharedInLock = listComparedLines(update, other).filter((line) => otherLockKeys.has(subjectKeyOf(line)));
+  return [...new Set((shared.length > 0 ? shared : sharedInLock).map(subjectKeyOf))];
 }
 
-/** Lists the lines of `other` if it has changed only a lock file, and `update` makes that whole change too. */
-function listIncludedLockLines(update: Update, other: Update): readonly VersionLine[] {
-  const keys = new Set(update.allAdded.map(versionKeyOf));
-  return other.isVague && other.added.every((line) => keys.has(versionKeyOf(line))) ? other.added : [];
-}
+/** The lines of a lock file count beside an update that has no better ones. */
+const listComparedLines = (update: Update, other: Update): readonly VersionLine[] =>
+  other.isVague ? update.allAdded : update.added;
 
 /** Lists the lines with which `update` sets a version that `other` has set too. */
 export function listRepeatedVersions(update: Update, other: Update): readonly VersionLine[] {
-  const included = listIncludedLockLines(update, other);
-  if (included.length > 0) return included;
-  const otherKeys = new Set(other.added.map(versionKeyOf));
-  const repeated = update.added.filter((line) => otherKeys.has(versionKeyOf(line)));
-  return update.isVague && repeated.length < update.added.length ? [] : repeated;
+  const otherKeys = new Set(listComparedLines(other, update).map(versionKeyOf));
+  const repeated = listComparedLines(update, other).filter((line) => otherKeys.has(versionKeyOf(line)));
+  const repeatedKeys = new Set(repeated.map(versionKeyOf));
+  const vagueUpdates = [update, other].filter(({ isVague }) => isVague);
+  const isRepeatedWhole = ({ added }: Update): boolean => added.every((line) => repeatedKeys.has(versionKeyOf(line)));
+  // Unrelated packages in a lock file ask for the same ranges.
+  return vagueUpdates.length === 0 || vagueUpdates.some(isRepeatedWhole)
+    ? repeated
+    : repeated.filter(({ isEntry }) => isEntry);
 }
 
 /** Whether the text of a file has the versions of all these lines, wherever the text mentions their dependencies. */

@@ -104,6 +104,27 @@ test('an update of only the lock file is compared with updates that also change 
   expect(compare(lockOnly, others[0])).toBe('same dependency');
 });
 
+test('an update of only the lock file is found in a group that also changes the manifest', async () => {
+  const npm = formats.npm as Format;
+  const [group, ...others] = (await readUpdates(npm(before), [
+    [{ ...npm({ ...before, up: '2.0' }), ...npmLock({ ...before, left: '1.1', up: '2.0' }) }],
+    [npmLock({ ...before, left: '1.1' })],
+    [npmLock({ ...before, left: '1.2' })],
+    [npmLock({ ...before, right: '1.1' })],
+  ])) as [Update, ...Update[]];
+  const expected = ['same version', 'same dependency', 'unrelated'];
+  expect(others.map((other) => compare(other, group))).toEqual(expected);
+  expect(others.map((other) => compare(group, other))).toEqual(expected);
+});
+
+test('two groups in a lock file share the version of one dependency', async () => {
+  const [first, second] = (await readUpdates(npmLock(before), [
+    [npmLock({ ...before, left: '1.1', up: '1.1' })],
+    [npmLock({ ...before, left: '1.1', up: '1.2' })],
+  ])) as [Update, Update];
+  expect(compare(second, first)).toBe('same version');
+});
+
 const naming = (...names: readonly string[]): string =>
   `Bump\n\n---\nupdated-dependencies:\n${names.map((name) => `- dependency-name: "${name}"\n  dependency-type: indirect\n`).join('')}...\n`;
 
