@@ -23,7 +23,13 @@ test.each<[string, (path: string) => void]>([
 ])('a link that %s has replaced is restored, and the replacement is kept', async (_, replace) => {
   rmSync(at('.agent/settings'));
   replace(at('.agent/settings'));
-  expect((await links.restore()).map(read)).toEqual(['hostile']);
+  expect((await links.restore()).map(({ keptPath }) => read(keptPath ?? ''))).toEqual(['hostile']);
+  expect(read(at('.agent/settings'))).toBe('old');
+});
+
+test('a deleted link is restored, so that the next run cannot put a file in its place', async () => {
+  rmSync(at('.agent/settings'));
+  expect(await links.restore()).toEqual([{ path: at('.agent/settings'), keptPath: null }]);
   expect(read(at('.agent/settings'))).toBe('old');
 });
 

@@ -2,7 +2,7 @@ import { randomUUID } from 'node:crypto';
 import { join } from 'node:path';
 import type { Job } from '../../protocol/agent.ts';
 import { formatUsd, remainingUsd } from '../../protocol/values/money.ts';
-import { LoginLinks } from '../../sandbox/files/login-links.ts';
+import { LoginLinks, type RestoredLink } from '../../sandbox/files/login-links.ts';
 import { AwakeClock } from '../../sandbox/limits/awake-clock.ts';
 import { openTmpDir } from '../../sandbox/processes/environment.ts';
 import { type AttemptPaths, type LoginNeeds, noSandbox, type Sandbox } from '../../sandbox/sandbox.ts';
@@ -104,10 +104,7 @@ export class AgentRuns {
       clearInterval(clockTimer);
       this.#spentMs += clock.tick();
       this.#usage.endRun();
-      for (const path of (await loginLinks?.restore()) ?? [])
-        this.#onEvent(
-          meshLogEvent(`restored a link that was replaced while the agent ran: the replacement is ${path}`),
-        );
+      for (const link of (await loginLinks?.restore()) ?? []) this.#onEvent(meshLogEvent(describeRestoredLink(link)));
       await tmpDir.close();
       // The agent's CLI may have refreshed its login tokens, so register them for redaction again.
       await registerLoginSecrets(loginNeeds);
@@ -186,3 +183,8 @@ export function budgetExhaustedReason(
   if (isPrepaid === true || name === 'command' || earlierCostUsd < defaultTaskBudgetUsd) return null;
   return `it has cost ${formatUsd(earlierCostUsd)}, and a task without a budget may cost ${formatUsd(defaultTaskBudgetUsd)}`;
 }
+
+const describeRestoredLink = ({ path, keptPath }: RestoredLink): string =>
+  keptPath === null
+    ? `restored a link that was deleted while the agent ran: ${path}`
+    : `restored a link that was replaced while the agent ran: the replacement is ${keptPath}`;

@@ -5,6 +5,12 @@ import type { LoginNeeds } from '../sandbox.ts';
 import { accountFileName } from './login-mounts.ts';
 import { isWithin, tryRealpath } from './visible-files.ts';
 
+export interface RestoredLink {
+  readonly path: string;
+  /** Where its replacement has been moved to. Null if the link was only deleted. */
+  readonly keptPath: string | null;
+}
+
 /**
  * The links in a login folder, as they were before an agent ran. No mount can protect a link, so a process in the
  * sandbox can replace a linked settings file. The peer and the user's own CLI would then obey that file outside the
@@ -29,18 +35,17 @@ export class LoginLinks {
     }
   }
 
-  /** Restores the replaced links. Returns the paths to which it has moved their replacements. */
-  async restore(): Promise<readonly string[]> {
-    const keptPaths: string[] = [];
+  /** Restores the replaced and the deleted links. Never throws, because the run's outcome must not be lost. */
+  async restore(): Promise<readonly RestoredLink[]> {
+    const restored: RestoredLink[] = [];
     for (const [path, target] of this.#targetsByPath) {
       if (readLinkOrNull(path) === target || (await this.#leadsOutsideSandbox(path))) continue;
       // The user may have written the replacement, so it is kept.
       const keptPath = `${path}.replaced-${Date.now()}`;
-      if (!(await tryRename(path, keptPath))) continue;
-      await symlink(target, path);
-      keptPaths.push(keptPath);
+      const isKept = await succeeds(rename(path, keptPath));
+      if (await succeeds(symlink(target, path))) restored.push({ path, keptPath: isKept ? keptPath : null });
     }
-    return keptPaths;
+    return restored;
   }
 
   /** A dotfile manager may have updated the link while the agent worked. */
@@ -59,8 +64,8 @@ function readLinkOrNull(path: string): string | null {
   }
 }
 
-const tryRename = (from: string, to: string): Promise<boolean> =>
-  rename(from, to).then(
+const succeeds = (action: Promise<void>): Promise<boolean> =>
+  action.then(
     () => true,
     () => false,
   );
