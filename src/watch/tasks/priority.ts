@@ -30,6 +30,7 @@ export function findTaskToPrioritize(
 export function findChosenPriority(lookup: TaskLookup, key: TaskKey): Priority | null {
   const rounds = lookup.rounds(key).toSorted((a, b) => a.round - b.round);
   const tasks = rounds.flatMap(({ task }) => lookup.task(task) ?? []);
-  const changed = tasks.findLast(({ state }) => state.priority !== undefined)?.state.priority;
-  return Priorities.find((known) => known === (changed ?? tasks[0]?.task.body.priority)) ?? null;
+  const chosen = tasks.findLast(({ task, state }) => state.priority !== undefined || !task.body.answers?.length);
+  const { task, state } = chosen ?? tasks[0] ?? {};
+  return Priorities.find((known) => known === (state?.priority ?? task?.body.priority)) ?? null;
 }

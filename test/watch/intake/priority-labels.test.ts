@@ -5,6 +5,7 @@ import { setPriority } from '../../../src/protocol/state.ts';
 import { wallMs } from '../../../src/protocol/values/ids.ts';
 import { issueKey } from '../../../src/protocol/values/task-key.ts';
 import { priorityOfLabels } from '../../../src/watch/intake/priority-labels.ts';
+import type { TaskLookup } from '../../../src/watch/tasks/known-task.ts';
 import { findChosenPriority, findTaskToPrioritize } from '../../../src/watch/tasks/priority.ts';
 import { makeView } from '../../peer/control/fake-service.ts';
 import { WatchedWorld } from './watched-world.ts';
@@ -105,4 +106,21 @@ test("parts get the priority that a person has chosen for their parent, also aft
     return findChosenPriority(lookup, view.task.body.key);
   };
   expect([find(made), find({ ...made, state: setPriority(made.state, 'high') })]).toEqual(['normal', 'high']);
+});
+
+test("parts get the priority of their parent's latest submission, and not the step that an answer adds", () => {
+  const first = makeView('Fix it', {}, { priority: 'low' });
+  const again = makeView('Fix it', {}, { round: 2, priority: 'normal' });
+  const answered = makeView(
+    'Fix it',
+    {},
+    { round: 3, priority: 'high', answers: [{ question: 'Which?', answer: 'This.' }] },
+  );
+  const views = [first, again, answered];
+  const lookup: TaskLookup = {
+    tasks: () => views,
+    task: (id) => views.find(({ task }) => task.id === id) ?? null,
+    rounds: () => views.map(({ task, state }) => roundOf(task, state)),
+  };
+  expect(findChosenPriority(lookup, first.task.body.key)).toBe('normal');
 });
