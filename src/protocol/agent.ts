@@ -59,6 +59,8 @@ export interface Job {
   readonly retest?: { readonly coverage?: Coverage };
   /** Set if the PC that has finished moved work is there. If this PC cannot restore the work, it must not start afresh. */
   readonly mustRestore?: true;
+  /** Set if a check of the repository fails on this PC, and passes on another one. */
+  readonly isUnfit?: true;
   /** Set if this PC has no quota or budget. The attempt may then only test and publish finished work. */
   readonly isUnfunded?: true;
   /**

@@ -15,7 +15,7 @@ import {
 } from '../../protocol/agent.ts';
 import type { Checkpoint } from '../../protocol/checkpoint.ts';
 import { eventIdOf } from '../../protocol/record.ts';
-import { leftUntested } from '../../protocol/task/findings.ts';
+import { leftUnfunded } from '../../protocol/task/findings.ts';
 import { planQuestion } from '../../protocol/task/plan.ts';
 import { existingBranchOf, isPlanning } from '../../protocol/task/source.ts';
 import { Limits } from '../../protocol/values/limits.ts';
@@ -249,7 +249,10 @@ export class JobRun {
       .publishSavedWork(checkpoint, startRepair)
       .catch((error: unknown) => {
         if (this.#workLoop !== null) throw error;
-        return this.#runAgent(attempt, { forgeRejections: [toAgentMessageOrThrow(error)] });
+        const forgeRejections = [toAgentMessageOrThrow(error)];
+        // The forge has rejected the finished work, so the agent's next checkpoint may replace it.
+        attempt.checkpointer.hasFinalCheckpoint = false;
+        return this.#runAgent(attempt, { forgeRejections });
       });
   }
 
@@ -314,7 +317,7 @@ export class JobRun {
   async #runAgent(attempt: OpenAttempt, { forgeRejections = [], repair }: AgentPurpose = {}): Promise<AttemptResult> {
     const { executor, publisher, sandbox, workspace, checkpointer } = attempt;
     // The work has turned out to need an agent, and another PC may have one.
-    if (this.#job.isUnfunded) return refusedResult(leftUntested);
+    if (this.#job.isUnfunded) return refusedResult(leftUnfunded);
     const budgetProblem = budgetExhaustedReason(this.#job, executor);
     if (budgetProblem !== null) return failedResult(budgetProblem, null, true);
     await markIfSessionIsMissing(this.#job, workspace.sessionDir);
@@ -403,6 +406,7 @@ export class JobRun {
       task: this.#job.task,
       others: this.#others,
       programs: this.#programs,
+      isUnfit: this.#job.isUnfit === true,
       openSandbox: () => this.#openSandbox(),
       processTagPrefix: this.#processTagPrefix,
       rehearsalTagPrefix: `${this.#deps.processTagPrefix}${randomUUID()}.`,

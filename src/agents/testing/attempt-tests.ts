@@ -155,8 +155,8 @@ export class AttemptTests {
       () => this.#verifier.verify(change, hookJobs, deadline),
       deadline,
     );
-    const { task, others, workspace } = this.#context;
-    return addOtherRepositories(verdict, {
+    const { task, others, workspace, isUnfit } = this.#context;
+    return addOtherRepositories(isUnfit ? { ...verdict, isFromUnfitPc: true } : verdict, {
       ...change,
       repository: task.body.repository,
       url: workspace.remoteUrl,

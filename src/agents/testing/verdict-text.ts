@@ -46,8 +46,10 @@ export function unverifiedReasonOf(
   return `${describeFailure(first)}${others.length === 0 ? '' : `, and ${pluralize(others.length, 'other command')} failed too`}`;
 }
 
+const hasPassed = ({ result, isInstall }: CheckReport): boolean => result === 'passed' && !isInstall;
+
 function describePassedChecks({ checks }: Verdict): string {
-  const [first, ...others] = checks.filter(({ result }) => result === 'passed');
+  const [first, ...others] = checks.filter(hasPassed);
   return others.length > 0 ? `${others.length + 1} checks` : inlineCode(first?.name ?? 'the checks');
 }
 
@@ -72,10 +74,11 @@ function describeWayOut(verdict: Verdict, repository: Repository): readonly stri
   const { type, problem, checks } = verdict;
   const advice = describeNeededRepositories(verdict);
   if (advice !== null) return [advice];
-  const hasOnlyCi = type === 'not-run' && checks.length > 0 && checks.every(({ result }) => result !== 'passed');
-  return (problem === null ? hasOnlyCi : hasWayOut(problem))
-    ? [`To get the tests running, ${wayOutText(formatRepository(repository))}.`]
-    : [];
+  const hasOnlyCi = type === 'not-run' && checks.length > 0 && !checks.some(hasPassed);
+  if (!(problem === null ? hasOnlyCi : hasWayOut(problem))) return [];
+  return verdict.isFromUnfitPc
+    ? ['These checks pass on another PC. When that PC is free, run `peer retry` for this task.']
+    : [`To get the tests running, ${wayOutText(formatRepository(repository))}.`];
 }
 
 /** Names the cause, unless the check's own name says it. */

@@ -25,6 +25,8 @@ export interface ViewContext
   /** The other repositories that the attempt may read. */
   readonly others: readonly OtherRepository[];
   readonly programs: Programs;
+  /** See `Job.isUnfit`. */
+  readonly isUnfit?: boolean;
   /** A checkpoint suspends the processes with `processTagPrefix`. That would falsify the rehearsal's times. */
   readonly rehearsalTagPrefix: string;
 }

@@ -47,6 +47,8 @@ export const workMovedSchema = extensible({
   checks: z.array(unjudgedCheckSchema).max(maxMovedChecks),
   /** Set if only a PC with a sandbox may test the work. */
   needsSandbox: z.literal(true).optional(),
+  /** Set if the work has turned out to need an agent, and this PC could not pay one. */
+  needsAgent: z.literal(true).optional(),
   /** Only for a recheck, which has no checkpoint that could hold its verdict. */
   coverage: coverageSchema.optional(),
 }).refine(fitsOlderPeers, `larger than ${Limits.newerValue} bytes`);
@@ -95,7 +97,10 @@ export function createWorkMoved(
 /** The cause with which a PC leaves moved work to others, for example because it cannot restore the checkpoint. */
 export const leftUntested: WorkMoved = { code: 'work-moved', base: '', checks: [] };
 
-export const isLeftUntested = ({ base }: WorkMoved): boolean => base === '';
+/** The cause with which a PC without quota or budget leaves moved work that needs an agent. */
+export const leftUnfunded: WorkMoved = { ...leftUntested, needsAgent: true };
+
+export const isUnrestored = ({ base, needsAgent }: WorkMoved): boolean => base === '' && !needsAgent;
 
 /** The history event with which a PC says that the move of its attempt no longer counts against it. */
 export const fitAgainEvent = 'fit-again';

@@ -4,10 +4,12 @@
 import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeEach, describe, expect, test } from 'vitest';
+import { RefusalError } from '../../../src/forge/git/refusal.ts';
 import type { Job } from '../../../src/protocol/agent.ts';
 import { resultBranchOf } from '../../../src/protocol/task/branch-names.ts';
 import { wallMs } from '../../../src/protocol/values/ids.ts';
 import { promptKey } from '../../../src/protocol/values/task-key.ts';
+import { waitFor } from '../../support/wait.ts';
 import { type Attempt, usePc, validMs } from '../pc.ts';
 import { jobFor, savedWork } from '../support.ts';
 
@@ -83,6 +85,23 @@ test('a second PC that cannot judge the check either passes the work on as it ha
   expect(second.reports.of('checkpoint')).toEqual([]);
 });
 
+test('the second PC saves what its agent does after the forge has rejected the verified work', async () => {
+  const job = await movedFromStudio(harmless);
+  const remedy = { by: 'agent', fix: 'Remove the secret.' } as const;
+  pc.forge.failures.push({ by: 'push', error: new RefusalError('the push has a secret', remedy) });
+  const second = startOn('tower', 'echo half > half.c; echo fixing; sleep 60', job);
+  await second.reports.wait('ready');
+  second.agents.publish(job.run, 'push', validMs);
+  await second.said('fixing');
+  expect(await second.handedOver()).toMatchObject({ finished: false });
+});
+
+test('a PC that is known to be unfit advises a retry, and not a change of the repository', async () => {
+  await startOn('studio', harmless, { ...jobFor(pc.task()), isUnfit: true }).answered();
+  const [{ body = '' } = {}] = pc.forge.pulls;
+  expect([body.includes('--fix'), body.includes('pass on another PC')], body).toEqual([false, true]);
+});
+
 test('a PC that cannot restore moved work refuses it, and starts no agent', async () => {
   const job = await movedFromStudio(harmless);
   rmSync(pc.checkpoints, { recursive: true });
@@ -122,6 +141,20 @@ describe('a bug that only the second PC can see', () => {
     const second = startOn('tower', "echo 'QUESTION: Is 6 right?'", await movedFromStudio(harmful));
     expect(await second.answered()).toMatchObject({ verified: false });
     expect(countAgentRuns()).toBe(2);
+  });
+
+  test('is not published if a person calls the work off during the repair', async () => {
+    const [goOn, heard] = [join(pc.folder, 'go-on'), join(pc.folder, 'heard')];
+    const firstRun = `echo repairing; until [ -e ${goOn} ]; do sleep 0.05; done`;
+    const agent = `if [ -e ${heard} ]; then echo 'QUESTION: What instead?'; else touch ${heard}; ${firstRun}; fi`;
+    const second = startOn('tower', agent, await movedFromStudio(harmful));
+    await second.said('repairing');
+    second.agents.deliverNote(second.job.run, { key: 'note-1', by: null, at: wallMs(1), text: 'Do not do this.' });
+    writeFileSync(goOn, '');
+    const end = await waitFor('the end of the work', () =>
+      second.reports.all.find(({ type }) => type === 'ready' || type === 'failed'),
+    );
+    expect(end).toMatchObject({ type: 'failed', question: 'What instead?' });
   });
 
   test('gets no second chance to pass if the agent changes nothing', async () => {

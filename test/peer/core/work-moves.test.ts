@@ -148,6 +148,17 @@ describe('work that its PC cannot judge', () => {
     expect(mesh.payingPcs).toEqual(['studio']);
   });
 
+  it('needs no budget after a PC could not restore it', () => {
+    const mesh = new Mesh([studio, tower, { name: 'mini', capacity: 0 }]);
+    const task = mesh.submit();
+    mesh.world.until('tower has the work', () => mesh.world.running('tower').length === 1, 2 * minuteMs);
+    const [job] = mesh.world.running('tower');
+    mesh.world.kill('studio');
+    mesh.world.start('studio', { dailyUsd: 0 });
+    if (job !== undefined) mesh.world.report('tower', job.run, { type: 'refused', why: leftUntested });
+    expect(mesh.finish(task).path).toBe('studio tower studio');
+  });
+
   it("does not count as a sign that a PC's broken agent works again", () => {
     const mesh = new Mesh([studio, tower]);
     const crash = { type: 'failed', reason: 'exit 1', final: true, costUsd: null, diedAtOnce: true } as const;

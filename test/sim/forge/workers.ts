@@ -16,7 +16,7 @@ import {
 } from '../../../src/protocol/agent.ts';
 import type { Task } from '../../../src/protocol/record.ts';
 import { resultBranchOf } from '../../../src/protocol/task/branch-names.ts';
-import { createWorkMoved, leftUntested } from '../../../src/protocol/task/findings.ts';
+import { createWorkMoved, leftUnfunded, leftUntested } from '../../../src/protocol/task/findings.ts';
 import { formatRepository, type Repository } from '../../../src/protocol/task/repository.ts';
 import {
   type BlobId,
@@ -213,7 +213,8 @@ export class Workers implements VirtualAgents {
     if (obstacle !== null) return obstacle;
     const finished = yield* this.#goOn(work);
     if (finished !== null) return yield* this.#publishSaved(work, finished, random, luck !== null);
-    if ((job.mustRestore && work.savedShare === 0) || job.isUnfunded) return { type: 'refused', why: leftUntested };
+    if (job.mustRestore && work.savedShare === 0) return { type: 'refused', why: leftUntested };
+    if (job.isUnfunded) return { type: 'refused', why: leftUnfunded };
     if (isSpent(work)) return failed('nothing is left of what the task may cost', true);
     work.hears = 'now';
     sayHeard(work);

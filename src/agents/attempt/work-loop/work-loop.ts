@@ -108,13 +108,18 @@ export class WorkLoop {
     return outcome.type === 'finished' ? this.#fixUntilDone(outcome.summary, null) : this.#toUnfinishedOutcome(outcome);
   }
 
-  /** If the agent gives up or asks a question, the work is published with its failing verdict. */
+  /**
+   * If the agent gives up or asks a question, the work is published with its failing verdict. A person's new message
+   * prevents that, because it may call the work off.
+   */
   async #repair(repair: Repair): Promise<WorkOutcome> {
     this.fixCount = repair.fixCount;
     this.#checker.remember(repair);
     const outcome = await this.#fixUntilDone(repair.work.summary, repair.work);
     const isGivenUp = !['finished', 'interrupted', 'quota'].includes(outcome.type);
-    return isGivenUp ? (this.#lastFinished?.work ?? outcome) : outcome;
+    const { notes, job } = this.#deps;
+    const hasHeardMore = notes.acknowledgedKeys.some((key) => !job.saved?.checkpoint.heard?.includes(key));
+    return isGivenUp && !hasHeardMore ? (this.#lastFinished?.work ?? outcome) : outcome;
   }
 
   /** The workspace is deleted after publishing, so the log keeps the changes that are left out. */
@@ -134,6 +139,8 @@ export class WorkLoop {
       const noteCount = notes.acknowledgedKeys.length;
       const hasHeardMore = (): boolean => notes.acknowledgedKeys.length > noteCount;
       if (result.type === 'unclear') {
+        // The new snapshot has replaced the repository that held the earlier commit.
+        this.#lastFinished = null;
         const answer = await this.#clarifier.ask(result.discrepancies, summary);
         if (answer.type !== 'finished') return this.#toUnfinishedOutcome(answer);
         summary = answer.summary;

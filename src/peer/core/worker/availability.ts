@@ -5,7 +5,6 @@ import { type Cause, maxSuggestedFixes } from '../../../protocol/causes.ts';
 import type { Decline } from '../../../protocol/coordination/bids.ts';
 import type { Advert } from '../../../protocol/mesh/hello.ts';
 import type { Task } from '../../../protocol/record.ts';
-import { isLeftUntested } from '../../../protocol/task/findings.ts';
 import { formatRepository } from '../../../protocol/task/repository.ts';
 import { type PeerId, type TaskId, type WallMs, wallMs } from '../../../protocol/values/ids.ts';
 import { isRecheck } from '../../../protocol/values/task-key.ts';
@@ -142,11 +141,11 @@ export class Availability {
 }
 
 /**
- * A recheck and moved work are only tested and published, which needs no quota. If a PC has left moved work untested, the
- * work may need an agent after all.
+ * A recheck and moved work are only tested and published, which needs no quota, unless a PC has found that the
+ * work needs an agent after all.
  */
 export const needsAgent = ({ task: { body }, state }: Pick<CatalogueEntry, 'task' | 'state'>): boolean =>
-  !isRecheck(body) && (!isMovedWork(body, state) || workMovesOf(state).some(({ cause }) => isLeftUntested(cause)));
+  !isRecheck(body) && (!isMovedWork(body, state) || workMovesOf(state).some(({ cause }) => cause.needsAgent));
 
 const isTransient = ({ code }: Cause): boolean =>
   code === 'unreachable' || code === 'rate-limit' || code === 'mirror-in-use' || code === 'memory-full';

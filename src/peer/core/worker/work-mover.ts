@@ -17,7 +17,7 @@ import { activePhase } from '../../../protocol/state.ts';
 import {
   createWorkMoved,
   fitAgainEvent,
-  isLeftUntested,
+  isUnrestored,
   leftUntested,
   type TestReport,
   type WorkMoved,
@@ -93,19 +93,21 @@ export class WorkMover {
     const moves = workMovesOf(entry.state);
     const work = this.#toMovedWork(entry, moves, now);
     const deadline = this.#deadlineOf(moves);
-    const hasLeftIt = moves.some(({ peer, cause }) => peer === this.#config.self && isLeftUntested(cause));
+    const hasLeftIt = moves.some(({ peer, cause }) => peer === this.#config.self && isUnrestored(cause));
     if (hasLeftIt && this.#isAuthorThere(entry)) return decline(leftUntested);
     if (isTarget(work, this.#self)) return null;
     const isAwaited = findAwaitedPcs(work, this.#willingPcs(entry), now >= deadline).length > 0;
     return isAwaited ? decline(leftUntested, now < deadline ? deadline : null) : null;
   }
 
-  /** Returns what a job must know if its work has been moved. */
-  jobFieldsFor(entry: CatalogueEntry, now: WallMs): Pick<Job, 'retest' | 'mustRestore'> {
-    if (!isMovedWork(entry.task.body, entry.state)) return {};
+  /** Returns what a job must know about this PC's faults, and about its work if that has been moved. */
+  jobFieldsFor(entry: CatalogueEntry, now: WallMs): Pick<Job, 'isUnfit' | 'retest' | 'mustRestore'> {
+    const fitness = this.isUnfit(entry.task.body, now) ? ({ isUnfit: true } as const) : {};
+    if (!isMovedWork(entry.task.body, entry.state)) return fitness;
     const moves = workMovesOf(entry.state);
     const coverage = moves.findLast(({ cause }) => cause.coverage !== undefined)?.cause.coverage;
     return {
+      ...fitness,
       ...(isTarget(this.#toMovedWork(entry, moves, now), this.#self) && { retest: { ...(coverage && { coverage }) } }),
       ...(this.#isAuthorThere(entry) && { mustRestore: true }),
     };
