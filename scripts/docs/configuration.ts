@@ -79,6 +79,8 @@ const stateFolder: Readonly<Record<Exclude<keyof Home, 'folder'>, string>> = {
   mirrors: 'Cached copies of repositories. You can delete them while no peer is running.',
   downloads:
     'The [warm checkout](setup.md#the-warm-checkout) of each repository, and the copies of that checkout in which agents and tests run. You can delete this folder while no peer is running.',
+  tools:
+    'The [tools and servers](setup.md#tools-and-versions) that the peer has installed. You can delete them while no task is running.',
   checks:
     '[Cached information](test-results.md#cached-information-about-checks) about the checks of each repository. You can delete this folder.',
   workspaces: 'The clones in which agents work. `kept-*` folders hold unpublished work.',

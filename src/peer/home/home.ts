@@ -45,6 +45,8 @@ export interface Home {
   readonly mirrors: string;
   /** The download cache of package managers. */
   readonly downloads: string;
+  /** The tools and servers that the peer has installed. */
+  readonly tools: string;
   /** What the peer has learned about the checks of each repository. */
   readonly checks: string;
   /** The clones in which agents work. */
@@ -119,6 +121,7 @@ export function locateHome(env: Environment): Home {
     clones: join(folder, 'clones'),
     mirrors: join(folder, 'mirrors'),
     downloads: join(folder, 'downloads'),
+    tools: join(folder, 'tools'),
     checks: join(folder, 'checks'),
     workspaces: join(folder, 'work'),
     agentLogs: join(folder, 'logs'),
