@@ -112,8 +112,10 @@ export function listSharedDependencies(update: Update, other: Update): readonly 
   const shared = lines.filter((line) => otherKeys.has(subjectKeyOf(line)) || isInOtherFile(line));
   // A group may change one dependency in the manifest, and another only in the lock file.
   const otherLockKeys = new Set(listComparedLines(other, update).map(subjectKeyOf));
-  const sharedInLock = listComparedLines(update, other).filter((line) => otherLockKeys.has(subjectKeyOf(line)));
-  return [...new Set((shared.length > 0 ? shared : sharedInLock).map(subjectKeyOf))];
+  const sharedInLock = listComparedLines(update, other).filter(
+    (line) => otherLockKeys.has(subjectKeyOf(line)) && !shared.some((one) => mentions(line, nameOf(one))),
+  );
+  return [...new Set([...shared, ...sharedInLock].map(subjectKeyOf))];
 }
 
 /** The lines of a lock file count beside an update that has no better ones. */

@@ -117,6 +117,18 @@ test('an update of only the lock file is found in a group that also changes the 
   expect(others.map((other) => compare(group, other))).toEqual(expected);
 });
 
+test('a group lists each shared dependency once, whether the manifest or only the lock file has it', async () => {
+  const npm = formats.npm as Format;
+  const [group, lockOnly] = (await readUpdates(npm(before), [
+    [{ ...npm({ ...before, up: '2.0' }), ...npmLock({ ...before, left: '1.2', up: '2.0' }) }],
+    [npmLock({ ...before, left: '1.1', up: '1.1' })],
+  ])) as [Update, Update];
+  expect(listSharedDependencies(group, lockOnly)).toEqual([
+    'package.json: "up": ""',
+    expect.stringContaining('node_modules/left'),
+  ]);
+});
+
 test('two groups in a lock file share the version of one dependency', async () => {
   const [first, second] = (await readUpdates(npmLock(before), [
     [npmLock({ ...before, left: '1.1', up: '1.1' })],
