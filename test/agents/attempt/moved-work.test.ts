@@ -143,18 +143,16 @@ describe('a bug that only the second PC can see', () => {
     expect(countAgentRuns()).toBe(2);
   });
 
-  test('is not published if a person calls the work off during the repair', async () => {
-    const [goOn, heard] = [join(pc.folder, 'go-on'), join(pc.folder, 'heard')];
-    const firstRun = `echo repairing; until [ -e ${goOn} ]; do sleep 0.05; done`;
-    const agent = `if [ -e ${heard} ]; then echo 'QUESTION: What instead?'; else touch ${heard}; ${firstRun}; fi`;
+  test('is left to the next attempt if the agent asks a question about a stash of its repair', async () => {
+    const asked = join(pc.folder, 'asked');
+    const repair = "echo '// tried' >> cart.c; git commit -qam Try; echo '// more' >> cart.c; git stash -q";
+    const agent = `if [ -e ${asked} ]; then echo 'QUESTION: Keep it?'; else touch ${asked}; ${repair}; fi`;
     const second = startOn('tower', agent, await movedFromStudio(harmful));
-    await second.said('repairing');
-    second.agents.deliverNote(second.job.run, { key: 'note-1', by: null, at: wallMs(1), text: 'Do not do this.' });
-    writeFileSync(goOn, '');
-    const end = await waitFor('the end of the work', () =>
-      second.reports.all.find(({ type }) => type === 'ready' || type === 'failed'),
-    );
-    expect(end).toMatchObject({ type: 'failed', question: 'What instead?' });
+    const end = await waitFor('its end', () => second.reports.all.find(({ type }) => /^(?:ready|failed)$/.test(type)));
+    expect(end).toMatchObject({
+      reason: 'the agent has not repaired what the checks found',
+      final: false,
+    });
   });
 
   test('gets no second chance to pass if the agent changes nothing', async () => {

@@ -108,18 +108,15 @@ export class WorkLoop {
     return outcome.type === 'finished' ? this.#fixUntilDone(outcome.summary, null) : this.#toUnfinishedOutcome(outcome);
   }
 
-  /**
-   * If the agent gives up or asks a question, the work is published with its failing verdict. A person's new message
-   * prevents that, because it may call the work off.
-   */
+  /** If the agent gives up or asks a question, the work is published with its failing verdict. */
   async #repair(repair: Repair): Promise<WorkOutcome> {
     this.fixCount = repair.fixCount;
     this.#checker.remember(repair);
     const outcome = await this.#fixUntilDone(repair.work.summary, repair.work);
-    const isGivenUp = !['finished', 'interrupted', 'quota'].includes(outcome.type);
-    const { notes, job } = this.#deps;
-    const hasHeardMore = notes.acknowledgedKeys.some((key) => !job.saved?.checkpoint.heard?.includes(key));
-    return isGivenUp && !hasHeardMore ? (this.#lastFinished?.work ?? outcome) : outcome;
+    if (['finished', 'interrupted', 'quota'].includes(outcome.type)) return outcome;
+    // If this attempt no longer has the commit, the next attempt publishes the saved one.
+    const reason = 'the agent has not repaired what the checks found';
+    return this.#lastFinished?.work ?? { type: 'failed', reason };
   }
 
   /** The workspace is deleted after publishing, so the log keeps the changes that are left out. */
