@@ -170,7 +170,9 @@ export class Verifier {
     const pipeline = await this.#reader.readPipeline(baseline.tree, changedPaths);
     const target = this.#toTarget(baseline, pipeline, changedPaths, 'without the change, ');
     const command = await target.withCheckout({ signal: deadline.signal }, async (checkout) => {
-      await checkout.installPackages(deadline, { projectIds: [projectId] });
+      // The user's own setup may reset the database of the job that asks.
+      if (typeof settingsOf(this.#context).setup !== 'string')
+        await checkout.installPackages(deadline, { projectIds: [projectId] });
       await checkout.ensureInstalled(projectId, deadline);
       return checkout.findInstallCommand(projectId);
     });

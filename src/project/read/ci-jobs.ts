@@ -133,7 +133,8 @@ const choreTitlePattern =
 
 /** "Migrate and run tests" does more than a chore. */
 const isChoreTitle = (title: string): boolean =>
-  choreTitlePattern.test(title) && !/\b(?:and|then) (?:run )?tests?(?:$| with )/i.test(title);
+  choreTitlePattern.test(title) &&
+  !/\b(?:and|then) (?:run )?tests?\b(?! (?:result|report|log|output|artifact|data))/i.test(title);
 
 /** No command of the job is known to run tests. */
 function guessTestStep(job: CiJob, steps: readonly CiStep[]): readonly CiStep[] {

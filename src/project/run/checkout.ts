@@ -3,7 +3,7 @@ import { messageOf } from '../../base/exit.ts';
 import { oneLine } from '../../base/lines.ts';
 import { parseJsonAs } from '../../base/parse-json.ts';
 import { createCommand, type ProjectCommand } from '../../ecosystems/ecosystem.ts';
-import { isInFolder, Tree } from '../../ecosystems/tree.ts';
+import { Tree } from '../../ecosystems/tree.ts';
 import type { SaveRequest } from '../../git/base/base.ts';
 import type { View } from '../../git/base/view.ts';
 import type { LentFile } from '../../git/commit/checks/leaks.ts';
@@ -398,14 +398,8 @@ export class Checkout {
     return this.#setup.findInstallCommand(projectId);
   }
 
-  get partialInstalls(): readonly PartialInstall[] {
-    return this.#projects.flatMap(({ id, install, ecosystem, tree }) => {
-      const fallback = install?.fallbacks?.find(({ name }) => name === this.findInstallCommand(id));
-      if (!install || !fallback?.omits) return [];
-      const isManifest = (path: string): boolean => isInFolder(path, tree.folder) && ecosystem.inputs.test(path);
-      const skipsChange = fallback.omits === 'everything' && this.#options.changedPaths.some(isManifest);
-      return { name: (skipsChange ? install : fallback).name, folder: fallback.folder, skipsChange };
-    });
+  listPartialInstalls(projectIds: readonly string[]): Promise<readonly PartialInstall[]> {
+    return this.#setup.listPartialInstalls(projectIds, this.#options.changedPaths);
   }
 
   /** Runs the detected builds of these suites, each once. Returns the first failure that keeps a check from running. */

@@ -143,7 +143,7 @@ export async function describeJob(checkout: Checkout, runner: StepRunner, job: J
   return {
     tools: checkout.toolchain.tools,
     unlockedInstalls: checkout.unlockedInstalls,
-    partialInstalls: checkout.partialInstalls,
+    partialInstalls: await checkout.listPartialInstalls(job.projectIds),
     browsers: checkout.browsers.provided,
     services: checkout.services.statusesOf(job.services, checkout.shell.hasServers),
     variables: names.filter((name) => !/^(?:CI$|SHELL$|GITHUB_)/.test(name)),

@@ -25,6 +25,7 @@ describe('in a job with a service and no known test command', () => {
   test.each<[string | object, string]>([
     ['./migrate-and-test.rb', './migrate-and-test.rb'],
     [{ name: 'Migrate and run tests', run: './ci' }, './ci'],
+    [{ name: 'Set up and test the API', run: './ci' }, './ci'],
   ])('the last step is the tests if it prepares them too: %j', async (step, name) => {
     expect(await listTestSteps(workflow({ e2e: job(['./start', step], services) }))).toEqual([name]);
   });

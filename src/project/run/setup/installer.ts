@@ -74,6 +74,10 @@ export class Installer {
     return (path) => isInput(path) || (install?.copiedFolders ?? []).some((folder) => isInFolder(path, folder));
   }
 
+  async readsAny(project: Project, paths: readonly string[]): Promise<boolean> {
+    return paths.some(await this.#findInputs(project));
+  }
+
   async #keyOf(project: Project): Promise<string> {
     const hash = project.tree.root.hash({ test: await this.#findInputs(project) });
     return [hash, project.install?.line, ...this.#options.toolFolders].join('\n');

@@ -9,7 +9,7 @@ import { ecosystems } from '../../../ecosystems/table.ts';
 import type { Tree } from '../../../ecosystems/tree.ts';
 import type { View } from '../../../git/base/view.ts';
 import { findProjectsForFolder, type Project } from '../../read/projects.ts';
-import type { InstallTimes } from '../../results.ts';
+import type { InstallTimes, PartialInstall } from '../../results.ts';
 import type { Deadline } from '../shell/shell.ts';
 import { buildForAgent, isWrapper } from './builder.ts';
 import { cleanHome, cleanView, listSharedCaches, removeInstalls, survivesCleaning } from './clean.ts';
@@ -92,6 +92,18 @@ export class Setup {
   findInstallCommand(projectId: string): string | undefined {
     const step = this.#steps.get(projectId);
     return step?.type === 'ran' || step?.type === 'restored' ? step.command.name : undefined;
+  }
+
+  async listPartialInstalls(projectIds: readonly string[], changedPaths: readonly string[]) {
+    const installs: PartialInstall[] = [];
+    for (const project of this.#options.projects.filter(({ id }) => projectIds.includes(id))) {
+      const { id, install } = project;
+      const fallback = install?.fallbacks?.find(({ name }) => name === this.findInstallCommand(id));
+      if (!install || !fallback?.omits) continue;
+      const skipsChange = fallback.omits === 'everything' && (await this.#installer.readsAny(project, changedPaths));
+      installs.push({ name: (skipsChange ? install : fallback).name, folder: fallback.folder, skipsChange });
+    }
+    return installs;
   }
 
   /** The projects of the task's folder and of the job, and those that the base has installed, so that all stay current. */

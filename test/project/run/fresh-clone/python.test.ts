@@ -128,10 +128,14 @@ describe('a build backend that reads a source file', () => {
 });
 
 test("the PC's own packages are named in the result, and do not vouch for a change of the requirements", async () => {
-  pushWithWheels('', { 'requirements.txt': `${offline}price==7`, 'test_shop.py': toTest('True', 'os') });
+  pushWithWheels('', {
+    'requirements.txt': `${offline}-r deps/base.in`,
+    'deps/base.in': 'price==7',
+    'test_shop.py': toTest('True', 'os'),
+  });
   const harmless = await inSandbox('echo 1 > shop.py');
   expect([harmless.verified, harmless.log]).toEqual([true, expect.stringContaining('own Python packages`: passes')]);
-  const update = await inSandbox('sed -i s/==7/==8/ requirements.txt');
+  const update = await inSandbox('sed -i s/==7/==8/ deps/base.in');
   expect([update.verified, update.log]).toEqual([undefined, expect.stringContaining('`pip install`: not run')]);
 });
 
