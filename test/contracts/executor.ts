@@ -66,6 +66,7 @@ export interface Changes {
   readonly limits?: Partial<RunLimits>;
   readonly specialist?: Partial<Specialist>;
   readonly confine?: ExecutorContext['confine'];
+  readonly isInPlace?: boolean;
   readonly cwd?: string;
   readonly source?: TaskSource;
   readonly words?: NoteChannel;
@@ -97,6 +98,7 @@ export function useBench(): Bench {
     limits,
     specialist,
     confine,
+    isInPlace = false,
     cwd,
     source,
     words,
@@ -112,6 +114,7 @@ export function useBench(): Bench {
     limits: { wallMs: 3_600_000, idleMs: 600_000, turns: 50, costUsd: null, ...limits },
     confine: confine ?? (async (command) => command),
     isConfined: confine !== undefined,
+    isInPlace,
     cwd: cwd ?? path('clone'),
     sandboxCwd: cwd ?? path('clone'),
     folder: path('agent'),
@@ -174,7 +177,10 @@ export async function runInTestShell(bench: Bench, executor: Executor): Promise<
     readablePaths: [],
   });
   const paths = { clone: bench.cwd, repositoryName: 'clone', writableDirs: [], readableDirs: [], stateDir: tools };
-  const outcome = await bench.run(executor, { confine: (command, needs) => sandbox.confine(command, needs, paths) });
+  const outcome = await bench.run(executor, {
+    confine: (command, needs) => sandbox.confine(command, needs, paths),
+    isInPlace: true,
+  });
   expect(outcome).toMatchObject({ type: 'finished' });
   expect(bench.read('used.txt')).toBe(`our-ruby our-python3 ${venv}\n`);
 }
