@@ -22,7 +22,7 @@ export const publishingMutants: readonly Mutant[] = [
     // Without its lease the leader cannot commit anything, so only the worker knows about the grant.
     id: 'late-grant',
     mistake: 'P4: a leader gives grants for a minute after its deadline, because it does not check the deadline first',
-    breaks: ['I9'],
+    breaks: ['I6', 'I9'],
     edits: [
       leaders(
         'const leadership = this.#activeLeadership(message.task, step);',

@@ -133,15 +133,17 @@ describe('I9 (one publish grant at a time)', () => {
     step: 'push',
     untilMs,
   });
+  // These histories have no register, which I6 would report.
+  const check = (...history: readonly Observation[]) => found(recorded(), ...history).filter((one) => one !== 'I6');
 
   it('is violated by a grant while another attempt has one', () => {
-    expect(found(recorded(), granted(0, 'alpha', 1, 100), granted(50, 'alpha', 1, 150))).toEqual([]);
-    expect(found(recorded(), granted(0, 'alpha', 1, 100), granted(100, 'beta', 2, 200))).toEqual([]);
-    expect(found(recorded(), granted(0, 'alpha', 1, 100), granted(99, 'beta', 2, 200))).toEqual(['I9']);
+    expect(check(granted(0, 'alpha', 1, 100), granted(50, 'alpha', 1, 150))).toEqual([]);
+    expect(check(granted(0, 'alpha', 1, 100), granted(100, 'beta', 2, 200))).toEqual([]);
+    expect(check(granted(0, 'alpha', 1, 100), granted(99, 'beta', 2, 200))).toEqual(['I9']);
   });
 
   it('is not violated if the agent with the first grant has already ended', () => {
     const ended: Observation = { at: 50, peer: 'alpha', type: 'agent-ended', run: runIdOf(task.id, 1), how: 'killed' };
-    expect(found(recorded(), granted(0, 'alpha', 1, 100), ended, granted(60, 'beta', 2, 160))).toEqual([]);
+    expect(check(granted(0, 'alpha', 1, 100), ended, granted(60, 'beta', 2, 160))).toEqual([]);
   });
 });

@@ -1,11 +1,12 @@
-import type { RunId } from '../../../../src/protocol/values/ids.ts';
-import type { Observation, Observer } from '../../observers/observation.ts';
+import { type RunId, taskOfRun } from '../../../../src/protocol/values/ids.ts';
+import { attemptOfRun, type Observation, type ObservationOf, type Observer } from '../../observers/observation.ts';
 import type { GrowingRegisters } from '../election/registers.ts';
 import type { IdOf, Report } from '../oracle.ts';
 
 /**
  * I6: no attempt starts on the side of a partition without a majority of its electorate. Every started attempt was
- * assigned to this peer on the disks of a majority, and is started only once.
+ * assigned to this peer on the disks of a majority, and is started only once. It gets a publish grant only after a
+ * majority has stored that it publishes, so that the next leader waits for that grant to expire.
  */
 export class QuorateAttempts implements Observer {
   readonly #report: Report;
@@ -20,8 +21,19 @@ export class QuorateAttempts implements Observer {
   }
 
   see(observation: Observation): void {
-    if (observation.type !== 'agent-started') return;
-    const { at, peer, job } = observation;
+    if (observation.type === 'agent-started') this.#onStart(observation);
+    if (observation.type === 'granted') this.#onGrant(observation);
+  }
+
+  #onGrant({ at, peer, run }: ObservationOf<'granted'>): void {
+    const [task, attempt] = [taskOfRun(run), attemptOfRun(run)];
+    if (this.#registers.committed(task).some(({ phase }) => phase.name === 'publishing' && phase.attempt === attempt))
+      return;
+    const text = `${peer} may publish attempt ${attempt}, which no majority knows`;
+    this.#report({ invariant: 'I6', at, task, text });
+  }
+
+  #onStart({ at, peer, job }: ObservationOf<'agent-started'>): void {
     const task = job.task.id;
     const worker = this.#idOf(peer);
     const isCommitted = this.#registers
