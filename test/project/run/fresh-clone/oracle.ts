@@ -20,6 +20,7 @@ import { resultBranchOf } from '../../../../src/protocol/task/branch-names.ts';
 import { type Files, person } from '../../../agents/support.ts';
 import { sandboxesFor } from '../../../sandbox/support.ts';
 import { isLongRun } from '../../../support/vitest/long-run.ts';
+import { useToolchains } from '../../../support/vitest/toolchains.ts';
 import { patientMs, waitFor } from '../../../support/wait.ts';
 import { useSetup } from '../setup/support.ts';
 import { changes } from './changes.ts';
@@ -131,6 +132,7 @@ async function compare(
 
 export function useOracle() {
   const scene = useSetup();
+  useToolchains();
   afterEach(() => void spawnSync('chmod', ['-R', 'u+rwX', scene.pc.folder]));
   return { pc: scene.pc, compare: compare.bind(null, scene) };
 }

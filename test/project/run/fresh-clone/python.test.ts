@@ -6,12 +6,14 @@ import { beforeEach, describe, expect, test, vi } from 'vitest';
 import { type Files, person, savedWork } from '../../../agents/support.ts';
 import { sandboxesFor, whyNoSandbox } from '../../../sandbox/support.ts';
 import { isLongRun, leftToLongRun, needsToolchain } from '../../../support/vitest/long-run.ts';
+import { useToolchains } from '../../../support/vitest/toolchains.ts';
 import { job, workflow, writeTree } from '../../support.ts';
 import { useSetup } from '../setup/support.ts';
 import { pythonPackage, writeWheels } from './managers.ts';
 
 const reason = await whyNoSandbox();
 const { pc, start, work } = useSetup();
+useToolchains();
 const lacks = (...programs: readonly string[]): boolean => spawnSync('which', programs).status !== 0;
 
 beforeEach(({ skip }) => {
