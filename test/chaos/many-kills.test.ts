@@ -3,7 +3,7 @@
 
 import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { expect, it } from 'vitest';
 import { letGo, untilLetGo } from '../e2e/held-agents.ts';
 import { expectNothingLeft, supervisorsOf } from '../e2e/leftovers.ts';
@@ -68,13 +68,23 @@ it('attempts that were killed with their peers, or with their supervisors, leave
   expect(ids.map((_, index) => issueOf(index)).filter((issue) => scene.pullsFor(issue) > 1)).toEqual([]);
   await expectNothingLeft(scene.mesh, failed);
   expect(readdirSync(temporary)).toEqual([]);
-  const left = (): readonly string[] =>
-    scene.mesh.peers
-      .flatMap(({ home }) => readdirSync(home, { recursive: true, encoding: 'utf8' }))
-      .filter((path) => /\.lock$|tmp_|checkpoints\/./.test(path));
-  await waitFor('no lock and no checkpoint is left', () => left().length === 0, left);
+  const left = (): readonly string[] => scene.mesh.peers.flatMap(({ home }) => listLeftovers(home));
+  await waitFor('no lock and no outdated checkpoint is left', () => left().length === 0, left);
   rmSync(temporary, { recursive: true });
 });
+
+/** A finished task keeps its last checkpoint, which has the agent's last message. */
+function listLeftovers(home: string): readonly string[] {
+  const paths = readdirSync(home, { recursive: true, encoding: 'utf8' });
+  const checkpointsByTask = Map.groupBy(
+    paths.filter((path) => /^checkpoints\/.+\//.test(path)),
+    (path) => dirname(path),
+  );
+  return [
+    ...paths.filter((path) => /\.lock$|tmp_|^checkpoints\/\./.test(path)),
+    ...[...checkpointsByTask.values()].filter(({ length }) => length > 1).flat(),
+  ];
+}
 
 function killNow(pid: number): void {
   try {
