@@ -149,7 +149,7 @@ it(
         const keys = Array.from({ length: perRestart }, (_, index) => `${done + index}`);
         await old.ask({ type: 'work', keys }, 'worked');
         const count = done + perRestart;
-        if (count % first === 0 || count === tasks) {
+        if (count === first || count === tasks) {
           figures.push(await figuresOf(old));
           console.log(
             `${count} tasks, ${Math.round((performance.now() - begun) / 1_000)} s: ${rounded(figures.at(-1) ?? {})}`,
