@@ -56,7 +56,8 @@ const exitCodes: Readonly<Record<keyof typeof ExitCodes, string>> = {
   usage: 'Invalid arguments or configuration. Nothing was changed.',
   cancelled: 'The task that you followed was cancelled.',
   noPeer: 'No peer is running on this PC, or none was found.',
-  interrupted: 'You pressed Ctrl-C while following a task. The task continues.',
+  interrupted:
+    'You pressed Ctrl-C while following a task. The task continues, unless you used [`peer run`](commands.md#peer-run) without a running peer.',
 };
 
 const internal = 'Internal data of the peer.';
