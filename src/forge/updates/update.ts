@@ -4,6 +4,8 @@
  * Dependabot lists the updated dependencies in its commit message. For other bots, a dependency is identified by the line
  * that holds its version: `"react": "^18.2.0"` and `"react": "19.0.0"` in one file are the same dependency.
  */
+import { basename } from 'node:path/posix';
+import { lockFileNames } from '../../git/commit/lock-files.ts';
 import { isManifest } from '../../git/manifests.ts';
 
 /** A line that sets a version. */
@@ -34,6 +36,10 @@ const versionKeyOf = (line: VersionLine): string => `${subjectKeyOf(line)} ${lin
 const versionPattern = /[<>=~^]*\s*(?<![\w.-])(?:[0-9a-f]{32,}|v?\d[\w.+-]*)/g;
 /** Matches a line that does not name its dependency, such as `<version></version>` or `"version": ""`. */
 const namelessPattern = /^(?:\W|version|tag|ref|rev)*$/i;
+
+/** Matches a field that any package in a lock file may have, such as Cargo's `checksum` or pnpm's `specifier`. */
+const commonFieldPattern =
+  /^"?(?:checksum|content-hash|reference|time|specifier|engines|node|php|python-versions)"?\s*[:=]/;
 
 /** A minified file may be one huge line, on which the patterns would be slow. */
 const maxLineLength = 500;
@@ -84,12 +90,16 @@ function withoutUnchanged(lines: readonly VersionLine[], opposite: readonly Vers
   return lines.filter((line) => !unchanged.has(versionKeyOf(line)));
 }
 
+/** Whether the line has the version of one dependency. A hash would make all updates of a file look related. */
+function hasVersion({ path, subject, version }: VersionLine): boolean {
+  const isCommonField = lockFileNames.has(basename(path)) && commonFieldPattern.test(subject);
+  return version !== '' && !isCommonField && !subject.startsWith('--hash');
+}
+
 export function parseUpdate(messages: readonly string[], patch: string): Update {
   const names = [...new Set(messages.flatMap(readNames))];
   const [before, after] = [readChangedLines(patch, '-'), readChangedLines(patch, '+')];
   const [removed, added] = [withoutUnchanged(before, after), withoutUnchanged(after, before)];
-  // Every dependency in a `requirements.txt` may have lines with hashes.
-  const hasVersion = ({ subject, version }: VersionLine): boolean => version !== '' && !subject.startsWith('--hash');
   // Unrelated updates often change the same lines of a lock file, so use those lines only if there are no better ones.
   const isDirect = (line: VersionLine): boolean =>
     hasVersion(line) && (isManifest(line.path) || names.some((name) => mentions(line, name)));

@@ -1,3 +1,4 @@
+import { hash } from 'node:crypto';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
@@ -23,6 +24,8 @@ const linesOf = (versions: Versions, toLine: (name: string, version: string) => 
     .map(([name, version]) => toLine(name, version))
     .join(separator)}\n`;
 
+const hashOf = (name: string, version: string): string => hash('sha256', name + version);
+
 const npmLock: Format = (all) => ({
   'package-lock.json': linesOf(all, (name, version) => `"node_modules/${name}": {\n  "version": "${version}"\n},`),
 });
@@ -32,13 +35,21 @@ const formats: Readonly<Record<string, Format>> = {
     'package.json': linesOf(all, (name, version) => `"${name}": "^${version}"`, ',\n'),
   }),
   'only a lock file': npmLock,
+  'only Cargo.lock': (all) => ({
+    'Cargo.lock': linesOf(
+      all,
+      (name, version) => `name = "${name}"\nversion = "${version}"\nchecksum = "${hashOf(name, version)}"`,
+    ),
+  }),
+  'only pnpm-lock.yaml': (all) => ({
+    'pnpm-lock.yaml':
+      linesOf(all, (name, version) => `${name}:\n  specifier: '>=1'\n  version: ${version}`) +
+      linesOf(all, (name, version) => `${name}@${version}:\n  engines: {node: '>=${version}'}`),
+  }),
   'pip with hashes and CRLF': (all) => ({
     'requirements.txt': linesOf(
       all,
-      (name, version) =>
-        `${name}==${version} \\\r\n  --hash=sha256:${Buffer.from(name + version)
-          .toString('hex')
-          .padEnd(64, '0')}\r`,
+      (name, version) => `${name}==${version} \\\r\n  --hash=sha256:${hashOf(name, version)}\r`,
     ),
   }),
   Maven: (all) => ({
