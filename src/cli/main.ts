@@ -327,7 +327,7 @@ Exit codes:
   2    invalid arguments or configuration
   3    the task was cancelled
   4    no peer was found
-  130  you pressed Ctrl-C while following a task (the task continues)
+  130  you pressed Ctrl-C while following a task (a running peer continues it)
 
 To use another state folder than ~/.issue-mesh, set PEER_HOME.`;
 
