@@ -22,6 +22,8 @@ export interface InstallFallback extends ProjectCommand, Pick<InstallCommand, 'i
 }
 
 export interface InstallCommand extends ProjectCommand {
+  /** Set if the command installs nothing, because the user's own environment replaces the install of this name. */
+  readonly replacedName?: string;
   /** Set if no lock file chooses the versions, so that a later install may get other releases. */
   readonly isUnlocked?: boolean;
   /** The folder of the clone that gets the packages, if that belongs to another project. */

@@ -25,10 +25,12 @@ import { repeatsPipInstall, repeatsUvSync } from './repeats.ts';
  */
 export const canCreateVenvCheck = 'command -v uv || python3 -I -c "import ensurepip, venv"';
 
+const pcPackagesName = "this PC's own Python packages";
+
 export async function findInstallCommand(project: Tree, needsPytest: boolean): Promise<InstallCommand | null> {
   const [owner, environment] = [await findManifestOwner(project), await findEnvironment(project)];
   const install = await findOwnInstall(owner, needsPytest);
-  if (install === null || environment.folder === project.folder) return install;
+  if (install === null || install.replacedName !== undefined || environment.folder === project.folder) return install;
   const venv = posix.join(posix.relative(project.folder, environment.folder), '.venv');
   const shared = { ...install, environmentFolder: environment.folder, outputPath: venv };
   if (owner === project) return shared;
@@ -55,16 +57,25 @@ const compilesExtensions = (project: Tree): Promise<boolean> =>
     /\b(?:ext[_-]modules|maturin|setuptools[_-]rust|scikit[_-]build|skbuild|mesonpy|[cC]ython|pybind11)\b/,
   );
 
-async function findManagerInstall(project: Tree, pyproject: Pyproject, needsPytest: boolean) {
+async function findManagerInstall(
+  project: Tree,
+  pyproject: Pyproject,
+  needsPytest: boolean,
+): Promise<InstallCommand | null> {
   const uvProjects = await findUvProjects(project);
   if (uvProjects.length > 0) return createUvInstall(project, uvProjects);
   if (project.has('poetry.lock')) return createPoetryInstall(project, pyproject);
   const pipInstall = await findPipInstall(project, pyproject, needsPytest);
   if (project.has('pdm.lock')) return orWithPip(createPdmInstall(project), pipInstall);
-  if (isInUsersEnvironment()) return null;
   // Only Poetry reads its own tables of dependencies.
   const needsPoetry = pyproject.tool.poetry?.dependencies !== undefined && listRequirementsFiles(project).length === 0;
-  return needsPoetry ? orWithPip(createPoetryInstall(project, pyproject), pipInstall) : pipInstall;
+  const install = needsPoetry ? orWithPip(createPoetryInstall(project, pyproject), pipInstall) : pipInstall;
+  if (install === null || !isInUsersEnvironment()) return install;
+  return {
+    ...createCommand(project, pcPackagesName, 'python3 --version'),
+    program: 'python3',
+    replacedName: install.name,
+  };
 }
 
 /** An environment that the user has activated probably has the dependencies. conda activates `base` in every shell. */
@@ -177,11 +188,7 @@ async function findPipInstall(
   };
   const [install, ...separately] = createCommands([...tools, ...(target === null ? [] : ['-e', target])]);
   const dependencies = expandOwnRequirements(pyproject, [...tools, ...(target && pyproject.project ? [target] : [])]);
-  const ofPc = createCommand(
-    project,
-    "this PC's own Python packages",
-    needsPytest ? 'pytest --version' : 'python3 --version',
-  );
+  const ofPc = createCommand(project, pcPackagesName, needsPytest ? 'pytest --version' : 'python3 --version');
   return install === undefined
     ? null
     : {

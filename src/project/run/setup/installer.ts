@@ -6,7 +6,7 @@ import { findInstallInputs } from '../../../ecosystems/install-inputs.ts';
 import { isInFolder, type Tree } from '../../../ecosystems/tree.ts';
 import { removePaths } from '../../../git/base/clean.ts';
 import type { Project } from '../../read/projects.ts';
-import type { CommandFailure } from '../../results.ts';
+import type { CommandFailure, PartialInstall } from '../../results.ts';
 import type { Deadline, Shell } from '../shell/shell.ts';
 import { removeGeneratedFiles } from './clean.ts';
 import { withInertManifests } from './inert-manifests.ts';
@@ -74,8 +74,20 @@ export class Installer {
     return (path) => isInput(path) || (install?.copiedFolders ?? []).some((folder) => isInFolder(path, folder));
   }
 
-  async readsAny(project: Project, paths: readonly string[]): Promise<boolean> {
-    return paths.some(await this.#findInputs(project));
+  /** Says what a project's install has left out. Packages that the peer has not installed vouch for no change of them. */
+  async findPartialInstall(
+    project: Project,
+    step: SetupStep,
+    changedPaths: readonly string[],
+  ): Promise<PartialInstall | null> {
+    const { install } = project;
+    if (install === null || install.isCompiling || step.type === 'failed') return null;
+    const { name, folder } = step.command;
+    const omits = install.replacedName ? 'everything' : install.fallbacks?.find((one) => one.name === name)?.omits;
+    const usesPcPackages = omits === 'everything' || step.type === 'lacks-program';
+    if (usesPcPackages && changedPaths.some(await this.#findInputs(project)))
+      return { name: install.replacedName ?? install.name, folder, skipsChange: true };
+    return omits === undefined || step.type === 'lacks-program' ? null : { name, folder, skipsChange: false };
   }
 
   async #keyOf(project: Project): Promise<string> {

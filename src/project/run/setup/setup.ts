@@ -95,13 +95,14 @@ export class Setup {
   }
 
   async listPartialInstalls(projectIds: readonly string[], changedPaths: readonly string[]) {
+    const { projects, folder } = this.#options;
+    const ofJob = projects.filter(({ id, install }) => install !== null && projectIds.includes(id));
     const installs: PartialInstall[] = [];
-    for (const project of this.#options.projects.filter(({ id }) => projectIds.includes(id))) {
-      const { id, install } = project;
-      const fallback = install?.fallbacks?.find(({ name }) => name === this.findInstallCommand(id));
-      if (!install || !fallback?.omits) continue;
-      const skipsChange = fallback.omits === 'everything' && (await this.#installer.readsAny(project, changedPaths));
-      installs.push({ name: (skipsChange ? install : fallback).name, folder: fallback.folder, skipsChange });
+    // The user's own test command and `make test` do not say whose packages they use.
+    for (const project of ofJob.length > 0 ? ofJob : findProjectsForFolder(projects, folder)) {
+      const step = this.#steps.get(project.id);
+      const install = step && (await this.#installer.findPartialInstall(project, step, changedPaths));
+      if (install) installs.push(install);
     }
     return installs;
   }

@@ -12,7 +12,7 @@ import { useSetup } from '../setup/support.ts';
 import { pythonPackage, writeWheels } from './managers.ts';
 
 const reason = await whyNoSandbox();
-const { pc, start, work } = useSetup();
+const { pc, start, work, has } = useSetup();
 useToolchains();
 const lacks = (...programs: readonly string[]): boolean => spawnSync('which', programs).status !== 0;
 
@@ -26,8 +26,8 @@ beforeEach(({ skip }) => {
 const setup = { commands: {}, lend: {}, network: 'allowed', installTools: false } as const;
 /** With their ports, they are also allowed where a mirror has a private address. */
 const allowHosts = ['pypi.org:443', 'files.pythonhosted.org:443'];
-const inSandbox = async (agent: string) =>
-  work(agent, { sandboxes: await sandboxesFor(pc.home, { allowHosts }), setup });
+const inSandbox = async (agent: string, options: Parameters<typeof work>[1] = {}) =>
+  work(agent, { sandboxes: await sandboxesFor(pc.home, { allowHosts }), setup, ...options });
 const toTest = (condition: string, modules: string): string =>
   `import unittest, ${modules}\nclass Shop(unittest.TestCase):\n    def test_shop(self): self.assertTrue(${condition})\n`;
 const offline = '--no-index\n--find-links wheels\n';
@@ -129,16 +129,45 @@ describe('a build backend that reads a source file', () => {
   });
 });
 
-test("the PC's own packages are named in the result, and do not vouch for a change of the requirements", async () => {
-  pushWithWheels('', {
-    'requirements.txt': `${offline}-r deps/base.in`,
-    'deps/base.in': 'price==7',
-    'test_shop.py': toTest('True', 'os'),
-  });
+test.for([
+  ['the detected tests', null],
+  ["the user's test command", 'python3 -m unittest'],
+] as const)(
+  "with %s, the PC's own packages are named, and do not vouch for changed requirements",
+  async ([, command]) => {
+    const verify = { commands: command === null ? {} : { [pc.origin]: command }, maxFixes: 0 };
+    pushWithWheels('', {
+      'requirements.txt': `${offline}-r deps/base.in`,
+      'deps/base.in': 'price==7',
+      'test_shop.py': toTest('True', 'os'),
+    });
+    const harmless = await inSandbox('echo 1 > shop.py', { verify });
+    expect([harmless.verified, harmless.log]).toEqual([true, expect.stringContaining('own Python packages`: passes')]);
+    const update = await inSandbox('sed -i s/==7/==8/ deps/base.in', { verify });
+    expect([update.verified, update.log]).toEqual([undefined, expect.stringContaining('`pip install`: not run')]);
+  },
+);
+
+test('an environment that the user has activated does not vouch for changed requirements', async () => {
+  vi.stubEnv('VIRTUAL_ENV', join(pc.folder, 'venv'));
+  pushWithWheels('', { 'requirements.txt': `${offline}price==1`, 'test_shop.py': toTest('True', 'os') });
+  const update = await inSandbox('sed -i s/==1/==8/ requirements.txt');
+  expect([update.verified, update.log]).toEqual([undefined, expect.stringContaining('`pip install`: not run')]);
   const harmless = await inSandbox('echo 1 > shop.py');
   expect([harmless.verified, harmless.log]).toEqual([true, expect.stringContaining('own Python packages`: passes')]);
-  const update = await inSandbox('sed -i s/==7/==8/ deps/base.in');
+});
+
+test('a PC that cannot create a virtual environment does not verify changed requirements', async ({ skip }) => {
+  process.env.PATH = '/usr/bin:/bin';
+  skip(!lacks('uv') || lacks('python3'), 'it needs a system that has Python, but no uv');
+  // Debian's Python is like this without the package python3-venv.
+  const python = spawnSync('which', ['python3'], { encoding: 'utf8' }).stdout.trim();
+  has('python3', `case "$*" in *ensurepip*) exit 1;; esac; exec ${python} "$@"`);
+  process.env.PATH = `${join(pc.folder, 'bin')}:/usr/bin:/bin`;
+  pushWithWheels('', { 'requirements.txt': `${offline}price==1`, 'test_shop.py': toTest('True', 'os') });
+  const update = await work('sed -i s/==1/==8/ requirements.txt', { setup });
   expect([update.verified, update.log]).toEqual([undefined, expect.stringContaining('`pip install`: not run')]);
+  expect((await work('echo 1 > shop.py', { setup })).verified).toBe(true);
 });
 
 test("a job's own `uv venv` and `uv pip install` work, and what the peer has installed is not repeated", async () => {
