@@ -236,6 +236,16 @@ export class GiteaRepository {
   /** Gitea refuses to merge while it looks for conflicts. */
   async merge(pull: number): Promise<void> {
     await waitFor(`#${pull} to be mergeable`, async () => (await this.pull(pull)).mergeable);
-    await this.#gitea.bob.post(`${this.path}/pulls/${pull}/merge`, { Do: 'merge' });
+    // Gitea starts its conflict check some time after a push, so `mergeable` may still describe the earlier head.
+    // Only the merge request itself tells that this check is running.
+    await waitFor(`the conflict check of #${pull}`, async () => {
+      try {
+        await this.#gitea.bob.post(`${this.path}/pulls/${pull}/merge`, { Do: 'merge' });
+        return true;
+      } catch (error) {
+        if (/: 405 .*try again later/.test(String(error))) return false;
+        throw error;
+      }
+    });
   }
 }
