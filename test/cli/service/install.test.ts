@@ -137,8 +137,10 @@ describe.concurrent('a peer as a service', () => {
     });
     const restarted = await pc.peer(['restart', '--json']);
     expect(JSON.parse(restarted.stdout), restarted.stderr).toMatchObject({ pid: run.child.pid });
+    // Expect the end before it comes, or the waits of a concurrent test take it for a crash.
+    const ended = run.ended();
     expect(await pc.peer(['stop'])).toMatchObject({ code: 0 });
-    expect(await run.ended()).toBe(0);
+    expect(await ended).toBe(0);
   });
 
   it('says where its log is if it does not start', async () => {
