@@ -23,6 +23,8 @@ export interface JobResult {
 export interface PartialInstall extends Pick<Step, 'name' | 'folder'> {
   /** Whether the change asks for other packages, and none were installed. `name` is then that of the usual install. */
   readonly skipsChange: boolean;
+  /** Whether the peer has skipped the change's install because the user has activated an environment. */
+  readonly isReplaced?: boolean;
 }
 
 /** By project id, when an install without a lock file has run. A later one may have got other releases. */

@@ -25,8 +25,6 @@ import { repeatsPipInstall, repeatsUvSync } from './repeats.ts';
  */
 export const canCreateVenvCheck = 'command -v uv || python3 -I -c "import ensurepip, venv"';
 
-const pcPackagesName = "this PC's own Python packages";
-
 export async function findInstallCommand(project: Tree, needsPytest: boolean): Promise<InstallCommand | null> {
   const [owner, environment] = [await findManifestOwner(project), await findEnvironment(project)];
   const install = await findOwnInstall(owner, needsPytest);
@@ -72,7 +70,7 @@ async function findManagerInstall(
   const install = needsPoetry ? orWithPip(createPoetryInstall(project, pyproject), pipInstall) : pipInstall;
   if (install === null || !isInUsersEnvironment()) return install;
   return {
-    ...createCommand(project, pcPackagesName, 'python3 --version'),
+    ...createCommand(project, 'the activated Python environment', 'python3 --version'),
     program: 'python3',
     replacedName: install.name,
   };
@@ -188,7 +186,11 @@ async function findPipInstall(
   };
   const [install, ...separately] = createCommands([...tools, ...(target === null ? [] : ['-e', target])]);
   const dependencies = expandOwnRequirements(pyproject, [...tools, ...(target && pyproject.project ? [target] : [])]);
-  const ofPc = createCommand(project, pcPackagesName, needsPytest ? 'pytest --version' : 'python3 --version');
+  const ofPc = createCommand(
+    project,
+    "this PC's own Python packages",
+    needsPytest ? 'pytest --version' : 'python3 --version',
+  );
   return install === undefined
     ? null
     : {

@@ -61,6 +61,11 @@ const toInstallRow = ({ name, folder, skipsChange }: PartialInstall): CheckRepor
   isInstall: true,
 });
 
+const describeSkippedInstall = ({ isReplaced }: PartialInstall): string =>
+  isReplaced
+    ? "the tests ran in the activated environment, without the change's packages; deactivate it before you start the peer"
+    : "the tests ran with this PC's packages, and not with the change's";
+
 function decide(suites: readonly SuiteJudgement[], input: JudgeInput): Verdict {
   const { pipeline, change, startTools, failedSuiteIds } = input;
   const blamed = listSteps(change)
@@ -95,8 +100,8 @@ function decide(suites: readonly SuiteJudgement[], input: JudgeInput): Verdict {
   const untested = pipeline.sources.find(({ suiteIds }) => !suiteIds.some((id) => passedIds.includes(id)));
   if (untested !== undefined)
     return createVerdict('not-run', { reason: `no tests were found for ${inlineCode(untested.path)}` });
-  if (listPartialInstalls(change).some(({ skipsChange }) => skipsChange))
-    return createVerdict('not-run', { reason: "the tests ran with this PC's packages, and not with the change's" });
+  const skippedInstall = listPartialInstalls(change).find(({ skipsChange }) => skipsChange);
+  if (skippedInstall !== undefined) return createVerdict('not-run', { reason: describeSkippedInstall(skippedInstall) });
   const leftRuns = suites.flatMap(({ suite, way }) =>
     way === suite.firstWay ? [] : suite.secondWay.filter((run) => isLeftToCi(run, input)),
   );

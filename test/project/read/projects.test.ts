@@ -343,7 +343,7 @@ describe('the install', () => {
 
   test.each([
     ['base', ['pip install']],
-    ['shop', ["this PC's own Python packages"]],
+    ['shop', ['the activated Python environment']],
   ])("in conda's environment %s is %j", async (name, expected) => {
     vi.stubEnv('CONDA_PREFIX', '/opt/conda');
     vi.stubEnv('CONDA_DEFAULT_ENV', name);

@@ -83,10 +83,11 @@ export class Installer {
     const { install } = project;
     if (install === null || install.isCompiling || step.type === 'failed') return null;
     const { name, folder } = step.command;
-    const omits = install.replacedName ? 'everything' : install.fallbacks?.find((one) => one.name === name)?.omits;
+    const { replacedName, fallbacks } = install;
+    const omits = replacedName ? 'everything' : fallbacks?.find((one) => one.name === name)?.omits;
     const usesPcPackages = omits === 'everything' || step.type === 'lacks-program';
     if (usesPcPackages && changedPaths.some(await this.#findInputs(project)))
-      return { name: install.replacedName ?? install.name, folder, skipsChange: true };
+      return { name: replacedName ?? install.name, folder, skipsChange: true, isReplaced: replacedName !== undefined };
     return omits === undefined || step.type === 'lacks-program' ? null : { name, folder, skipsChange: false };
   }
 

@@ -153,8 +153,9 @@ test('an environment that the user has activated does not vouch for changed requ
   pushWithWheels('', { 'requirements.txt': `${offline}price==1`, 'test_shop.py': toTest('True', 'os') });
   const update = await inSandbox('sed -i s/==1/==8/ requirements.txt');
   expect([update.verified, update.log]).toEqual([undefined, expect.stringContaining('`pip install`: not run')]);
+  expect(update.log).toContain('deactivate it before you start the peer');
   const harmless = await inSandbox('echo 1 > shop.py');
-  expect([harmless.verified, harmless.log]).toEqual([true, expect.stringContaining('own Python packages`: passes')]);
+  expect([harmless.verified, harmless.log]).toEqual([true, expect.stringContaining('Python environment`: passes')]);
 });
 
 test('a PC that cannot create a virtual environment does not verify changed requirements', async ({ skip }) => {
