@@ -13,7 +13,9 @@ import { waitFor } from '../../support/wait.ts';
 /** Each change claims a port in a file of its own. The tests fail if two files claim the same one. */
 const ports = [1, 1, 2, 3, 4, 4, 5, 6, 7, 8];
 const files = { 'ports/0': '0\n', 'test.sh': '! sort ports/* | uniq -d | sed "s/^/claimed twice: /" | grep .\n' };
-const agent = `prompt=$(cat); set -- $(echo "$prompt" | grep -o 'Service [0-9]* port [0-9]*' | head -n 1)
+/** A follow-up without a session lists the other services' commits before its own issue, so the agent skips those lines. */
+const agent = `prompt=$(cat)
+set -- $(echo "$prompt" | grep -E '^(Issue #[0-9]+: )?Service' | grep -o 'Service [0-9]* port [0-9]*' | head -n 1)
 case "$prompt" in *'claimed twice'*) echo "10$2" ;; *) echo "$4" ;; esac > "ports/$2"`;
 
 describe.skipIf(lacksGitea)(onGitea('ten pull requests that get a yes at once'), () => {
@@ -73,6 +75,8 @@ describe.skipIf(lacksGitea)(onGitea('ten pull requests that get a yes at once'),
       git(clone, 'checkout', '--quiet', commit);
       expect(execFileSync('sh', ['test.sh'], { cwd: clone, encoding: 'utf8' })).toBe('');
     }
+    const movedPorts = ports.filter((port, index) => git(clone, 'show', `main:ports/${index + 1}`) !== `${port}`);
+    expect(movedPorts).toEqual([1, 4]);
     const steps = (await tasks()).filter(({ continues }) => continues !== undefined);
     expect(steps.filter((step) => !isRecheck(step)).map(({ key }) => key)).toEqual(
       Array(2).fill(expect.stringContaining(':checks:')),
