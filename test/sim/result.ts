@@ -18,6 +18,7 @@ export const OtherVersions = [
   'seventh-release',
   'eighth-release',
   'ninth-release',
+  'tenth-release',
   'later',
 ] as const;
 export type OtherVersion = (typeof OtherVersions)[number];

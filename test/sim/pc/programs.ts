@@ -53,6 +53,7 @@ export const releaseOf = {
   'seventh-release': 'seventh',
   'eighth-release': 'eighth',
   'ninth-release': 'ninth',
+  'tenth-release': 'tenth',
 } as const;
 
 const loaded = new Map<OtherVersion, Program>();
@@ -78,9 +79,10 @@ const lacking: Readonly<Record<Release, readonly string[]>> = {
   seventh: [],
   eighth: [],
   ninth: [],
+  tenth: [],
 };
 
-const lackedByAll = ['prioritize', 'tested'];
+const addedInTenth = ['prioritize', 'tested'];
 
 const releasedModules = [
   'peer/core/core.ts',
@@ -91,7 +93,7 @@ const releasedModules = [
 ];
 
 async function released(release: Release): Promise<Program> {
-  const { releasedFolder, whyNotReleased } = await import('../../support/programs/other-programs.ts');
+  const { isBefore, releasedFolder, whyNotReleased } = await import('../../support/programs/other-programs.ts');
   if (whyNotReleased !== null) throw new Error(whyNotReleased);
   const parts = releasedModules.map((file) => import(pathToFileURL(join(releasedFolder(release), 'src', file)).href));
   const exports = Object.assign({}, ...(await Promise.all(parts)));
@@ -105,7 +107,7 @@ async function released(release: Release): Promise<Program> {
     decodeFrame: frameDecoderOf(exports),
     ...exports,
     ...renamed,
-    lacks: [...lacking[release], ...lackedByAll],
+    lacks: [...lacking[release], ...(isBefore(release, 'tenth') ? addedInTenth : [])],
   };
 }
 

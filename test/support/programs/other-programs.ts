@@ -19,6 +19,7 @@ const commits = {
   seventh: '0a5c521f72a230fdad4d481b373779b2066d7111',
   eighth: '0242a54f6de7eaeaaef2232612dfc50ba52d2fcb',
   ninth: 'eb9a04c308164f43ba04b187107bbc7241590fb6',
+  tenth: '5f5ed4092788053714cfe1ea947c8568309228c1',
 } as const;
 export type Release = keyof typeof commits;
 export const releases = Object.keys(commits) as readonly Release[];
