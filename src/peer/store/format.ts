@@ -5,7 +5,7 @@ import { unavailableSchema } from '../../protocol/mesh/hello.ts';
 import { signedRecordSchema } from '../../protocol/record.ts';
 import { resolutionSchema } from '../../protocol/resolution.ts';
 import { taskStateSchema } from '../../protocol/state.ts';
-import { historyEventSchema, rankedAnswerSchema } from '../../protocol/summary.ts';
+import { historyEventSchema, progressSchema, rankedAnswerSchema } from '../../protocol/summary.ts';
 import { tombstoneSchema } from '../../protocol/tombstone.ts';
 import { decodeCbor, encodeCbor } from '../../protocol/values/cbor.ts';
 import { type GenerationId, peerIdSchema, type TaskId, taskIdSchema, wallMsSchema } from '../../protocol/values/ids.ts';
@@ -81,6 +81,7 @@ const knownTaskStateSchema = z.object({
   story: z.array(historyEventSchema),
   answers: z.array(rankedAnswerSchema),
   resolution: resolutionSchema.optional(),
+  progress: progressSchema.optional(),
 });
 const submissionSchema = z.literal(true);
 const peerSchema = z.object({

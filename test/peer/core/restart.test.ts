@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { readyToPush } from '../../sim/pc/script.ts';
+import { draftOf, readyToPush } from '../../sim/pc/script.ts';
 import { World } from '../../sim/world.ts';
 import {
   electorsOf,
@@ -126,5 +126,39 @@ describe('an acknowledged task', () => {
     world.start('alpha');
     untilPhase(world, task, 'done');
     expect(outcomes(stateAt(world, 'beta', task)).at(-1)).toBe('done');
+  });
+});
+
+describe.each([1, 2, 3])('after a power cut of all %i PCs', (count) => {
+  const pcs = five.slice(0, count);
+  function cutPower(world: World, restarted = world.names): void {
+    for (const name of world.names) world.kill(name);
+    for (const name of restarted) world.start(name);
+  }
+
+  it.each(pcs)('$name has the plan without asking another PC', ({ name }) => {
+    const plan = 'Rebuild the index.';
+    const report = { type: 'failed', reason: 'a plan', question: 'Go on?', plan, final: true, costUsd: null } as const;
+    const world = new World(pcs, { agent: () => [[500, report]] });
+    const task = firstTask(world);
+    untilPhase(world, task, 'failed');
+    cutPower(world, [name]);
+    expect(world.task(name, task)?.story.map(({ detail }) => detail)).toContainEqual(expect.stringContaining(plan));
+    if (count < 3) expect(world.phase(name, task)).toBe('failed');
+  });
+
+  it.each([1, 2, 3, 4])('each attempt is charged once, and the budget is not renewed (seed %i)', (seed) => {
+    const world = new World(pcs, {
+      seed,
+      agent: ({ attempt }) => (attempt === 1 ? [[500, { type: 'progress', text: 'at work', costUsd: 0.4 }]] : []),
+    });
+    world.runFor(100);
+    submitted(world, world.submit('alpha', { limits: { ...draftOf().limits, budgetUsd: 1 } }));
+    for (const attempts of [2, 3]) {
+      world.runFor(2_000);
+      cutPower(world);
+      world.until('the next attempt', () => world.started.length === attempts);
+    }
+    expect(world.started.map(({ job }) => job.spendableUsd)).toEqual([1, 0.6, 0.6]);
   });
 });

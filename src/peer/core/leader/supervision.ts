@@ -44,6 +44,8 @@ export class Supervision {
   #acknowledgedNoteKeys: readonly string[] = [];
   /** A checkpoint that the worker has saved, but that is not yet written to the register. */
   #pendingCheckpoint: Checkpoint | null = null;
+  /** The attempt's cost, as a restarted worker has read it from its disk. */
+  #restoredCostUsd: number | null = null;
 
   constructor(tenure: Tenure, auctions: Auctions) {
     this.#tenure = tenure;
@@ -92,6 +94,7 @@ export class Supervision {
     this.#auctions.close();
     this.#publishRequest = null;
     this.#acknowledgedNoteKeys = [];
+    this.#restoredCostUsd = null;
     const notes = notesWithText(state);
     this.#tenure.seat.unsentAssignment = null;
     step.send(worker, {
@@ -154,6 +157,7 @@ export class Supervision {
       // The worker has no record of this attempt. Its grant may still be valid, so only mark the worker as gone and let
       // `superviseAttempt` end the attempt.
       if (isCurrent) this.onPeerGone(from, outcome.reason);
+      if (isCurrent) this.#restoredCostUsd = message.costUsd;
     } else if (isCurrent) {
       this.#pendingOutcome = message;
       this.#recordReport(message);
@@ -177,7 +181,9 @@ export class Supervision {
 
   /** Returns the running attempt's cost from the worker's last report, received directly or by gossip. */
   reportedCostUsd(): number | null {
-    return this.#tenure.deps.catalogue.get(this.#tenure.task)?.progress?.costUsd ?? null;
+    const costUsd = this.#tenure.deps.catalogue.get(this.#tenure.task)?.progress?.costUsd ?? null;
+    const restoredUsd = this.#liveness?.attempt === this.#tenure.runningAttempt?.attempt ? this.#restoredCostUsd : null;
+    return restoredUsd === null ? costUsd : Math.max(restoredUsd, costUsd ?? 0);
   }
 
   /** Writes what the worker has reported: first a checkpoint, then the outcome. Returns true if a write was started. */

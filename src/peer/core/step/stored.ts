@@ -4,7 +4,7 @@ import type { DaySpend } from '../../../protocol/mesh/hello.ts';
 import type { SignedRecord } from '../../../protocol/record.ts';
 import type { Resolution } from '../../../protocol/resolution.ts';
 import type { TaskState } from '../../../protocol/state.ts';
-import type { RankedAnswer, TaskHistoryEvent } from '../../../protocol/summary.ts';
+import type { Progress, RankedAnswer, TaskHistoryEvent } from '../../../protocol/summary.ts';
 import type { Tombstone } from '../../../protocol/tombstone.ts';
 import type { GenerationId, PeerId, TaskId, WallMs } from '../../../protocol/values/ids.ts';
 import type { WatchEntry, WatchKey } from '../../../protocol/watch.ts';
@@ -35,6 +35,8 @@ export interface StoredTaskState {
   readonly answers: readonly RankedAnswer[];
   /** How a user resolved the ended task. Older releases ignore this field, so a downgrade is safe. */
   readonly resolution?: Resolution | undefined;
+  /** The last report of the running attempt, with its cost. Older releases ignore this field too. */
+  readonly progress?: Progress | undefined;
 }
 
 /** An executor's usage limit. It applies until `until`, even across restarts. */

@@ -3,7 +3,7 @@ import type { Version } from '../../../protocol/coordination/ballot.ts';
 import { generationOf } from '../../../protocol/coordination/generation.ts';
 import type { Task } from '../../../protocol/record.ts';
 import type { Resolution } from '../../../protocol/resolution.ts';
-import { initialState, isTerminal, ProgressRank, type TaskState } from '../../../protocol/state.ts';
+import { activePhase, initialState, isTerminal, ProgressRank, type TaskState } from '../../../protocol/state.ts';
 import {
   compareNullableStamps,
   initialVersion,
@@ -87,8 +87,8 @@ export class Catalogue {
     for (const { task, knowledge } of stored.knowledge) {
       const entry = this.#entries.get(task);
       if (entry === undefined) continue;
-      const { version, state, story, answers, resolution = null } = knowledge;
-      const restoredEntry = { ...entry, stamp: stampOf(state, version), state, story, answers, resolution };
+      const { version, state, story, answers, resolution = null, progress = null } = knowledge;
+      const restoredEntry = { ...entry, stamp: stampOf(state, version), state, story, answers, resolution, progress };
       this.#entries.set(task, restoredEntry);
       this.#indexPhase(restoredEntry);
     }
@@ -100,7 +100,7 @@ export class Catalogue {
       if (entry === undefined || state === null || state.generation === null) continue;
       const stamp = stampOf(state, initialVersion(state.generation));
       if (compareNullableStamps(stamp, entry.stamp) <= 0) continue;
-      const restoredEntry = { ...entry, stamp, state };
+      const restoredEntry = { ...entry, stamp, state, progress: progressIn(state, entry) };
       this.#entries.set(task, restoredEntry);
       this.#indexPhase(restoredEntry);
     }
@@ -202,12 +202,7 @@ export class Catalogue {
     this.#entries.set(summary.task, updatedEntry);
     this.#indexPhase(updatedEntry);
     this.#revision += 1;
-    const hasNewElectors = summary.state.generation?.id !== entry.state.generation?.id;
-    const hasNewPriority = summary.state.priority !== entry.state.priority;
-    const hasLateEvent =
-      isTerminal(entry.state) && newEvents.some((event) => isAttachedText(event) || event.event === fitAgainEvent);
-    if (hasLateEvent || (stampComparison > 0 && (hasNewElectors || hasNewPriority || isTerminal(updatedEntry.state))))
-      step.persistLazily(toTaskStateRecord(updatedEntry, updatedEntry.stamp?.version ?? summary.version, step));
+    this.#persistChange(entry, updatedEntry, newEvents, step);
     if (stampComparison > 0) this.#updateCheckpoints(entry, updatedEntry, step);
     for (const event of newEvents)
       if (!isAttachedText(event)) step.emit({ type: 'story', task: summary.task, story: event });
@@ -231,6 +226,12 @@ export class Catalogue {
     if (entry.progress !== null && entry.progress.at >= progress.at) return;
     this.#entries.set(id, { ...entry, progress });
     step.emit({ type: 'task', task: id });
+  }
+
+  /** Saves the progress of an attempt that runs here, so that a crash does not renew the task's budget. */
+  persistProgress(id: TaskId, step: Step): void {
+    const entry = this.#entries.get(id);
+    if (entry?.stamp) step.persist(toTaskStateRecord(entry, entry.stamp.version, step));
   }
 
   /** Returns the summary to send to other peers: the newest known state and the latest history events. */
@@ -290,6 +291,28 @@ export class Catalogue {
     step.persistLazily({ kind: 'forget', task: id, generations });
   }
 
+  /**
+   * Writes durably what this peer may be unable to get back after a crash. No register holds an agent's text, such as a
+   * plan. The registers do hold a task's end, but fewer than three electors cannot read them while one is away.
+   */
+  #persistChange(
+    previous: CatalogueEntry,
+    entry: CatalogueEntry,
+    newEvents: readonly TaskHistoryEvent[],
+    step: Step,
+  ): void {
+    const { task, state, stamp } = entry;
+    if (stamp === null) return;
+    const isNewEnd = isTerminal(state) && compareNullableStamps(stamp, previous.stamp) > 0;
+    if (newEvents.some(isAttachedText) || (isNewEnd && this.electorate(task.id).length < 3))
+      return step.persist(toTaskStateRecord(entry, stamp.version, step));
+    const hasNewElectors = state.generation?.id !== previous.state.generation?.id;
+    const hasNewPriority = state.priority !== previous.state.priority;
+    const hasLateEvent = isTerminal(previous.state) && newEvents.some(({ event }) => event === fitAgainEvent);
+    if (isNewEnd || hasNewElectors || hasNewPriority || hasLateEvent)
+      step.persistLazily(toTaskStateRecord(entry, stamp.version, step));
+  }
+
   #insert(task: Task): void {
     const entry: CatalogueEntry = {
       task,
@@ -323,7 +346,7 @@ export class Catalogue {
   #withSummary(entry: CatalogueEntry, summary: Summary, story: readonly TaskHistoryEvent[]): CatalogueEntry {
     const { version, state, leader, stalled } = summary;
     const answers = summary.answers.length > 0 ? summary.answers : entry.answers;
-    const progress = state.attemptsStarted > entry.state.attemptsStarted ? null : entry.progress;
+    const progress = progressIn(state, entry);
     return { ...entry, stamp: stampOf(state, version), state, leader, stalled, answers, story, progress };
   }
 
@@ -345,14 +368,26 @@ export class Catalogue {
   }
 }
 
+/** Returns the entry's progress, unless `state` has started another attempt. */
+const progressIn = (state: TaskState, entry: CatalogueEntry): Progress | null =>
+  state.attemptsStarted > entry.state.attemptsStarted ? null : entry.progress;
+
 const toTaskStateRecord = (
-  { task, state, story, answers, resolution }: CatalogueEntry,
+  { task, state, story, answers, resolution, progress }: CatalogueEntry,
   version: Version,
   step: Step,
 ): DurableRecord => ({
   kind: 'knowledge',
   task: task.id,
-  knowledge: { version, state, heardAt: step.wallMs, story, answers, ...(resolution && { resolution }) },
+  knowledge: {
+    version,
+    state,
+    heardAt: step.wallMs,
+    story,
+    answers,
+    ...(resolution && { resolution }),
+    ...(progress && activePhase(state) && { progress }),
+  },
 });
 
 const byPrecedence = (a: CatalogueEntry, b: CatalogueEntry): number =>

@@ -129,7 +129,9 @@ export class Worker {
     const run = this.#runs.get(runIdOf(task, attempt));
     if (run !== undefined) return this.#reporter.followLeader(run, from, step);
     const outcome: Outcome = { type: 'lapsed', reason: 'the worker no longer runs it' };
-    step.send(from, { type: 'outcome', task, attempt, outcome, costUsd: null, checkpoint: null });
+    const entry = this.#catalogue.get(task);
+    const costUsd = entry?.state.attemptsStarted === attempt ? (entry.progress?.costUsd ?? null) : null;
+    step.send(from, { type: 'outcome', task, attempt, outcome, costUsd, checkpoint: null });
   }
 
   onHeartbeatAck(from: PeerId, message: MessageOf<'heartbeat-ack'>, step: Step): void {
@@ -178,14 +180,7 @@ export class Worker {
     if (run === undefined || hasEnded(run)) return;
     switch (report.type) {
       case 'progress':
-        run.progress = {
-          text: report.text.slice(0, Limits.line),
-          costUsd: report.costUsd ?? lastCostOf(run),
-          at: step.wallMs,
-          ...run.details,
-        };
-        this.#catalogue.updateProgress(run.task.id, run.attempt, run.progress, step);
-        return;
+        return this.#onProgress(run, report, step);
       case 'details':
         run.details = report.details;
         return;
@@ -338,6 +333,15 @@ export class Worker {
     if (move !== null) return this.#endRun(run, { outcome: move, costUsd: end.costUsd }, step);
     const findings = testReport && { findings: toFindings(testReport) };
     this.#endRun(run, { ...end, outcome: { ...end.outcome, ...findings } }, step);
+  }
+
+  #onProgress(run: Run, report: Extract<AgentReport, { type: 'progress' }>, step: Step): void {
+    const previousUsd = lastCostOf(run);
+    const costUsd = report.costUsd ?? previousUsd;
+    run.progress = { text: report.text.slice(0, Limits.line), costUsd, at: step.wallMs, ...run.details };
+    this.#catalogue.updateProgress(run.task.id, run.attempt, run.progress, step);
+    // This write shares its fsync with that of the day's sum.
+    if ((costUsd ?? 0) > (previousUsd ?? 0)) this.#catalogue.persistProgress(run.task.id, step);
   }
 
   #forwardNotes(run: Run, notes: readonly Note[], step: Step): void {
