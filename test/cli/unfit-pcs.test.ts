@@ -132,6 +132,12 @@ describe('work that has moved to another PC', () => {
     expect(describeGroups([testing], nameOf, 4_000, 100)).toMatch(/alpha · 1 s · tests the work of beta$/m);
   });
 
+  it('names its author, and not the last PC that has tested it', () => {
+    const [move = expect.unreachable(), running = expect.unreachable()] = testing.attempts;
+    const attempts = [move, { ...move, number: 2, worker: running.worker }, { ...running, number: 3 }];
+    expect(describeGroups([{ ...testing, attempt: 3, attempts }], nameOf, 4_000, 100)).toMatch(/the work of beta$/m);
+  });
+
   it('has its cause in `peer task` and in `--follow`, without the last words of the first PC', () => {
     const text = describeTask(testing, nameOf);
     expect(text).toMatch(

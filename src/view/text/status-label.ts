@@ -1,5 +1,5 @@
 import { formatElapsed, formatLocalTime } from '../../base/console-text.ts';
-import { countTries, findPendingMove } from '../attempts.ts';
+import { countTries, findPendingMove, hasMovedWork } from '../attempts.ts';
 import { followUpGoalOf } from '../follow-ups.ts';
 import { type GroupName, pullTrackingMs, type WorkRow } from '../groups.ts';
 import { isInParts } from '../parts.ts';
@@ -103,7 +103,8 @@ function runningTaskText(task: TaskJson, nameOf: PeerNameLookup, nowMs: number):
   const startedAt = task.attempts.at(-1)?.startedAt;
   const elapsed = startedAt === undefined ? null : formatElapsed(nowMs - Date.parse(startedAt));
   const attempt = countTries(task);
-  const move = task.state === 'assigned' ? findPendingMove(task) : undefined;
+  // The first move is the author's. A later one is that of a PC that has only tested the work.
+  const move = task.state === 'assigned' && findPendingMove(task) && task.attempts.find(hasMovedWork);
   return [
     nameOf(task.worker),
     task.state === 'publishing' ? 'publishing' : elapsed,

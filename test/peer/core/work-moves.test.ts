@@ -230,6 +230,24 @@ describe('moved work whose target is busy', () => {
   });
 });
 
+describe('moved work whose only free target is unfit for another check', () => {
+  it.each([
+    ['waits for a fit PC', 5, /^studio tower$/],
+    ['goes there if the fit PC stays busy', 60, /^studio mini/],
+  ])('%s', (_, busyMinutes, path) => {
+    const mesh = new Mesh([
+      { name: 'mini', lacks: 'job' },
+      { ...tower, specialties: ['big'], speed: 1 / busyMinutes },
+      studio,
+    ]);
+    mesh.world.command('studio', { type: 'pause' });
+    expect(mesh.finish(mesh.submit(), 60 * minuteMs).path).toBe('mini tower');
+    mesh.world.command('studio', { type: 'resume' });
+    mesh.submit(only('big'));
+    expect(mesh.finish(mesh.submit(), 60 * minuteMs).path).toMatch(path);
+  });
+});
+
 describe('a recheck', () => {
   const recheck: Partial<Draft> = {
     key: pullKey({ owner: 'acme', name: 'widgets' }, 2, { kind: 'recheck', id: 'a' }),

@@ -22,7 +22,10 @@ export const workMoveMutants: readonly Mutant[] = [
     breaks: ['I27'],
     profile: 'calm',
     edits: [
-      editOf('src/peer/core/worker/work-mover.ts')('if (isTarget(work, this.#self)) return null;', 'return null;'),
+      editOf('src/peer/core/worker/work-mover.ts')(
+        'if (isTarget(work, this.#self)) return this.#yieldToFitPc(entry, work, now);',
+        'return null;',
+      ),
     ],
   },
   {

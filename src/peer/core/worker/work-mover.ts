@@ -62,8 +62,8 @@ export class WorkMover {
     return this.#cachedFaults.faults.filter(({ until }) => now < until);
   }
 
-  isUnfit(body: TaskBody, now: WallMs): boolean {
-    return this.#faultsIn(body, now).some(({ move, blame }) => move.peer === this.#config.self && blame.type === 'pc');
+  isUnfit(body: TaskBody, now: WallMs, peer = this.#config.self): boolean {
+    return this.#faultsIn(body, now).some(({ move, blame }) => move.peer === peer && blame.type === 'pc');
   }
 
   /** Returns the cause with which the running attempt moves its work, or null if the attempt publishes it (W1, W3). */
@@ -95,7 +95,7 @@ export class WorkMover {
     const deadline = this.#deadlineOf(moves);
     const hasLeftIt = moves.some(({ peer, cause }) => peer === this.#config.self && isUnrestored(cause));
     if (hasLeftIt && this.#isAuthorThere(entry)) return decline(leftUntested);
-    if (isTarget(work, this.#self)) return null;
+    if (isTarget(work, this.#self)) return this.#yieldToFitPc(entry, work, now);
     const isAwaited = findAwaitedPcs(work, this.#willingPcs(entry), now >= deadline).length > 0;
     return isAwaited ? decline(leftUntested, now < deadline ? deadline : null) : null;
   }
@@ -130,6 +130,17 @@ export class WorkMover {
       this.#catalogue.applySummary(summary, step);
       step.broadcast({ type: 'summary', summary });
     }
+  }
+
+  /**
+   * An unfit PC would only move the work again, so it leaves the work to a fit PC, even a busy one. It does so for half
+   * of the time that the work may wait, because its tests are better than none.
+   */
+  #yieldToFitPc(entry: CatalogueEntry, work: MovedWork, now: WallMs): Decline | null {
+    const until = wallMs(this.#deadlineOf(work.moves) - this.#config.timing.workMoveTimeoutMs / 2);
+    if (now >= until || !this.isUnfit(work.body, now)) return null;
+    const hasFitTarget = findTargets(work, this.#willingPcs(entry)).some((peer) => !this.isUnfit(work.body, now, peer));
+    return hasFitTarget ? decline(leftUntested, until) : null;
   }
 
   get #self(): Pick<Advert, 'peer' | 'sandbox'> {
