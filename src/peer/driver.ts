@@ -57,6 +57,7 @@ export interface DriverDeps {
   readonly rateLimit?: MemberLimit | undefined;
   /** Problems of this PC's setup. `problems()` reports them along with network problems. */
   readonly localProblems?: () => readonly Problem[];
+  readonly idleCores?: (() => number) | undefined;
   readonly log: Log;
   /** Called when the process must exit: a disk write failed, or a bug was detected. */
   readonly onFatal: (error: unknown) => void;
@@ -347,13 +348,15 @@ export class Driver implements Omit<PeerService, 'checkpoints'> {
   }
 
   #performEffect(effect: Exclude<Effect, { type: 'persist' }>): void {
-    const { agents, network } = this.#deps;
+    const { agents, network, idleCores } = this.#deps;
     switch (effect.type) {
       case 'send':
         return this.#sendMessage(effect.to, effect.message, this.#outbox);
       case 'broadcast':
         return network.broadcast(topicOf(effect.gossip.type), encodeGossip(effect.gossip));
       case 'set-timer':
+        // The reading shares the tick's wake-up, so that an idle peer needs no further timer.
+        if (effect.timer.type === 'tick' && idleCores) this.#mailbox.put({ type: 'idle-cores', count: idleCores() });
         return this.#setTimer({ type: 'timer', timer: effect.timer }, effect.afterMs);
       case 'start-agent':
         return agents.start(effect.job, (report) => this.#mailbox.put({ type: 'agent', run: effect.job.run, report }));

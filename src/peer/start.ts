@@ -24,7 +24,7 @@ type CoreConfigKeys = 'role' | 'name' | 'specialties' | 'capacity' | 'version' |
 
 export interface PeerOptions
   extends Pick<CoreConfig, CoreConfigKeys>,
-    Partial<Pick<CoreConfig, 'budgets' | 'sandbox' | 'noGitHub' | 'idleCores' | 'voucher' | 'onlyAsked'>> {
+    Partial<Pick<CoreConfig, 'budgets' | 'sandbox' | 'noGitHub' | 'voucher' | 'onlyAsked'>> {
   readonly identity: { readonly peer: PeerId; readonly sign: Sign; readonly verify: Verify };
   readonly mesh: {
     readonly name: string;
@@ -59,6 +59,8 @@ export interface PeerOptions
   readonly rateLimit?: MemberLimit;
   /** Returns the problems of this PC's setup, such as a lost sandbox or a lost store. */
   readonly localProblems?: () => readonly Problem[];
+  /** Returns how many of this PC's cores are idle now. */
+  readonly idleCores?: () => number;
   readonly log: Log;
   readonly timing?: Partial<Timing>;
   /**
@@ -84,7 +86,7 @@ export async function startPeer(options: PeerOptions): Promise<PeerService> {
     programs,
     ...remainingOptions
   } = options;
-  const { log, onFatal, saveMesh, localProblems = () => [], ...coreOptions } = remainingOptions;
+  const { log, onFatal, saveMesh, idleCores, localProblems = () => [], ...coreOptions } = remainingOptions;
   const { stored, tasks, incarnation } = restoredState;
   const { peer: self, sign, verify } = identity;
   try {
@@ -133,6 +135,7 @@ export async function startPeer(options: PeerOptions): Promise<PeerService> {
       },
       timing,
       addresses: () => network.addresses(),
+      idleCoresAtStart: idleCores?.(),
       random: Math.random,
       fitness: (repository) => agents.fitness(repository),
     };
@@ -154,7 +157,7 @@ export async function startPeer(options: PeerOptions): Promise<PeerService> {
       log,
       onFatal,
     };
-    const driver: Driver = new Driver({ ...deps, localProblems, rateLimit: options.rateLimit });
+    const driver: Driver = new Driver({ ...deps, localProblems, idleCores, rateLimit: options.rateLimit });
     await driver.start();
     return Object.assign(driver, { checkpoints: checkpointTransfers });
   } catch (error) {

@@ -19,6 +19,17 @@ test.each<[string, Record<string, string>, boolean]>([
   expect(await hasDischargingBattery(folder.path)).toBe(expected);
 });
 
+test.each([
+  ['Mains', '1', false],
+  ['USB', '2', false],
+  ['Mains', '0', true],
+])('a discharging battery beside a %s adapter with online=%s counts: %s', async (type, online, expected) => {
+  for (const supply of ['AC', 'BAT0']) mkdirSync(join(folder.path, supply));
+  const files = { 'AC/type': type, 'AC/online': online, 'BAT0/type': 'Battery', 'BAT0/status': 'Discharging' };
+  for (const [name, text] of Object.entries(files)) writeFileSync(join(folder.path, name), `${text}\n`);
+  expect(await hasDischargingBattery(folder.path)).toBe(expected);
+});
+
 test('a system without power supplies is not on battery', async () => {
   expect(await hasDischargingBattery(join(folder.path, 'missing'))).toBe(false);
 });

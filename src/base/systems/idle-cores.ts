@@ -9,8 +9,8 @@ import { isMac } from './macos.ts';
 const batteryMaxAgeMs = 60_000;
 
 /**
- * Returns a function that says how many cores have been idle in the last minute, or 0 on battery. A bid cannot wait, so
- * the function uses the last reading of the battery, and starts the next one if that is old.
+ * Returns a function that says how many cores have been idle in the last minute, or 0 on battery. The
+ * function uses the last reading of the battery, and starts the next one if that is old.
  */
 export function createIdleCoresMeter(readIsOnBattery = isOnBattery): () => number {
   let isDischarging = false;
@@ -37,13 +37,18 @@ const isMacOnBattery = (): Promise<boolean> =>
     () => false,
   );
 
-/** Reads Linux's power supply class. The battery of a mouse or a keyboard has the scope `Device`. */
+/**
+ * Reads Linux's power supply class. The battery of a mouse or a keyboard has the scope `Device`. A battery can
+ * report `Discharging` on mains, for example above its charge limit, so an adapter that is `online` decides.
+ */
 export async function hasDischargingBattery(root = '/sys/class/power_supply'): Promise<boolean> {
   const supplies = await readdir(root).catch(() => []);
   const states = supplies.map(async (supply) => {
     const read = async (name: string) => (await readFile(join(root, supply, name), 'utf8').catch(() => '')).trim();
-    const [type, status, scope] = await Promise.all(['type', 'status', 'scope'].map(read));
-    return type === 'Battery' && status === 'Discharging' && scope !== 'Device';
+    const [type, status, scope, online] = await Promise.all(['type', 'status', 'scope', 'online'].map(read));
+    return { isBattery: type === 'Battery', status, scope, isOnline: Number(online) > 0 };
   });
-  return (await Promise.all(states)).includes(true);
+  const ofPc = (await Promise.all(states)).filter(({ scope }) => scope !== 'Device');
+  const isOnMains = ofPc.some(({ isBattery, isOnline }) => !isBattery && isOnline);
+  return !isOnMains && ofPc.some(({ isBattery, status }) => isBattery && status === 'Discharging');
 }

@@ -108,6 +108,8 @@ export class Core {
         return this.#onAgentReport(input, step);
       case 'replicated':
         return worker.onReplicated(input, step);
+      case 'idle-cores':
+        return this.#machines.bidder.setIdleCores(input.count);
       case 'woke':
         membership.onWake(step.monoMs);
         pollers.onWake(step.monoMs);

@@ -310,3 +310,10 @@ it('a peer that runs for one command leaves older tasks alone, and continues one
   world.runFor(60_000);
   expect(phaseAt(world, 'alpha', older)).toBe('open');
 });
+
+it('a PC bids with its latest reading of idle cores', () => {
+  const world = new World([{ name: 'alpha', idleCores: 16 }, { name: 'beta' }], { agent: () => [] });
+  world.runFor(100);
+  world.input('alpha', { type: 'idle-cores', count: 0 });
+  expect(workerOf(world, submitted(world, world.submit('alpha')))).toBe('beta');
+});

@@ -51,6 +51,8 @@ function describe(input: Input): string {
       return `${input.type} ${input.peer}`;
     case 'command':
       return `${input.command.type} ${input.id}`;
+    case 'idle-cores':
+      return `${input.count} idle cores`;
     case 'woke':
       return 'woke';
   }

@@ -32,7 +32,9 @@ export function configOf(
     addresses: () => [`/memory/${spec.name}`],
     sign: () => new Uint8Array(64),
     random: random(`core ${spec.name} ${incarnation}`).next,
-    idleCores: () => spec.idleCores ?? 4,
+    idleCoresAtStart: spec.idleCores ?? 4,
+    // The core of 0.4.0 calls this function instead.
+    ...(spec.program && { idleCores: () => spec.idleCores ?? 4 }),
     sandbox: spec.sandbox ?? null,
     fitness: (repository) => agents.fitness(spec.name, repository),
   };

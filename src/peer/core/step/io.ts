@@ -60,6 +60,8 @@ export type Input =
       readonly holders: readonly PeerId[];
       readonly isLast: boolean;
     }
+  /** A new reading of how many of this PC's cores are idle. */
+  | { readonly type: 'idle-cores'; readonly count: number }
   /** The machine slept or this process was suspended for `lostMs`, so every lease and grant must be dropped. */
   | { readonly type: 'woke'; readonly lostMs: number };
 
@@ -338,8 +340,8 @@ export interface CoreConfig {
   readonly random: () => number;
   /** Returns whether this PC can access the repository, and whether it already has a clone. */
   readonly fitness: (repository: Repository) => RepositoryFitness;
-  /** Returns how many of this PC's cores are idle now. 0 on battery, and if absent. */
-  readonly idleCores?: (() => number) | undefined;
+  /** How many of this PC's cores are idle, until an `idle-cores` input arrives. 0 on battery, and if absent. */
+  readonly idleCoresAtStart?: number | undefined;
   /**
    * The last persisted mesh key and member list. Absent when a simulated peer first starts: the peer then uses the
    * original key and has no members.

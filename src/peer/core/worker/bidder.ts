@@ -54,9 +54,11 @@ export class Bidder {
   #nextCheckAt: MonoMs | null = null;
   /** The number of the most recent timer. A timer with another number is stale. */
   #timerSequence = 0;
+  #idleCores: number;
 
   constructor(deps: BidderDeps) {
     this.#deps = deps;
+    this.#idleCores = deps.config.idleCoresAtStart ?? 0;
     this.#waiting = new WaitingTasks(deps.config.timing, deps.catalogue, deps.membership);
   }
 
@@ -85,6 +87,10 @@ export class Bidder {
     if (this.#deps.config.onlyAsked !== true) return;
     this.#requestedTasks.add(task);
     this.scheduleBids(step);
+  }
+
+  setIdleCores(count: number): void {
+    this.#idleCores = count;
   }
 
   hasAnswered(task: TaskId): boolean {
@@ -214,7 +220,7 @@ export class Bidder {
       isUnfit: mover.isUnfit(body, now),
       specialties,
       freeSlots: this.#freeSlots,
-      idleCores: config.idleCores?.() ?? 0,
+      idleCores: this.#idleCores,
       warm,
     });
     return adjustBidForEarlierWork(bid, body, config);
