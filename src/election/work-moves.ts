@@ -53,6 +53,13 @@ export function isTarget(
   );
 }
 
+/**
+ * Whether a known move says which sandbox the checkpoint needs. A PC may have saved the checkpoint and died before its
+ * move, or the news of that move may still be under way.
+ */
+export const isCoveredByMove = (moves: readonly WorkMove[], checkpoint: TaskState['checkpoint']): boolean =>
+  checkpoint === null || moves.some(({ attempt }) => attempt === checkpoint.attempt);
+
 /** Returns the PCs that can test the work, now or when they have a free slot. */
 export const findTargets = (work: MovedWork, adverts: readonly Advert[]): readonly PeerId[] =>
   adverts.flatMap((advert) =>

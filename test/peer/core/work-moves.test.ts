@@ -131,6 +131,21 @@ describe('work that its PC cannot judge', () => {
     expect(new Mesh(pcs).finish()).toMatchObject({ path: 'studio', verified: false });
   });
 
+  it('is not tested without a sandbox after a PC with one has saved it, and has died before moving it', () => {
+    const mesh = new Mesh([
+      { name: 'studio', lacks: 'job' },
+      { name: 'tower', lacks: 'job', sandbox: 'bubblewrap' },
+      { name: 'attic' },
+    ]);
+    const { world } = mesh;
+    const task = mesh.submit();
+    world.until('tower has saved it', () => stateAt(world, 'studio', task)?.checkpoint?.attempt === 2, 3 * minuteMs);
+    world.kill('tower');
+    expect(mesh.finish(task).path).toBe('studio tower attic');
+    expect(world.started.at(-1)?.job.retest).toBeUndefined();
+    expect(violations(world)).toEqual([]);
+  });
+
   it('stays if no majority has its checkpoint', () => {
     const mesh = new Mesh([studio, tower]);
     mesh.world.refuseCheckpoints('tower');

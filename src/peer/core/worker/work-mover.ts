@@ -3,6 +3,7 @@ import { decline, seemsAble } from '../../../election/eligibility.ts';
 import {
   findAwaitedPcs,
   findTargets,
+  isCoveredByMove,
   isMovedWork,
   isTarget,
   type MovedWork,
@@ -106,9 +107,11 @@ export class WorkMover {
     if (!isMovedWork(entry.task.body, entry.state)) return fitness;
     const moves = workMovesOf(entry.state);
     const coverage = moves.findLast(({ cause }) => cause.coverage !== undefined)?.cause.coverage;
+    const mayRunItsCode = this.#self.sandbox !== null || isCoveredByMove(moves, entry.state.checkpoint);
+    const shouldTest = mayRunItsCode && isTarget(this.#toMovedWork(entry, moves, now), this.#self);
     return {
       ...fitness,
-      ...(isTarget(this.#toMovedWork(entry, moves, now), this.#self) && { retest: { ...(coverage && { coverage }) } }),
+      ...(shouldTest && { retest: { ...(coverage && { coverage }) } }),
       ...(this.#isAuthorThere(entry) && { mustRestore: true }),
     };
   }

@@ -98,7 +98,9 @@ export class Worker {
     const { task, state } = entry;
     const run = createRun(task, attempt, notes ?? [], from, step);
     this.#runs.set(run.id, run);
-    const savedWork = savedWorkOf({ task, state: { ...state, checkpoint } });
+    // The assignment can arrive before the summary with its checkpoint.
+    const assignedEntry = { ...entry, state: { ...state, checkpoint } };
+    const savedWork = savedWorkOf(assignedEntry);
     const funding = this.#funds.allocate(run.id, task, earlierCostUsd, mayRunAgent, step);
     run.agent = funding.agent;
     const earlierModels = state.attempts.flatMap(({ model }) => model ?? []);
@@ -111,7 +113,7 @@ export class Worker {
       ...funding,
       earlierCostUsd,
       mustTest,
-      ...this.#mover.jobFieldsFor(entry, step.wallMs),
+      ...this.#mover.jobFieldsFor(assignedEntry, step.wallMs),
       ...(failures !== undefined && { failures }),
       ...(earlierModels.length > 0 && { earlierModels }),
       ...(notes && { notes }),
