@@ -46,7 +46,8 @@ import { runRecheck } from '../recheck/recheck.ts';
 import { chooseSpecialist } from '../specialists/catalogue.ts';
 import { hasFailedBefore } from '../specialists/model.ts';
 import type { Specialist } from '../specialists/specialist.ts';
-import { AttemptTests } from '../testing/attempt-tests.ts';
+import { requireExecutables, setUpForAgent } from '../testing/agent-setup/set-up.ts';
+import { openProject, type Project } from '../testing/project.ts';
 import { createBasePolicy, type ViewContext } from '../testing/views.ts';
 import { budgetExhaustedReason } from './agent-runs.ts';
 import { downloadAttachments } from './attachments.ts';
@@ -91,7 +92,7 @@ export class JobRun {
   #others: readonly OtherRepository[] = [];
   #stopReason: StopReason | null = null;
   #workspace: Workspace | null = null;
-  #tests: AttemptTests | null = null;
+  #project: Project | null = null;
   #workLoop: WorkLoop | null = null;
   #checkpointer: Checkpointer | null = null;
   /** The attempt's folder, if it was left on disk because its work is neither published nor checkpointed. */
@@ -132,7 +133,7 @@ export class JobRun {
   }
 
   get restOfRehearsal() {
-    return this.#tests?.restOfRehearsal ?? null;
+    return this.#signal.aborted ? null : (this.#project?.verifier.restOfRehearsal ?? null);
   }
 
   /** Whether the attempt was stopped so that another attempt can continue the work. The work must then be saved. */
@@ -278,7 +279,7 @@ export class JobRun {
       hasFilledDisk;
     try {
       await this.#workLoop?.earlyFetch;
-      await this.#tests?.close();
+      await this.#project?.close();
       // If the attempt threw, the disk may be full. The next attempt then needs the space.
       const inBackground = (result !== null || this.#signal.aborted) && !hasFilledDisk;
       this.#unsavedWorkFolder = await workspace.close(shouldDiscard, { inBackground });
@@ -360,18 +361,17 @@ export class JobRun {
   async #prepareWorkLoop(attempt: OpenAttempt, forgeRejections: readonly string[]): Promise<WorkLoop> {
     const { executor, forge, sandbox, workspace, checkpointer } = attempt;
     const deps = { ...this.#viewContext, workspace, sandbox };
-    const tests = await AttemptTests.open(deps);
-    this.#tests = tests;
-    if (this.#job.mustTest) await tests.requireExecutables();
+    const project = await openProject(deps);
+    this.#project = project;
+    if (this.#job.mustTest) await requireExecutables(project);
     const specialist = await this.#chooseSpecialist(workspace);
     const task = await downloadAttachments(this.#job.task, forge, join(workspace.executorDir, attachmentsFolderName));
-    await tests.setUp();
-    if (tests.commandLines.length > 0) workspace.prepareView();
+    const agentSetup = await setUpForAgent(project);
     const promptContext = await preparePromptContext({
       ...attempt,
       job: this.#job,
       mayHaveParts: this.#deps.mayHaveParts(this.#job.task.body),
-      tests,
+      agentSetup,
       forgeRejections,
       signal: this.#signal,
     });
@@ -383,8 +383,9 @@ export class JobRun {
       specialist,
       checkpointer,
       notes: this.notes,
-      tests,
-      sandbox: tests.agentSandbox,
+      project,
+      agentSetup,
+      sandbox: agentSetup.sandbox,
       isNewWork: attempt.publisher.isNewWork,
       promptContext,
     });

@@ -9,14 +9,14 @@ import { parseAgentSection } from '../description/section.ts';
 import { findPullTemplate } from '../prompt/pull-template.ts';
 import type { PromptContext, TextDuty } from '../prompt/rules.ts';
 import { findScreenshotCommand } from '../prompt/screenshot.ts';
-import type { AttemptTests } from '../testing/attempt-tests.ts';
+import type { AgentSetup } from '../testing/agent-setup/set-up.ts';
 import type { AttemptResources } from './job-deps.ts';
 
 interface PromptDeps extends AttemptResources {
   readonly job: Job;
   readonly mayHaveParts: boolean;
   readonly workspace: Workspace;
-  readonly tests: AttemptTests;
+  readonly agentSetup: AgentSetup;
   /** Why the forge rejected earlier commits. */
   readonly forgeRejections: readonly string[];
   readonly signal: AbortSignal;
@@ -24,7 +24,7 @@ interface PromptDeps extends AttemptResources {
 
 /** Gathers what the prompt says about a clone that is set up, and writes the file that it names. */
 export async function preparePromptContext(deps: PromptDeps): Promise<PromptContext> {
-  const { workspace, sandbox, tests, preflight, forgeRejections, signal } = deps;
+  const { workspace, sandbox, agentSetup, preflight, forgeRejections, signal } = deps;
   return {
     isConfined: sandbox.name !== noSandbox.name,
     outputDir: workspace.outputDir,
@@ -32,11 +32,11 @@ export async function preparePromptContext(deps: PromptDeps): Promise<PromptCont
     screenshotCommand: await findScreenshotCommand(sandbox),
     merge: await workspace.target.describeMerge(signal),
     mayHaveParts: deps.mayHaveParts,
-    checkCommands: deps.job.task.body.writesChecks ? [] : tests.commandLines,
+    checkCommands: deps.job.task.body.writesChecks ? [] : agentSetup.checkCommands,
     hints: [
       ...describeOthers(deps),
       ...workspace.agentHints,
-      ...tests.setupNotes,
+      ...agentSetup.hints,
       ...preflight.promptNotes,
       ...forgeRejections,
     ],

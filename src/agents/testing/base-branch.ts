@@ -5,11 +5,10 @@ import { createCommand } from '../../ecosystems/ecosystem.ts';
 import { toCodeBlock } from '../../forge/text/code-block.ts';
 import type { Base } from '../../git/mirror.ts';
 import { listNewCommits, type TrialMerge } from '../../git/workspace/trial-merge.ts';
-import type { Workspace } from '../../git/workspace/workspace.ts';
 import { createVerdict, type Verdict } from '../../project/judge/verdict.ts';
 import type { Deadline } from '../../project/run/shell/shell.ts';
 import type { CommitId } from '../../protocol/values/ids.ts';
-import type { AttemptTests } from './attempt-tests.ts';
+import type { Project } from './project.ts';
 import { describeBase } from './verdict-text.ts';
 
 const listPaths = (paths: readonly string[], maxCount: number): string =>
@@ -27,7 +26,7 @@ export const createConflictVerdict = (base: Base, merge: TrialMerge): Verdict =>
 
 /** Merges the base branch into the agent's files, and returns the words that tell it so. */
 export async function bringInBaseBranch(
-  { workspace, tests }: { readonly workspace: Workspace; readonly tests: AttemptTests },
+  { context: { workspace }, checkout }: Project,
   { commit, base, merge }: { readonly commit: CommitId; readonly base: Base; readonly merge: TrialMerge },
   deadline: Deadline,
 ): Promise<string> {
@@ -35,7 +34,7 @@ export async function bringInBaseBranch(
   const conflicts = conflictsOf(merge);
   const newCommits = await listNewCommits({ publishDir: workspace.publishDir, signal }, commit, base.commit, conflicts);
   const run = async (script: string): Promise<boolean> =>
-    (await tests.checkout.shell.run('check', createCommand({ folder: '' }, 'git merge', script), deadline)) === null;
+    (await checkout.shell.run('check', createCommand({ folder: '' }, 'git merge', script), deadline)) === null;
   const isMerged = await workspace.target.mergeIntoFiles(run, signal);
   return [
     `The base branch has moved. Your change must work together with ${describeBase(base)}.`,

@@ -3,8 +3,10 @@ import type { TrialMerge } from '../../git/workspace/trial-merge.ts';
 import type { Verdict } from '../../project/judge/verdict.ts';
 import { createTestDeadline } from '../../project/run/shell/shell.ts';
 import type { CommitId } from '../../protocol/values/ids.ts';
-import { AttemptTests } from './attempt-tests.ts';
+import { requireExecutables } from './agent-setup/set-up.ts';
 import { createConflictVerdict } from './base-branch.ts';
+import { checkChange, noCheckHistory, readChange } from './check-change.ts';
+import { openProject } from './project.ts';
 import { listLogLines } from './verdict-text.ts';
 import type { TestContext } from './verifier.ts';
 
@@ -23,16 +25,16 @@ export async function checkMerge(context: TestContext, commit: CommitId, mustTes
   const merge = await workspace.target.mergeWithBaseline(commit, signal);
   if (merge.type === 'conflict') return { base, merge, verdict: createConflictVerdict(base, merge) };
   reportProgress(`checking the merge with ${base.branch} at ${base.commit.slice(0, 10)}`);
-  const tests = await AttemptTests.open(context);
+  const project = await openProject(context);
   try {
-    if (mustTest) await tests.requireExecutables();
+    if (mustTest) await requireExecutables(project);
     const deadline = createTestDeadline(task.body.limits.idleMs, signal);
-    const change = await tests.readChange(merge.commit, signal);
-    const verdict = { ...(await tests.verify(change, deadline)), base };
+    const change = await readChange(project, merge.commit, signal);
+    const verdict = { ...(await checkChange(project, change, noCheckHistory, deadline)).verdict, base };
     signal.throwIfAborted();
     for (const line of listLogLines(verdict, task.body.repository)) reportProgress(line);
     return { base, merge, verdict, contentHash: change.contentHash };
   } finally {
-    await tests.close();
+    await project.close();
   }
 }

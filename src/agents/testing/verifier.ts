@@ -49,7 +49,6 @@ export class Verifier {
   readonly #context: TestContext;
   readonly #agentCheckout: Checkout;
   readonly #reader: CommitReader;
-  readonly #failedSuiteIds = new Set<string>();
   /** The commands that install the projects on the base commit, by commit and project id. */
   readonly #baselineCommands = new Map<string, string | undefined>();
   readonly #rehearsalAbort = new AbortController();
@@ -103,7 +102,13 @@ export class Verifier {
     return this.#rehearsal;
   }
 
-  async verify(change: ChangeUnderTest, extraJobs: readonly Job[], deadline: Deadline): Promise<Verdict> {
+  /** Adds the suites that fail to `failedSuiteIds`. */
+  async verify(
+    change: ChangeUnderTest,
+    extraJobs: readonly Job[],
+    failedSuiteIds: Set<string>,
+    deadline: Deadline,
+  ): Promise<Verdict> {
     await this.stopRehearsal();
     const { target, tree, changedPaths } = change;
     const { task, workspace, reportProgress } = this.#context;
@@ -140,7 +145,7 @@ export class Verifier {
       edits,
       // A recheck must not blame the change for a base branch that has turned red.
       mustPass: task.body.verify !== null && !isRecheck(task.body),
-      failedSuiteIds: this.#failedSuiteIds,
+      failedSuiteIds,
       withOnlyPaths: async (paths) =>
         open(await workspace.target.withOnlyPaths(target, paths, deadline.signal), 'with only the tests, '),
       withoutEdits: async (undone) =>

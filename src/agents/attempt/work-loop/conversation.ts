@@ -99,7 +99,7 @@ export class Conversation {
 
   /** Runs the agent once. Pending notes are appended to its prompt. */
   async #runOnce(nextMessage: string | null, prompt: string): Promise<ExecutorOutcome> {
-    const { workspace, executor, specialist, checkpointer, tests, notes, reportProgress } = this.#deps;
+    const { workspace, executor, specialist, checkpointer, project, notes, reportProgress } = this.#deps;
     await this.#deps.beforeRun();
     if (notes.hasPending) reportProgress('sending the new messages to the agent');
     const { acknowledgedText, pendingText } = notes.takePromptText();
@@ -124,7 +124,7 @@ export class Conversation {
         outputDir: workspace.outputDir,
       });
     try {
-      const outcome = await tests.checkout.shell.withServersResumed(() => {
+      const outcome = await project.checkout.shell.withServersResumed(() => {
         checkpointer.start();
         // Stop the checkpointer inside this callback, which waits for any checkpoint in progress. A checkpoint resumes
         // all processes when it ends, so a late one would wake the background servers after `withServersResumed` has

@@ -3,7 +3,8 @@ import type { Checkpointer } from '../../checkpoint/checkpointer.ts';
 import type { Executor } from '../../executors/executor.ts';
 import type { PromptContext } from '../../prompt/rules.ts';
 import type { Specialist } from '../../specialists/specialist.ts';
-import type { AttemptTests } from '../../testing/attempt-tests.ts';
+import type { AgentSetup } from '../../testing/agent-setup/set-up.ts';
+import type { Project } from '../../testing/project.ts';
 import type { JobDeps, StepDeps } from '../job-deps.ts';
 import type { Notes } from '../notes.ts';
 
@@ -11,7 +12,8 @@ export interface WorkLoopDeps extends StepDeps, Pick<JobDeps, 'reviewer' | 'askF
   readonly job: Job;
   readonly executor: Executor;
   readonly specialist: Specialist;
-  readonly tests: AttemptTests;
+  readonly project: Project;
+  readonly agentSetup: AgentSetup;
   /** False if the work adds to a branch that people already review. */
   readonly isNewWork: boolean;
   readonly promptContext: PromptContext;

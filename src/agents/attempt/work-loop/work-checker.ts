@@ -8,6 +8,8 @@ import { createTestDeadline, type Deadline } from '../../../project/run/shell/sh
 import type { CommitId } from '../../../protocol/values/ids.ts';
 import { hasNothingToDo } from '../../prompt/last-message.ts';
 import { createConflictVerdict } from '../../testing/base-branch.ts';
+import { type CheckHistory, checkChange, noCheckHistory, readChange } from '../../testing/check-change.ts';
+import { hasCommitHook, runCommitHook } from '../../testing/commit-hook.ts';
 import { listLogLines } from '../../testing/verdict-text.ts';
 import type { ChangeUnderTest } from '../../testing/verifier.ts';
 import type { Clarifier } from '../clarifier.ts';
@@ -31,9 +33,11 @@ export class WorkChecker {
   #lastTested: { readonly content: string; readonly verdict: Verdict } | null = null;
   /** Set once. Chasing a busy branch could starve the task, so later moves are for the follow-ups. */
   #base: Base | null = null;
+  #history: CheckHistory;
 
   constructor(deps: WorkCheckerDeps) {
     this.#deps = deps;
+    this.#history = { ...noCheckHistory, foreignLines: deps.agentSetup.foreignLines };
   }
 
   /** Takes over a verdict, so that the same files do not get a second chance to pass. */
@@ -42,14 +46,14 @@ export class WorkChecker {
   }
 
   async commitAndTest(summary: string | null): Promise<CheckedWork | UnclearWork> {
-    const { workspace, tests, checkpointer, isNewWork, reportProgress } = this.#deps;
+    const { workspace, project, checkpointer, isNewWork, reportProgress } = this.#deps;
     if (hasNothingToDo(summary)) return { type: 'unchanged', summary };
     reportProgress('the agent has finished; committing its work');
-    if (await tests.hasCommitHook()) {
+    if (await hasCommitHook(workspace.clone)) {
       // A hook may put changes aside, and be stopped before it brings them back.
       await checkpointer.save();
       this.isCheckpointCurrent = true;
-      await tests.runCommitHook(this.deadline);
+      this.#history = { ...this.#history, hasHookFailed: (await runCommitHook(project, this.deadline)).hasFailed };
     }
     const fetching = workspace.refreshMirror(this.#deps.signal);
     this.earlyFetch = fetching;
@@ -66,7 +70,7 @@ export class WorkChecker {
     this.#base ??= await workspace.target.advanceBaseline(await fetching, this.#deps.signal);
     const base = this.#base;
     const merge = await workspace.target.mergeWithBaseline(publishable, this.#deps.signal);
-    const change = merge.type === 'conflict' ? null : await tests.readChange(merge.commit, this.#deps.signal);
+    const change = merge.type === 'conflict' ? null : await readChange(project, merge.commit, this.#deps.signal);
     // Somebody has made the same change on the base branch meanwhile.
     if (isNewWork && base.commit !== workspace.remoteBase && change?.changedPaths.length === 0)
       return { type: 'unchanged', summary };
@@ -123,7 +127,7 @@ export class WorkChecker {
 
   /** Runs the tests. Reuses the previous verdict if the content has not changed since. */
   async #runTests(agentCommit: SnapshotCommit, change: ChangeUnderTest): Promise<Verdict> {
-    const { tests, checkpointer } = this.#deps;
+    const { project, checkpointer } = this.#deps;
     const lastTested = this.#lastTested;
     this.isStuck = lastTested?.content === change.contentHash;
     if (change.hasChecks) {
@@ -132,7 +136,8 @@ export class WorkChecker {
       await this.#discardEarlyFetch();
     }
     if (lastTested !== null && this.isStuck) return lastTested.verdict;
-    const verdict = await tests.verify(change, this.deadline);
+    const { verdict, history } = await checkChange(project, change, this.#history, this.deadline);
+    this.#history = history;
     this.#lastTested = { content: change.contentHash, verdict };
     return verdict;
   }

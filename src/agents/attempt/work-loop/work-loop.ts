@@ -217,7 +217,7 @@ export class WorkLoop {
     if (work.type !== 'finished') return work.type === 'complaint' ? workProblemPrompt(work.complaint) : '';
     const { merge, verdict } = work;
     return appendText(
-      merge.type === 'needless' ? '' : await bringInBaseBranch(this.#deps, work, this.#checker.deadline),
+      merge.type === 'needless' ? '' : await bringInBaseBranch(this.#deps.project, work, this.#checker.deadline),
       merge.type === 'conflict' ? '' : buildFixTestsPrompt(verdict),
     );
   }

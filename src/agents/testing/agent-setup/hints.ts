@@ -1,0 +1,100 @@
+import { join, relative } from 'node:path';
+import { quoteIfNeeded } from '../../../base/console-text.ts';
+import { clip, inlineCode } from '../../../base/lines.ts';
+import { nameBrowsers } from '../../../project/browser-kinds.ts';
+import { jobsOf, laterRunner, type Step } from '../../../project/pipeline.ts';
+import type { ProvidedBrowsers } from '../../../project/results.ts';
+import type { Project } from '../project.ts';
+import { preparingStepsOf } from './agent-steps.ts';
+import type { AgentShell } from './environment.ts';
+
+const maxPromptLines = 15;
+
+export interface EnvironmentFacts {
+  readonly description: string | null;
+  readonly hasServices: boolean;
+  /** See `watchStopFile`. */
+  readonly stopFile: string | null;
+}
+
+export function listHints(
+  project: Project,
+  shell: AgentShell,
+  { description, hasServices, stopFile }: EnvironmentFacts,
+): readonly string[] {
+  const { context, checkout } = project;
+  const { pipeline } = checkout;
+  const { jobs, way, testSteps, spareTestSteps } = project.agentSteps;
+  const advice = hasServices
+    ? ' The servers are yours alone. The checks get empty ones, so put changes of the schema into a migration.'
+    : '';
+  const list = (steps: readonly Step[]): string =>
+    toShellLines(project, shell, steps)
+      .map((one) => `\`${one.replaceAll('\n', '\n  ')}\``)
+      .join(', then ');
+  const preparing = list(jobs.flatMap((job) => preparingStepsOf(job, testSteps)));
+  // The task that writes the checks file is judged by that file alone.
+  const keepsChecks = !context.task.body.writesChecks;
+  const spare = keepsChecks && list(spareTestSteps);
+  const testJobs = jobsOf(pipeline, way);
+  const others = pipeline.jobs.filter(
+    (job) => keepsChecks && job.declaredIn !== '' && job.steps.length > 0 && !testJobs.includes(job),
+  );
+  const names = others
+    .slice(0, maxPromptLines)
+    .map(({ name }) => inlineCode(name, 60))
+    .join(', ');
+  return [
+    description && description + advice,
+    ...new Set(checkout.browsers.provided.map(describeBrowsers)),
+    preparing &&
+      `These steps have run here, and run before the checks: ${preparing}. Repeat them after a migration or a merge.${describeRestart(stopFile)}`,
+    spare && `If the test command below fails without your change too, the tests of CI count: ${spare}.`,
+    names &&
+      `These jobs of the repository's CI also run on your commit: ${names}. If the repository has a formatter, run it.`,
+  ].flatMap((note) => note || []);
+}
+
+const describeBrowsers = ({ builds, missingBuilds }: ProvidedBrowsers): string =>
+  missingBuilds.length > 0
+    ? `The download of Playwright's ${nameBrowsers(missingBuilds)} has failed, so the tests that need it cannot run here. Leave them as they are.`
+    : `Playwright has ${nameBrowsers(builds)} here. You cannot download another build. If you update Playwright, the checks get the new one.`;
+
+function describeRestart(file: string | null): string {
+  if (file === null) return '';
+  const stop = `touch ${quoteIfNeeded(file)}; while [ -e ${quoteIfNeeded(file)} ]; do sleep 0.1; done`;
+  return ` They have started a server, which keeps the old code. To restart it after a change, run \`${stop}\`, and repeat them.`;
+}
+
+/** The commands that must pass. The tests come last. */
+export function listCheckCommands(project: Project, shell: AgentShell): readonly string[] {
+  const lints = project.checkout.pipeline.jobs
+    .flatMap(({ steps }) => steps)
+    .filter(({ type, role }) => type === 'command' && role === 'check');
+  return toShellLines(project, shell, [...lints, ...project.agentSteps.testSteps]);
+}
+
+/** Returns lines that work as typed in the agent's shell. */
+function toShellLines(
+  { context, checkout }: Project,
+  { variables, activationFile }: AgentShell,
+  steps: readonly Step[],
+): readonly string[] {
+  const { clone, cwd } = context.workspace;
+  const toLine = (step: Step): string => {
+    const text = step.type === 'script' ? step.script.trim() : (step.command.promptLine ?? step.name);
+    const line = clip(text.replaceAll(laterRunner.workspace, checkout.commandsCloneDir), 1_000);
+    const path = relative(cwd, join(clone, step.folder));
+    const exports = Object.entries(step.env).filter(
+      ([name, value]) => variables[name] !== value && !value.includes('${{'),
+    );
+    const first = [
+      ...(activationFile === null ? [] : [`. ${quoteIfNeeded(activationFile)}`]),
+      ...exports.map(([name, value]) => `export ${name}=${quoteIfNeeded(value)}`),
+      ...(path === '' ? [] : [`cd ${quoteIfNeeded(path)}`]),
+    ];
+    if (first.length === 0) return line;
+    return line.includes('\n') ? [...first, line].join('\n') : `(${[...first, line].join(' && ')})`;
+  };
+  return [...new Set(steps.map(toLine))].slice(-maxPromptLines);
+}

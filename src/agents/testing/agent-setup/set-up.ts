@@ -1,0 +1,84 @@
+import { describeEnvironment } from '../../../project/judge/environment.ts';
+import { stepIdsOf } from '../../../project/pipeline.ts';
+import { listSteps, nameService } from '../../../project/results.ts';
+import { HostFaultError } from '../../../sandbox/host-fault-error.ts';
+import type { Sandbox } from '../../../sandbox/sandbox.ts';
+import { cannotTestCause } from '../../attempt-result.ts';
+import { meshLogEvent } from '../../executors/cli/output.ts';
+import type { Project } from '../project.ts';
+import { formatSetupLogLines, formatSetupNotes } from '../setup-text.ts';
+import { withSetupDeadline } from '../views.ts';
+import { logEnvironmentFaults, openAgentShell, prepareJobs, watchStopFile } from './environment.ts';
+import { type ForeignLines, readForeignLines } from './foreign-lines.ts';
+import { listCheckCommands, listHints } from './hints.ts';
+
+/** A clone that is ready for an agent. */
+export interface AgentSetup {
+  /** Has the shell of the tests. */
+  readonly sandbox: Sandbox;
+  /** The checks as shell lines, for the agent's prompt. */
+  readonly checkCommands: readonly string[];
+  readonly hints: readonly string[];
+  readonly foreignLines: readonly ForeignLines[];
+}
+
+/** Runs the project's setup. If a step fails, the agent still starts, and its prompt mentions the failure. */
+export async function setUpForAgent(project: Project): Promise<AgentSetup> {
+  const { workspace, reportProgress, onEvent } = project.context;
+  const { lendResult, steps, builds, prepared, foreignLines } = await runSetup(project);
+  for (const line of formatSetupLogLines(lendResult, [...steps, ...builds])) reportProgress(line);
+  const shell = await openAgentShell(project, prepared);
+  const description = describeEnvironment(logEnvironmentFaults(project, prepared.results));
+  if (description !== null) onEvent(meshLogEvent(description));
+  const hasServices = Object.values(prepared.results).some((job) =>
+    job.services.some(({ type }) => type === 'running'),
+  );
+  const stopFile = prepared.stopServers && watchStopFile(project, prepared.stopServers);
+  const hints = [
+    ...formatSetupNotes(workspace.clone, lendResult, [...steps, ...builds]),
+    ...listHints(project, shell, { description, hasServices, stopFile }),
+  ];
+  const checkCommands = listCheckCommands(project, shell);
+  await project.verifier.startRehearsal();
+  if (checkCommands.length > 0) workspace.prepareView();
+  return { sandbox: shell.sandbox, checkCommands, hints, foreignLines };
+}
+
+function runSetup(project: Project) {
+  const { context, checkout, reader, agentSteps } = project;
+  return withSetupDeadline(context, (deadline) => {
+    const setUp = async () => {
+      // Checking out a few files again in the next task costs less than saving a large base.
+      const result = await checkout.setUpForAgent(deadline, { maxUnsavedFiles: 100 });
+      const prepared = await prepareJobs(project, deadline);
+      const { tree } = await reader.readStart();
+      const foreignLines: ForeignLines[] = [];
+      for (const path of new Set(listSteps(prepared.results).flatMap(({ overwrittenPaths = [] }) => overwrittenPaths)))
+        foreignLines.push(await readForeignLines(checkout.tree.clone, tree, path));
+      return { ...result, prepared, foreignLines };
+    };
+    const writesFiles = checkout.needsSetup || agentSteps.jobs.length > 0;
+    return writesFiles ? context.workspace.tree.runSetup(setUp, context.signal) : setUp();
+  });
+}
+
+/** Checks that this PC has the programs and servers that the project's tests need. Throws if any is missing. */
+export async function requireExecutables(project: Project): Promise<void> {
+  const { pipeline, services } = project.checkout;
+  const { testSteps, jobs } = project.agentSteps;
+  const requiredIds = stepIdsOf(pipeline.suites.flatMap((suite) => (suite.isRequired ? suite.firstWay : [])));
+  for (const step of testSteps.filter(({ id }) => requiredIds.includes(id))) {
+    if (step.type === 'command' && !(await project.checkout.canRun(step.command)))
+      throw new HostFaultError(cannotTestCause(step.name), `this PC lacks a program that \`${step.name}\` needs`);
+  }
+  for (const job of jobs) {
+    await services.start(job.services, project.context.signal);
+    const failed = services.statusesOf(job.services, false).find((status) => status.type === 'failed');
+    if (failed === undefined) continue;
+    logEnvironmentFaults(project, {});
+    const cause = cannotTestCause(
+      `${testSteps.find((step) => job.steps.includes(step))?.name} with ${nameService(failed)}`,
+    );
+    throw new HostFaultError(cause, `this PC cannot run ${nameService(failed)}: ${failed.problem.message}`);
+  }
+}

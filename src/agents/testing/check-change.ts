@@ -1,0 +1,52 @@
+import { createVerdict, type Verdict } from '../../project/judge/verdict.ts';
+import { addOtherRepositories } from '../../project/read/needed-repositories.ts';
+import type { Deadline } from '../../project/run/shell/shell.ts';
+import type { CommitId } from '../../protocol/values/ids.ts';
+import { type ForeignLines, findForeignLines } from './agent-setup/foreign-lines.ts';
+import { createHookJob } from './commit-hook.ts';
+import type { Project } from './project.ts';
+import type { ChangeUnderTest } from './verifier.ts';
+
+/** What the checks must know about the work so far, and cannot read from its commit. */
+export interface CheckHistory {
+  /** A change must not remove a test of these suites. */
+  readonly failedSuiteIds: readonly string[];
+  readonly hasHookFailed: boolean;
+  readonly foreignLines: readonly ForeignLines[];
+}
+
+export const noCheckHistory: CheckHistory = { failedSuiteIds: [], hasHookFailed: false, foreignLines: [] };
+
+/** The checks run on `merge`, a commit in the workspace's `publishDir`. */
+export async function readChange(
+  { context, reader }: Project,
+  merge: CommitId,
+  signal: AbortSignal,
+): Promise<ChangeUnderTest> {
+  const target = await context.workspace.target.toViewTarget(merge, signal);
+  const tree = reader.toTree(target);
+  const changedPaths = tree.changedSince((await reader.readStart()).tree);
+  const pipeline = await reader.readPipeline(tree, changedPaths);
+  return { target, tree, contentHash: tree.hash(), changedPaths, pipeline, hasChecks: pipeline.jobs.length > 0 };
+}
+
+export async function checkChange(
+  { context, checkout, reader, verifier }: Project,
+  change: ChangeUnderTest,
+  history: CheckHistory,
+  deadline: Deadline,
+): Promise<{ readonly verdict: Verdict; readonly history: CheckHistory }> {
+  const failures = await findForeignLines(history.foreignLines, change.tree, change.changedPaths);
+  if (failures.length > 0) return { verdict: createVerdict('failed', { failures }), history };
+  const hookJobs = history.hasHookFailed ? [createHookJob((await reader.readStart()).commit)] : [];
+  const failedSuiteIds = new Set(history.failedSuiteIds);
+  const own = await checkout.withFreePorts(() => verifier.verify(change, hookJobs, failedSuiteIds, deadline), deadline);
+  const { task, others, workspace, isUnfit } = context;
+  const verdict = await addOtherRepositories(isUnfit ? { ...own, isFromUnfitPc: true } : own, {
+    ...change,
+    repository: task.body.repository,
+    url: workspace.remoteUrl,
+    others,
+  });
+  return { verdict, history: { ...history, failedSuiteIds: [...failedSuiteIds] } };
+}
