@@ -320,11 +320,18 @@ function authSettings(remote: GitRemote | undefined): readonly (readonly [string
   ];
 }
 
-/** Extracts the reason for a failure from stderr: the first `fatal:` or `error:` line, or else the last line. */
+/**
+ * Extracts the reason for a failure from stderr: the first `fatal:` or `error:` line, or else the last line.
+ * Before a hint, git explains a failure in several lines without a prefix, as `git add` does for ignored paths.
+ */
 function extractErrorLine(stderr: string): string | null {
   const lines = stderr.split('\n').map((line) => line.trim());
   const fatalIndex = lines.findIndex((line) => /^(remote: )?(fatal|error):/i.test(line));
-  const errorLine = findSshError(lines, fatalIndex) ?? lines[fatalIndex] ?? lines.findLast((line) => line !== '');
+  const plainLines = lines.filter((line) => line !== '' && !line.startsWith('hint:'));
+  const explanation = /^hint:/m.test(stderr)
+    ? plainLines.filter((line) => !line.startsWith('warning:')).join(' ') || plainLines.at(-1)
+    : plainLines.at(-1);
+  const errorLine = findSshError(lines, fatalIndex) ?? lines[fatalIndex] ?? explanation;
   return errorLine === undefined ? null : errorLine.slice(0, 400);
 }
 

@@ -69,6 +69,8 @@ export interface StagedWork {
   readonly files: readonly GitFileEntry[];
   /** Nested repositories that the agent created in the clone. */
   readonly nestedRepos: readonly GitFileEntry[];
+  /** Caches, virtual environments and links to ignored folders, which `git add` would have staged. */
+  readonly generatedPaths: readonly string[];
   /** Files with an unresolved conflict but no conflict markers. Each still equals one side of the merge. */
   readonly unresolvedPaths: readonly string[];
 }

@@ -2,7 +2,7 @@ import { lstat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { awaitAll } from '../../../base/await-all.ts';
 import { copyRegularFile, readRegularFile } from '../../../base/files/regular-file.ts';
-import { type GitOptions, git } from '../../git.ts';
+import { GitError, type GitOptions, git } from '../../git.ts';
 import { gitOutput, gitSucceeds } from '../../git-queries.ts';
 import { readHead } from '../clone-refs.ts';
 import { initPublishRepository, publishGitOptions, type ReadWorkRequest } from '../import.ts';
@@ -64,21 +64,26 @@ export async function stageClone(
   await applyCheckedOutCommits(submodules, baseFiles, request);
   const utf8Files = await storeUtf8Files(request, baseFiles, indexOptions);
   const utf8Paths = utf8Files.map(({ path }) => path);
-  const nestedRepos = await addAll(initialEntries, submodules, trackedPaths, utf8Paths, indexOptions);
+  const { nestedRepos, generatedFolders } = await addAll(
+    initialEntries,
+    submodules,
+    trackedPaths,
+    utf8Paths,
+    indexOptions,
+  );
   await addToIndex([...modeChanges, ...utf8Files], indexOptions);
   const stagedEntries = await listIndexFiles(indexOptions);
   const { files, nested } = await setGitlinks(stagedEntries, submodules, nestedRepos, request, indexOptions);
   const newSymlinks = files.filter(({ path, modeAndId }) => modeAndId.startsWith('120000 ') && !baseVersions.has(path));
-  const droppedPaths = new Set([
-    ...findRemovedFromIndex(initialEntries, files, baseVersions),
-    ...(await findIgnoredSymlinks(request, newSymlinks)),
-  ]);
+  const ignoredSymlinks = await findIgnoredSymlinks(request, newSymlinks);
+  const droppedPaths = new Set([...findRemovedFromIndex(initialEntries, files, baseVersions), ...ignoredSymlinks]);
   await removeFromIndex([...droppedPaths], indexOptions);
   return {
     indexOptions,
     baseFiles,
     files: files.filter(({ path }) => !droppedPaths.has(path)),
     nestedRepos: nested,
+    generatedPaths: [...generatedFolders.map((folder) => `${folder}/`), ...ignoredSymlinks],
     unresolvedPaths: findUnresolvedConflicts(initialEntries, files),
   };
 }
@@ -105,7 +110,7 @@ const packLargeFilesArgs = ['-c', 'core.bigFileThreshold=1m', '-c', 'pack.compre
 
 /**
  * Stages everything except submodules, generated folders, `skippedPaths`, and nested repositories that the agent
- * created. Returns the paths of those nested repositories.
+ * created. Returns the paths of those nested repositories and generated folders.
  */
 async function addAll(
   initialEntries: readonly GitFileEntry[],
@@ -140,8 +145,16 @@ async function addAll(
     ...skippedPaths,
   ]);
   const excludePathspecs = [...excludedPaths].map((path) => `:(exclude,top,literal)${path}`);
-  await git([...packLargeFilesArgs, 'add', '--all', '--', '.', ...excludePathspecs], indexOptions);
-  return nestedRepos;
+  await git([...packLargeFilesArgs, 'add', '--all', '--', '.', ...excludePathspecs], indexOptions).catch(
+    rethrowUnlessIgnoredPath,
+  );
+  return { nestedRepos, generatedFolders };
+}
+
+/** git complains about a pathspec in an ignored folder even if the pathspec excludes it. It stages all the rest anyway. */
+function rethrowUnlessIgnoredPath(error: unknown): void {
+  const isComplaint = error instanceof GitError && error.exitCode === 1 && error.stderr.includes('paths are ignored');
+  if (!isComplaint) throw error;
 }
 
 /**
