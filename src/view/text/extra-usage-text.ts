@@ -6,7 +6,7 @@ import type { PeerNameLookup } from './task-text.ts';
 const fix = 'To wait for the limit to reset instead, set planReservePercent in config.json to 1 or more.';
 const dayMs = 24 * 3_600_000;
 
-export const extraUsageNotice = `the Claude subscription has reached its limit, and these calls are billed as extra usage. ${fix}`;
+export const extraUsageNotice = `the Claude subscription does not cover these calls, so they are billed as extra usage. ${fix}`;
 
 /** Says which PCs have paid for extra usage within the last day. Returns null if none has. */
 export function recentExtraUsageText(tasks: readonly TaskJson[], nameOf: PeerNameLookup, nowMs: number): string | null {

@@ -93,13 +93,20 @@ const limitWindowSchema = z.object({
 
 const rateLimitSchema = z.object({
   type: z.literal('rate_limit_event'),
-  rate_limit_info: limitWindowSchema.extend({
-    status: z.string(),
-    /** All limit windows. Older CLI versions report only the window that is closest to its limit. */
-    unifiedWindows: z.record(z.string(), limitWindowSchema).catch({}),
-    /** True if the plan's limit is reached, but the user pays for overage. */
-    isUsingOverage: z.boolean().optional(),
-  }),
+  rate_limit_info: limitWindowSchema
+    .extend({
+      status: z.string(),
+      /** All limit windows. Older CLI versions report only the window that is closest to its limit. */
+      unifiedWindows: z.record(z.string(), limitWindowSchema).catch({}),
+      /** True if the plan's limit is reached, but the user pays for overage. */
+      isUsingOverage: z.boolean().optional(),
+      /** True if the call is billed, which some logins and models are without reaching a limit. */
+      overageInUse: z.boolean().optional(),
+    })
+    .transform(({ isUsingOverage, overageInUse, ...info }) => ({
+      ...info,
+      isBilled: isUsingOverage === true || overageInUse === true,
+    })),
 });
 
 const resultSchema = z.object({

@@ -56,7 +56,7 @@ export class PlanUsageCounter {
     const planEvents = [info, ...Object.values(info.unifiedWindows)].flatMap(({ utilization, resetsAt }) =>
       utilization === undefined ? [] : subscriptionUsageEvent(utilization * 100, resetsAt),
     );
-    this.#isUsingOverage = info.isUsingOverage === true;
+    this.#isUsingOverage = info.isBilled;
     if (!this.#isUsingOverage) return planEvents;
     this.#call.isBilled = true;
     this.#billedUsd ??= 0;

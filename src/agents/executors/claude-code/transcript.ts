@@ -122,8 +122,8 @@ export class ClaudeTranscript {
     return statusEvents(`${problem}; try ${event.attempt ?? '?'} of ${event.max_retries ?? '?'}`);
   }
 
-  #onRateLimit({ rate_limit_info: { status, resetsAt, isUsingOverage } }: EventOf<'rate_limit_event'>): void {
-    const isExhausted = status === 'rejected' && isUsingOverage !== true;
+  #onRateLimit({ rate_limit_info: { status, resetsAt, isBilled } }: EventOf<'rate_limit_event'>): void {
+    const isExhausted = status === 'rejected' && !isBilled;
     this.planLimit = isExhausted ? { resetsAtSeconds: resetsAt ?? null } : null;
   }
 

@@ -58,3 +58,8 @@ test('a spent budget stops the next call, but not a run that has finished', () =
   expect(count(...call(), limit(true), ...call()).counter.isAboutToExceed(1.5)).toBe(true);
   expect(count(...call(), limit(true), ...call('end_turn')).counter.isAboutToExceed(1.5)).toBe(false);
 });
+
+test('a login that is billed without reaching a limit costs from its first call', () => {
+  const billed = { ...limit(false), rate_limit_info: { ...limit(false).rate_limit_info, overageInUse: true } };
+  expect(count(...call(), billed, ...call(), result(2)).costUsd).toBeCloseTo(2);
+});
