@@ -1,5 +1,5 @@
 import { messageOf } from '../base/exit.ts';
-import { oneLine } from '../base/lines.ts';
+import { clip, oneLine } from '../base/lines.ts';
 import { codeOf } from '../base/retry.ts';
 import { ForgeError, type ForgeErrorCode } from '../forge/errors.ts';
 import { formatRefusal, remedyFor } from '../forge/git/refusal.ts';
@@ -57,6 +57,24 @@ export const withSummary = <Result extends { readonly type: string }>(
   result: Result,
   summary: string | null,
 ): Result => (result.type === 'done' && summary !== null ? { ...result, summary: toShownMessage(summary) } : result);
+
+/** Repeats the warnings about the agent's setup if the attempt has failed or changed nothing. They may be the cause. */
+export function withWarnings(result: AttemptResult, warnings: ReadonlySet<string>): AttemptResult {
+  if (warnings.size === 0) return result;
+  const suffix = ` (Warning: ${[...warnings].join('; ')}.)`;
+  const append = (text: string, maxLength: number): string => clip(text, maxLength - suffix.length - 1) + suffix;
+  if (result.type === 'done' && result.result.commit === null)
+    return { ...result, summary: append(result.summary ?? '', Limits.plan).trim() };
+  if (result.type !== 'failed' || result.plan !== undefined) return result;
+  const { reason, question } = result;
+  // A question of several lines ends with its options.
+  const hasRoom = question !== undefined && !question.includes('\n');
+  return {
+    ...result,
+    reason: append(reason, Limits.reason),
+    ...(hasRoom && { question: append(question, Limits.question) }),
+  };
+}
 
 export const stoppedResult = (costUsd: number | null): AttemptResult =>
   costUsd === null ? { type: 'stopped' } : { type: 'stopped', costUsd };

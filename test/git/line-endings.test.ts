@@ -59,3 +59,12 @@ test.each(['UTF-16', 'UTF-16LE', 'ISO-8859-1'])(
     expect(show(workspace, 'show', `${await committed(workspace)}:new.rc`)).toBe('blau');
   },
 );
+
+test('a file that is only converted stays so beside other changes, and a restored file is named', async () => {
+  const workspace = await opened();
+  agent(workspace, `sed -i 's/\\r$//' windows.cs; sed -i 's/line 3/LINE 3/; s/$/\\r/' unix.txt; ${commit}`);
+  expect(await workspace.commits.takeSnapshot(signal)).toMatchObject({
+    notices: ['restored the line endings that the repository has: unix.txt'],
+  });
+  expect(show(workspace, 'show', `${await committed(workspace)}:windows.cs`)).not.toContain('\r');
+});

@@ -24,7 +24,12 @@ interface ClarifierDeps extends Pick<StepDeps, 'workspace' | 'reportProgress' | 
 export type PlanOutcome =
   | { readonly type: 'planned'; readonly plan: string }
   | { readonly type: 'unchanged'; readonly summary: string | null }
-  | { readonly type: 'failed'; readonly reason: string; readonly hasIgnoredFixRequests?: boolean };
+  | {
+      readonly type: 'failed';
+      readonly reason: string;
+      readonly isFinal?: true;
+      readonly hasIgnoredFixRequests?: boolean;
+    };
 
 /**
  * Compares an agent's last message with its workspace, before anything is published or discarded. If they disagree, the

@@ -31,6 +31,7 @@ import {
   refusedResult,
   stoppedResult,
   toForgeCause,
+  withWarnings,
 } from '../attempt-result.ts';
 import { Checkpointer } from '../checkpoint/checkpointer.ts';
 import { markIfSessionIsMissing, wasConversationLost } from '../executors/cli/session-files.ts';
@@ -125,7 +126,7 @@ export class JobRun {
     const finalResult =
       this.#signal.aborted && result.type !== 'done'
         ? stoppedResult(this.#costUsd)
-        : this.#withUnsavedWorkFolder(result);
+        : withWarnings(this.#withUnsavedWorkFolder(result), this.#reporter.warnings);
     const isRechecked = finalResult.type === 'done' && isRecheck(this.#job.task.body);
     const end = this.#stopReason === 'moved' ? 'another PC tests the work' : describeAttemptResult(finalResult);
     this.#reporter.close(`ended: ${isRechecked ? 'checked' : end}`);
@@ -345,6 +346,7 @@ export class JobRun {
     if (
       outcome.type === 'failed' &&
       outcome.hasIgnoredFixRequests !== true &&
+      outcome.isFinal !== true &&
       performance.now() - startedAt < immediateFailureMs
     ) {
       return { ...failedResult(outcome.reason, this.#costUsd), diedAtOnce: true };
@@ -503,7 +505,7 @@ function toUnfinishedResult(
     case 'failed':
       // Do not retry if the agent ignored a request for a fix: another attempt would cost as much and probably do the
       // same.
-      return failedResult(outcome.reason, costUsd, outcome.hasIgnoredFixRequests);
+      return failedResult(outcome.reason, costUsd, outcome.isFinal ?? outcome.hasIgnoredFixRequests);
     case 'asked': {
       const { question, message = question } = outcome;
       const summary = toShownMessage(message);

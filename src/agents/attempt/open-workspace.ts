@@ -19,7 +19,7 @@ import type { PublishedWork, Publisher } from '../publish/publisher.ts';
 import type { JobDeps, StepDeps } from './job-deps.ts';
 
 export interface OpenWorkspaceDeps
-  extends Pick<JobDeps, 'workspaces' | 'files' | 'backoffMs'>,
+  extends Pick<JobDeps, 'workspaces' | 'files' | 'backoffMs' | 'model'>,
     Pick<StepDeps, 'signal' | 'reportProgress'>,
     Pick<PreflightResult, 'remote' | 'identity' | 'createDefaultSubject'> {
   readonly job: Job;
@@ -153,12 +153,17 @@ async function openFrom(
   const trustsCommits = executor.name !== 'command';
   const attempt = { task: job.task, attempt: job.attempt, eventId, identity, coAuthor, sessionFormat, trustsCommits };
   const request = { ...attempt, remote, savedWork, retainedTaskId, publishedWork, basePolicy, others, signal };
+  const model = job.task.body.model ?? deps.model ?? null;
+  const isCredited: OpenWorkspaceRequest['isCredited'] = async (readFile) =>
+    executor.isCoAuthorsModel?.(model) !== false &&
+    (identity.creditsAgent ?? (await executor.readAttribution?.(readFile)) ?? true);
+  const callbacks = { formatSubject: deps.createDefaultSubject, isCredited, onNotice: deps.reportProgress };
   let alreadyPublished: PublishedWork | null = null;
   const onFetched = async (mirror: Mirror): Promise<void> => {
     alreadyPublished = await deps.publisher.inspectBranch(mirror);
   };
   const workspace = await withRetries(
-    () => workspaces.open({ ...request, formatSubject: deps.createDefaultSubject, onFetched }),
+    () => workspaces.open({ ...request, ...callbacks, onFetched }),
     backoffMs,
     signal,
   );

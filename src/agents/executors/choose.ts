@@ -234,6 +234,9 @@ function withPersonalConfig(executor: Executor, loadPersonalConfig: () => Promis
     name: executor.name,
     sessionFormat: executor.sessionFormat,
     ...(executor.coAuthor && { coAuthor: executor.coAuthor }),
+    isCoAuthorsModel: executor.isCoAuthorsModel,
+    readAttribution: executor.readAttribution,
+    selfHostedModel: executor.selfHostedModel,
     get isPrepaid() {
       return executor.isPrepaid ?? false;
     },

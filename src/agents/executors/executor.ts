@@ -8,6 +8,7 @@ import type { TimeLimits } from '../../sandbox/limits/time-limits.ts';
 import type { Confine } from '../../sandbox/sandbox.ts';
 import type { PersonalConfig } from '../specialists/personal.ts';
 import type { Specialist } from '../specialists/specialist.ts';
+import type { SelfHostedModel } from './self-hosted-model.ts';
 
 /** The limits of one agent run. A run that reaches one of them has failed. */
 export interface RunLimits extends TimeLimits {
@@ -120,6 +121,8 @@ export type ExecutorEvent =
   | { readonly type: 'output'; readonly line: string }
   /** A tool that the agent was not allowed to use. */
   | { readonly type: 'denied'; readonly tool: string; readonly detail: string }
+  /** A fault of the agent's setup. An attempt that fails or changes nothing repeats it in its result. */
+  | { readonly type: 'warning'; readonly text: string }
   /** The model that the agent works with. */
   | { readonly type: 'model'; readonly name: string }
   /**
@@ -127,7 +130,7 @@ export type ExecutorEvent =
    */
   | { readonly type: 'plan'; readonly usedPercent: number; readonly resetsAt: WallMs | null }
   /**
-   * The subscription's limit is reached, and its calls are billed until `resetsAt`. `usage` events have their cost. The
+   * The subscription does not cover the calls, so they are billed until `resetsAt`. `usage` events have their cost. The
    * agent of a review sets `isReview`.
    */
   | { readonly type: 'extra-usage'; readonly resetsAt: WallMs | null; readonly isReview?: boolean }
@@ -148,7 +151,8 @@ export type ExecutorEvent =
 export type ExecutorOutcome =
   /** The agent has finished. `summary` is its last message. `proposal` is a plan that a program has printed before. */
   | { readonly type: 'finished'; readonly summary: string | null; readonly proposal?: string }
-  | { readonly type: 'failed'; readonly reason: string }
+  /** `isFinal` is set if another attempt would fail in the same way. */
+  | { readonly type: 'failed'; readonly reason: string; readonly isFinal?: true }
   /** The agent cannot continue without an answer from a user. `message` also has all that leads to the question. */
   | { readonly type: 'asked'; readonly question: string; readonly message?: string }
   | { readonly type: 'quota'; readonly until: WallMs | null; readonly why: Cause }
@@ -180,6 +184,12 @@ export interface Executor {
   readonly sessionFormat: string | null;
   /** The identity to credit as co-author of the agent's commits, if any. */
   readonly coAuthor?: GitIdentity;
+  /** False if a request for `model` is answered by a model that `coAuthor` does not stand for, such as a local one. */
+  readonly isCoAuthorsModel?: ((model: string | null) => boolean) | undefined;
+  /** Whether the agent's own settings want a co-author. `readFile` reads a file of the repository. */
+  readonly readAttribution?: ((readFile: (path: string) => Promise<string | null>) => Promise<boolean>) | undefined;
+  /** The server of a model that the user hosts, if the agent calls one. */
+  readonly selfHostedModel?: SelfHostedModel | null | undefined;
   /** True if runs incur no extra cost, as with a subscription plan. */
   readonly isPrepaid?: boolean;
   /** Checks whether the executor can run on this PC now. */

@@ -4,7 +4,6 @@ import { parseJsonAs } from '../../base/parse-json.ts';
 import type { Environment } from '../../base/process-context.ts';
 import { unknownModelWarning } from '../specialists/known-names.ts';
 import type { PriceList } from './api-proxy/prices.ts';
-import type { ExecutorOutcome } from './executor.ts';
 
 /** A non-Claude model on a server that implements Anthropic's Messages API, such as llama.cpp or Ollama. */
 export interface SelfHostedModel {
@@ -22,6 +21,10 @@ export function selfHostedModelFromEnv(env: Environment): SelfHostedModel | null
 }
 
 const isClaude = (model: string): boolean => unknownModelWarning(model) === null;
+
+/** A gateway may have its own name for a Claude model, such as `team-sonnet`. */
+export const mayBeClaude = (model: string): boolean =>
+  isClaude(model) || /\b(?:claude|sonnet|opus|haiku|fable)\b/i.test(model);
 
 /**
  * Returns the model to call. If a self-hosted model is configured, it replaces the default model and any requested
@@ -54,34 +57,6 @@ function isLocalHost(hostname: string): boolean {
   return ipaddr.isValid(host) ? localAddressRanges.has(ipaddr.process(host).range()) : localHostPattern.test(host);
 }
 
-const requestTimeoutMs = 10_000;
-
-/**
- * Returns null if the self-hosted server sends any response, or if none is configured. Otherwise returns a `quota`
- * outcome: the task does not fail, and another agent or PC can take it.
- */
-export async function checkServerReachable(selfHosted: SelfHostedModel | null): Promise<ExecutorOutcome | null> {
-  if (selfHosted === null || (await fetchText(selfHosted.url)) !== null) return null;
-  const { host, protocol } = new URL(selfHosted.url);
-  // Suggest trying http: an address without a scheme, such as `nas.lan:11434`, defaults to https.
-  const protocolHint = protocol === 'https:' ? ' by https, perhaps by http' : '';
-  const fix = `start the server of your model: ${host} cannot be reached${protocolHint}`;
-  return { type: 'quota', until: null, why: { code: 'no-executor', fixes: [fix.slice(0, 200)] } };
-}
-
-/**
- * The context window to assume if the server reports none. It is the minimum that docs/guides/agents.md
- * recommends.
- */
-const defaultContextTokens = 64_000;
-const modelsSchema = z.object({ data: z.tuple([z.object({ meta: z.object({ n_ctx: z.int().positive() }) })]) });
-
-/** Returns the model's context window in tokens. Only llama.cpp's server reports it. Other servers get the default. */
-export async function fetchContextTokens({ url }: SelfHostedModel): Promise<number> {
-  const models = parseJsonAs(modelsSchema, (await fetchText(`${url.replace(/\/+$/, '')}/v1/models`)) ?? '');
-  return models?.data[0].meta.n_ctx ?? defaultContextTokens;
-}
-
 const systemRoleError =
   'Unexpected role "system". The Messages API accepts a top-level `system` parameter, not "system" as an input message role.';
 const rolesSchema = z.object({ messages: z.array(z.object({ role: z.string() })) });
@@ -95,22 +70,4 @@ export function findSystemMessageError(body: Buffer): string | null {
   const hasSystemMessage =
     parseJsonAs(rolesSchema, body.toString('utf8'))?.messages.some(({ role }) => role === 'system') ?? false;
   return hasSystemMessage ? systemRoleError : null;
-}
-
-/** Returns the response body, or null if the server does not respond. */
-async function fetchText(url: string): Promise<string | null> {
-  const { EnvHttpProxyAgent, request } = await import('undici');
-  const dispatcher = new EnvHttpProxyAgent({ connectTimeout: requestTimeoutMs });
-  try {
-    const { body } = await request(url, {
-      dispatcher,
-      headersTimeout: requestTimeoutMs,
-      bodyTimeout: requestTimeoutMs,
-    });
-    return await body.text();
-  } catch {
-    return null;
-  } finally {
-    await dispatcher.destroy();
-  }
 }

@@ -4,6 +4,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { formatUnusable } from '../../agents/executors/choose.ts';
 import type { Executor, LaunchContext } from '../../agents/executors/executor.ts';
+import { inspectServer } from '../../agents/executors/model-server.ts';
+import { formatSelfHostedModel } from '../../agents/executors/self-hosted-model.ts';
 import { defaultSpecialist } from '../../agents/specialists/specialist.ts';
 import { sanitizeLine } from '../../base/console-text.ts';
 import { messageOf } from '../../base/exit.ts';
@@ -15,11 +17,28 @@ import { badFinding, type Finding, goodFinding, warningFinding } from './finding
 
 const timeoutMs = 60_000;
 
+/** Finds out whether a task could run with this agent, without calling its model. */
+export async function probeAgent(
+  executor: Executor,
+  sandboxes: SandboxFactory,
+  options: Pick<StartOptions, 'model' | 'effort'>,
+): Promise<readonly Finding[]> {
+  return (await Promise.all([probeCli(executor, sandboxes, options), probeServer(executor)])).flat();
+}
+
+async function probeServer({ selfHostedModel }: Executor): Promise<readonly Finding[]> {
+  if (!selfHostedModel) return [];
+  const server = await inspectServer(selfHostedModel);
+  if (server.type === 'unreachable') return [badFinding(server.fix)];
+  if (server.warnings.length > 0) return server.warnings.map((warning) => warningFinding(warning));
+  return [goodFinding(sanitizeLine(`the server of ${formatSelfHostedModel(selfHostedModel)} answers`))];
+}
+
 /**
  * Starts an agent's CLI in the sandbox and with the login that a task would give it. Returns nothing for an agent that
  * cannot be started without calling its model.
  */
-export async function probeAgent(
+async function probeCli(
   executor: Executor,
   sandboxes: SandboxFactory,
   { model, effort }: Pick<StartOptions, 'model' | 'effort'>,

@@ -88,6 +88,7 @@ export function resolveStartOptions(flags: StartFlags, config: Config, savedName
     checkpointEveryMs:
       flags.checkpointEvery ?? Number(parseDurationMs(config.checkpointEvery ?? settings.checkpointEvery.default)),
     verify: { commands: config.verify ?? {}, maxFixes: config.maxFixes ?? settings.maxFixes.default },
+    coAuthor: config.coAuthor,
     signOff: config.signOff ?? {},
     setup: {
       commands: config.setup ?? {},

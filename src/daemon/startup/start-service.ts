@@ -115,8 +115,10 @@ export async function startService(
         freeBytes: async (folder) => Math.max(0, (await freeBytesOf(folder)) - options.minFreeDiskBytes),
         sandboxes: options.sandboxes,
         verify: options.verify,
-        identityFor: async (repository) =>
-          readGitIdentity(repository, options.signOff, await findIdentitySource(repository, env)),
+        identityFor: async (repository) => ({
+          ...(await readGitIdentity(repository, options.signOff, await findIdentitySource(repository, env))),
+          creditsAgent: options.coAuthor,
+        }),
         setup: options.setup,
         watchedBranchOf: (repository) =>
           (repository.type === 'github' &&

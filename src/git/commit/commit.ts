@@ -20,6 +20,8 @@ export interface GitIdentity {
   readonly isUnsigned?: true;
   /** Set if the user allows the peer to add `Signed-off-by` in their name. */
   readonly signsOff?: true;
+  /** The user's setting `coAuthor`. Absent if the agent's own settings decide. */
+  readonly creditsAgent?: boolean | undefined;
 }
 
 /** The fallback author, used if the user has no name and email in git. */
@@ -120,6 +122,12 @@ export function buildCommitMessage(title: string, agentMessages: readonly string
  */
 export const coAuthorTrailers = (coAuthor: GitIdentity | null): readonly string[] =>
   coAuthor === null ? [] : [formatCoAuthor(coAuthor)];
+
+/** Returns the metadata for rewriting a commit that a peer has made. Another PC's agent may have done that work. */
+export function keepCoAuthor(metadata: CommitMetadata, message: string): CommitMetadata {
+  const agents = metadata.identity.creditsAgent === false ? [] : [claudeIdentity, codexIdentity];
+  return { ...metadata, coAuthor: agents.find((agent) => message.includes(formatCoAuthor(agent))) ?? null };
+}
 
 export const trailersOf = ({ task, attempt, event, verified, review, coAuthor }: CommitMetadata): readonly string[] => [
   `Mesh-Task: ${task}`,

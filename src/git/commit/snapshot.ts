@@ -1,12 +1,13 @@
 import { stat } from 'node:fs/promises';
 import { join } from 'node:path';
+import { clip } from '../../base/lines.ts';
 import type { CommitId } from '../../protocol/values/ids.ts';
 import { WorkspaceError } from '../errors.ts';
 import { git } from '../git.ts';
 import { gitOutput, readCommitField, readCommitFile } from '../git-queries.ts';
 import { readTextChanges } from './checks/text-changes.ts';
 import { hasGitFolder, hasMovedOnlyByCommits, readHead } from './clone-refs.ts';
-import { commitTree, stripMeshTrailers, trailersOf } from './commit.ts';
+import { commitTree, keepCoAuthor, stripMeshTrailers, trailersOf } from './commit.ts';
 import { emptyHistory, readHistory } from './history.ts';
 import {
   importObjects,
@@ -60,6 +61,8 @@ export type WorkSnapshot =
       /** The stashes, branches and worktrees with changes that the commit lacks. */
       readonly strandedWork: readonly StrandedWork[];
       readonly changesWorkflows: boolean;
+      /** One line for each way in which the commit's files differ from those that the agent has left. */
+      readonly notices: readonly string[];
     } & CommittedWork)
   | { readonly type: 'unchanged' }
   | { readonly type: 'complaint'; readonly complaint: WorkProblem };
@@ -92,7 +95,7 @@ export async function takeSnapshot(request: SnapshotRequest, isMirrorCurrent: bo
     uncommittedPaths = [],
   } = await excludeLeftovers(request, rawWork, agentPaths);
   const textChanges = await readTextChanges(request, cleanedWork === rawWork ? changes : await diff(cleanedWork));
-  const work = await restoreLineEndings(request, cleanedWork, textChanges);
+  const { work, restoredPaths } = await restoreLineEndings(request, cleanedWork, textChanges);
   const strandedWork = await findStrandedWork(request, rawWork);
   const workProblem = await findWorkProblem(request, work, textChanges, strandedWork);
   if (workProblem !== null) return { type: 'complaint', complaint: workProblem };
@@ -110,8 +113,15 @@ export async function takeSnapshot(request: SnapshotRequest, isMirrorCurrent: bo
     uncommittedPaths,
     strandedWork,
     changesWorkflows,
+    notices: [
+      ...noticeAbout(restoredPaths, 'restored the line endings that the repository has'),
+      ...noticeAbout([...excludedPaths, ...work.staged.generatedPaths], 'left out of the commit'),
+    ],
   };
 }
+
+const noticeAbout = (paths: readonly string[], what: string): readonly string[] =>
+  paths.length === 0 ? [] : [`${what}: ${clip(paths.join(', '), 2_000)}`];
 
 /**
  * Whether there is nothing to publish. A merge counts as work even if it changes no file, because it resolves a
@@ -202,7 +212,12 @@ export async function recreateCommit(
   const options = publishGitOptions(request);
   const [ids = '', message = ''] = (await readCommitField(commit, '%T %P%x00%B', options)).split('\0');
   const [tree = '', ...parents] = ids.split(' ');
-  const newCommit = { message: stripMeshTrailers(message), trailers: trailersOf(request), tree, parents };
+  const newCommit = {
+    message: stripMeshTrailers(message),
+    trailers: trailersOf(keepCoAuthor(request, message)),
+    tree,
+    parents,
+  };
   return (await commitTree(request.identity, newCommit, options)) as SnapshotCommit;
 }
 

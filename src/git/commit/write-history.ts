@@ -2,7 +2,7 @@ import type { CommitId } from '../../protocol/values/ids.ts';
 import { gitList, gitOutput, independentCommits, isAncestor } from '../git-queries.ts';
 import { findLeaks } from './checks/leaks.ts';
 import { findLargeFiles } from './checks/lfs.ts';
-import { buildCommitMessage, coAuthorTrailers, trailersOf, unfinishedTrailer } from './commit.ts';
+import { buildCommitMessage, coAuthorTrailers, keepCoAuthor, trailersOf, unfinishedTrailer } from './commit.ts';
 import { importTrees, publishGitOptions } from './import.ts';
 import { commitWithPureMerge } from './merge.ts';
 import { changedPaths, pathsChangedFromAllParents } from './staging/index-files.ts';
@@ -14,6 +14,7 @@ interface PlannedCommit extends Pick<Commit, 'parents' | 'tree' | 'message'> {
   readonly id: CommitId | null;
   /** Whether the agent made it as a merge. */
   readonly isMerge?: boolean;
+  readonly isOfEarlierAttempt?: boolean;
 }
 
 export interface WriteHistoryOptions {
@@ -74,7 +75,7 @@ async function planCommits(request: SnapshotRequest, work: Work, isFinished: boo
   const merge = plan[mergeIndex];
   if (merge !== undefined && merged !== null)
     plan[mergeIndex] = { ...merge, parents: await independentCommits([...merge.parents, merged], options) };
-  return plan;
+  return plan.map((commit) => ({ ...commit, isOfEarlierAttempt: !isOfThisAttempt(commit) }));
 }
 
 /** Writes the commits, and returns the last one. It gets the `Mesh-*` trailers. */
@@ -83,10 +84,11 @@ async function writeCommits(request: SnapshotRequest, plan: readonly PlannedComm
   let tip = request.base;
   for (const planned of plan) {
     const marks = planned.id === null && !isFinished ? [unfinishedTrailer] : [];
-    const innerTrailers = [...coAuthorTrailers(request.coAuthor), ...marks];
+    const metadata = planned.isOfEarlierAttempt ? keepCoAuthor(request, planned.message) : request;
+    const innerTrailers = [...coAuthorTrailers(metadata.coAuthor), ...marks];
     const commit = {
       message: buildCommitMessage(request.title, [planned.message]),
-      trailers: planned === plan.at(-1) ? [...trailersOf(request), ...marks] : innerTrailers,
+      trailers: planned === plan.at(-1) ? [...trailersOf(metadata), ...marks] : innerTrailers,
       tree: planned.tree,
       parents: planned.parents.map((parent) => newIds.get(parent) ?? parent),
     };

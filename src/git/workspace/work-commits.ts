@@ -24,6 +24,7 @@ export class WorkCommits {
   #rewrittenBranch: string | null = null;
   /** Paths that were kept out of the commits because they look like the agent's scratch files. */
   #excludedLeftovers: readonly string[] = [];
+  #notices: readonly string[] = [];
   /** The latest commit that is known to change no CI workflow. */
   #workflowFreeCommit: CommitId | null = null;
 
@@ -57,6 +58,8 @@ export class WorkCommits {
       this.#parents = snapshot.parents;
       this.#workflowFreeCommit = snapshot.changesWorkflows ? null : snapshot.commit;
       this.#excludedLeftovers = snapshot.excludedPaths;
+      for (const notice of snapshot.notices) if (!this.#notices.includes(notice)) this.#context.onNotice?.(notice);
+      this.#notices = snapshot.notices;
       return snapshot;
     });
   }

@@ -29,6 +29,8 @@ export interface Attempt {
   readonly sessionFormat: string | null;
   /** As in `SnapshotRequest`. */
   readonly trustsCommits?: boolean;
+  /** Gets a line for the log if a file is committed differently than the agent has left it. */
+  readonly onNotice?: (text: string) => void;
   /** The other repositories that the attempt may read. */
   readonly others?: readonly OtherRepository[];
 }

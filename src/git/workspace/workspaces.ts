@@ -20,7 +20,7 @@ import { changedPaths, type GitFileEntry, listTreeFiles } from '../commit/stagin
 import { freeBytesOf } from '../disk-space.ts';
 import { attemptPaths, removeFolderInBackground } from '../folders.ts';
 import { GitError, type GitOptions, type GitRemote } from '../git.ts';
-import { findMergeBase, isAncestor } from '../git-queries.ts';
+import { findMergeBase, isAncestor, readCommitFile } from '../git-queries.ts';
 import { fetchCommit, type Mirror, type Mirrors, readRemoteBranches } from '../mirror.ts';
 import { copiesKeyOf } from '../other-repositories.ts';
 import { readArtifacts, readAttemptRecord } from './attempt-record.ts';
@@ -68,6 +68,8 @@ export interface OpenWorkspaceRequest extends Attempt {
   readonly publishedWork: SavedCheckpoint | null;
   /** Returns the default commit subject, in the style of the repository's recent commit subjects. */
   readonly formatSubject: (subjects: readonly string[]) => string;
+  /** Whether `coAuthor` is credited. `readFile` reads the branch that the attempt starts from. */
+  readonly isCredited?: (readFile: (path: string) => Promise<string | null>) => Promise<boolean>;
   /** Without it, the workspace gets a fresh clone. */
   readonly basePolicy?: BasePolicy;
   /** Called after the fetch and before the clone. Throw to skip the clone. */
@@ -293,8 +295,13 @@ export class Workspaces {
     const { clone, executorDir, sessionDir, outputDir, savedWorkDir } = attemptPaths(root);
     for (const dir of [executorDir, sessionDir, outputDir]) mkdirSync(dir);
     const title = request.formatSubject(commitConventions.recentSubjects);
+    const readFile = async (path: string) =>
+      tipFiles.some((file) => file.path === path)
+        ? readCommitFile(mirror.base.commit, path, { gitDir: mirror.dir, signal })
+        : null;
+    const coAuthor = (await request.isCredited?.(readFile)) === false ? null : request.coAuthor;
     const retainedScratch = join(root, 'kept');
-    const savedWork = await this.#findEarlierWork(retainedScratch, mirror, title, request);
+    const savedWork = await this.#findEarlierWork(retainedScratch, mirror, title, { ...request, coAuthor });
     if (savedWork !== null) await fetchCommit(mirror.dir, remote, savedWork.base, signal);
     const restoredWork = savedWork === null ? null : await restoreCheckpoint(root, mirror.dir, savedWork, signal);
     const startRequest = { task, mirror, savedWork, savedWorkDir, scratch: join(root, 'restored'), identity, signal };
@@ -350,6 +357,7 @@ export class Workspaces {
     };
     return new Workspace({
       ...request,
+      coAuthor,
       root,
       closeFolder: (fate) => prepared.then(() => folder.close(fate)),
       mirror,

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { AnthropicExecutor } from '../../../src/agents/executors/anthropic/executor.ts';
 import { anthropicSettings } from '../../../src/agents/executors/anthropic/settings.ts';
-import { fetchContextTokens } from '../../../src/agents/executors/self-hosted-model.ts';
+import { inspectServer } from '../../../src/agents/executors/model-server.ts';
 import { useBench } from '../../contracts/executor.ts';
 import { LlamaServer, llamaServer } from '../../support/llama/server.ts';
 import { useFolder } from '../support.ts';
@@ -20,7 +20,7 @@ describe.skipIf(llamaServer === null)('the anthropic executor, if `llama-server`
     expect(outcome, JSON.stringify(bench.events)).toEqual({ type: 'finished', summary: 'The greeting is fixed.' });
     expect(bench.read('b.txt')).toBe('hello\n');
     expect(bench.last('usage')).toMatchObject({ inputTokens: expect.any(Number), outputTokens: 6, costUsd: null });
-    expect(await fetchContextTokens({ name: 'scripted', url: server.url })).toBe(65_536);
+    expect(await inspectServer({ name: 'scripted', url: server.url })).toMatchObject({ contextTokens: 65_536 });
   });
 
   test('goes on with a shorter conversation if the context is full', async () => {

@@ -1,11 +1,12 @@
 import { describe, expect, it, test } from 'vitest';
+import { failedResult, unchangedResult, withWarnings } from '../../../src/agents/attempt-result.ts';
 import { AnthropicExecutor } from '../../../src/agents/executors/anthropic/executor.ts';
 import { anthropicSettings } from '../../../src/agents/executors/anthropic/settings.ts';
 import { PriceList } from '../../../src/agents/executors/api-proxy/prices.ts';
 import { ClaudeCodeExecutor } from '../../../src/agents/executors/claude-code/executor.ts';
 import { readClaudeCodeSettings } from '../../../src/agents/executors/claude-code/settings.ts';
+import { inspectServer } from '../../../src/agents/executors/model-server.ts';
 import {
-  checkServerReachable,
   findSystemMessageError,
   isFreeModel,
   selfHostedModelFromEnv,
@@ -114,8 +115,8 @@ test('a server that does not speak https is asked for by https', async () => {
   await using server = await serverOf('true');
   const { host } = new URL(server.url);
   const fix = `start the server of your model: ${host} cannot be reached by https, perhaps by http`;
-  expect(await checkServerReachable({ name: 'qwen3', url: `https://${host}` })).toMatchObject({
-    why: { fixes: [fix] },
+  expect(await inspectServer({ name: 'qwen3', url: `https://${host}` })).toMatchObject({
+    fix: fix,
   });
 });
 
@@ -136,4 +137,41 @@ test('Claude behind a gateway keeps its models and its price', () => {
   for (const ANTHROPIC_MODEL of ['opus', 'claude-sonnet-5-5', 'eu.anthropic.claude-opus-5-6-v1:0', ''])
     expect(selfHostedModelFromEnv({ ANTHROPIC_BASE_URL: 'http://127.0.0.1:4000', ANTHROPIC_MODEL })).toBeNull();
   expect(selfHostedModelFromEnv({ ANTHROPIC_MODEL: model })).toBeNull();
+});
+
+describe('the inspection of a server', () => {
+  const small = { id: model, meta: { n_ctx: 4_096 } };
+  const noToolCalls = { '/props': { chat_template_caps: { supports_tools: true, supports_tool_calls: false } } };
+
+  it.each([
+    ['nothing', {}, []],
+    ['a small window', { '/v1/models': { data: [{ ...small, id: 'a.gguf' }] } }, ['only 4096 tokens']],
+    ['a small window among several models', { '/v1/models': { data: [{ id: 'b' }, small] } }, ['only 4096 tokens']],
+    ["another model's small window", { '/v1/models': { data: [{ ...small, id: 'b' }, { id: model }] } }, []],
+    ['no tool calls', noToolCalls, ['no tool calls']],
+  ])('that reports %s', async (_, reports, warnings) => {
+    await using server = await OwnServer.start({ model, command: 'true', reports });
+    expect(await inspectServer({ name: model, url: `${server.url}/v1/` })).toMatchObject({
+      warnings: warnings.map((text) => expect.stringContaining(text)),
+    });
+  });
+
+  it('warns in a run, and again in a result without a change', async () => {
+    await using server = await OwnServer.start({ model, command: 'true', reports: noToolCalls });
+    await bench.run(new AnthropicExecutor(anthropicSettings(envOf(server.url))));
+    const warnings = new Set([bench.last('warning')?.text ?? '']);
+    const repeated = expect.stringContaining('no tool calls');
+    expect(withWarnings(failedResult('x'.repeat(9_000), null), warnings)).toMatchObject({ reason: repeated });
+    expect(withWarnings(unchangedResult('Fixed.', null, true), warnings)).toMatchObject({ question: repeated });
+  });
+});
+
+test.each([
+  [{}, null, true],
+  [envOf('http://127.0.0.1:9'), 'opus', false],
+  [{ ANTHROPIC_BASE_URL: 'http://127.0.0.1:9' }, 'glm-5', false],
+  [{ ANTHROPIC_BASE_URL: 'http://127.0.0.1:9' }, 'team-sonnet', true],
+])('with %j and the model %s, Claude is the co-author: %s', (env, requested, expected) => {
+  expect(new AnthropicExecutor(anthropicSettings(env)).isCoAuthorsModel(requested)).toBe(expected);
+  expect(new ClaudeCodeExecutor(readClaudeCodeSettings(env)).isCoAuthorsModel(requested)).toBe(expected);
 });

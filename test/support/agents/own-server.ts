@@ -13,6 +13,8 @@ interface Options {
   readonly command: string;
   /** In characters. Longer conversations are refused, in the words of llama.cpp. */
   readonly context?: number;
+  /** What it reports about itself, by path. */
+  readonly reports?: Readonly<Record<string, object>>;
 }
 
 /**
@@ -34,6 +36,8 @@ export class OwnServer implements AsyncDisposable {
       const body = await text(request);
       if (request.method === 'GET' && request.url === '/') return void response.end('Ollama is running');
       if (/^\/v1\/messages(?:\?|$)/.test(request.url ?? '')) return own.#answer(JSON.parse(body), response);
+      const report = options.reports?.[request.url ?? ''];
+      if (report !== undefined) return void response.end(JSON.stringify(report));
       response.writeHead(404, { 'content-type': 'text/plain' });
       response.end('404 page not found');
     });

@@ -6,7 +6,7 @@ import type { AddressInfo, Socket } from 'node:net';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 
-const hosts = ['api.anthropic.com', 'platform.claude.com', 'chatgpt.com', 'auth.openai.com'];
+const hosts = ['api.anthropic.com', 'platform.claude.com', 'chatgpt.com', 'us.chatgpt.com', 'auth.openai.com'];
 
 /** An unsigned token of a ChatGPT plan. Nobody but OpenAI checks the signature. */
 export function chatGptToken(validForDays: number, email = 'ann@example.com'): string {
@@ -52,7 +52,7 @@ export async function startVendors(folder: string, apiUrl: string) {
         : reply(200, { access_token: claude, refresh_token, expires_in: 28_800, scope: 'user:inference user:profile' });
     }
     if (url.includes('/accounts/check')) {
-      const routing = { workspace_backend_origin: 'https://chatgpt.com', account_routing_override: 'NO_CONSTRAINT' };
+      const routing = { workspace_backend_origin: 'https://us.chatgpt.com', account_routing_override: 'NO_CONSTRAINT' };
       return reply(200, { accounts: [{ id: 'account-1', ...routing }] });
     }
     const forwarded = request(`${apiUrl}${url}`, { method, headers, agent: false }, (answered) => {

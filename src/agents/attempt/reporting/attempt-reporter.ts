@@ -9,6 +9,8 @@ import { ProgressThrottle } from './progress.ts';
 export class AttemptReporter {
   readonly usage: UsageReporter;
   readonly #progress: ProgressThrottle;
+  /** The faults of the agent's setup that its runs have reported. */
+  readonly warnings = new Set<string>();
   #log: AttemptLog | null = null;
 
   constructor(planReservePercent: number, report: (report: AgentReport) => void) {
@@ -38,6 +40,9 @@ export class AttemptReporter {
         return this.#progress.update(event.text);
       case 'output':
         return this.#log?.write(stripControlCharacters(event.line));
+      case 'warning':
+        this.warnings.add(event.text);
+        return this.reportProgress(`warning: ${event.text}`);
       case 'denied':
         return this.reportProgress(`not allowed: ${event.tool}, ${event.detail}`);
       default:

@@ -38,7 +38,12 @@ export type WorkOutcome =
   /** `isSaved`: the work was checkpointed after the agent had finished. */
   | { readonly type: 'interrupted'; readonly isSaved: boolean }
   /** `hasIgnoredFixRequests`: the problem remained although the agent was asked to fix it as often as allowed. */
-  | { readonly type: 'failed'; readonly reason: string; readonly hasIgnoredFixRequests?: boolean }
+  | {
+      readonly type: 'failed';
+      readonly reason: string;
+      readonly isFinal?: true;
+      readonly hasIgnoredFixRequests?: boolean;
+    }
   | Exclude<ExecutorOutcome, { type: 'finished' | 'interrupted' | 'failed' }>;
 
 /**

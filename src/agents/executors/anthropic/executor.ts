@@ -28,7 +28,7 @@ import {
   type ExecutorOutcome,
   type Usability,
 } from '../executor.ts';
-import { formatSelfHostedModel, isFreeModel } from '../self-hosted-model.ts';
+import { formatSelfHostedModel, isFreeModel, mayBeClaude } from '../self-hosted-model.ts';
 import { type AnthropicSettings, resolveModelId } from './settings.ts';
 import { type AgentLoopOutcome, type AgentRequest, parseWireMessage } from './wire-protocol.ts';
 
@@ -50,6 +50,13 @@ export class AnthropicExecutor implements Executor {
   constructor(settings: AnthropicSettings, prices = new PriceList()) {
     this.#settings = settings;
     this.#prices = prices;
+  }
+
+  readonly isCoAuthorsModel = (model: string | null): boolean =>
+    mayBeClaude(resolveModelId(model, this.selfHostedModel));
+
+  get selfHostedModel() {
+    return this.#settings.selfHostedModel;
   }
 
   get isPrepaid(): boolean {

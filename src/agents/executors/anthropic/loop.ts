@@ -7,6 +7,7 @@ import { wallMs } from '../../../protocol/values/ids.ts';
 import type { Conversation } from './conversation.ts';
 import { classifyFailure } from './failures.ts';
 import { narratesInThinking, narrationParams, rejectsNarration } from './narration.ts';
+import { RepeatedFailures } from './repeated-failures.ts';
 import { describeToolUse, summarizeToolInput, type Toolset } from './tools.ts';
 import {
   type AgentLoopOutcome,
@@ -40,6 +41,7 @@ export interface AgentLoopDeps {
  */
 export class AgentLoop {
   readonly #deps: AgentLoopDeps;
+  readonly #repeatedFailures = new RepeatedFailures();
   #remainingTurns: number;
   #asksForNarration: boolean;
   #effort: AgentRequest['effort'];
@@ -105,7 +107,7 @@ export class AgentLoop {
       if (!needsAnotherTurn(reply)) return this.#handleFinalReply(reply);
       const results = await runner.generateToolResponse();
       if (results !== null) await conversation.add(results);
-      const outcome = this.#checkTurnLimit();
+      const outcome = (results && this.#repeatedFailures.record(reply, results)) ?? this.#checkTurnLimit();
       if (outcome !== null) return outcome;
       if (results === null) continue;
       // The runner has its own copy of the history, so any change needs a new runner.

@@ -46,7 +46,7 @@ const textSchema = z.string().max(64 * 1024);
 
 const outcomeSchema = z.discriminatedUnion('type', [
   z.object({ type: z.literal('finished'), summary: textSchema.nullable() }),
-  z.object({ type: z.literal('failed'), reason: textSchema }),
+  z.object({ type: z.literal('failed'), reason: textSchema, isFinal: z.literal(true).exactOptional() }),
   z.object({ type: z.literal('quota'), until: wallMsSchema.nullable(), why: apiRefusalSchema }),
 ]);
 

@@ -1,5 +1,6 @@
 import { costLimitOf, type ExecutorContext, type ExecutorEvent, type ExecutorOutcome } from '../executor.ts';
-import { checkServerReachable, type SelfHostedModel } from '../self-hosted-model.ts';
+import { inspectServer } from '../model-server.ts';
+import type { SelfHostedModel } from '../self-hosted-model.ts';
 import type { ApiProxyOptions } from './api-proxy.ts';
 import { Meter } from './meter.ts';
 import { RefusalTracker } from './refusals.ts';
@@ -8,6 +9,8 @@ import type { ApiProxy } from './server.ts';
 export interface MeteredProxy {
   readonly proxy: ApiProxy;
   readonly meter: Meter;
+  /** The context window of a self-hosted model, if its server reports one. */
+  readonly contextTokens: number | null;
 }
 
 interface MeteredRunOptions extends Omit<ApiProxyOptions, 'meter'> {
@@ -18,20 +21,34 @@ interface MeteredRunOptions extends Omit<ApiProxyOptions, 'meter'> {
   /** True if the agent's CLI may correct guessed prices at the end of the run. */
   readonly expectsPriceCorrection?: boolean;
   readonly maxCalls?: number;
+  readonly selfHostedModel: SelfHostedModel | null;
 }
 
 /**
  * Runs an agent behind an API proxy that meters its calls. Every billed call of every agent goes through this function.
  */
 export async function runMetered(
-  { context, onEvent, isPrepaid, expectsPriceCorrection, maxCalls, ...proxyOptions }: MeteredRunOptions,
+  {
+    context,
+    onEvent,
+    isPrepaid,
+    expectsPriceCorrection,
+    maxCalls,
+    selfHostedModel,
+    ...proxyOptions
+  }: MeteredRunOptions,
   run: (meteredProxy: MeteredProxy) => Promise<ExecutorOutcome>,
 ): Promise<ExecutorOutcome> {
+  const server = selfHostedModel && (await inspectServer(selfHostedModel));
+  // The task does not fail, so another agent or PC can take it.
+  if (server?.type === 'unreachable')
+    return { type: 'quota', until: null, why: { code: 'no-executor', fixes: [server.fix.slice(0, 200)] } };
+  for (const text of server?.warnings ?? []) onEvent({ type: 'warning', text });
   const meter = new Meter(isPrepaid ? null : costLimitOf(context.limits), onEvent, expectsPriceCorrection, maxCalls);
   const { startApiProxy } = await import('./api-proxy.ts');
   const proxy = await startApiProxy({ ...proxyOptions, meter });
   try {
-    return meter.adjustOutcome(await run({ proxy, meter }));
+    return meter.adjustOutcome(await run({ proxy, meter, contextTokens: server?.contextTokens ?? null }));
   } finally {
     await proxy.close();
     meter.finalize();
@@ -43,14 +60,12 @@ export async function runMetered(
  * really refused a call.
  */
 export async function runMeteredAnthropic(
-  { selfHostedModel, ...options }: MeteredRunOptions & { readonly selfHostedModel: SelfHostedModel | null },
+  options: MeteredRunOptions,
   run: (
     meteredProxy: MeteredProxy & { readonly refusals: RefusalTracker },
     context: ExecutorContext,
   ) => Promise<ExecutorOutcome>,
 ): Promise<ExecutorOutcome> {
-  const unreachableOutcome = await checkServerReachable(selfHostedModel);
-  if (unreachableOutcome !== null) return unreachableOutcome;
   const refusals = new RefusalTracker();
   const context = { ...options.context, signal: AbortSignal.any([options.context.signal, refusals.signal]) };
   return runMetered({ ...options, onResponse: refusals.onResponse }, async (meteredProxy) =>

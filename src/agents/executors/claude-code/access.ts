@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { followEntry } from '../../../sandbox/files/login-mounts.ts';
 import type { SandboxNeeds } from '../../../sandbox/sandbox.ts';
 import type { ApiProxy } from '../api-proxy/server.ts';
+import { reserveSettingsFile } from '../cli/settings-file.ts';
 import type { ExecutorContext } from '../executor.ts';
 import { linkConversations } from './conversation-link.ts';
 import type { ClaudeCodeSettings, ClaudePlanLogin } from './settings.ts';
@@ -82,6 +83,7 @@ export async function setUpSubscriptionAccess(
     };
   }
   const { configDir } = userCli;
+  if (paths.isConfined) await reserveSettingsFile(join(configDir, 'settings.json'), '{}\n');
   const { credentialsFileName } = sandboxLogin;
   const credentialsPaths = [join(configDir, credentialsFileName), followEntry(configDir, credentialsFileName)];
   const denyRules = [

@@ -1,5 +1,6 @@
 import { randomUUID } from 'node:crypto';
 import { join } from 'node:path';
+import { readFileOrEmpty } from '../../../base/files/inspect.ts';
 import { claudeIdentity } from '../../../git/commit/commit.ts';
 import { wallMs } from '../../../protocol/values/ids.ts';
 import { formatUsd } from '../../../protocol/values/money.ts';
@@ -27,12 +28,9 @@ import {
   type UnusableReason,
   type Usability,
 } from '../executor.ts';
-import {
-  fetchContextTokens,
-  findSystemMessageError,
-  formatSelfHostedModel,
-  isFreeModel,
-} from '../self-hosted-model.ts';
+import { minContextTokens } from '../model-server.ts';
+import { findSystemMessageError, formatSelfHostedModel, isFreeModel, mayBeClaude } from '../self-hosted-model.ts';
+import { wantsCoAuthor } from './attribution.ts';
 import { ClaudeCapabilityProbe, type CliCapabilities, claudeCode, parseUnknownOption } from './capabilities.ts';
 import { buildClaudeCommand, type ClaudeLaunchOptions, formatUserMessage, supportsStreamingInput } from './command.ts';
 import { describeClaudeLogin, describeClaudePayer, resolveClaudeLogin } from './login.ts';
@@ -81,6 +79,19 @@ export class ClaudeCodeExecutor implements Executor {
     this.#prices = prices;
     this.#capabilityProbe = new ClaudeCapabilityProbe(settings.userCli);
     this.#login = settings.login;
+  }
+
+  readonly isCoAuthorsModel = (model: string | null): boolean =>
+    mayBeClaude(resolveAlias(chooseClaudeModel({ model }, this.#settings), this.#settings));
+
+  readonly readAttribution: Executor['readAttribution'] = async (readFile) =>
+    wantsCoAuthor([
+      await readFile('.claude/settings.json'),
+      readFileOrEmpty(join(this.#settings.userCli.configDir, 'settings.json')),
+    ]);
+
+  get selfHostedModel() {
+    return this.#settings.selfHostedModel;
   }
 
   get isPrepaid(): boolean {
@@ -183,7 +194,7 @@ export class ClaudeCodeExecutor implements Executor {
       model: chooseClaudeModel(context.specialist, settings, await readConversationModel(context)),
       isFree: metering !== null && this.isPrepaid,
       contextTokens:
-        selfHostedModel === null ? null : (settings.contextTokens ?? (await fetchContextTokens(selfHostedModel))),
+        selfHostedModel === null ? null : (settings.contextTokens ?? metering?.contextTokens ?? minContextTokens),
     };
     const { command, sandboxNeeds, cleanup } = await buildClaudeCommand(context, cli, launch);
     const stdinPipe = supportsStreamingInput(capabilities) ? await openStreamingInput(context, launch.text) : null;

@@ -1,12 +1,13 @@
 import { readdir, symlink } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
+import type { TomlValue } from 'smol-toml';
 import { isWithin, tryRealpath } from '../../../sandbox/files/visible-files.ts';
 import { SandboxError, type SandboxNeeds } from '../../../sandbox/sandbox.ts';
 import type { ApiProxy } from '../api-proxy/server.ts';
+import { reserveSettingsFile } from '../cli/settings-file.ts';
 import type { LaunchContext } from '../executor.ts';
 import { loginFile } from './login.ts';
 import type { CodexSettings } from './settings.ts';
-import type { TomlValue } from './toml.ts';
 
 /** How one launch of the Codex CLI reaches the model. */
 export interface CodexModelAccess {
@@ -38,8 +39,8 @@ export const codexProxyAccess = ({ url, sessionToken }: Pick<ApiProxy, 'url' | '
   sandboxNeeds: { hosts: [new URL(url).host] },
 });
 
-/** The hosts on which the CLI calls the model and refreshes its login. */
-const openAiHosts = ['chatgpt.com', 'auth.openai.com'];
+/** The hosts on which the CLI calls the model and refreshes its login. A regional account uses one like `us.chatgpt.com`. */
+const openAiHosts = ['chatgpt.com', '*.chatgpt.com', 'auth.openai.com'];
 
 /** The CLI needs nothing else of the user's folder, so the sandbox shows the login apart from it. */
 const loginMountPath = '/run/issue-mesh/login';
@@ -56,6 +57,7 @@ export async function setUpUserLoginAccess(
 ): Promise<CodexModelAccess> {
   const file = await tryRealpath(join(userCli.configDir, loginFile));
   if (isConfined) await assertFolderIsForLogin(file, userCli.configDir);
+  if (isConfined) await reserveSettingsFile(join(userCli.configDir, 'config.toml'), '');
   await symlink(isConfined && !isInPlace ? join(loginMountPath, basename(file)) : file, join(codexHome, loginFile));
   const names = { program: 'Codex', key: 'CODEX_API_KEY' };
   const login = {

@@ -1,5 +1,6 @@
 import { mkdir, mkdtemp, realpath, symlink, writeFile } from 'node:fs/promises';
 import { join, relative } from 'node:path';
+import type { TomlValue } from 'smol-toml';
 import { buildAgentEnvironment } from '../../../sandbox/processes/environment.ts';
 import type { SupervisedCommand } from '../../../sandbox/processes/supervised.ts';
 import { copySkills, emptyPersonalConfig, type McpServer } from '../../specialists/personal.ts';
@@ -9,7 +10,6 @@ import { findRepositoryRoot, readRepositoryGuidance } from '../guidance.ts';
 import type { CodexModelAccess } from './access.ts';
 import type { ModelConfig } from './model.ts';
 import { prepareSession } from './session.ts';
-import { stringifyToml, type TomlValue } from './toml.ts';
 
 export interface CodexCli {
   readonly file: string;
@@ -46,7 +46,8 @@ export async function buildCodexCommand(
     ...sandboxConfig,
     ...access.config,
   };
-  await writeFile(join(codexHome, 'config.toml'), stringifyToml(config));
+  const { stringify } = await import('smol-toml');
+  await writeFile(join(codexHome, 'config.toml'), stringify(config));
   return {
     command: {
       file: cli.file,
@@ -99,7 +100,7 @@ async function buildConfig(
     ...Object.fromEntries(
       Object.entries(modelConfig).flatMap(([name, value]) => (value === undefined ? [] : [[name, value]])),
     ),
-    ...(instructions !== '' && { developer_instructions: instructions }),
+    ...(instructions !== '' && { developer_instructions: instructions.toWellFormed() }),
     project_doc_fallback_filenames: ['CLAUDE.md'],
     mcp_servers: Object.fromEntries(
       Object.entries(personal.mcpServers).map(([name, server]) => [name, toMcpServerConfig(server)]),
@@ -131,7 +132,7 @@ async function buildShellConfig(folder: string): Promise<Readonly<Record<string,
 const toMcpServerConfig = (server: McpServer): TomlValue =>
   'url' in server
     ? { url: server.url, http_headers: server.headers }
-    : { command: server.command, args: server.args, env: server.env };
+    : { command: server.command, args: [...server.args], env: server.env };
 
 const disabledFeatures = [
   'apps',

@@ -22,13 +22,13 @@ import type {
   UnusableReason,
   Usability,
 } from '../executor.ts';
-import { isFreeModel } from '../self-hosted-model.ts';
+import { isFreeModel, type SelfHostedModel } from '../self-hosted-model.ts';
 import { codexProxyAccess, setUpUserLoginAccess } from './access.ts';
 import { type CodexVersion, codex, probeCodexVersion } from './capabilities.ts';
 import { buildCodexCommand } from './command.ts';
 import { findCodex } from './executable.ts';
 import { placeholderKey, readUserConfig, resolveCodexLogin } from './login.ts';
-import { chooseModelConfig, type ModelConfig, toCodexModel } from './model.ts';
+import { chooseModelConfig, limitEffort, type ModelConfig, toCodexModel } from './model.ts';
 import { toCodexOutcome, toQuotaOutcome } from './outcome.ts';
 import { CodexTranscript } from './output/transcript.ts';
 import { ResponsesApi } from './responses-api.ts';
@@ -64,6 +64,7 @@ export class CodexExecutor implements Executor {
   readonly coAuthor = codexIdentity;
   /** True if runs cost nothing extra. `#detectCli` sets it from the login. */
   isPrepaid = false;
+  selfHostedModel: SelfHostedModel | null = null;
   readonly #settings: CodexSettings;
   readonly #prices: PriceList;
   readonly #versionCache: ProbeCache<CodexVersion>;
@@ -88,8 +89,8 @@ export class CodexExecutor implements Executor {
   async probe(context: LaunchContext): Promise<ProbeResult> {
     const cli = await this.#detectCli();
     if ('problem' in cli) return cli;
-    const { executable, login, ownModel } = cli;
-    const modelConfig = chooseModelConfig(toCodexModel(context.specialist.model), context.specialist.effort, ownModel);
+    const { executable, login } = cli;
+    const modelConfig = await this.#configureModel(toCodexModel(context.specialist.model), context, cli);
     const setUpAccess = async (folder: string) =>
       login.type === 'own' ? setUpUserLoginAccess(this.#settings, context, folder) : codexProxyAccess(absentProxy);
     const { command, sandboxNeeds } = await buildCodexCommand(
@@ -131,6 +132,7 @@ export class CodexExecutor implements Executor {
     const apiOptions = {
       login: { type: 'auth-token', key, headers },
       baseUrl,
+      selfHostedModel: this.selfHostedModel,
       dialect: api,
       onResponse: api.recordError,
     } as const;
@@ -150,9 +152,9 @@ export class CodexExecutor implements Executor {
     const { model: name, baseUrl: url } = login.type === 'api-key' ? login : {};
     // A local server counts as free only if it needs no key. A server that requires a key is probably a gateway to a
     // billed API.
-    this.isPrepaid =
-      login.type !== 'api-key' ||
-      (login.key === placeholderKey && isFreeModel(name && url ? { name, url } : null, this.#prices));
+    const needsNoKey = login.type === 'api-key' && login.key === placeholderKey;
+    this.selfHostedModel = needsNoKey && name && url ? { name, url } : null;
+    this.isPrepaid = login.type !== 'api-key' || isFreeModel(this.selfHostedModel, this.#prices);
     return { executable, login, ownModel: config.ownModel, ...version };
   }
 
@@ -163,11 +165,24 @@ export class CodexExecutor implements Executor {
   }
 
   /** A handed-over conversation keeps its model, except on a self-hosted server, which has only its own. */
-  async #chooseModel(context: ExecutorContext, { login, ownModel }: InstalledCli): Promise<ModelConfig> {
-    const isSelfHosted = login.type === 'api-key' && this.isPrepaid;
+  async #chooseModel(context: ExecutorContext, cli: InstalledCli): Promise<ModelConfig> {
+    const isSelfHosted = cli.login.type === 'api-key' && this.isPrepaid;
     const keptModel = isSelfHosted ? null : await readConversationModel(context);
-    const { model, effort } = context.specialist;
-    return chooseModelConfig(keptModel ?? toCodexModel(model), effort, ownModel);
+    return this.#configureModel(keptModel ?? toCodexModel(context.specialist.model), context, cli);
+  }
+
+  /** The CLI passes any effort on to the API, also one that the model lacks. */
+  async #configureModel(
+    model: string | null,
+    { specialist: { effort } }: LaunchContext,
+    cli: InstalledCli,
+  ): Promise<ModelConfig> {
+    const config = chooseModelConfig(model, effort, cli.ownModel);
+    if (effort === undefined || config.model === undefined) return config;
+    const { home: cwd, env } = this.#settings.userCli;
+    // Without `--bundled`, the CLI would use the login to download the list.
+    const { stdout } = await runProgram(cli.executable.file, ['debug', 'models', '--bundled'], { cwd, env });
+    return { ...config, model_reasoning_effort: limitEffort(effort, config.model, stdout) };
   }
 
   async #launch(runState: RunState, launch: LaunchOptions): Promise<LaunchOutcome> {

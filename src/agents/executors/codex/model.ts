@@ -1,5 +1,6 @@
 import { z } from 'zod';
-import type { Effort } from '../../../protocol/values/effort.ts';
+import { parseJsonAs } from '../../../base/parse-json.ts';
+import { type Effort, Efforts } from '../../../protocol/values/effort.ts';
 
 /** Matches Claude's model aliases, and ids such as `claude-opus-5-6`. */
 const claudeModelPattern = /^(?:sonnet|opus|haiku|fable|best|opusplan|default)(?:\[1m\])?$|claude/i;
@@ -30,3 +31,18 @@ export const chooseModelConfig = (model: string | null, effort: Effort | undefin
   ...(model === null || model === own.model ? own : { model }),
   ...(effort !== undefined && { model_reasoning_effort: effort }),
 });
+
+const catalogSchema = z.object({
+  models: z.array(
+    z.object({ slug: z.string(), supported_reasoning_levels: z.array(z.object({ effort: z.string() })) }),
+  ),
+});
+
+/** Lowers an effort to the highest one that the model has. `catalog` is the output of `codex debug models`. */
+export function limitEffort(effort: Effort, model: string, catalog: string): Effort {
+  const [entry] = (parseJsonAs(catalogSchema, catalog)?.models ?? [])
+    .filter(({ slug }) => `${model}-`.startsWith(`${slug}-`))
+    .sort((a, b) => b.slug.length - a.slug.length);
+  const supported = entry?.supported_reasoning_levels.map((level) => level.effort) ?? [];
+  return Efforts.slice(0, Efforts.indexOf(effort) + 1).findLast((level) => supported.includes(level)) ?? effort;
+}

@@ -14,35 +14,27 @@ const lineEndingTaskPattern = /\bline[ -]?(?:end|break|feed)|\bcrlf\b|\beol\b|\^
 
 /**
  * Restores the base commit's line endings in changed files. Agents often rewrite a file with their platform's line
- * endings, which would mark every line as changed.
+ * endings, which would mark every line as changed. A file that has no other change was converted on purpose, and stays.
  */
 export async function restoreLineEndings(request: SnapshotRequest, work: Work, changes: readonly TextChange[]) {
-  const { baseTree, staged } = work;
+  const { staged } = work;
   const converted = changes.filter(
     ({ before, after }) =>
       (before?.lineEndings === 'lf' || before?.lineEndings === 'crlf') &&
       ![before.lineEndings, 'none'].includes(after.lineEndings),
   );
   if (converted.length === 0 || converted.length > maxChangedFiles || lineEndingTaskPattern.test(request.taskText))
-    return work;
-  const filesWithChangedEndings = converted.map(({ path, mode, after }) => ({
-    path,
-    modeAndId: `${mode} ${after.id}`,
-  }));
+    return { work, restoredPaths: [] };
   const restoredFiles = [];
   for (const { path, mode, before, after } of converted) {
     const id = await convertLineEndings(after.id, before?.lineEndings === 'crlf', request);
-    restoredFiles.push({ path, modeAndId: `${mode} ${id}` });
+    if (id !== before?.id) restoredFiles.push({ path, modeAndId: `${mode} ${id}` });
   }
+  if (restoredFiles.length === 0) return { work, restoredPaths: [] };
   await addToIndex(restoredFiles, staged.indexOptions);
   const restoredTree = await gitOutput(['write-tree'], staged.indexOptions);
-  if (restoredTree === baseTree) {
-    // Line endings are the agent's only change, so the change is intentional. Keep it.
-    await addToIndex(filesWithChangedEndings, staged.indexOptions);
-    return work;
-  }
   await importTrees(request, [restoredTree], work);
-  return { ...work, tree: restoredTree };
+  return { work: { ...work, tree: restoredTree }, restoredPaths: restoredFiles.map(({ path }) => path) };
 }
 
 /**

@@ -181,6 +181,11 @@ export const settings = {
     description:
       'Whether commits that this PC publishes are [signed off](../guides/commits.md#sign-offs-dco) in your name.',
   },
+  coAuthor: {
+    type: t.boolean,
+    ifUnset: "yes, unless Claude Code's settings say no",
+    description: 'Whether commits name the agent as [co-author](../guides/commits.md#who-is-the-commit-author).',
+  },
   labels: {
     type: t.list(t.text('a label', Limits.label), 'a list of labels such as ["peer"]', {
       min: 1,

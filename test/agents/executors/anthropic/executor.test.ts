@@ -371,3 +371,20 @@ test('the effort is asked for, until the model refuses it', async () => {
   expect(await bench.run(executor, { specialist: { effort: 'max' } })).toMatchObject({ type: 'finished' });
   expect(api.calls.map(hasEffort)).toEqual([true, false]);
 });
+
+describe('a failing tool call', () => {
+  const repeat = (count: number, command: string) => Array.from({ length: count }, () => bash(command));
+
+  test('ends the task when the model has made it ten times in a row', async () => {
+    const outcome = await bench.run(await executorOf(conversation([...repeat(12, 'cd src'), done])), {
+      limits: { turns: 50 },
+    });
+    expect(outcome).toEqual({ type: 'failed', reason: expect.stringContaining('Bash: cd src'), isFinal: true });
+    expect(api.calls).toHaveLength(10);
+  });
+
+  test('may be repeated after other calls, and so may one that succeeds', async () => {
+    const turns = [...repeat(9, 'false'), ...repeat(10, 'true'), ...repeat(9, 'false'), bash('cd src'), done];
+    expect((await bench.run(await executorOf(conversation(turns)), { limits: { turns: 50 } })).type).toBe('finished');
+  });
+});

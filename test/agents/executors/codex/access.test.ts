@@ -1,4 +1,4 @@
-import { mkdirSync, symlinkSync } from 'node:fs';
+import { mkdirSync, readFileSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { setUpUserLoginAccess } from '../../../../src/agents/executors/codex/access.ts';
@@ -27,4 +27,14 @@ test.each([
 
 test("a linked login does not make the user's home writable", async () => {
   await expect(setUp('codex-auth.json', '.bashrc')).rejects.toThrow('move that file into a folder of its own');
+});
+
+test.each([
+  ['creates an empty config.toml, so that no agent can add one', {}, ''],
+  ["keeps the user's config.toml", { 'config.toml': '# mine' }, '# mine'],
+])('lending the login %s', async (_, files, expected) => {
+  writeFiles(at('.codex'), { 'auth.json': '', ...files });
+  const settings = { userCli: { configDir: at('.codex') }, chatGptUrl: null };
+  await setUpUserLoginAccess(settings, { isConfined: true, isInPlace: false }, folder.path);
+  expect(readFileSync(at('.codex/config.toml'), 'utf8')).toBe(expected);
 });

@@ -1,16 +1,6 @@
 import { expect, test } from 'vitest';
 import { buildCodexArgs } from '../../../../src/agents/executors/codex/command.ts';
-import { chooseModelConfig, toCodexModel } from '../../../../src/agents/executors/codex/model.ts';
-import { stringifyToml } from '../../../../src/agents/executors/codex/toml.ts';
-
-test('settings are written as TOML, whatever text they have', () => {
-  const text = 'a "quote"\nand \u007f and \ud800';
-  expect(stringifyToml({ text, list: ['a'], table: { 'a b': { on: true } } })).toBe(
-    ['text = "a \\"quote\\"\\nand \\u007f and \ufffd"', 'list = ["a"]', 'table = { "a b" = { "on" = true } }', ''].join(
-      '\n',
-    ),
-  );
-});
+import { chooseModelConfig, limitEffort, toCodexModel } from '../../../../src/agents/executors/codex/model.ts';
 
 test.each([
   [null, null],
@@ -45,4 +35,25 @@ test.each([
   ['gpt-other', 'max', { model: 'gpt-other', model_reasoning_effort: 'max' }],
 ] as const)('the model %s and the effort %s come before those of the user’s config.toml', (model, effort, expected) => {
   expect(chooseModelConfig(model, effort, own)).toEqual(expected);
+});
+
+const levels = (...efforts: string[]) => ({ supported_reasoning_levels: efforts.map((effort) => ({ effort })) });
+const catalog = JSON.stringify({
+  models: [
+    { slug: 'gpt-5', ...levels('low', 'medium', 'high') },
+    { slug: 'gpt-5.5', ...levels('low', 'medium', 'high', 'xhigh') },
+    { slug: 'gpt-6', ...levels('low', 'medium', 'high', 'xhigh', 'max', 'ultra') },
+  ],
+});
+
+test.each([
+  ['gpt-5.5', 'max', 'xhigh'],
+  ['gpt-5.5-2026-04-23', 'max', 'xhigh'],
+  ['gpt-5', 'xhigh', 'high'],
+  ['gpt-5.5', 'low', 'low'],
+  ['gpt-6', 'max', 'max'],
+  ['qwen3', 'max', 'max'],
+] as const)('%s is asked for the effort %s, and gets %s', (model, effort, expected) => {
+  expect(limitEffort(effort, model, catalog)).toBe(expected);
+  expect(limitEffort(effort, model, 'unknown command')).toBe(effort);
 });

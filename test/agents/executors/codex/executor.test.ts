@@ -53,8 +53,7 @@ test('the CLI gets a pass instead of the key, the prompt, and settings of its ow
   expect(kept('prompt')).toBe('Please add b.txt.');
   expect(kept('env')).toMatch(/^ISSUE_MESH_PASS=[0-9a-f]{64}$/m);
   const config = kept('config.toml');
-  for (const text of ['You are a tester.', '"trust_level" = "trusted"', '"apps" = false'])
-    expect(config).toContain(text);
+  for (const text of ['You are a tester.', 'trust_level = "trusted"', 'apps = false']) expect(config).toContain(text);
   expect(config).toMatch(/^sandbox_mode = "danger-full-access"$/m);
   expect(config).not.toMatch(/^model = /m);
   expect(kept('env') + kept('args') + config).not.toContain('sk-the-key');
@@ -66,7 +65,7 @@ test('beside a stored login, the repository’s settings are not trusted, but it
   mkdirSync(join(bench.cwd, '.git'));
   writeFileSync(join(bench.cwd, 'CLAUDE.md'), 'Use tabs.');
   await bench.run(executor(), { confine: async (command) => command });
-  for (const text of ['Use tabs.', '"trust_level" = "untrusted"']) expect(kept('config.toml')).toContain(text);
+  for (const text of ['Use tabs.', 'trust_level = "untrusted"']) expect(kept('config.toml')).toContain(text);
 });
 
 const provider = (more = '') =>

@@ -32,6 +32,7 @@ case "$1 $2" in
   "--version ") echo codex-cli ${plan.version} ;;
   "exec --help") echo '--json --cd --skip-git-repo-check' ;;
   "login status") exit ${plan.isLoggedIn ? 0 : 1} ;;
+  "debug models") exit 2 ;;
   "sandbox --") exit ${plan.hasSandbox ? 0 : 1} ;;
   *)
     call='${folder}'/calls/$(ls '${folder}'/calls | wc -l)

@@ -1,0 +1,33 @@
+// @module-tag slow
+
+import { expect, test } from 'vitest';
+import { ClaudeCodeExecutor } from '../../../src/agents/executors/claude-code/executor.ts';
+import { readClaudeCodeSettings } from '../../../src/agents/executors/claude-code/settings.ts';
+import { meshIdentity } from '../../../src/git/commit/commit.ts';
+import { asModel, usePc } from '../pc.ts';
+import { writeFiles } from '../specialists/files.ts';
+import { jobFor, personPushes } from '../support.ts';
+
+const pc = usePc();
+const claude = 'Claude <noreply@anthropic.com>';
+const commits = `touch b.txt; git add .; git commit -qm Add -m 'Co-Authored-By: ${claude}'`;
+const off = { attribution: { commit: '' } };
+
+test.each<[string, { coAuthor?: boolean; user?: object; repository?: object; model?: string }, string]>([
+  ['nothing is set', {}, claude],
+  ['coAuthor is false', { coAuthor: false }, ''],
+  ["the user's attribution is off", { user: off }, ''],
+  ['its older setting is off', { user: { includeCoAuthoredBy: false } }, ''],
+  ["the repository's attribution is off", { repository: off }, ''],
+  ['coAuthor overrides the attribution', { coAuthor: true, user: off }, claude],
+  ['another model does the work', { coAuthor: true, model: 'qwen3' }, ''],
+])('the co-author if %s', async (_, { coAuthor, user = {}, repository = {}, model }, expected) => {
+  writeFiles(pc.folder, { '.claude/settings.json': JSON.stringify(user) });
+  personPushes(pc.folder, { '.claude/settings.json': JSON.stringify(repository) });
+  const { isCoAuthorsModel, readAttribution } = new ClaudeCodeExecutor(readClaudeCodeSettings({ HOME: pc.folder }));
+  const executor = Object.assign(asModel(commits), { isCoAuthorsModel, readAttribution });
+  const identityFor = async () => ({ ...meshIdentity, creditsAgent: coAuthor });
+  const task = pc.task();
+  await pc.start(executor, jobFor(task), { identityFor, model: model ?? null }).published();
+  expect(pc.trailerOf(task, 'Co-authored-by')).toBe(expected);
+});
