@@ -1,3 +1,4 @@
+import { inflectionsOf } from '../../../base/inflections.ts';
 import { compareStrings } from '../../../protocol/values/compare-strings.ts';
 import { japaneseKeywords, japaneseLabelKeywords, japaneseStopWords } from './japanese-keywords.ts';
 import { type KnownSpecialty, keywordSpecialties, keywords, keywordWeights, labelKeywords } from './keywords.ts';
@@ -17,7 +18,7 @@ const maxKeywordsInReason = 5;
 
 interface Keyword {
   readonly specialty: KnownSpecialty;
-  /** A single word or a phrase, before stemming. */
+  /** A single word or a phrase. */
   readonly word: string;
   readonly weight: number;
 }
@@ -66,25 +67,31 @@ const extractProse = (text: string): string =>
 /** Returns the distinct keywords in the text. The longest phrase takes precedence over the words in it. */
 function findKeywords(text: string): readonly Keyword[] {
   const matches = new Set<Keyword>();
-  const stems = toStems(text);
-  for (let index = 0; index < stems.length; ) {
-    const { keyword, length } = matchLongestPhrase(stems, index);
+  const tokens = toTokens(text);
+  for (let index = 0; index < tokens.length; ) {
+    const { keyword, length } = matchLongestPhrase(tokens, index);
     if (keyword !== null) matches.add(keyword);
     index += length;
   }
   return [...matches];
 }
 
-function matchLongestPhrase(stems: readonly string[], start: number) {
+function matchLongestPhrase(tokens: readonly string[], start: number) {
   let longest: { readonly keyword: Keyword | null; readonly length: number } = { keyword: null, length: 1 };
-  for (let length = 1; start + length <= stems.length; length += 1) {
-    const phrase = stems.slice(start, start + length).join(' ');
-    if (!phrasePrefixes.has(phrase)) break;
-    const keyword = keywordTable.get(phrase);
+  let phrases: readonly string[] = [''];
+  for (let length = 1; phrases.length > 0 && start + length <= tokens.length; length += 1) {
+    phrases = extendPhrases(phrases, tokens[start + length - 1] ?? '');
+    const keyword = phrases.map((phrase) => keywordTable.get(phrase)).find((entry) => entry !== undefined);
     if (keyword !== undefined) longest = { keyword, length };
   }
   return longest;
 }
+
+/** Appends the token, and each word that it is a form of. Keeps the phrases that a keyword starts with. */
+const extendPhrases = (phrases: readonly string[], token: string): readonly string[] =>
+  phrases
+    .flatMap((phrase) => [token, baseWords.get(token) ?? []].flat().map((word) => `${phrase} ${word}`.trimStart()))
+    .filter((phrase) => phrasePrefixes.has(phrase));
 
 /**
  * A token is a run of Latin letters and digits, or one letter of another script. So "Reactの" and "React를" contain the
@@ -94,22 +101,12 @@ const tokenPattern = /[\p{Script=Latin}\p{N}]+|\p{L}/gu;
 const finalLongVowelMark = /ー(?!\p{Script=Katakana})/gu;
 
 /** NFKC turns full-width letters (ＣＳＳ) and half-width katakana (ﾃｽﾄ) into their usual forms. */
-const toStems = (text: string): readonly string[] =>
-  (text.normalize('NFKC').toLowerCase().replaceAll(finalLongVowelMark, ' ').match(tokenPattern) ?? []).map(stemOf);
-
-/** A crude stemmer: maps singular and plural, or "click", "clicked" and "clicking", to the same string. */
-function stemOf(word: string): string {
-  if (word.length <= 3) return word;
-  return word
-    .replace(/ies$/, 'y')
-    .replace(/(?<![su i])s$/, '')
-    .replace(/e$/, '')
-    .replace(/(?<=\w{4})(?:ed|ing)$/, '');
-}
+const toTokens = (text: string): readonly string[] =>
+  text.normalize('NFKC').toLowerCase().replaceAll(finalLongVowelMark, ' ').match(tokenPattern) ?? [];
 
 const splitList = (list: string): readonly string[] =>
   list.split(',').map((item) => item.trim().replaceAll(/\s+/g, ' '));
-const toStemmedPhrase = (word: string): string => toStems(word).join(' ');
+const toPhrase = (word: string): string => toTokens(word).join(' ');
 
 const allKeywords: readonly Keyword[] = keywordSpecialties.flatMap((specialty) =>
   keywordWeights.flatMap((weight) =>
@@ -120,27 +117,31 @@ const allKeywords: readonly Keyword[] = keywordSpecialties.flatMap((specialty) =
 );
 /** A stop word maps to null. */
 const keywordTable: ReadonlyMap<string, Keyword | null> = new Map([
-  ...allKeywords.map((keyword) => [toStemmedPhrase(keyword.word), keyword] as const),
-  ...splitList(japaneseStopWords).map((word) => [toStemmedPhrase(word), null] as const),
+  ...allKeywords.map((keyword) => [toPhrase(keyword.word), keyword] as const),
+  ...splitList(japaneseStopWords).map((word) => [toPhrase(word), null] as const),
 ]);
-const phrasePrefixes: ReadonlySet<string> = new Set(
-  [...keywordTable.keys()].flatMap((phrase) =>
-    phrase.split(' ').map((_, index, stems) => stems.slice(0, index + 1).join(' ')),
-  ),
-);
 const labelTable: ReadonlyMap<string, KnownSpecialty> = new Map(
   keywordSpecialties.flatMap((specialty) =>
     [labelKeywords, japaneseLabelKeywords]
       .flatMap((lists) => splitList(lists[specialty]))
-      .map((word) => [toStemmedPhrase(word), specialty] as const),
+      .map((word) => [toPhrase(word), specialty] as const),
   ),
+);
+const knownPhrases = [...keywordTable.keys(), ...labelTable.keys()].map((phrase) => phrase.split(' '));
+const phrasePrefixes: ReadonlySet<string> = new Set(
+  knownPhrases.flatMap((words) => words.map((_, index) => words.slice(0, index + 1).join(' '))),
+);
+/** Maps `themes` and `themed` to `theme`. */
+const baseWords: ReadonlyMap<string, string> = new Map(
+  [...new Set(knownPhrases.flat())].flatMap((word) => inflectionsOf(word).map((form) => [form, word] as const)),
 );
 
 /** Returns the specialty that a label's text indicates, or null. */
 export function specialtyOfLabel(label: string): KnownSpecialty | null {
   // A label in the past tense, such as `tested`, describes a status and not a topic.
   if (/\w{4}ed$/.test(label)) return null;
-  const phrase = toStemmedPhrase(label);
+  const phrases = toTokens(label).reduce(extendPhrases, ['']);
+  const phrase = phrases.find((one) => labelTable.has(one) || keywordTable.has(one)) ?? '';
   const keyword = keywordTable.get(phrase);
   return labelTable.get(phrase) ?? (keyword && keyword.weight >= 2 ? keyword.specialty : null);
 }

@@ -101,7 +101,7 @@ export const keywords: KeywordLists = {
  */
 export const labelKeywords: Readonly<Record<KnownSpecialty, string>> = {
   backend: 'api, service',
-  devops: 'build, cd, container, ops, operation, packaging, release',
+  devops: 'build, cd, container, ops, operation, package, packaging, release',
   frontend: 'design, html, web, website',
   testing: 'spec',
 };
