@@ -1,34 +1,78 @@
+import { inflectionsOf } from '../../base/inflections.ts';
+
 /**
  * Matches a Conventional Commits title, such as `fix: …` or `feat(parser)!: …`. See https://www.conventionalcommits.org
  */
 const conventionalPattern =
   /^(?:build|chore|ci|docs|feat|fix|perf|refactor|revert|style|test)(?:\([^()]{1,50}\))?!?: \S/;
 
-/** Patterns that infer the commit type from an issue's labels or from the start of its title. */
-const commitTypes: readonly (readonly [kind: string, label: RegExp, start: RegExp])[] = [
-  ['fix', /\b(?:bug|defect|regression)\b/i, /^(?:fix|correct|repair|bug)\b/i],
-  ['docs', /\b(?:docs?|documentation)\b/i, /^(?:document|docs?)\b/i],
-  ['test', /\btests?\b/i, /^tests?\b/i],
-  ['perf', /\bperf(?:ormance)?\b/i, /^speed\b/i],
-  ['refactor', /\b(?:refactor(?:ing)?|tech(?:nical)?[ -]debt)\b/i, /^(?:refactor|rename|move|clean|simplify)\b/i],
-  ['feat', /\b(?:feature|enhancement)\b/i, /^(?:add|allow|support|implement|introduce|create|feature)\b/i],
+interface CommitType {
+  readonly name: string;
+  /** The words of a label, or of a title's prefix such as `[Bug]`. */
+  readonly label: RegExp;
+  /** The verbs that a title of this type starts with. */
+  readonly verbs: string;
+}
+
+const commitTypes: readonly CommitType[] = [
+  {
+    name: 'fix',
+    label: /\b(?:bug(?: report)?|(?:bug|hot)?fix|defect|regression)\b/i,
+    verbs: 'fix bug correct repair resolve prevent avoid stop handle guard ensure restore reject escape',
+  },
+  {
+    name: 'docs',
+    label: /\b(?:docs?|documentation)\b/i,
+    verbs: 'document doc docs explain describe clarify mention reword',
+  },
+  { name: 'test', label: /\btests?\b/i, verbs: 'test cover' },
+  { name: 'perf', label: /\bperf(?:ormance)?\b/i, verbs: 'speed optimize optimise accelerate' },
+  {
+    name: 'refactor',
+    label: /\b(?:refactor(?:ing)?|tech(?:nical)?[ -]debt)\b/i,
+    verbs: 'refactor rename move clean simplify extract split inline consolidate restructure reorganize rewrite unify',
+  },
+  {
+    name: 'feat',
+    label: /\b(?:feat|feature(?: request)?|enhancement)\b/i,
+    verbs:
+      'add allow support implement introduce create feature enable show display expose offer let provide accept extend',
+  },
+  { name: 'revert', label: /\brevert\b/i, verbs: 'revert' },
+  {
+    name: 'chore',
+    label: /\b(?:chore|dependencies|maintenance)\b/i,
+    verbs: 'update upgrade bump pin release remove delete drop replace use switch change improve make migrate',
+  },
 ];
+
+/** A title without a verb of the list may report a defect: `The door squeaks`, `Login fails on Safari`. */
+const complaintPattern =
+  /^the\b|n['’]t\b|\b(?:not|cannot|never|unable|is|are|fail(?:s|ed|ing|ure)|crash\w*|broken|breaks|wrong|incorrect\w*|missing|hangs|leaks?|throws|typo|\w*(?:error|exception))\b/i;
 
 export const isConventional = (title: string): boolean => conventionalPattern.test(title);
 
-/** Prefixes an issue title with a Conventional Commits type. `labels` are the issue's labels. */
+/** Prefixes a title with a Conventional Commits type. `labels` are the issue's labels. */
 export function toConventionalTitle(title: string, labels: readonly string[]): string {
   if (isConventional(title)) return title;
-  // Titles such as `[Bug]: Login fails` and `Bug: login fails` already state their type.
-  const [prefix = '', statedType] = /^\s*(?:\[([a-z ]{1,20})\]:?|([a-z ]{1,20}):)\s+/i.exec(title) ?? [];
-  const text = title.slice(prefix.length).trim() || title;
-  const commitType = inferCommitType(text, statedType === undefined ? [...labels, prefix] : [statedType, ...labels]);
-  const description = commitType === 'fix' ? text.replace(/^fix(?:e[sd])?\s+(?=\S)/i, '') : text;
-  return `${commitType}: ${description.replace(/^[A-Z](?=[a-z]*(?:\s|$))/, (letter) => letter.toLowerCase())}`;
+  const withLowerCaseType = title.replace(/^\w+(?=[(!])/, (type) => type.toLowerCase());
+  if (isConventional(withLowerCaseType)) return withLowerCaseType;
+  // A prefix is replaced only if it says nothing but the type, as in `[Bug]: Login fails`, and unlike `Add coupons: …`.
+  const [prefix = '', bracketed, plain] = /^\s*(?:\[([^\]]{1,30})\]:?|([^:]{1,30}):)\s+(?=\S)/.exec(title) ?? [];
+  const statedType = commitTypes.find(({ label }) => (bracketed ?? plain)?.replace(label, '') === '');
+  const rest = title.slice(prefix.length).trim();
+  const text = statedType === undefined ? title.trim() : rest;
+  const labelType = commitTypes.find(({ label }) => labels.some((name) => label.test(name)));
+  const type =
+    (statedType ?? labelType ?? typeOfVerb(text) ?? typeOfVerb(rest))?.name ??
+    (complaintPattern.test(text) ? 'fix' : 'chore');
+  const description = type === 'fix' ? text.replace(/^fix(?:e[sd])?\s+(?=\S)/i, '') : text;
+  return `${type}: ${description.replace(/^[A-Z](?=[a-z]*(?:[\s:]|$))/, (letter) => letter.toLowerCase())}`;
 }
 
-function inferCommitType(text: string, labels: readonly string[]): string {
-  const [typeFromLabel] = commitTypes.find(([, labelPattern]) => labels.some((name) => labelPattern.test(name))) ?? [];
-  const [typeFromTitle] = commitTypes.find(([, , titlePattern]) => titlePattern.test(text)) ?? [];
-  return typeFromLabel ?? typeFromTitle ?? 'fix';
+function typeOfVerb(text: string): CommitType | undefined {
+  const [word = ''] = /^[a-z]+/.exec(text.toLowerCase()) ?? [];
+  return commitTypes.find(({ verbs }) =>
+    verbs.split(' ').some((verb) => verb === word || inflectionsOf(verb).includes(word)),
+  );
 }

@@ -32,6 +32,13 @@ describe('in a repository with Conventional Commits', () => {
     ['Feature request: Open by itself', [], 'feat: open by itself'],
     ['feature: Open by itself', [], 'feat: open by itself'],
     ['chore(deps): bump zod', [], 'chore(deps): bump zod'],
+    ['Add coupons: one code for each order', [], 'feat: add coupons: one code for each order'],
+    ['Fix tests: wait for the door', [], 'fix: tests: wait for the door'],
+    ['[Cart] Shows the discount', [], 'feat: [Cart] Shows the discount'],
+    ['Extract the hinge', [], 'refactor: extract the hinge'],
+    ['Update the error page', [], 'chore: update the error page'],
+    ['Paint the door', [], 'chore: paint the door'],
+    ['Login fails on Safari', [], 'fix: login fails on Safari'],
     ['Fix', [], 'fix: fix'],
   ])('a title gets a type: %s %j', (title, labels, expected) => {
     expect(toRepositoryStyleTitle({ title, labels }, usual)).toBe(expected);

@@ -25,7 +25,7 @@ describe('no agent is paid for a check', () => {
     followed.github.discussion().check(followed.head(), [{ ...failed, ...check }]);
     await followed.look();
     await followed.look(minute / 2);
-    expect([followed.github.pulls()[0]?.title, followed.said()]).toEqual(['fix: work', []]);
+    expect([followed.github.pulls()[0]?.title, followed.said()]).toEqual(['chore: work', []]);
     await followed.look(minute);
     expect([followed.tasks, followed.said()]).toEqual([[], [expect.stringContaining('fails because of the title')]]);
   });
