@@ -1,7 +1,7 @@
 import { mkdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Forge } from '../../forge/forge.ts';
-import { findFileUrls, replaceFileUrls } from '../../forge/text/attached-files.ts';
+import { findFileName, findFileUrls, replaceFileUrls } from '../../forge/text/attached-files.ts';
 import { findImageIds, replaceImagePlaceholders } from '../../forge/text/images.ts';
 import type { Task } from '../../protocol/record.ts';
 
@@ -34,7 +34,7 @@ export async function downloadAttachments(
   }
   for (const [index, url] of findFileUrls(prompt).slice(0, maxAttachments).entries()) {
     const bytes = await forge.fetchAttachment?.(url);
-    if (bytes) await save(url, `file-${index + 1}-${toFileName(url)}`, bytes);
+    if (bytes) await save(url, `file-${index + 1}-${toFileName(findFileName(prompt, url))}`, bytes);
   }
   const promptWithImages = replaceImagePlaceholders(prompt, (id) =>
     localPaths.has(id) ? `[image: ${localPaths.get(id)}]` : '[an image that could not be loaded]',
@@ -46,9 +46,5 @@ export async function downloadAttachments(
   return promptWithPaths === prompt ? task : { ...task, body: { ...task.body, prompt: promptWithPaths } };
 }
 
-/** Returns a safe file name for a URL. Keeps the last 80 characters, so that the extension survives. */
-const toFileName = (url: string): string =>
-  url
-    .slice(url.lastIndexOf('/') + 1)
-    .replaceAll(/%[\da-f]{2}|[^\w.-]/gi, '_')
-    .slice(-80);
+/** Returns a safe file name. Keeps the last 80 characters, so that the extension survives. */
+const toFileName = (name: string): string => name.replaceAll(/%[\da-f]{2}|[^\w.-]/gi, '_').slice(-80);

@@ -9,3 +9,11 @@ export const findFileUrls = (text: string): readonly string[] => [...new Set(tex
 
 export const replaceFileUrls = (text: string, replacer: (url: string) => string): string =>
   text.replaceAll(fileUrlPattern, replacer);
+
+/** Gitea's URL has only an id, so the name comes from the text of a link to it. Agents choose a reader by the extension. */
+export function findFileName(text: string, url: string): string {
+  const lastSegment = url.slice(url.lastIndexOf('/') + 1);
+  if (lastSegment.includes('.')) return lastSegment;
+  const links = [...text.matchAll(/([^[*`\n]{0,80}\.\w{1,10})[*`]{0,3}\]\(([^\s()]+)\)/g)];
+  return links.find(([, , target]) => target === url)?.[1] ?? lastSegment;
+}
