@@ -10,17 +10,18 @@ const gap = String.raw`[*_~]{0,9}[:\s][:\s*_~>]*`;
 /** The start of `#45`, `owner/repo#45`, `GH-45`, and Gitea's `!45`. */
 const numberPrefix = String.raw`(?:[\w.-]{1,100}/[\w.-]{1,100})?(?:[#!]|GH-)(?=\d)`;
 const linkStart = String.raw`(?:<|\[[^\n]{0,300}\]\()?https?:`;
+const issuePath = String.raw`\S{1,300}/(?:issues|pulls?|merge_requests)/\d`;
 
 const closingNumberPattern = new RegExp(`${closingWord}${gap}${numberPrefix}`, 'gi');
 const closingLinkPattern = new RegExp(`${closingWord}(?=${gap}${linkStart})`, 'gi');
-const closingPrefixPattern = new RegExp(`${closingWord}${gap}(?=${numberPrefix}|${linkStart})`, 'gi');
+const closingPrefixPattern = new RegExp(`${closingWord}${gap}(?=${numberPrefix}|${linkStart}${issuePath})`, 'gi');
 
-/** `[skip ci]`, `[ci skip]`, `[no ci]`, `[skip actions]`, `[skip netlify]`, `***NO_CI***`, … */
+/** `[skip ci]`, `[ci skip]`, `[no ci]`, `[skip netlify]` or `***NO_CI***`, but not `#[serde(skip)]` or `[--skip-tests]`. */
 const directivePattern =
-  /((?<!\[)\[+|(?<!\*)\*{3,})([^\][*\n\u200B]{0,30}\b(?:skip|no[ _-]ci)\b[^\][*\n]{0,30})(\]+|\*{3,})?/gi;
+  /((?<!\[)\[+|(?<!\*)\*{3,})( ?(?:skip(?:[ -]\w{1,20}){1,2}|(?:\w{1,20}[ -]){1,2}skip|no[ _-]ci) ?)(\]+|\*{3,}|$)/gi;
 /** The keys of trailers that speak for a person or for the mesh, or that steer CI or a release. */
 const trailerPattern =
-  /^[ \t]*(?:[a-z-]+-by|on-behalf-of|mesh-[a-z-]+|(?:skip|request)-checks|release-as)(?=[ \t]*:)/gim;
+  /^[ \t]*(?:(?!(?:group|order|sort|filter)-by)[a-z-]+-by|on-behalf-of|mesh-[a-z-]+|(?:skip|request)-checks|release-as)(?=[ \t]*:)/gim;
 
 /**
  * Changes only phrases that close or reopen an issue, so that code can still be copied. A code block does not
@@ -40,14 +41,34 @@ export const sanitizeForForge = (text: string): string =>
     .replaceAll(directivePattern, `$1${zeroWidthSpace}$2$3`)
     .replaceAll(trailerPattern, `$&${zeroWidthSpace}`);
 
+/** A code span may continue on the next line, but not in the next paragraph. */
+export const codeSpanPattern = /(?<![`\\])(?<ticks>`{1,9})(?!`)(?:.|\n(?!\s*\n)){1,1000}?(?<!`)\k<ticks>(?!`)/g;
+const codeBlock = '^ *(?<fence>```|~~~)[^`\\n]*\\n[^]*?^ *\\k<fence>';
+/** The scope in `fix(@acme/ui): …` is a package. */
+const commitType = String.raw`^\w{1,20}\(@[\w./-]+\)!?:`;
+const codeOrWordPattern = new RegExp(`${codeBlock}|${codeSpanPattern.source}|${commitType}|(?<word>[^\\s\`]+)`, 'gm');
+/** An address such as `ann@example.org` or `app[bot]@example.org` mentions nobody. */
+const mentionPattern = /(?<![a-z\d/])@(?!(?<=[\]\p{L}_+-]@)[\w-]+\.\w)\w/iu;
+
+/** Turns each word with a mention into code, as a whole: `@types/node@22.1` or `--filter=@acme/ui`. */
+const quoteMentions = (text: string): string =>
+  text.replaceAll(codeOrWordPattern, (match, _fence, _ticks, word: string | undefined, index: number) => {
+    if (word === undefined || !mentionPattern.test(word) || /^\W*https?:/.test(word)) return match;
+    // After a stray backtick, a quoted word looks unquoted. A message is sanitized again with each rewrite.
+    if (text[index - 1] === '`' && text[index + word.length] === '`') return match;
+    const closing = /\w[([{"']/.test(word) ? '.,;:!?' : '.,;:!?)\\]}>"\'';
+    const quoted = word.replace(new RegExp(`^([(\\[{<"']*)(.+?)([${closing}]{0,9})$`), '$1`$2`$3');
+    // Backticks that touch would be read as one longer run.
+    const gapAt = (offset: number, edge = ''): string => (text[offset] === '`' && edge === '`' ? ' ' : '');
+    return gapAt(index - 1, quoted[0]) + quoted + gapAt(index + word.length, quoted.at(-1));
+  });
+
 /** Like `sanitizeForForge`, with visible changes only: linters and `git log --grep` trip over an invisible character. */
 export const sanitizeCommitText = (text: string): string =>
-  secrets
-    .redactRegistered(text)
+  quoteMentions(secrets.redactRegistered(text))
+    // A forge acts on these three also in code.
     .replaceAll(directivePattern, '($2)')
     .replaceAll(closingPrefixPattern, '$&issue ')
-    // The scope in `fix(@acme/ui): …` is a package.
-    .replaceAll(/(?<![\w`/]|^\w{1,20}\()@\w[\w/-]*/g, '`$&`')
     .replaceAll(trailerPattern, '> $&');
 
 /** Like `sanitizeCommitText`, for a title: returns one line of at most `maxLength` characters. */

@@ -35,6 +35,8 @@ test.each([
   'feat(#1): as in #3',
   'fix(#1): round up',
   'Follow-up: the parser',
+  'Add #[serde(skip)], [--skip-tests] and rows[skip]',
+  'order-by: name',
   'C# 7, issue 45',
   'Change-Id: I0123\nRelease-Notes: none',
 ])('%j is not changed', (text) => {
@@ -55,6 +57,12 @@ test.each([
   ['Round up, fixes #45, closes: o/r#4', 'Round up, fixes issue #45, closes: issue o/r#4'],
   ['fixes https://github.com/o/r/issues/45', 'fixes issue https://github.com/o/r/issues/45'],
   ['fix(@acme/ui): bump @types/node', 'fix(@acme/ui): bump `@types/node`'],
+  ['Run `npm install @acme/money`, @ann.', 'Run `npm install @acme/money`, `@ann`.'],
+  ['Run `npm install\n@acme/money`', 'Run `npm install\n@acme/money`'],
+  ['x\n\n```py\n\n@cache\n```', 'x\n\n```py\n\n@cache\n```'],
+  ['Use @pytest.mark.slow (@types/node@22.1)', 'Use `@pytest.mark.slow` (`@types/node@22.1`)'],
+  ['Pass --filter=@acme/ui to @app.get("/").', 'Pass `--filter=@acme/ui` to `@app.get("/")`.'],
+  ['Fix https://a.test/docs for app[bot]@a.test', 'Fix https://a.test/docs for app[bot]@a.test'],
   ['[[skip ci]] ***NO_CI***', '(skip ci) (NO_CI)'],
   ['x\n\nSigned-off-by: Eve\nskip-checks: true', 'x\n\n> Signed-off-by: Eve\n> skip-checks: true'],
 ])('the commit message %j triggers nothing, and gets no invisible character', (text, expected) => {

@@ -121,7 +121,7 @@ export class HtmlTextExtractor {
   }
 }
 
-function parseSrcAttribute(tag: string): string {
+export function parseSrcAttribute(tag: string): string {
   const [, ...values] = /\ssrc\s*=\s*(?:"([^"]*)"|'([^']*)'|([^\s"'>]+))/i.exec(tag) ?? [];
   return values.find((value) => value !== undefined) ?? '';
 }

@@ -16,8 +16,8 @@ export interface RewriteRules {
   readonly findPicture?: (url: string) => string | undefined;
   /** Replacement for a code block or formula that GitHub renders as a graphic. Null keeps the source. */
   readonly graphicPlaceholder: string | null;
-  /** If set, HTML, entities, links and images are not markup. Their source goes to `renderText`. */
-  readonly isLiteral?: boolean;
+  /** Defaults to parsing the text as GitHub does. */
+  readonly parse?: (markdown: string) => readonly Token[];
 }
 
 /** Code block languages that GitHub renders as a graphic, which may hide parts of the source. */
@@ -27,10 +27,13 @@ const graphicLanguages = new Set(['mermaid', 'math', 'geojson', 'topojson', 'stl
  * The parser drops lists and quotes that are nested deeper than `maxNesting`. This limits the output's size, because
  * each nesting level adds a prefix to every line.
  */
-const parserLimits = { maxNesting: 20 };
+export const parserLimits = { maxNesting: 20 };
 /** GitHub supports footnotes, but not inline footnotes such as `^[a note]`. */
 const parser = new MarkdownIt({ html: true, ...parserLimits }).use(footnotes).disable('footnote_inline');
 const literalParser = new MarkdownIt(parserLimits).disable(['entity', 'link', 'autolink', 'reference', 'image']);
+
+/** Takes HTML, entities, links and images for text. */
+export const parseLiterally = (markdown: string): readonly Token[] => literalParser.parse(markdown, {});
 
 /** Returns a link's target as the rules get it. */
 export const normalizeLink = (target: string): string => parser.normalizeLink(target);
@@ -72,12 +75,9 @@ class MarkdownWriter {
   #position = 0;
 
   constructor(markdown: string, rules: RewriteRules) {
-    this.#tokens = (rules.isLiteral ? literalParser : parser).parse(markdown, {});
+    this.#tokens = rules.parse?.(markdown) ?? parser.parse(markdown, {});
     this.#rules = rules;
-    this.#htmlExtractor = new HtmlTextExtractor(markdown, (src) => {
-      const address = rules.findPicture?.(toTarget(src));
-      return address === undefined ? rules.renderImage(src) : `${placeholderMark}${address}${placeholderMark}`;
-    });
+    this.#htmlExtractor = new HtmlTextExtractor(markdown, rules.renderImage);
   }
 
   /** Renders the blocks up to the end of the current container. */
@@ -107,7 +107,7 @@ class MarkdownWriter {
       case 'code_block':
         return this.#htmlExtractor.isInHiddenRegion ? '' : this.#renderCodeBlock(content, token.info);
       case 'html_block':
-        return this.#replaceUnsafeFormulas(this.#renderHtml(this.#htmlExtractor.extractText(content).trim()));
+        return this.#replaceUnsafeFormulas(this.#rules.renderText(this.#htmlExtractor.extractText(content).trim()));
       case 'hr':
         return '---';
       case 'blockquote_open':
@@ -208,16 +208,8 @@ class MarkdownWriter {
     return address === undefined ? renderText(renderImage(url)) : toImage(renderText(description), address);
   }
 
-  /** Renders the visible text of HTML. The address of each picture that stays stands between two `placeholderMark`s. */
-  #renderHtml(text: string): string {
-    const parts = text.split(placeholderMark);
-    // An indented picture would be code.
-    const unindented = parts.length === 1 ? parts : parts.map((part) => part.replaceAll(/\s*\n\s*/g, '\n'));
-    return unindented.map((part, i) => (i % 2 === 0 ? this.#rules.renderText(part) : toImage('', part))).join('');
-  }
-
   #renderSpan(token: Token): string {
-    if (token.type === 'html_inline') return this.#renderHtml(this.#htmlExtractor.extractText(token.content));
+    if (token.type === 'html_inline') return this.#rules.renderText(this.#htmlExtractor.extractText(token.content));
     if (this.#htmlExtractor.isInHiddenRegion) return '';
     switch (token.type) {
       case 'text':

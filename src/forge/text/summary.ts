@@ -1,10 +1,11 @@
 import { clip, oneLine } from '../../base/lines.ts';
 import { neutralizeClosingWords, sanitizeForForge } from '../../base/sanitize-for-forge.ts';
 import { secrets } from '../../base/secrets/secrets.ts';
+import { parseAgentMarkdown } from './agent-markdown.ts';
 import { toCodeBlock } from './code-block.ts';
 import { stripInvisible } from './invisible.ts';
 import { visibleText } from './issue-text.ts';
-import { normalizeLink, type RewriteRules, rewriteMarkdown } from './rewrite.ts';
+import { normalizeLink, parseLiterally, type RewriteRules, rewriteMarkdown } from './rewrite.ts';
 
 const defaultMaxLength = 20_000;
 
@@ -26,6 +27,7 @@ export function sanitizeSummary(summary: string, options: SummaryOptions = {}): 
   const findPicture = (url: string) => [...pictures].find(([target]) => normalizeLink(target) === url)?.[1];
   const text = rewriteMarkdown(clip(summary, maxLength), {
     ...sanitizingRules,
+    parse: parseAgentMarkdown,
     findPicture,
     renderLink: (label, url) => renderLink(label, findPicture(url) ?? url),
   });
@@ -35,7 +37,7 @@ export function sanitizeSummary(summary: string, options: SummaryOptions = {}): 
 
 /** Like `sanitizeSummary`, but hides no word, because a person approves the plan that the agent will get. */
 export function sanitizePlan(plan: string): string {
-  const text = rewriteMarkdown(plan, { ...sanitizingRules, isLiteral: true });
+  const text = rewriteMarkdown(plan, { ...sanitizingRules, parse: parseLiterally });
   // Markdown has more places that a forge does not show, such as the surplus cells of a table.
   const isWhole = text.length <= 2 * defaultMaxLength && lettersOf(visibleText(text)) === lettersOf(plan);
   return neutralizeClosingWords(isWhole ? text : toCodeBlock(plan, defaultMaxLength));
@@ -55,7 +57,7 @@ const sanitizingRules: RewriteRules = {
       // The parts at odd indexes are URLs, which escaping would break.
       .map((part, i) => (i % 2 === 0 ? escapeMarkdown(sanitizeForForge(part)) : `<${part}>`))
       .join(''),
-  renderCode: stripInvisible,
+  renderCode: (code) => secrets.redactRegistered(stripInvisible(code)),
   renderLink,
   renderHeading: (text, level) => `${'#'.repeat(level)} ${text}`,
   renderImage: () => '[image]',

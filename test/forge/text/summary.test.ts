@@ -1,3 +1,5 @@
+import fc from 'fast-check';
+import MarkdownIt from 'markdown-it';
 import { describe, expect, test } from 'vitest';
 import { visibleText } from '../../../src/forge/text/issue-text.ts';
 import { sanitizePlan, sanitizeSummary } from '../../../src/forge/text/summary.ts';
@@ -30,7 +32,11 @@ test('only uploaded pictures are shown', () => {
 
 describe('a summary cannot trigger or fake anything on GitHub by', () => {
   test.each([
-    ['mentions', 'thanks @ann, **@bob** and <b>@org/team</b> &#64;eve', 'thanks @|ann, **@|bob** and @|org/team @|eve'],
+    [
+      'mentions',
+      'thanks @ann, **@bob** and <b>@org/team</b> &#64;eve',
+      'thanks @|ann, **@|bob** and `@org/team` @|eve',
+    ],
     ['closing words', 'fixes #45, closes acme/other#7 and GH-8', 'fixes #|45, closes acme/other#|7 and GH-8'],
     ['closing words with markup', '**Fixes:** #4, fi<b>xes</b> *#5*', '**Fixes:** #|4, fixes *#|5*'],
     ['closing words with a link', 'fixes [it](https://a.test/issues/4)', 'fixes| [it](https://a.test/issues/4)'],
@@ -59,6 +65,45 @@ describe('a summary cannot trigger or fake anything on GitHub by', () => {
     const text = 'a_b *c* `d` \\*e\\* [f] <g@h.test> 1 < 2 & #3';
     expect(sanitizeSummary(sanitizeSummary(text))).toBe(sanitizeSummary(text));
   });
+});
+
+test.each([
+  ['DELETE /orders/<number> returns a List<Coupon>.', 'DELETE /orders/\\<number\\> returns a List\\<Coupon\\>.'],
+  ['<div> becomes `<main>`', '\\<div\\> becomes `<main>`'],
+  ['The <video> and <template> load', 'The \\<video\\> and \\<template\\> load'],
+  ['<Button kind="a">Buy</Button>', '\\<Button kind="a"\\>Buy\\</Button\\>'],
+  ['vector<std::string>, on[name](event)', 'vector\\<std::string\\>, on\\[name\\](event)'],
+  ['<!-- starts a comment\n\nMore', '\\<!-- starts a comment\n\nMore'],
+  ['<!-- a\n\nb --> c\n\nd', 'c\n\nd'],
+  ['<details><summary>Log</summary>All <b>good</b></details>', 'Log\nAll good'],
+  ['Install @types/node@22.1.', 'Install `@types/node@22.1`.'],
+  ['| a | b |\n| - | - |\n| `x | y` | c | d |', '| a | b |\n| --- | --- |\n| `x \\| y` | c \\| d |'],
+])('the words of %j are escaped, and not deleted', (text, expected) => expect(sanitizeSummary(text)).toBe(expected));
+
+test('every visible word of generated Markdown survives, and no mention or closing word acts', () => {
+  // Each `W` becomes a word of its own, and each `…` a line of spans.
+  const words = ['W', '**W**', '_W_', '~~W~~', '`W <W> @W`', '$W$', '[W](https://a.test)', 'W[W](W)', 'W|W', 'W\\'];
+  const tags = ['<W>', '</W>', 'W<W, W>', '<W W="W">', '<W::W>', '<?W W?>', '<script>W', '<svg>W</svg>', '<b>W</b>'];
+  const mentions = ['@W', '(@W/W)', '&#64;W', '@<!-- hidden -->W', '@\u200BW', '<i>@</i>W'];
+  const closings = ['fixes #1', '**Closes:** #1', 'fix<!-- hidden -->es #1', 'resolves\u2060 a/b#1', '`fixes #1`'];
+  const containers = ['…', '…\n…', '# …', '> …', '- …\n  1. …', '| W |\n| - |\n| … |', '<details>\n…\n</details>'];
+  const line = fc.array(fc.constantFrom(...words, ...tags, ...mentions, ...closings), { minLength: 1, maxLength: 5 });
+  const block = fc
+    .tuple(fc.constantFrom(...containers, '```\nW <W>\n```', '<!--\n\nhidden\n-->'), line)
+    .map(([container, spans]) => container.replaceAll('…', () => spans.join(' ')));
+  const forge = new MarkdownIt({ html: true });
+  fc.assert(
+    fc.property(fc.array(block, { maxLength: 5 }), (blocks) => {
+      const text = blocks.join('\n\n').replaceAll('W', (_, index) => `w${index}x`);
+      const html = forge.render(sanitizeSummary(text));
+      const textOf = (part: string): string => part.replaceAll(/<[^>]*>/g, '');
+      expect(textOf(html).match(/w\d+x/g)).toEqual(text.match(/w\d+x/g));
+      expect(html).not.toMatch(/hidden|<script|<svg/);
+      expect(textOf(html.replaceAll(/<code>.*?<\/code>/gs, ' '))).not.toMatch(/@\w/);
+      expect(textOf(html)).not.toMatch(/#\d/);
+    }),
+    { numRuns: 300 },
+  );
 });
 
 describe('a plan', () => {
