@@ -158,7 +158,7 @@ export const stripMeshTrailers = (message: string): string =>
   sanitizeCommitText(
     message
       .replaceAll(agentCoAuthorPattern, '')
-      .replaceAll(/^[ \t]*Mesh-(?:Task|Attempt|Event|Verify|Review|Unfinished|Left-[a-z-]+)[ \t]*:.*$\n?/gim, '')
+      .replaceAll(/^[ \t]*Mesh-(?:Task|Attempt|Event|Verify|Review|Unfinished|Left-Out)[ \t]*:.*$\n?/gim, '')
       .trim(),
   );
 

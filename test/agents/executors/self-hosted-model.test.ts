@@ -116,7 +116,7 @@ test('a server that does not speak https is asked for by https', async () => {
   const { host } = new URL(server.url);
   const fix = `start the server of your model: ${host} cannot be reached by https, perhaps by http`;
   expect(await inspectServer({ name: 'qwen3', url: `https://${host}` })).toMatchObject({
-    fix: fix,
+    fix,
   });
 });
 
