@@ -82,7 +82,12 @@ export interface BrowserRequest extends BrowserInstall {
 }
 
 /** Why something cannot run here. `subject` names the host, service, variable or the like. */
-export type Cause = { readonly code: CheckReason; readonly subject: string };
+export type Cause = {
+  readonly code: CheckReason;
+  readonly subject: string;
+  /** The error of the earlier run because of which a job is skipped. It is for the PC's owner, and never published. */
+  readonly error?: string | undefined;
+};
 
 /** The tests of one project, or of one member of its workspace. */
 export interface Suite {

@@ -1,3 +1,4 @@
+import { oneLine } from '../../base/lines.ts';
 import type { CommandFailure, FailedStep } from '../results.ts';
 import type { FailureReport } from './verdict.ts';
 
@@ -26,6 +27,16 @@ export function namesFailedTest(failure: CommandFailure): boolean {
   const lines = failureLinesOf(failure);
   const isPlainFailure = (line: string): boolean => /^FAIL(?:ED)?:? \S/.test(line) && !/\[\w+ failed\]$/.test(line);
   return failure.stage === 'test' && (findTestName(lines) !== undefined || lines.some(isPlainFailure));
+}
+
+/** Output without a known form of error usually ends with it. The last lines of `make` and npm only repeat the exit code. */
+export function listErrors(failure: CommandFailure): readonly string[] {
+  const { summary, tail } = failure;
+  const lastLine = tail
+    .split('\n')
+    .findLast((line) => /\w/.test(line) && !/^make\b.*\*\*\*|^npm (?:error|ERR!|notice)/.test(line));
+  const errors = summary.errors.length > 0 ? summary.errors : [failureLinesOf(failure)[0] ?? lastLine ?? []].flat();
+  return errors.map((error) => oneLine(error, 300));
 }
 
 const maxEarlierLines = 20;

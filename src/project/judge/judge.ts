@@ -158,7 +158,10 @@ function listJobRows(job: Job, testIds: readonly string[], input: JudgeInput): r
   const [worst] = ran.toSorted((a, b) => rank(a) - rank(b));
   const row = { name: job.name, folder: '' };
   if (ended.cause !== null && worst?.result !== 'failed')
-    return [...stepRows, { ...row, result: 'not-run', cause: ended.cause }];
+    return [
+      ...stepRows,
+      { ...row, result: 'not-run', cause: { code: ended.cause.code, subject: ended.cause.subject } },
+    ];
   // A job whose tests fail has not passed, whatever its other steps do.
   const haveTestsFailed = ended.steps.some(({ id, type }) => type === 'failed' && testIds.includes(id));
   const mayPass = !haveTestsFailed && ran.some(({ step }) => isChecking(step));

@@ -1,7 +1,6 @@
 /** Collects what a person needs to know about tests that fail without the change too. None of it decides anything. */
-import { oneLine } from '../../base/lines.ts';
-import { type CommandFailure, findStep, listSteps, type StepResult } from '../results.ts';
-import { failureLinesOf, findTestName } from './failures.ts';
+import { findStep, listSteps, type StepResult } from '../results.ts';
+import { failureLinesOf, findTestName, listErrors } from './failures.ts';
 import { type SuiteInput, type SuiteJudgement, stepsOf, sumCounts } from './suite.ts';
 import type { FailureReport, Verdict } from './verdict.ts';
 
@@ -35,16 +34,6 @@ function haveSameTests(a: StepResult, b: StepResult): boolean {
     listFailedTests(b).some((name) => failedNames.has(name)),
   ];
   return signs.filter(Boolean).length >= 2;
-}
-
-/** Output without a known form of error usually ends with it. The last lines of `make` and npm only repeat the exit code. */
-export function listErrors(failure: CommandFailure): readonly string[] {
-  const { summary, tail } = failure;
-  const lastLine = tail
-    .split('\n')
-    .findLast((line) => /\w/.test(line) && !/^make\b.*\*\*\*|^npm (?:error|ERR!|notice)/.test(line));
-  const errors = summary.errors.length > 0 ? summary.errors : [failureLinesOf(failure)[0] ?? lastLine ?? []].flat();
-  return errors.map((error) => oneLine(error, 300));
 }
 
 /** `named` is the failure that the verdict names. It may be that of a step before the tests. */

@@ -15,7 +15,7 @@ import {
 import { formatWithFolder, type Pipeline } from '../pipeline.ts';
 import { browserFaultsOf, type Results } from '../results.ts';
 import { describeTool } from './environment.ts';
-import { listErrors } from './old-failures.ts';
+import { listErrors } from './failures.ts';
 import { type CheckReport, isChangeAtFault, type Verdict } from './verdict.ts';
 
 const unjudgedResults: readonly CheckResult[] = ['fails-on-base', 'not-comparable', 'not-run'];
@@ -104,7 +104,8 @@ export function toRecheckReport(own: Verdict): TestReport {
 export function withCheckErrors(verdict: Verdict, { jobs }: Pick<Pipeline, 'jobs'>, results: Results): Verdict {
   const errors = verdict.checks.filter(isUnjudged).flatMap((check) => {
     const ofJobs = jobs.flatMap(({ id, name }) => {
-      const { steps = [], tools = [], services = [] } = results[id] ?? {};
+      const { steps = [], tools = [], services = [], cause } = results[id] ?? {};
+      if (name === check.name && cause?.error !== undefined) return [cause.error];
       const own = steps.filter((step) => name === check.name || check.name.split(' && ').includes(step.name));
       if (own.length === 0) return [];
       return [

@@ -14,7 +14,14 @@ import {
   type StepResult,
 } from '../results.ts';
 import { findBrowserCause } from './browsers.ts';
-import { compareFailures, failureLinesOf, findTestName, namesFailedTest, toFailureReport } from './failures.ts';
+import {
+  compareFailures,
+  failureLinesOf,
+  findTestName,
+  listErrors,
+  namesFailedTest,
+  toFailureReport,
+} from './failures.ts';
 import { type FailureReport, toProblemSubject } from './verdict.ts';
 
 /** The same jobs on two commits. */
@@ -148,10 +155,11 @@ export function findWhyUnable(job: JobResult, paths: readonly string[]): Cause |
   if (job.steps.some((step) => browserFaultsOf(step).length > 0)) return null;
   const { obstacle, summary, tail } = first.failure;
   const subject = toProblemSubject(first.name);
+  const [error] = listErrors(first.failure);
   if (obstacle !== null) return obstacle;
-  if (lacksProgram(first.failure)) return toMissingProgram(first);
+  if (lacksProgram(first.failure)) return { ...toMissingProgram(first), error };
   if (first.tests !== null || summary.hasLocation || isFailedDownload(first)) return null;
   const names = new Set(paths.map((path) => path.slice(path.lastIndexOf('/') + 1)));
   const namesFile = tail.match(/[\w-]*\.[\w.-]*\w/g)?.some((word) => names.has(word));
-  return tail === '' || namesFile ? null : { code: 'fails-on-base', subject };
+  return tail === '' || namesFile ? null : { code: 'fails-on-base', subject, error };
 }

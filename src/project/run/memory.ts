@@ -17,7 +17,7 @@ const entrySchema = z.object({
   /** How many verdicts have left it out for its time, since one last ran it to its end. */
   skipCount: z.int().optional(),
   /** Why it cannot work on this PC. */
-  whyUnable: z.object({ code: z.enum(CheckReasons), subject: z.string() }).optional(),
+  whyUnable: z.object({ code: z.enum(CheckReasons), subject: z.string(), error: z.string().optional() }).optional(),
   /** False if a step has failed. Absent if it waits for a rehearsal. */
   isGreen: z.boolean().optional(),
   /** By step id. `testsHash` is that of the test files and manifests. */

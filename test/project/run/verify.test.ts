@@ -196,6 +196,15 @@ describe('the peer remembers', () => {
     expect((await verify(files, harmless, { tools: 'more' })).ran).toContain(`change: ${step}`);
   });
 
+  test('the error of a job that cannot work here', async () => {
+    const files = withJob(['echo "unknown option --strict"; exit 2']);
+    await rehearse(files);
+    expect(await verify(files, harmless)).toMatchObject({
+      ran: ['change: make test'],
+      checkErrors: { check: 'unknown option --strict' },
+    });
+  });
+
   test('how long jobs take: the quickest runs first, and one that does not fit is left to CI', async () => {
     const files = {
       ...suite,

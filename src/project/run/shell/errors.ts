@@ -5,6 +5,8 @@ const errorPatterns = [
   // A package that npm, pnpm, Yarn, pip or uv cannot find
   /^(?:404 .*'\S+@\S+' |notarget No matching version|(?:Missing|Invalid): .*lock file|\S+ is not in the npm registry).*/,
   /^(?:error Couldn't find |➤ YN00(?:35|82): |ERROR: No matching distribution|╰─▶ Because ).*/,
+  // A missing system library. The error around it only says that some module did not load.
+  /\S+: cannot open shared object file.*|Library not loaded: \S+|\S+: version \S+ not found/,
   // pytest marks them, because its tracebacks also quote source code.
   /(?<=^E )(?:[\w.]+: |assert ).*/,
   /^(?:thread .* panicked|CMake Error) at .*/,
@@ -14,6 +16,8 @@ const errorPatterns = [
   /^[\w./-]+\.go:\d+: \S.*/,
   // Other errors of pnpm, npm, Yarn, uv and pip. Their last lines are advice.
   /^(?:ERR_PNPM_\w+ |4\d\d \w[\w ]* - GET |ERESOLVE |error [A-Z]|× Failed to |ERROR: [A-Z]).*/,
+  // Another version of a tool. Its last lines are its usage.
+  /^.*\b(?:(?:unknown|unrecognized|invalid|illegal|bad|no such) (?:option|flag|argument|command)|flag provided but not).*/i,
 ];
 
 /** Rust and CMake print the message of an error on the line after its location. pnpm and npm give each version a line. */

@@ -90,3 +90,13 @@ test.each([
 ])('%j shows that %s is missing', (output, program) => {
   expect(read(output).missingProgram).toBe(program);
 });
+
+test.each([
+  ['lint: unknown option --strict\nusage: lint FILE', 'lint: unknown option --strict'],
+  [
+    'Error: Could not load the "sharp" module\nERR_DLOPEN_FAILED: libvips.so.42: cannot open shared object file',
+    'libvips.so.42: cannot open shared object file',
+  ],
+])('the error of %j is the line that names the fault of the PC', (output, error) => {
+  expect(read(output).errors).toEqual([error]);
+});
