@@ -7,7 +7,7 @@ import { isUpForReview, rowLabel } from '../../view/text/status-label.ts';
 import { rowTitle } from '../../view/text/titles.ts';
 import type { StatusLabel, Tone } from '../../view/text/tone.ts';
 import { cannotTestText } from '../../view/text/unfit-text.ts';
-import { fitFacts, reviewTitleWidthOf } from '../output/fit-facts.ts';
+import { fitFacts, minReviewTitleWidth, reviewTitleWidthOf } from '../output/fit-facts.ts';
 import { type PeerRow, type TaskRow, taskRows } from './rows.ts';
 import type { ScreenState } from './state.ts';
 import { fitSpan, highlightLine, type Line, type Span, type Style, span } from './terminal/text.ts';
@@ -169,7 +169,8 @@ function renderTaskLine(state: ScreenState, row: TaskRow, width: number): Line {
   const { current, waitsFor } = row.work;
   const hasFreeText = current.question !== null || waitsFor === 'retry';
   const isReview = isUpForReview(row.work);
-  const reviewTitleWidth = Math.max(reviewTitleWidthOf(sharedWidth), waitsFor === 'fix' ? leftByState : 0);
+  const reviewTitleWidth =
+    waitsFor === 'fix' ? Math.max(leftByState, minReviewTitleWidth) : reviewTitleWidthOf(sharedWidth);
   const titleWidth = Math.min(
     Math.floor(sharedWidth * titleWidthRatio),
     isReview ? reviewTitleWidth : Math.max(leftByState, hasFreeText ? readableTitleWidth : minTitleWidth),

@@ -378,8 +378,8 @@ it.each([80, 160])('at %i columns the title gives way to the state', (columns) =
 });
 
 it.each([
-  [80, 'new tests fail without it'],
-  [70, 'verified …'],
+  [100, 'new tests fail without it'],
+  [80, 'verified …'],
 ])('at %i columns a row to review ends after a whole fact, and the waiting issues are counted', (columns, end) => {
   const { state, result } = pushed(1, true, { size: { additions: 912, deletions: 340 }, checks: 'passed' });
   const task = step('Rewrite the checkout as a state machine', 1, {
@@ -390,5 +390,6 @@ it.each([
   const status = { ...statusJson(new FakeService()), tasks: [task], queues };
   const lines = renderScreen(stateOf(status, columns, 24)).map(plainText);
   expect(lines[0]).toContain('5 issues waiting for a free slot');
+  expect(lines.join()).toContain('Rewrite the checkout as a state');
   expect(lines.find((line) => line.includes('PR #2'))).toMatch(new RegExp(`PR #2 · \\+912 −340 · .*${end}( …)? *$`));
 });
