@@ -7,8 +7,6 @@ const root = fileURLToPath(new URL('..', import.meta.url));
 
 interface Import {
   readonly from: string;
-  /** A call of `import()`, which loads the module only when the code around it runs. */
-  readonly later: boolean;
 }
 interface Source {
   readonly path: string;
@@ -26,10 +24,7 @@ function sourceOf(path: string, text: string): Source {
     path,
     text,
     code,
-    imports: [
-      ...statements.map(([, from = '']) => ({ from, later: false })),
-      ...calls.map(([, from = '']) => ({ from, later: true })),
-    ],
+    imports: [...statements, ...calls].map(([, from = '']) => ({ from })),
   };
 }
 
@@ -231,10 +226,7 @@ const supervised: Rule = ({ code }) =>
 /** Finds import cycles. In a cycle, the first import decides which module is ready first. */
 function importCycles(sources: readonly Source[]): readonly string[] {
   const loads = new Map(
-    sources.map((source) => [
-      source.path,
-      source.imports.filter((one) => isOurs(one) && !one.later).map((one) => targetOf(source, one)),
-    ]),
+    sources.map((source) => [source.path, source.imports.filter(isOurs).map((one) => targetOf(source, one))]),
   );
   const done = new Set<string>();
   const found: string[] = [];
@@ -246,6 +238,18 @@ function importCycles(sources: readonly Source[]): readonly string[] {
   };
   for (const path of loads.keys()) visit(path, []);
   return found;
+}
+
+/**
+ * Finds calls of a generator or a fact without `yield*`. Such a call runs nothing and is always truthy, which neither the
+ * compiler nor the linter reports. A function or a property that is declared to return a `Rule` may pass one on.
+ */
+function unrunRules(sources: readonly Source[]): readonly string[] {
+  const declaration = /(?<=function\* )\w+|(?<=(?:const|function) )\w+(?=(?: = )?\([^()]*\): Rule<)/g;
+  const names = sources.flatMap(({ code }) => code.match(declaration) ?? []);
+  const callee = String.raw`(?<![\w.])(?:${names.join('|')}|(?:\w+\.)?facts\.\w+)\(`;
+  const call = new RegExp(String.raw`(?=${callee})(?<!(?:yield\*|function\*?|(?:Rule<.*>|\w: \(\)) =>)\s+)[\w.]+`, 'g');
+  return sources.flatMap(({ path, code }) => (code.match(call) ?? []).map((name) => `${path} does not run ${name}`));
 }
 
 const rules = {
@@ -309,6 +313,10 @@ describe('the source', () => {
     ]);
   });
 
+  it('runs every rule about a pull request with `yield*`', () => {
+    expect(unrunRules(sources.filter(({ path }) => isUnder(path, ['src/watch/follow-up/plan'])))).toEqual([]);
+  });
+
   it('has no import cycles', () => {
     expect(importCycles(sources)).toEqual([]);
   });
@@ -335,13 +343,23 @@ describe('the source', () => {
 });
 
 describe('the rules', () => {
-  it('report an import cycle, also one of types', () => {
+  it('report an import cycle, also one of types or through `import()`', () => {
     const cycle = (kind: string): readonly Source[] => [
       sourceOf('src/a.ts', "import { b } from './b.ts';"),
       sourceOf('src/b.ts', `import ${kind}{ a } from './a.ts';`),
     ];
     expect(importCycles(cycle(''))).toEqual(['src/a.ts → src/b.ts → src/a.ts']);
     expect(importCycles(cycle('type '))).toHaveLength(1);
+    expect(importCycles(cycle('').with(1, sourceOf('src/b.ts', "await import('./a.ts');")))).toHaveLength(1);
+  });
+
+  it.each([
+    ['if (isLate(input)) return;', 1],
+    ['const isDue = a && !facts.pushes();', 1],
+    ['pulls.some((pull) => isLate(pull));', 1],
+    ['if (yield* isLate(input)) return yield* input.facts.pushes();', 0],
+  ])('find in `%s` %i rules that are not run', (text, count) => {
+    expect(unrunRules([sourceOf('a.ts', 'function* isLate() {}'), sourceOf('b.ts', text)])).toHaveLength(count);
   });
 
   it.each<[keyof typeof rules, string, string]>([

@@ -1,11 +1,9 @@
 import type { Command } from 'commander';
 import { usageError } from '../../base/exit.ts';
 import type { StartFlags } from '../../daemon/startup/start-options.ts';
-import { LogFormats } from '../../peer/home/choices.ts';
-import { createChoiceParser } from '../../peer/home/settings/flag-parsers.ts';
-import { settings } from '../../peer/home/settings/table.ts';
 import { type Context, clientOf } from '../context.ts';
-import { addSettingFlags, collectRawOptions, mergeWithSavedOptions } from '../start/last-options.ts';
+import { collectRawOptions, mergeWithSavedOptions } from '../start/last-options.ts';
+import { addStartFlags } from '../start/start-flags.ts';
 
 interface Flags extends StartFlags {
   readonly background?: boolean;
@@ -16,15 +14,7 @@ export function addStartCommand(program: Command, context: Context): void {
     .command('start')
     .description('start a peer on this PC, reusing the options of the last start')
     .option('--background', 'run the peer in the background, and return when it is ready');
-  addSettingFlags(startCommand, Object.values(settings))
-    .option(
-      '--log-format <format>',
-      'format of the log on stderr: text or json',
-      createChoiceParser(LogFormats),
-      'text',
-    )
-    .option('--defaults', 'forget the options of earlier starts')
-    .option('--check', 'check the options, show which agent would run, and exit')
+  addStartFlags(startCommand)
     .addHelpText(
       'after',
       `

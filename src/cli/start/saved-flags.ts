@@ -1,15 +1,13 @@
 import { Command } from 'commander';
 import type { StartFlags } from '../../daemon/startup/start-options.ts';
 import { locateHome } from '../../peer/home/home.ts';
-import { addStartCommand } from '../commands/start.ts';
 import type { Context } from '../context.ts';
 import { mergeWithSavedOptions } from './last-options.ts';
+import { addStartFlags } from './start-flags.ts';
 
 /** Loads the flags that the last `peer start` saved. A `peer start` without arguments reuses them. */
 export async function loadSavedStartFlags(context: Context): Promise<StartFlags> {
-  const program = new Command();
-  addStartCommand(program, context);
-  const [startCommand = program] = program.commands;
+  const startCommand = addStartFlags(new Command('start'));
   const home = locateHome(context.env);
   // Fall back to the defaults if the saved flags are invalid. One of the doctor's checks reports that problem.
   return mergeWithSavedOptions(home, startCommand, []).catch(() =>

@@ -78,7 +78,7 @@ export function findMergeCommand(input: PlanInput): Approval | undefined {
 
 /** Returns the state of the approval. The merge label is considered only if there is no other valid approval. */
 export function* judgeApprovals(input: PlanInput): Rule<ApprovalState> {
-  const state = yield* input.autoMerge === 'off' ? judgeMergeCommand(input) : judgeAutoMerge(input);
+  const state = input.autoMerge === 'off' ? yield* judgeMergeCommand(input) : yield* judgeAutoMerge(input);
   const label = findLabelApproval(input);
   if (label === undefined || state.type === 'given' || state.type === 'unknown') return state;
   const ofLabel = yield* judgeApproval(input, label);
