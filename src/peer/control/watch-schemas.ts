@@ -25,7 +25,10 @@ export const watchJsonSchema = z.object({
   maxOpen: maxOpenSchema.exactOptional(),
   /** Base branch for pull requests. Defaults to the repository's default branch. */
   base: z.string().exactOptional(),
-  /** Whether GitHub merges the mesh's pull requests once the repository's rules allow it. Defaults to false. */
+  /**
+   * Whether the mesh merges its pull requests after an approving review, or once the required checks pass.
+   * Defaults to false.
+   */
   autoMerge: z.boolean().exactOptional(),
   /** The CI checks and workflows that neither block a merge nor start an agent. Absent if there are none. */
   ignoredChecks: z.array(z.string()).exactOptional(),
@@ -100,7 +103,7 @@ export const watchRequestSchema = z.strictObject({
   maxOpen: maxOpenSchema.exactOptional(),
   /** Base branch for pull requests. */
   base: watchBaseSchema.exactOptional(),
-  /** Whether GitHub merges the mesh's pull requests once the repository's rules allow it. */
+  /** Whether the mesh merges its pull requests after an approving review, or once the required checks pass. */
   autoMerge: z.boolean().exactOptional(),
   /** The other repositories that tasks may read, as `owner/name`. Replaces the list. An empty list allows none. */
   with: z.array(repoSlugSchema).max(100).exactOptional(),
