@@ -77,6 +77,12 @@ export default defineConfig({
   test: {
     globalSetup: 'test/support/vitest/build.ts',
     sequence: { sequencer: LongestFirst },
+    coverage: {
+      provider: 'v8',
+      include: ['src/**/*.{ts,tsx}'],
+      reporter: ['text-summary', 'html'],
+      reportOnFailure: true,
+    },
     projects: [
       inProcess('pure', { include: pure, exclude: slowTests, pool: 'threads' }),
       inProcess('slow', { include: selectFrom(slowTests) }),
