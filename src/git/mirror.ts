@@ -2,6 +2,7 @@ import { createHash } from 'node:crypto';
 import { existsSync, mkdirSync, utimesSync } from 'node:fs';
 import { readdir, rename, rm, stat } from 'node:fs/promises';
 import { isAbsolute, join } from 'node:path';
+import PQueue from 'p-queue';
 import { listEntries, lstatOrNull, readFileOrEmpty } from '../base/files/inspect.ts';
 import { cleanUp } from '../base/files/remove.ts';
 import { type CommitId, commitIdSchema } from '../protocol/values/ids.ts';
@@ -50,8 +51,8 @@ const unusedMirrorTtlMs = 90 * 24 * 3_600_000;
 export class Mirrors {
   readonly #folder: string;
   readonly #readFreeBytes: FreeSpaceReader;
-  /** The last operation on each mirror that has any. */
-  readonly #queues = new Map<string, Promise<unknown>>();
+  /** The operations on each mirror that has any. */
+  readonly #queues = new Map<string, PQueue>();
   /** Number of active references to each mirror. */
   readonly #refCounts = new Map<string, number>();
   /** The mirrors whose stale lock and temporary files have already been removed. */
@@ -161,12 +162,9 @@ export class Mirrors {
   }
 
   #runExclusive<T>(dir: string, action: () => Promise<T>): Promise<T> {
-    const result = (this.#queues.get(dir) ?? Promise.resolve()).then(action);
-    const queue: Promise<unknown> = result
-      .catch(() => {})
-      .then(() => this.#queues.get(dir) === queue && this.#queues.delete(dir));
+    const queue = this.#queues.get(dir) ?? new PQueue({ concurrency: 1 }).on('idle', () => this.#queues.delete(dir));
     this.#queues.set(dir, queue);
-    return result;
+    return queue.add(action);
   }
 
   /**

@@ -1,3 +1,4 @@
+import PQueue from 'p-queue';
 import { spawnJob } from '../../base/supervisor.ts';
 import type { WatchService } from '../../peer/control/watches.ts';
 import type { Home } from '../../peer/home/home.ts';
@@ -13,11 +14,8 @@ export function trackWatches(home: Home, service: Pick<PeerService, 'view' | 'su
     return recordWatches(home, names.toSorted(), view.peers().length > 1);
   };
   // One at a time, so that an older list never replaces a newer one.
-  let last = Promise.resolve();
-  const schedule = (): void => {
-    last = last.then(record, record);
-    spawnJob('saving the names of the watched repositories', () => last);
-  };
+  const writes = new PQueue({ concurrency: 1 });
+  const schedule = (): void => spawnJob('saving the names of the watched repositories', () => writes.add(record));
   schedule();
   return service.subscribe(({ type }) => (type === 'watches' || type === 'peer-up' ? schedule() : undefined));
 }

@@ -1,3 +1,4 @@
+import PQueue from 'p-queue';
 import { sanitizeName } from '../../base/console-text.ts';
 import { messageOf, usageError } from '../../base/exit.ts';
 import { secrets } from '../../base/secrets/secrets.ts';
@@ -12,6 +13,7 @@ import type { PeerService } from '../../peer/service.ts';
 export class MeshFileWriter {
   readonly #home: Home;
   #mesh: MeshCredentials;
+  readonly #writes = new PQueue({ concurrency: 1 });
   #pendingWrite: Promise<void> = Promise.resolve();
   #retryController = new AbortController();
   #removedBy: string | undefined;
@@ -70,8 +72,7 @@ export class MeshFileWriter {
   }
 
   #write(): Promise<void> {
-    const write = (): Promise<void> => saveMesh(this.#home, this.#mesh, this.#removedBy);
-    this.#pendingWrite = this.#pendingWrite.then(write, write);
+    this.#pendingWrite = this.#writes.add(() => saveMesh(this.#home, this.#mesh, this.#removedBy));
     return this.#pendingWrite;
   }
 

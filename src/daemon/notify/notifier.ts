@@ -1,3 +1,4 @@
+import PQueue from 'p-queue';
 import { messageOf } from '../../base/exit.ts';
 import { spawnJob } from '../../base/supervisor.ts';
 import { tasksJson } from '../../peer/control/json.ts';
@@ -47,7 +48,7 @@ export async function startNotifier(
   const sentNotifications = await openSentNotifications(path, Date.now());
   const shutdown = new AbortController();
   const timers = new Map<string | null, NodeJS.Timeout>();
-  let sendQueue = Promise.resolve();
+  const sendQueue = new PQueue({ concurrency: 1 });
 
   /** Whether the person who asked for the work has merged or closed it. The forge names them only for a watched issue. */
   const isOwnDoing = async ({ origin, current }: Work): Promise<boolean> => {
@@ -101,9 +102,7 @@ export async function startNotifier(
       }
       const isRepeat = news.sharedCause !== undefined && wasTold(news.sharedCause);
       sentNotifications.record(topic, event);
-      const delivery = sendQueue.then(() => send(work, news, isRepeat));
-      spawnJob('sending a notification', () => delivery);
-      sendQueue = delivery.catch(() => {});
+      spawnJob('sending a notification', () => sendQueue.add(() => send(work, news, isRepeat)));
     }
   };
   const notifyAfter = (delayMs: number, topic: string | null): void => {

@@ -1,5 +1,6 @@
 import { readdir, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import PQueue from 'p-queue';
 import { CliError, failedError } from '../../base/exit.ts';
 import type { ProcessContext } from '../../base/process-context.ts';
 import { secrets } from '../../base/secrets/secrets.ts';
@@ -95,7 +96,7 @@ const maxPageDiffBytes = 512 * 1024;
 
 /** Serves diffs to the page, one at a time, because each may fetch a repository. */
 export function diffHandlers(context: ProcessContext, client: ControlClient): Handlers {
-  let queue: Promise<unknown> = Promise.resolve();
+  const queue = new PQueue({ concurrency: 1 });
   const readDiff = async (id: string): Promise<RouteReply<'diff'>> => {
     const chunks: Buffer[] = [];
     let bytes = 0;
@@ -117,8 +118,7 @@ export function diffHandlers(context: ProcessContext, client: ControlClient): Ha
   };
   return {
     diff: ({ id }) => {
-      const reply = queue.then(() => readDiff(id));
-      queue = reply.catch(() => {});
+      const reply = queue.add(() => readDiff(id));
       return reply.catch((error) => {
         throw error instanceof CliError ? new ControlError('conflict', error.message) : error;
       });

@@ -5,6 +5,7 @@ import { readFile } from 'node:fs/promises';
 import { Server, type Socket } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { fileURLToPath } from 'node:url';
+import PQueue from 'p-queue';
 import { findNodeExecutable } from '../../base/processes/node-executable.ts';
 import { type Spare, Spares } from '../../base/processes/spares.ts';
 import { resolveInstalledFile } from '../processes/install-snapshot.ts';
@@ -61,7 +62,7 @@ export class NetworkNamespace implements Spare {
   readonly #bubblewrapPath: string;
   #hasAddedAddress = false;
   /** Serializes requests, because the binder handles one at a time. */
-  #queue: Promise<unknown> = Promise.resolve();
+  readonly #queue = new PQueue({ concurrency: 1 });
 
   private constructor(binder: ChildProcess, pid: number, bubblewrapPath: string) {
     this.#bubblewrapPath = bubblewrapPath;
@@ -160,9 +161,7 @@ export class NetworkNamespace implements Spare {
   }
 
   #request(request: BindRequest): Promise<unknown> {
-    const response = this.#queue.then(() => this.#exchange(request));
-    this.#queue = response.catch(() => {});
-    return response;
+    return this.#queue.add(() => this.#exchange(request));
   }
 
   async #exchange(request: BindRequest): Promise<unknown> {

@@ -1,11 +1,13 @@
 import { join } from 'node:path';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { AnyMessage } from '@agentclientprotocol/sdk';
+import PQueue from 'p-queue';
 import { z } from 'zod';
 import { awaitAll } from '../../../base/await-all.ts';
 import { writeFreshFile } from '../../../base/files/fresh-file.ts';
 import { readRegularFile } from '../../../base/files/regular-file.ts';
 import { parseJsonAs } from '../../../base/parse-json.ts';
+import { spawnJob } from '../../../base/supervisor.ts';
 import { addUsd, formatUsd } from '../../../protocol/values/money.ts';
 import { costSchema } from '../../../protocol/values/schemas.ts';
 import {
@@ -78,13 +80,9 @@ export class AcpExecutor implements Executor {
     const { limits, signal, folder } = context;
     const sessionState = (launch.resumedId === null ? null : await readSavedSession(context)) ?? { id: '', costUsd: 0 };
     let runCostUsd = 0;
-    let pendingSave = Promise.resolve();
-    const save = (): Promise<void> => {
-      pendingSave = pendingSave
-        .then(() => writeFreshFile(sessionFilePath(context), JSON.stringify(sessionState)))
-        .catch(() => {});
-      return pendingSave;
-    };
+    const saves = new PQueue({ concurrency: 1 });
+    const save = (): Promise<void> =>
+      saves.add(() => writeFreshFile(sessionFilePath(context), JSON.stringify(sessionState))).catch(() => {});
     const input = await openInputPipe(join(folder, 'input'));
     const messages = new TransformStream<AnyMessage, AnyMessage>();
     const writer = messages.writable.getWriter();
@@ -100,7 +98,7 @@ export class AcpExecutor implements Executor {
       // If the total has dropped, this agent counts cost per process, so the whole reported amount is new.
       runCostUsd = addUsd(runCostUsd, usd < sessionState.costUsd ? usd : usd - sessionState.costUsd);
       sessionState.costUsd = usd;
-      pendingSave = save();
+      spawnJob('saving the cost of a session', save);
       onEvent({ type: 'usage', inputTokens: 0, outputTokens: 0, costUsd: runCostUsd });
       if (runCostUsd >= costLimitOf(limits)) stop();
     };
@@ -146,7 +144,7 @@ export class AcpExecutor implements Executor {
         input.close();
       });
     const [exit, outcome] = await awaitAll([processDone, conversationDone]);
-    await pendingSave;
+    await saves.onIdle();
     if (outcome?.type !== 'finished' && runCostUsd >= costLimitOf(limits))
       return failedOutcome(`the budget of ${formatUsd(costLimitOf(limits))} is spent (${formatUsd(runCostUsd)})`);
     if (outcome !== null) return outcome;

@@ -1,6 +1,7 @@
 import { tmpdir } from 'node:os';
 import type { BetaRunnableTool } from '@anthropic-ai/sdk/lib/tools/BetaRunnableTool';
 import { betaAgentToolset20260401 } from '@anthropic-ai/sdk/tools/agent-toolset/node';
+import PQueue from 'p-queue';
 import { oneLine } from '../../../base/lines.ts';
 import { defaultCommandTimeoutMs } from '../executor.ts';
 import type { RepositoryInstructions } from './instructions.ts';
@@ -49,13 +50,9 @@ type Run = BetaRunnableTool['run'];
 
 /** The SDK starts all calls of a reply at once, so two edits of one file would overwrite each other. */
 function inSequence(tools: readonly BetaRunnableTool[]): BetaRunnableTool[] {
-  let previous: Promise<unknown> = Promise.resolve();
+  const queue = new PQueue({ concurrency: 1 });
   return tools.map((tool) => {
-    const run: Run = (input, context) => {
-      const result = previous.then(() => tool.run(input, context));
-      previous = result.catch(() => {});
-      return result;
-    };
+    const run: Run = (input, context) => queue.add(async () => tool.run(input, context));
     return { ...tool, run };
   });
 }
