@@ -84,6 +84,7 @@ const runsNothing: Rule = (source) => {
 
 /** These files decide what the mesh does with a repository. A restarted poller must decide the same. */
 const deciders = [
+  'src/agents/attempt/progress',
   'src/watch/intake/decide',
   'src/watch/follow-up/plan',
   'src/watch/tasks',
@@ -284,7 +285,7 @@ describe('the source', () => {
     expect(violations(rules.runsNothing, sources)).toEqual([]);
   });
 
-  it('decides about a watched repository in pure functions', () => {
+  it('decides about a watched repository and about an attempt in pure functions', () => {
     for (const decider of deciders) expect(sources.some(({ path }) => isUnder(path, [decider]))).toBe(true);
     expect(violations(rules.decidesOnly, sources)).toEqual([]);
   });

@@ -46,6 +46,16 @@ export function unchangedResult(
     : result;
 }
 
+/** Builds the result for an agent that needs a person's answer. `message` also has all that leads to the question. */
+export function askedResult(
+  { question, message }: { readonly question: string; readonly message: string },
+  costUsd: number | null,
+): AttemptFailure {
+  const summary = toShownMessage(message);
+  const saysMore = summary !== question || question.length > Limits.question;
+  return { ...failedResult(`the agent asks: ${question}`, costUsd, true), question, ...(saysMore && { summary }) };
+}
+
 /**
  * Builds the result for a problem that is not the task's fault. The task can still run on another PC, or later on this
  * PC.

@@ -2,6 +2,7 @@ import { createHash } from 'node:crypto';
 import { existsSync, mkdirSync, writeFileSync } from 'node:fs';
 import { lstat, mkdir, readdir, rm, stat, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
+import { deflateSync } from 'node:zlib';
 import { awaitAll } from '../base/await-all.ts';
 import { type CommitId, commitIdSchema } from '../protocol/values/ids.ts';
 import {
@@ -17,12 +18,15 @@ import { gitOutput } from './git-queries.ts';
 import { initBare } from './mirror.ts';
 
 /**
- * The ref of the work commit in a checkpoint. A checkpoint is a git bundle with up to three refs: the agent's work,
- * its session files (the saved conversation), and its output for reviewers. Older versions ignore the third.
+ * The ref of the work commit in a checkpoint. A checkpoint is a git bundle with up to five refs: the agent's work,
+ * its session files (the saved conversation), its output for reviewers, the attempt's progress, and the last checked
+ * commit. A version ignores the refs that it does not know, and leaves them out of its own checkpoints.
  */
 export const workRef = 'refs/mesh/work';
 export const sessionRef = 'refs/mesh/session';
 export const outputRef = 'refs/mesh/output';
+const progressRef = 'refs/mesh/progress';
+const earlierWorkRef = 'refs/mesh/earlier-work';
 
 /** A checkpoint that an earlier attempt saved. */
 export interface SavedCheckpoint {
@@ -47,6 +51,9 @@ export interface PackRequest {
    */
   readonly sessionCommit: CommitId | null;
   readonly outputCommit?: CommitId | null;
+  readonly progress?: string | undefined;
+  /** `env` lets git read the commit's objects. */
+  readonly earlierWork?: { readonly commit: CommitId; readonly env: Record<string, string> } | undefined;
   /** The path of the bundle to write. */
   readonly file: string;
   readonly maxBytes: number;
@@ -72,14 +79,16 @@ export interface PackedCheckpoint {
  * @throws WorkspaceError `too-large`.
  */
 export async function packCheckpoint(request: PackRequest): Promise<PackedCheckpoint | null> {
-  const { gitDir, base, commit, sessionCommit, outputCommit = null, maxBytes } = request;
-  const commitByRef = {
+  const { gitDir, base, commit, sessionCommit, outputCommit = null, progress, earlierWork, maxBytes } = request;
+  const idByRef = {
     [workRef]: commit === base ? null : commit,
+    [progressRef]: progress === undefined ? null : writeBlob(request, progress),
     [outputRef]: outputCommit,
+    [earlierWorkRef]: earlierWork?.commit ?? null,
     [sessionRef]: sessionCommit,
   };
-  const refs = Object.entries(commitByRef).flatMap(([ref, id]) => (id === null ? [] : [{ ref, id }]));
-  if (refs.length === 0) return null;
+  const refs = Object.entries(idByRef).flatMap(([ref, id]) => (id === null ? [] : [{ ref, id }]));
+  if (refs.every(({ ref }) => ref === progressRef)) return null;
   // The peer's repositories keep their refs as files, and no git process is running in this one.
   mkdirSync(join(gitDir, dirname(workRef)), { recursive: true });
   for (const { ref, id } of refs) writeFileSync(join(gitDir, ref), `${id}\n`);
@@ -88,12 +97,14 @@ export async function packCheckpoint(request: PackRequest): Promise<PackedCheckp
     writeBundle(request, refNames),
     readFingerprints(request, [sessionCommit, outputCommit]),
   ]);
-  // A bundle that is too large loses its session, and then its output. The next agent still gets the files.
+  // A bundle that is too large loses its refs, from the last one on. The next agent still gets the files.
   let bytes = fullBytes;
   while (bytes > maxBytes && refNames.length > 1) {
     refNames.pop();
     bytes = await writeBundle(request, refNames);
   }
+  // Without `env`, that ref is broken.
+  await rm(join(gitDir, earlierWorkRef), { force: true });
   if (bytes > maxBytes) {
     const [actualMiB, maxMiB] = [bytes, maxBytes].map((count) => Math.ceil(count / 1024 ** 2));
     throw new WorkspaceError('too-large', `the work has ${actualMiB} MiB, and at most ${maxMiB} MiB can be saved`);
@@ -107,12 +118,31 @@ export async function packCheckpoint(request: PackRequest): Promise<PackedCheckp
   };
 }
 
+/** Writes a loose object as `git hash-object -w` would, which saves a process in every checkpoint. */
+function writeBlob({ gitDir, base }: PackRequest, text: string): string {
+  const object = `blob ${Buffer.byteLength(text)}\0${text}`;
+  const id = createHash(base.length === 40 ? 'sha1' : 'sha256')
+    .update(object)
+    .digest('hex');
+  const folder = join(gitDir, 'objects', id.slice(0, 2));
+  mkdirSync(folder, { recursive: true });
+  writeFileSync(join(folder, id.slice(2)), deflateSync(object));
+  return id;
+}
+
+/** Returns the progress in an unpacked checkpoint, or null if it has none. */
+export async function readSavedProgress(options: GitOptions & { readonly gitDir: string }): Promise<string | null> {
+  const id = await resolveRef(options.gitDir, progressRef);
+  return id && gitOutput(['cat-file', '-p', id], options);
+}
+
 async function writeBundle(
-  { gitDir, base, remoteCommits = [], file, signal }: PackRequest,
+  { gitDir, base, remoteCommits = [], earlierWork, file, signal }: PackRequest,
   refs: readonly string[],
 ): Promise<number> {
   await git(['bundle', 'create', '--quiet', file, ...refs, ...[base, ...remoteCommits].map((id) => `^${id}`)], {
     gitDir,
+    env: earlierWork?.env ?? {},
     signal,
   });
   return (await stat(file)).size;

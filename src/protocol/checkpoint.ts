@@ -2,6 +2,7 @@ import { z } from 'zod';
 import { extensible } from './values/bounds.ts';
 import { blobIdSchema, commitIdSchema, peerIdSchema, taskIdSchema, wallMsSchema } from './values/ids.ts';
 import { Limits } from './values/limits.ts';
+import { openEnum } from './values/newer.ts';
 import { noteKeysSchema } from './values/notes.ts';
 import { otherRepositoryIdsSchema } from './values/schemas.ts';
 
@@ -18,6 +19,11 @@ export const checkpointSchema = extensible({
   number: z.int().positive(),
   /** Whether the agent had finished, so that only publishing remains. */
   finished: z.boolean(),
+  /**
+   * Set once a turn of the agent has ended, whose result can be delivered without further cost. `checks`: the next step
+   * needs no agent. `agent`: a further turn or a review comes next, if the task has budget left.
+   */
+  awaits: openEnum(['checks', 'agent']).optional(),
   /**
    * Name of the executor whose agent session the checkpoint includes, or null if it includes none. A different executor
    * ignores the session and continues from the commit.

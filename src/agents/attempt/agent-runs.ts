@@ -18,7 +18,7 @@ import {
   type RunLimits,
 } from '../executors/executor.ts';
 import { registerLoginSecrets } from '../executors/login-secrets.ts';
-import type { StepDeps } from './job-deps.ts';
+import type { StepDeps } from './deps.ts';
 import { AttemptUsage } from './reporting/attempt-usage.ts';
 
 /** Maximum number of model turns in one agent run. High enough for any issue, but stops an agent that loops. */
@@ -45,6 +45,8 @@ export interface AgentRunOptions
 
 /** Runs the agents of an attempt, one after the other. All runs share the attempt's time and budget. */
 export class AgentRuns {
+  /** True once an agent has emitted an event or ended a run. An error before then cannot be an agent's fault. */
+  hasAgentStarted = false;
   readonly #deps: AgentRunsDeps;
   /** How long agents have run while this PC was awake. The checks between their runs have their own time. */
   #spentMs = 0;
@@ -96,10 +98,13 @@ export class AgentRuns {
     const clock = new AwakeClock();
     const clockTimer = setInterval(() => clock.tick(), 1_000);
     try {
-      return await executor.run(context, (event) => {
+      const outcome = await executor.run(context, (event) => {
+        this.hasAgentStarted = true;
         const forwarded = isReview ? toReviewEvent(executor, event) : event;
         if (forwarded !== null) this.#onEvent(forwarded);
       });
+      this.hasAgentStarted = true;
+      return outcome;
     } finally {
       clearInterval(clockTimer);
       this.#spentMs += clock.tick();
@@ -175,10 +180,11 @@ function toReviewEvent({ name }: Executor, event: ExecutorEvent): ExecutorEvent 
 }
 
 /** Returns why the task's budget allows no further run, or null if an agent may start. */
-export function budgetExhaustedReason(
-  { spendableUsd, earlierCostUsd }: Job,
-  { name, isPrepaid }: Executor,
-): string | null {
+export function budgetExhaustedReason(job: Job, { name, isPrepaid }: Executor): string | null {
+  const { earlierCostUsd } = job;
+  const { budgetUsd } = job.task.body.limits;
+  // An unfunded PC may spend nothing, whatever the task has left.
+  const spendableUsd = job.isUnfunded ? budgetUsd && remainingUsd(budgetUsd, earlierCostUsd) : job.spendableUsd;
   if (spendableUsd !== null) return spendableUsd > 0 ? null : 'nothing is left of what the task may cost';
   if (isPrepaid === true || name === 'command' || earlierCostUsd < defaultTaskBudgetUsd) return null;
   return `it has cost ${formatUsd(earlierCostUsd)}, and a task without a budget may cost ${formatUsd(defaultTaskBudgetUsd)}`;

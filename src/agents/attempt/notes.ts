@@ -6,7 +6,7 @@ import { formatNotes } from '../prompt/prompt.ts';
 /**
  * Tracks the notes (messages from users) for the agent of one attempt.
  *
- * Notes are queued until the agent starts. While the agent works, each note is accepted: the agent receives it in the
+ * Notes are queued until the workspace is open. From then on, each note is accepted: the agent receives it in the
  * current run, or in an extra run before the tests if time and budget allow. A note is pending until the agent
  * acknowledges it. Notes that arrive after the work is finished are ignored.
  */
@@ -36,11 +36,10 @@ export class Notes implements NoteChannel {
     this.#listener?.({ key: note.key, text: formatNotes(this.#task, [note]) });
   }
 
-  /** Call this when the agent starts. `noteKeysInSession` lists the notes that the resumed session already contains. */
-  open(noteKeysInSession: readonly string[]): void {
-    const isInSession = ({ key }: Note): boolean => noteKeysInSession.includes(key);
-    this.#acknowledged = this.#pending.filter(isInSession);
-    this.#pending = this.#pending.filter((note) => !isInSession(note));
+  /** Starts to accept notes. `heardKeys` lists the notes that the agent of an earlier attempt has received. */
+  open(heardKeys: readonly string[] = []): void {
+    if (this.#state === 'open') return;
+    for (const key of heardKeys) this.acknowledge(key);
     this.#state = 'open';
     if (this.#pending.length + this.#acknowledged.length > 0) this.#reportAccepted();
   }

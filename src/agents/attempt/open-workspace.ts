@@ -7,7 +7,7 @@ import type { OtherRepository } from '../../git/other-repositories.ts';
 import type { Workspace } from '../../git/workspace/workspace.ts';
 import type { BasePolicy, OpenWorkspaceRequest } from '../../git/workspace/workspaces.ts';
 import { isHandover, type Job } from '../../protocol/agent.ts';
-import type { Checkpoint, SavedWork } from '../../protocol/checkpoint.ts';
+import type { SavedWork } from '../../protocol/checkpoint.ts';
 import { leftUntested } from '../../protocol/task/findings.ts';
 import { handoverOf } from '../../protocol/task/source.ts';
 import { shortTaskId, type TaskId } from '../../protocol/values/ids.ts';
@@ -16,10 +16,10 @@ import { refusalCauseOf } from '../attempt-result.ts';
 import type { Executor } from '../executors/executor.ts';
 import type { PreflightResult } from '../publish/preflight.ts';
 import type { PublishedWork, Publisher } from '../publish/publisher.ts';
-import type { JobDeps, StepDeps } from './job-deps.ts';
+import type { RunnerDeps, StepDeps } from './deps.ts';
 
 export interface OpenWorkspaceDeps
-  extends Pick<JobDeps, 'workspaces' | 'files' | 'backoffMs' | 'model'>,
+  extends Pick<RunnerDeps, 'workspaces' | 'files' | 'backoffMs' | 'model'>,
     Pick<StepDeps, 'signal' | 'reportProgress'>,
     Pick<PreflightResult, 'remote' | 'identity' | 'createDefaultSubject'> {
   readonly job: Job;
@@ -35,11 +35,6 @@ export interface OpenedWorkspace {
   readonly workspace: Workspace;
   /** The work that is already published for this task, if any. */
   readonly publishedWork: PublishedWork | null;
-  /**
-   * The checkpoint that the workspace resumes from. Null if there is none, or if the saved work had to be reapplied on
-   * top of a newer commit.
-   */
-  readonly resumedCheckpoint: Checkpoint | null;
 }
 
 /**
@@ -60,7 +55,7 @@ export async function openWorkspace(deps: OpenWorkspaceDeps): Promise<OpenedWork
     reportProgress(`fetching the repository, and the work that task ${shortTaskId(unsavedWorkTaskId)} left on this PC`);
     const fallbackText = saved === null ? 'starting afresh' : 'continuing from an older checkpoint';
     const opened = await tryRestore(deps, fallbackText, () => openFrom(deps, { retainedTaskId: unsavedWorkTaskId }));
-    if (opened !== null) return { ...opened, resumedCheckpoint: null };
+    if (opened !== null) return opened;
   }
   if (saved !== null) {
     const { task, checkpoint } = saved;
@@ -79,17 +74,17 @@ export async function openWorkspace(deps: OpenWorkspaceDeps): Promise<OpenedWork
     const opened = await (handoverOf(job.task.body) === null
       ? tryRestore(deps, 'starting afresh', openFromCheckpoint)
       : openFromCheckpoint());
-    if (opened !== null) return { ...opened, resumedCheckpoint: opened.workspace.restoredWork && checkpoint };
+    if (opened !== null) return opened;
   }
   if (resumableSession !== undefined) {
     reportProgress(`fetching the repository, and the agent's session at task ${shortTaskId(resumableSession.task)}`);
     const openFromSession = async () =>
       openFrom(deps, { publishedWork: await fetchCheckpoint(deps, resumableSession) });
     const opened = await tryRestore(deps, 'starting a new session', openFromSession);
-    if (opened !== null) return { ...opened, resumedCheckpoint: null };
+    if (opened !== null) return opened;
   }
   reportProgress('fetching the repository');
-  return { ...(await openFrom(deps, {})), resumedCheckpoint: null };
+  return openFrom(deps, {});
 }
 
 /** Whether the executor can resume the saved session. */
@@ -146,7 +141,7 @@ type EarlierWork = Partial<Pick<OpenWorkspaceRequest, 'savedWork' | 'retainedTas
 async function openFrom(
   deps: OpenWorkspaceDeps,
   { savedWork = null, retainedTaskId = null, publishedWork = null }: EarlierWork,
-): Promise<Omit<OpenedWorkspace, 'resumedCheckpoint'>> {
+): Promise<OpenedWorkspace> {
   const { job, event: eventId, remote, executor, workspaces, identity, basePolicy, others, backoffMs, signal } = deps;
   const { sessionFormat, coAuthor = null } = executor;
   // A program may not understand the question about files beside its commits.

@@ -23,8 +23,8 @@ import type { Executor } from '../executors/executor.ts';
 import type { ReviewRequestHandler } from '../review/ports.ts';
 import { reviewForPeer } from '../review/review-for-peer.ts';
 import { IdleRehearsals } from '../testing/idle-rehearsals.ts';
-import { createJobDeps, type JobDeps } from './job-deps.ts';
-import { JobRun } from './job-run.ts';
+import { Attempt } from './attempt.ts';
+import { createRunnerDeps, type RunnerDeps } from './deps.ts';
 import type { AgentRunnerOptions } from './runner-options.ts';
 
 /** Minimum interval between log cleanups. */
@@ -35,8 +35,8 @@ const cachePruneIntervalMs = 24 * 3_600_000;
  * Runs this PC's attempts. At startup, it removes the folders and processes that a previous peer process left behind.
  */
 export class Runner implements AgentRunner {
-  readonly #deps: JobDeps;
-  readonly #activeJobs = new Map<RunId, { readonly job: JobRun; readonly completion: Promise<void> }>();
+  readonly #deps: RunnerDeps;
+  readonly #attempts = new Map<RunId, { readonly attempt: Attempt; readonly completion: Promise<void> }>();
   #cleanupPromise: Promise<void> | null = null;
   /** The reviews that this PC is currently running on behalf of other PCs. */
   readonly #reviews = new Map<Promise<ReviewUpdate>, AbortController>();
@@ -46,14 +46,14 @@ export class Runner implements AgentRunner {
   readonly #stopPruning = every('removing old caches', cachePruneIntervalMs, () => this.#pruneCaches());
 
   constructor(options: AgentRunnerOptions) {
-    this.#deps = createJobDeps(options);
+    this.#deps = createRunnerDeps(options);
     setGitProcessTag(`${this.#deps.processTagPrefix}git`);
     spawnJob('cleaning up after the last run', () => this.#cleanupDone);
   }
 
   /**
-   * Starts the startup cleanup unless it is running or has succeeded, and resolves on success. Every job awaits this
-   * promise, so the next job retries a failed cleanup.
+   * Starts the startup cleanup unless it is running or has succeeded, and resolves on success. Every attempt awaits this
+   * promise, so the next attempt retries a failed cleanup.
    */
   get #cleanupDone(): Promise<void> {
     this.#cleanupPromise ??= this.#cleanUpLeftovers().catch((error: unknown) => {
@@ -66,33 +66,33 @@ export class Runner implements AgentRunner {
   start(job: Job, onReport: (report: AgentReport) => void): void {
     // Redact secrets: every PC of the mesh sees the reports.
     const report = (unredacted: AgentReport): void => onReport(secrets.redactDeep(unredacted));
-    if (this.#isClosing || this.#activeJobs.has(job.run)) {
+    if (this.#isClosing || this.#attempts.has(job.run)) {
       const code = this.#isClosing ? 'draining' : 'other';
       setImmediate(() => report(refusedResult({ code })));
       return;
     }
     const executor = this.#deps.extraExecutors.find(({ name }) => name === job.agent) ?? this.#deps.executor;
-    const jobRun = new JobRun(job, { ...this.#deps, executor }, report);
-    const completion = this.#runAfterCleanup(jobRun).then((result) => {
-      this.#activeJobs.delete(job.run);
-      this.#idleRehearsals.set(formatRepository(job.task.body.repository), jobRun.restOfRehearsal);
-      if (this.#activeJobs.size === 0 && !this.#isClosing) this.#idleRehearsals.resume();
+    const attempt = new Attempt(job, { ...this.#deps, executor }, report);
+    const completion = this.#runAfterCleanup(attempt).then((result) => {
+      this.#attempts.delete(job.run);
+      this.#idleRehearsals.set(formatRepository(job.task.body.repository), attempt.restOfRehearsal);
+      if (this.#attempts.size === 0 && !this.#isClosing) this.#idleRehearsals.resume();
       report(result);
     });
-    this.#activeJobs.set(job.run, { job: jobRun, completion });
+    this.#attempts.set(job.run, { attempt, completion });
   }
 
   /** Lets the running attempt perform a publish step, by forwarding the leader's grant. */
   publish(runId: RunId, step: PublishStep, validMs: number): void {
-    this.#activeJobs.get(runId)?.job.receiveGrant(step, validMs);
+    this.#attempts.get(runId)?.attempt.receiveGrant(step, validMs);
   }
 
   deliverNote(runId: RunId, note: Note): void {
-    this.#activeJobs.get(runId)?.job.notes.add(note);
+    this.#attempts.get(runId)?.attempt.notes.add(note);
   }
 
   stop(runId: RunId, reason: StopReason): void {
-    this.#activeJobs.get(runId)?.job.stop(reason);
+    this.#attempts.get(runId)?.attempt.stop(reason);
   }
 
   onTaskEnded(): void {
@@ -132,23 +132,23 @@ export class Runner implements AgentRunner {
     return review.finally(() => this.#reviews.delete(review));
   };
 
-  /** Stops all jobs and reviews. Resolves when they have ended and are cleaned up. */
+  /** Stops all attempts and reviews. Resolves when they have ended and are cleaned up. */
   async close(): Promise<void> {
     this.#isClosing = true;
     this.#stopPruning();
     for (const controller of this.#reviews.values()) controller.abort();
-    for (const { job } of this.#activeJobs.values()) job.stop('superseded');
+    for (const { attempt } of this.#attempts.values()) attempt.stop('superseded');
     await this.#idleRehearsals.pause();
     await Promise.allSettled(this.#reviews.keys());
-    await Promise.all([...this.#activeJobs.values()].map(({ completion }) => completion));
+    await Promise.all([...this.#attempts.values()].map(({ completion }) => completion));
     await this.#cleanupPromise?.catch(() => {});
     await this.#deps.workspaces.bases.close();
   }
 
-  async #runAfterCleanup(jobRun: JobRun) {
+  async #runAfterCleanup(attempt: Attempt) {
     try {
       await Promise.all([this.#cleanupDone, this.#idleRehearsals.pause()]);
-      return await jobRun.run();
+      return await attempt.run();
     } catch (error) {
       return errorToAttemptResult(error, null);
     }
@@ -164,7 +164,7 @@ export class Runner implements AgentRunner {
     this.#pruneCaches();
   }
 
-  /** Runs in the background: jobs need not wait for it. */
+  /** Runs in the background: attempts need not wait for it. */
   #pruneCaches(): void {
     spawnJob('removing old warm checkouts', () => this.#deps.workspaces.bases.prune());
     spawnJob('removing unused tools', () => this.#deps.packages.prune());

@@ -144,13 +144,27 @@ export type ExecutorEvent =
       readonly review?: AttemptDetails['review'];
     };
 
+/** What an executor knows about a turn that the agent has ended by itself. */
+export interface TurnReport {
+  /** The messages with which the agent has ended its turn. There are several after a note or a Stop hook. */
+  readonly summary: string | null;
+  /** Set if `summary` is a remark about the progress, and not a final answer. */
+  readonly isOnlyCommentary?: true;
+  /** A plan that a program has printed before its last lines. */
+  readonly proposal?: string;
+  readonly runningCommands?: readonly string[];
+  /** The unfinished steps of the agent's own list. Absent if the turn has not touched that list. */
+  readonly openSteps?: readonly string[];
+  /** The files that its file tools have written, as the agent has named them. */
+  readonly createdPaths?: readonly string[];
+}
+
 /**
  * How a run ended. `quota` means that this PC cannot run the agent now, for example because of a usage limit or a
  * rejected login. The task is not at fault. `until` is the time to retry, or null if unknown.
  */
 export type ExecutorOutcome =
-  /** The agent has finished. `summary` is its last message. `proposal` is a plan that a program has printed before. */
-  | { readonly type: 'finished'; readonly summary: string | null; readonly proposal?: string }
+  | ({ readonly type: 'finished' } & TurnReport)
   /** `isFinal` is set if another attempt would fail in the same way. */
   | { readonly type: 'failed'; readonly reason: string; readonly isFinal?: true }
   /** The agent cannot continue without an answer from a user. `message` also has all that leads to the question. */

@@ -1,20 +1,42 @@
 /** The question that an agent gets if its last message and its workspace disagree. */
+import { z } from 'zod';
 import { limitList } from '../../base/console-text.ts';
-import { describeStrandedWork, type StrandedPaths } from '../../git/commit/stranded-work.ts';
+import { describeStrandedWork, strandedPathsSchema } from '../../git/commit/stranded-work.ts';
 import { answerPrefix, planPrefix, questionPrefix } from './last-message.ts';
 import { formatPaths } from './rules.ts';
 
-export type Discrepancy =
+const texts = z.array(z.string()).readonly();
+
+export const discrepancySchema = z.discriminatedUnion('type', [
   /** The message has `NOTHING TO DO`, and also a question or a plan. */
-  | { readonly type: 'contradiction'; readonly other: 'question' | 'plan' }
+  z.object({ type: z.literal('contradiction'), other: z.enum(['question', 'plan']) }),
   /** The message has `NOTHING TO DO` below its first line, and there is a change. */
-  | { readonly type: 'late-marker' }
-  | { readonly type: 'uncommitted-files'; readonly paths: readonly string[] }
-  | { readonly type: 'stranded-work'; readonly places: readonly StrandedPaths[] }
+  z.object({ type: z.literal('late-marker') }),
+  z.object({ type: z.literal('uncommitted-files'), paths: texts }),
+  z.object({ type: z.literal('stranded-work'), places: z.array(strandedPathsSchema).readonly() }),
+  z.object({ type: z.literal('ignored-files'), paths: texts }),
+  z.object({ type: z.literal('open-items'), items: texts }),
   /** New text files beside a plan. */
-  | { readonly type: 'plan-files'; readonly paths: readonly string[] }
+  z.object({ type: z.literal('plan-files'), paths: texts }),
   /** `request` asks to shorten the plan, or to correct its parts. */
-  | { readonly type: 'invalid-plan'; readonly request: string };
+  z.object({ type: z.literal('invalid-plan'), request: z.string() }),
+]);
+export type Discrepancy = z.infer<typeof discrepancySchema>;
+
+const topics: Readonly<Record<Discrepancy['type'], string>> = {
+  contradiction: 'markers that contradict each other',
+  'late-marker': 'its change, because its message also says that there is nothing to do',
+  'uncommitted-files': 'files that it has not committed',
+  'stranded-work': 'work in a stash, a branch, a worktree or a submodule',
+  'ignored-files': 'new files that git ignores',
+  'open-items': 'commands or steps that it has not finished',
+  'plan-files': 'files that it has written beside its plan',
+  'invalid-plan': 'mistakes in its plan',
+};
+
+/** For the log, after "asking the agent about". */
+export const describeDiscrepancies = (discrepancies: readonly Discrepancy[]): string =>
+  discrepancies.map(({ type }) => topics[type]).join(', and about ');
 
 const planEnding = `Write your whole plan again, and begin with \`${planPrefix}\`.`;
 const summaryEnding = 'People get your earlier message too, so say only what is new.';
@@ -44,6 +66,14 @@ function formatDiscrepancy(discrepancy: Discrepancy): string {
         'Your clone lacks the changes in these places, so they would not be published:',
         ...limitList(discrepancy.places.map(describeStrandedWork), 20).map((place) => `- ${place}`),
         'If they belong to your change, bring them into the current branch of your clone, and commit them. Remove each place that you no longer need, with `git stash drop`, `git worktree remove` or `git branch -D`. People are told about the changes that stay there.',
+      ].join('\n');
+    case 'ignored-files':
+      return `You have created these files, but git ignores them, so they would not be published: ${formatPaths(discrepancy.paths)}. If one belongs to your change, narrow the rule that ignores it or use \`git add --force\`, and commit it. Remove the others. People are told the names of those that stay.`;
+    case 'open-items':
+      return [
+        'Your turn ended while these were not finished. Running commands have been stopped, perhaps half-way:',
+        ...limitList(discrepancy.items, 20).map((item) => `- ${item}`),
+        'Look at the files, finish what the task needs, and wait for each command to end. Then commit your work, and give your final answer. People are told what stays unfinished.',
       ].join('\n');
     case 'plan-files':
       return `You have written ${formatPaths(discrepancy.paths)}. The person sees only your last message, and all files are thrown away. Put what the person needs from those files into your plan, and delete the files.`;

@@ -151,3 +151,19 @@ export function joinMessages(first: string | null, second: string | null, isRepa
   const replies = [...new Map([...earlier.replies, ...later.replies])].map(([id, text]) => `REPLY ${id}\n${text}`);
   return [...summaries, ...replies].filter((part) => part !== null).join('\n\n') || null;
 }
+
+/**
+ * Adds what an agent has said after a Stop hook made it go on. Its question, plan or `NOTHING TO DO` from before the hook
+ * stands. A hook is no person, so a reply to it never calls work off.
+ */
+export function withHookReplies(message: string | null, replies: readonly string[]): string | null {
+  return replies.reduce((earlier, reply) => {
+    const [before, after] = [readLastMessage(earlier), readLastMessage(reply)];
+    if (before.question !== null) return earlier;
+    const lines = readLines(reply).map(({ source, type, text }) => (type === 'NOTHING TO DO' ? text : source));
+    const text = lines.join('\n').trim();
+    if (after.question !== null) return [earlier ?? [], text].flat().join('\n\n');
+    if (before.plan !== null) return after.plan === null ? earlier : text;
+    return before.nothingToDo === null ? joinMessages(earlier, text) : earlier;
+  }, message);
+}

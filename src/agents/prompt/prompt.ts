@@ -61,20 +61,25 @@ export function buildFollowUpPrompts(task: Task, context: PromptContext, changed
   };
 }
 
-/** For work that goes on after an interruption, or after a person's reply. */
+const resumeIntros = {
+  reply: 'A person has replied. Go on with the task, from what is in the current folder.',
+  interruption:
+    'You were interrupted. What you had done so far is in the current folder, perhaps in half: look at it, and finish the task.',
+  request:
+    'Your work on the task is in the current folder. Only the request at the end of this message is left, and you may have begun with it already.',
+};
+
+/** For work that goes on in a new attempt. */
 export function buildResumePrompts(
   task: Task,
   context: PromptContext,
-  hasReply: boolean,
+  cause: keyof typeof resumeIntros,
   changedFiles: readonly string[],
 ): Resumption {
-  const intro = hasReply
-    ? 'A person has replied. Go on with the task, from what is in the current folder.'
-    : 'You were interrupted. What you had done so far is in the current folder, perhaps in half: look at it, and finish the task.';
   return {
     prompt: joinSections(formatTitle(task), formatRequest(task), formatContinuation(task)),
     followUp: joinSections(
-      `${intro} ${newRulesText} ${formatChanges(changedFiles)}`,
+      `${resumeIntros[cause]} ${newRulesText} ${formatChanges(changedFiles)}`,
       formatRules(task, context),
       formatAnswers(task),
     ),

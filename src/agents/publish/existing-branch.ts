@@ -14,6 +14,7 @@ import { attachToReplies, markAsPartial, updateText } from '../description/updat
 import { hasNothingToDo, readLastMessage } from '../prompt/last-message.ts';
 import { listWarnings } from '../testing/verdict-text.ts';
 import { judgePullTip } from './judge-tip.ts';
+import { isIncomplete } from './omissions.ts';
 import {
   acquireGrant,
   descriptionFromChecks,
@@ -145,7 +146,7 @@ export class ExistingBranchPublisher implements Publisher {
     if (pull === null) return outcome;
     const comments = [...(followUp?.comments ?? []), ...getNewCommentIds()];
     const pictures = await attachToReplies(this.#deps, pull.number, this.#deps.getOutputDir(), description.summary);
-    const { files = null, isUnchanged = false, strandedWork = [] } = description;
+    const { files = null, isUnchanged = false } = description;
     const changes = { commit, files, isUnchanged, failsChecks: verified === false, pictures };
     const requests = { threads: [], url: pull.url, ...followUp, comments };
     const requestIds = [...requests.threads, ...(followUp?.reviews ?? []), ...comments];
@@ -155,7 +156,7 @@ export class ExistingBranchPublisher implements Publisher {
     const textChange = hasNothingToDo(description.summary) ? null : await this.#readTextChange();
     const isRequested = followUp === null || followUp.why === 'reviews' || comments.length > 0;
     const textNotice = textChange && (await updateText(this.#deps, pull.number, textChange, isRequested));
-    if (strandedWork.length > 0 && !isAdopted) await markAsPartial(this.#deps, pull.number);
+    if (isIncomplete(description.omissions) && !isAdopted) await markAsPartial(this.#deps, pull.number);
     // The description of a person's pull request has no verdict.
     const warnings = isAdopted ? listWarnings(description.verdict) : [];
     const advice = isUnchanged ? adviseOnChecks(this.#target) : [];

@@ -2,7 +2,6 @@ import { awaitAll } from '../../base/await-all.ts';
 import type { Forge } from '../../forge/forge.ts';
 import { workaroundFor } from '../../forge/git/refusal.ts';
 import type { SnapshotCommit } from '../../git/commit/snapshot.ts';
-import type { StrandedPaths } from '../../git/commit/stranded-work.ts';
 import { createWorkflowsOnlyError } from '../../git/commit/workflows.ts';
 import { countChangedLines, findMergeBase } from '../../git/git-queries.ts';
 import { readBranchTip } from '../../git/mirror.ts';
@@ -12,6 +11,7 @@ import type { Task } from '../../protocol/record.ts';
 import type { CommitId } from '../../protocol/values/ids.ts';
 import type { Review } from '../review/review.ts';
 import { describeWork } from './describe-work.ts';
+import type { Omissions } from './omissions.ts';
 import type { PreflightResult } from './preflight.ts';
 import type { Publisher, PublishOutcome } from './publisher.ts';
 import type { WorkDescription } from './pull-request-text.ts';
@@ -19,7 +19,7 @@ import { updateFromBase } from './update-from-base.ts';
 
 export interface FinishedWork extends Pick<WorkDescription, 'summary' | 'verdict'> {
   readonly review: Review | null;
-  readonly strandedWork: readonly StrandedPaths[];
+  readonly omissions: Omissions;
   readonly commit: SnapshotCommit;
   /** The fetch after the agent finished. */
   readonly fetchResult: FetchResult;
@@ -47,7 +47,7 @@ interface PublishWorkDeps {
  */
 export async function publishWork(
   { task, workspace, forge, publisher, preflight, signal, reportProgress }: PublishWorkDeps,
-  { commit: agentCommit, fetchResult, summary, verdict, review, strandedWork }: FinishedWork,
+  { commit: agentCommit, fetchResult, summary, verdict, review, omissions }: FinishedWork,
 ): Promise<PublishOutcome> {
   const { commit, excludedChanges } = await workspace.commits.prepareToPublish(agentCommit, fetchResult, signal);
   if (commit === null) throw createWorkflowsOnlyError(task.id);
@@ -60,7 +60,7 @@ export async function publishWork(
     summary,
     verdict,
     review,
-    strandedWork,
+    omissions,
     leftOut: excludedChanges,
     lacksSignature: preflight.lacksSignature,
     ...details,

@@ -55,7 +55,7 @@ export interface PublisherDeps extends UpdateDeps {
 }
 
 /** What is known about a commit that an earlier attempt has pushed. */
-export type Findings = Pick<WorkDescription, 'verdict' | 'summary' | 'strandedWork'>;
+export type Findings = Pick<WorkDescription, 'verdict' | 'summary' | 'omissions'>;
 
 export interface PublishRequest {
   /** A commit in the workspace's `publishDir`. */

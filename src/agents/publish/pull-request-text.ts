@@ -2,7 +2,6 @@ import { firstLine, oneLine } from '../../base/lines.ts';
 import { fenceFor, toCodeBlock } from '../../forge/text/code-block.ts';
 import { formatSection, type VerdictSection } from '../../forge/text/description.ts';
 import { withWarningOf } from '../../forge/text/warning.ts';
-import type { StrandedPaths } from '../../git/commit/stranded-work.ts';
 import type { ExcludedChanges } from '../../git/commit/workflows.ts';
 import { holdCauseOfVerdict, type Verdict } from '../../project/judge/verdict.ts';
 import type { Task } from '../../protocol/record.ts';
@@ -20,7 +19,7 @@ import {
 import { toPullTitle, withNotices } from '../description/update-text.ts';
 import { formatReviewSection, type Review } from '../review/review.ts';
 import { formatVerdictSection, unverifiedReasonOf } from '../testing/verdict-text.ts';
-import { formatStrandedWork } from './stranded-work.ts';
+import { describeOmissions, isIncomplete, type Omissions } from './omissions.ts';
 
 /** The details of the work that go into the pull request's description. */
 export interface WorkDescription {
@@ -45,7 +44,7 @@ export interface WorkDescription {
   /** Files and folders that are not published, because a tool generated them or the agent did not commit them. */
   readonly strayPaths?: readonly string[];
   /** Work that the agent has left outside its commit. */
-  readonly strandedWork?: readonly StrandedPaths[];
+  readonly omissions?: Omissions;
   /** Whether this commit lacks the `Signed-off-by` trailer that most of the repository's commits have. */
   readonly lacksSignOff?: boolean;
   /** The test files that the change deletes. Absent if unknown. */
@@ -69,13 +68,13 @@ export function formatPullRequest(
   description: WorkDescription,
   costUsd: number,
 ): { readonly title: string; readonly body: string; readonly isPartial: boolean } {
-  const { summary, review, output = noOutput, strandedWork = [] } = description;
+  const { summary, review, output = noOutput, omissions } = description;
   const { source, part } = task.body;
   const title = toPullTitle(output.title ?? description.title ?? task.body.title);
   const written = output.body || (summary ? `### Summary by the agent\n\n${summary}` : '');
   const own = takePartOf(written, source.type === 'issue' ? source.number : 0);
   // A part is done with its pull request.
-  const isPartial = (own.isPartial || strandedWork.length > 0) && part === undefined;
+  const isPartial = (own.isPartial || isIncomplete(omissions)) && part === undefined;
   const text = sanitizeToFit(withNotices(own.text, output.notices));
   const head = [
     source.type === 'issue' && formatIssueLine(source.number, isPartial),
@@ -147,9 +146,9 @@ export function toVerdictSection({ body }: Task, commit: CommitId, description: 
 /** Lists the tests that the work takes away, and the changes that are not published. */
 export const formatOmissions = (
   { id }: Task,
-  { strandedWork, deletedTests, strayPaths, leftOut }: WorkDescription,
+  { omissions, deletedTests, strayPaths, leftOut }: WorkDescription,
 ): string[] => [
-  ...(strandedWork?.length ? [formatStrandedWork(strandedWork, id)] : []),
+  ...(omissions ? describeOmissions(omissions, id) : []),
   ...(deletedTests?.length ? [formatDeletedTests(deletedTests)] : []),
   ...(strayPaths?.length ? [formatUnpublishedPaths(strayPaths)] : []),
   ...(leftOut ? [formatExcludedWorkflows(leftOut, shortTaskId(id))] : []),

@@ -3,7 +3,6 @@
 import { clipMiddle } from '../../base/lines.ts';
 import { withRetries } from '../../base/retry.ts';
 import type { Forge } from '../../forge/forge.ts';
-import { initPublishRepository } from '../../git/commit/import.ts';
 import { WorkspaceError } from '../../git/errors.ts';
 import type { Workspace } from '../../git/workspace/workspace.ts';
 import { isWeakerThan, toRecheckReport } from '../../project/judge/retest.ts';
@@ -16,7 +15,7 @@ import { existingBranchOf } from '../../protocol/task/source.ts';
 import type { CommitId } from '../../protocol/values/ids.ts';
 import { Limits } from '../../protocol/values/limits.ts';
 import { recheckedHeadOf } from '../../protocol/values/task-key.ts';
-import type { JobDeps } from '../attempt/job-deps.ts';
+import type { RunnerDeps } from '../attempt/deps.ts';
 import { type AttemptResult, refusedResult } from '../attempt-result.ts';
 import { checkMerge } from '../testing/check-merge.ts';
 import { describeVerdict, formatVerdictSection } from '../testing/verdict-text.ts';
@@ -24,7 +23,7 @@ import { createBasePolicy, type ViewContext } from '../testing/views.ts';
 import { withVerdict } from '../testing/with-verdict.ts';
 
 export async function runRecheck(
-  context: JobDeps & ViewContext,
+  context: RunnerDeps & ViewContext,
   job: Job,
   forge: Forge,
   report: (report: AgentReport) => void,
@@ -33,9 +32,8 @@ export async function runRecheck(
   const workspace = await withRetries(() => openWorkspace(context, job, forge), context.backoffMs, context.signal);
   const sandbox = context.openSandbox();
   try {
-    const { tipAtStart: head, mirror, publishDir } = workspace;
-    await initPublishRepository({ base: head, mirrorDir: mirror.dir, publishDir });
-    const { verdict } = await checkMerge({ ...context, workspace, sandbox }, head, job.mustTest);
+    const head = workspace.tipAtStart;
+    const verdict = await checkMerge({ ...context, workspace, sandbox }, head, job.mustTest);
     if (verdict.base === undefined) return toConflictResult(job.task, head, verdict);
     const testReport = toRecheckReport(verdict);
     // The PC that has moved the recheck can prove more, so the recheck goes on to a third PC, or back to that PC.
@@ -50,7 +48,11 @@ export async function runRecheck(
   }
 }
 
-async function openWorkspace(context: JobDeps & ViewContext, { task, attempt }: Job, forge: Forge): Promise<Workspace> {
+async function openWorkspace(
+  context: RunnerDeps & ViewContext,
+  { task, attempt }: Job,
+  forge: Forge,
+): Promise<Workspace> {
   const identity = await context.identityFor(task.body.repository);
   return context.workspaces.open({
     task,

@@ -43,7 +43,7 @@ export async function reviewChange(deps: ReviewChangeDeps, commit: SnapshotCommi
     signal.throwIfAborted();
     return { type: 'failed', reason: messageOf(error) };
   });
-  signal.throwIfAborted();
+  if (outcome.type !== 'finished') signal.throwIfAborted();
   switch (outcome.type) {
     case 'finished': {
       const remarks = parseRemarks(outcome.summary);

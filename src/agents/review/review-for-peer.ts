@@ -13,7 +13,7 @@ import type { PeerId } from '../../protocol/values/ids.ts';
 import { Limits } from '../../protocol/values/limits.ts';
 import type { ReviewRequest, ReviewUpdate } from '../../protocol/values/review.ts';
 import { AgentRuns } from '../attempt/agent-runs.ts';
-import type { JobDeps } from '../attempt/job-deps.ts';
+import type { RunnerDeps } from '../attempt/deps.ts';
 import type { Executor, ExecutorOutcome } from '../executors/executor.ts';
 import { reviewerSpecialist as specialist } from './remarks.ts';
 
@@ -27,7 +27,7 @@ export interface RemoteReviewJob {
   readonly signal: AbortSignal;
 }
 
-type RemoteReviewDeps = Pick<JobDeps, 'home' | 'files' | 'forgeFor' | 'sandboxes' | 'mirrors' | 'processTagPrefix'>;
+type RemoteReviewDeps = Pick<RunnerDeps, 'home' | 'files' | 'forgeFor' | 'sandboxes' | 'mirrors' | 'processTagPrefix'>;
 
 /** Reviews a change on behalf of another PC. Never rejects. */
 export async function reviewForPeer(deps: RemoteReviewDeps, job: RemoteReviewJob): Promise<ReviewUpdate> {

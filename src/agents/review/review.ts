@@ -1,19 +1,21 @@
+import { z } from 'zod';
 import { pluralize } from '../../base/console-text.ts';
 import { oneLine } from '../../base/lines.ts';
 import { sanitizeForForge } from '../../base/sanitize-for-forge.ts';
 import { toCodeBlock } from '../../forge/text/code-block.ts';
-import type { ReviewTrailer } from '../../git/commit/commit.ts';
 
 /** The result of a second agent's review of a change before it is published. */
-export interface Review extends ReviewTrailer {
-  /**
-   * The text of the remarks, or the reason why there was no review. Absent if the review happened in an earlier
-   * attempt.
-   */
-  readonly details?: string;
-  /** Whether the authoring agent has addressed the remarks in a further, finished run. Absent if unknown. */
-  readonly isAnswered?: boolean;
-}
+export const reviewSchema = z.object({
+  /** The name of the reviewer's executor. */
+  by: z.string(),
+  /** How many problems the reviewer has found. Null if the review has failed. */
+  remarks: z.int().nullable(),
+  /** The text of the remarks, or the reason why there was no review. Absent if only a commit's trailer is known. */
+  details: z.string().optional(),
+  /** Whether the authoring agent has addressed the remarks in a further turn. Absent if unknown. */
+  isAnswered: z.boolean().optional(),
+});
+export type Review = z.infer<typeof reviewSchema>;
 
 export function describeReview({ by, remarks, details = '' }: Review): string {
   if (remarks === null) return `not reviewed: ${by} ${details}`;

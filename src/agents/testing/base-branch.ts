@@ -4,7 +4,7 @@ import { inlineCode } from '../../base/lines.ts';
 import { createCommand } from '../../ecosystems/ecosystem.ts';
 import { toCodeBlock } from '../../forge/text/code-block.ts';
 import type { Base } from '../../git/mirror.ts';
-import { listNewCommits, type TrialMerge } from '../../git/workspace/trial-merge.ts';
+import { listNewCommits } from '../../git/workspace/trial-merge.ts';
 import { createVerdict, type Verdict } from '../../project/judge/verdict.ts';
 import type { Deadline } from '../../project/run/shell/shell.ts';
 import type { CommitId } from '../../protocol/values/ids.ts';
@@ -17,21 +17,24 @@ const listPaths = (paths: readonly string[], maxCount: number): string =>
     maxCount,
   ).join(', ');
 
-const conflictsOf = (merge: TrialMerge): readonly string[] => (merge.type === 'conflict' ? merge.paths : []);
-
-export const createConflictVerdict = (base: Base, merge: TrialMerge): Verdict =>
+export const createConflictVerdict = (base: Base, conflicts: readonly string[]): Verdict =>
   createVerdict('not-run', {
-    reason: `it conflicts with ${describeBase(base)}, in ${listPaths(conflictsOf(merge), 5)}`,
+    reason: `it conflicts with ${describeBase(base)}, in ${listPaths(conflicts, 5)}`,
   });
 
 /** Merges the base branch into the agent's files, and returns the words that tell it so. */
 export async function bringInBaseBranch(
   { context: { workspace }, checkout }: Project,
-  { commit, base, merge }: { readonly commit: CommitId; readonly base: Base; readonly merge: TrialMerge },
+  {
+    commit,
+    base,
+    conflicts,
+  }: { readonly commit: CommitId; readonly base: Base; readonly conflicts: readonly string[] },
   deadline: Deadline,
 ): Promise<string> {
   const { signal } = deadline;
-  const conflicts = conflictsOf(merge);
+  // The checks may have run in an earlier attempt.
+  await workspace.target.advanceBaseline({ isCurrent: true }, signal, base.commit);
   const newCommits = await listNewCommits({ publishDir: workspace.publishDir, signal }, commit, base.commit, conflicts);
   const run = async (script: string): Promise<boolean> =>
     (await checkout.shell.run('check', createCommand({ folder: '' }, 'git merge', script), deadline)) === null;

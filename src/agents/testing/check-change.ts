@@ -2,20 +2,11 @@ import { createVerdict, type Verdict } from '../../project/judge/verdict.ts';
 import { addOtherRepositories } from '../../project/read/needed-repositories.ts';
 import type { Deadline } from '../../project/run/shell/shell.ts';
 import type { CommitId } from '../../protocol/values/ids.ts';
-import { type ForeignLines, findForeignLines } from './agent-setup/foreign-lines.ts';
+import { findForeignLines } from './agent-setup/foreign-lines.ts';
+import type { CheckHistory } from './check-history.ts';
 import { createHookJob } from './commit-hook.ts';
 import type { Project } from './project.ts';
 import type { ChangeUnderTest } from './verifier.ts';
-
-/** What the checks must know about the work so far, and cannot read from its commit. */
-export interface CheckHistory {
-  /** A change must not remove a test of these suites. */
-  readonly failedSuiteIds: readonly string[];
-  readonly hasHookFailed: boolean;
-  readonly foreignLines: readonly ForeignLines[];
-}
-
-export const noCheckHistory: CheckHistory = { failedSuiteIds: [], hasHookFailed: false, foreignLines: [] };
 
 /** The checks run on `merge`, a commit in the workspace's `publishDir`. */
 export async function readChange(

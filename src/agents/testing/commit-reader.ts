@@ -6,7 +6,7 @@ import type { ViewTarget } from '../../git/workspace/baseline.ts';
 import type { Pipeline } from '../../project/pipeline.ts';
 import { readPipeline } from '../../project/read/read-pipeline.ts';
 import type { TestEdit } from '../../project/read/test-edits.ts';
-import type { StepDeps } from '../attempt/job-deps.ts';
+import type { StepDeps } from '../attempt/deps.ts';
 import { toPipelineRequest, type ViewContext } from './views.ts';
 
 const blobIdOf = (text: string): string =>

@@ -14,13 +14,13 @@ import { createSetupDeadline, type Deadline } from '../../project/run/shell/shel
 import type { ProjectSettings } from '../../project/settings.ts';
 import type { Task } from '../../protocol/record.ts';
 import { HostFaultError } from '../../sandbox/host-fault-error.ts';
-import type { JobDeps, StepDeps } from '../attempt/job-deps.ts';
+import type { RunnerDeps, StepDeps } from '../attempt/deps.ts';
 import { projectSettingsFor } from './project-settings.ts';
 import { createShellLogger } from './setup-text.ts';
 
 export interface ViewContext
   extends Omit<StepDeps, 'workspace' | 'sandbox'>,
-    Pick<JobDeps, 'home' | 'setup' | 'verify' | 'sandboxes' | 'watchedBranchOf'> {
+    Pick<RunnerDeps, 'home' | 'setup' | 'verify' | 'sandboxes' | 'watchedBranchOf'> {
   readonly task: Task;
   /** The other repositories that the attempt may read. */
   readonly others: readonly OtherRepository[];

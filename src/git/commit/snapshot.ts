@@ -63,6 +63,9 @@ export type WorkSnapshot =
       readonly changesWorkflows: boolean;
       /** One line for each way in which the commit's files differ from those that the agent has left. */
       readonly notices: readonly string[];
+      readonly tree: string;
+      /** Whether the commit has changes that the agent itself has not committed. */
+      readonly hasUncommittedChanges: boolean;
     } & CommittedWork)
   | { readonly type: 'unchanged' }
   | { readonly type: 'complaint'; readonly complaint: WorkProblem };
@@ -117,6 +120,8 @@ export async function takeSnapshot(request: SnapshotRequest, isMirrorCurrent: bo
       ...noticeAbout(restoredPaths, 'restored the line endings that the repository has'),
       ...noticeAbout([...excludedPaths, ...work.staged.generatedPaths], 'left out of the commit'),
     ],
+    tree: work.tree,
+    hasUncommittedChanges: cleanedWork.tree !== work.head.tree,
   };
 }
 
@@ -196,6 +201,17 @@ export async function findArtifactsSince(
   return findArtifacts(since, tree, packPathPrefix, { ...publishGitOptions(request), env });
 }
 
+/** Copies committed work into a new publish repository. */
+export async function copyCommit(
+  request: ReadWorkRequest,
+  { commit, parents }: CommittedWork,
+  sourceGitDir: string,
+): Promise<void> {
+  await initPublishRepository(request);
+  const excludedRevisions = parents.map((parent) => `^${parent}`);
+  await importObjects(request, [commit, ...excludedRevisions], await borrowObjects(sourceGitDir, request.scratch));
+}
+
 /**
  * Recreates the commit in a new repository, with up-to-date trailers. The objects are verified on import, because the
  * repository's tests could have tampered with `sourceGitDir`.
@@ -206,9 +222,7 @@ export async function recreateCommit(
   sourceGitDir: string,
 ): Promise<SnapshotCommit> {
   const { commit } = previous;
-  await initPublishRepository(request);
-  const excludedRevisions = previous.parents.map((parent) => `^${parent}`);
-  await importObjects(request, [commit, ...excludedRevisions], await borrowObjects(sourceGitDir, request.scratch));
+  await copyCommit(request, previous, sourceGitDir);
   const options = publishGitOptions(request);
   const [ids = '', message = ''] = (await readCommitField(commit, '%T %P%x00%B', options)).split('\0');
   const [tree = '', ...parents] = ids.split(' ');

@@ -7,6 +7,7 @@
  */
 import { realpath } from 'node:fs/promises';
 import { dirname, join, relative, sep } from 'node:path';
+import { z } from 'zod';
 import { limitList } from '../../base/console-text.ts';
 import { inlineCode } from '../../base/lines.ts';
 import { GitError, type GitOptions, git } from '../git.ts';
@@ -23,12 +24,13 @@ import {
 } from './staging/index-files.ts';
 import type { Work } from './work.ts';
 
-export interface StrandedPaths {
+export const strandedPathsSchema = z.object({
   /** For people and for the agent, such as "the branch `fix`". */
-  readonly location: string;
+  location: z.string(),
   /** The files whose changes the clone lacks. Empty if the place could not be read. */
-  readonly paths: readonly string[];
-}
+  paths: z.array(z.string()).readonly(),
+});
+export type StrandedPaths = z.infer<typeof strandedPathsSchema>;
 
 export interface StrandedWork extends StrandedPaths {
   /** The changes to those files, for `git apply`. */

@@ -5,6 +5,7 @@ import type { CommitId } from '../../protocol/values/ids.ts';
 import { Limits } from '../../protocol/values/limits.ts';
 import { commitFolder, packCheckpoint } from '../bundle.ts';
 import { describeLeak, findLeaks } from '../commit/checks/leaks.ts';
+import { borrowObjects } from '../commit/objects.ts';
 import { commitWorkInProgress, readWork } from '../commit/snapshot.ts';
 import type { CommittedWork, SnapshotRequest } from '../commit/work.ts';
 import { WorkspaceError } from '../errors.ts';
@@ -18,6 +19,8 @@ export interface BundleWorkRequest {
   readonly snapshotRequest: SnapshotRequest;
   /** The commit to save, and its repository. If null, the clone's current files are committed and saved. */
   readonly existingCommit: (CommittedWork & { readonly gitDir: string }) | null;
+  /** The last checked commit, if it is another one. */
+  readonly earlierWork?: (CommittedWork & { readonly gitDir: string }) | undefined;
   /** The folder with the agent's session (its saved conversation). */
   readonly sessionDir: string;
   readonly outputDir: string;
@@ -44,8 +47,17 @@ export async function bundleWork(request: BundleWorkRequest, options: SaveOption
 }
 
 async function writeBundle(
-  { bundleDir, snapshotRequest, existingCommit, sessionDir, outputDir, isSessionOnly, syncMirror }: BundleWorkRequest,
-  { hasSession, isFinished, staysOnPc, whileSuspended }: SaveOptions,
+  {
+    bundleDir,
+    snapshotRequest,
+    existingCommit,
+    earlierWork,
+    sessionDir,
+    outputDir,
+    isSessionOnly,
+    syncMirror,
+  }: BundleWorkRequest,
+  { hasSession, isFinished, staysOnPc, progress, whileSuspended }: SaveOptions,
 ) {
   const { scratch, clone, remoteBase: base, baseFiles, lentFiles, signal } = snapshotRequest;
   const file = join(bundleDir, 'bundle');
@@ -81,7 +93,9 @@ async function writeBundle(
   const sessionLeak = await findLeak(sessionCommit);
   const contents = {
     base,
-    remoteCommits: parents.slice(1),
+    remoteCommits: [...parents.slice(1), ...(earlierWork?.parents.slice(1) ?? [])],
+    progress: progress?.toText(commit),
+    earlierWork: earlierWork && { commit: earlierWork.commit, env: await borrowObjects(earlierWork.gitDir, scratch) },
     commit,
     sessionCommit: sessionLeak ? null : sessionCommit,
     outputCommit: (await findLeak(outputCommit)) ? null : outputCommit,

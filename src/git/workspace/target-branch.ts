@@ -67,13 +67,14 @@ export class TargetBranch {
 
   /**
    * Makes the tip of the base branch the commit that the work is compared with, and returns it. After a force push the
-   * old commit stays, and `prepareToPublish` moves the work.
+   * old commit stays, and `prepareToPublish` moves the work. `earlierTip` is used instead, if the mirror has it.
    */
-  async advanceBaseline(_: FetchResult, signal: AbortSignal): Promise<Base> {
+  async advanceBaseline(_: FetchResult, signal: AbortSignal, earlierTip?: CommitId): Promise<Base> {
     const { commit } = await this.getBaseline(signal);
     const branch = await this.findName(signal);
-    const tip = await readBranchTip(this.#context.mirror, branch, signal);
     const options = { gitDir: this.#context.mirror.dir, signal };
+    const isPinned = earlierTip !== undefined && (earlierTip === commit || (await hasCommit(earlierTip, options)));
+    const tip = isPinned ? earlierTip : await readBranchTip(this.#context.mirror, branch, signal);
     if (tip === null || tip === commit || !(await isAncestor(commit, tip, options))) return { branch, commit };
     this.#baseline = { commit: tip, files: await listTreeFiles(tip, options) };
     return { branch, commit: tip };

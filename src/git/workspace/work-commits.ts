@@ -1,13 +1,20 @@
-import { rename } from 'node:fs/promises';
+import { mkdtemp, rename } from 'node:fs/promises';
 import { join } from 'node:path';
 import { removeFolder } from '../../base/files/remove.ts';
 import type { CommitId } from '../../protocol/values/ids.ts';
 import { type MergeContext, rebaseWork } from '../commit/merge.ts';
-import { recreateCommit, type SnapshotCommit, takeSnapshot, type WorkSnapshot } from '../commit/snapshot.ts';
+import {
+  copyCommit,
+  recreateCommit,
+  type SnapshotCommit,
+  takeSnapshot,
+  type WorkSnapshot,
+} from '../commit/snapshot.ts';
 import type { CommittedWork } from '../commit/work.ts';
 import { excludeWorkflowChanges, type PublishableCommit } from '../commit/workflows.ts';
 import { WorkspaceError } from '../errors.ts';
 import { attemptPaths, withTempDir } from '../folders.ts';
+import { hasCommit } from '../git-queries.ts';
 import { type Base, findForcePushedTip } from '../mirror.ts';
 import { createOutdatedHandoverError } from './start-point.ts';
 import type { WorkingTree } from './working-tree.ts';
@@ -27,6 +34,10 @@ export class WorkCommits {
   #notices: readonly string[] = [];
   /** The latest commit that is known to change no CI workflow. */
   #workflowFreeCommit: CommitId | null = null;
+  /** The snapshot that `publishDir` holds. */
+  #current: CommitId | null = null;
+  /** The repository of each snapshot of this attempt. An earlier snapshot is published if its repair fails. */
+  readonly #gitDirs = new Map<CommitId, string>();
 
   constructor(context: WorkspaceContext, tree: WorkingTree) {
     this.#context = context;
@@ -51,10 +62,8 @@ export class WorkCommits {
       const request = this.#tree.snapshotRequest(scratch, signal);
       const snapshot = await takeSnapshot(request, isMirrorCurrent);
       if (snapshot.type !== 'commit') return snapshot;
-      // Replace `publishDir` instead of reusing it. The agent could have planted a repository there whose config runs a
-      // command.
-      await removeFolder(this.#publishDir);
-      await rename(request.publishDir, this.#publishDir);
+      await this.#replacePublishDir(request.publishDir, snapshot.commit);
+      this.#gitDirs.set(snapshot.commit, this.#publishDir);
       this.#parents = snapshot.parents;
       this.#workflowFreeCommit = snapshot.changesWorkflows ? null : snapshot.commit;
       this.#excludedLeftovers = snapshot.excludedPaths;
@@ -62,6 +71,48 @@ export class WorkCommits {
       this.#notices = snapshot.notices;
       return snapshot;
     });
+  }
+
+  /** Makes sure that `publishDir` holds a snapshot, which may be an earlier one, or one from the restored checkpoint. */
+  async select(
+    work: CommittedWork & { readonly excludedPaths: readonly string[] },
+    signal: AbortSignal,
+  ): Promise<SnapshotCommit> {
+    if (work.commit !== this.#current) {
+      await withTempDir(this.#context.root, 'snapshot-', async (scratch) => {
+        const request = this.#tree.snapshotRequest(scratch, signal);
+        await copyCommit(request, work, this.gitDirOf(work.commit));
+        await this.#replacePublishDir(request.publishDir, work.commit);
+      });
+    }
+    this.#parents = work.parents;
+    this.#excludedLeftovers = work.excludedPaths;
+    return work.commit as SnapshotCommit;
+  }
+
+  isOfThisAttempt(commit: CommitId): boolean {
+    return this.#gitDirs.has(commit);
+  }
+
+  async has(commit: CommitId, signal: AbortSignal): Promise<boolean> {
+    return this.isOfThisAttempt(commit) || hasCommit(commit, { gitDir: this.gitDirOf(commit), signal });
+  }
+
+  gitDirOf(commit: CommitId): string {
+    return this.#gitDirs.get(commit) ?? attemptPaths(this.#context.root).savedWorkDir;
+  }
+
+  /** Never reuses `publishDir`: the agent could have planted a repository there whose config runs a command. */
+  async #replacePublishDir(gitDir: string, commit: CommitId): Promise<void> {
+    if (this.#current !== null && this.gitDirOf(this.#current) === this.#publishDir) {
+      const earlierDir = await mkdtemp(join(this.#context.root, 'earlier-'));
+      // Without a sandbox, the agent can have removed the folder. That must not cost its new work.
+      await rename(this.#publishDir, earlierDir).catch(() => {});
+      this.#gitDirs.set(this.#current, earlierDir);
+    }
+    await removeFolder(this.#publishDir);
+    await rename(gitDir, this.#publishDir);
+    this.#current = commit;
   }
 
   /**
@@ -124,14 +175,11 @@ export class WorkCommits {
     signal: AbortSignal,
   ): Promise<SnapshotCommit> {
     return withTempDir(this.#context.root, 'retake-', async (scratch) => {
-      const oldGitDir = join(scratch, 'from.git');
-      await rename(this.#publishDir, oldGitDir);
-      const request = {
-        ...this.#tree.snapshotRequest(scratch, signal),
-        publishDir: this.#publishDir,
-        verified: testsPassed,
-      };
-      return recreateCommit(request, this.toCommittedWork(commit), oldGitDir);
+      const request = { ...this.#tree.snapshotRequest(scratch, signal), verified: testsPassed };
+      const recreated = await recreateCommit(request, this.toCommittedWork(commit), this.#publishDir);
+      await this.#replacePublishDir(request.publishDir, recreated);
+      this.#gitDirs.set(recreated, this.#publishDir);
+      return recreated;
     });
   }
 

@@ -2,6 +2,7 @@ import { chmod, mkdtemp } from 'node:fs/promises';
 import { join } from 'node:path';
 import { awaitAll } from '../../base/await-all.ts';
 import type { CommitId } from '../../protocol/values/ids.ts';
+import { keepIgnored, mayBeSource } from '../commit/checks/ignored-sources.ts';
 import type { LentFile } from '../commit/checks/leaks.ts';
 import { findUnpublishedFiles, listUntrackedFiles } from '../commit/checks/unpublished.ts';
 import { hasFetched, readHead } from '../commit/clone-refs.ts';
@@ -124,6 +125,23 @@ export class WorkingTree {
     const preexistingFiles = this.#preexistingFiles;
     return withTempDir(this.#context.root, 'ignored-', (scratch) =>
       findUnpublishedFiles({ ...options, scratch, preexistingFiles }),
+    );
+  }
+
+  /** Returns the new source files among `paths` that git ignores. `commit` is in `publishDir`, or null for no change. */
+  async findIgnoredSources(
+    paths: readonly string[],
+    commit: CommitId | null,
+    signal: AbortSignal,
+  ): Promise<readonly string[]> {
+    const { root, mirror } = this.#context;
+    const isNew = (path: string) =>
+      !this.#preexistingFiles.has(path) && !this.#lentFiles.some((file) => file.path === path);
+    const candidates = [...new Set(paths)].filter((path) => isNew(path) && mayBeSource(path));
+    if (candidates.length === 0) return [];
+    const gitDir = commit === null ? mirror.dir : attemptPaths(root).publishDir;
+    return withTempDir(root, 'ignored-', (scratch) =>
+      keepIgnored(candidates, { clone: this.#clone, gitDir, commit: commit ?? this.base.commit, scratch, signal }),
     );
   }
 

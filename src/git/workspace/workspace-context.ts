@@ -95,6 +95,8 @@ export interface WorkspaceContext extends TitledAttempt {
    * to a newer commit.
    */
   readonly restoredWork: RestoredWork | null;
+  /** The progress in the checkpoint, also if the work had to be reapplied. */
+  readonly savedProgress: string | null;
 }
 
 /** The result of `refreshMirror`. Steps that need a recent fetch take it as proof. */
@@ -129,8 +131,10 @@ export interface SaveOptions {
   readonly hasSession: boolean;
   /** The commit to save; null for the current state of the clone. */
   readonly commit: CommitId | null;
-  /** True if the work is complete and only needs publishing. */
+  /** True if the agent has ended its turn. The checkpoint may then be larger. */
   readonly isFinished: boolean;
+  /** The attempt's progress as a text about the saved commit, and the last checked commit, which that text names. */
+  readonly progress?: { readonly toText: (commit: CommitId) => string; readonly checkedWork: CommittedWork | null };
   /** Set if the bundle goes to no other PC. It may then have any size, and secrets. */
   readonly staysOnPc?: true;
   /** Runs `read` while all the agent's processes are suspended. */

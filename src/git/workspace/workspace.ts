@@ -50,6 +50,7 @@ export class Workspace {
   readonly hasEarlierWork: boolean;
   readonly filesChangedSinceSession: WorkspaceContext['filesChangedSinceSession'];
   readonly restoredWork: RestoredWork | null;
+  readonly savedProgress: string | null;
   readonly #context: WorkspaceContext;
   #savedTree: string | null;
 
@@ -76,6 +77,7 @@ export class Workspace {
     this.hasEarlierWork = context.hasEarlierWork;
     this.filesChangedSinceSession = context.filesChangedSinceSession;
     this.restoredWork = context.restoredWork;
+    this.savedProgress = context.savedProgress;
     this.#savedTree = context.restoredWork?.tree ?? null;
   }
 
@@ -160,6 +162,11 @@ export class Workspace {
       ...this.commits.toCommittedWork(options.commit),
       gitDir: this.publishDir,
     };
+    const checked = options.progress?.checkedWork;
+    const earlierWork =
+      checked && checked.commit !== options.commit
+        ? { ...checked, gitDir: this.commits.gitDirOf(checked.commit) }
+        : undefined;
     const syncMirror = () => this.tree.syncMirror(signal);
     // Whatever an agent changes before its plan is approved must reach no later attempt.
     const isSessionOnly = isPlanning(this.#context.task.body);
@@ -168,6 +175,7 @@ export class Workspace {
         bundleDir: folder,
         snapshotRequest: request,
         existingCommit,
+        earlierWork,
         sessionDir: this.sessionDir,
         outputDir: this.outputDir,
         isSessionOnly,

@@ -10,7 +10,7 @@ import { resultBranchOf, startBranchOf } from '../../protocol/task/branch-names.
 import { type CommitId, shortTaskId, type TaskId } from '../../protocol/values/ids.ts';
 import { type BaseKey, type BaseLease, Bases, withAccess } from '../base/bases.ts';
 import { openView } from '../base/view.ts';
-import { type SavedCheckpoint, unpackCheckpoint } from '../bundle.ts';
+import { readSavedProgress, type SavedCheckpoint, unpackCheckpoint } from '../bundle.ts';
 import { cloneFolderName, resolveTaskFolder } from '../clone.ts';
 import { isAttributesFile, usesLfs } from '../commit/checks/lfs.ts';
 import { readCheckTrailers } from '../commit/commit.ts';
@@ -375,6 +375,7 @@ export class Workspaces {
       prepareView,
       cwd,
       hasEarlierWork: savedWork !== null,
+      savedProgress: savedWork && (await readSavedProgress({ gitDir: savedWorkDir, signal })),
       restoredWork: request.retainedTaskId === null && point.isAsSaved ? restoredWork : null,
     });
   }

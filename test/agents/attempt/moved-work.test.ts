@@ -9,7 +9,6 @@ import type { Job } from '../../../src/protocol/agent.ts';
 import { resultBranchOf } from '../../../src/protocol/task/branch-names.ts';
 import { wallMs } from '../../../src/protocol/values/ids.ts';
 import { promptKey } from '../../../src/protocol/values/task-key.ts';
-import { waitFor } from '../../support/wait.ts';
 import { type Attempt, usePc, validMs } from '../pc.ts';
 import { jobFor, savedWork } from '../support.ts';
 
@@ -133,7 +132,8 @@ describe('a bug that only the second PC can see', () => {
     const saved = savedWork(second.job.task, await second.handedOver());
     const third = startOn('studio', harmless, { ...jobFor(second.job.task, 3), saved, retest: {} });
     const result = await third.answered();
-    expect([result.verified, result.testProblem, third.reports.of('tested')]).toEqual([false, undefined, []]);
+    expect([result.verified, result.testProblem]).toEqual([false, undefined]);
+    expect(third.reports.of('tested')).toMatchObject([{ report: { pending: [] } }]);
     expect(pc.fileOf(second.job.task, 'cart.c')).not.toContain('half');
   });
 
@@ -143,16 +143,13 @@ describe('a bug that only the second PC can see', () => {
     expect(countAgentRuns()).toBe(2);
   });
 
-  test('is left to the next attempt if the agent asks a question about a stash of its repair', async () => {
+  test('is published as it was checked if the agent asks a question about a stash of its repair', async () => {
     const asked = join(pc.folder, 'asked');
     const repair = "echo '// tried' >> cart.c; git commit -qam Try; echo '// more' >> cart.c; git stash -q";
     const agent = `if [ -e ${asked} ]; then echo 'QUESTION: Keep it?'; else touch ${asked}; ${repair}; fi`;
     const second = startOn('tower', agent, await movedFromStudio(harmful));
-    const end = await waitFor('its end', () => second.reports.all.find(({ type }) => /^(?:ready|failed)$/.test(type)));
-    expect(end).toMatchObject({
-      reason: 'the agent has not repaired what the checks found',
-      final: false,
-    });
+    expect(await second.answered()).toMatchObject({ verified: false });
+    expect(pc.fileOf(second.job.task, 'cart.c')).toBe('total=6');
   });
 
   test('gets no second chance to pass if the agent changes nothing', async () => {

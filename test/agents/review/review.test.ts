@@ -169,7 +169,7 @@ describe('if the PC dies', () => {
     const job = next(first);
     expect(job.saved).not.toBeNull();
     await first.handedOver();
-    const second = start(reviewer('echo NO REMARKS'), job, 'test -e b.txt; echo again');
+    const second = start(reviewer('echo NO REMARKS'), job, 'exit 1');
     await second.published();
     expect([read('reviews'), pc.fileOf(first.job.task, 'b.txt')]).toEqual(['once\nonce\n', 'work 0']);
     expect(body()).toContain('Reviewed by command, which found nothing');
@@ -182,6 +182,6 @@ describe('if the PC dies', () => {
     await first.handedOver();
     await start(reviewer('echo NO REMARKS'), job).published();
     expect(read('reviews')).toBe('once\n');
-    expect(body()).toContain('Reviewed by command: 2 remarks.');
+    expect(body()).toContain('Reviewed by command: 2 remarks, which the agent has answered:');
   });
 });

@@ -47,5 +47,5 @@ export async function writeDefaultExcludes(
 }
 
 /** Returns a regex that finds a matching file or folder in a newline-separated list of paths. */
-const patternToRegExp = (pattern: string): RegExp =>
+export const patternToRegExp = (pattern: string): RegExp =>
   new RegExp(`(?:^|/)${pattern.replaceAll('.', '\\.').replaceAll('*', '[^/\n]*')}(?:/|$)`, 'm');

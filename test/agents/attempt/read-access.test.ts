@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { confirmGrant, openGrant, withoutEndedGrants } from '../../../src/agents/attempt/grant.ts';
+import { confirmReadAccess, openReadAccess, withoutForbiddenWork } from '../../../src/agents/attempt/read-access.ts';
 import type { Forge } from '../../../src/forge/forge.ts';
 import { checkpointSchema } from '../../../src/protocol/checkpoint.ts';
 import { jobFor, savedWork, taskFor } from '../support.ts';
@@ -19,7 +19,7 @@ const checkpoint = checkpointSchema.parse({
 
 test('work that was saved under an ended grant is dropped, but a person’s handed-over work is not', () => {
   const resume = (task: ReturnType<typeof taskFor>) =>
-    withoutEndedGrants({ ...jobFor(task, 2), saved: savedWork(task, checkpoint) }, []);
+    withoutForbiddenWork({ ...jobFor(task, 2), saved: savedWork(task, checkpoint) }, []);
   expect(resume(taskFor('/origin')).saved).toBeNull();
   const handover = taskFor('/origin', { source: { type: 'prompt', handover: checkpoint } });
   expect(() => resume(handover)).toThrow('--with no longer allows');
@@ -40,7 +40,7 @@ test.each([
     backoffMs: [],
     signal: new AbortController().signal,
   };
-  await openGrant(deps as unknown as Parameters<typeof openGrant>[0], { resolveOthers } as Forge);
+  await openReadAccess(deps as unknown as Parameters<typeof openReadAccess>[0], { resolveOthers } as Forge);
   expect(asked).toEqual(ids);
 });
 
@@ -52,8 +52,8 @@ test('work is not published if the watch has ended the grant while the agent wor
       backoffMs: [],
       signal: new AbortController().signal,
     };
-    const others = [{ id: 42, slug: 'acme/api' }] as unknown as Parameters<typeof confirmGrant>[2];
-    return confirmGrant(deps as unknown as Parameters<typeof confirmGrant>[0], {} as Forge, others);
+    const others = [{ id: 42, slug: 'acme/api' }] as unknown as Parameters<typeof confirmReadAccess>[2];
+    return confirmReadAccess(deps as unknown as Parameters<typeof confirmReadAccess>[0], {} as Forge, others);
   };
   await confirm([42]);
   await expect(confirm([])).rejects.toMatchObject({ code: 'grant-ended' });

@@ -1,4 +1,4 @@
-/** A grant is the list of other repositories that `--with` lets a task read. Each attempt resolves it anew. */
+/** Read access to the other repositories that `--with` allows. Each attempt resolves that list anew. */
 import { withRetries } from '../../base/retry.ts';
 import type { Forge } from '../../forge/forge.ts';
 import { GrantError } from '../../forge/other-repositories.ts';
@@ -9,13 +9,13 @@ import type { SavedWork } from '../../protocol/checkpoint.ts';
 import type { Task } from '../../protocol/record.ts';
 import { handoverOf } from '../../protocol/task/source.ts';
 import { watchKeyOf } from '../../protocol/watch.ts';
-import type { JobDeps, StepDeps } from './job-deps.ts';
+import type { RunnerDeps, StepDeps } from './deps.ts';
 
-type GrantDeps = Pick<JobDeps, 'mirrors' | 'backoffMs' | 'watchOf'> &
+type ReadAccessDeps = Pick<RunnerDeps, 'mirrors' | 'backoffMs' | 'watchOf'> &
   Pick<StepDeps, 'signal' | 'reportProgress'> & { readonly task: Task };
 
 /** In a watched repository, the watch decides, so that `--no-with` also reaches waiting tasks and follow-ups. */
-function grantedIds({ watchOf, task: { body } }: GrantDeps): readonly number[] {
+function allowedIds({ watchOf, task: { body } }: ReadAccessDeps): readonly number[] {
   const watch = watchOf(body.repository);
   if (watch === null) return body.with ?? [];
   // Another repository may have taken the watch's former name.
@@ -23,10 +23,10 @@ function grantedIds({ watchOf, task: { body } }: GrantDeps): readonly number[] {
   return (watch.with ?? []).filter((id) => !hasFormerName || body.with?.includes(id));
 }
 
-/** Checks the grant, and fetches its repositories. The caller releases them. */
-export async function openGrant(deps: GrantDeps, forge: Forge): Promise<readonly OtherRepository[]> {
+/** Checks the access, and fetches the repositories. The caller releases them. */
+export async function openReadAccess(deps: ReadAccessDeps, forge: Forge): Promise<readonly OtherRepository[]> {
   const { mirrors, backoffMs, signal, reportProgress } = deps;
-  const ids = grantedIds(deps);
+  const ids = allowedIds(deps);
   if (ids.length === 0) return [];
   const fetch = async () => fetchOtherRepositories((await forge.resolveOthers?.(ids)) ?? [], mirrors, signal);
   const others = await withRetries(fetch, backoffMs, signal);
@@ -35,12 +35,16 @@ export async function openGrant(deps: GrantDeps, forge: Forge): Promise<readonly
 }
 
 /**
- * Call it before anything of an attempt is published. Meanwhile, a person may have ended the grant, or made the task's
+ * Call it before anything of an attempt is published. Meanwhile, a person may have ended the access, or made the task's
  * repository public.
  */
-export async function confirmGrant(deps: GrantDeps, forge: Forge, others: readonly OtherRepository[]): Promise<void> {
+export async function confirmReadAccess(
+  deps: ReadAccessDeps,
+  forge: Forge,
+  others: readonly OtherRepository[],
+): Promise<void> {
   if (others.length === 0) return;
-  const ended = others.find(({ id }) => !grantedIds(deps).includes(id));
+  const ended = others.find(({ id }) => !allowedIds(deps).includes(id));
   if (ended !== undefined) {
     const message = `the watch no longer allows ${ended.slug}, which the agent could read, so this work is not published`;
     throw new WorkspaceError('grant-ended', `${message}: the next attempt starts afresh`);
@@ -49,7 +53,7 @@ export async function confirmGrant(deps: GrantDeps, forge: Forge, others: readon
 }
 
 /** Returns the job without the work and the session that were saved while a repository was allowed that no longer is. */
-export function withoutEndedGrants(job: Job, others: readonly OtherRepository[]): Job {
+export function withoutForbiddenWork(job: Job, others: readonly OtherRepository[]): Job {
   const mayResume = (work: SavedWork | null | undefined): boolean => isStillGranted(work?.checkpoint.with, others);
   const { savedSession, ...body } = job.task.body;
   if (mayResume(job.saved) && mayResume(savedSession)) return job;

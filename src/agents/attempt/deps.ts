@@ -25,13 +25,12 @@ export interface AttemptResources {
   readonly forge: Forge;
   /** The result of the checks that run before the repository is cloned. */
   readonly preflight: PreflightResult;
-  readonly sandbox: Sandbox;
   /** The organization's pull request template, used if the repository has none. */
   readonly defaultPullTemplate: Promise<string | null>;
 }
 
 /** Dependencies shared by the steps of one attempt, from setting up the clone to the last test. */
-export interface StepDeps extends Pick<JobDeps, 'freeBytes'> {
+export interface StepDeps extends Pick<RunnerDeps, 'freeBytes'> {
   readonly workspace: Workspace;
   readonly sandbox: Sandbox;
   /** Opens a separate sandbox that shares nothing with the agent's. */
@@ -45,9 +44,9 @@ export interface StepDeps extends Pick<JobDeps, 'freeBytes'> {
 }
 
 /** Dependencies shared by all attempts on this PC. */
-export type JobDeps = ReturnType<typeof createJobDeps>;
+export type RunnerDeps = ReturnType<typeof createRunnerDeps>;
 
-export function createJobDeps(options: AgentRunnerOptions) {
+export function createRunnerDeps(options: AgentRunnerOptions) {
   const resolvedOptions: Required<AgentRunnerOptions> = {
     extraExecutors: [],
     reviewer: null,

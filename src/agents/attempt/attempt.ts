@@ -1,0 +1,350 @@
+import { randomUUID } from 'node:crypto';
+import type { Forge } from '../../forge/forge.ts';
+import type { OtherRepository } from '../../git/other-repositories.ts';
+import type { Workspace } from '../../git/workspace/workspace.ts';
+import { retryCold } from '../../project/run/checkout.ts';
+import { Programs } from '../../project/run/programs.ts';
+import type { AgentReport, Job, PublishStep, StopReason } from '../../protocol/agent.ts';
+import { eventIdOf } from '../../protocol/record.ts';
+import { existingBranchOf, isPlanning } from '../../protocol/task/source.ts';
+import { isRecheck } from '../../protocol/values/task-key.ts';
+import { ProcessTree } from '../../sandbox/processes/process-tree.ts';
+import { whileSuspended } from '../../sandbox/processes/suspend.ts';
+import type { Sandbox } from '../../sandbox/sandbox.ts';
+import {
+  type AttemptResult,
+  describeAttemptResult,
+  errorToAttemptResult,
+  refusedResult,
+  stoppedResult,
+  toForgeCause,
+  withWarnings,
+} from '../attempt-result.ts';
+import { Checkpointer } from '../checkpoint/checkpointer.ts';
+import { restoreProgress } from '../checkpoint/restore-progress.ts';
+import { wasConversationLost } from '../executors/cli/session-files.ts';
+import type { Executor } from '../executors/executor.ts';
+import { ExistingBranchPublisher } from '../publish/existing-branch.ts';
+import { Grants } from '../publish/grants.ts';
+import { NewBranchPublisher } from '../publish/new-branch.ts';
+import { preflight } from '../publish/preflight.ts';
+import type { PublishedWork, Publisher, PublisherDeps } from '../publish/publisher.ts';
+import { runRecheck } from '../recheck/recheck.ts';
+import { createBasePolicy, type ViewContext } from '../testing/views.ts';
+import type { AttemptResources, RunnerDeps } from './deps.ts';
+import { Notes } from './notes.ts';
+import { type OpenedWorkspace, openWorkspace } from './open-workspace.ts';
+import { confirmReadAccess, openReadAccess, withoutForbiddenWork } from './read-access.ts';
+import { AttemptReporter } from './reporting/attempt-reporter.ts';
+import { Delivery } from './steps/delivery.ts';
+import type { OpenAttempt } from './steps/open-attempt.ts';
+import { Steps } from './steps/steps.ts';
+
+/**
+ * Opens and closes what one attempt needs: its log, its forge, its sandbox and its workspace. `progress/next-step.ts`
+ * says what happens in between.
+ */
+export class Attempt {
+  #job: Job;
+  readonly #deps: RunnerDeps;
+  readonly #sendReport: (report: AgentReport) => void;
+  readonly #abortController = new AbortController();
+  readonly #grants = new Grants();
+  readonly #reporter: AttemptReporter;
+  readonly #programs: Programs;
+  /** The messages that users send to the running agent. */
+  readonly notes: Notes;
+  /** Prefix of the tags that mark this attempt's child processes, so that they can be found and killed. */
+  readonly #processTagPrefix: string;
+  #others: readonly OtherRepository[] = [];
+  #stopReason: StopReason | null = null;
+  #workspace: Workspace | null = null;
+  #steps: Steps | null = null;
+  #checkpointer: Checkpointer | null = null;
+  /** The attempt's folder, if it was left on disk because its work is neither published nor checkpointed. */
+  #unsavedWorkFolder: string | null = null;
+
+  constructor(job: Job, deps: RunnerDeps, report: (report: AgentReport) => void) {
+    this.#job = job;
+    this.#deps = deps;
+    this.#processTagPrefix = `${deps.processTagPrefix}${randomUUID()}.`;
+    this.#sendReport = report;
+    this.#programs = new Programs(deps.packages);
+    this.#reporter = new AttemptReporter(deps.planReservePercent, report);
+    this.notes = new Notes(job.task, job.notes ?? [], (keys) => report({ type: 'heard', keys }));
+  }
+
+  /** Receives the leader's permission to perform a publish step within `validMs`. */
+  receiveGrant(step: PublishStep, validMs: number): void {
+    this.#grants.deliver(step, validMs);
+  }
+
+  stop(reason: StopReason): void {
+    this.#stopReason ??= reason;
+    this.#abortController.abort();
+  }
+
+  /** Resolves with the final report, which the caller sends. All processes of the attempt have exited by that time. */
+  async run(): Promise<AttemptResult> {
+    const result = await this.#runAttempt().catch((error: unknown) => this.#errorToResult(error));
+    this.notes.close();
+    for (const { release } of this.#others) release();
+    const finalResult =
+      this.#signal.aborted && result.type !== 'done'
+        ? stoppedResult(this.#costUsd)
+        : withWarnings(this.#withUnsavedWorkFolder(result), this.#reporter.warnings);
+    const isRechecked = finalResult.type === 'done' && isRecheck(this.#job.task.body);
+    const end = this.#stopReason === 'moved' ? 'another PC tests the work' : describeAttemptResult(finalResult);
+    this.#reporter.close(`ended: ${isRechecked ? 'checked' : end}`);
+    return finalResult;
+  }
+
+  get restOfRehearsal() {
+    return this.#signal.aborted ? null : (this.#steps?.bench.restOfRehearsal ?? null);
+  }
+
+  /** Whether the attempt was stopped so that another attempt can continue the work. The work must then be saved. */
+  get #isHandingOver(): boolean {
+    return this.#stopReason === 'draining' || this.#stopReason === 'quota';
+  }
+
+  /** Pictures travel with saved work, so the secrets of earlier attempts count too. */
+  get #hadSecrets(): boolean {
+    const { saved, task } = this.#job;
+    const hadEarlier = [saved, task.body.savedSession].some((work) => work?.checkpoint.hadSecrets);
+    return hadEarlier || this.#workspace?.tree.hasLentFiles === true || this.#deps.sandboxes.passesSecrets === true;
+  }
+
+  get #costUsd(): number | null {
+    return this.#reporter.usage.costUsd;
+  }
+
+  get #eventId(): string {
+    return eventIdOf(this.#job.task.body, this.#deps.meshSecret);
+  }
+
+  get #signal(): AbortSignal {
+    return this.#abortController.signal;
+  }
+
+  async #runAttempt(): Promise<AttemptResult> {
+    const { task, attempt } = this.#job;
+    const { forgeFor, watchOf, logs } = this.#deps;
+    this.#signal.throwIfAborted();
+    this.#reporter.attachLog(logs.open(task.id, attempt));
+    this.#reporter.log(`task: ${task.body.title}`);
+    const { repository } = task.body;
+    const forge = forgeFor(repository, existingBranchOf(task.body)?.followUp?.fork, watchOf(repository)?.base);
+    if ('noAccess' in forge) return refusedResult(forge.noAccess);
+    await this.#openOtherRepositories(forge);
+    if (!isRecheck(task.body)) return this.#runTask(forge);
+    const result = await runRecheck(this.#viewContext, this.#job, forge, this.#sendReport);
+    await confirmReadAccess(this.#viewContext, forge, this.#others);
+    return result;
+  }
+
+  async #openOtherRepositories(forge: Forge): Promise<void> {
+    this.#others = await openReadAccess(this.#viewContext, forge);
+    const job = withoutForbiddenWork(this.#job, this.#others);
+    if (job !== this.#job)
+      this.#reporter.reportProgress(
+        'the saved work is not resumed, because --with no longer allows a repository that it used',
+      );
+    this.#job = job;
+  }
+
+  async #runTask(forge: Forge): Promise<AttemptResult> {
+    const { task } = this.#job;
+    const { executor } = this.#deps;
+    const publisher = this.#createPublisher(forge);
+    const earlierPush = await publisher.findEarlierPush();
+    if ('reason' in executor) return refusedResult({ code: 'no-executor', fixes: [] });
+    // Prepare the sandbox and the template in parallel with fetching the repository.
+    let sandbox = this.#openSandbox();
+    const template = (publisher.isNewWork ? forge.fetchPullTemplate?.() : null) ?? Promise.resolve(null);
+    template.catch(() => {});
+    try {
+      const preflightResult = await preflight(forge, task, this.#deps.identityFor(task.body.repository));
+      const resources = { executor, publisher, forge, defaultPullTemplate: template, preflight: preflightResult };
+      return await retryCold(async (isCold) => {
+        if (isCold) {
+          this.#reporter.reportProgress('the setup runs again, in a fresh clone');
+          await sandbox.close();
+          sandbox = this.#openSandbox();
+        }
+        return this.#runInWorkspace(resources, sandbox, earlierPush, isCold);
+      });
+    } finally {
+      await sandbox.close();
+    }
+  }
+
+  async #runInWorkspace(
+    resources: AttemptResources,
+    sandbox: Sandbox,
+    earlierPush: PublishedWork | null,
+    isCold: boolean,
+  ): Promise<AttemptResult> {
+    const { workspace, publishedWork } = await this.#openWorkspace(resources, isCold);
+    this.#workspace = workspace;
+    this.#checkpointer = this.#createCheckpointer(workspace, resources.executor);
+    const attempt: OpenAttempt = {
+      ...resources,
+      job: this.#job,
+      context: { ...this.#viewContext, workspace, sandbox },
+      notes: this.notes,
+      checkpointer: this.#checkpointer,
+      reporter: this.#reporter,
+      report: this.#sendReport,
+      isWorthSaving: () => this.#stopReason === null || this.#isHandingOver,
+    };
+    let result: AttemptResult | null = null;
+    try {
+      // A commit that is already on the forge needs no step.
+      const pushed = earlierPush ?? publishedWork;
+      const delivery = new Delivery(attempt);
+      result = await (pushed === null ? delivery.adoptDraftIfVerified() : delivery.adoptCommit(pushed));
+      result ??= await this.#runSteps(attempt);
+      return result;
+    } finally {
+      await this.#closeWorkspace(workspace, result);
+    }
+  }
+
+  async #runSteps(attempt: OpenAttempt): Promise<AttemptResult> {
+    const { job, executor } = attempt;
+    const { workspace, meshSecret, planReservePercent } = attempt.context;
+    const { usage } = this.#reporter;
+    this.#steps = new Steps(attempt, await restoreProgress({ job, workspace, meshSecret }, this.#signal));
+    const result = await this.#steps.run();
+    if (this.#steps.hasStartedTurn && planReservePercent > 0 && executor.isPrepaid === true && !usage.hasPlanUsage)
+      this.#reporter.log(
+        `${executor.name} has not said how much of its plan is left, so planReservePercent had no effect`,
+      );
+    if (await wasConversationLost({ sessionDir: workspace.sessionDir, task: job.task }))
+      usage.reportDetails({ lostSession: true });
+    return result;
+  }
+
+  async #closeWorkspace(workspace: Workspace, result: AttemptResult | null): Promise<void> {
+    const { task } = this.#job;
+    const isWorkObsolete =
+      result?.type === 'done' ||
+      this.#stopReason === 'cancelled' ||
+      this.#deps.retentionStatusOf(task.id) === 'settled';
+    try {
+      // If the agent filled the disk, keeping its folder would keep the disk full.
+      const hasFilledDisk = (await this.#steps?.bench.findFullDisk())?.isOwnFault === true;
+      const shouldDiscard = !this.#steps?.hasStartedTurn || isPlanning(task.body) || isWorkObsolete || hasFilledDisk;
+      await this.#steps?.bench.close();
+      // If the attempt threw, the disk may be full. The next attempt then needs the space.
+      const inBackground = (result !== null || this.#signal.aborted) && !hasFilledDisk;
+      this.#unsavedWorkFolder = await workspace.close(shouldDiscard, { inBackground });
+      if (this.#unsavedWorkFolder !== null)
+        this.#reporter.log(`its work is nowhere else, so it is kept for a while: ${this.#unsavedWorkFolder}`);
+    } catch (error) {
+      // If the folder cannot be removed now, the peer removes it at its next start.
+      this.#reporter.log(String(error));
+    }
+  }
+
+  async #openWorkspace(
+    { executor, publisher, preflight: preflightResult }: AttemptResources,
+    isCold: boolean,
+  ): Promise<OpenedWorkspace> {
+    const { identity } = preflightResult;
+    const runsAgent = !this.#job.saved?.checkpoint.finished || this.#job.retest !== undefined;
+    const openedWorkspace = await openWorkspace({
+      ...this.#deps,
+      job: this.#job,
+      others: this.#others,
+      ...preflightResult,
+      basePolicy: await createBasePolicy(this.#viewContext, { identity, isCold, runsAgent }),
+      event: this.#eventId,
+      executor,
+      publisher,
+      signal: this.#signal,
+      reportProgress: this.#reporter.reportProgress,
+    });
+    for (const { path, reason } of openedWorkspace.workspace.missingSubmodules)
+      this.#reporter.reportProgress(`the submodule ${path} is skipped: ${reason}`);
+    this.#deps.access.invalidate(this.#job.task.body.repository);
+    return openedWorkspace;
+  }
+
+  get #viewContext(): RunnerDeps & ViewContext {
+    return {
+      ...this.#deps,
+      task: this.#job.task,
+      others: this.#others,
+      programs: this.#programs,
+      isUnfit: this.#job.isUnfit === true,
+      openSandbox: () => this.#openSandbox(),
+      processTagPrefix: this.#processTagPrefix,
+      rehearsalTagPrefix: `${this.#deps.processTagPrefix}${randomUUID()}.`,
+      signal: this.#signal,
+      onEvent: this.#reporter.onEvent,
+      reportProgress: this.#reporter.reportProgress,
+    };
+  }
+
+  #openSandbox(): Sandbox {
+    return this.#deps.sandboxes.open(this.#reporter.reportProgress);
+  }
+
+  #createCheckpointer(workspace: Workspace, { sessionFormat }: Executor): Checkpointer {
+    const { files, checkpointIntervalMs: intervalMs } = this.#deps;
+    return new Checkpointer({
+      job: this.#job,
+      workspace,
+      sessionFormat,
+      files,
+      intervalMs,
+      report: this.#sendReport,
+      hadSecrets: () => this.#hadSecrets,
+      meshSecret: this.#deps.meshSecret,
+      earlierCount: this.#checkpointer?.count ?? 0,
+      acknowledgedNoteKeys: () => this.notes.acknowledgedKeys,
+      whileSuspended: (read) => whileSuspended(new ProcessTree(this.#processTagPrefix), read),
+      log: (text) => this.#reporter.log(text),
+    });
+  }
+
+  #createPublisher(forge: Forge): Publisher {
+    const deps: PublisherDeps = {
+      job: this.#job,
+      event: this.#eventId,
+      forge,
+      getNewCommentIds: () => this.notes.commentIds,
+      getOutputDir: () => this.#workspace?.outputDir ?? null,
+      hadSecrets: () => this.#hadSecrets,
+      grants: this.#grants,
+      report: this.#sendReport,
+      getCostUsd: () => this.#costUsd,
+      getModels: () => [...new Set([...(this.#job.earlierModels ?? []), ...this.#reporter.usage.models])],
+      backoffMs: this.#deps.backoffMs,
+      signal: this.#signal,
+    };
+    const existingBranch = existingBranchOf(this.#job.task.body);
+    return existingBranch === null ? new NewBranchPublisher(deps) : new ExistingBranchPublisher(deps, existingBranch);
+  }
+
+  #withUnsavedWorkFolder(result: AttemptResult): AttemptResult {
+    return result.type === 'failed' && this.#unsavedWorkFolder !== null
+      ? { ...result, keptIn: this.#unsavedWorkFolder }
+      : result;
+  }
+
+  #errorToResult(error: unknown): AttemptResult {
+    const result = errorToAttemptResult(
+      error,
+      this.#costUsd,
+      this.#checkpointer?.hasFinalCheckpoint === true || this.#steps?.runs.hasAgentStarted !== true,
+    );
+    if (result.type !== 'refused') return result;
+    // The refusal contains only a short cause, so log the full error.
+    this.#reporter.log(String(error));
+    const { repository } = this.#job.task.body;
+    return repository.type === 'github' ? refusedResult(toForgeCause(result.why, repository.server)) : result;
+  }
+}

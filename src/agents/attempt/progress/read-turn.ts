@@ -1,0 +1,135 @@
+/**
+ * Compares the message that ended a turn with the agent's clone. If they disagree, the agent is asked once, about all
+ * points together. Its answer never discards work: only a person calls work off.
+ */
+import type { TextFile } from '../../../git/commit/snapshot.ts';
+import { type Discrepancy, isOnlyScratchFiles } from '../../prompt/discrepancies.ts';
+import {
+  joinMessages,
+  type LastMessage,
+  readLastMessage,
+  toNothingToDo,
+  withoutMarkers,
+} from '../../prompt/last-message.ts';
+import { checkPlan, hasPartSections, withFiles } from '../../prompt/parts.ts';
+import type { Omissions } from '../../publish/omissions.ts';
+import type { Answer, At, Facts, Files, Turn, TurnRequest } from './progress.ts';
+
+/** What a turn has left in the clone. */
+export interface Clone extends Pick<Omissions, 'strandedWork' | 'ignoredPaths'> {
+  readonly files: Files;
+  /** New files beside the agent's own commits. They are not published. */
+  readonly uncommittedPaths: readonly string[];
+  readonly hasUncommittedChanges: boolean;
+  readonly hasEditedDescription: boolean;
+  /** Read only if `mayBePlan`. */
+  readonly newTextFiles: readonly TextFile[];
+}
+
+type Reading = Pick<At<'committed'>, 'answer' | 'summary' | 'discrepancies'>;
+
+export function readTurn(progress: At<'turn-ended'>, clone: Clone, facts: Facts): Reading {
+  const { turn, answer, summary } = progress;
+  if (turn === null) return { answer, summary, discrepancies: [] };
+  const plan = findPlan(progress, turn, clone, facts);
+  if (plan !== null) return { summary, ...readPlan(plan, turn, clone, facts) };
+  if (facts.isPlanning) return { answer: { type: 'nothing-to-do' }, summary: turn.message, discrepancies: [] };
+  return readMessage(progress, turn, clone);
+}
+
+/** The summary has the marker `NOTHING TO DO` only if nothing is to be published. */
+function readMessage(progress: At<'turn-ended'>, turn: Turn, clone: Clone): Reading {
+  const { request, answer: earlierAnswer } = progress;
+  const { message, isForPerson } = turn;
+  const { question, nothingToDo } = markersOf(turn);
+  const text = nothingToDo === null ? message : withoutMarkers(message ?? '') || null;
+  const isClarifying = request.reason === 'clarify';
+  const earlier =
+    isClarifying && earlierAnswer.type === 'question'
+      ? joinMessages(progress.summary, earlierAnswer.message)
+      : progress.summary;
+
+  if (question !== null) {
+    const whole = (isClarifying ? joinMessages(earlier, text) : text) ?? question;
+    const discrepancies: Discrepancy[] = nothingToDo === null ? [] : [{ type: 'contradiction', other: 'question' }];
+    return { answer: { type: 'question', question, message: whole }, summary: progress.summary, discrepancies };
+  }
+
+  const hasChange = clone.files.type !== 'unchanged' || clone.hasEditedDescription;
+  const hasDeclined = nothingToDo !== null || (asksAbout(request, 'late-marker') && !isForPerson);
+  if (callsWorkOff(turn) || (hasDeclined && !hasChange)) {
+    const summary =
+      isClarifying && !isForPerson ? toNothingToDo(joinMessages(earlier, text) ?? '') : joinMessages(earlier, message);
+    return { answer: { type: 'nothing-to-do' }, summary, discrepancies: [] };
+  }
+
+  const summary = joinMessages(earlier, text, !isForPerson && isOnlyForPeer(request, hasDeclined));
+  const discrepancies: Discrepancy[] = nothingToDo !== null && isForPerson ? [{ type: 'late-marker' }] : [];
+  return { answer: { type: 'done' }, summary, discrepancies };
+}
+
+/** Reviewers never saw what a repair fixes. They must hear why it was declined, and of files that had to go. */
+function isOnlyForPeer(request: TurnRequest, hasDeclined: boolean): boolean {
+  if (request.reason === 'clarify') return isOnlyScratchFiles(request.discrepancies);
+  return (
+    request.reason === 'repair' && !hasDeclined && !['lfs-changes', 'large-files'].includes(request.problem?.code ?? '')
+  );
+}
+
+/** Returns the plan that stands after the turn, or null. */
+function findPlan(progress: At<'turn-ended'>, turn: Turn, clone: Clone, facts: Facts): string | null {
+  const { request, answer } = progress;
+  const { plan: marked, question } = markersOf(turn);
+  const plan = mayBePlan(progress, facts) ? findNewPlan(turn, clone, facts) : null;
+  const isAboutFiles = request.reason === 'clarify' && request.discrepancies.every(({ type }) => type === 'plan-files');
+  if (answer.type !== 'plan' || !isAboutFiles || turn.isForPerson) return plan;
+  // A valid plan stands if the agent only comments on its files, as in "I have deleted them".
+  if (plan === null) return question === null ? answer.text : null;
+  const isWhole = marked !== null || hasPartSections(plan) || plan.length >= answer.text.length;
+  return isWhole ? plan : `${answer.text}\n\n${plan}`;
+}
+
+function findNewPlan(turn: Turn, { files }: Clone, { isPlanning }: Facts): string | null {
+  const { message, proposal } = turn;
+  const { plan, question, nothingToDo } = markersOf(turn);
+  const text = proposal ?? (plan && `${plan.intro}\n\n${plan.text}`.trim());
+  // The last message of an agent that was asked for a plan is that plan, whatever the agent has done.
+  if (isPlanning) return text ?? (nothingToDo === 'first' && question === null ? null : (message ?? ''));
+  if (text === null || question !== null) return null;
+  // An agent that has done the work may still call its steps a plan. Without parts, that work is published.
+  return hasPartSections(text) || files.type === 'unchanged' ? text : null;
+}
+
+/** A person must see all that they approve, so a plan that is invalid or lies partly in files goes back. */
+function readPlan(text: string, { message }: Turn, clone: Clone, facts: Facts): Omit<Reading, 'summary'> {
+  const { plan, problem, request } = checkPlan(text, facts.mayHaveParts);
+  const files = clone.newTextFiles.filter((file) => !plan.includes(file.text));
+  const answer: Answer = { type: 'plan', text: plan, shown: withFiles(plan, files), mistake: problem };
+  const discrepancies: Discrepancy[] = [];
+  if (readLastMessage(message).nothingToDo !== null) discrepancies.push({ type: 'contradiction', other: 'plan' });
+  if (request !== null) discrepancies.push({ type: 'invalid-plan', request });
+  if (files.length > 0) discrepancies.push({ type: 'plan-files', paths: files.map(({ path }) => path) });
+  return { answer, discrepancies };
+}
+
+/** An agent may propose a plan only before its work has been checked or repaired. */
+export function mayBePlan({ turn, answer, work, repairCount }: At<'turn-ended'>, facts: Facts): boolean {
+  const hasPlan =
+    answer.type === 'plan' || turn?.proposal !== undefined || readLastMessage(turn?.message ?? null).plan !== null;
+  return facts.isPlanning || (facts.mayHaveParts && hasPlan && work === null && repairCount === 0);
+}
+
+/** False if the message alone shows that the turn's files will not be published. */
+export const mayBePublished = ({ turn }: At<'turn-ended'>, { isPlanning }: Facts): boolean =>
+  !isPlanning && (turn === null || (markersOf(turn).question === null && !callsWorkOff(turn)));
+
+const markersOf = ({ message, question }: Turn): LastMessage => ({
+  ...readLastMessage(message),
+  ...(question !== undefined && { question, nothingToDo: null }),
+});
+
+const callsWorkOff = ({ message, isForPerson }: Turn): boolean =>
+  isForPerson && readLastMessage(message).nothingToDo === 'first';
+
+export const asksAbout = (request: TurnRequest, type: Discrepancy['type']): boolean =>
+  request.reason === 'clarify' && request.discrepancies.some((discrepancy) => discrepancy.type === type);

@@ -1,0 +1,83 @@
+import { dirname, join } from 'node:path';
+import { nullIfFailed } from '../../../forge/errors.ts';
+import { isHandover } from '../../../protocol/agent.ts';
+import type { Task } from '../../../protocol/record.ts';
+import { existingBranchOf } from '../../../protocol/task/source.ts';
+import type { Sandbox } from '../../../sandbox/sandbox.ts';
+import { noSandbox } from '../../../sandbox/sandbox.ts';
+import { writePresentText } from '../../description/present-text.ts';
+import { parseAgentSection } from '../../description/section.ts';
+import { markIfSessionIsMissing } from '../../executors/cli/session-files.ts';
+import { attachmentsFolderName } from '../../executors/executor.ts';
+import { findPullTemplate } from '../../prompt/pull-template.ts';
+import type { PromptContext, TextDuty } from '../../prompt/rules.ts';
+import { findScreenshotCommand } from '../../prompt/screenshot.ts';
+import { chooseSpecialist } from '../../specialists/catalogue.ts';
+import { hasFailedBefore } from '../../specialists/model.ts';
+import type { Specialist } from '../../specialists/specialist.ts';
+import { downloadAttachments } from '../attachments.ts';
+import type { OpenAttempt } from './open-attempt.ts';
+import type { Workbench } from './workbench.ts';
+
+/** All that the agent needs for its turns in one attempt. */
+export interface Briefing {
+  /** Has the local paths of its attachments. */
+  readonly task: Task;
+  readonly specialist: Specialist;
+  readonly promptContext: PromptContext;
+  readonly sandbox: Sandbox;
+}
+
+/** Sets the clone up, and gathers what the prompt says. `rejection` says why the forge has refused earlier commits. */
+export async function prepareBriefing(attempt: OpenAttempt, bench: Workbench, rejection?: string): Promise<Briefing> {
+  const { job, context, executor, forge, preflight, reporter } = attempt;
+  const { workspace, sandbox, model, effort, signal } = context;
+  await markIfSessionIsMissing(job, workspace.sessionDir);
+  const choice = { model, effort, hasFailed: hasFailedBefore(job) };
+  const { specialist, logLines } = await chooseSpecialist(job.task, context.specialists, workspace.clone, choice);
+  for (const line of logLines) reporter.log(line);
+  const task = await downloadAttachments(job.task, forge, join(workspace.executorDir, attachmentsFolderName));
+  const setup = await bench.getAgentSetup();
+  const promptContext = {
+    isConfined: sandbox.name !== noSandbox.name,
+    outputDir: workspace.outputDir,
+    textDuty: await prepareTextDuty(attempt),
+    screenshotCommand: await findScreenshotCommand(sandbox),
+    merge: await workspace.target.describeMerge(signal),
+    mayHaveParts: context.mayHaveParts(job.task.body),
+    checkCommands: task.body.writesChecks ? [] : setup.checkCommands,
+    hints: [
+      ...describeOthers(context),
+      ...workspace.agentHints,
+      ...setup.hints,
+      ...preflight.promptNotes,
+      ...(rejection === undefined ? [] : [rejection]),
+    ],
+  };
+  reporter.reportProgress(`the agent has started (${executor.name})`);
+  return { task, specialist, promptContext, sandbox: setup.sandbox };
+}
+
+function describeOthers({ workspace, sandbox }: OpenAttempt['context']): readonly string[] {
+  const parent = dirname(sandbox.toSandboxPath(workspace.clone, workspace.sandboxPaths));
+  return workspace.others.map(
+    ({ slug, folder, commit }) =>
+      `\`../${folder}\` (\`${join(parent, folder)}\`) is a copy of the repository ${slug} at commit ${commit}. You may read it. Changes there are not published, and the checks do not see them. If the task needs a change in ${slug}, say so.`,
+  );
+}
+
+async function prepareTextDuty({ job, context, forge, defaultPullTemplate }: OpenAttempt): Promise<TextDuty> {
+  const { workspace } = context;
+  const branch = existingBranchOf(job.task.body);
+  if (!forge.opensPullRequests || branch?.pull === null) return { type: 'no-pull' };
+  if (branch === null) {
+    const template = await findPullTemplate(workspace.clone);
+    const text = template === null ? await defaultPullTemplate : null;
+    return { type: 'write', template: text === null ? template : { text } };
+  }
+  // The author of a fork is untrusted, and can edit the description after a maintainer has read it.
+  const request = branch.followUp?.fork === undefined ? forge.fetchPullText?.(branch.pull.number) : undefined;
+  const text = request === undefined ? null : await nullIfFailed(request);
+  await writePresentText(workspace.outputDir, text, workspace.hasEarlierWork && !isHandover(job));
+  return text === null ? { type: 'leave' } : { type: 'update', isEdited: parseAgentSection(text).isEdited };
+}

@@ -1,0 +1,108 @@
+import { createWorkflowsOnlyError } from '../../../git/commit/workflows.ts';
+import { gitOutput } from '../../../git/git-queries.ts';
+import type { Verdict } from '../../../project/judge/verdict.ts';
+import { existingBranchOf } from '../../../protocol/task/source.ts';
+import type { CommitId } from '../../../protocol/values/ids.ts';
+import type { Checkpointer } from '../../checkpoint/checkpointer.ts';
+import { createConflictVerdict } from '../../testing/base-branch.ts';
+import { checkChange, readChange } from '../../testing/check-change.ts';
+import { listLogLines } from '../../testing/verdict-text.ts';
+import type { AttemptPorts, SaveFirst } from '../driver.ts';
+import type { Change, Progress } from '../progress/progress.ts';
+import type { Workbench } from './workbench.ts';
+
+/** Merges a change with the base branch, and runs the repository's checks on that merge. */
+export class Checker {
+  /** The last verdict that this PC has made. */
+  ownVerdict: Verdict | null = null;
+  readonly #bench: Workbench;
+  readonly #checkpointer: Checkpointer;
+
+  constructor(bench: Workbench, checkpointer: Checkpointer) {
+    this.#bench = bench;
+    this.#checkpointer = checkpointer;
+  }
+
+  async check(progress: Progress, change: Change, saveFirst: SaveFirst): ReturnType<AttemptPorts['check']> {
+    const bench = this.#bench;
+    const { task, workspace, reportProgress } = bench.context;
+    const { signal } = bench;
+    const { checkHistory } = progress;
+    const isRetest = progress.stage === 'unjudged';
+    const earlier = isRetest ? undefined : progress.work?.check;
+    const project = await bench.getProject();
+    if (project.checkout.pipeline.jobs.length > 0) await saveFirst();
+    const commit = await this.#excludeWorkflows(progress, change);
+
+    // Chasing a busy branch could starve the task, so all repairs use the tip that the first checks have used.
+    const base = await workspace.target.advanceBaseline(await bench.fetch(), signal, earlier?.base.commit);
+    const merge = await workspace.target.mergeWithBaseline(commit, signal);
+    if (merge.type === 'conflict') {
+      const verdict = createConflictVerdict(base, merge.paths);
+      this.#log(verdict);
+      return {
+        check: { verdict, base, merge: merge.type, conflicts: merge.paths, content: null, isFutileMerge: false },
+        checkHistory,
+      };
+    }
+
+    const merged = await readChange(project, merge.commit, signal);
+    const isAlreadyOnBase = base.commit !== workspace.remoteBase && merged.changedPaths.length === 0;
+    if (isAlreadyOnBase && existingBranchOf(task.body) === null && !isRetest) return { check: null, checkHistory };
+    if (merge.type === 'clean' || isRetest)
+      reportProgress(`checking the merge with ${base.branch} at ${base.commit.slice(0, 10)}`);
+    // The same files get no second chance to pass.
+    if (earlier?.content === merged.contentHash) {
+      this.#log(earlier.verdict);
+      return { check: { ...earlier, merge: merge.type }, checkHistory };
+    }
+
+    if (merged.hasChecks) await saveFirst().then(() => bench.forgetFetch());
+    const result = await checkChange(project, merged, checkHistory, bench.createDeadline());
+    signal.throwIfAborted();
+    const verdict = { ...result.verdict, base };
+    this.ownVerdict = verdict;
+    this.#log(verdict);
+    const isFutileMerge = verdict.type === 'failed' && (await this.#onlyMergesBase(change));
+    return {
+      check: { verdict, base, merge: merge.type, conflicts: [], content: merged.contentHash, isFutileMerge },
+      checkHistory: result.history,
+    };
+  }
+
+  #log(verdict: Verdict): void {
+    const { task, reportProgress } = this.#bench.context;
+    for (const line of listLogLines(verdict, task.body.repository)) reportProgress(line);
+  }
+
+  /** Returns the commit as it will be published, which is what the checks must see. */
+  async #excludeWorkflows(progress: Progress, change: Change): Promise<CommitId> {
+    const { task, workspace, reportProgress, onEvent } = this.#bench.context;
+    const { signal } = this.#bench;
+    const { commit, excludedChanges } = await workspace.commits.removeWorkflowChanges(
+      await workspace.commits.select(change, signal),
+      signal,
+    );
+    if (excludedChanges === null) return change.commit;
+    reportProgress(
+      `changes to workflows are not published without --allow-workflows: ${excludedChanges.files.join(', ')}`,
+    );
+    for (const line of excludedChanges.patch.split('\n')) onEvent({ type: 'output', line });
+    if (commit !== null) return commit;
+    // The agent changed only workflows. A retry with `--allow-workflows` can publish them.
+    await this.#checkpointer.save({ progress, change, finished: true, awaits: 'checks' });
+    throw createWorkflowsOnlyError(task.id);
+  }
+
+  /** The repair of somebody else's pull request starts from a merge. Returns whether the agent has added nothing. */
+  async #onlyMergesBase({ commit }: Change): Promise<boolean> {
+    const { task, workspace } = this.#bench.context;
+    const target = existingBranchOf(task.body);
+    if (!target?.isAdopted || target.followUp?.why !== 'checks') return false;
+    // A merge commit contains only the merge (B3 in docs/internals/glossary.md).
+    const parents = (await gitOutput(['log', '-1', '--format=%P', commit], { gitDir: workspace.publishDir })).split(
+      ' ',
+    );
+    return parents.length === 2 && parents[0] === workspace.remoteBase;
+  }
+}

@@ -1,0 +1,182 @@
+import { relative, resolve } from 'node:path';
+import { isHandover, type Job } from '../../../protocol/agent.ts';
+import { isPlanning } from '../../../protocol/task/source.ts';
+import type { Checkpointer } from '../../checkpoint/checkpointer.ts';
+import type { Executor, ExecutorOutcome } from '../../executors/executor.ts';
+import { buildDiscrepancyPrompt, describeDiscrepancies } from '../../prompt/discrepancies.ts';
+import { fromProgramOutput } from '../../prompt/last-message.ts';
+import {
+  buildFollowUpPrompts,
+  buildHandoverPrompts,
+  buildPrompt,
+  buildResumePrompts,
+  type Resumption,
+} from '../../prompt/prompt.ts';
+import { planInstruction } from '../../prompt/rules.ts';
+import { buildRemarksPrompt } from '../../review/remarks.ts';
+import { withModelAfterFailure } from '../../specialists/model.ts';
+import { bringInBaseBranch } from '../../testing/base-branch.ts';
+import { buildFixTestsPrompt } from '../../testing/verdict-text.ts';
+import type { AgentRuns } from '../agent-runs.ts';
+import type { TurnOutcome } from '../driver.ts';
+import type { Notes } from '../notes.ts';
+import type { At, Progress, Turn, TurnRequest, Work } from '../progress/progress.ts';
+import type { SavePoint } from '../progress/resume.ts';
+import type { Briefing } from './briefing.ts';
+import type { Workbench } from './workbench.ts';
+
+interface ConversationComponents {
+  readonly job: Job;
+  readonly bench: Workbench;
+  readonly executor: Executor;
+  readonly runs: AgentRuns;
+  readonly notes: Notes;
+  readonly checkpointer: Checkpointer;
+  readonly prepareBriefing: (rejection?: string) => Promise<Briefing>;
+}
+
+/** Talks to an attempt's agent: starts or resumes its session, and sends it instructions and people's notes. */
+export class Conversation {
+  /** When this attempt's first turn has started. Before that, the clone has no work that could be lost. */
+  startedAtMs: number | null = null;
+  readonly #components: ConversationComponents;
+  #briefing: Briefing | null = null;
+
+  constructor(components: ConversationComponents) {
+    this.#components = components;
+  }
+
+  /** The task, with the paths of its attachments if an agent has got them. */
+  get task(): Job['task'] {
+    return (this.#briefing ?? this.#components.job).task;
+  }
+
+  async prepareTurn({ answer, work, review, repairCount }: Progress, request: TurnRequest): Promise<string> {
+    const { verify, reportProgress } = this.#components.bench.context;
+    await this.#getBriefing(request);
+    switch (request.reason) {
+      case 'task':
+      case 'notes':
+        return '';
+      case 'clarify':
+        reportProgress(`asking the agent about ${describeDiscrepancies(request.discrepancies)}`);
+        return buildDiscrepancyPrompt(request.discrepancies, answer.type === 'plan' ? 'plan' : 'summary');
+      case 'remarks':
+        return buildRemarksPrompt(review?.details ?? '');
+      case 'repair':
+        reportProgress(`asking the agent for a fix (request ${repairCount + 1} of at most ${verify.maxFixes})`);
+        return request.problem?.instruction ?? (work === null ? '' : this.#prepareRepair(work));
+    }
+  }
+
+  /** If the merge is what fails, the agent gets that merge in its files. */
+  async #prepareRepair({ change, check }: Work): Promise<string> {
+    const { bench } = this.#components;
+    const merge = { commit: change.commit, base: check.base, conflicts: check.conflicts };
+    return joinLines(
+      check.merge === 'needless'
+        ? ''
+        : await bringInBaseBranch(await bench.getProject(), merge, bench.createDeadline()),
+      check.merge === 'conflict' ? '' : buildFixTestsPrompt(check.verdict),
+    );
+  }
+
+  async runTurn(progress: At<'working'>, point: SavePoint | null): Promise<TurnOutcome> {
+    const { bench, executor, runs, notes, checkpointer } = this.#components;
+    const { workspace, reportProgress } = bench.context;
+    const briefing = await this.#getBriefing(progress.request);
+    const { specialist, sandbox } = briefing;
+    const { checkout } = await bench.getProject();
+    await bench.forgetFetch();
+    notes.open();
+    if (notes.hasPending) reportProgress('sending the new messages to the agent');
+    const prompts = this.#takePrompts(progress, briefing);
+    this.startedAtMs ??= performance.now();
+    const run = (): Promise<ExecutorOutcome> =>
+      runs.run(executor, {
+        ...prompts,
+        sandbox,
+        specialist: progress.repairCount > 0 ? withModelAfterFailure(specialist) : specialist,
+        noteChannel: {
+          subscribe: (listener) => notes.subscribe(listener),
+          acknowledge: (key) => {
+            notes.acknowledge(key);
+            reportProgress('the agent has received the new messages');
+          },
+        },
+        attemptPaths: workspace.sandboxPaths,
+        cwd: workspace.cwd,
+        folder: workspace.executorDir,
+        sessionDir: workspace.sessionDir,
+        outputDir: workspace.outputDir,
+      });
+    // A checkpoint resumes all processes when it ends, so the last one must end before the servers are suspended again.
+    const outcome = await checkout.shell
+      .withServersResumed(() => (point === null ? run() : checkpointer.saveDuring(run, point)))
+      .finally(() => workspace.tree.makeReadable());
+    if (outcome.type === 'interrupted') throw new Error('the agent was interrupted');
+    if (outcome.type === 'failed' || outcome.type === 'quota') return outcome;
+    return { type: 'ended', turn: this.#toTurn(outcome, progress.request) };
+  }
+
+  async #getBriefing(request: TurnRequest): Promise<Briefing> {
+    this.#briefing ??= await this.#components.prepareBriefing(
+      request.reason === 'task' ? request.rejection : undefined,
+    );
+    return this.#briefing;
+  }
+
+  /** An agent with a session gets only `followUp`. The pending notes are appended, and then count as heard. */
+  #takePrompts({ request, instruction }: At<'working'>, briefing: Briefing) {
+    const { task, promptContext } = briefing;
+    const { acknowledgedText, pendingText } = this.#components.notes.takePromptText();
+    const news = joinLines(instruction, pendingText, isPlanning(task.body) ? planInstruction : '');
+    // After the first turn, the merge is no longer as the agent found it.
+    const resumption =
+      this.startedAtMs === null
+        ? this.#findResumption(request, briefing)
+        : { prompt: buildPrompt(task, { ...promptContext, merge: null }), followUp: '' };
+    if (resumption === null)
+      return { prompt: joinLines(buildPrompt(task, promptContext), acknowledgedText, news), followUp: null };
+    return { prompt: joinLines(resumption.prompt, acknowledgedText), followUp: joinLines(resumption.followUp, news) };
+  }
+
+  /** Returns null if this attempt's first turn starts a new session. */
+  #findResumption({ reason }: TurnRequest, { task, promptContext }: Briefing): Resumption | null {
+    const { job, bench } = this.#components;
+    const { hasEarlierWork, filesChangedSinceSession: changedFiles } = bench.context.workspace;
+    if (!hasEarlierWork) return changedFiles && buildFollowUpPrompts(task, promptContext, changedFiles);
+    if (isHandover(job)) return buildHandoverPrompts(task, promptContext);
+    const hasReply = job.saved?.task !== task.id && task.body.answers !== undefined;
+    const cause = reason !== 'task' ? 'request' : hasReply ? 'reply' : 'interruption';
+    return buildResumePrompts(task, promptContext, cause, changedFiles ?? []);
+  }
+
+  #toTurn(outcome: Extract<ExecutorOutcome, { type: 'finished' | 'asked' }>, { reason }: TurnRequest): Turn {
+    const { job, bench, executor } = this.#components;
+    const { workspace, sandbox } = bench.context;
+    // An agent that was only interrupted has heard nothing new.
+    const isForPerson =
+      reason === 'task' && (!workspace.hasEarlierWork || isHandover(job) || job.task.body.answers !== undefined);
+    if (outcome.type === 'asked') {
+      const { question, message = question } = outcome;
+      return { message, question, isForPerson, runningCommands: [], hasFinalAnswer: true, createdPaths: [] };
+    }
+    const { summary, proposal, runningCommands = [], openSteps, createdPaths = [] } = outcome;
+    const message = summary !== null && executor.name === 'command' ? fromProgramOutput(summary) : summary;
+    const inSandbox = (path: string): string => sandbox.toSandboxPath(path, workspace.sandboxPaths);
+    return {
+      message,
+      proposal,
+      isForPerson,
+      runningCommands,
+      openSteps,
+      hasFinalAnswer: message !== null && !outcome.isOnlyCommentary,
+      createdPaths: createdPaths.map((path) =>
+        relative(inSandbox(workspace.clone), resolve(inSandbox(workspace.cwd), path)),
+      ),
+    };
+  }
+}
+
+export const joinLines = (...parts: readonly string[]): string => parts.filter((part) => part !== '').join('\n');

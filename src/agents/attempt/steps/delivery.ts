@@ -1,0 +1,128 @@
+import type { FetchResult } from '../../../git/workspace/workspace-context.ts';
+import { toTestReport } from '../../../project/judge/retest.ts';
+import { createVerdict, toVerifiedFlag, type Verdict } from '../../../project/judge/verdict.ts';
+import { leftUnfunded } from '../../../protocol/task/findings.ts';
+import { planQuestion } from '../../../protocol/task/plan.ts';
+import { type AttemptResult, askedResult, failedResult, refusedResult, withSummary } from '../../attempt-result.ts';
+import { restoreFindings } from '../../checkpoint/restore-progress.ts';
+import { noOutput, readOutput } from '../../description/output.ts';
+import { describeOmissions, isIncomplete, noOmissions } from '../../publish/omissions.ts';
+import { publishWork } from '../../publish/publish-work.ts';
+import type { Findings, PublishedWork, PublishOutcome } from '../../publish/publisher.ts';
+import type { Review } from '../../review/review.ts';
+import { checkMerge } from '../../testing/check-merge.ts';
+import { withVerdict } from '../../testing/with-verdict.ts';
+import type { AttemptPorts } from '../driver.ts';
+import type { At, Change, Work } from '../progress/progress.ts';
+import { confirmReadAccess } from '../read-access.ts';
+import type { OpenAttempt } from './open-attempt.ts';
+
+/** Turns work, or an ending without a commit, into the attempt's result. */
+export class Delivery {
+  readonly #attempt: OpenAttempt;
+
+  constructor(attempt: OpenAttempt) {
+    this.#attempt = attempt;
+  }
+
+  /** The new commit goes into a fresh git directory, because the checks and the reviewer could write to the old one. */
+  async addTrailers({ change, check: { verdict } }: Work, review: Review | null): Promise<Change> {
+    const { workspace, signal } = this.#attempt.context;
+    const commit = await workspace.commits.select(change, signal);
+    workspace.tree.reviewTrailer = review;
+    if (verdict.checks.length === 0 && review === null && workspace.commits.isOfThisAttempt(commit)) return change;
+    return { ...change, commit: await workspace.commits.recreateCommit(commit, toVerifiedFlag(verdict), signal) };
+  }
+
+  async publish({ work, review }: At<'ready'>, fetchResult: FetchResult): Promise<AttemptResult> {
+    const { context, forge, publisher, preflight } = this.#attempt;
+    const { task, workspace, signal, reportProgress } = context;
+    const { summary, omissions } = work;
+    const { verdict } = work.check;
+    const commit = await workspace.commits.select(work.change, signal);
+    await confirmReadAccess(context, forge, workspace.others);
+    const outcome = await publishWork(
+      { task, workspace, forge, publisher, preflight, signal, reportProgress },
+      { commit, summary, omissions, verdict, review, fetchResult },
+    );
+    // The branch may have got another commit, such as that of a duplicate task. Without a base, it gets a recheck.
+    const { base: _, ...withoutBase } = verdict;
+    const isAsChecked = outcome.type === 'done' && outcome.result.commit === commit;
+    return this.#toResult(outcome, { summary, omissions, verdict: isAsChecked ? verdict : withoutBase });
+  }
+
+  async end(ending: Parameters<AttemptPorts['end']>[0]): Promise<AttemptResult> {
+    const { context, forge, publisher, reporter } = this.#attempt;
+    const { costUsd } = reporter.usage;
+    context.signal.throwIfAborted();
+    // A question, a plan or a reply is published too.
+    await confirmReadAccess(context, forge, context.others);
+    switch (ending.type) {
+      case 'no-change':
+        return this.#withCost(
+          withSummary(await publisher.endWithoutChanges(ending.summary, context.workspace.base.commit), ending.summary),
+        );
+      case 'question':
+        return askedResult(ending, costUsd);
+      case 'plan':
+        return { ...failedResult('the agent has a plan', costUsd, true), question: planQuestion, plan: ending.plan };
+      case 'failure':
+        return failedResult(ending.reason, costUsd, ending.isFinal);
+      case 'quota':
+        return { ...ending, costUsd };
+      case 'wait-for-funds':
+        return refusedResult(leftUnfunded);
+    }
+  }
+
+  /** A retry first checks a draft that an earlier PC could not judge. Returns null unless that makes the draft ready. */
+  async adoptDraftIfVerified(): Promise<AttemptResult | null> {
+    const { context, job, publisher } = this.#attempt;
+    const { source, answers } = job.task.body;
+    const draft = source.type === 'pull' ? undefined : source.continues;
+    if (!draft?.testsFirst || job.saved !== null || answers !== undefined || job.notes?.length) return null;
+    const commit = context.workspace.tipAtStart;
+    const verdict = await checkMerge(context, commit);
+    if (verdict.type !== 'passed') return null;
+    this.reportTests(verdict, null);
+    const findings = { verdict, summary: 'The checks pass now, so no change was needed.' };
+    const checks = { verified: true, review: null };
+    return this.#toResult(await publisher.adoptCommit({ branch: draft.branch, commit, checks }, findings), findings);
+  }
+
+  /** Completes the publication of a commit that an earlier attempt has pushed. */
+  async adoptCommit(pushed: PublishedWork): Promise<AttemptResult> {
+    const { context, job, publisher } = this.#attempt;
+    const { workspace, meshSecret, signal } = context;
+    const saved = await restoreFindings({ job, workspace, meshSecret }, pushed.commit, signal);
+    const verdict =
+      pushed.checks === null ? createVerdict('not-run') : (saved.verdict ?? (await checkMerge(context, pushed.commit)));
+    const findings = { ...saved, verdict };
+    return this.#toResult(await publisher.adoptCommit(pushed, findings), findings);
+  }
+
+  /** `saved` is the verdict that another PC would find with the work. */
+  reportTests(own: Verdict | null, saved: Verdict | null): void {
+    if (own?.checks.length) this.#attempt.report({ type: 'tested', report: toTestReport(own, saved) });
+  }
+
+  async #toResult(
+    outcome: PublishOutcome,
+    { verdict, summary, omissions = noOmissions }: Findings,
+  ): Promise<AttemptResult> {
+    const { task, workspace } = this.#attempt.context;
+    if (outcome.type !== 'done') return this.#withCost(outcome);
+    const result = isIncomplete(omissions) ? { ...outcome.result, incomplete: true as const } : outcome.result;
+    // If no pull request shows the agent's description, the summary does.
+    const { title, body } = result.pullRequest === null ? await readOutput(workspace.outputDir) : noOutput;
+    const text = [...describeOmissions(omissions, task.id), title && `# ${title}`, body, summary]
+      .filter(Boolean)
+      .join('\n\n');
+    return withSummary(withVerdict(this.#withCost({ ...outcome, result }), verdict), text || null);
+  }
+
+  #withCost(outcome: PublishOutcome): AttemptResult {
+    const isPaid = outcome.type === 'done' || outcome.type === 'failed';
+    return isPaid ? { ...outcome, costUsd: this.#attempt.reporter.usage.costUsd } : outcome;
+  }
+}

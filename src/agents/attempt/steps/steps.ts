@@ -1,0 +1,179 @@
+import { toAgentMessageOrThrow } from '../../../forge/git/refusal.ts';
+import { listUnjudged } from '../../../project/judge/retest.ts';
+import { isPlanning } from '../../../protocol/task/source.ts';
+import { HostFaultError } from '../../../sandbox/host-fault-error.ts';
+import { type AttemptResult, failedResult } from '../../attempt-result.ts';
+import { formatTaskText } from '../../prompt/prompt.ts';
+import { describeReview, type Review } from '../../review/review.ts';
+import { reviewChange } from '../../review/review-change.ts';
+import { AgentRuns, budgetExhaustedReason } from '../agent-runs.ts';
+import { type AttemptPorts, drive } from '../driver.ts';
+import type { At, Change, Facts, Progress, Work } from '../progress/progress.ts';
+import { isBeforeFirstAnswer, isFinished, type SavePoint } from '../progress/resume.ts';
+import { prepareBriefing } from './briefing.ts';
+import { Checker } from './checker.ts';
+import { commitTurn } from './commit.ts';
+import { Conversation, joinLines } from './conversation.ts';
+import { Delivery } from './delivery.ts';
+import type { OpenAttempt } from './open-attempt.ts';
+import { Workbench } from './workbench.ts';
+
+/** If an agent fails within this time, its installation on this PC is probably broken. */
+const immediateFailureMs = 10_000;
+
+/** Connects the driver to this PC's agent, checks and forge. */
+export class Steps {
+  readonly bench: Workbench;
+  readonly runs: AgentRuns;
+  readonly #attempt: OpenAttempt;
+  readonly #first: Progress;
+  readonly #conversation: Conversation;
+  readonly #checker: Checker;
+  readonly #delivery: Delivery;
+
+  constructor(attempt: OpenAttempt, first: Progress) {
+    const { job, context, executor, notes, checkpointer } = attempt;
+    const { sandbox, processTagPrefix, onEvent } = context;
+    const bench = new Workbench(context, job.mustTest && !isFinished(first));
+    const runs = new AgentRuns({ job, sandbox, processTagPrefix, onEvent, signal: bench.signal });
+    this.bench = bench;
+    this.runs = runs;
+    this.#attempt = attempt;
+    this.#first = first;
+    this.#conversation = new Conversation({
+      job,
+      bench,
+      executor,
+      runs,
+      notes,
+      checkpointer,
+      prepareBriefing: (rejection) => prepareBriefing(attempt, bench, rejection),
+    });
+    this.#checker = new Checker(bench, checkpointer);
+    this.#delivery = new Delivery(attempt);
+  }
+
+  get hasStartedTurn(): boolean {
+    return this.#conversation.startedAtMs !== null;
+  }
+
+  async run(): Promise<AttemptResult> {
+    const { job, context, executor, notes, reporter } = this.#attempt;
+    const { attempt, session = null, heard = [] } = job.saved?.checkpoint ?? {};
+    if (isFinished(this.#first))
+      context.reportProgress(`${job.retest ? 'testing' : 'publishing'} the work that attempt ${attempt} finished`);
+    else if (!isBeforeFirstAnswer(this.#first))
+      context.reportProgress(`continuing after the agent's last turn in attempt ${attempt}`);
+    // An agent that starts the task without its session hears all notes again.
+    const hasSession = context.workspace.hasEarlierWork && session !== null && session === executor.sessionFormat;
+    notes.open(hasSession || !isBeforeFirstAnswer(this.#first) ? heard : []);
+    try {
+      return await drive(this.#first, this.#ports);
+    } catch (error) {
+      const disk = context.signal.aborted ? null : await this.bench.findFullDisk();
+      if (disk === null) throw error;
+      if (!disk.isOwnFault) throw new HostFaultError({ code: 'disk-full', said: disk.reason }, disk.reason);
+      return failedResult(disk.reason, reporter.usage.costUsd);
+    }
+  }
+
+  get #ports(): AttemptPorts {
+    return {
+      readFacts: () => this.#readFacts(),
+      save: (point) => this.#save(point),
+      prepareTurn: (progress, request) => this.#conversation.prepareTurn(progress, request),
+      runTurn: (progress, point) => this.#conversation.runTurn(progress, point),
+      commit: (progress, saveFirst) => commitTurn(this.bench, this.#attempt, progress, this.#readFacts(), saveFirst),
+      check: (progress, change, saveFirst) => this.#checker.check(progress, change, saveFirst),
+      review: (work) => this.#review(work),
+      seal: (work, review, notice) => this.#seal(work, review, notice),
+      publish: (progress) => this.#publish(progress),
+      end: (ending) => this.#end(ending),
+    };
+  }
+
+  #readFacts(): Facts {
+    const { job, context, executor, publisher, notes } = this.#attempt;
+    const isUsedUp = this.runs.hasAgentStarted && !this.runs.canContinue;
+    return {
+      isPlanning: isPlanning(job.task.body),
+      mayHaveParts: context.mayHaveParts(job.task.body),
+      maxRepairs: context.verify.maxFixes,
+      wantsReview: context.reviewer !== null && publisher.isNewWork,
+      exhaustion: budgetExhaustedReason(job, executor) ?? (isUsedUp ? 'its time or budget is used up' : null),
+      isUnfunded: job.isUnfunded === true,
+      hasUnheardNotes: notes.hasPending,
+      heardKeys: notes.acknowledgedKeys,
+    };
+  }
+
+  async #save(point: SavePoint): Promise<void> {
+    const { checkpointer, isWorthSaving } = this.#attempt;
+    if (!isWorthSaving() || (!this.hasStartedTurn && this.#isRestoredCheckpointAsGood(point))) return;
+    if (!(await this.bench.findFullDisk())?.isOwnFault) await checkpointer.save(point);
+  }
+
+  #isRestoredCheckpointAsGood({ progress, finished, awaits }: SavePoint): boolean {
+    const { job, executor } = this.#attempt;
+    const first = this.#first;
+    if (job.saved === null || isBeforeFirstAnswer(first)) return true;
+    const { task, checkpoint } = job.saved;
+    if (!finished || !isFinished(first))
+      return (
+        progress.stage === 'working' || (progress === first && task === job.task.id && awaits === checkpoint.awaits)
+      );
+    const verdict = progress.work?.check.verdict;
+    // A checkpoint of another agent would lose the conversation. A clean pass is not worth that.
+    const losesSession = checkpoint.session !== null && checkpoint.session !== executor.sessionFormat;
+    const isCleanPass = verdict?.type === 'passed' && listUnjudged(verdict).length === 0;
+    return verdict === first.work?.check.verdict || verdict?.checks.length === 0 || (losesSession && isCleanPass);
+  }
+
+  async #review({ change }: Work): Promise<Review> {
+    const { context, checkpointer, notes } = this.#attempt;
+    const { reviewer, workspace, openSandbox, askForReview, reportProgress } = context;
+    if (reviewer === null) throw new Error('bug: a review without a reviewer');
+    const { signal } = this.bench;
+    await this.bench.forgetFetch();
+    reportProgress(`${reviewer.name} reviews the change`);
+    const taskText = joinLines(formatTaskText(this.#conversation.task), notes.acknowledgedText);
+    const checkpoint = checkpointer.latestCheckpoint;
+    const deps = { reviewer, workspace, openSandbox, askForReview, agentRuns: this.runs, checkpoint, taskText, signal };
+    const review = await reviewChange(deps, await workspace.commits.select(change, signal));
+    reportProgress(describeReview(review));
+    return review;
+  }
+
+  async #seal(work: Work, review: Review | null, notice?: string): Promise<Change> {
+    this.#attempt.notes.close();
+    if (notice !== undefined) this.#attempt.context.reportProgress(notice);
+    await this.bench.closeAgentSandbox();
+    this.bench.startFetch();
+    return this.#delivery.addTrailers(work, review);
+  }
+
+  async #publish(progress: At<'ready'>): ReturnType<AttemptPorts['publish']> {
+    const isSaved = this.#attempt.checkpointer.latestCheckpoint?.finished === true;
+    const { ownVerdict } = this.#checker;
+    const { verdict } = progress.work.check;
+    if (ownVerdict !== null && ownVerdict !== verdict)
+      this.#attempt.context.reportProgress('this PC has proven no more than the earlier one, whose result stays');
+    this.#delivery.reportTests(ownVerdict, isSaved ? verdict : null);
+    try {
+      return await this.#delivery.publish(progress, await this.bench.fetch());
+    } catch (error) {
+      // The agent's sandbox is closed by now, so the next attempt tells the agent.
+      if (this.bench.isSetUp) throw error;
+      return { type: 'rejected', rejection: toAgentMessageOrThrow(error) };
+    }
+  }
+
+  async #end(ending: Parameters<AttemptPorts['end']>[0]): Promise<AttemptResult> {
+    this.#attempt.notes.close();
+    await this.bench.closeAgentSandbox();
+    const result = await this.#delivery.end(ending);
+    const hasJustStarted = performance.now() - (this.#conversation.startedAtMs ?? -Infinity) < immediateFailureMs;
+    const hasDiedAtOnce = ending.type === 'failure' && !ending.isFinal && hasJustStarted;
+    return hasDiedAtOnce && result.type === 'failed' ? { ...result, diedAtOnce: true } : result;
+  }
+}

@@ -1,0 +1,90 @@
+/**
+ * Versions up to 0.4 save no progress. They run the agent again unless a checkpoint is `finished`, and keep the verdict,
+ * the message and the stranded work of a finished one in the agent's output folder. This file reads and writes that form.
+ */
+import { createHmac } from 'node:crypto';
+import { rm } from 'node:fs/promises';
+import { join } from 'node:path';
+import { z } from 'zod';
+import { writeFreshFile } from '../../base/files/fresh-file.ts';
+import { readRegularFile } from '../../base/files/regular-file.ts';
+import { parseJsonAs } from '../../base/parse-json.ts';
+import { secrets } from '../../base/secrets/secrets.ts';
+import { strandedPathsSchema } from '../../git/commit/stranded-work.ts';
+import { copiesKeyOf } from '../../git/other-repositories.ts';
+import type { Workspace } from '../../git/workspace/workspace.ts';
+import { verdictSchema } from '../../project/judge/verdict.ts';
+import type { Job } from '../../protocol/agent.ts';
+import { type Files, noProgress, type Progress } from '../attempt/progress/progress.ts';
+import { ready, recommitted } from '../attempt/progress/transitions.ts';
+import { noOmissions } from '../publish/omissions.ts';
+
+export interface CheckpointPlace {
+  readonly job: Job;
+  readonly workspace: Workspace;
+  readonly meshSecret: string;
+}
+
+const fileNames = { verdict: '.verdict', message: '.last-message.json', strandedWork: '.stranded-work.json' };
+const maxFileBytes = 4 * 1024 ** 2;
+
+/** The output folder outlives the task, so the message names its attempt. */
+const messageSchema = z.object({
+  task: z.string(),
+  attempt: z.int(),
+  summary: z.string().nullable(),
+  fixCount: z.int().nonnegative(),
+});
+
+/** The agent can write to the folder. The MAC covers the files, and the commits of the other repositories. */
+const macOf = ({ workspace, meshSecret }: CheckpointPlace, tree: string, json: string): string =>
+  createHmac('sha256', meshSecret)
+    .update(`verdict ${tree}${copiesKeyOf(workspace.others)} ${json}`)
+    .digest('hex');
+
+/** Never rejects: an agent that has broken its output folder must not lose its commit. */
+export async function writeForOlderVersions(place: CheckpointPlace, progress: Progress): Promise<void> {
+  const { job, workspace } = place;
+  const { work, summary, omissions, repairCount: fixCount } = secrets.redactDeep(progress);
+  const write = (name: string, text: string | null): Promise<void> => {
+    const file = join(workspace.outputDir, name);
+    return (text === null ? rm(file, { force: true }) : writeFreshFile(file, text)).catch(() => {});
+  };
+  const json = JSON.stringify(work?.check.verdict);
+  await write(
+    fileNames.verdict,
+    work?.check.verdict.checks.length ? `${macOf(place, work.change.tree, json)}\n${json}` : null,
+  );
+  const message = { task: job.task.id, attempt: job.attempt, summary, fixCount };
+  await write(fileNames.message, summary === null && fixCount === 0 ? null : JSON.stringify(message));
+  // For those versions, only stranded work makes a change incomplete.
+  const places = [
+    ...omissions.strandedWork,
+    ...omissions.openItems.map((item) => ({ location: 'not finished', paths: [item] })),
+  ];
+  await write(fileNames.strandedWork, places.length === 0 ? null : JSON.stringify(places));
+}
+
+/** Maps a checkpoint without progress to a stage. `files` is its finished work, or null if it is unfinished. */
+export async function readOlderProgress(place: CheckpointPlace, files: Files | null): Promise<Progress> {
+  const { job, workspace } = place;
+  const review = workspace.tree.reviewTrailer;
+  if (files === null) return { ...noProgress, review };
+  const read = async (name: string) => (await readRegularFile(join(workspace.outputDir, name), maxFileBytes)) ?? '';
+  const found = parseJsonAs(messageSchema, await read(fileNames.message));
+  const message = found?.task === job.saved?.task && found?.attempt === job.saved?.checkpoint.attempt ? found : null;
+  const strandedWork = parseJsonAs(z.array(strandedPathsSchema), await read(fileNames.strandedWork)) ?? [];
+  const account = {
+    summary: message?.summary ?? null,
+    omissions: { ...noOmissions, strandedWork },
+    heardKeys: job.saved?.checkpoint.heard ?? [],
+  };
+  const memory = { ...noProgress, ...account, review, repairCount: message?.fixCount ?? 0 };
+  if (files.type !== 'change') return recommitted(memory, files);
+  const [mac, json = ''] = (await read(fileNames.verdict)).split('\n');
+  const verdict = mac === macOf(place, files.tree, json) ? parseJsonAs(verdictSchema, json) : null;
+  if (verdict === null) return { ...memory, stage: 'unjudged', change: files };
+  const base = verdict.base ?? workspace.base;
+  const check = { verdict, base, merge: 'needless', conflicts: [], content: null, isFutileMerge: false } as const;
+  return ready(memory, { ...account, change: files, check });
+}

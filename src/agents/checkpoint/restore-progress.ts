@@ -1,0 +1,81 @@
+/** Reads the progress that came with a workspace's checkpoint. */
+import type { WorkSnapshot } from '../../git/commit/snapshot.ts';
+import { describeWorkProblem, workProblemPrompt } from '../../git/commit/work-problem.ts';
+import { readCommitField } from '../../git/git-queries.ts';
+import { copiesKeyOf } from '../../git/other-repositories.ts';
+import type { CommitId } from '../../protocol/values/ids.ts';
+import type { Files, Progress } from '../attempt/progress/progress.ts';
+import { changeOf, type Resumption, resume, withoutWork } from '../attempt/progress/resume.ts';
+import { restarted } from '../attempt/progress/transitions.ts';
+import { type CheckpointPlace, readOlderProgress } from './older-versions.ts';
+import { circumstancesOf, readProgress, type SavedProgress } from './saved-progress.ts';
+
+/** Returns an attempt's first progress. */
+export async function restoreProgress(place: CheckpointPlace, signal: AbortSignal): Promise<Progress> {
+  const { job, workspace } = place;
+  const saved = readSaved(place);
+  const isAsSaved = workspace.restoredWork !== null;
+  // Each attempt makes its own commit, because its number is the fencing token of the push (I3).
+  const commitFiles = async () => toFiles(await workspace.commits.takeSnapshot(signal));
+  if (saved === null) {
+    const files = isAsSaved && job.saved?.checkpoint.finished ? await commitFiles() : null;
+    const cause = job.retest ? 'move' : 'interruption';
+    return resume(await readOlderProgress(place, files), { cause, files, isVerdictOutdated: false });
+  }
+  // Somebody has pushed to the branch meanwhile, and the agent must look at its work on top of those commits.
+  if (!isAsSaved) return restarted(saved.progress);
+  const progress = resume(saved.progress, {
+    cause: findCause(saved, place),
+    files: changeOf(saved.progress) && (await commitFiles()),
+    isVerdictOutdated: saved.others !== copiesKeyOf(workspace.others),
+  });
+  // A checkpoint that is too large leaves out the commit of the last checked work.
+  const lacksWork = progress.work !== null && !(await workspace.commits.has(progress.work.change.commit, signal));
+  return lacksWork ? withoutWork(progress) : progress;
+}
+
+/** Returns what the checkpoint knows about a pushed commit. `verdict` is null unless it is about the same files. */
+export async function restoreFindings(place: CheckpointPlace, commit: CommitId, signal: AbortSignal) {
+  const { workspace } = place;
+  const tree = await readCommitField(commit, '%T', { gitDir: workspace.mirror.dir, signal });
+  const saved = readSaved(place);
+  const { summary, omissions, work } =
+    saved?.progress ??
+    (await readOlderProgress(place, { type: 'change', commit, tree, parents: [], excludedPaths: [] }));
+  const isCurrent = work?.change.tree === tree && (saved === null || saved.others === copiesKeyOf(workspace.others));
+  return { summary, omissions, verdict: isCurrent && work.check.verdict.checks.length > 0 ? work.check.verdict : null };
+}
+
+const readSaved = ({ job, workspace: { savedProgress }, meshSecret }: CheckpointPlace): SavedProgress | null =>
+  savedProgress === null || job.saved === null
+    ? null
+    : readProgress(savedProgress, job.saved.checkpoint.commit, meshSecret);
+
+function findCause(saved: SavedProgress, { job, workspace }: CheckpointPlace): Resumption['cause'] {
+  const now = circumstancesOf(job.task.body, workspace.others);
+  if (saved.answers !== now.answers) return 'reply';
+  if (job.retest !== undefined) return 'move';
+  if (saved.round === now.round) return 'interruption';
+  // After a refused push, people are told that a retry publishes the finished work.
+  return saved.request === now.request || job.saved?.checkpoint.finished ? 'retry' : 'reply';
+}
+
+export function toFiles(snapshot: WorkSnapshot): Files {
+  switch (snapshot.type) {
+    case 'unchanged':
+      return snapshot;
+    case 'commit': {
+      const { commit, parents, tree, excludedPaths } = snapshot;
+      return { type: 'change', commit, parents, tree, excludedPaths };
+    }
+    case 'complaint': {
+      const { complaint } = snapshot;
+      return {
+        type: 'problem',
+        code: complaint.code,
+        description: describeWorkProblem(complaint),
+        instruction: workProblemPrompt(complaint),
+      };
+    }
+  }
+}

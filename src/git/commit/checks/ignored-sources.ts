@@ -1,0 +1,40 @@
+import { basename, join } from 'node:path';
+import type { CommitId } from '../../../protocol/values/ids.ts';
+import { gitList } from '../../git-queries.ts';
+import { defaultExcludes, patternToRegExp } from '../staging/default-excludes.ts';
+import { listTreeFiles, withWorkTree } from '../staging/index-files.ts';
+
+interface IgnoredSourcesRequest {
+  readonly clone: string;
+  /** The peer's repository that contains `commit`. */
+  readonly gitDir: string;
+  readonly commit: CommitId;
+  readonly scratch: string;
+  readonly signal: AbortSignal;
+}
+
+const maxPaths = 100;
+
+const disposableFolderPattern =
+  /(?:^|\/)(?:\.?te?mp|\.?scratch|dist|_?build|out|target|obj|coverage|vendor|\.?venv|\.(?:git|cache|next|nuxt|claude|codex))\//;
+const privateFilePattern = /^\.env|\.env$|\.local(?:\.|$)|\.(?:log|te?mp|bak|pem|key|db|sqlite3?)$/;
+const generatedPatterns = defaultExcludes.map(patternToRegExp);
+
+export const mayBeSource = (path: string): boolean =>
+  !path.startsWith('../') &&
+  !disposableFolderPattern.test(path) &&
+  !privateFilePattern.test(basename(path)) &&
+  !generatedPatterns.some((pattern) => pattern.test(path));
+
+/** Returns those of the paths that the clone has, that git ignores, and that the commit lacks. */
+export async function keepIgnored(
+  paths: readonly string[],
+  { clone, gitDir, commit, scratch, signal }: IgnoredSourcesRequest,
+): Promise<readonly string[]> {
+  const committedPaths = new Set((await listTreeFiles(commit, { gitDir, signal })).map(({ path }) => path));
+  const missingPaths = paths.filter((path) => !committedPaths.has(path)).slice(0, maxPaths);
+  if (missingPaths.length === 0) return [];
+  const options = withWorkTree({ gitDir, signal }, clone, join(scratch, 'empty-index'));
+  const args = ['--literal-pathspecs', 'ls-files', '-z', '--others', '--ignored', '--exclude-standard'];
+  return (await gitList([...args, '--', ...missingPaths], options)).filter((path) => missingPaths.includes(path));
+}
