@@ -61,7 +61,7 @@ export interface Job {
   readonly mustRestore?: true;
   /** Set if a check of the repository fails on this PC, and passes on another one. */
   readonly isUnfit?: true;
-  /** Set if this PC has no quota or budget. The attempt may then only test and publish finished work. */
+  /** Set if this PC has no quota or budget. The attempt may then only check and publish what an agent has left. */
   readonly isUnfunded?: true;
   /**
    * All messages that users sent to the task since it began, including those that earlier agents have already received.

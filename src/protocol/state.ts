@@ -440,16 +440,16 @@ export const stripNoteText = (state: TaskState): TaskState =>
   notesWithText(state).length === 0 ? state : { ...state, notes: state.notes?.map(({ key }) => ({ key })) };
 
 /**
- * Returns the failure reason if the task's budget is spent, otherwise null. Also returns null if the work is finished,
- * because publishing it costs nothing.
+ * Returns the failure reason if the task's budget is spent, otherwise null. Also returns null once a turn of the
+ * agent has ended, because checking and publishing its work cost nothing.
  */
 export function outOfBudgetReason(
   { spentUsd, checkpoint, publication }: TaskState,
   { limits }: TaskBody,
 ): string | null {
   const { budgetUsd } = limits;
-  const isFinished = checkpoint?.finished === true || publication !== null;
-  if (budgetUsd === null || spentUsd < budgetUsd || isFinished) return null;
+  const hasResult = checkpoint?.finished === true || checkpoint?.awaits !== undefined || publication !== null;
+  if (budgetUsd === null || spentUsd < budgetUsd || hasResult) return null;
   return `its budget of ${formatUsd(budgetUsd)} is spent: ${formatUsd(spentUsd)} so far`;
 }
 

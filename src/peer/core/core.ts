@@ -135,7 +135,8 @@ export class Core {
     const { worker, bidder, funds } = this.#machines;
     const task = worker.taskOf(run);
     if (task !== null) bidder.onReport(task, report, step);
-    worker.onAgentReport(run, funds.applyReport(run, report, step), step);
+    const explained = task === null ? report : bidder.explainLackOfFunds(task, report, step);
+    worker.onAgentReport(run, funds.applyReport(run, explained, step), step);
     worker.handOverRunsAtLimit(step);
     bidder.scheduleBids(step);
   }

@@ -1,8 +1,9 @@
 import { describe, expect, it } from 'vitest';
 import type { AgentReport } from '../../../src/protocol/agent.ts';
-import { type PeerId, type TaskId, wallMs } from '../../../src/protocol/values/ids.ts';
+import { leftUnfunded } from '../../../src/protocol/task/findings.ts';
+import { type BlobId, type PeerId, type TaskId, wallMs } from '../../../src/protocol/values/ids.ts';
 import { violations } from '../../sim/oracles/oracles.ts';
-import { type AgentScript, draftOf, endlessAgent, readyToPush } from '../../sim/pc/script.ts';
+import { type AgentScript, draftOf, endlessAgent, readyToPush, someCommit } from '../../sim/pc/script.ts';
 import { seedAfter } from '../../sim/seeds.ts';
 import { World } from '../../sim/world.ts';
 import {
@@ -22,6 +23,22 @@ import {
 
 const costs = (costUsd: number): AgentReport => ({ type: 'progress', text: 'at work', costUsd });
 const fails = (costUsd: number): AgentReport => ({ type: 'failed', reason: 'over its limit', final: false, costUsd });
+
+const savesTurn = (awaits: 'checks' | 'agent'): AgentReport => ({
+  type: 'checkpoint',
+  checkpoint: {
+    blob: '1'.repeat(64) as BlobId,
+    bytes: 1_000,
+    base: someCommit,
+    commit: someCommit,
+    attempt: 1,
+    number: 1,
+    finished: false,
+    awaits,
+    session: null,
+    at: wallMs(1_000),
+  },
+});
 
 const limitsWith = (budgetUsd: number) => ({ limits: { ...draftOf().limits, budgetUsd } });
 const spendable = (world: World): readonly (number | null)[] => world.started.map(({ job }) => job.spendableUsd);
@@ -95,6 +112,21 @@ describe('the budget of a task', () => {
     expect(outcomes(stateAt(world, others(world, worker)[0] ?? '', task))).toEqual(['lapsed', 'done']);
   });
 
+  it.each(['checks', 'agent'] as const)('does not end a task whose ended turn awaits: %s', (awaits) => {
+    const { world, task, worker } = atWork(({ attempt }) =>
+      attempt === 1
+        ? [
+            [500, costs(1.2)],
+            [100, savesTurn(awaits)],
+          ]
+        : [[500, readyToPush]],
+    );
+    world.kill(worker);
+    untilPhase(world, task, 'done');
+    expect(spendable(world)).toEqual([1, 0]);
+    expect(violations(world)).toEqual([]);
+  });
+
   it('includes a cancelled attempt', () => {
     const { world, task } = atWork(() => [[500, costs(0.3)]]);
     world.reply(world.command('alpha', { type: 'cancel', task, reason: 'enough' }));
@@ -146,6 +178,26 @@ describe('the daily budget of a peer', () => {
   const says = (world: World, task: TaskId, report: AgentReport, attempt = 1): void =>
     world.report('alpha', runOf(task, attempt), report);
   const spentOn = (world: World, name: string): number => world.spend(name).here.usd;
+
+  it.each<[string, 'checks' | 'agent', AgentReport, string[]]>([
+    ['lets an ended turn be checked and published', 'checks', readyToPush, ['quota', 'done']],
+    ['makes a repair wait for the next day', 'agent', readyToPush, ['quota']],
+    [
+      'makes work wait whose checks ask for a repair',
+      'checks',
+      { type: 'refused', why: leftUnfunded },
+      ['quota', 'quota'],
+    ],
+  ])('that is spent %s', (_, awaits, unfunded, expected) => {
+    const { world, tasks } = onAlpha(1, ({ attempt, isUnfunded }) => [
+      [100, attempt === 1 ? savesTurn(awaits) : isUnfunded ? unfunded : readyToPush],
+    ]);
+    says(world, tasks[0], costs(1));
+    world.runFor(90_000);
+    expect(outcomes(stateAt(world, 'alpha', tasks[0]))).toEqual(expected);
+    untilPhase(world, tasks[0], 'done', untilTomorrowMs);
+    expect(violations(world)).toEqual([]);
+  });
 
   it('includes the increase of each reported total, and nothing twice', () => {
     const { world, tasks } = onAlpha(2);

@@ -77,7 +77,7 @@ export class Availability {
   /** Updates the agent's health and the backoffs from an agent's report. */
   onReport(entry: CatalogueEntry, report: AgentReport, step: Step): void {
     const { body } = entry.task;
-    if (needsAgent(entry)) this.#health.onReport(body.key, report);
+    if (!isOnlyTested(entry)) this.#health.onReport(body.key, report);
     const cause = report.type === 'refused' ? report.why : report.type === 'done' ? report.cannotTest : undefined;
     if (cause === undefined || cause.code === 'work-moved') return;
     const until = wallMs(step.wallMs + (isTransient(cause) ? transientBackoffMs : repositoryBackoffMs));
@@ -140,12 +140,20 @@ export class Availability {
   }
 }
 
-/**
- * A recheck and moved work are only tested and published, which needs no quota, unless a PC has found that the
- * work needs an agent after all.
- */
-export const needsAgent = ({ task: { body }, state }: Pick<CatalogueEntry, 'task' | 'state'>): boolean =>
-  !isRecheck(body) && (!isMovedWork(body, state) || workMovesOf(state).some(({ cause }) => cause.needsAgent));
+type TaskAndState = Pick<CatalogueEntry, 'task' | 'state'>;
+
+/** Checking and publishing need no quota, unless a PC without quota has found that the work needs an agent after all. */
+export const needsAgent = (entry: TaskAndState): boolean => !isOnlyTested(entry) && !awaitsChecks(entry);
+
+/** Moved work has rules of its own (W3). */
+function awaitsChecks({ task, state }: TaskAndState): boolean {
+  const { checkpoint, attempts } = state;
+  if (checkpoint?.awaits !== 'checks' || isMovedWork(task.body, state)) return false;
+  return !attempts.some(({ number, outcome }) => number > checkpoint.attempt && outcome?.type === 'quota');
+}
+
+const isOnlyTested = ({ task: { body }, state }: TaskAndState): boolean =>
+  isRecheck(body) || (isMovedWork(body, state) && !workMovesOf(state).some(({ cause }) => cause.needsAgent));
 
 const isTransient = ({ code }: Cause): boolean =>
   code === 'unreachable' || code === 'rate-limit' || code === 'mirror-in-use' || code === 'memory-full';

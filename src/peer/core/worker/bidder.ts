@@ -159,6 +159,15 @@ export class Bidder {
       this.#waiting.markInterrupted(task.id, entry.state.attemptsStarted + 1, step);
   }
 
+  /** A run without funds leaves work that needs an agent. Unless that work has been moved, this is an ordinary limit. */
+  explainLackOfFunds({ id, body }: Task, report: AgentReport, step: Step): AgentReport {
+    const state = this.#deps.catalogue.get(id)?.state;
+    const lacksFunds = report.type === 'refused' && report.why.code === 'work-moved' && report.why.needsAgent;
+    if (!lacksFunds || state === undefined || isMovedWork(body, state)) return report;
+    const { until = null, why = { code: 'other' } } = this.#deps.availability.unavailability(step.wallMs) ?? {};
+    return { type: 'quota', until, why, costUsd: null };
+  }
+
   /** Bids again if a pause, a usage limit or a backoff has expired, or if a periodic check is due. */
   refresh(step: Step): void {
     const { config, catalogue, availability } = this.#deps;

@@ -132,8 +132,9 @@ export class TrueAccounts implements Observer {
     const earlier = costOf(state);
     if (spendableUsd === null || isMore(spendableUsd, Math.max(0, budgetUsd - earlier)))
       wrong(`may spend ${spendableUsd}; of ${budgetUsd}, ${earlier} is spent`);
-    const isFinished = state.checkpoint?.finished === true || state.publication !== null;
-    if (!isFinished && !isMore(budgetUsd, earlier)) wrong(`nothing is left: of ${budgetUsd}, ${earlier} is spent`);
+    const hasResult =
+      state.checkpoint?.finished === true || state.checkpoint?.awaits !== undefined || state.publication !== null;
+    if (!hasResult && !isMore(budgetUsd, earlier)) wrong(`nothing is left: of ${budgetUsd}, ${earlier} is spent`);
   }
 
   #accountOf(peer: string): Account {

@@ -90,7 +90,8 @@ export class WithinFunds implements Observer {
 
   #onStart(started: ObservationOf<'agent-started'>): void {
     const { at, peer, job, day, dailyUsd } = started;
-    if (isRecheckTask(job.task) || (job.isUnfunded && job.spendableUsd === 0 && job.saved?.checkpoint.finished)) return;
+    const needsNoAgent = job.saved?.checkpoint.finished || job.saved?.checkpoint.awaits === 'checks';
+    if (isRecheckTask(job.task) || (job.isUnfunded && job.spendableUsd === 0 && needsNoAgent)) return;
     const funds = this.#fundsOf(peer);
     const { known } = funds;
     funds.agentOf.set(job.run, job.agent ?? '');
