@@ -11,6 +11,8 @@ import {
   isFreeModel,
   selfHostedModelFromEnv,
 } from '../../../src/agents/executors/self-hosted-model.ts';
+import { probeAgent } from '../../../src/daemon/checks/agent-probe.ts';
+import { noSandboxFactory } from '../../../src/sandbox/sandbox.ts';
 import { write } from '../../cli/work/desk.ts';
 import { useBench } from '../../contracts/executor.ts';
 import { OwnServer } from '../../support/agents/own-server.ts';
@@ -154,6 +156,15 @@ describe('the inspection of a server', () => {
     expect(await inspectServer({ name: model, url: `${server.url}/v1/` })).toMatchObject({
       warnings: warnings.map((text) => expect.stringContaining(text)),
     });
+  });
+
+  it('gives `peer doctor` a warning, or a failure if the server is off', async () => {
+    const server = await OwnServer.start({ model, command: 'true', reports: noToolCalls });
+    const executor = new AnthropicExecutor(anthropicSettings(envOf(server.url)));
+    const probe = () => probeAgent(executor, noSandboxFactory, { model: null, effort: null });
+    const findings = await probe().finally(() => server[Symbol.asyncDispose]());
+    expect(findings).toMatchObject([{ detail: expect.stringContaining('no tool calls') }]);
+    expect(await probe()).toMatchObject([{ state: 'bad', detail: expect.stringContaining('cannot be reached') }]);
   });
 
   it('warns in a run, and again in a result without a change', async () => {

@@ -1,12 +1,13 @@
 // @module-tag slow
 
+import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { ClaudeCodeExecutor } from '../../../src/agents/executors/claude-code/executor.ts';
 import { readClaudeCodeSettings } from '../../../src/agents/executors/claude-code/settings.ts';
 import { meshIdentity } from '../../../src/git/commit/commit.ts';
 import { asModel, usePc } from '../pc.ts';
 import { writeFiles } from '../specialists/files.ts';
-import { jobFor, personPushes } from '../support.ts';
+import { jobFor, personPushes, savedWork } from '../support.ts';
 
 const pc = usePc();
 const claude = 'Claude <noreply@anthropic.com>';
@@ -31,3 +32,20 @@ test.each<[string, { coAuthor?: boolean; user?: object; repository?: object; mod
   await pc.start(executor, jobFor(task), { identityFor, model: model ?? null }).published();
   expect(pc.trailerOf(task, 'Co-authored-by')).toBe(expected);
 });
+
+test.each([
+  ['Claude', asModel(commits), 'true', claude],
+  ['another agent', 'touch b.txt', asModel('true'), ''],
+])(
+  'finished work of %s keeps its credit if a PC with a different agent publishes it',
+  async (_, author, other, expected) => {
+    const task = pc.task();
+    const { agents, reports, job } = pc.start(author, jobFor(task));
+    await reports.wait('ready');
+    agents.stop(job.run, 'moved');
+    await reports.wait('stopped');
+    const next = { ...jobFor(task, 2), saved: savedWork(task, reports.lastCheckpoint) };
+    await pc.start(other, next, { home: join(pc.folder, 'other') }).published();
+    expect(pc.trailerOf(task, 'Co-authored-by')).toBe(expected);
+  },
+);
