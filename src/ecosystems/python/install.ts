@@ -169,6 +169,7 @@ async function findPipInstall(
   const extras = await findTestExtras(project, pyproject);
   const files = listRequirementsFiles(project);
   const tools = [...collectTestRequirements(pyproject), ...(needsPytest ? ['pytest'] : [])];
+  const groups = selectTestGroups(Object.keys(pyproject['dependency-groups']));
   const target = (await isPackage(project, pyproject))
     ? `.${extras.length === 0 ? '' : `[${extras.join(',')}]`}`
     : null;
@@ -203,7 +204,8 @@ async function findPipInstall(
           ...(target === null ? [] : createCommands(dependencies).map(withoutProject)),
           { ...ofPc, omits: 'everything' },
         ],
-        isRepeatedBy: (words) => repeatsPipInstall(words, { files, tools, extras: target === null ? null : extras }),
+        isRepeatedBy: (words) =>
+          repeatsPipInstall(words, { files, tools, groups, extras: target === null ? null : extras }),
       };
 }
 

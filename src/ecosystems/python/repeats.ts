@@ -3,19 +3,23 @@
 interface PipInstall {
   readonly files: readonly string[];
   readonly tools: readonly string[];
+  /** The dependency groups that are among `tools`. */
+  readonly groups: readonly string[];
   /** Null if the project itself is not installed. */
   readonly extras: readonly string[] | null;
 }
 
 /** pip leaves what is there, so a part of the install changes nothing. `pip install .` also tests the packaging. */
-export function repeatsPipInstall(words: readonly string[], { files, tools, extras }: PipInstall): boolean {
+export function repeatsPipInstall(words: readonly string[], { files, tools, groups, extras }: PipInstall): boolean {
   const [, text] = /^(?:python[\d.]* -m |uv )?pip3? install (.+)$/.exec(words.join(' ')) ?? [];
   if (text === undefined) return false;
-  const args = (text.match(/(?:(?:-[re]|--requirement|--editable) )?\S+/g) ?? []).filter(
+  const args = (text.match(/(?:(?:-[re]|--requirement|--editable|--group) )?\S+/g) ?? []).filter(
     (arg) => !/^(?:-q|--quiet|--no-cache-dir|--system|--disable-pip-version-check)$/.test(arg),
   );
   if (/^(?:(?:-U|--upgrade) pip|pip (?:-U|--upgrade))$/.test(args.join(' '))) return true;
   return args.every((arg) => {
+    const [, group] = /^--group[ =](.+)/.exec(arg) ?? [];
+    if (group !== undefined) return groups.includes(group);
     const [, file] = /^(?:-r|--requirement) (?:\.\/)?(.+)/.exec(arg) ?? [];
     const own = /^(?:-e|--editable) \.(?:\[(.+)\])?$/.exec(arg);
     if (own !== null) return extras !== null && (own[1]?.split(',') ?? []).every((name) => extras.includes(name));
