@@ -36,7 +36,9 @@ const managedGlobs = [
   '.sdkman/candidates',
   '.rustup/{toolchains,settings.toml}',
   '{.rubies,.rvm/rubies,.local/lib}',
-  '.local/share/{pipx/{venvs,shared},uv/{python,tools},pnpm/{global,nodejs}}',
+  '.local/share/{pipx/{venvs,shared},uv/tools,pnpm/{global,nodejs}}',
+  // Each by itself, so that uv can add another beside them in the sandbox's own home.
+  '.local/share/uv/python/*',
 ];
 
 /** Settings that tools keep in their own installation, and that can hold credentials. */
