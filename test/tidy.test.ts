@@ -66,7 +66,7 @@ const pure: Rule = ({ path, code, imports }) => {
 
 /** The reader gets its files from a `Tree`, so it may wait. All else that reaches the PC belongs to the runner. */
 const runsNothing: Rule = (source) => {
-  if (!isUnder(source.path, ['src/project/read', 'src/project/judge'])) return [];
+  if (!isUnder(source.path, ['src/project/read', 'src/project/plan', 'src/project/judge'])) return [];
   const allowed = isUnder(source.path, ['src/project/read']) ? ['waiting', 'the process'] : [];
   const targets = source.imports.map((one) => (isOurs(one) ? targetOf(source, one) : one.from));
   return [

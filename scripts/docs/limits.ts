@@ -19,13 +19,13 @@ import { maxCommits } from '../../src/git/commit/history.ts';
 import { minFreeBytesToRun, minFreeBytesToStart } from '../../src/git/disk-space.ts';
 import { codeTtlMs as signInLinkTtlMs, signInTtlMs } from '../../src/peer/control/http/sign-in.ts';
 import { settings } from '../../src/peer/home/settings/table.ts';
+import { allowanceMsFor } from '../../src/project/plan/allowance.ts';
 import { maxAgeMs as maxCheckCacheAgeMs } from '../../src/project/run/memory.ts';
 import { maxFileBytes as maxLentFileBytes } from '../../src/project/run/setup/lend.ts';
 import { maxUnlockedAgeMs } from '../../src/project/run/setup/record.ts';
 import { setupTimeoutMs, testTimeoutMs } from '../../src/project/run/shell/shell.ts';
 import { maxPassAgeMs } from '../../src/project/run/starting-commit.ts';
 import { maxTimeoutMs as maxTestTimeoutMs } from '../../src/project/run/time-limit.ts';
-import { allowanceMsFor } from '../../src/project/run/verify.ts';
 import { AttemptLimits } from '../../src/protocol/state.ts';
 import { defaultTiming } from '../../src/protocol/timing.ts';
 import { Limits } from '../../src/protocol/values/limits.ts';
@@ -92,7 +92,7 @@ limit only if its row names a setting.
 | Time for installing and building | [${duration(setupTimeoutMs)}](setup.md#detected-commands) | |
 | Age at which an install without a lock file expires | [${duration(maxUnlockedAgeMs)}](setup.md#when-the-peer-installs-again) | |
 | Time for each test command | [${duration(testTimeoutMs)}](test-results.md#time-limits) | \`timeout-minutes\`, up to [${duration(maxTestTimeoutMs)}](test-results.md#time-limits) |
-| Time for all other jobs together, such as linters | As long as the tests took, and at least [${duration(allowanceMsFor(0))}](test-results.md#how-the-checks-run) | |
+| Time for another job, such as a linter | As long as the tests took, and at least [${duration(allowanceMsFor(0))}](test-results.md#how-the-checks-run) | |
 | Time for which the peer remembers that the base commit has passed its tests | [${duration(maxPassAgeMs)}](test-results.md#cached-information-about-checks) | |
 | Processes and threads | [4,096, or 512 per core](sandbox.md#memory-process-and-disk-limits) if that is more | \`agentLimits\` |
 | Free memory below which the peer stops the largest program | [${size(minFreeMemoryBytes)}](sandbox.md#memory-process-and-disk-limits), or less on a small PC | \`agentLimits\` |

@@ -67,6 +67,14 @@ export interface TestSuite extends ProjectCommand {
   readonly isImplied?: true;
 }
 
+/** What replaces a workspace's own install scripts and its build, where the tests need only some members. */
+export interface PartialBuild extends Pick<InstallCommand, 'ownScripts'> {
+  /** Those of the members, relative to the clone. */
+  readonly folders: readonly string[];
+  /** Null if they have nothing to build. Absent if the usual build stays. */
+  readonly build?: ProjectCommand | null;
+}
+
 /** All that the peer knows about one kind of project. Patterns match paths relative to the project. */
 export interface Ecosystem {
   readonly name: string;
@@ -141,6 +149,10 @@ export interface Ecosystem {
   /** Returns the third-party part of the project's build folder. The checks keep it. */
   readonly listCompiledPackages?: (project: Tree) => Promise<readonly string[]>;
   readonly findInstallCommand: (project: Tree) => Promise<InstallCommand | null>;
+  /** By their path in the clone, the inputs of which only a part decides about the packages, each with that part. */
+  readonly readInstallParts?: (root: Tree, install: InstallCommand) => Promise<Readonly<Record<string, unknown>>>;
+  /** `changedPaths` are relative to the clone. Returns null if everything must be built. */
+  readonly findPartialBuild?: (project: Tree, changedPaths: readonly string[]) => Promise<PartialBuild | null>;
   /** Returns the command that repeats the part of the install that depends on the sources. Reads the installed files. */
   readonly findRefreshCommand?: (project: Tree) => Promise<ProjectCommand | null>;
   /** Returns what the repository's own packages depend on, as the installed files say. */

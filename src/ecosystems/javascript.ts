@@ -4,16 +4,19 @@ import {
   createCommand,
   type Ecosystem,
   type InstallCommand,
+  type PartialBuild,
   type ProjectCommand,
   type TestSuite,
 } from './ecosystem.ts';
 import { lacksBuildOutput, needsBuild, testFilePattern } from './node-build.ts';
-import { findInstallScripts, findOwnInstallParts, inPackage } from './node-install.ts';
+import { findInstallScripts, findOwnInstallParts, inPackage, readInstallParts } from './node-install.ts';
+import { findNeededMembers } from './node-members.ts';
 import {
   dependenciesOf,
   findAffectedMembers,
   findMemberFolders,
   inDependencyOrder,
+  inListedOrder,
   type NodePackage,
   readPackage,
 } from './node-package.ts';
@@ -44,7 +47,15 @@ export const javascript: Ecosystem = {
     Object.values(lockFiles).flatMap((names) => names.map((name) => [name, 'package.json'])),
   ),
   ignored: ['node_modules', '.nyc_output', '.next', '.nuxt', '.turbo', '*.tsbuildinfo'],
-  homeCaches: ['.npm/_cacache', '.local/share/pnpm', 'Library/pnpm', '.yarn/berry', '.bun/install/cache'],
+  homeCaches: [
+    '.npm/_cacache',
+    '.npm/_prebuilds',
+    '.npm/_libvips',
+    '.local/share/pnpm',
+    'Library/pnpm',
+    '.yarn/berry',
+    '.bun/install/cache',
+  ],
   sharedCaches: ['yarn', 'Yarn', 'pnpm', 'node', 'node-gyp', 'ms-playwright', 'Cypress', 'puppeteer', 'prisma'],
   summaryLines: [
     // node:test and tape; mocha, ava and Bun; jest and vitest; Jasmine; Playwright
@@ -81,6 +92,8 @@ export const javascript: Ecosystem = {
   findLints: async (project) => findLints(await readPackage(project)),
   findUntestedFolders: async (project) => findUntestedMembers(await readPackage(project)),
   findInstallCommand: async (project) => findInstallCommand(await readPackage(project)),
+  readInstallParts,
+  findPartialBuild: async (project, changedPaths) => findPartialBuild(await readPackage(project), changedPaths),
   findSuites: async (project, changedPaths, unbuiltPaths) => {
     const fromRoot = (paths?: readonly string[] | null) =>
       paths?.map((path) => posix.join(project.folder, path)) ?? null;
@@ -214,7 +227,7 @@ async function findSuites(
   const affectedSinceBuild = unbuiltPaths === null ? members : findAffectedMembers(members, unbuiltPaths);
   const outdatedMembers = members.filter((member) => affectedSinceBuild.includes(member) || lacksBuildOutput(member));
   const isPartial = fullBuild !== null && outdatedMembers.length < members.length && buildsOnlyMembers(root);
-  const sharedBuild = isPartial ? createMembersBuild(root, manager, outdatedMembers) : fullBuild;
+  const sharedBuild = isPartial ? createMembersBuild(root, manager, inDependencyOrder(outdatedMembers)) : fullBuild;
   const findOwnBuild = (member: NodePackage) =>
     outdatedMembers.includes(member) ? findBuildCommand(member, manager, []) : null;
   const suites: TestSuite[] = [];
@@ -256,8 +269,28 @@ const buildsOnlyMembers = ({ manifest: { scripts } }: NodePackage): boolean =>
       scripts.build,
     ));
 
+async function findPartialBuild(root: NodePackage, changedPaths: readonly string[]): Promise<PartialBuild | null> {
+  const [manager, members] = [detectPackageManager(root), await readMembers(root)];
+  const fullBuild = await findBuildCommand(root, manager, members);
+  const canSaveTime = fullBuild
+    ? buildsOnlyMembers(root)
+    : members.some(({ manifest }) => findInstallScripts(manifest).length > 0);
+  const needed = canSaveTime ? await findNeededMembers(root, members, changedPaths) : null;
+  if (needed === null) return null;
+  const isModernYarn = manager === 'yarn' && !(await isYarnClassic(root));
+  const skipped = members.filter((member) => !needed.includes(member));
+  const { ownScripts } = await findOwnInstallParts({ root, members, manager, isModernYarn }, skipped);
+  // A build that fails in npm's order must fail here too.
+  const ordered = manager === 'pnpm' || manager === 'bun' ? inDependencyOrder(needed) : inListedOrder(root, needed);
+  return {
+    folders: needed.map(({ tree }) => tree.folder),
+    ...(ownScripts && { ownScripts }),
+    ...(fullBuild && { build: createMembersBuild(root, manager, ordered) }),
+  };
+}
+
 function createMembersBuild(root: NodePackage, manager: PackageManager, members: readonly NodePackage[]) {
-  const built = inDependencyOrder(members).filter(({ manifest }) => manifest.scripts.build !== undefined);
+  const built = members.filter(({ manifest }) => manifest.scripts.build !== undefined);
   if (built[0] === undefined) return null;
   const line = built.map((member) => inPackage(root, member, `${manager} run build`)).join(' && ');
   const first = posix.relative(root.tree.folder, built[0].tree.folder);

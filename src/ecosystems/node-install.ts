@@ -5,7 +5,7 @@ import { shellQuote } from '../base/console-text.ts';
 import { parseJsonAs } from '../base/parse-json.ts';
 import { createCommand, type InstallCommand } from './ecosystem.ts';
 import { dependenciesOf, inDependencyOrder, type NodePackage, type PackageJson, readPackage } from './node-package.ts';
-import type { Tree } from './tree.ts';
+import { isInFolder, type Tree } from './tree.ts';
 
 export interface Workspace {
   readonly root: NodePackage;
@@ -25,6 +25,7 @@ export const inPackage = (root: NodePackage, { tree }: NodePackage, line: string
 
 export async function findOwnInstallParts(
   workspace: Workspace,
+  skipped: readonly NodePackage[] = [],
 ): Promise<Pick<InstallCommand, 'ownScripts' | 'mayGenerate' | 'copiedFolders'>> {
   const { root, members, manager } = workspace;
   const isSet = (name: string) => root.tree.anyContentMatches(['.npmrc'], new RegExp(`^${name}\\s*=\\s*true`, 'm'));
@@ -33,7 +34,7 @@ export async function findOwnInstallParts(
   const areLinked = manager === 'npm' && !(await isSet('install-links'));
   const isListed = ({ tree }: NodePackage) => [root, ...members].some((one) => one.tree.folder === tree.folder);
   const linked = areLinked ? local.filter((one) => !isListed(one)) : [];
-  const packages = [...inDependencyOrder([...linked, ...members]), root];
+  const packages = [...inDependencyOrder([...linked, ...members]), root].filter((one) => !skipped.includes(one));
   const copiedFolders = [
     ...(areLinked ? [] : await findNamedFolders([root, ...members])),
     ...((await injectsMembers(workspace)) ? members.map(({ tree }) => tree.folder) : []),
@@ -146,4 +147,24 @@ async function toInertManifest(pkg: NodePackage): Promise<readonly (readonly [st
   if (names.length === 0 || !fields) return [];
   const scripts = { ...manifest.scripts, ...Object.fromEntries(names.map((name) => [name, 'true'])) };
   return [[posix.join(tree.folder, 'package.json'), `${JSON.stringify({ ...fields, scripts }, null, 2)}\n`]];
+}
+
+const scriptsSchema = z.looseObject({ scripts: z.record(z.string(), z.string()).default({}) });
+
+/** The scripts that a package manager starts by itself during an install. */
+const lifecyclePattern = /^(?:(?:pre|post)?(?:install|prepare|dependencies)|prepublish|pnpm:\w+)$/;
+
+/** Returns manifests without their `scripts`, where those cannot change the packages. Each check runs the own scripts. */
+export async function readInstallParts(root: Tree, { ownScripts, copiedFolders = [] }: InstallCommand) {
+  const parts: Record<string, unknown> = {};
+  // The result of patch-package stays among the packages, and must go together with the script that applies it.
+  if (await root.anyContentMatches(root.pathsMatching(/\.patch$/), / b\/node_modules\//)) return parts;
+  for (const path of root.pathsMatching(/^(?!.*node_modules\/)(?:.*\/)?package\.json$/)) {
+    const manifest = parseJsonAs(scriptsSchema, ownScripts?.inertManifests[path] ?? (await root.read(path)));
+    if (!manifest || copiedFolders.some((folder) => isInFolder(path, folder))) continue;
+    const { scripts, ...fields } = manifest;
+    if (Object.entries(scripts).every(([name, line]) => line === 'true' || !lifecyclePattern.test(name)))
+      parts[path] = fields;
+  }
+  return parts;
 }

@@ -14,7 +14,7 @@ import {
   emptyDatabaseText,
   foldChecks,
   oldTestsTexts,
-  proofTexts,
+  proofText,
 } from '../view/text/checks/check-text.ts';
 import { testProblemText } from '../view/text/checks/test-problem-text.ts';
 import { verdictText } from '../view/text/checks/verdict-text.ts';
@@ -172,7 +172,8 @@ function Fold(props: { title: ComponentChildren; isOpen: boolean; children: Comp
 const checkTones: Readonly<Record<string, string>> = { passed: 'good', failed: 'act', removed: 'act' };
 
 function Checks({ head }: { head: Head }) {
-  const { checks = [], omittedChecks, testProblem, proof, oldTests, hasEmptyDatabase } = head.checkedBy?.result ?? {};
+  const { checks = [], omittedChecks, testProblem, oldTests, hasEmptyDatabase } = head.checkedBy?.result ?? {};
+  const proof = proofText(head.checkedBy?.result ?? {});
   const { shown, folded, summary } = foldChecks(checks, omittedChecks);
   const toRow = ({ command, ...check }: CheckRow) => (
     <p key={command} class="row check">
@@ -188,7 +189,7 @@ function Checks({ head }: { head: Head }) {
       </h3>
       {shown.map(toRow)}
       {oldTests && <p>{oldTestsTexts[oldTests]}</p>}
-      {proof && <p>{proofTexts[proof]}</p>}
+      {proof && <p>{proof}</p>}
       {hasEmptyDatabase && <p>{emptyDatabaseText}</p>}
       {testProblem && <Line text={testProblemText(testProblem)} />}
       {describeOldFailures(head.checkedBy?.result?.oldFailures).map((line) => (

@@ -33,6 +33,7 @@ import { printChecksFile } from './read/print-checks-file.ts';
 import { readPipeline } from './read/read-pipeline.ts';
 import { lacksInstall, listSteps } from './results.ts';
 import { type Checkout, type SetupResult, withNewCheckout } from './run/checkout.ts';
+import { createDownloader } from './run/downloads.ts';
 import type { Target } from './run/job.ts';
 import { CheckMemory } from './run/memory.ts';
 import type { Programs } from './run/programs.ts';
@@ -80,6 +81,8 @@ export interface DryRunResult {
   readonly verdict: Verdict | null;
   /** Why a change to some other source file would not be verified. */
   readonly gap: string | null;
+  /** The hosts that the install has used, and that the install of a change cannot reach. */
+  readonly installHosts: readonly string[];
 }
 
 /**
@@ -157,15 +160,19 @@ export async function dryRun(request: DryRunRequest): Promise<DryRunResult> {
         },
       );
     const deadline = createTestDeadline(limits.idleMs, signal);
-    const target = { commit, tree, pipeline, changedPaths: [], withCheckout };
+    const offline = { commit, tree, pipeline, changedPaths: [], withCheckout };
+    const target = { ...offline, download: createDownloader(offline, settings) };
     const { tools } = await request.programs.provideTools(pipeline.tools, { signal, onProgress: request.onNotice });
     const remembered = await openStartingCommit(target, repository, { home: stateDir, sandboxName, tools, others });
     const start = new StartingCommit(target, new CheckMemory(null), '');
     const { verdict, gap, input } = await predict(target, start, deadline, request.onJob).finally(() =>
       remembered.adoptPasses(start, pipeline.jobs),
     );
-    const first = checkouts.find(({ setup }) => setup !== null);
-    const setup = first?.setup ?? (await withCheckout(deadline, (checkout) => checkout.setUpForChecks(deadline)));
+    // A setup that has failed for lack of a download has run again.
+    const setups = checkouts.flatMap(({ setup }) => setup ?? []);
+    const hasInstalled = !listSteps(input.start).some(lacksInstall);
+    const first = setups.find(({ steps }) => !hasInstalled || steps.every(({ type }) => type !== 'failed'));
+    const setup = first ?? (await withCheckout(deadline, (checkout) => checkout.setUpForChecks(deadline)));
     // In the job `test`, a linter would count as the tests.
     const way = pipeline.suites.flatMap((suite) =>
       chooseWay(suite, input).filter((run) => !(suite.firstWay.includes(run) && isOrdinaryCheck(suite, input))),
@@ -192,6 +199,7 @@ export async function dryRun(request: DryRunRequest): Promise<DryRunResult> {
       checksFile: printChecksFile({ pipeline, way, failingIds, unableJobIds }),
       verdict: settings.verify === false ? null : fullVerdict,
       gap,
+      installHosts: [...request.programs.installHosts],
     };
   } finally {
     await bases.close();

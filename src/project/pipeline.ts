@@ -1,8 +1,8 @@
 /**
- * What checks a commit, as plain data. `read/` makes it before anything runs, and does all guessing by words. `run/`
+ * What checks a commit, as plain data. `read/` makes it before anything runs, and does all guessing by words. `plan/`
  * and `judge/` never look at the words of a command, and do not know where a job came from.
  */
-import type { TestSuite } from '../ecosystems/ecosystem.ts';
+import type { PartialBuild, TestSuite } from '../ecosystems/ecosystem.ts';
 import type { CheckReason } from '../protocol/checks.ts';
 import type { BrowserInstall } from './browser-kinds.ts';
 
@@ -99,6 +99,8 @@ export interface Suite {
   readonly doubt?: Doubt | undefined;
   /** Empty if the project has no command of its own. */
   readonly firstWay: readonly TestRun[];
+  /** A step of CI that is the command of the first way with more arguments, and may run in its place. */
+  readonly standIn?: TestRun;
   /** It decides only if the first way fails on both commits. */
   readonly secondWay: readonly TestRun[];
   /** Whose test runner must have counted the tests of the second way. Null accepts any. */
@@ -133,7 +135,11 @@ export interface Job {
   readonly checkoutPath: string;
   /** The projects that must be installed. */
   readonly projectIds: readonly string[];
+  /** By project id, for the workspaces of which it needs only some members. */
+  readonly partialBuilds?: Readonly<Record<string, PartialBuild>>;
   readonly steps: readonly Step[];
+  /** Set if it runs nothing but `tests`, or only computes `outputs` for other jobs. */
+  readonly purpose?: 'tests' | 'outputs' | undefined;
   /** What only CI can run: some of its steps, or all of it. */
   readonly leftOut: readonly { readonly name: string; readonly cause: Cause }[];
 }
@@ -203,6 +209,8 @@ export interface ScriptStep extends StepBase {
   readonly installIds?: readonly string[];
   /** What is left to do, if anything, once these projects are installed without a fallback. */
   readonly afterInstall?: { readonly projectIds: readonly string[]; readonly script: string | null };
+  /** Downloads what the step would download on first use, and checks nothing. */
+  readonly download?: { readonly name: string; readonly script: string };
   /** Whether the next step starts while this one runs. */
   readonly isBackground: boolean;
   /** Whether it runs because of how an earlier step has ended. */

@@ -72,6 +72,8 @@ export interface CommandFailure {
   readonly summary: FailureSummary;
   /** The host, service or file that the sandbox denied, if the output mentions one. */
   readonly obstacle: Obstacle | null;
+  /** All hosts that the sandbox has blocked meanwhile. One that the output does not mention may be telemetry. */
+  readonly blockedHosts?: readonly string[];
   /** Set if the command dialled an address by its number. In a sandbox that fails at once, and never times out. */
   readonly missingRoute: Obstacle | null;
 }
@@ -94,6 +96,10 @@ export interface FailureSummary {
   readonly hasLocation: boolean;
   /** Whether a connection to another host has broken, or that host was out of order. */
   readonly hasFailedDownload: boolean;
+  /** That host, if the output names it. */
+  readonly failedHost?: string | undefined;
+  /** The toolchain that rustup lacks, such as `1.91.0`. */
+  readonly missingRust?: string | undefined;
 }
 
 /** Why a tool or a service is not there. */
@@ -140,6 +146,17 @@ export type ServiceStatus = { readonly service: Service } & (
   | { readonly type: 'left-to-setup'; readonly hasServer: boolean }
 );
 
+/** Begins the id of an install or a detected build, which is no step of a job. */
+export const setupIdPrefix = 'setup ';
+
+export const createEmptyResult = (cause: Cause | null): JobResult => ({
+  tools: [],
+  services: [],
+  variables: [],
+  steps: [],
+  cause,
+});
+
 export const listSteps = (results: Results): readonly StepResult[] =>
   Object.values(results).flatMap(({ steps }) => steps);
 
@@ -155,6 +172,13 @@ export const runsTests = ({ role, tests }: StepResult): boolean => role === 'tes
 export const lacksInstall = (step: StepResult): boolean => step.type === 'failed' && step.failure.stage === 'install';
 
 export const isTimeout = (step: StepResult): boolean => step.type === 'failed' && step.failure.exitCode === null;
+
+/** Whether a host that the sandbox allows was out of order. That says nothing about the project. */
+export const isOutage = ({ summary, obstacle, blockedHosts = [] }: CommandFailure): boolean =>
+  summary.hasFailedDownload && obstacle === null && blockedHosts.length === 0;
+
+export const blockedHostsOf = (step: StepResult): readonly string[] =>
+  (step.type === 'failed' && step.failure.blockedHosts) || [];
 
 export const missingLibraries = 'system libraries';
 

@@ -50,6 +50,17 @@ export type CheckReason = (typeof CheckReasons)[number];
 export const Proofs = ['fails-without', 'passes-without', 'no-new-tests'] as const;
 export type Proof = (typeof Proofs)[number];
 
+/** Why a change with new tests has no proof. Only append. */
+export const ProofObstacles = [
+  'not-verified',
+  'only-tests',
+  'inseparable',
+  'fails-on-base',
+  'too-slow',
+  'not-run',
+] as const;
+export type ProofObstacle = (typeof ProofObstacles)[number];
+
 /** What the starting commit's tests do on a change that edits them. `unknown`: that run had no result. Only append. */
 export const OldTestResults = ['pass', 'fail', 'unknown'] as const;
 export type OldTestResult = (typeof OldTestResults)[number];

@@ -64,6 +64,14 @@ export const resultSchema = extensible({
   base: z.string().max(baseDigits).optional(),
   /** A position in `Proofs`. Absent if unknown. */
   proof: z.int().nonnegative().optional(),
+  /** A position in `ProofObstacles`. */
+  noProof: z.int().nonnegative().optional(),
+  /** See `removedTests` in `project/judge/verdict.ts`. */
+  removed: z.int().positive().optional(),
+  /** The first of the changed files that no passing test covers. */
+  untested: z.string().max(maxCommandLength).optional(),
+  /** The first host that the sandbox has blocked during a failed command. */
+  blocked: z.string().max(100).optional(),
   /** A position in `OldTestResults`. Absent if the change leaves the old tests as they are. */
   oldTests: z.int().nonnegative().optional(),
   /** Set if only earlier commits of the pull request have edited the old tests. Their approval then still holds. */

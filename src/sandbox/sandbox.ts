@@ -97,6 +97,8 @@ export interface Sandbox {
   readonly isInPlace?: boolean;
   /** Absent if the sandbox does not limit the network. */
   readonly publicAccess?: Pick<PublicAccess, 'during'> | undefined;
+  /** Whether commands get a secret through `passEnv`. */
+  readonly passesSecrets?: boolean | undefined;
   /**
    * Returns the command wrapped in the sandbox, with access to `attemptPaths` and `needs`. The wrapped command has a
    * private home, and can persist files only in the writable folders.
@@ -120,6 +122,7 @@ export const withConfine = (sandbox: Sandbox, confine: Sandbox['confine']): Sand
   name: sandbox.name,
   isInPlace: sandbox.isInPlace === true,
   publicAccess: sandbox.publicAccess,
+  passesSecrets: sandbox.passesSecrets,
   confine,
   toSandboxPath: (path, attemptPaths) => sandbox.toSandboxPath(path, attemptPaths),
   blockedHosts: () => sandbox.blockedHosts(),

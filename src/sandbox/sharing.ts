@@ -31,13 +31,14 @@ export async function withSharedAccess(
   const passedEnv = settings.passEnv.flatMap((name) => (env[name] === undefined ? [] : [[name, env[name]] as const]));
   const paths = settings.allowPaths.map((path) => path.replace(/^~(?=\/)/, homedir()));
   const readablePaths = await filterExisting([...paths, ...certificateVariables.flatMap((name) => env[name] ?? [])]);
+  const passesSecrets = passedEnv.some(([name, value]) => secretsInVariable(name, value).length > 0);
   return {
     ...sandboxes,
-    passesSecrets: passedEnv.some(([name, value]) => secretsInVariable(name, value).length > 0),
+    passesSecrets,
     open: (onDenied) => {
       const sandbox = sandboxes.open(onDenied);
       prepareSupervisor(settings.limits);
-      return withConfine(sandbox, (command, needs, attemptPaths) => {
+      const shared = withConfine(sandbox, (command, needs, attemptPaths) => {
         const passed = passedEnv.filter(([name]) => needs.passedNamePattern?.test(name) ?? true);
         return sandbox.confine(
           { ...command, env: { ...Object.fromEntries(passed), ...command.env }, limits: settings.limits },
@@ -45,6 +46,7 @@ export async function withSharedAccess(
           attemptPaths,
         );
       });
+      return { ...shared, passesSecrets };
     },
   };
 }

@@ -33,7 +33,9 @@ export type EndOfApproval =
 
 /** What a person must have seen before the merge. */
 export type Warning =
-  | WithoutDetails<'old-failures' | 'tests-not-run' | 'edited-tests' | 'work-left-out' | 'checks-expired'>
+  | WithoutDetails<
+      'old-failures' | 'removed-tests' | 'tests-not-run' | 'edited-tests' | 'work-left-out' | 'checks-expired'
+    >
   | WithChecks<'check-missing' | 'check-stalled' | 'run-needs-approval' | 'run-without-jobs'>;
 
 type OtherReason =

@@ -1,6 +1,6 @@
 import { z } from 'zod';
 import { declineGroupSchema, localApiCauseSchema } from '../protocol/causes.ts';
-import { OldTestResults, Proofs } from '../protocol/checks.ts';
+import { OldTestResults, ProofObstacles, Proofs } from '../protocol/checks.ts';
 import { MergeWaits } from '../protocol/merging.ts';
 import { PartStates } from '../protocol/parts/status.ts';
 import { ResolutionStates } from '../protocol/resolution.ts';
@@ -260,6 +260,14 @@ export const taskJsonSchema = z.object({
        * Whether the change's tests fail without its other files. Null if that is not known. An older peer omits the field.
        */
       proof: z.enum(Proofs).nullable().exactOptional(),
+      /** Why a change with new tests has no `proof`. */
+      whyNoProof: z.enum(ProofObstacles).exactOptional(),
+      /** How many tests the change removes. Set only if the remaining tests pass, so that a person may accept that. */
+      removedTests: z.int().exactOptional(),
+      /** Set if tests have passed, and none of them covers this changed file. */
+      untestedFile: z.string().exactOptional(),
+      /** A host that the sandbox has blocked during a failed command, unless `testProblem` names one. */
+      blockedHost: z.string().exactOptional(),
       /** What the starting commit's tests do on the change. Absent if the change leaves them as they are. */
       oldTests: z.enum(OldTestResults).exactOptional(),
       /** Set if only earlier commits of the pull request have edited the old tests. */

@@ -99,10 +99,6 @@ export class Attempt {
     return finalResult;
   }
 
-  get restOfRehearsal() {
-    return this.#signal.aborted ? null : (this.#steps?.bench.restOfRehearsal ?? null);
-  }
-
   /** Whether the attempt was stopped so that another attempt can continue the work. The work must then be saved. */
   get #isHandingOver(): boolean {
     return this.#stopReason === 'draining' || this.#stopReason === 'quota';

@@ -12,7 +12,7 @@ import type {
   RepositoryFitness,
   StopReason,
 } from '../../protocol/agent.ts';
-import { formatRepository, type Repository } from '../../protocol/task/repository.ts';
+import type { Repository } from '../../protocol/task/repository.ts';
 import type { RunId, TaskId } from '../../protocol/values/ids.ts';
 import type { Note } from '../../protocol/values/notes.ts';
 import type { ReviewUpdate } from '../../protocol/values/review.ts';
@@ -22,7 +22,6 @@ import { errorToAttemptResult, refusedResult } from '../attempt-result.ts';
 import type { Executor } from '../executors/executor.ts';
 import type { ReviewRequestHandler } from '../review/ports.ts';
 import { reviewForPeer } from '../review/review-for-peer.ts';
-import { IdleRehearsals } from '../testing/idle-rehearsals.ts';
 import { Attempt } from './attempt.ts';
 import { createRunnerDeps, type RunnerDeps } from './deps.ts';
 import type { AgentRunnerOptions } from './runner-options.ts';
@@ -40,7 +39,6 @@ export class Runner implements AgentRunner {
   #cleanupPromise: Promise<void> | null = null;
   /** The reviews that this PC is currently running on behalf of other PCs. */
   readonly #reviews = new Map<Promise<ReviewUpdate>, AbortController>();
-  readonly #idleRehearsals = new IdleRehearsals();
   #isClosing = false;
   #logsPrunedAt = 0;
   readonly #stopPruning = every('removing old caches', cachePruneIntervalMs, () => this.#pruneCaches());
@@ -75,8 +73,6 @@ export class Runner implements AgentRunner {
     const attempt = new Attempt(job, { ...this.#deps, executor }, report);
     const completion = this.#runAfterCleanup(attempt).then((result) => {
       this.#attempts.delete(job.run);
-      this.#idleRehearsals.set(formatRepository(job.task.body.repository), attempt.restOfRehearsal);
-      if (this.#attempts.size === 0 && !this.#isClosing) this.#idleRehearsals.resume();
       report(result);
     });
     this.#attempts.set(job.run, { attempt, completion });
@@ -138,7 +134,6 @@ export class Runner implements AgentRunner {
     this.#stopPruning();
     for (const controller of this.#reviews.values()) controller.abort();
     for (const { attempt } of this.#attempts.values()) attempt.stop('superseded');
-    await this.#idleRehearsals.pause();
     await Promise.allSettled(this.#reviews.keys());
     await Promise.all([...this.#attempts.values()].map(({ completion }) => completion));
     await this.#cleanupPromise?.catch(() => {});
@@ -147,7 +142,7 @@ export class Runner implements AgentRunner {
 
   async #runAfterCleanup(attempt: Attempt) {
     try {
-      await Promise.all([this.#cleanupDone, this.#idleRehearsals.pause()]);
+      await this.#cleanupDone;
       return await attempt.run();
     } catch (error) {
       return errorToAttemptResult(error, null);

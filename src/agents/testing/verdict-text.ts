@@ -1,5 +1,6 @@
 import { pluralize } from '../../base/console-text.ts';
 import { inlineCode } from '../../base/lines.ts';
+import { mayBeDatabase } from '../../base/service-address.ts';
 import { toCodeBlock } from '../../forge/text/code-block.ts';
 import { formatWarning } from '../../forge/text/warning.ts';
 import type { Base } from '../../git/mirror.ts';
@@ -21,9 +22,9 @@ import {
   describeOldFailures,
   formatCheckTable,
   oldTestsTexts,
-  proofTexts,
+  proofText,
 } from '../../view/text/checks/check-text.ts';
-import { hasWayOut, testProblemText, wayOutText } from '../../view/text/checks/test-problem-text.ts';
+import { allowHostsText, hasWayOut, testProblemText, wayOutText } from '../../view/text/checks/test-problem-text.ts';
 
 const maxShownFailures = 5;
 /** Characters of output for all failures together: enough to show them, and small enough for an agent's context. */
@@ -36,11 +37,11 @@ export const describeBase = ({ branch, commit }: Base): string => `${inlineCode(
 
 /** Returns why the change is not verified, or null if the reason is unknown. */
 export function unverifiedReasonOf(
-  { type, problem, failures, reason, missingProgram }: Verdict,
+  { type, problem, failures, reason, missingProgram, untestedPaths }: Verdict,
   pcDescription?: string,
 ): string | null {
   if (problem !== null) return testProblemText(problem, pcDescription, missingProgram);
-  if (type !== 'failed') return reason;
+  if (type !== 'failed') return untestedPaths ? `the tests pass, but ${reason}` : reason;
   const [first, ...others] = failures;
   if (first === undefined) return 'its checks failed in another task, whose log has their output';
   return `${describeFailure(first)}${others.length === 0 ? '' : `, and ${pluralize(others.length, 'other command')} failed too`}`;
@@ -69,11 +70,26 @@ export function describeNeededRepositories({ neededRepositories: needed = [], ot
 const describeOthers = ({ others = [] }: Verdict): readonly string[] =>
   others.map(({ repository, commit }) => `Other repository: ${inlineCode(repository)} at ${commit.slice(0, 10)}.`);
 
+const maxListedHosts = 8;
+
+/** Tests delete what they find in a database, so the peer never advises to open one. */
+export function listHostsToAllow({ checks, blockedHosts = [] }: Verdict): readonly string[] {
+  const named = checks.flatMap(({ cause }) => (cause?.code === 'blocked-host' ? cause.subject : []));
+  return [...new Set([...named, ...blockedHosts])].filter((host) => !mayBeDatabase(host)).slice(0, maxListedHosts);
+}
+
 /** Says what to do if the tests do not work on the starting commit. */
 function describeWayOut(verdict: Verdict, repository: Repository): readonly string[] {
   const { type, problem, checks } = verdict;
   const advice = describeNeededRepositories(verdict);
   if (advice !== null) return [advice];
+  const hosts = listHostsToAllow(verdict);
+  if (hosts.length > 0) {
+    const names = shortList(hosts).join(', ');
+    return [
+      `The sandbox blocked ${names} during a failed command. If the checks need that access, ${allowHostsText(hosts)}.`,
+    ];
+  }
   const hasOnlyCi = type === 'not-run' && checks.length > 0 && !checks.some(hasPassed);
   if (!(problem === null ? hasOnlyCi : hasWayOut(problem))) return [];
   return verdict.isFromUnfitPc
@@ -119,20 +135,29 @@ export const listWarnings = (verdict: Verdict): readonly string[] => [
 ];
 
 /** What the passing tests do not show. */
-const listGaps = ({ testsLeftToCi, unrunPaths, missingBrowsers = [] }: Verdict): readonly string[] => [
+const listGaps = ({
+  testsLeftToCi,
+  unrunPaths,
+  untestedPaths = [],
+  missingBrowsers = [],
+}: Verdict): readonly string[] => [
   ...missingBrowsers.map((text) => `The checks ran without ${text}.`),
+  ...namePaths('No test covers', untestedPaths.length > 1 ? untestedPaths : []),
   ...namePaths('Only CI runs the tests of', testsLeftToCi),
   ...namePaths('The checks did not run', unrunPaths),
 ];
 
 /** Returns the lines for the log. Each check gets one, unless the verdict itself names the only check. */
 export function describeChecks(verdict: Verdict): readonly string[] {
-  const { problem, checks, proof, oldTests, environment = [] } = verdict;
-  const rows = checks.map((check) => `${label(check.name, check.folder)}: ${describeResult(check)}`);
+  const { problem, checks, oldTests, environment = [] } = verdict;
+  const proof = proofText(verdict);
+  const rows = checks.map(
+    (check) => `${label(nameCheck({ ...check, folder: '' }), check.folder)}: ${describeResult(check)}`,
+  );
   const facts = problem === null ? null : describeEnvironment(environment);
   return [
     ...listWarnings(verdict),
-    ...(proof ? [proofTexts[proof]] : []),
+    ...(proof ? [proof] : []),
     ...(oldTests?.result === 'pass' ? describeOldTests(verdict) : []),
     ...listGaps(verdict),
     ...(rows.length < 2 ? [] : rows),
@@ -147,8 +172,11 @@ export const listLogLines = (verdict: Verdict, repository: Repository): readonly
   describeVerdict(verdict),
 ];
 
-const toCheckRow = ({ name, folder, result, cause, passedCount = 0, skippedCount = 0 }: CheckReport): CheckRow => ({
-  command: formatWithFolder(name, folder),
+export const nameCheck = ({ name, step, folder }: Pick<CheckReport, 'name' | 'step' | 'folder'>): string =>
+  formatWithFolder(step === undefined ? name : `${name}: ${step}`, folder);
+
+const toCheckRow = ({ result, cause, passedCount = 0, skippedCount = 0, ...names }: CheckReport): CheckRow => ({
+  command: nameCheck(names),
   result,
   reason: cause?.code ?? null,
   ...(passedCount > 0 && { tests: passedCount }),
@@ -160,6 +188,9 @@ export const toCheckRows = ({ checks }: Verdict): readonly CheckRow[] => checks.
 const acceptFailuresText =
   'This change adds no failure. To merge it anyway, comment `/peer merge` if the mesh watches this repository, or merge it yourself.';
 
+const acceptRemovalText =
+  'The remaining tests pass. To accept the removal of tests, comment `/peer merge` if the mesh watches this repository, or merge the change yourself.';
+
 /**
  * Formats the verdict for a pull request. Command output goes into a code block, so that it cannot mention users or
  * close issues. With `mustPass`, as for a task with `--verify`, nobody can accept failing tests.
@@ -170,7 +201,7 @@ export function formatVerdictSection(
   repository: Repository,
   mustPass = false,
 ): string | null {
-  const { type, base, proof, oldTests, environment = [], hasEmptyDatabase } = verdict;
+  const { type, base, proof, whyNoProof, oldTests, environment = [], hasEmptyDatabase } = verdict;
   const reason = type === 'passed' ? '' : unverifiedReasonOf(verdict);
   if (reason === null) return null;
   const rows = toCheckRows(verdict);
@@ -185,7 +216,13 @@ export function formatVerdictSection(
     ...describeOthers(verdict),
     ...(oldTests?.result === 'pass' ? namePaths('Edited tests:', oldTests.paths) : []),
   ];
-  const extras = { oldTests: oldTests?.result, proof, hasEmptyDatabase, notes: notes.flatMap((note) => note ?? []) };
+  const extras = {
+    oldTests: oldTests?.result,
+    proof,
+    whyNoProof,
+    hasEmptyDatabase,
+    notes: notes.flatMap((note) => note ?? []),
+  };
   const output = formatFailures(verdict.failures);
   const findings = { verified: toVerifiedFlag(verdict), testProblem: verdict.problem, checks: rows };
   const parts = [
@@ -196,6 +233,7 @@ export function formatVerdictSection(
     formatCheckTable(rows, 0, extras),
     ...(output.length === 0 ? [] : ['<details><summary>Output</summary>', ...output, '</details>']),
     !mustPass && addsNoFailure(findings) && acceptFailuresText,
+    verdict.removedTests && acceptRemovalText,
     ...describeWayOut(verdict, repository),
   ];
   return parts.filter(Boolean).join('\n\n');

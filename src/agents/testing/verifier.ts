@@ -9,9 +9,10 @@ import { createVerdict, type Verdict } from '../../project/judge/verdict.ts';
 import type { Job, Pipeline } from '../../project/pipeline.ts';
 import { findCheckEdits, listEditedPaths } from '../../project/read/test-edits.ts';
 import type { Checkout } from '../../project/run/checkout.ts';
+import { createDownloader } from '../../project/run/downloads.ts';
 import type { Target } from '../../project/run/job.ts';
-import { measureIdleCores } from '../../project/run/job-queue.ts';
 import { listUnknownJobs, rehearse } from '../../project/run/rehearse.ts';
+import { measureIdleCores } from '../../project/run/scheduler.ts';
 import type { FindInstallCommand } from '../../project/run/setup/installer.ts';
 import { createTestDeadline, type Deadline } from '../../project/run/shell/shell.ts';
 import { openStartingCommit, type StartingCommit } from '../../project/run/starting-commit.ts';
@@ -25,8 +26,6 @@ import type { CommitReader } from './commit-reader.ts';
 import { settingsOf, type ViewContext, withCheckout } from './views.ts';
 
 export interface TestContext extends ViewContext, StepDeps {}
-
-export type RestOfRehearsal = (signal: AbortSignal) => Promise<void>;
 
 /** A commit by the agent. */
 export interface ChangeUnderTest {
@@ -44,8 +43,6 @@ export interface ChangeUnderTest {
  * checkout, in sandboxes that the agent has never used.
  */
 export class Verifier {
-  /** Set if the rehearsal was stopped before its end. It needs nothing of the attempt's own folder. */
-  restOfRehearsal: RestOfRehearsal | null = null;
   readonly #context: TestContext;
   readonly #agentCheckout: Checkout;
   readonly #reader: CommitReader;
@@ -72,26 +69,23 @@ export class Verifier {
     const { pipeline: expected, canBecomeBase } = this.#agentCheckout;
     if (!this.#canRunBeside || task.body.verify !== null || isPlanning(task.body) || expected.jobs.length === 0) return;
     const [start, baseline] = [await this.getStart(), await this.#reader.readStart()];
-    const target = this.#toTarget(baseline, await this.#reader.readPipeline(baseline.tree, null), [], '');
+    const offline = this.#toTarget(baseline, await this.#reader.readPipeline(baseline.tree, null), [], '');
+    const target = { ...offline, download: createDownloader(offline, settingsOf(this.#context)) };
     // A new warm checkout lacks the caches of earlier rehearsals.
     if (workspace.view.built === null && canBecomeBase)
       for (const job of target.pipeline.jobs) start.remember(job, { isGreen: undefined });
-    const run = (signal: AbortSignal, forVerdict: boolean): Promise<void> => {
-      const jobs = listUnknownJobs(target.pipeline, start, forVerdict);
-      return rehearse(target, start, jobs, createTestDeadline(task.body.limits.idleMs, signal));
-    };
+    const jobs = listUnknownJobs(target.pipeline, start);
+    if (jobs.length === 0) return;
     const signal = AbortSignal.any([this.#context.signal, this.#rehearsalAbort.signal]);
     const log = (line: string): void => onEvent(meshLogEvent(`the baseline run ${line}`));
     const rehearseBesideAgent = async (): Promise<void> => {
       // The attempt first prepares the view that the checks will use. The rehearsal uses the same one.
       await nextTurn();
       log('has started');
-      await run(signal, true);
+      await rehearse(target, start, jobs, createTestDeadline(task.body.limits.idleMs, signal));
       log('has ended');
     };
-    if (listUnknownJobs(target.pipeline, start, true).length === 0) return;
     this.#rehearsal = rehearseBesideAgent().catch((error: unknown) => {
-      if (signal.aborted) this.restOfRehearsal = (later) => run(later, false);
       log(signal.aborted ? 'was stopped' : `has failed: ${messageOf(error)}`);
     });
   }
@@ -138,9 +132,11 @@ export class Verifier {
       const pipeline = known ?? (await this.#reader.readPipeline(this.#reader.toTree(at), changedPaths));
       return this.#toTarget(at, { ...pipeline, jobs: [...pipeline.jobs, ...extraJobs] }, changedPaths, logPrefix);
     };
+    const before = await open(baseline, 'without the change, ');
+    const download = createDownloader(before, settingsOf(this.#context));
     return verifyChange({
-      change: await open(target, '', change.pipeline),
-      before: await open(baseline, 'without the change, '),
+      change: { ...(await open(target, '', change.pipeline)), download },
+      before: { ...before, download },
       start: await this.getStart(),
       edits,
       // A recheck must not blame the change for a base branch that has turned red.
@@ -168,7 +164,8 @@ export class Verifier {
   /** The agent's clone knows the command, unless it lacks the project or has started with earlier work. */
   async #findBaselineCommand(projectId: string, changedPaths: readonly string[], deadline: Deadline) {
     const baseline = await this.#reader.readStart();
-    const hasStartedOnBaseline = this.#agentCheckout.tree.changedSince(baseline.tree).length === 0;
+    const hasStartedOnBaseline =
+      this.#context.workspace.view.isTrusted && this.#agentCheckout.tree.changedSince(baseline.tree).length === 0;
     const key = `${baseline.commit} ${projectId}`;
     const known = hasStartedOnBaseline ? this.#agentCheckout.findInstallCommand(projectId) : undefined;
     if (known !== undefined || this.#baselineCommands.has(key)) return known ?? this.#baselineCommands.get(key);

@@ -1,7 +1,6 @@
 import { clipMiddle } from '../../base/lines.ts';
 import { secrets } from '../../base/secrets/secrets.ts';
 import { oldFailuresOf, type Verdict } from '../../project/judge/verdict.ts';
-import { formatWithFolder } from '../../project/pipeline.ts';
 import {
   baseDigits,
   CheckResults,
@@ -10,6 +9,7 @@ import {
   maxPackedChecks,
   maxTestNameLength,
   OldTestResults,
+  ProofObstacles,
   Proofs,
   packCheck,
 } from '../../protocol/checks.ts';
@@ -18,6 +18,7 @@ import { maxOldFailureNameLength, maxOldFailureNames, type OldFailures } from '.
 import { encodeCbor } from '../../protocol/values/cbor.ts';
 import { Limits } from '../../protocol/values/limits.ts';
 import { type AttemptResult, cannotTestCause } from '../attempt-result.ts';
+import { listHostsToAllow, nameCheck } from './verdict-text.ts';
 
 /**
  * Adds the checks, and the reason why they did not pass, to an attempt's result. If the tests need an executable that
@@ -27,9 +28,13 @@ export function withVerdict(attemptResult: AttemptResult, verdict: Verdict): Att
   if (attemptResult.type !== 'done') return attemptResult;
   const { problem, checks, failures, proof, oldTests, base, hasEmptyDatabase } = verdict;
   const oldFailures = oldFailuresOf(verdict);
+  const { whyNoProof, removedTests, untestedPaths: [untested] = [] } = verdict;
+  const blocked =
+    problem?.code !== 'blocked-host' && listHostsToAllow(verdict).find((host) => secrets.redact(host) === host);
   const { forkPoint, size, ...required } = {
     ...attemptResult.result,
     ...(problem !== null && { testProblem: problem }),
+    ...(removedTests && { removed: removedTests }),
     ...(verdict.isUpdateBuilt && { built: verdict.isUpdateBuilt }),
     ...(base && { base: base.commit.slice(0, baseDigits) }),
     ...(oldTests && { oldTests: OldTestResults.indexOf(oldTests.result) }),
@@ -40,6 +45,9 @@ export function withVerdict(attemptResult: AttemptResult, verdict: Verdict): Att
     ...(size && { size }),
     ...(hasEmptyDatabase && { emptyDb: hasEmptyDatabase }),
     ...(proof !== undefined && { proof: Proofs.indexOf(proof) }),
+    ...(whyNoProof && { noProof: ProofObstacles.indexOf(whyNoProof) }),
+    ...(untested && { untested: clipMiddle(secrets.redact(untested), maxCommandLength) }),
+    ...(problem && blocked && { blocked }),
   };
   const result = withChecks(complete, checks) ?? (fits(complete) ? complete : shortenProblem(required));
   const cannotTest = problem?.code === 'missing-program' && { cannotTest: cannotTestCause(problem.subject) };
@@ -102,9 +110,7 @@ function withChecks(result: TaskResult, checks: Verdict['checks']): TaskResult |
     for (const maxLength of [maxCommandLength, 40, 24]) {
       const packed = sorted
         .slice(0, count)
-        .map((one) =>
-          packCheck(clipMiddle(formatWithFolder(one.name, one.folder), maxLength), one.result, one.cause?.code),
-        );
+        .map((one) => packCheck(clipMiddle(nameCheck(one), maxLength), one.result, one.cause?.code));
       const candidate = {
         ...result,
         checks: packed,

@@ -12,11 +12,18 @@ import type { SetupStep } from '../../project/run/setup/installer.ts';
 import type { TestProblem } from '../../protocol/causes.ts';
 import { checksFile } from '../../protocol/checks.ts';
 import { describeOldFailures } from '../../view/text/checks/check-text.ts';
+import { allowHostsSetting, allowHostsText } from '../../view/text/checks/test-problem-text.ts';
 
-/** Returns the line of config.json that opens the sandbox for this, or null. Tests delete what they find in a database. */
-function suggestedSettingFor({ code, subject }: TestProblem): string | null {
-  if (code === 'blocked-host' && !mayBeDatabase(subject)) return `"allowHosts": ${JSON.stringify([subject])}`;
-  return code === 'hidden-path' ? `"allowPaths": ${JSON.stringify([subject])}` : null;
+/** Returns the lines of config.json that open the sandbox for these. Tests delete what they find in a database. */
+function suggestSettings(causes: readonly TestProblem[]): string[] {
+  const subjectsOf = (code: string) => [
+    ...new Set(causes.filter((one) => one.code === code).map(({ subject }) => subject)),
+  ];
+  const [hosts, paths] = [subjectsOf('blocked-host').filter((host) => !mayBeDatabase(host)), subjectsOf('hidden-path')];
+  return [
+    ...(hosts.length > 0 ? [allowHostsSetting(hosts)] : []),
+    ...(paths.length > 0 ? [`"allowPaths": ${JSON.stringify(paths)}`] : []),
+  ];
 }
 
 /** Returns a sentence that follows the cause, or an empty string. */
@@ -29,6 +36,9 @@ function adviseOnProgram({ missingProgram }: Verdict, pipeline: Pipeline, isSand
   if (!tool || !step || pipeline.tools.some(({ name }) => tools[name] === tool)) return '';
   return `. To let the peer install ${tool.title}, add the step \`uses: ${step.uses}\` to the job \`test\` of ${checksFile}`;
 }
+
+const describeInstallHosts = (hosts: readonly string[]): string =>
+  `it downloads from hosts that a change cannot reach; to let changes of dependencies be tested, ${allowHostsText(hosts)}`;
 
 /** Lists each job with its steps, and says which decide. */
 export function describePipeline(pipeline: Pipeline): readonly string[] {
@@ -102,7 +112,7 @@ export function orderChecks(
  * config.json lines that would help.
  */
 export function summarizeDryRun(
-  { setup, pipeline, environment, verdict, gap }: DryRunResult,
+  { setup, pipeline, environment, verdict, gap, installHosts }: DryRunResult,
   repository: string,
   isSandboxed: boolean,
 ): { readonly checks: readonly Check[]; readonly settings: readonly string[] } {
@@ -114,6 +124,7 @@ export function summarizeDryRun(
       type === 'lacks-program' ? [warn('install', `\`${name}\` needs \`${program}\`, which is not on this PC`)] : [],
     ),
     ...(verdict?.missingBrowsers ?? []).map((text) => warn('browser', `the checks ran without ${text}`)),
+    ...(installHosts.length === 0 ? [] : [warn('install', describeInstallHosts(installHosts))]),
     ...(gap === null ? [] : [warn('test', `${gap}, so a change there cannot be verified`)]),
     ...(hasSetupFailed ? [{ name: 'setup', ...badFinding('it has failed') }] : []),
     ...(verdict?.checks ?? [])
@@ -125,8 +136,10 @@ export function summarizeDryRun(
   const hasEarlierFault = verdict?.problem?.code === 'fails-on-base';
   const checkCauses = hasEarlierFault ? [] : [verdict?.problem, ...(verdict?.checks ?? []).map(({ cause }) => cause)];
   const installCauses = verdict?.type === 'passed' ? [] : setup.steps.map((step) => failureOf(step)?.obstacle);
-  const causes = advice ? [] : [...installCauses, ...checkCauses];
-  const settings = [...new Set(causes.flatMap((cause) => (cause && suggestedSettingFor(cause)) ?? []))];
+  const blocked = (verdict?.blockedHosts ?? []).map((subject) => ({ code: 'blocked-host', subject }));
+  const settings = suggestSettings(
+    advice ? [] : [...installCauses, ...checkCauses, ...blocked].flatMap((one) => one ?? []),
+  );
   if (settings.length === 0 && hasSetupFailed && !advice)
     settings.push(`"setup": { ${JSON.stringify(repository)}: "YOUR COMMAND" }`);
   if (verdict === null)

@@ -8,7 +8,8 @@ import {
   emptyDatabaseText,
   foldChecks,
   oldTestsTexts,
-  proofTexts,
+  passText,
+  proofText,
 } from '../../view/text/checks/check-text.ts';
 import { extraUsageNotice } from '../../view/text/extra-usage-text.ts';
 import {
@@ -144,19 +145,20 @@ function formatResultLines(task: TaskJson): readonly string[] {
     ...agentMessageLines.map((line) => `said: ${line}`),
     ...formatEvidence(task),
     // The next line of progress often replaces the verdict before it is sent.
-    ...(task.result?.verified === true ? ['verified: the checks pass'] : []),
+    ...(task.result?.verified === true ? [`verified: the ${passText(task.result.checks)}`] : []),
     `${hasCheckProblem(task) ? needsAttentionWord : statusWord(task)}: ${reason === null ? resultText(task) : truncateWithHint(reason, task)}`,
   ];
 }
 
 function formatEvidence({ result }: TaskJson): readonly string[] {
   const { shown, summary } = foldChecks(result?.checks ?? [], result?.omittedChecks);
+  const proof = proofText(result ?? {});
   return [
     ...shown.map((check) => `check: ${check.command}: ${checkResultText(check)}`),
     ...(summary === null ? [] : [`checks: ${summary}`]),
     ...describeFailedTests(result ?? {}).map((line) => `tests: ${line}`),
     ...(result?.oldTests ? [`old tests: ${oldTestsTexts[result.oldTests]}`] : []),
-    ...(result?.proof ? [`proof: ${proofTexts[result.proof]}`] : []),
+    ...(proof ? [`proof: ${proof}`] : []),
     ...(result?.hasEmptyDatabase ? [`data: ${emptyDatabaseText}`] : []),
   ];
 }

@@ -17,7 +17,7 @@ import {
   emptyDatabaseText,
   foldChecks,
   oldTestsTexts,
-  proofTexts,
+  proofText,
 } from '../../view/text/checks/check-text.ts';
 import { verdictText } from '../../view/text/checks/verdict-text.ts';
 import { rowOf } from '../../view/text/merge-table.ts';
@@ -151,11 +151,11 @@ const agentMessageRows = ({ question, answered }: TaskJson): readonly DetailRow[
 
 function testRows(task: TaskJson): readonly DetailRow[] {
   const result = hasNewerCommits(task) ? null : task.result;
-  const { proof, oldTests, hasEmptyDatabase } = result ?? {};
+  const { oldTests, hasEmptyDatabase } = result ?? {};
   return [
     ...describeFailedTests(result ?? {}).map((line, index): DetailRow => [index === 0 ? 'tests' : '', line]),
     ['old tests', oldTests ? oldTestsTexts[oldTests] : null],
-    ['proof', proof ? proofTexts[proof] : null],
+    ['proof', proofText(result ?? {})],
     ['data', hasEmptyDatabase ? emptyDatabaseText : null],
   ];
 }

@@ -11,6 +11,7 @@ import {
   splitQuestion,
   statusWord,
   triggerText,
+  unverifiedWord,
 } from '../../view/text/task-text.ts';
 import { createTitleFormatter } from '../../view/text/titles.ts';
 import { explainWait, formatWaitReason } from '../../view/text/wait-reason.ts';
@@ -67,7 +68,7 @@ function formatStateCell(task: TaskJson): string {
   if (task.status !== 'in-review' || task.result === null) return statusWord(task);
   if (hasNewerCommits(task)) return 'done, has newer commits';
   const { verified, secondLook, pullRequest } = task.result;
-  if (verified === null) return 'done, not tested';
+  if (verified === null) return `done, ${unverifiedWord(task.result)}`;
   if (!verified) return pullRequest === null ? 'done, checks fail' : 'draft: checks fail';
   return secondLook?.remarks === null ? 'done, not reviewed' : 'done';
 }

@@ -46,7 +46,8 @@ export interface BaseLease {
   /** The same for every use of this view, so that the view can have the same path each time. */
   readonly name: string;
   readonly take: (root: string, signal: AbortSignal) => Promise<BaseState | null>;
-  readonly save: (root: string, request: Omit<SaveRequest, 'fingerprint'>) => Promise<void>;
+  /** Returns whether the view was saved. */
+  readonly save: (root: string, request: Omit<SaveRequest, 'fingerprint'>) => Promise<boolean>;
   /** Keeps the view for the next lease of the same change. The base gets nothing of it. */
   readonly saveChange: BaseLease['save'];
   /** Moves the view back from `root`, before that folder is removed. */
@@ -92,11 +93,14 @@ export class Bases {
     const fingerprintAt = (root: string) => hashOf(`${key.fingerprint}\n${this.#sandboxRemapsClones || root}`);
     let isReleased = false;
     let taken: BaseState | null = null;
+    // A change's setup ends with the next save of the base, which may bring downloads that the change needs.
+    let changeFingerprint = '';
     return {
       name: `${idOf(key)}-${view}`,
       take: async (root, signal) => {
+        changeFingerprint = `${fingerprintAt(root)} ${change && (await folder.readState())?.version}`;
         const isOfChange = async ({ fingerprint, commit, copies, hasClone }: BaseState) =>
-          fingerprint === fingerprintAt(root) && commit === change && copies === (key.copies ?? '') && hasClone;
+          fingerprint === changeFingerprint && commit === change && copies === (key.copies ?? '') && hasClone;
         const ofChange = change && (await changeFolder.take(view, root, isOfChange, signal));
         if (ofChange) {
           owner = changeFolder;
@@ -109,11 +113,14 @@ export class Bases {
         return taken;
       },
       save: async (root, request) => {
-        taken = (await folder.save(view, root, taken, { ...request, fingerprint: fingerprintAt(root) })) ?? taken;
+        const saved = await folder.save(view, root, taken, { ...request, fingerprint: fingerprintAt(root) });
+        taken = saved ?? taken;
+        return saved !== undefined;
       },
       saveChange: async (root, request) => {
-        const saved = await changeFolder.save(view, root, null, { ...request, fingerprint: fingerprintAt(root) });
+        const saved = await changeFolder.save(view, root, null, { ...request, fingerprint: changeFingerprint });
         if (saved?.hasClone) owner = changeFolder;
+        return saved !== undefined;
       },
       // If the agent has removed or locked its clone, the view is copied again.
       giveBack: (root) => owner.giveBack(view, root).catch(() => {}),

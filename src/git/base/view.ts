@@ -84,7 +84,7 @@ export interface View {
    * Makes this view the base. Call it after the setup, or with `onlyPaths` after steps of a job. Null unless the view is
    * trusted and at least as new as the base.
    */
-  readonly save: ((request: ViewSaveRequest) => Promise<void>) | null;
+  readonly save: ((request: ViewSaveRequest) => Promise<boolean>) | null;
   /** Keeps the setup for the next view of this commit, and no other. Set in the views that check an agent's commit. */
   readonly saveChange?: View['save'];
 }
@@ -119,7 +119,7 @@ export async function openView(request: ViewRequest): Promise<View & { readonly 
     await refreshIndex(indexOptions);
     // A package manager makes the programs of its packages executable, which belongs to the install.
     const editedPaths = await listModifiedFiles({ ...indexOptions, settings: [['core.fileMode', 'false']] });
-    await store(root, { ...saveRequest, commit, copies, editedPaths });
+    return store(root, { ...saveRequest, commit, copies, editedPaths });
   };
   // The agent's `.gitmodules` could name any repository that the peer's token can read.
   const submodules = await cloneSubmodules({ ...request, clone, gitDir: mirrorDir, commit: source?.base ?? commit });

@@ -1,5 +1,5 @@
 import { watchdogOrOwnPid } from '../../base/process-context.ts';
-import { OldTestResults, Proofs, unpackChecks } from '../../protocol/checks.ts';
+import { OldTestResults, ProofObstacles, Proofs, unpackChecks } from '../../protocol/checks.ts';
 import type { Advert } from '../../protocol/mesh/hello.ts';
 import {
   type AttemptRecord,
@@ -425,6 +425,10 @@ const resultJson = (
     omittedChecks,
     failedTests,
     proof,
+    noProof,
+    removed,
+    untested,
+    blocked,
     oldTests,
     sameTests,
     conflicts,
@@ -448,6 +452,10 @@ const resultJson = (
   ...(omittedChecks !== undefined && { omittedChecks }),
   ...(failedTests && { failedTests: { count: failedTests.count, name: failedTests.name ?? null } }),
   proof: Proofs[proof ?? -1] ?? null,
+  ...(noProof !== undefined && { whyNoProof: ProofObstacles[noProof] ?? 'not-run' }),
+  ...(removed !== undefined && { removedTests: removed }),
+  ...(untested !== undefined && { untestedFile: untested }),
+  ...(blocked !== undefined && { blockedHost: blocked }),
   ...(oldTests !== undefined && { oldTests: OldTestResults[oldTests] ?? 'unknown' }),
   ...(sameTests && { hasSameTests: sameTests }),
   ...(conflicts && { hasConflict: conflicts }),

@@ -103,8 +103,8 @@ export function withBrowserLacks(verdict: Verdict, testIds: readonly string[], i
   if (lacks.length === 0) return verdict;
   const missingBrowsers = [...new Set(lacks.map(({ text }) => text))];
   const { problem } = lacks.find(({ holds }) => holds) ?? {};
-  if (problem === undefined || isChangeAtFault(verdict) || verdict.problem?.code === 'removed')
-    return { ...verdict, missingBrowsers };
+  if (problem === undefined || isChangeAtFault(verdict)) return { ...verdict, missingBrowsers };
+  if (verdict.problem?.code === 'removed') return { ...verdict, missingBrowsers, removedTests: undefined };
   const type = verdict.type === 'failed' ? 'failed' : 'not-run';
   return createVerdict(type, { problem, failures: verdict.failures, missingBrowsers });
 }

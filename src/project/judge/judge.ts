@@ -1,17 +1,26 @@
 /** "Verified" means: the named tests passed on the merge, no fewer than before, and nothing else newly failed. */
+import { pluralize } from '../../base/console-text.ts';
 import { inlineCode } from '../../base/lines.ts';
 import { type CheckReason, CheckResults } from '../../protocol/checks.ts';
 import { isChecking, isProse, type Job, jobsOf, stepIdsOf, type ToolRequest } from '../pipeline.ts';
-import { findStep, hasPassed, listSteps, type PartialInstall, type Results, type StepResult } from '../results.ts';
+import {
+  blockedHostsOf,
+  findStep,
+  hasPassed,
+  listSteps,
+  type PartialInstall,
+  type Results,
+  type StepResult,
+} from '../results.ts';
 import { listDownloadRows, withBrowserLacks } from './browsers.ts';
 import { listEnvironment } from './environment.ts';
-import { findUncountedTestFiles, type NewTestsInput } from './new-tests.ts';
+import { findUncountedTestFiles } from './new-tests.ts';
 import { collectOldFailures } from './old-failures.ts';
 import { type Judgement, judgeStep } from './step.ts';
-import { isLeftToCi, isOrdinaryCheck, judgeSuite, type SuiteJudgement, sumCounts } from './suite.ts';
+import { isLeftToCi, isOrdinaryCheck, judgeSuite, type SuiteInput, type SuiteJudgement, sumCounts } from './suite.ts';
 import { type CheckReport, createVerdict, toProblemSubject, type Verdict } from './verdict.ts';
 
-export interface JudgeInput extends NewTestsInput {
+export interface JudgeInput extends SuiteInput {
   /** What the starting commit asks for. */
   readonly startTools: readonly ToolRequest[];
   /** The suites in which an earlier commit of this attempt has failed a test. */
@@ -40,12 +49,14 @@ export function judge(input: JudgeInput): Verdict {
   const environment = listEnvironment(testJobs, change);
   const hasDatabase = testJobs.some(({ id }) => change[id]?.services.some(({ type }) => type === 'running'));
   const oldFailure = suites.find(({ hold }) => hold?.problem === verdict.problem)?.hold?.failures[0];
+  const blockedHosts = [...new Set(listSteps(change).flatMap(blockedHostsOf))];
   return {
     ...verdict,
     ...(uncounted && { uncountedTestFiles: uncounted.paths }),
     ...(oldFailure && { oldFailures: collectOldFailures(suites, oldFailure, input) }),
     // Jobs share their setup, and the entries of a matrix leave the same steps to CI.
     checks: [...new Map(checks.map((row) => [JSON.stringify([row.name, row.folder, row.result]), row])).values()],
+    ...(blockedHosts.length > 0 && { blockedHosts }),
     ...(environment.length > 0 && { environment }),
     ...(hasDatabase && { hasEmptyDatabase: true }),
   };
@@ -83,23 +94,36 @@ function decide(suites: readonly SuiteJudgement[], input: JudgeInput): Verdict {
     return createVerdict(failures.length > 0 || failedHold ? 'failed' : 'not-run', { failures, problem });
   }
   if (failures.length > 0) return createVerdict('failed', { failures });
-  const removal = suites.find(({ hold }) => hold?.problem.code === 'removed');
+  const removals = suites.filter(({ hold }) => hold?.problem.code === 'removed');
   // A failure that was seen does not go away with its test.
-  if (removal?.hold && failedSuiteIds.includes(removal.suite.id))
-    return createVerdict('failed', { problem: removal.hold.problem });
+  const hiding = removals.find(({ suite }) => failedSuiteIds.includes(suite.id));
+  if (hiding?.hold) return createVerdict('failed', { problem: hiding.hold.problem });
+  const [removal] = removals;
   const hold = failedHold ?? removal?.hold ?? holds[0];
   if (pipeline.problem !== null && removal === undefined)
     return createVerdict(hold?.type ?? 'not-run', { problem: pipeline.problem });
-  if (hold !== undefined) return createVerdict(hold.type, hold);
+  if (hold !== undefined) {
+    const isAcceptable = pipeline.problem === null && holds.every((one) => one.removedTests);
+    const total = holds.reduce((sum, one) => sum + (one.removedTests ?? 0), 0);
+    return createVerdict(hold.type, { ...hold, removedTests: isAcceptable ? total : undefined });
+  }
   const passedIds = suites.filter((one) => one.hasPassed).map(({ suite }) => suite.id);
   if (passedIds.length === 0) {
     const isBuilt = pipeline.updateBuildIds?.every((id) => hasPassed(findStep(change, id)));
     return { ...describeNoTests(suites, input), ...(isBuilt && { isUpdateBuilt: true }) };
   }
   // Tests of one project do not vouch for another.
-  const untested = pipeline.sources.find(({ suiteIds }) => !suiteIds.some((id) => passedIds.includes(id)));
-  if (untested !== undefined)
-    return createVerdict('not-run', { reason: `no tests were found for ${inlineCode(untested.path)}` });
+  const untestedPaths = pipeline.sources
+    .filter(({ suiteIds }) => !suiteIds.some((id) => passedIds.includes(id)))
+    .map(({ path }) => path);
+  const [untested, ...others] = untestedPaths;
+  if (untested !== undefined) {
+    const more = others.length > 0 ? ` and ${pluralize(others.length, 'other file')}` : '';
+    return createVerdict('not-run', {
+      untestedPaths,
+      reason: `no tests were found for ${inlineCode(untested)}${more}`,
+    });
+  }
   const skippedInstall = listPartialInstalls(change).find(({ skipsChange }) => skipsChange);
   if (skippedInstall !== undefined) return createVerdict('not-run', { reason: describeSkippedInstall(skippedInstall) });
   const leftRuns = suites.flatMap(({ suite, way }) =>
@@ -164,7 +188,7 @@ function listJobRows(job: Job, testIds: readonly string[], input: JudgeInput): r
     ];
   // A job whose tests fail has not passed, whatever its other steps do.
   const haveTestsFailed = ended.steps.some(({ id, type }) => type === 'failed' && testIds.includes(id));
-  const mayPass = !haveTestsFailed && ran.some(({ step }) => isChecking(step));
+  const mayPass = !haveTestsFailed && job.purpose !== 'outputs' && ran.some(({ step }) => isChecking(step));
   if (worst === undefined || (worst.result === 'passed' && !mayPass)) return stepRows;
   const counts = ran.map(({ step }) => step.tests);
   const passed = {
@@ -172,10 +196,12 @@ function listJobRows(job: Job, testIds: readonly string[], input: JudgeInput): r
     passedCount: sumCounts(counts, 'passed') ?? 0,
     skippedCount: sumCounts(counts, 'skipped') ?? 0,
   };
-  return [
-    ...stepRows,
-    { ...row, result: worst.result, ...(worst.result === 'passed' ? passed : { cause: worst.cause }) },
-  ];
+  const isOld = worst.result === 'fails-on-base' || worst.result === 'not-comparable';
+  const failed = {
+    cause: worst.cause,
+    ...(isOld && !job.name.startsWith(worst.step.name) && { step: worst.step.name }),
+  };
+  return [...stepRows, { ...row, result: worst.result, ...(worst.result === 'passed' ? passed : failed) }];
 }
 
 /** Another PC might run these. */

@@ -1,14 +1,9 @@
 /** A new test that the test command never reads passes like one that works. Only the counts show the difference. */
 import { posix } from 'node:path';
 import { ecosystems, isTestFile } from '../../ecosystems/table.ts';
-import { listSteps, runsTests, type TestCount } from '../results.ts';
-import { listCountsBefore, type SuiteInput, type SuiteJudgement, stepsOf, sumCounts } from './suite.ts';
+import { listSteps, runsTests } from '../results.ts';
+import { countGain, type SuiteInput, type SuiteJudgement, stepsOf } from './suite.ts';
 import type { CheckReport } from './verdict.ts';
-
-export interface NewTestsInput extends SuiteInput {
-  readonly changedPaths: readonly string[];
-  readonly deletedTestFiles: readonly string[];
-}
 
 const maxRows = 3;
 
@@ -17,26 +12,17 @@ const isNamedAsTest = (path: string): boolean => isTestFile(posix.basename(path)
 const isSource = (path: string): boolean =>
   /\.(?:sh|bats)$/.test(path) || ecosystems.some(({ sources }) => sources.test(path));
 
-/** A file that has reported no test is no passed test. An unknown count gives NaN, which shows nothing. */
-const countReported = (counts: readonly (TestCount | null | undefined)[]): number =>
-  (sumCounts(counts, 'passed') ?? Number.NaN) - counts.flatMap((count) => count?.silentFiles ?? []).length;
-
 /**
  * Returns the new test files that the count of passed tests does not account for, or null. They get `rows` only if it is
  * certain that no test in them has passed.
  */
 export function findUncountedTestFiles(
   suites: readonly SuiteJudgement[],
-  input: NewTestsInput,
+  input: SuiteInput,
 ): { readonly paths: readonly string[]; readonly rows: readonly CheckReport[] } | null {
   const { addedTestFiles, deletedTestFiles, changedPaths, change } = input;
   const ways = suites.filter(({ hasPassed }) => hasPassed).map(({ way }) => way);
-  const gain = ways
-    .map(
-      (way) =>
-        countReported(stepsOf(way, change).map(({ tests }) => tests)) - countReported(listCountsBefore(way, input)),
-    )
-    .reduce((sum, one) => sum + one, 0);
+  const gain = ways.reduce((sum, way) => sum + countGain(way, input), 0);
   const paths = addedTestFiles.filter((path) => isSource(path) && (gain === 0 || isNamedAsTest(path)));
   // Each new file must add a test, unless it is an old one with a new name.
   if (!(gain + deletedTestFiles.length < paths.length) || paths.length === 0) return null;

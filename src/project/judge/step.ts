@@ -2,6 +2,7 @@
 import type { CheckResult } from '../../protocol/checks.ts';
 import { type Cause, isChecking, type Pipeline, stepIdsOf } from '../pipeline.ts';
 import {
+  blockedHostsOf,
   browserFaultsOf,
   type CommandFailure,
   type CommandStage,
@@ -94,17 +95,39 @@ export const isBlamed = (step: StepResult, comparison: Comparison): boolean =>
 
 const stageOrder: readonly CommandStage[] = ['install', 'build', 'prepare', 'check', 'test'];
 
+/**
+ * A change may rightly need a download that the base branch has not made, such as a newer engine of Prisma. That excuses
+ * the preparation step and what follows it, but only if the tests fail too, so that the change is never verified.
+ */
+function findNewlyBlockedHost(step: FailedStep, { pipeline, change, start }: Comparison): Cause | null {
+  const failed = jobOf(change, step)?.steps.filter((one) => one.type === 'failed') ?? [];
+  const testIds = stepIdsOf(pipeline.suites.flatMap(({ firstWay, standIn }) => firstWay.concat(standIn ?? [])));
+  const [first] = failed;
+  if (first?.role !== 'prepare' || findStep(start, first.id)?.type === 'failed') return null;
+  const { obstacle, summary } = first.failure;
+  const haveTestsFailed = failed.some(({ id }) => testIds.includes(id) && findStep(start, id)?.type !== 'failed');
+  return haveTestsFailed && obstacle?.code === 'blocked-host' && !summary.hasLocation ? obstacle : null;
+}
+
 function judgeFailure(step: FailedStep, before: StepResult | undefined, comparison: Comparison): Judgement {
   const { failure, tests, role, name } = step;
   const failedTestsOf = (lines: readonly string[]) =>
     tests?.failed === undefined ? undefined : { count: tests.failed, name: findTestName(lines) };
   const report = { ...toFailureReport(failure, step.folder), failedTests: failedTestsOf(failureLinesOf(failure)) };
   const notRun = (cause: Cause): Judgement => ({ result: 'not-run', cause, failure: report });
+  const { missingRust, failedHost } = failure.summary;
+  if (missingRust && !hasRunTests(step) && !failure.summary.hasLocation)
+    return notRun({ code: 'missing-version', subject: `rust ${missingRust}` });
   // The change may rightly need a dependency from a blocked host.
   if (failure.stage === 'install' && failure.obstacle?.code === 'blocked-host') return notRun(failure.obstacle);
+  const newHost = findNewlyBlockedHost(step, comparison);
+  if (newHost) return notRun(newHost);
   const browserCause = findBrowserCause(step, comparison);
   if (browserCause) return notRun(browserCause);
-  if (isFailedDownload(step)) return notRun(failure.obstacle ?? { code: 'download', subject: toProblemSubject(name) });
+  if (isFailedDownload(step)) {
+    const subject = lacksInstall(step) && failedHost ? `${failure.command}, from ${failedHost}` : name;
+    return notRun(failure.obstacle ?? { code: 'download', subject: toProblemSubject(subject) });
+  }
   // Unless the step is known to do without the service, nobody can tell whether the change has a fault.
   const service = role === 'check' ? undefined : findFailedService(jobOf(comparison.change, step));
   if (service && !(before?.type === 'passed' && findFailedService(jobOf(comparison.start, before)))) {
@@ -157,6 +180,8 @@ export function findWhyUnable(job: JobResult, paths: readonly string[]): Cause |
   const subject = toProblemSubject(first.name);
   const [error] = listErrors(first.failure);
   if (obstacle !== null) return obstacle;
+  // Each result must name such a host, and nothing shows that it is the cause.
+  if (blockedHostsOf(first).length > 0 || summary.missingRust) return null;
   if (lacksProgram(first.failure)) return { ...toMissingProgram(first), error };
   if (first.tests !== null || summary.hasLocation || isFailedDownload(first)) return null;
   const names = new Set(paths.map((path) => path.slice(path.lastIndexOf('/') + 1)));

@@ -1,5 +1,7 @@
 /** Judges the tests of one project: which way decides, and whether it has passed with no fewer tests than before. */
+
 import { posix } from 'node:path';
+import { mayHoldTests } from '../../ecosystems/table.ts';
 import type { TestProblem } from '../../protocol/causes.ts';
 import { formatWithFolder, type Pipeline, type Suite, stepIdsOf, type TestRun } from '../pipeline.ts';
 import {
@@ -24,6 +26,8 @@ export interface SuiteInput extends Comparison {
   /** It decides only where the counts cannot. */
   readonly deletesTestFiles: boolean;
   readonly addedTestFiles: readonly string[];
+  readonly deletedTestFiles: readonly string[];
+  readonly changedPaths: readonly string[];
 }
 
 export interface SuiteJudgement {
@@ -33,7 +37,7 @@ export interface SuiteJudgement {
   readonly rows: readonly CheckReport[];
   readonly hasPassed: boolean;
   /** Set if it keeps the change from being verified, although the change breaks nothing. */
-  readonly hold?: Pick<Verdict, 'failures' | 'missingProgram'> & {
+  readonly hold?: Pick<Verdict, 'failures' | 'missingProgram' | 'removedTests'> & {
     readonly type: 'failed' | 'not-run';
     readonly problem: TestProblem;
   };
@@ -67,14 +71,25 @@ export const listCountsBefore = (way: readonly TestRun[], { start, counts }: Sui
 export const countBefore = (way: readonly TestRun[], input: SuiteInput, key: 'passed' | 'skipped'): number | null =>
   sumCounts(listCountsBefore(way, input), key);
 
+/** A file that has reported no test is no passed test. An unknown count gives NaN, which shows nothing. */
+const countReported = (counts: readonly (TestCount | null | undefined)[]): number =>
+  (sumCounts(counts, 'passed') ?? Number.NaN) - counts.flatMap((count) => count?.silentFiles ?? []).length;
+
+/** How many more tests pass than on the base commit. */
+export const countGain = (way: readonly TestRun[], input: SuiteInput): number =>
+  countReported(stepsOf(way, input.change).map(({ tests }) => tests)) - countReported(listCountsBefore(way, input));
+
+/** Whether tests are lost, even if files that report no test hide that in the total. */
+export const hidesLostTests = (way: readonly TestRun[], input: SuiteInput): boolean =>
+  countGain(way, input) < 0 || endsBeforeTests(way, input);
+
 /**
- * Whether files that report no test hide a loss of tests in the total. Such a file may be a plain script of assertions.
- * But if it had tests before the change, it now ends before they run.
+ * A file that reports no test may be a plain script of assertions. But if it had tests before the change, it now ends
+ * before they run.
  */
-export function hidesLostTests(way: readonly TestRun[], input: SuiteInput): boolean {
+function endsBeforeTests(way: readonly TestRun[], input: SuiteInput): boolean {
   const [now, before] = [stepsOf(way, input.change).map(({ tests }) => tests), listCountsBefore(way, input)];
-  const [passedNow, passedBefore] = [sumCounts(now, 'passed'), sumCounts(before, 'passed')];
-  if (passedNow === null || !passedBefore) return false;
+  if (sumCounts(now, 'passed') === null || !sumCounts(before, 'passed')) return false;
   const filesOf = (counts: typeof before) => counts.flatMap((count) => count?.silentFiles ?? []);
   const [filesNow, filesBefore] = [filesOf(now), filesOf(before)];
   // The runner may name the compiled file, in another folder.
@@ -88,7 +103,7 @@ export function hidesLostTests(way: readonly TestRun[], input: SuiteInput): bool
     !oldFiles.has(path) &&
     !addedNames.has(posix.parse(path).name) &&
     !oldFailures.some((line) => findTestName([line]) === path);
-  return passedNow - filesNow.length < passedBefore - filesBefore.length || filesNow.some(hadTests);
+  return filesNow.some(hadTests);
 }
 
 const hasEnded = (step: StepResult | undefined): boolean =>
@@ -165,6 +180,9 @@ export function chooseWay(suite: Suite, input: SuiteInput): readonly TestRun[] {
   return way.length > 0 ? way : secondWay.filter(({ obstacle }) => obstacle === null);
 }
 
+export const chooseWays = (input: SuiteInput): readonly TestRun[] =>
+  input.pipeline.suites.flatMap((suite) => chooseWay(suite, input));
+
 /** An unknown number of skipped tests is not zero if a service has failed. */
 function maySkip(way: readonly TestRun[], { change }: SuiteInput): boolean {
   const skipped = countOf(stepsOf(way, change), 'skipped');
@@ -233,9 +251,15 @@ export function judgeSuite(suite: Suite, input: SuiteInput): SuiteJudgement {
   if (obstacle) return end({ result: 'not-run', cause: obstacle }, holdFor({ code: 'test-job', subject: 'test' }));
   const [row] = toRow(way, input, { result: 'passed' });
   const subject = toProblemSubject(formatWithFolder(row?.name ?? '', row?.folder ?? ''));
-  if (row && hasLostTests(way, suite, input)) return end({ result: 'removed' }, holdFor({ code: 'removed', subject }));
   const isCounted = way === suite.firstWay || hasEnoughTests(way, suite, input);
   const gap = maySkip(way, input) ? findSkipGap(suite, input) : undefined;
+  if (row && hasLostTests(way, suite, input)) {
+    const removedTests = gap === undefined && isOrdinaryRemoval(way, input) && countRemovedTests(way, input);
+    return end(
+      { result: 'removed' },
+      { ...holdFor({ code: 'removed', subject }), ...(removedTests && { removedTests }) },
+    );
+  }
   if (!passes(way, input.change) || !isCounted) return end({ result: 'no-tests' }, gap && holdFor(gap));
   if (hasLostCount(way, input)) return end({ result: 'passed' }, holdFor({ code: 'no-count', subject }));
   return end({ result: 'passed' }, gap && holdFor(gap));
@@ -262,7 +286,7 @@ function explain(
   const subject = toProblemSubject(formatWithFolder(command, folder));
   const missingProgram = findMissingProgram(earlier && earlierFailure ? earlier : step);
   const hold = { type, failures, ...(missingProgram && { missingProgram }) } as const;
-  if (earlierFailure || cause?.code === 'fails-on-base')
+  if ((earlierFailure && !isNewHost) || cause?.code === 'fails-on-base')
     return { ...hold, problem: { code: 'fails-on-base', subject } };
   // In a problem, these two name the command.
   if (cause?.code === 'no-route') return { ...hold, problem: { ...cause, subject } };
@@ -285,6 +309,17 @@ function hasLostTests(way: readonly TestRun[], { serviceRuns }: Suite, input: Su
   const wasRed = stepsOf(way, input.start).some(({ type }) => type === 'failed');
   return after < before || (after === before && wasRed && (input.deletesTestFiles || skipsMore(way, input)));
 }
+
+/** Whether the loss of tests is there to see in the diff, as when a feature goes together with its tests. */
+function isOrdinaryRemoval(way: readonly TestRun[], input: SuiteInput): boolean {
+  const { change, changedPaths, addedTestFiles } = input;
+  const editsTests = changedPaths.some((path) => mayHoldTests(path) && !addedTestFiles.includes(path));
+  return editsTests && passes(way, change) && !endsBeforeTests(way, input) && !hasLostCount(way, input);
+}
+
+/** Without counts, each deleted file stands for one test. */
+const countRemovedTests = (way: readonly TestRun[], input: SuiteInput): number =>
+  Math.max(1, -countGain(way, input) || input.deletedTestFiles.length);
 
 export const skipsMore = (way: readonly TestRun[], input: SuiteInput, results = input.change): boolean =>
   (countOf(stepsOf(way, results), 'skipped') ?? Number.NaN) > (countBefore(way, input, 'skipped') ?? Number.NaN);

@@ -1,7 +1,7 @@
 import { z } from 'zod';
 import { oneLine } from '../../base/lines.ts';
 import { maxSubjectBytes } from '../../protocol/causes.ts';
-import { CheckReasons, CheckResults, OldTestResults, Proofs } from '../../protocol/checks.ts';
+import { CheckReasons, CheckResults, OldTestResults, ProofObstacles, Proofs } from '../../protocol/checks.ts';
 import { findHoldCause, type HoldCause } from '../../protocol/merging.ts';
 import type { OldFailures } from '../../protocol/task/old-failures.ts';
 import { commitIdSchema } from '../../protocol/values/ids.ts';
@@ -16,6 +16,8 @@ const checkReportSchema = z.object({
   /** How many tests have passed, if the output says so. */
   passedCount: z.int().optional(),
   skippedCount: z.int().optional(),
+  /** The step of a job that fails without the change too. */
+  step: z.string().optional(),
   /** Set if the row only says how the packages were installed. */
   isInstall: z.literal(true).optional(),
 });
@@ -83,6 +85,14 @@ export const verdictSchema = z.object({
     })
     .optional(),
   proof: z.enum(Proofs).optional(),
+  /** Set if the change has new tests, and no `proof`. */
+  whyNoProof: z.enum(ProofObstacles).optional().catch(undefined),
+  /** Set if tests have passed, and the change is not verified because none of them covers these files. */
+  untestedPaths: texts.optional(),
+  /** Set if a person may accept the problem `removed`: how many tests are gone, or test files if nothing counts tests. */
+  removedTests: z.int().optional(),
+  /** The hosts that the sandbox has blocked during failed commands, as entries of `allowHosts`. */
+  blockedHosts: texts.optional(),
   /** What the starting commit's tests do on a change that edits `paths`. */
   oldTests: z.object({ result: z.enum(OldTestResults), paths: texts, failureLines: texts }).optional(),
   /** The files in which the change edits the settings of a linter. */

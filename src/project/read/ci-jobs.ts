@@ -72,10 +72,12 @@ export function assignRoles(ciJob: CiJob, projects: readonly Project[], pc: PcFa
       return 'prepare';
     return comesBeforeTests && (hasRole(step, 'other') || !hasRole(step, 'lint')) ? 'prepare' : 'check';
   };
+  // Such a job needs only the packages that it installs itself.
+  const isBare = ciJob.hasOutputs && onlyWritesOutputs(steps.filter(canRun));
   return {
     ...ciJob,
     steps: steps.map((step, index) => ({ ...step, role: roleOf(step, index), installIds: installIdsOf(step) })),
-    projectIds: [...new Set([...installed, ...used, ...repeated].map(({ id }) => id))],
+    projectIds: [...new Set([...installed, ...(isBare ? [] : used), ...repeated].map(({ id }) => id))],
     isGuess: byWords.length === 0,
     obstacle: findObstacle(ciJob, pc),
   };
@@ -179,6 +181,26 @@ export function toScriptStep({
   return { ...step, builds: [] };
 }
 
+/** A runner of tasks may start a linter by such a name, as in `tox -e typing` or `npm run test:types`. */
+const checkNamePattern =
+  /lint|mypy|pyright|ruff|flake|style|format|pre-commit|\b(?:typ(?:es?|ing|echeck)|tsc|docs?)\b/i;
+
+function findPurpose(steps: readonly RoledStep[], hasOutputs = false): Job['purpose'] {
+  if (hasOutputs && onlyWritesOutputs(steps)) return 'outputs';
+  const checks = steps.filter(isChecking);
+  const isPlainTest = ({ role, script, env, usesBrowser }: RoledStep): boolean =>
+    role === 'test' && !usesBrowser && !checkNamePattern.test([script, ...Object.values(env)].join(' '));
+  const isReport = ({ commands }: RoledStep): boolean =>
+    commands.every((command) => findRole(command) === 'shell' || /\b(?:coverage|lcov|cover)\b/.test(command.text));
+  return checks.some(isPlainTest) && checks.every((step) => isPlainTest(step) || isReport(step)) ? 'tests' : undefined;
+}
+
+const onlyWritesOutputs = (steps: readonly CiStep[]): boolean =>
+  steps.every(
+    (step) =>
+      !hasRole(step, 'test', 'lint') && (/GITHUB_OUTPUT|::set-output/.test(step.script) || !hasRole(step, 'other')),
+  );
+
 /** Keeps the steps up to the last one that checks something. */
 export function toJob({ id, name, group, declaredIn, services, env, checkoutPath, ...job }: RoledJob): Job {
   const runnable = job.steps.filter(canRun);
@@ -190,5 +212,5 @@ export function toJob({ id, name, group, declaredIn, services, env, checkoutPath
   const whole = { id, name, declaredIn, services, env, missingEnv, checkoutPath, projectIds: job.projectIds };
   return job.obstacle !== null && (steps.length > 0 || job.obstacle.subject === 'docker')
     ? { ...whole, steps: [], leftOut: [{ name: group, cause: job.obstacle }] }
-    : { ...whole, steps, leftOut };
+    : { ...whole, steps, leftOut, purpose: findPurpose(runnable, job.hasOutputs) };
 }

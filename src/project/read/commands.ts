@@ -112,7 +112,7 @@ export const hasOwnRunners = (ecosystem: string): boolean => ecosystem in runner
 export const ecosystemOf = ({ words: [program = ''] }: ScriptCommand): string | undefined =>
   Object.keys(runners).find((name) => runners[name]?.test(posix.basename(program)));
 
-const normalize = (line: string): string =>
+export const normalizeCommand = (line: string): string =>
   line
     .replace(/^(?:(?:uv|poetry|pdm) run |bundle exec )/, '')
     .replace(/^(?:python3? (?:-m )?|\.\/)/, '')
@@ -126,7 +126,7 @@ const neutralOptionPattern =
 type OwnCommand = Pick<ProjectCommand, 'name' | 'folder'>;
 
 export const isSameCommand = ({ words, folder }: ScriptCommand, own: OwnCommand): boolean =>
-  folder === own.folder && normalize(words.join(' ')) === normalize(own.name);
+  folder === own.folder && normalizeCommand(words.join(' ')) === normalizeCommand(own.name);
 
 /** Whether it runs and counts all that the project's own command does. Without `-v`, Go counts nothing. */
 export function coversCommand(command: ScriptCommand, own: OwnCommand): boolean {

@@ -12,7 +12,10 @@ import { isBuildCheck, listUpdateBuildIds } from './build-checks.ts';
 import { assignRoles, canRun, isFileTestJob, type PcFacts, type RoledJob, type RoledStep } from './ci-jobs.ts';
 import { ecosystemOf } from './commands.ts';
 import { findOwnCommands, type OwnCommand, type OwnCommands, withRemovedCommands } from './own-commands.ts';
+import { addPartialBuilds } from './partial-builds.ts';
+import { addHookDownloads } from './pre-commit.ts';
 import { findProjects, findProjectsForFolder, type Project } from './projects.ts';
+import { addStandIns } from './stand-ins.ts';
 import { findTestStep, listTestSteps, toTestRuns } from './test-job.ts';
 import { findToolRequests } from './tools/requests.ts';
 import { readCiOnlyWays, readFileWays, readWays, toLintJob, toSubject, type Ways } from './ways.ts';
@@ -55,6 +58,7 @@ export async function readPipeline(request: PipelineRequest): Promise<Pipeline> 
   let ways = settings.verify === false ? { suites: [], jobs: [] } : choose(own.tests);
   const browserTests = settings.verify === null ? await findBrowserCommands(browserOnly, ways.suites, own) : [];
   if (browserTests.length > 0) ways = choose([...own.tests, ...browserTests]);
+  ways = await addStandIns(ways, own.tests, ciJobs, { start, tree, changedPaths });
   const started = request.changedPaths === null || ciJobs.length === 0 ? ciJobs : await readWorkflows(source);
   const runs = ways.suites.flatMap((suite) => [...suite.firstWay, ...suite.secondWay, ...suite.serviceRuns]);
   const isWanted = ({ id, steps, leftOut }: Job): boolean =>
@@ -64,7 +68,10 @@ export async function readPipeline(request: PipelineRequest): Promise<Pipeline> 
   // A step of CI that only builds gives no result of its own.
   const lints = own.lints.filter((lint) => !runsCi || (ways.suites.length === 0 && isBuildCheck(lint)));
   const updateBuildIds = listUpdateBuildIds(lints, projects, changedPaths);
-  const jobs = [...ways.jobs.filter(isWanted), ...lints.map(toLintJob)];
+  const wanted = await Promise.all(
+    ways.jobs.filter(isWanted).map((job) => addPartialBuilds(job, projects, changedPaths)),
+  );
+  const jobs = [...(await addHookDownloads(wanted, start)), ...lints.map(toLintJob)];
   const otherCheckouts = ciJobs
     .filter(({ steps }) => isConfined && steps.some(isChecking))
     .flatMap((job) => job.otherCheckouts ?? []);

@@ -154,7 +154,7 @@ interface Choice {
 }
 
 /** A step that may be skipped, or that swallows the exit code, cannot stand for the command. */
-const failsWithCommand = ({ step, command }: TestStep): boolean =>
+export const failsWithCommand = ({ step, command }: TestStep): boolean =>
   canRun(step) &&
   !step.mayFail &&
   step.conditions.length === 0 &&
@@ -291,7 +291,7 @@ function toOwnJob(id: string, choices: readonly Choice[], rules: WayRules): Job 
 }
 
 /** Any variable but one for colours may change what the tests do. */
-const describeRun = (one: TestStep): string =>
+export const describeRun = (one: TestStep): string =>
   JSON.stringify([one.job.services, Object.entries(variablesOf(one)).filter(([name]) => !/COLOR|^CI$/.test(name))]);
 
 function toCiJob(ciJob: RoledJob, choices: readonly Choice[]): Job {

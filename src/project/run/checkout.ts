@@ -1,12 +1,8 @@
 import { z } from 'zod';
-import { messageOf } from '../../base/exit.ts';
 import { oneLine } from '../../base/lines.ts';
 import { parseJsonAs } from '../../base/parse-json.ts';
 import { createCommand, type ProjectCommand } from '../../ecosystems/ecosystem.ts';
 import { Tree } from '../../ecosystems/tree.ts';
-import type { SaveRequest } from '../../git/base/base.ts';
-import type { View } from '../../git/base/view.ts';
-import type { LentFile } from '../../git/commit/checks/leaks.ts';
 import { type GitFileEntry, isGitlink } from '../../git/commit/staging/index-files.ts';
 import type { PristineClone } from '../../git/workspace/baseline.ts';
 import { withOtherRepositories } from '../../sandbox/other-repositories.ts';
@@ -19,19 +15,20 @@ import type { Programs } from './programs.ts';
 import { Services } from './services/services.ts';
 import { Browsers, toBrowserVariables } from './setup/browsers.ts';
 import { isWrapper } from './setup/builder.ts';
+import { listSharedCaches } from './setup/clean.ts';
 import { type FindInstallCommand, type SetupStep, WarmSetupError } from './setup/installer.ts';
 import { type LendResult, lendFiles, removeLentFiles } from './setup/lend.ts';
 import { listCheckoutCommands } from './setup/other-checkouts.ts';
 import { listBuildCaches } from './setup/outputs.ts';
 import { runPreparingStep } from './setup/prepared.ts';
-import { type Installs, maxUnlockedAgeMs } from './setup/record.ts';
+import type { Installs } from './setup/record.ts';
 import { type InstallNeeds, Setup } from './setup/setup.ts';
+import { WarmCheckout, type WarmCheckoutOptions } from './setup/warm-checkout.ts';
 import { canRun, type Deadline, Shell, type ShellOptions } from './shell/shell.ts';
 import { compilesC } from './tools/ccache.ts';
 import { type Toolchain, withToolchain } from './tools/toolchain.ts';
 
-export interface CheckoutOptions extends ShellOptions {
-  readonly view: View;
+export interface CheckoutOptions extends ShellOptions, WarmCheckoutOptions {
   /** The tracked files before the agent's changes. Set this if the clone already contains some of those changes. */
   readonly baselineFiles?: readonly GitFileEntry[];
   /** Set if the view has the agent's commit. */
@@ -44,10 +41,6 @@ export interface CheckoutOptions extends ShellOptions {
   /** `tree` has the files of the view. */
   readonly readPipeline: (tree: Tree) => Promise<Pipeline>;
   readonly programs: Programs;
-  /** Aborts the attempt. A save of the warm checkout goes on when only a command is stopped, or it would be lost. */
-  readonly signal: AbortSignal;
-  /** Receives a line for the log. */
-  readonly onNotice: (text: string) => void;
 }
 
 /** What the agent's checkout had before the agent started. */
@@ -109,10 +102,7 @@ export class Checkout {
   readonly #setup: Setup;
   readonly #baseTree: Tree | null;
   readonly #customSetup: ProjectCommand | false | null;
-  /** Whether the warm checkout has this view's commit and setup. */
-  #isBase = false;
-  #lentFiles: readonly LentFile[] = [];
-  #lentAtMs = 0;
+  readonly #warm: WarmCheckout;
 
   private constructor(
     options: CheckoutOptions,
@@ -148,12 +138,14 @@ export class Checkout {
     const { before } = options;
     const treeOf = (otherFiles = files) => (otherFiles === files ? tree : Tree.of(tree.clone, otherFiles));
     this.#baseTree = built && treeOf(built.files);
+    this.#warm = new WarmCheckout(options);
     this.#setup = new Setup({
       ...options,
       shell: this.shell,
       tree,
       projects,
       baseTree: this.#baseTree,
+      baseRecord: this.#warm.record,
       home: sandboxHomeOf(options.paths),
       scratchDir: options.paths.stateDir,
       customCommand: customSetup,
@@ -219,7 +211,12 @@ export class Checkout {
   }
 
   get lentPaths(): readonly string[] {
-    return this.#lentFiles.map(({ path }) => path);
+    return this.#warm.lent.files.map(({ path }) => path);
+  }
+
+  /** With the user's secrets, a step such as a migration could reach their real services. It then gets no public host. */
+  get hasSecrets(): boolean {
+    return this.lentPaths.length > 0 || this.sandbox.passesSecrets === true;
   }
 
   get canBecomeBase(): boolean {
@@ -232,7 +229,7 @@ export class Checkout {
    */
   async setUpForAgent(deadline: Deadline, { maxUnsavedFiles = 0 } = {}): Promise<SetupResult> {
     const { settings, view } = this.#options;
-    await this.#setup.cleanForAgent();
+    await this.#setup.clean('agent');
     const lendResult = await this.#provideFiles(deadline);
     const builds = await this.#withPublicAccess(async () => {
       await this.#install(deadline);
@@ -242,11 +239,7 @@ export class Checkout {
     });
     // The outputs of a preparing step can only be added to a base of the same commit.
     const maxBehind = this.#testJobs.some((job) => job.steps.some(isBuildStep)) ? 0 : maxUnsavedFiles;
-    const isOutdated = this.shell.hasRunCommands || this.#behindCount > maxBehind;
-    if (this.#canSave(builds)) {
-      if (isOutdated) await this.#save({ setup: this.#setup.record, hasRunCommands: this.shell.hasRunCommands });
-      this.#isBase = isOutdated || this.#behindCount === 0;
-    }
+    await this.#saveSetup(builds, maxBehind);
     return this.#finishSetup(lendResult, builds);
   }
 
@@ -257,29 +250,37 @@ export class Checkout {
   async setUpForChecks(deadline: Deadline, needs: InstallNeeds = {}): Promise<SetupResult> {
     const { lendResult } = await this.installPackages(deadline, needs);
     // The base commit gets no public access here, because a change has none. Both must fail at the same download.
-    await this.#setup.finishForChecks(deadline);
+    if (needs.purpose !== 'outputs') await this.#setup.finishForChecks(deadline);
     return this.#finishSetup(lendResult, []);
   }
 
   /** The part of `setUpForChecks` that all jobs of a commit share. */
   async installPackages(deadline: Deadline, needs: InstallNeeds = {}): Promise<Pick<SetupResult, 'lendResult'>> {
-    const { saveChange } = this.#options.view;
-    await this.#setup.cleanForChecks(needs);
+    await this.#setup.clean('checks', needs);
     const lendResult = await this.#provideFiles(deadline);
-    await this.#withPublicAccess(() => this.#install(deadline));
-    const { record, baseRecord, freshIds, outdatedIds } = this.#setup;
-    const { hasDownloaded } = this.browsers;
-    const request = { setup: record, hasRunCommands: this.shell.hasRunCommands };
-    const isNew = (id: string): boolean =>
-      record.installs[id]?.key !== baseRecord.installs[id]?.key || (outdatedIds.has(id) && id in this.unlockedInstalls);
-    const hasNewPackages = [...freshIds].some(isNew);
-    // A warm checkout that is built is worth more to the next agent than a clean one with the same packages.
-    const isBuilt = baseRecord.built.length > 0 || Object.values(baseRecord.installs).some((one) => one.isRefreshed);
-    if (this.#canSave([]) && (hasNewPackages || (!isBuilt && (freshIds.size > 0 || this.#behindCount > 0))))
-      await this.#save(request);
-    else if (hasDownloaded) await this.#save({ setup: null, hasRunCommands: true, onlyPaths: [] });
-    if (this.#canSave([]) && (freshIds.size > 0 || hasDownloaded) && saveChange) await this.#save(request, saveChange);
+    await this.#withPublicAccess(() => this.#install(deadline), this.#options.programs.installHosts);
+    await this.#saveSetup([], 0);
     return { lendResult };
+  }
+
+  /** Sets up a view of the trusted branch, and keeps what the repository's own install scripts download. */
+  async downloadForInstalls(deadline: Deadline, needs: InstallNeeds): Promise<void> {
+    this.#options.programs.failedInstalls.clear();
+    await this.installPackages(deadline, needs);
+    await this.keepDownloads(async () => {
+      await this.#setup.finishForChecks(deadline);
+      for (const id of needs.projectIds ?? []) await this.ensureInstalled(id, deadline);
+    });
+  }
+
+  /** Runs `action` with the setup's network. If it uses that, later checks get the cache folders that it has made. */
+  async keepDownloads(action: () => Promise<unknown>): Promise<void> {
+    const home = sandboxHomeOf(this.#options.paths);
+    const [before, hosts] = [listSharedCaches(home), new Set<string>()];
+    await this.#withPublicAccess(action, hosts);
+    const added = listSharedCaches(home).filter((path) => !before.includes(path));
+    if (hosts.size > 0)
+      await this.#warm.add([], { downloads: [...new Set([...this.#warm.record.downloads, ...added])] });
   }
 
   async #install(deadline: Deadline): Promise<void> {
@@ -296,17 +297,11 @@ export class Checkout {
     return jobsOf(this.pipeline, this.pipeline.suites.flatMap(usualWayOf));
   }
 
-  /** How many files the warm checkout is behind this view. */
-  get #behindCount(): number {
-    return this.#baseTree === null ? Infinity : this.tree.changedSince(this.#baseTree).length;
-  }
-
   /** Copies the user's files from the `lend` setting, such as `.env`, into the clone, and links other repositories. */
   async #provideFiles(deadline: Deadline): Promise<LendResult> {
     const lendResult = await lendFiles(this.tree.clone, this.#options.settings.lend);
-    this.#lentFiles = lendResult.files;
     // The clock of file times lags by up to 10 ms.
-    this.#lentAtMs = Date.now() - 10;
+    this.#warm.lent = { files: lendResult.files, atMs: Date.now() - 10 };
     await Promise.all(
       this.#testJobs.flatMap((job) => job.services).map((one) => this.services.provide(one, deadline.signal)),
     );
@@ -314,27 +309,24 @@ export class Checkout {
     return lendResult;
   }
 
-  #withPublicAccess<T>(action: () => Promise<T>): Promise<T> {
+  #withPublicAccess<T>(action: () => Promise<T>, hosts?: Set<string>): Promise<T> {
     const { settings, sandbox, view, onNotice } = this.#options;
     const access = view.isTrusted && settings.setupNetwork === 'public' ? sandbox.publicAccess : undefined;
-    return access?.during(action, (host) => onNotice(`the setup downloads from ${host}`)) ?? action();
+    const onHost = (host: string): void => {
+      hosts?.add(host);
+      onNotice(`the setup downloads from ${host}`);
+    };
+    return access?.during(action, onHost) ?? action();
   }
 
-  /**
-   * A build or an install script that has failed by itself is resumed later, and so is a first install beside one that
-   * works. A command that was killed may have left half a file.
-   */
-  #canSave(builds: readonly SetupStep[]): boolean {
-    const { steps, record, baseRecord, projects } = this.#setup;
-    const isFirstInstall = (step: SetupStep): boolean =>
-      projects.some(({ id, install }) => install === step.command && !(id in baseRecord.installs));
-    const canResume = (step: SetupStep): boolean =>
-      builds.includes(step) ||
-      projects.some(({ install }) => install?.ownScripts?.command === step.command) ||
-      (Object.keys(record.installs).length > 0 && isFirstInstall(step));
-    return [...steps, ...builds].every(
-      (step) => step.type !== 'failed' || (step.failure.exitCode !== null && canResume(step)),
-    );
+  #saveSetup(builds: readonly SetupStep[], maxBehindCount: number): Promise<void> {
+    return this.#warm.saveSetup(this.#setup.record, {
+      ...this.#setup.describeForSave(builds),
+      hasRunCommands: this.shell.hasRunCommands,
+      hasNewBrowsers: this.browsers.hasDownloaded,
+      behindCount: this.#baseTree === null ? Infinity : this.tree.changedSince(this.#baseTree).length,
+      maxBehindCount,
+    });
   }
 
   #finishSetup(lendResult: LendResult, builds: readonly SetupStep[]): SetupResult {
@@ -346,37 +338,20 @@ export class Checkout {
 
   /** Runs a preparing step of CI in the agent's clone. The warm checkout keeps what the step builds. */
   async prepareForAgent(step: Step, run: () => Promise<StepResult>): Promise<StepResult> {
-    const { record } = this.#setup;
-    const { result, kept } = await runPreparingStep(this.tree, record.prepared, step, run);
-    if (kept === undefined || !this.#isBase) return result;
-    this.#setup.record = { ...record, prepared: { ...record.prepared, ...kept } };
-    const onlyPaths = [...Object.values(kept).flat(), ...listBuildCaches(this.#projects)];
-    await this.#save({ setup: this.#setup.record, hasRunCommands: true, onlyPaths });
+    const hosts = new Set<string>();
+    const runOnline = this.hasSecrets ? run : () => this.#withPublicAccess(run, hosts);
+    const { result, kept } = await runPreparingStep(this.tree, this.#setup.record.prepared, step, runOnline);
+    if (kept !== undefined && this.#warm.isCurrent) {
+      const paths = [...Object.values(kept).flat(), ...listBuildCaches(this.#projects)];
+      await this.#warm.add(paths, { prepared: { ...this.#warm.record.prepared, ...kept } });
+    } else if (hosts.size > 0) await this.#warm.add([]);
     return result;
   }
 
   /** Adds to the warm checkout what a baseline run has downloaded and compiled. A later check keeps the third-party part. */
   async keepCaches(): Promise<void> {
     await this.shell.cleanUp();
-    await this.#save({ setup: null, hasRunCommands: true, onlyPaths: listBuildCaches(this.#projects) });
-  }
-
-  async #save(
-    request: Pick<SaveRequest, 'setup' | 'hasRunCommands' | 'onlyPaths'>,
-    save = this.#options.view.save,
-  ): Promise<void> {
-    const { view, signal, onNotice } = this.#options;
-    // An empty file is not private, nor is one that the repository also has, such as an unchanged `.env.example`.
-    const lentFiles = this.#lentFiles.map(({ path, blobId, readContent }) => {
-      const isPrivate = blobId !== null && !view.files.some(({ modeAndId }) => modeAndId.endsWith(blobId));
-      return { path, privateContent: isPrivate ? readContent() : null };
-    });
-    const [oldestMs] = Object.values(this.unlockedInstalls).toSorted((a, b) => a - b);
-    const expiresAtMs = oldestMs && oldestMs + maxUnlockedAgeMs;
-    await save?.({ ...request, expiresAtMs, lentFiles, lentAtMs: this.#lentAtMs, signal }).catch((error: unknown) => {
-      signal.throwIfAborted();
-      onNotice(`could not cache the setup for the next task: ${messageOf(error)}`);
-    });
+    await this.#warm.add(listBuildCaches(this.#projects));
   }
 
   async ensureInstalled(projectId: string, deadline: Deadline): Promise<CommandFailure | null> {
@@ -410,7 +385,8 @@ export class Checkout {
       if (project === undefined || installFailure !== null) return installFailure;
       const suite = project.suites.find((one) => one.folder === folder);
       if (suite?.build === undefined || isWrapper(project, this.#projects)) continue;
-      const failure = await this.#buildOnce(suite.build, activate, deadline);
+      const { build = suite.build } = this.#setup.needs.partialBuilds?.[projectId] ?? {};
+      const failure = build && (await this.#buildOnce(build, activate, deadline));
       if (failure !== null && !suite.runsAfterFailedBuild) return failure;
     }
     return null;
@@ -447,7 +423,7 @@ export class Checkout {
    */
   async close(): Promise<void> {
     await Promise.all([this.shell.cleanUp(), this.services.stop()]);
-    await removeLentFiles(this.tree.clone, this.#lentFiles);
+    await removeLentFiles(this.tree.clone, this.#warm.lent.files);
   }
 }
 

@@ -2,7 +2,6 @@ import type { Tree } from '../../ecosystems/tree.ts';
 import {
   isBrowserStep,
   isBuildStep,
-  isChecking,
   type Job,
   jobsOf,
   type Pipeline,
@@ -12,7 +11,11 @@ import {
   stepsThrough,
   type TestRun,
 } from '../pipeline.ts';
-import type { InstallTimes, JobResult, Results, StepResult } from '../results.ts';
+import { tooSlow } from '../plan/allowance.ts';
+import { lacksDownload } from '../plan/downloads.ts';
+import { narrowJob } from '../plan/job-parts.ts';
+import type { PlannedJob } from '../plan/state.ts';
+import { type InstallTimes, type JobResult, type Results, type StepResult, setupIdPrefix } from '../results.ts';
 import type { Checkout } from './checkout.ts';
 import { watchFiles } from './rewrites.ts';
 import { type Deadline, limitDeadline, setupTimeoutMs } from './shell/shell.ts';
@@ -27,6 +30,16 @@ export interface Target {
   readonly changedPaths: readonly string[];
   /** Runs `action` in a view of the commit in which nothing has run. */
   readonly withCheckout: <T>(purpose: Purpose, action: (checkout: Checkout) => Promise<T>) => Promise<T>;
+  /** Lets the trusted branch download what a job lacks. Returns whether the job should run again. */
+  readonly download?: ((request: DownloadRequest) => Promise<boolean>) | undefined;
+}
+
+export interface DownloadRequest {
+  readonly jobId: string;
+  /** Where the job has failed. */
+  readonly commit: string;
+  readonly purpose: Purpose;
+  readonly deadline: Deadline;
 }
 
 export interface Purpose {
@@ -37,11 +50,7 @@ export interface Purpose {
   readonly label?: string | undefined;
 }
 
-export interface JobRequest extends Omit<Purpose, 'signal'> {
-  /** The steps that decide. They and those before them have the full time of a test command. */
-  readonly testIds: readonly string[];
-  /** The time for the steps after those, without their builds and browser tests. With 0, they do not run. */
-  readonly restMs: number;
+export interface JobRequest extends Omit<Purpose, 'signal'>, Pick<PlannedJob, 'testIds' | 'restMs'> {
   /** The starting commit. */
   readonly base: string;
   /** By step id, how long the steps have taken to pass on the starting commit. */
@@ -61,18 +70,26 @@ export interface JobRun {
   readonly durationsMs: Readonly<Record<string, number>>;
 }
 
-const setupIdPrefix = 'setup ';
-
 const hasOwnTime = (step: Step): boolean => isBuildStep(step) || isBrowserStep(step);
 
+export async function runJob(target: Target, job: Job, request: JobRequest): Promise<JobRun> {
+  const { deadline, isRehearsal, label } = request;
+  const run = await runInView(target, job, request);
+  const purpose = { signal: deadline.signal, isRehearsal, label };
+  const mayWorkNow =
+    lacksDownload(job, run.result) &&
+    (await target.download?.({ jobId: job.id, commit: target.commit, purpose, deadline }));
+  return mayWorkNow ? runInView(target, job, request) : run;
+}
+
 /** Goes on after a failed step, so that a broken one hides no later one. Only a change's failed tests end it early. */
-export function runJob(target: Target, job: Job, request: JobRequest): Promise<JobRun> {
+function runInView(target: Target, job: Job, request: JobRequest): Promise<JobRun> {
   const { testIds, deadline, isRehearsal, label, base } = request;
   return target.withCheckout({ signal: deadline.signal, isRehearsal, label }, async (checkout) => {
     const findRewrittenPaths = await watchFiles(checkout.tree.clone, target.changedPaths);
     const setupDeadline = { ...deadline, remainingLimits: () => deadline.remainingLimits(setupTimeoutMs) };
     const { steps: installs } = await checkout.setUpForChecks(setupDeadline, {
-      projectIds: job.projectIds,
+      ...job,
       renewedSince: request.renewedSince,
     });
     const rewrittenPaths = await findRewrittenPaths();
@@ -108,7 +125,7 @@ export function runJob(target: Target, job: Job, request: JobRequest): Promise<J
     };
     const isOver = (): boolean => rest.length > 0 && limited.remainingLimits().wallMs <= 1;
     for (const step of rest) if (!isOver()) steps.push(await run(step, hasOwnTime(step) ? deadline : limited));
-    const cause = isOver() ? ({ code: 'too-slow', subject: '' } as const) : null;
+    const cause = isOver() ? tooSlow : null;
     const restMs = rest.length === 0 ? null : usedMs();
     const install = installs.find(({ type }) => type !== 'lacks-program')?.command;
     const toSetup = ({ name, folder }: Pick<StepResult, 'name' | 'folder'>) =>
@@ -150,40 +167,14 @@ export async function describeJob(checkout: Checkout, runner: StepRunner, job: J
   };
 }
 
-/** Leaves out the own commands that are not needed. A later check may read what one has written, such as its coverage. */
-export function keepCommands(job: Job, isNeeded: (stepId: string) => boolean): Job {
-  const lastCheck = job.steps.findLastIndex((step) => step.type === 'script' && isChecking(step));
-  return { ...job, steps: job.steps.filter(({ id, type }, at) => type === 'script' || at < lastCheck || isNeeded(id)) };
-}
-
-/** A detected build has no step of its own. To run a failed one again, run the steps that need a build. */
-export const toRunnableIds = ({ steps }: Job, results: readonly StepResult[]): readonly string[] =>
-  results.flatMap((result) =>
-    result.id.startsWith(setupIdPrefix) && result.type === 'failed' && result.failure.stage === 'build'
-      ? steps.filter(({ builds }) => builds.length > 0).map(({ id }) => id)
-      : [result.id],
-  );
-
-/** Returns as much of the job as these steps need. */
-export const narrowJob = (job: Job, stepIds: readonly string[]): Job =>
-  keepCommands({ ...job, steps: stepsThrough(job, stepIds) }, (id) => stepIds.includes(id));
-
-/** A step keeps its earlier result if the later run has left it out. */
-export function mergeResults(earlier: JobResult | undefined, later: JobResult): JobResult {
-  const isKept = ({ id }: StepResult): boolean =>
-    !id.startsWith(setupIdPrefix) && !later.steps.some((step) => step.id === id);
-  return { ...later, steps: [...later.steps, ...(earlier?.steps.filter(isKept) ?? [])] };
-}
-
 /** Runs only these tests, and what comes before them. */
 export async function runWay(
   target: Target,
   way: readonly TestRun[],
-  base: string,
-  deadline: Deadline,
+  options: Pick<JobRequest, 'base' | 'deadline' | 'label'>,
 ): Promise<Results> {
   const results: Record<string, JobResult> = {};
-  const request = { testIds: stepIdsOf(way), restMs: 0, base, deadline };
+  const request = { ...options, testIds: stepIdsOf(way), restMs: 0 };
   for (const job of jobsOf(target.pipeline, way))
     results[job.id] = (await runJob(target, narrowJob(job, request.testIds), request)).result;
   return results;

@@ -8,17 +8,13 @@ import { CheckReasons } from '../../protocol/checks.ts';
 /** What did not work last week may work today, for reasons that the peer cannot see. */
 export const maxAgeMs = 7 * 24 * 60 * 60_000;
 
-/** What a job has done on a starting commit. It holds while `key` is the same: the job, the PC's settings and tools. */
+/** A `KnownJob` and its counts. It holds while `key` is the same: the job, the PC's settings and tools. */
 const entrySchema = z.object({
   atMs: z.number(),
   key: z.string(),
-  /** How long its steps take that do not decide. */
   durationMs: z.number().optional(),
-  /** How many verdicts have left it out for its time, since one last ran it to its end. */
-  skipCount: z.int().optional(),
-  /** Why it cannot work on this PC. */
+  cutOffAtMs: z.number().optional(),
   whyUnable: z.object({ code: z.enum(CheckReasons), subject: z.string(), error: z.string().optional() }).optional(),
-  /** False if a step has failed. Absent if it waits for a rehearsal. */
   isGreen: z.boolean().optional(),
   /** By step id. `testsHash` is that of the test files and manifests. */
   counts: z.record(

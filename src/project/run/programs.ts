@@ -16,6 +16,8 @@ export class Programs {
   readonly failedInstalls = new Map<string, FailedSetupStep>();
   /** By the builds of Playwright's browsers that are missing. */
   readonly failedDownloads = new Map<string, CommandFailure>();
+  /** The hosts beyond the allow-list that the trusted branch has installed its packages from. */
+  readonly installHosts = new Set<string>();
   readonly #packages: Pick<Packages, 'install'>;
   readonly #toolchains = new Map<string, Toolchain>();
   readonly #servers = new Map<string, ServerProgram | Problem>();

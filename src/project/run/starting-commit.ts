@@ -5,8 +5,9 @@ import { ecosystems, isManifestOf, mayHoldTests } from '../../ecosystems/table.t
 import { copiesKeyOf, type OtherRepository } from '../../git/other-repositories.ts';
 import { formatRepository, type Repository } from '../../protocol/task/repository.ts';
 import { findFailedService, findWhyUnable } from '../judge/step.ts';
-import type { SuiteInput } from '../judge/suite.ts';
 import { type Job, type Pipeline, type Suite, stepIdsOf, type TestRun } from '../pipeline.ts';
+import { mergeResults } from '../plan/job-parts.ts';
+import type { BaseFacts } from '../plan/state.ts';
 import {
   browserFaultsOf,
   hasPassed,
@@ -16,7 +17,7 @@ import {
   type ProvidedTool,
   runsTests,
 } from '../results.ts';
-import { type JobRequest, type JobRun, mergeResults, runJob, type Target } from './job.ts';
+import { type JobRequest, type JobRun, runJob, type Target } from './job.ts';
 import { CheckMemory, type JobMemory } from './memory.ts';
 import { fingerprintTools } from './setup/fingerprint.ts';
 
@@ -104,29 +105,26 @@ export class StartingCommit {
     return hasPassed && testsHash === this.#testsHash;
   }
 
-  countsFor(pipeline: Pipeline): SuiteInput['counts'] {
-    const current = this.#recallCounts(pipeline).filter(([, one]) => this.#isCurrent(one));
-    return Object.fromEntries(current.map(([id, { tests }]) => [id, tests]));
+  /** `pipeline` is that of this commit. A change may have other jobs. */
+  factsFor(pipeline: Pipeline, { jobs } = pipeline): BaseFacts {
+    const all = this.#recallCounts(pipeline);
+    const current = all.filter(([, one]) => this.#isCurrent(one));
+    const here = all.filter(([, { commit }]) => commit === this.commit);
+    return {
+      start: this.results,
+      counts: Object.fromEntries(current.map(([id, { tests }]) => [id, tests])),
+      baseEndings: Object.fromEntries(here.map(([id, one]) => [id, this.#toEnding(one)])),
+      knownJobs: Object.fromEntries(jobs.map((job) => [job.id, this.recall(job)])),
+      nowMs: Date.now(),
+    };
   }
 
-  /** Whether these steps have passed on this very commit. Null if some have not run on it. */
-  hasPassedHere(pipeline: Pipeline, stepIds: readonly string[]): boolean | null {
-    const here = this.#recallCounts(pipeline).filter(
-      ([id, { commit }]) => stepIds.includes(id) && commit === this.commit,
+  #toEnding({ hasPassed, endedAtMs = 0, unlockedInstalls = {} }: JobMemory['counts'][string]) {
+    if (!hasPassed) return 'failed';
+    const hasSamePackages = Object.entries(unlockedInstalls).every(
+      ([id, atMs]) => atMs === (this.#renewedSince[id] ?? atMs),
     );
-    return here.length < stepIds.length ? null : here.every(([, count]) => count.hasPassed);
-  }
-
-  /** Whether the step has passed on this commit so recently, and with the same packages, that a failure must come from the change. */
-  hasPassedRecently(pipeline: Pipeline, stepId: string): boolean {
-    return this.#recallCounts(pipeline).some(
-      ([id, { commit, hasPassed, endedAtMs = 0, unlockedInstalls = {} }]) =>
-        id === stepId &&
-        commit === this.commit &&
-        hasPassed &&
-        Math.abs(Date.now() - endedAtMs) < maxPassAgeMs &&
-        Object.entries(unlockedInstalls).every(([project, atMs]) => atMs === (this.#renewedSince[project] ?? atMs)),
-    );
+    return hasSamePackages && Math.abs(Date.now() - endedAtMs) < maxPassAgeMs ? 'just-passed' : 'passed';
   }
 
   /**

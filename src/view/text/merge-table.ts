@@ -245,6 +245,13 @@ export const mergeTable: MergeTable = {
     needs: () => 'a new `/peer merge`, because tests fail both with and without this change',
     explain: () => 'Tests fail both with and without this change. The test result names the failures.',
   },
+  'removed-tests': {
+    ...warning,
+    text: 'the change removes tests, and the remaining tests pass',
+    needs: () => 'a new `/peer merge`, because the change removes tests',
+    explain: () =>
+      'Fewer tests pass than without this change, which edits or deletes test files. The remaining tests pass.',
+  },
   'tests-not-run': {
     ...warning,
     text: 'the mesh could not run the tests of somebody else’s pull request, which has no CI',

@@ -6,13 +6,15 @@ import {
   sanitizeName,
   shellQuote,
 } from '../../base/console-text.ts';
+import { inlineCode } from '../../base/lines.ts';
+import { mayBeDatabase } from '../../base/service-address.ts';
 import { majorityOf } from '../../election/majority.ts';
 import type { TestProblem } from '../../protocol/causes.ts';
 import { formatUsd } from '../../protocol/values/money.ts';
 import { type Attempt, hasMovedWork, isAboutBusyRefusal, ordinalOf, wasRefusedBeforeStart } from '../attempts.ts';
 import { isInParts } from '../parts.ts';
 import type { PullJson, TaskJson } from '../task-json.ts';
-import { hasWayOut, testProblemText, wayOutText } from './checks/test-problem-text.ts';
+import { allowHostsText, hasWayOut, testProblemText, wayOutText } from './checks/test-problem-text.ts';
 import { mergeWaitText } from './merge-text.ts';
 
 export type PeerNameLookup = (peer: string | null) => string;
@@ -176,7 +178,7 @@ export function resultText(task: TaskJson): string {
   const { pullRequest, branch, branchState, verified, testProblem, secondLook } = result;
   if (branchState !== undefined) return `branch ${branch} (${branchState})`;
   const checksFailText = `not ready: its checks fail (see \`peer logs ${id.slice(0, 8)}\`)`;
-  const notPassedText = verified === null ? 'not tested' : checksFailText;
+  const notPassedText = verified === null ? unverifiedText(result) : checksFailText;
   const wayOut = testProblem === undefined ? '' : describeWayOut(task, testProblem);
   const testsSuffix =
     verified === true
@@ -192,10 +194,23 @@ export function resultText(task: TaskJson): string {
   return `${pullRequest.url}${statusText === '' ? '' : ` (${statusText})`}${suffix}`;
 }
 
+type Result = Pick<NonNullable<TaskJson['result']>, 'untestedFile' | 'removedTests' | 'checks'>;
+
+/** "Not tested" means that no tests have run. */
+export const unverifiedWord = ({ untestedFile, removedTests, checks }: Result): string =>
+  untestedFile || removedTests || checks?.some(({ tests }) => tests) ? 'not verified' : 'not tested';
+
+const unverifiedText = (result: Result): string =>
+  result.untestedFile === undefined
+    ? unverifiedWord(result)
+    : `not verified: the tests pass, but none were found for ${inlineCode(result.untestedFile)}`;
+
 /** No change of the repository helps a PC on which a check fails that passes elsewhere. */
 function describeWayOut({ id, repository, result }: TaskJson, problem: TestProblem): string {
   if (result?.isFromUnfitPc)
     return `; the checks pass on another PC: when that PC is free, run \`peer retry ${id.slice(0, 8)}\``;
+  const host = problem.code === 'blocked-host' ? problem.subject : result?.blockedHost;
+  if (host !== undefined && !mayBeDatabase(host)) return `; to allow the blocked host, ${allowHostsText([host])}`;
   return hasWayOut(problem) ? `; to get the tests running, ${wayOutText(repository)}` : '';
 }
 

@@ -1,7 +1,6 @@
 // @module-tag slow
 
 import { once } from 'node:events';
-import { globSync, readFileSync } from 'node:fs';
 import { type AddressInfo, createServer } from 'node:net';
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
@@ -9,7 +8,6 @@ import { defaultSetup, type SetupSettings } from '../../../src/project/settings.
 import { suite } from '../../project/run/repository.ts';
 import { job, workflow, writeTree } from '../../project/support.ts';
 import { sandboxesFor } from '../../sandbox/support.ts';
-import { waitFor } from '../../support/wait.ts';
 import { alive, jobFor } from '../support.ts';
 import { shop, whyNoPostgres } from './shop.ts';
 import { useVerify } from './support.ts';
@@ -145,27 +143,6 @@ describe.skipIf(whyNoPostgres !== null)(whyNoPostgres ?? 'an application', () =>
     );
     await other.published();
     expect(pc.filesOf(other.job.task)).not.toContain('.peer/checks.yml');
-  });
-
-  test('has its rehearsal finished when the PC is idle', async () => {
-    // On the starting commit, the job waits for a server that answers only after the task.
-    let isDone = false;
-    await using server = createServer((client) => (isDone ? client.end() : client.resume()));
-    await once(server.listen(0, '127.0.0.1'), 'listening');
-    const { port } = server.address() as AddressInfo;
-    pc.personPushes({ ...suite, ...workflow({ slow: job([`[ -e seen.txt ] || cat < /dev/tcp/127.0.0.1/${port}`]) }) });
-    const { log } = await work('echo a', {}, [`localhost:${port}`]);
-    isDone = true;
-    expect(log).toContain('the baseline run was stopped');
-    const readMemory = () =>
-      globSync(join(pc.home, 'checks', '*.json'))
-        .map((file) => readFileSync(file, 'utf8'))
-        .join();
-    await waitFor(
-      'the job is rehearsed',
-      () => JSON.parse(readMemory()).byJob['.github/workflows/ci.yml:slow'].isGreen,
-      readMemory,
-    );
   });
 
   test('keeps a file above the clone for the whole job', async () => {

@@ -108,7 +108,7 @@ describe('a broken change', () => {
     expect(await start({ executor: does('echo "syntax error" > count.rb') }).published()).not.toHaveProperty(
       'verified',
     );
-    expect(body()).toContain('Not verified: no tests were found for `count.rb`.');
+    expect(body()).toContain('Not verified: the tests pass, but no tests were found for `count.rb`.');
   });
 
   test('is found by installing again if a manifest has changed', async () => {

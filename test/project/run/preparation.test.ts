@@ -193,11 +193,11 @@ test('a job that works only in Docker takes no time', async () => {
   expect([rows[1], ran.join()]).toEqual(['ci not-run missing-program', expect.not.stringContaining('touch')]);
 });
 
-test('slow jobs are rehearsed last, and a program that `make` misses is not tried again', async () => {
-  const jobs = { cross: job(['echo cross']), race: job(['echo race']), tiny: job(['make tiny']) };
+test('a program that `make` misses is not tried again', async () => {
+  const jobs = { race: job(['echo race']), tiny: job(['make tiny']) };
   const files = { ...suite, ...workflow(jobs), Makefile: `${suite.Makefile}tiny:\n\tno-such-program a.c\n` };
-  await verify(files, harmless, { durationsMs: { cross: 280_000 } });
-  expect(await rehearse(files)).toEqual(['start: make test', 'start: echo race', 'start: echo cross']);
+  await verify(files, harmless);
+  expect(await rehearse(files)).toEqual(['start: make test', 'start: echo race']);
 });
 
 test.each(['report --fail-under=90', 'coverage:check'])(

@@ -42,6 +42,7 @@ function prepare(files: Files) {
   let built: View['built'] = null;
   const save: View['save'] = async ({ setup }) => {
     built = { files: entries, setup };
+    return true;
   };
   const listUntracked = (): readonly string[] => {
     const folders = new Set(['', ...Object.keys(files).flatMap(parentFoldersOf)]);

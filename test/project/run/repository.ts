@@ -6,9 +6,9 @@ import { formatVerdictSection, toCheckRows } from '../../../src/agents/testing/v
 import { findCheckEdits, type TestEdit } from '../../../src/project/read/test-edits.ts';
 import { Checkout } from '../../../src/project/run/checkout.ts';
 import type { Target } from '../../../src/project/run/job.ts';
-import type { IdleMeter } from '../../../src/project/run/job-queue.ts';
 import { CheckMemory } from '../../../src/project/run/memory.ts';
 import { listUnknownJobs, rehearse } from '../../../src/project/run/rehearse.ts';
+import type { IdleMeter } from '../../../src/project/run/scheduler.ts';
 import { StartingCommit } from '../../../src/project/run/starting-commit.ts';
 import { verifyChange } from '../../../src/project/run/verify.ts';
 import { noSandbox } from '../../../src/sandbox/sandbox.ts';
@@ -30,8 +30,6 @@ interface VerifyOptions {
   readonly failedSuiteIds?: Set<string>;
   /** What the PC has installed. */
   readonly tools?: string;
-  /** They are remembered for the jobs with these names. */
-  readonly durationsMs?: Readonly<Record<string, number>>;
   readonly idleMeter?: IdleMeter;
 }
 
@@ -84,12 +82,10 @@ export function useRepository({ hasGit = false } = {}) {
   return {
     folder,
     async verify(files: Texts, edits: Edits, options: VerifyOptions = {}) {
-      const { tools, durationsMs = {}, failedSuiteIds = new Set(), idleMeter = null } = options;
+      const { tools, failedSuiteIds = new Set(), idleMeter = null } = options;
       const [after, changedPaths] = [applyEdits(files, edits), Object.keys(edits)];
       const { ran, timeoutsMs, start, deadline, toTarget } = open(files, changedPaths, tools);
       const [before, change] = [await toTarget('start', files), await toTarget('change', after)];
-      for (const job of change.pipeline.jobs)
-        if (job.name in durationsMs) start.remember(job, { durationMs: durationsMs[job.name] });
       const undo = ({ path, restoredText }: TestEdit) => [path, restoredText ?? files[path] ?? null];
       const verdict = await verifyChange({
         change,
@@ -123,7 +119,7 @@ export function useRepository({ hasGit = false } = {}) {
     async rehearse(files: Texts): Promise<readonly string[]> {
       const { ran, start, deadline, toTarget } = open(files, null);
       const target = await toTarget('start', files);
-      await rehearse(target, start, listUnknownJobs(target.pipeline, start, false), deadline);
+      await rehearse(target, start, listUnknownJobs(target.pipeline, start), deadline);
       return ran;
     },
   };

@@ -1,7 +1,7 @@
 // @module-tag slow
 // @module-tag promise ("Verified" means that your own tests have passed)
 
-import { existsSync, readFileSync, rmdirSync, writeFileSync } from 'node:fs';
+import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
@@ -24,15 +24,6 @@ describe('the project’s own tests', () => {
       type: 'passed',
       ran: ['change: make test', `change: ${lint}`],
       rows: ['make test passed 2', 'lint passed action', 'lint: acme/scan ci-only action'],
-    });
-  });
-
-  test('that the change breaks go back to the agent before another job runs', async () => {
-    const files = withJob(['sh run.sh']);
-    await rehearse(files);
-    expect(await verify(files, { 'cases/sum': 'fail' })).toMatchObject({
-      type: 'failed',
-      ran: ['change: make test', 'change: make test'],
     });
   });
 
@@ -166,7 +157,7 @@ describe('a job', () => {
     const files = { ...withJob([lint]), 'old.c': 'debugger' };
     expect(await verify(files, harmless)).toMatchObject({
       type: 'passed',
-      rows: [expect.any(String), 'check fails-on-base'],
+      rows: [expect.any(String), `check: ${lint} fails-on-base`],
     });
     const worse = await verify(files, withLintError);
     expect(worse.failures).toMatchObject([{ newFailures: ['a.c:1:debugger'] }]);
@@ -205,16 +196,6 @@ describe('the peer remembers', () => {
     });
   });
 
-  test('how long jobs take: the quickest runs first, and one that does not fit is left to CI', async () => {
-    const files = {
-      ...suite,
-      ...workflow({ fuzz: job(['echo fuzz']), slow: job(['echo slow']), quick: job(['echo quick']) }),
-    };
-    const { rows, ran } = await verify(files, harmless, { durationsMs: { fuzz: 280_000, slow: 1_000, quick: 1 } });
-    expect(rows.slice(1)).toEqual(['fuzz not-run too-slow', 'slow passed', 'quick passed']);
-    expect(ran.slice(-2)).toEqual(['change: echo quick', 'change: echo slow']);
-  });
-
   /** Returns a step that takes `coldS` seconds the first time, and `warmS` later, without waiting for them. */
   function useSlowSteps() {
     const file = join(folder.path, 'seconds');
@@ -236,18 +217,6 @@ describe('the peer remembers', () => {
     expect((await verify(files, withLintError)).type).toBe('failed');
   });
 
-  test('a job as fitting into the time of slow tests, also if it got its turn before they ended', async ({ skip }) => {
-    skip(availableParallelism() < 2, 'it needs two cores');
-    const wait = 'touch "$HOME/testing"; until [ -e "$HOME/turn" ]; do sleep 0.05; done';
-    const files = { ...withJob([lint]), 'run.sh': `${wait}; ${useSlowSteps()('tests', 600, 600)}; ${suite['run.sh']}` };
-    const isIdle = (): boolean => {
-      if (existsSync(join(folder.path, 'testing'))) writeFileSync(join(folder.path, 'turn'), '');
-      return existsSync(join(folder.path, 'turn'));
-    };
-    const options = { durationsMs: { check: 150_000 }, idleMeter: () => isIdle };
-    expect((await verify(files, withLintError, options)).type).toBe('failed');
-  });
-
   test('no time of browser tests, which run even after another job has used up the allowance', async () => {
     const slowStep = useSlowSteps();
     const [fuzz, pages] = [slowStep('fuzz', 121, 121), `${slowStep('pages', 300, 300)} && npm run e2e`];
@@ -261,61 +230,22 @@ describe('the peer remembers', () => {
     for (const _ of [1, 2]) expect((await verify(files, harmless)).rows).toContain('pages passed');
   });
 
-  test('that a job has used up the allowance, and rehearses it less and less often', async () => {
-    const step = useSlowSteps()('fuzz', 121, 121);
-    const files = { ...suite, ...workflow({ fuzz: job([step, 'echo never']) }) };
-    const first = await verify(files, harmless);
-    expect([first.type, first.rows[1], first.ran.at(-1)]).toEqual([
-      'passed',
-      'fuzz not-run too-slow',
-      `change: ${step}`,
-    ]);
-    const rehearsals: boolean[] = [];
-    while (rehearsals.length < 5) {
-      rehearsals.push((await rehearse(files)).includes(`start: ${step}`));
-      expect((await verify(files, harmless)).ran).toEqual(['change: make test']);
-    }
-    expect(rehearsals).toEqual([true, true, true, false, true]);
-  });
-
-  test('for no more than a week, however often it is asked', async () => {
+  test('for a day that a job has used up a whole allowance', async () => {
     const files = withJob([useSlowSteps()('check', 121, 1)]);
     vi.useFakeTimers({ toFake: ['Date'] });
     onTestFinished(() => void vi.useRealTimers());
     const rows: (string | undefined)[] = [];
-    for (const day of [1, 5, 9]) {
-      vi.setSystemTime(Date.UTC(2030, 0, day));
+    for (const hour of [0, 23, 25]) {
+      vi.setSystemTime(Date.UTC(2030, 0, 1, hour));
       rows.push((await verify(files, harmless)).rows[1]);
     }
     expect(rows).toEqual(['check not-run too-slow', 'check not-run too-slow', 'check passed']);
   });
 
-  test('the time of a busy PC only until it has left a job out', async () => {
+  test('nothing against a job whose cold baseline run has taken too long', async () => {
     const files = withJob([useSlowSteps()('check', 400, 1), lint]);
     await rehearse(files);
-    expect((await verify(files, harmless)).rows[1]).toBe('check not-run too-slow');
-    await rehearse(files);
     expect((await verify(files, withLintError)).type).toBe('failed');
-  });
-
-  test('how often it has left a job out only until that job fits again', async () => {
-    const step = useSlowSteps()('check', 121, 1);
-    const files = withJob([step]);
-    for (const _ of [1, 2, 3]) {
-      await verify(files, harmless);
-      expect((await verify(files, harmless)).rows[1]).toBe('check not-run too-slow');
-      expect(await rehearse(files)).toContain(`start: ${step}`);
-      expect((await verify(files, harmless)).rows[1]).toBe('check passed');
-      // The step is cold again.
-      rmdirSync(join(folder.path, 'check'));
-    }
-  });
-
-  test('the warm times of jobs whose cold times do not fit together', async () => {
-    const slowStep = useSlowSteps();
-    const jobs = { a: job([slowStep('a', 100, 30)]), b: job([slowStep('b', 110, 30), lint]) };
-    await rehearse({ ...suite, ...workflow(jobs) });
-    expect((await verify({ ...suite, ...workflow(jobs) }, withLintError)).type).toBe('failed');
   });
 });
 
@@ -369,14 +299,6 @@ describe('fewer tests than the starting commit has are never verified', () => {
     await rehearse(inline);
     const grown = { ...inline, 'lib.rs': 'ok 1\nok 2\nok 3\n' };
     expect(await verify(grown, { 'lib.rs': 'ok 1\nok 2\n' })).toMatchObject(removed);
-  });
-
-  test('and if it has lost some, they are counted again', async () => {
-    await rehearse({ ...suite, 'cases/old': 'pass' });
-    expect(await verify(suite, harmless)).toMatchObject({
-      type: 'passed',
-      ran: ['change: make test', 'start: make test'],
-    });
   });
 });
 
@@ -435,15 +357,6 @@ test('a count that runs beside failing tests also serves to compare them', async
   const files = { ...suite, 'run.sh': `if [ -s a.c ]; then ${onChange}; else ${onStart}; fi` };
   const { type, ran } = await verify(files, harmless, { idleMeter: () => () => true });
   expect([type, ran.toSorted()]).toEqual(['failed', ['change: make test', 'change: make test', 'start: make test']]);
-});
-
-test('a second way that has failed beside the first is still compared, and blames the change', async ({ skip }) => {
-  skip(availableParallelism() < 2, 'it needs two cores');
-  const first = 'until [ -e ~/beside ]; do sleep 0.05; done; sleep 0.5; echo not ok 1; exit 1';
-  const Makefile = `test:\n\t@${first}\ntest-unit:\n\t@touch ~/beside; sh run.sh\n`;
-  const files = { ...withJob(['make test-unit']), Makefile };
-  const verdict = await verify(files, { 'cases/sum': 'fail' }, { idleMeter: () => () => true });
-  expect(verdict).toMatchObject({ type: 'failed', problem: null, failures: [{ command: 'make test-unit' }] });
 });
 
 test('passing tests do not verify a Dockerfile', async () => {

@@ -53,10 +53,6 @@ export class Workbench {
     return this.#fetch;
   }
 
-  get restOfRehearsal() {
-    return this.#project?.verifier.restOfRehearsal ?? null;
-  }
-
   /** Somebody may push while an agent or the checks run. */
   async forgetFetch(): Promise<void> {
     await this.#fetch;

@@ -59,6 +59,11 @@ export const taskFieldDescriptions: Readonly<Record<string, string>> = {
     '`passes-without`: The new tests also pass on the old code.',
     '`no-new-tests`: The change does not add or edit any test.',
   ]),
+  'result.whyNoProof': 'Why a change with new tests has no `proof`.',
+  'result.removedTests': 'How many tests the change removes. Set only if the remaining tests pass.',
+  'result.untestedFile':
+    'Set if tests have passed, and none of them covers this changed file. There may be more such files.',
+  'result.blockedHost': 'A host that the sandbox has blocked during a failed command, unless `testProblem` names one.',
   'result.oldTests':
     'What the tests of the base commit do on a change that edits them. With `fail` or `unknown`, a person must accept a warning before the merge.',
   'result.hasEmptyDatabase': 'Set if the tests used a database, which always starts empty.',

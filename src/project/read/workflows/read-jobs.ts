@@ -137,6 +137,20 @@ function findVersionKeys({ steps }: JobSyntax, entries: readonly Values[]): read
   return [...new Set(entries.flatMap(Object.keys))].filter((key) => used.includes(key) || versionKeyPattern.test(key));
 }
 
+/** What sets an entry apart, besides its versions. A label such as `name: Node.js 20.x` only repeats one of those. */
+function describeVariant(matrix: Values, versionKeys: readonly string[]): string {
+  const isVersion = (number: string): boolean => versionKeys.some((key) => `${matrix[key]}.`.startsWith(`${number}.`));
+  const withoutVersions = (label: string) =>
+    label.replaceAll(/\d+(?:\.\d+)*/g, (number) => (isVersion(number) ? '' : number));
+  const others = Object.entries(matrix)
+    .filter(([key]) => !versionKeys.includes(key))
+    .map(([key, value]) => [
+      key,
+      /^(?:name|label|title)$/.test(key) && typeof value === 'string' ? withoutVersions(value) : value,
+    ]);
+  return JSON.stringify(others);
+}
+
 interface PlannedEntry {
   readonly matrix: Values;
   readonly jobs: readonly CiJob[];
@@ -173,9 +187,7 @@ async function planMatrix(job: JobSyntax, label: Label, workflow: Workflow, oute
     else entries.push({ matrix, jobs: await planEntry(job, label, workflow, scope) });
   }
   const versionKeys = findVersionKeys(job, matrices);
-  const variants = Map.groupBy(entries, ({ matrix }) =>
-    JSON.stringify(Object.entries(matrix).filter(([key]) => !versionKeys.includes(key))),
-  );
+  const variants = Map.groupBy(entries, ({ matrix }) => describeVariant(matrix, versionKeys));
   const kept = new Map<string, { readonly entry: string; readonly job: CiJob }>();
   for (const { matrix, jobs } of [...variants.values()].flatMap((group) => chooseVersions(group, versionKeys))) {
     for (const planned of jobs.filter(({ steps }) => steps.length > 0)) {
@@ -211,7 +223,8 @@ async function planEntry(job: JobSyntax, label: Label, workflow: Workflow, outer
     return leaveToCi(label, 'action', 'actions/checkout of the base branch');
   if (job.uses === undefined) {
     const read = await readJob(label.id, job, workflow.env, outer);
-    return [{ ...label, ...read, group: label.name, declaredIn: outer.callers.at(-1) ?? '' }];
+    const hasOutputs = job.outputs !== undefined;
+    return [{ ...label, ...read, hasOutputs, group: label.name, declaredIn: outer.callers.at(-1) ?? '' }];
   }
   const path = toLocalPath(job.uses);
   if (path === null) return leaveToCi(label, 'action', job.uses.replace(/@.*/, ''));

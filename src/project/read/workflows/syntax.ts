@@ -62,11 +62,11 @@ export const jobSchema = z.strictObject({
   services: mapping(z.preprocess((one) => (typeof one === 'string' ? { image: one } : (one ?? {})), serviceSchema)),
   environment: z.unknown().optional(),
   permissions: z.unknown().optional(),
+  outputs: z.unknown().optional(),
   defaults,
   steps: stepsSchema.default([]),
   'cache-mode': ignored,
   concurrency: ignored,
-  outputs: ignored,
   secrets: ignored,
 });
 export type JobSyntax = z.infer<typeof jobSchema>;

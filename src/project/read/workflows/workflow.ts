@@ -21,6 +21,8 @@ export interface WorkflowSource {
 export interface CiJob extends Omit<Job, 'steps' | 'leftOut' | 'projectIds' | 'missingEnv'> {
   /** The name that all entries of its matrix share. */
   readonly group: string;
+  /** Whether it declares `outputs` for other jobs. */
+  readonly hasOutputs?: boolean;
   /** Those of all entries of the matrix that this job stands for. */
   readonly setupActions: readonly SetupAction[];
   readonly steps: readonly CiStep[];

@@ -1,3 +1,4 @@
+import { hash } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { lstatOrNull } from '../../../base/files/inspect.ts';
@@ -6,7 +7,7 @@ import { findInstallInputs } from '../../../ecosystems/install-inputs.ts';
 import { isInFolder, type Tree } from '../../../ecosystems/tree.ts';
 import { removePaths } from '../../../git/base/clean.ts';
 import type { Project } from '../../read/projects.ts';
-import type { CommandFailure, PartialInstall } from '../../results.ts';
+import { type CommandFailure, isOutage, type PartialInstall } from '../../results.ts';
 import type { Deadline, Shell } from '../shell/shell.ts';
 import { removeGeneratedFiles } from './clean.ts';
 import { withInertManifests } from './inert-manifests.ts';
@@ -54,6 +55,18 @@ export interface InstallerOptions {
 /** Tools write these for themselves, and do without them. */
 const toolCachePattern = /(?:^|\/)\.(?:nx|turbo|npm|pnpm-store|[\w-]*cache)$/;
 
+/** How npm, pnpm, Yarn and Bun report the failed install script of a dependency. */
+const failedScriptPattern =
+  /npm (?:error|ERR!) command failed|(?:pre|post| )install: Failed|node_modules\S*: Command failed|YN0009|script from ".+" exited/;
+
+/** Such a script often hides which download has failed. The repository's own scripts do not run in this command. */
+function withLikelyObstacle(failure: CommandFailure): CommandFailure {
+  const [subject] = failure.blockedHosts ?? [];
+  const isLikely =
+    subject !== undefined && failure.obstacle?.code !== 'blocked-host' && failedScriptPattern.test(failure.tail);
+  return isLikely ? { ...failure, obstacle: { code: 'blocked-host', subject } } : failure;
+}
+
 export const hasInstallOutput = ({ tree, install }: Project): boolean =>
   install?.outputPath !== undefined && existsSync(join(tree.clone, tree.folder, install.outputPath));
 
@@ -92,8 +105,11 @@ export class Installer {
   }
 
   async #keyOf(project: Project): Promise<string> {
-    const hash = project.tree.root.hash({ test: await this.#findInputs(project) });
-    return [hash, project.install?.line, ...this.#options.toolFolders].join('\n');
+    const { ecosystem, tree, install } = project;
+    const isInput = await this.#findInputs(project);
+    const parts = (install && (await ecosystem.readInstallParts?.(tree.root, install))) ?? {};
+    const filesHash = tree.root.hash({ test: (path) => isInput(path) && !Object.hasOwn(parts, path) });
+    return [filesHash, hash('sha256', JSON.stringify(parts)), install?.line, ...this.#options.toolFolders].join('\n');
   }
 
   /** Whether the project's packages are those that a fresh clone would get. */
@@ -129,7 +145,7 @@ export class Installer {
     const packagePaths = listPackagePaths(project);
     if (failure !== null) {
       await removePaths(clone, outputs, [...packagePaths, ...listBuildCaches([project])]);
-      return { step: { type: 'failed', command, failure } };
+      return { step: { type: 'failed', command, failure: withLikelyObstacle(failure) } };
     }
     await removeGeneratedFiles(project, packagePaths);
     const isPackaged = (path: string): boolean => packagePaths.some((one) => isInFolder(`${path}/`, one));
@@ -184,10 +200,10 @@ export class Installer {
     const firstFailure = failure;
     let fallback: InstallFallback | undefined;
     for (const [index, next] of fallbacks.entries()) {
-      // Stop on success, or if the command was killed: a fallback would hang too.
-      if (failure === null || failure.exitCode === null) break;
-      // A registry that is out of order says nothing about the project.
-      if (next.omits === 'project' && failure.summary.hasFailedDownload && failure.obstacle === null) continue;
+      // After a command that was killed, a fallback would hang too.
+      if (failure === null || failure.exitCode === null || isOutage(failure)) break;
+      // The PC's packages do not show whether a change can still be installed.
+      if (next.omits === 'everything' && failure.summary.hasFailedDownload) continue;
       const isAllowed = next.omits ? await mayOmit(index) : isUnchanged || index <= indexOf(before?.fallback);
       if (isAllowed && (await shell.run('install', next, deadline)) === null) [failure, fallback] = [null, next];
     }

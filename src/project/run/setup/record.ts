@@ -31,7 +31,7 @@ export const setupRecordSchema = z.object({
   installs: z.record(z.string(), installSchema),
   /** What the user's own setup command has made. */
   customPaths: pathsSchema,
-  /** What installs have added to the shared cache folders of the home. */
+  /** What installs and preparation steps have downloaded to the shared cache folders of the home. */
   downloads: pathsSchema,
   /** The ids of the projects that are built. */
   built: pathsSchema,
@@ -47,4 +47,4 @@ export const maxUnlockedAgeMs = 24 * 60 * 60_000;
 export const emptyRecord: SetupRecord = { installs: {}, customPaths: [], downloads: [], built: [], prepared: {} };
 
 /** Part of a warm checkout's fingerprint. The warm checkout of an older format is made again. */
-export const recordFormat = 3;
+export const recordFormat = 4;

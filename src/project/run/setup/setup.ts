@@ -1,15 +1,21 @@
-/**
- * Installs and builds one view of the warm checkout, and keeps the record of what the view has.
- *
- * - The agent's clone keeps what the warm checkout has built, and brings it up to date.
- * - A check's clone keeps only third-party code: see `clean.ts`. The steps of its job build what they need.
- */
-import { createCommand, type ProjectCommand } from '../../../ecosystems/ecosystem.ts';
+/** Performs the steps of `plan/setup.ts` in one view, and keeps the record of what the view has. */
+
+import { createCommand, type InstallCommand, type ProjectCommand } from '../../../ecosystems/ecosystem.ts';
 import { ecosystems } from '../../../ecosystems/table.ts';
 import type { Tree } from '../../../ecosystems/tree.ts';
 import type { View } from '../../../git/base/view.ts';
+import type { Job } from '../../pipeline.ts';
+import {
+  type PlannedStep,
+  type ProjectState,
+  planCleaning,
+  planSetup,
+  type SaveFacts,
+  type Stage,
+  type ViewFacts,
+} from '../../plan/setup.ts';
 import { findProjectsForFolder, type Project } from '../../read/projects.ts';
-import type { InstallTimes, PartialInstall } from '../../results.ts';
+import { type InstallTimes, isOutage, type PartialInstall } from '../../results.ts';
 import type { Deadline } from '../shell/shell.ts';
 import { buildForAgent, isWrapper } from './builder.ts';
 import { cleanHome, cleanView, listSharedCaches, removeInstalls, survivesCleaning } from './clean.ts';
@@ -23,13 +29,14 @@ import {
 } from './installer.ts';
 import { listBuildCaches, recordOutputs } from './outputs.ts';
 import { watchPackages } from './package-watch.ts';
-import { emptyRecord, type Install, type SetupRecord, setupRecordSchema } from './record.ts';
+import type { Install, SetupRecord } from './record.ts';
 
 export interface SetupOptions extends InstallerOptions {
   readonly view: View;
   readonly tree: Tree;
   /** The files that the warm checkout was made from. Null in a fresh clone. */
   readonly baseTree: Tree | null;
+  readonly baseRecord: SetupRecord;
   /** The sandbox's home. Without a sandbox it is empty, because commands use the user's own. */
   readonly home: string;
   readonly projects: readonly Project[];
@@ -48,49 +55,49 @@ export interface SetupOptions extends InstallerOptions {
 }
 
 /** What a job asks of the installs. */
-export interface InstallNeeds {
-  readonly projectIds?: readonly string[];
+export interface InstallNeeds extends Partial<Pick<Job, 'projectIds' | 'partialBuilds' | 'purpose'>> {
   /** An install without a lock file that is older than this runs again. */
   readonly renewedSince?: InstallTimes | undefined;
+}
+
+interface Progress extends Pick<ProjectState, 'stage' | 'origin'> {
+  /** The install, or the step that has failed. */
+  readonly step: SetupStep;
 }
 
 export class Setup {
   /** What the view has now. */
   record: SetupRecord;
-  /** What the warm checkout had. */
-  readonly baseRecord: SetupRecord;
-  /** The ids of the projects whose packages were installed in this view. */
-  readonly freshIds = new Set<string>();
-  /** The ids of the projects whose packages in the warm checkout were not those of a fresh clone. */
-  readonly outdatedIds = new Set<string>();
+  needs: InstallNeeds = {};
   /** When the installs without a lock file have run, or failed. */
   readonly unlockedInstalls: Record<string, number> = {};
   readonly #options: SetupOptions;
   readonly #installer: Installer;
-  /** How the install of each project has ended, by project id. */
-  readonly #steps = new Map<string, SetupStep>();
+  /** By project id. */
+  readonly #progress = new Map<string, Progress>();
+  readonly #baseInstalls: Record<string, ViewFacts['installs'][string]> = {};
+  /** The members of a workspace share their packages, and so the command that refreshes those. */
+  readonly #refreshCommands = new Set<string>();
+  #purpose: ViewFacts['purpose'] = 'checks';
+  #customStep: SetupStep | null = null;
   /** Whether the view has nothing that was made from another commit. Only then would a failure come back. */
   #isClean: boolean;
-  #jobProjectIds: readonly string[] = [];
-  /** The projects for which the part of the install that depends on the sources has run. */
-  readonly #finishedIds = new Set<string>();
-  readonly #refreshed = new Set<string>();
 
   constructor(options: SetupOptions) {
     this.#options = options;
     this.#installer = new Installer(options);
-    this.baseRecord = setupRecordSchema.safeParse(options.view.built?.setup).data ?? emptyRecord;
-    this.record = this.baseRecord;
+    this.record = options.baseRecord;
     this.#isClean = options.baseTree === null;
   }
 
   get steps(): readonly SetupStep[] {
-    return [...this.#steps.values()];
+    const installs = [...this.#progress.values()].map(({ step }) => step);
+    return this.#customStep === null ? installs : [this.#customStep, ...installs];
   }
 
   /** Returns the name of the command that has installed a project, or undefined if none has. */
   findInstallCommand(projectId: string): string | undefined {
-    const step = this.#steps.get(projectId);
+    const step = this.#progress.get(projectId)?.step;
     return step?.type === 'ran' || step?.type === 'restored' ? step.command.name : undefined;
   }
 
@@ -100,7 +107,7 @@ export class Setup {
     const installs: PartialInstall[] = [];
     // The user's own test command and `make test` do not say whose packages they use.
     for (const project of ofJob.length > 0 ? ofJob : findProjectsForFolder(projects, folder)) {
-      const step = this.#steps.get(project.id);
+      const step = this.#progress.get(project.id)?.step;
       const install = step && (await this.#installer.findPartialInstall(project, step, changedPaths));
       if (install) installs.push(install);
     }
@@ -111,56 +118,48 @@ export class Setup {
   get projects(): readonly Project[] {
     const { projects, folder } = this.#options;
     const ofFolder = findProjectsForFolder(projects, folder);
-    const ids = [...this.#jobProjectIds, ...Object.keys(this.baseRecord.installs)];
+    const ids = [...(this.needs.projectIds ?? []), ...Object.keys(this.#options.baseRecord.installs)];
     return projects.filter((project) => ofFolder.includes(project) || ids.includes(project.id));
   }
 
-  /** Removes everything that was made from the repository's own code. Call it before any command. */
-  async cleanForChecks({ projectIds = [], renewedSince }: InstallNeeds): Promise<void> {
-    this.#jobProjectIds = projectIds;
-    await cleanHome(this.#options.home, this.record);
-    await this.#dropOutdatedInstalls(renewedSince);
-    await this.#clean([]);
-  }
-
-  /** The agent keeps the build, unless that would leave it with the output of a deleted file or of an old package. */
-  async cleanForAgent(): Promise<void> {
-    const { tree, baseTree, view } = this.#options;
-    const hasLostFiles = baseTree !== tree && baseTree?.paths.some((path) => !tree.has(path));
-    await this.#dropOutdatedInstalls();
-    if (view.isTrusted && (hasLostFiles || this.outdatedIds.size > 0))
-      await this.#clean(listBuildCaches(this.projects));
-  }
-
-  /** Also those of a project that is gone, whose packages the projects below its folder would still find. */
-  async #dropOutdatedInstalls(renewedSince: InstallTimes = {}): Promise<void> {
-    for (const [id, install] of Object.entries(this.record.installs)) {
-      const project = this.#options.projects.find((one) => one.id === id && one.install !== null);
-      if (!(project && (await this.#installer.isCurrent(project, install, renewedSince[id])))) this.outdatedIds.add(id);
-    }
-    await this.#drop([...this.outdatedIds].flatMap((id) => this.record.installs[id] ?? []));
-  }
-
-  /** An install is reused whole, or made from nothing: package managers leave packages that no manifest names. */
-  async #drop(installs: readonly Install[]): Promise<void> {
-    this.record = await removeInstalls(this.#options.tree, this.projects, this.record, installs);
-  }
-
-  async #clean(alsoKept: readonly string[]): Promise<void> {
-    const { view, tree, projects } = this.#options;
-    if (view.clean === undefined) return;
-    await this.#drop(Object.values(this.record.installs).filter((install) => !survivesCleaning(install, tree)));
-    const customPaths = this.#options.isCustomByUser ? this.record.customPaths : [];
-    this.record = await cleanView(view, tree, projects, { ...this.record, customPaths }, alsoKept);
+  /** Removes what the view must not keep of the warm checkout. Call it before any command. */
+  async clean(purpose: ViewFacts['purpose'], needs: InstallNeeds = {}): Promise<void> {
+    const { view, tree, baseTree, projects, home, isCustomByUser } = this.#options;
+    this.#purpose = purpose;
+    this.needs = needs;
+    if (purpose === 'checks') await cleanHome(home, this.record);
+    for (const [id, install] of Object.entries(this.record.installs))
+      this.#baseInstalls[id] = await this.#inspect(id, install);
+    const { cleans, droppedIds } = planCleaning({
+      purpose,
+      isTrusted: view.isTrusted,
+      canClean: view.clean !== undefined,
+      hasLostFiles: baseTree?.paths.some((path) => !tree.has(path)) ?? false,
+      installs: this.#baseInstalls,
+    });
+    const dropped = droppedIds.flatMap((id) => this.record.installs[id] ?? []);
+    this.record = await removeInstalls(tree, this.projects, this.record, dropped);
+    if (!cleans) return;
+    const customPaths = isCustomByUser ? this.record.customPaths : [];
+    const caches = purpose === 'agent' ? listBuildCaches(this.projects) : [];
+    this.record = await cleanView(view, tree, projects, { ...this.record, customPaths }, caches);
     this.#isClean = true;
+  }
+
+  /** The install of a project that is gone is outdated: the projects below its folder would still find its packages. */
+  async #inspect(id: string, install: Install) {
+    const project = this.#options.projects.find((one) => one.id === id && one.install !== null);
+    if (!project || !(await this.#installer.isCurrent(project, install, this.needs.renewedSince?.[id])))
+      return 'outdated';
+    return survivesCleaning(install, this.#options.tree) ? 'current' : 'edited';
   }
 
   /** Runs the user's setup command, or installs the third-party packages that the view lacks. */
   async installPackages(deadline: Deadline): Promise<void> {
     const { customCommand, home } = this.#options;
     const caches = listSharedCaches(home);
-    if (customCommand) this.#steps.set('', await this.#runCustom(customCommand, deadline));
-    for (const project of customCommand === null ? this.projects : []) await this.#install(project, deadline);
+    if (customCommand) this.#customStep = await this.#runCustom(customCommand, deadline);
+    if (customCommand === null) await this.#advance(this.projects, 'installed', deadline);
     const downloads = listSharedCaches(home).filter((path) => !caches.includes(path));
     this.record = { ...this.record, downloads: [...new Set([...this.record.downloads, ...downloads])] };
   }
@@ -182,67 +181,89 @@ export class Setup {
     if (customCommand) await shell.run('install', customCommand, deadline, true);
   }
 
-  async #install(project: Project, deadline: Deadline): Promise<void> {
-    const { id, install: command } = project;
-    if (command === null) return;
-    const known = this.record.installs[id];
-    if (!(await this.#options.canRun(command))) this.#steps.set(id, { type: 'lacks-program', command });
-    else if (known) {
-      const fallback = command.fallbacks?.find(({ name }) => name === known.fallback);
-      this.#steps.set(id, { type: 'restored', command: fallback ?? command });
-    } else {
-      await this.#runOnce(project, async () => {
-        const earlier = this.baseRecord.installs[id];
-        const { step, install } = await this.#installer.installPackages(project, command, earlier, deadline);
-        this.#setInstall(id, install);
-        if (install !== undefined) this.freshIds.add(id);
-        return step;
-      });
+  #stateOf({ id, install }: Project): ProjectState {
+    const origin = id in this.#options.baseRecord.installs ? 'renewed' : 'first';
+    return {
+      ...(this.#progress.get(id) ?? { stage: 'missing', origin: id in this.record.installs ? 'restored' : origin }),
+      id,
+      isCompiling: install?.isCompiling === true,
+      hasOwnScripts: install?.ownScripts !== undefined,
+    };
+  }
+
+  #plan(projects: readonly Project[], goal: Stage): readonly PlannedStep[] {
+    const states = projects.filter(({ install }) => install !== null).map((project) => this.#stateOf(project));
+    return planSetup(states, goal, this.#purpose);
+  }
+
+  async #advance(projects: readonly Project[], goal: Stage, deadline: Deadline): Promise<void> {
+    for (const { type, projectId, reaches } of this.#plan(projects, goal)) {
+      const project = projects.find(({ id }) => id === projectId);
+      const before = this.#progress.get(projectId);
+      if (!project?.install || before?.stage === 'stopped') continue;
+      const { origin } = this.#stateOf(project);
+      const step =
+        type === 'install'
+          ? await this.#install(project, project.install, deadline)
+          : ((await this.#runOwnPart(type, project, deadline)) ?? before?.step);
+      const hasStopped = step?.type === 'failed' || step?.type === 'lacks-program';
+      if (step) this.#progress.set(projectId, { stage: hasStopped ? 'stopped' : reaches, origin, step });
     }
-    const hasFailed = this.#steps.get(id)?.type === 'failed';
-    const unlockedAtMs = hasFailed && command.isUnlocked ? Date.now() : this.record.installs[id]?.unlockedAtMs;
+  }
+
+  async #install(project: Project, command: InstallCommand, deadline: Deadline): Promise<SetupStep> {
+    const { id } = project;
+    if (!(await this.#options.canRun(command))) return { type: 'lacks-program', command };
+    const known = this.record.installs[id];
+    const installAnew = async () => {
+      const earlier = this.#options.baseRecord.installs[id];
+      const { step, install } = await this.#installer.installPackages(project, command, earlier, deadline);
+      if (install) this.record = { ...this.record, installs: { ...this.record.installs, [id]: install } };
+      return step;
+    };
+    const step: SetupStep = known
+      ? { type: 'restored', command: command.fallbacks?.find(({ name }) => name === known.fallback) ?? command }
+      : await this.#runOnce(project, installAnew);
+    const unlockedAtMs =
+      step.type === 'failed' && command.isUnlocked ? Date.now() : this.record.installs[id]?.unlockedAtMs;
     if (unlockedAtMs !== undefined) this.unlockedInstalls[id] = unlockedAtMs;
+    return step;
+  }
+
+  /** Runs a part of the install that depends on the sources. Returns the step if it has failed. */
+  async #runOwnPart(type: 'refresh' | 'own-scripts', project: Project, deadline: Deadline) {
+    const { id, install, ecosystem, tree } = project;
+    const run = (command: ProjectCommand) =>
+      this.#runOnce(project, () => this.#installer.refresh(project, command, deadline));
+    if (type === 'own-scripts') {
+      const { ownScripts } = this.needs.partialBuilds?.[id] ?? install ?? {};
+      return ownScripts ? run(ownScripts.command) : null;
+    }
+    const command = install?.isCompiling ? install : await ecosystem.findRefreshCommand?.(tree);
+    if (!command || this.#refreshCommands.has(command.folder + command.line)) return null;
+    const failed = await run(command);
+    if (failed === null) this.#refreshCommands.add(command.folder + command.line);
+    return failed;
   }
 
   /** Runs a part of a project's install, unless the install has failed on the same files. */
-  async #runOnce({ id }: Project, run: () => Promise<SetupStep | null>): Promise<void> {
+  async #runOnce<T extends SetupStep | null>({ id }: Project, run: () => Promise<T>): Promise<T | FailedSetupStep> {
     const { failedInstalls, tree, onNotice } = this.#options;
     const keyOf = (): string => `${tree.hash()} ${id}`;
     const earlier = failedInstalls.size === 0 ? undefined : failedInstalls.get(keyOf());
     if (earlier) onNotice(`\`${earlier.command.name}\` has already failed on this commit, so it is not repeated`);
     const step = earlier ?? (await run());
-    if (step === null) return;
-    this.#steps.set(id, step);
-    if (step.type !== 'failed' || !this.#isClean) return;
-    // A registry that was out of order may work again.
-    if (!step.failure.summary.hasFailedDownload || step.failure.obstacle !== null) failedInstalls.set(keyOf(), step);
-  }
-
-  #setInstall(id: string, install: Install | undefined): void {
-    const { [id]: _, ...others } = this.record.installs;
-    this.record = { ...this.record, installs: install === undefined ? others : { ...others, [id]: install } };
+    if (step?.type === 'failed' && this.#isClean) failedInstalls.set(keyOf(), step);
+    // If a registry that was out of order works again, the base commit must get another try too.
+    if (step?.type !== 'failed')
+      for (const [key, { failure }] of failedInstalls)
+        if (key.endsWith(` ${id}`) && isOutage(failure)) failedInstalls.delete(key);
+    return step;
   }
 
   /** The projects whose packages are there, and whose install has not failed. */
   #listInstalled(projects: readonly Project[]): readonly Project[] {
     return projects.filter(({ id }) => this.findInstallCommand(id) !== undefined);
-  }
-
-  /** Repeats the part of an earlier install that depends on the sources. A first install has just done that. */
-  async #refresh(project: Project, compiles: boolean, deadline: Deadline): Promise<void> {
-    const { install, ecosystem, tree, id } = project;
-    // uv may have taken the repository's own packages from the cache of an earlier install.
-    if (this.freshIds.has(id) && (install?.isCompiling || !(id in this.baseRecord.installs))) return;
-    const command = install?.isCompiling ? compiles && install : await ecosystem.findRefreshCommand?.(tree);
-    // The members of a workspace share their packages.
-    if (!command || this.#refreshed.has(command.folder + command.line)) return;
-    await this.#runOnce(project, () => this.#installer.refresh(project, command, deadline));
-    if (this.#steps.get(id)?.type !== 'failed') this.#refreshed.add(command.folder + command.line);
-  }
-
-  async #runOwnScripts(project: Project, deadline: Deadline): Promise<void> {
-    const command = project.install?.ownScripts?.command;
-    if (command) await this.#runOnce(project, () => this.#installer.refresh(project, command, deadline));
   }
 
   /** Makes again what the installs make from the repository's own code. The tests compile by themselves. */
@@ -257,37 +278,29 @@ export class Setup {
       if (await canRun(command)) await shell.run('prepare', command, deadline);
     }
     // The install of any other project is finished when a step needs it.
-    for (const project of findProjectsForFolder(projects, folder)) await this.#finishInstall(project, deadline);
-  }
-
-  async #finishInstall(project: Project, deadline: Deadline): Promise<void> {
-    if (this.#finishedIds.has(project.id) || this.#listInstalled([project]).length === 0) return;
-    this.#finishedIds.add(project.id);
-    await this.#refresh(project, false, deadline);
-    await this.#runOwnScripts(project, deadline);
+    await this.#advance(this.#listInstalled(findProjectsForFolder(projects, folder)), 'ready', deadline);
   }
 
   /** Brings the rest of the installs up to date, and with `builds` also the builds. Returns the steps of the builds. */
   async finishForAgent(deadline: Deadline, builds: boolean): Promise<readonly SetupStep[]> {
     const { tree, baseTree, view, shell, canRun, customCommand } = this.#options;
-    for (const id of this.#steps.keys()) this.#finishedIds.add(id);
     const isCurrent = baseTree !== null && tree.changedSince(baseTree).length === 0;
-    const outdated = this.#listInstalled(this.projects).filter(
-      ({ id }) => !(isCurrent && this.record.installs[id]?.isRefreshed),
-    );
-    for (const project of outdated) await this.#refresh(project, true, deadline);
+    for (const [id, progress] of this.#progress)
+      if (isCurrent && progress.stage === 'installed' && this.record.installs[id]?.isRefreshed)
+        this.#progress.set(id, { ...progress, stage: 'ready' });
+    const installed = this.#listInstalled(this.projects);
+    await this.#advance(installed, 'refreshed', deadline);
     // Only a view that becomes the warm checkout must know what the repository's own code does among the packages.
     let finishWatch: (() => Promise<void>) | undefined;
     const startWatch = async (): Promise<void> => {
       if (view.save !== null) finishWatch ??= await this.#watchPackages(deadline.signal);
     };
-    for (const project of outdated.filter(({ install }) => install?.ownScripts)) {
-      await startWatch();
-      await this.#runOwnScripts(project, deadline);
-    }
-    for (const { id } of outdated) this.#updateInstall(id, { isRefreshed: this.#steps.get(id)?.type !== 'failed' });
+    if (this.#plan(installed, 'ready').length > 0) await startWatch();
+    await this.#advance(installed, 'ready', deadline);
+    for (const { id } of installed)
+      this.#updateInstall(id, { isRefreshed: this.#progress.get(id)?.stage !== 'stopped' });
     // Nothing tells what the user's command has changed, so everything is built after it.
-    const ids = customCommand ? [] : this.record.built.filter((id) => !this.freshIds.has(id));
+    const ids = customCommand ? [] : this.record.built.filter((id) => !this.#isFresh(id));
     const { steps, builtIds } = await buildForAgent({
       projects: builds ? this.#listBuildable() : [],
       built: baseTree && { ids, tree: baseTree },
@@ -302,7 +315,7 @@ export class Setup {
   #listBuildable(): readonly Project[] {
     const { customCommand } = this.#options;
     const { projects } = this;
-    if (customCommand === false || this.#steps.get('')?.type === 'failed') return [];
+    if (customCommand === false || this.#customStep?.type === 'failed') return [];
     const installed = this.#listInstalled(projects);
     return projects.filter(
       (project) =>
@@ -326,7 +339,35 @@ export class Setup {
 
   #updateInstall(id: string, changes: Partial<Install>): void {
     const install = this.record.installs[id];
-    if (install !== undefined) this.#setInstall(id, { ...install, ...changes });
+    if (install)
+      this.record = { ...this.record, installs: { ...this.record.installs, [id]: { ...install, ...changes } } };
+  }
+
+  /** Whether the project's packages were installed in this view. */
+  #isFresh(id: string): boolean {
+    return id in this.record.installs && (this.#progress.get(id)?.origin ?? 'restored') !== 'restored';
+  }
+
+  describeForSave(builds: readonly SetupStep[]): Pick<SaveFacts, 'purpose' | 'failures' | 'packages' | 'isBaseBuilt'> {
+    const { projects, baseRecord } = this.#options;
+    const toKind = (step: FailedSetupStep) => {
+      if (step.failure.exitCode === null) return 'killed';
+      if (builds.includes(step)) return 'build';
+      if (projects.some(({ install }) => install?.ownScripts?.command === step.command)) return 'own-scripts';
+      const isFirst = projects.some(({ id, install }) => install === step.command && !(id in baseRecord.installs));
+      return isFirst ? 'first-install' : 'other';
+    };
+    const kinds = Object.keys(this.record.installs).map((id) => {
+      if (!this.#isFresh(id)) return 'restored';
+      const hasExpired = this.#baseInstalls[id] === 'outdated' && id in this.unlockedInstalls;
+      return hasExpired || this.record.installs[id]?.key !== baseRecord.installs[id]?.key ? 'new' : 'same';
+    });
+    return {
+      purpose: this.#purpose,
+      failures: [...this.steps, ...builds].filter((step) => step.type === 'failed').map(toKind),
+      packages: (['new', 'same', 'restored'] as const).find((kind) => kinds.includes(kind)) ?? 'none',
+      isBaseBuilt: baseRecord.built.length > 0 || Object.values(baseRecord.installs).some((one) => one.isRefreshed),
+    };
   }
 
   /** Installs a project before its checks, unless the setup has tried that. Returns the step if it has failed. */
@@ -335,14 +376,8 @@ export class Setup {
     // After the user's command, install only a project whose output folder is missing.
     const isLeftToCustom =
       this.#options.customCommand && (install?.outputPath === undefined || hasInstallOutput(project));
-    if (!this.#steps.has(id) && !isLeftToCustom) {
-      // The warm checkout is saved already, and has nothing of this install.
-      const { record } = this;
-      await this.#install(project, deadline);
-      this.record = record;
-    }
-    await this.#finishInstall(project, deadline);
-    const step = this.#steps.get(id);
+    if (this.#progress.has(id) || !isLeftToCustom) await this.#advance([project], 'ready', deadline);
+    const step = this.#progress.get(id)?.step;
     return step?.type === 'failed' ? step : null;
   }
 }

@@ -21,17 +21,24 @@ const unloadedFilePattern = /^(?:FAIL .*\[ (\S+) \]$|_+ ERROR collecting (\S+)|F
 const fileHeadingPattern = /^(?:FAIL (?:\S+ )?(\S+\.\w+)(?: \([^()]*\))?|(\S+\.[cm]?[jt]sx?):)$/;
 const failedToLoadPattern = /^(?:● Test suite failed to run|# Unhandled error between tests)$/;
 
+/** rustup names the toolchain that it lacks. It then cannot install that one, because its folder is read-only. */
+const rustToolchainPattern =
+  /^(?:info: syncing channel updates for|error: (?:override )?toolchain) '?([\d.]{3,12}|(?:stable|beta|nightly)(?:-[\d-]{10})?)/;
+const rustupErrorPattern = /^error: (?:could not (?:create|download) |.*toolchain .* is not installed)/;
+
 const maxUnloadedFiles = 200;
 const maxBrowserFaults = 10;
 
 const findGroup = (pattern: RegExp, line: string): string | undefined => pattern.exec(line)?.slice(1).find(Boolean);
 
-/** Collects why tests have not run, to show it to people. Only a missing browser decides anything. */
+/** Collects why tests have not run, to show it to people. Only a missing browser or toolchain decides anything. */
 export class CauseCollector {
   readonly #unloadedFiles = new Set<string>();
   readonly #browserFaults = new Set<string>();
   #currentFile: string | undefined;
   #missingProgram: string | null = null;
+  #rustToolchain: string | undefined;
+  #missingRust: string | undefined;
 
   /** `line` has no control characters and no prefix, and single spaces. */
   push(line: string): void {
@@ -41,14 +48,17 @@ export class CauseCollector {
     for (const pattern of missingProgramPatterns)
       this.#missingProgram = pattern.exec(line)?.[1] ?? this.#missingProgram;
     if (missingDockerPattern.test(line)) this.#missingProgram = 'docker';
+    this.#rustToolchain = findGroup(rustToolchainPattern, line) ?? this.#rustToolchain;
+    if (rustupErrorPattern.test(line)) this.#missingRust = this.#rustToolchain;
     const browserFault = findBrowserFault(line);
     if (browserFault && this.#browserFaults.size < maxBrowserFaults) this.#browserFaults.add(browserFault);
   }
 
-  end(): Pick<FailureSummary, 'unloadedFiles' | 'missingProgram' | 'browserFaults'> {
+  end(): Pick<FailureSummary, 'unloadedFiles' | 'missingProgram' | 'missingRust' | 'browserFaults'> {
     return {
       unloadedFiles: [...this.#unloadedFiles],
       missingProgram: this.#missingProgram,
+      missingRust: this.#missingRust,
       ...(this.#browserFaults.size > 0 && { browserFaults: [...this.#browserFaults] }),
     };
   }

@@ -28,13 +28,19 @@ const locationPattern =
 /** A linter that searches the whole checkout also finds the installed packages, which CI keeps elsewhere. */
 const installedFilePattern = /^(?:\.\/)?\.venv\//;
 
-const remoteUrlPattern = /https?:\/\/(?!localhost|127\.|\[::1)|HTTPSConnectionPool|^(?:npm (?:error|ERR!)|curl:) /;
+/** Tests have servers on loopback. Only the path of a Python index shows that such an address is a registry. */
+const remoteUrlPattern =
+  /https?:\/\/(?!localhost|127\.|\[::1)|HTTPSConnectionPool|\/simple\/[\w.-]+\/|^(?:npm (?:error|ERR!)|curl:) /;
 /** A 404 is not among them: the change may have named a package that does not exist. */
 const brokenConnectionPattern =
   /\b(?:E(?:CONNRESET|CONNREFUSED|TIMEDOUT|AI_AGAIN|50[234])|EOF|(?:50[234]|429)(?![.:/\d])|dial tcp|connection (?:reset|refused)|timed out|timeout|Could not resolve host|Max retries exceeded|error sending request)\b/i;
 
 /** Next.js names neither the URL nor the cause in its error. It rejects an unknown font before any request. */
 const failedFontPattern = /Failed to fetch `[^`]+` from Google Fonts/;
+
+/** After its last retry, pip says only that it has found no version. */
+const lastRetryPattern = /Retrying \(Retry\(total=0,.* after connection broken/;
+const hostPattern = /(?:https?:\/\/(?:[^\s/@]+@)?|host=')([\w.-]+(?::\d+)?)/;
 
 const durationPattern = /[([]?\b\d+(?:[.,]\d+)? ?(?:ms|s|sec|seconds?)\b[)\]]?|duration_ms:? [\d.]+|\d\d:\d\d:\d\d/g;
 const tempPathPattern = /\/tmp\/\S+/g;
@@ -57,6 +63,8 @@ export class FailureCollector {
   #failureLineCount = 0;
   #hasLocation = false;
   #hasFailedDownload = false;
+  #failedHost: string | undefined;
+  #hasRetried = false;
 
   /** `line` has no control characters, and single spaces. `bare` is the same without a monorepo tool's prefix. */
   push(line: string, bare: string): 'passed' | 'failure' | 'other' {
@@ -65,6 +73,9 @@ export class FailureCollector {
     if (matches(installedFilePattern)) return 'other';
     // Go reports it at the line of the import. A warning or a retry is not the end of a download.
     const isBroken = (matches(remoteUrlPattern) && brokenConnectionPattern.test(line)) || failedFontPattern.test(line);
+    this.#hasRetried ||= lastRetryPattern.test(line);
+    this.#hasFailedDownload ||= this.#hasRetried && line.includes('(from versions: none)');
+    if (isBroken || lastRetryPattern.test(line)) this.#failedHost ??= hostPattern.exec(line)?.[1];
     if (isBroken && !/\bwarn|retrying/i.test(line)) {
       this.#hasFailedDownload = true;
       if (!/^\s*(?:not ok|(?:--- )?FAIL|[✖✗✘×●])/.test(bare)) return 'other';
@@ -88,6 +99,7 @@ export class FailureCollector {
       digest: this.#hash.digest('hex'),
       hasLocation: this.#hasLocation,
       hasFailedDownload: this.#hasFailedDownload,
+      failedHost: this.#failedHost,
     };
   }
 }

@@ -213,6 +213,7 @@ export class Shell {
             obstacle: this.isConfined
               ? await obstacleFinder.find(confinedCommand.visiblePaths ?? [], sandboxHomeOf(paths))
               : null,
+            blockedHosts: sandbox.blockedHosts().filter((host) => /^[\w.:[\]-]{1,100}$/.test(host)),
             missingRoute:
               unroutableDials === (await sandbox.countUnroutableDials?.())
                 ? null

@@ -6,6 +6,7 @@ import {
   leftToCiResults,
   type OldTestResult,
   type Proof,
+  type ProofObstacle,
 } from '../../../protocol/checks.ts';
 import { maxOldFailureNameLength, maxOldFailureNames, type OldFailures } from '../../../protocol/task/old-failures.ts';
 
@@ -95,11 +96,33 @@ export function describeFailedTests(result: {
   return oldFailures === undefined && failedTests ? [failedTestsText(failedTests)] : describeOldFailures(oldFailures);
 }
 
-export const proofTexts: Readonly<Record<Proof, string>> = {
+const proofTexts: Readonly<Record<Proof, string>> = {
   'fails-without': 'The new tests fail on the old code, and pass on the new.',
   'passes-without': 'The new tests pass on the old code too.',
   'no-new-tests': 'This change adds or changes no test.',
 };
+
+const proofObstacleTexts: Readonly<Record<ProofObstacle, string>> = {
+  'not-verified': 'the tests have not verified the change',
+  'only-tests': 'the change contains only tests',
+  inseparable: 'the peer cannot separate the tests from the other changed files',
+  'fails-on-base': 'the old tests already fail there',
+  'too-slow': 'they timed out there',
+  'not-run': 'the test command did not run them there',
+};
+
+/** Says what the new tests do on the old code, or why that is not known. */
+export function proofText({ proof, whyNoProof }: Pick<TableExtras, 'proof' | 'whyNoProof'>): string | null {
+  if (proof) return proofTexts[proof];
+  if (whyNoProof === undefined) return null;
+  return `It is not known whether the new tests fail on the old code, because ${proofObstacleTexts[whyNoProof]}.`;
+}
+
+/** What a verified result may claim. A job that already fails on the base commit has not passed. */
+export const passText = (checks: readonly Pick<CheckRow, 'result'>[] = []): string =>
+  checks.some(({ result }) => result === 'fails-on-base' || result === 'not-comparable')
+    ? 'tests pass, and no other check has started to fail'
+    : 'checks pass';
 
 export const oldTestsTexts: Readonly<Record<OldTestResult, string>> = {
   pass: 'The old tests pass on the new code too.',
@@ -131,13 +154,15 @@ export const emptyDatabaseText = 'The tests began with an empty database.';
 export interface TableExtras {
   readonly oldTests?: OldTestResult | undefined;
   readonly proof?: Proof | null | undefined;
+  readonly whyNoProof?: ProofObstacle | undefined;
   readonly hasEmptyDatabase?: boolean | undefined;
   readonly notes?: readonly string[];
 }
 
 /** Formats the checks of a result as Markdown for a forge. Returns an empty string if there are none. */
 export function formatCheckTable(checks: readonly CheckRow[], omittedCount = 0, extras: TableExtras = {}): string {
-  const { oldTests, proof, hasEmptyDatabase, notes = [] } = extras;
+  const { oldTests, hasEmptyDatabase, notes = [] } = extras;
+  const proof = proofText(extras);
   const { shown, folded, summary } = foldChecks(checks, omittedCount);
   // A pipe ends a cell even inside a code span. A backslash before it would undo its escape.
   const toRow = (...cells: readonly string[]): string =>
@@ -147,7 +172,7 @@ export function formatCheckTable(checks: readonly CheckRow[], omittedCount = 0, 
     return toRow(inlineCode(check.command), check.result === 'failed' ? `**${text}**` : text);
   });
   if (oldTests) rows.push(toRow('old tests', oldTestsTexts[oldTests]));
-  if (proof) rows.push(toRow('proof', proofTexts[proof]));
+  if (proof) rows.push(toRow('proof', proof));
   if (hasEmptyDatabase) rows.push(toRow('data', emptyDatabaseText));
   const title = notes.length === 0 ? summary : summary === null ? 'Details' : `${summary}, and details`;
   const items = [

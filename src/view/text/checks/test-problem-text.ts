@@ -15,6 +15,11 @@ export const hasWayOut = ({ code }: TestProblem): boolean =>
     'browser-libraries',
   ].includes(code);
 
+export const allowHostsSetting = (hosts: readonly string[]): string => `"allowHosts": ${JSON.stringify(hosts)}`;
+
+export const allowHostsText = (hosts: readonly string[]): string =>
+  `add ${inlineCode(allowHostsSetting(hosts), 1_000)} to config.json`;
+
 export const wayOutText = (repository: string): string =>
   `run ${toInlineCode(`peer doctor --repo ${quoteIfNeeded(repository)} --fix`)}`;
 
@@ -46,8 +51,12 @@ function describeProblem(problem: TestProblem, pcDescription: string): string {
       return `the checks fail, and the sandbox hides ${subject}`;
     case 'missing-program':
       return `${subject} needs a program that is not on ${pcDescription}`;
-    case 'missing-version':
-      return `the repository asks for ${subject}, which is not on ${pcDescription}`;
+    case 'missing-version': {
+      const [tool, version = ''] = problem.subject.split(' ');
+      const advice =
+        tool === 'rust' ? `: run ${toInlineCode(`rustup toolchain install ${quoteIfNeeded(version)}`)}` : '';
+      return `the repository asks for ${subject}, which is not on ${pcDescription}${advice}`;
+    }
     case 'no-route':
       return `${subject} fails without the change too, and connects to an IP address that the sandbox cannot reach`;
     case 'ci-service':

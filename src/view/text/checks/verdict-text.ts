@@ -1,4 +1,5 @@
 import { type Head, isBad, removesTests } from '../../work.ts';
+import { passText } from './check-text.ts';
 
 /** A result stays true when the base branch moves, but only for the two commits that it was about. */
 export const verdictText = (head: Head): string =>
@@ -8,8 +9,8 @@ export function findingText(head: Head): string {
   const { verdict, checkedBy } = head;
   const result = checkedBy?.result;
   if (removesTests(head)) return 'it removes tests';
-  if (verdict !== 'failed')
-    return { passed: 'its checks pass', unverified: 'not verified', unchecked: 'not checked by the mesh' }[verdict];
+  if (verdict === 'passed') return `its ${passText(result?.checks)}`;
+  if (verdict !== 'failed') return { unverified: 'not verified', unchecked: 'not checked by the mesh' }[verdict];
   const place = result?.pullRequest?.checks === 'passed' ? ' in the mesh' : '';
   return `its checks fail${result?.testProblem ? ', with and without the change' : place}`;
 }

@@ -33,6 +33,8 @@ interface Case {
   readonly change: string;
   /** Whether the change also updates what the test expects. */
   readonly isComplete: boolean;
+  /** Set if the change gets no note at the top of the repository, which would affect every member of a workspace. */
+  readonly isBare?: boolean;
 }
 
 /** Returns the cases of each row. A sampled change is never the harmless one, which stale output would pass too. */
@@ -62,7 +64,7 @@ function areJobsKnown({ pc }: Scene): boolean {
   const jobs = globSync(join(pc.home, 'checks/*.json')).flatMap((file) =>
     Object.values<JobMemory>(JSON.parse(readFileSync(file, 'utf8')).byJob),
   );
-  return jobs.length > 0 && jobs.every(({ durationMs }) => durationMs !== undefined);
+  return jobs.length > 0 && jobs.every(({ isGreen }) => isGreen !== undefined);
 }
 
 /** Runs a task whose agent starts to work once the baseline run, if there is one, has filled the caches. */
@@ -113,7 +115,7 @@ async function passesInFreshClone({ pc }: Scene, byHand: string, branch: string)
 /** Runs a task that turns `before` into `after`, and compares its result with a fresh clone of its branch. */
 async function compare(
   scene: Scene,
-  { change, isComplete }: Case,
+  { change, isComplete, isBare }: Case,
   before: Files,
   after: Files,
   byHand: string,
@@ -123,7 +125,7 @@ async function compare(
   const { verified, log, branch } = await runTask(
     scene,
     title,
-    toEditScript(before, { ...after, 'notes.txt': change }),
+    toEditScript(before, isBare ? after : { ...after, 'notes.txt': change }),
   );
   const passes = await passesInFreshClone(scene, byHand, branch);
   expect.soft(passes, `the fresh clone after ${title}`).toBe(isComplete);

@@ -87,13 +87,13 @@ describe('a build backend that reads a source file', () => {
   const breaksInstall = 'sed -i s/__version__/version/ shop/about.py';
   const hasPartialInstall = (log: string): boolean => log.includes('without the project itself` in `shop`: passes');
 
-  function pushShop(about: string): void {
+  function pushShop(about: string, index = offline): void {
     const { 'shop/backend.py': backend = '', ...others } = pythonPackage('shop', '');
     pushWithWheels('shop', {
       ...others,
       'shop/backend.py': `from about import __version__\n${backend}`,
       'shop/about.py': about,
-      'shop/requirements.txt': `${offline}price==1`,
+      'shop/requirements.txt': `${index}price==1`,
       'shop/test_shop.py': toTest('True', 'price'),
     });
     // No warm checkout is made from such a branch, so each check installs from nothing.
@@ -120,6 +120,17 @@ describe('a build backend that reads a source file', () => {
     pushShop('__version__ = "1"\n');
     const { verified, log } = await run(breaksInstall);
     expect([verified, hasPartialInstall(log)], log).toEqual([false, false]);
+  });
+
+  test.for([
+    ['a change', inSandbox],
+    ['resumed work', resume],
+  ] as const)("with an unreachable registry, %s gets one try and none of the PC's packages", async ([, run]) => {
+    // Nothing listens on the sandbox's own loopback.
+    pushShop('__version__ = "1"\n', '--index-url http://127.0.0.1:9/simple\n');
+    const { verified, log } = await run(`${breaksInstall}; sed -i 's/, price//' shop/test_shop.py`);
+    expect([verified, log]).toEqual([undefined, expect.stringContaining('from 127.0.0.1:9')]);
+    expect(log).not.toMatch(/own Python packages|without the project itself|without the change, setting up/);
   });
 
   test('resumed work gets that fallback if the base commit needs it', async () => {

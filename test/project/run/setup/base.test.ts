@@ -7,6 +7,7 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { afterEach, describe, expect, onTestFinished, test, vi } from 'vitest';
+import { defaultSetup } from '../../../../src/project/settings.ts';
 import { PathForge } from '../../../agents/path-forge.ts';
 import { person, savedWork } from '../../../agents/support.ts';
 import { damages, describes, installs } from '../../../git/base/damage.ts';
@@ -62,8 +63,10 @@ describe('the base', () => {
     has('npm', copying);
     has('bundle', 'echo "bundle $1"; [ "$1" = config ] || { touch half; exit 1; }');
     pc.personPushes({ ...locked, Gemfile: '' });
-    await work(':');
-    const second = await work('ls > seen.txt');
+    // An installed Ruby would bring its own `bundle`.
+    const options = { setup: { ...defaultSetup, installTools: false } };
+    await work(':', options);
+    const second = await work('ls > seen.txt', options);
     expect(second.said('npm')).toEqual([]);
     expect(second.said('bundle')).toContain('install');
     expect(second.seen).not.toContain('half');
@@ -168,7 +171,7 @@ test('the agent gets no output of a source file that the default branch has lost
   expect((await work('ls out > seen.txt')).seen).toBe('a.o');
 });
 
-describe('a later task builds for its agent only what has changed, and for its checks everything', () => {
+describe('a later task builds for its agent only what has changed, and for its checks all that they need', () => {
   test('with make', async () => {
     const rule = '%.o: %.c\n\t@echo compiles $<; cp $< $@\n';
     const Makefile = `all: a.o b.o c.o\ntest: all\n\t@cat *.o; echo ok 1\n${rule}`;
@@ -205,7 +208,7 @@ describe('a later task builds for its agent only what has changed, and for its c
     await work('true');
     pc.personPushes({ 'packages/moved/a.js': '' });
     const { said, verified } = await work('mv seen.txt packages/lib/a.js');
-    expect([said('builds'), verified]).toEqual([['moved', 'app', 'lib', 'moved', 'other'], true]);
+    expect([said('builds'), verified]).toEqual([['moved', 'app', 'lib'], true]);
   });
 });
 

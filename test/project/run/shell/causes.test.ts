@@ -100,3 +100,16 @@ test.each([
 ])('the error of %j is the line that names the fault of the PC', (output, error) => {
   expect(read(output).errors).toEqual([error]);
 });
+
+test.each([
+  [
+    true,
+    "WARNING: Retrying (Retry(total=0, connect=None)) after connection broken by 'NewConnectionError': /simple/tax/",
+  ],
+  [false, 'Looking in indexes: https://registry.test/simple'],
+])('it is %s that pip has found no version because of its connection, after: %s', (expected, line) => {
+  const reader = new OutputReader('/code/shop', () => {});
+  reader.push(line);
+  reader.push('ERROR: Could not find a version that satisfies the requirement tax (from versions: none)');
+  expect(reader.end().summary.hasFailedDownload).toBe(expected);
+});

@@ -1,0 +1,28 @@
+/** Runs of a part of a job, and how their results add up. */
+import { isChecking, type Job, stepsThrough } from '../pipeline.ts';
+import { type JobResult, type StepResult, setupIdPrefix } from '../results.ts';
+
+/** Leaves out the own commands that are not needed. A later check may read what one has written, such as its coverage. */
+export function keepCommands(job: Job, isNeeded: (stepId: string) => boolean): Job {
+  const lastCheck = job.steps.findLastIndex((step) => step.type === 'script' && isChecking(step));
+  return { ...job, steps: job.steps.filter(({ id, type }, at) => type === 'script' || at < lastCheck || isNeeded(id)) };
+}
+
+/** A detected build has no step of its own. To run a failed one again, run the steps that need a build. */
+export const toRunnableIds = ({ steps }: Job, results: readonly StepResult[]): readonly string[] =>
+  results.flatMap((result) =>
+    result.id.startsWith(setupIdPrefix) && result.type === 'failed' && result.failure.stage === 'build'
+      ? steps.filter(({ builds }) => builds.length > 0).map(({ id }) => id)
+      : [result.id],
+  );
+
+/** Returns as much of the job as these steps need. */
+export const narrowJob = (job: Job, stepIds: readonly string[]): Job =>
+  keepCommands({ ...job, steps: stepsThrough(job, stepIds) }, (id) => stepIds.includes(id));
+
+/** A step keeps its earlier result if the later run has left it out. */
+export function mergeResults(earlier: JobResult | undefined, later: JobResult): JobResult {
+  const isKept = ({ id }: StepResult): boolean =>
+    !id.startsWith(setupIdPrefix) && !later.steps.some((step) => step.id === id);
+  return { ...later, steps: [...later.steps, ...(earlier?.steps.filter(isKept) ?? [])] };
+}

@@ -1,0 +1,132 @@
+/** What one job still needs: its run on the change, the comparison with the base commit, and a retry. */
+import { listFailedDownloads } from '../judge/browsers.ts';
+import { commandNotFoundCode, findFailedService, isBlamed, isFailedDownload } from '../judge/step.ts';
+import { findNeededRuns, type SuiteInput } from '../judge/suite.ts';
+import { type Job, stepIdsOf, stepsThrough } from '../pipeline.ts';
+import { findStep, isOutage, isTimeout, type JobResult, lacksInstall, type StepResult } from '../results.ts';
+import { allowanceMsOf, hangs, hasTimeFor, isKnownTooSlow, tooSlow } from './allowance.ts';
+import { keepCommands, mergeResults, narrowJob, toRunnableIds } from './job-parts.ts';
+import { findEnded, listEnded, type PlanInput, type PlannedJob, type PlanState, toKey } from './state.ts';
+
+/** The steps that decide, as far as the results so far tell. */
+export const listTestIds = (input: SuiteInput): readonly string[] =>
+  stepIdsOf(input.pipeline.suites.flatMap((suite) => findNeededRuns(suite, input)));
+
+export const hasAnyStep = ({ steps }: Job, ids: readonly string[]): boolean => steps.some(({ id }) => ids.includes(id));
+
+/** Adds up the runs of a job on the change. A step that the allowance has cut off has no result, unless it hangs. */
+export function collectResult(job: Job, input: PlanInput): JobResult | undefined {
+  let collected: JobResult | undefined;
+  for (const { run, results, restMs } of listEnded(input, job, 'check', 'retry')) {
+    const result = results[job.id];
+    if (result === undefined) continue;
+    const isCutOff = result.cause !== null && !hangs(job, result, restMs, input);
+    const steps = result.steps.filter((step) => !(isCutOff && isTimeout(step)) || run.testIds.includes(step.id));
+    const lacksRest = run.restMs === 0 && stepsThrough(run.part, run.testIds).length < run.part.steps.length;
+    collected = mergeResults(collected, { ...result, steps, cause: lacksRest ? tooSlow : result.cause });
+  }
+  return collected;
+}
+
+/** All jobs run on the change before a failure is looked into. */
+export function planJobs(jobs: readonly Job[], state: PlanState): readonly PlannedJob[] {
+  const testIds = listTestIds(state);
+  const runs = jobs.flatMap(
+    (job) =>
+      [planCheck, planComparison, planRetry]
+        .map((plan) => plan(job, testIds, state))
+        .find((run) => run !== null && !findEnded(state, run)) ?? [],
+  );
+  return runs.toSorted((a, b) => Number(a.type !== 'check') - Number(b.type !== 'check'));
+}
+
+function planCheck(job: Job, testIds: readonly string[], state: PlanState): PlannedJob | null {
+  const { change, knownJobs } = state;
+  const isOpen = (id: string): boolean => !findStep(change, id);
+  const openTestIds = testIds.filter((id) => isOpen(id) && hasAnyStep(job, [id]));
+  const restMs = isKnownTooSlow(job, state) ? 0 : allowanceMsOf(state);
+  const last = listEnded(state, job, 'check').at(-1);
+  const isDue = last
+    ? canGetFurther(last.run, { testIds, restMs }, state)
+    : restMs > 0 && !knownJobs[job.id]?.whyUnable && hasTimeFor(job, state);
+  if (openTestIds.length === 0 && !isDue) return null;
+  const key = toKey('check', job.id, openTestIds, last === undefined);
+  return { type: 'check', key, job, part: keepCommands(job, isOpen), testIds, restMs };
+}
+
+/** Whether a job that does not decide has ended early, for a reason that no longer holds. */
+function canGetFurther(last: PlannedJob, now: Pick<PlannedJob, 'testIds' | 'restMs'>, { change }: PlanState): boolean {
+  const { job } = last;
+  if (hasAnyStep(job, now.testIds)) return false;
+  // It has started beside the tests, before their time was known.
+  if (change[job.id]?.cause) return last.restMs < now.restMs;
+  // Its tests have failed while they stood in for the own command, and so its later checks have not run.
+  return job.steps.some(({ id }) => !findStep(change, id));
+}
+
+/** Whether the base commit could excuse how a step has ended. */
+export function needsComparison(step: StepResult, mustPass: boolean): boolean {
+  if (step.type !== 'failed') return !['passed', 'skipped'].includes(step.type) && !(mustPass && step.role === 'test');
+  const { obstacle, exitCode } = step.failure;
+  // A registry that is out of order is never the change's fault.
+  if (lacksInstall(step) && isFailedDownload(step) && isOutage(step.failure)) return false;
+  return !(mustPass && step.role === 'test') || obstacle !== null || exitCode === commandNotFoundCode;
+}
+
+function planComparison(changedJob: Job, testIds: readonly string[], state: PlanState): PlannedJob | null {
+  const { basePipeline, change, start, baseEndings, mustPass } = state;
+  const job = basePipeline.jobs.find(({ id }) => id === changedJob.id);
+  const result = change[changedJob.id];
+  if (job === undefined || result === undefined) return null;
+  // Without its service, the base commit must show whether the tests need that service.
+  const isKnownToPass = (id: string): boolean =>
+    baseEndings[id] === 'just-passed' && findStep(change, id)?.type === 'failed' && !findFailedService(result);
+  const failed = result.steps.filter((step) => needsComparison(step, mustPass));
+  const unknownIds = toRunnableIds(changedJob, failed).filter((id) => !findStep(start, id) && !isKnownToPass(id));
+  // A setup that works has no result of its own.
+  if (unknownIds.length === 0 || (job.id in start && !hasAnyStep(job, unknownIds))) return null;
+  return {
+    type: 'compare',
+    key: toKey('compare', job.id, listEnded(state, job, 'check', 'retry').length),
+    job,
+    part: narrowJob(job, unknownIds),
+    testIds: stepsThrough(job, testIds).map(({ id }) => id),
+    restMs: allowanceMsOf(state),
+  };
+}
+
+/** Each failed step gets one retry. A failed install or a lack of time would only come back. */
+function planRetry(job: Job, testIds: readonly string[], state: PlanState): PlannedJob | null {
+  const { change, hasOverlapped } = state;
+  // Tests that compete for the cores can fail on both commits.
+  const wasCrowded = ({ id, tests }: StepResult) => hasOverlapped && testIds.includes(id) && tests?.failed;
+  const failed = (change[job.id]?.steps ?? [])
+    .filter((step) => step.type === 'failed' && !lacksInstall(step) && !isTimeout(step))
+    .filter((step) => isBlamed(step, state) || wasCrowded(step));
+  const failedIds = toRunnableIds(job, failed);
+  const retriedIds = listEnded(state, job, 'retry').flatMap(({ run }) => run.failedIds ?? []);
+  if (failedIds.every((id) => retriedIds.includes(id))) return null;
+  return {
+    type: 'retry',
+    key: toKey('retry', job.id, failedIds),
+    job,
+    part: keepCommands(job, (id) => failedIds.includes(id) || !findStep(change, id)),
+    testIds,
+    restMs: allowanceMsOf(state),
+    failedIds,
+  };
+}
+
+/** If the change lacks a browser, a setup of the base commit must show whether that lacks the same. */
+export function planBrowserComparisons({ basePipeline, change, start }: PlanState): readonly PlannedJob[] {
+  const known = listFailedDownloads(start).flatMap(({ missingBuilds }) => missingBuilds);
+  const lacksNewBrowser = ({ id }: Job) =>
+    change[id]?.browsers?.some(({ missingBuilds }) => missingBuilds.some((build) => !known.includes(build)));
+  return basePipeline.jobs.filter((job) => !(job.id in start) && lacksNewBrowser(job)).map((job) => toCount(job, []));
+}
+
+export function toCount(job: Job, stepIds: readonly string[]): PlannedJob {
+  const testIds = job.steps.map(({ id }) => id).filter((id) => stepIds.includes(id));
+  const key = toKey('count', job.id, testIds);
+  return { type: 'count', key, job, part: narrowJob(job, testIds), testIds, restMs: 0 };
+}

@@ -1,0 +1,117 @@
+/**
+ * Says what must run before a change has its verdict. `run/verify.ts` asks again after each run.
+ *
+ * 1. The tests. If the change breaks them, nothing else runs.
+ * 2. The other checks.
+ * 3. The count of the base commit's tests, the old tests and the proof.
+ * 4. The jobs that only repeat the tests.
+ *
+ * What fails also runs on the base commit. If only the change fails, it runs once more, alone.
+ */
+import { judge } from '../judge/judge.ts';
+import { withCheckErrors } from '../judge/retest.ts';
+import { isBlamed } from '../judge/step.ts';
+import { chooseWay, countBefore, stepsOf } from '../judge/suite.ts';
+import { isChangeAtFault, type Verdict } from '../judge/verdict.ts';
+import type { Job, Suite } from '../pipeline.ts';
+import { createEmptyResult, type JobResult, lacksInstall, type Results } from '../results.ts';
+import { orderJobs, tooSlow } from './allowance.ts';
+import { planCounts } from './counts.ts';
+import { collectResult, hasAnyStep, listTestIds, planBrowserComparisons, planJobs } from './jobs.ts';
+import { planOldTests, withOldTests } from './old-tests.ts';
+import { planProof } from './proof.ts';
+import { listStandIns, listUnmeasuredIds, withOwnResults, withStandIns } from './stand-ins.ts';
+import { findEnded, type PlanInput, type PlanState, type Run } from './state.ts';
+
+/** The first run is the next one. The others are likely to follow, and may start beside it. None means the end. */
+export function planRuns(input: PlanInput): readonly Run[] {
+  const written = toState(input);
+  const standIns = listStandIns(written, 'holds', 'open');
+  const state = withStandIns(written, standIns);
+  const { tests = [], checks = [], repeats = [] } = groupJobs(state);
+  const testRuns = planJobs(tests, state);
+  if (breaksTests(tests, state)) return testRuns;
+
+  const verdict = judge(state);
+  const own = withOwnResults(written, standIns);
+  const { runs: proofRuns = [] } = planProof(own, testRuns.length > 0 || haveTestsPassed(verdict));
+  return [
+    ...testRuns,
+    ...planJobs(checks, state),
+    ...planCounts(state, listUnmeasuredIds(written)),
+    ...(isChangeAtFault(verdict) ? [] : [...planOldTests(own), ...proofRuns]),
+    ...planJobs(repeats, state),
+    ...planBrowserComparisons(state),
+  ].filter((run) => !findEnded(input, run));
+}
+
+/** Returns the verdict once `planRuns` has nothing left, and the suites in which the change fails a test. */
+export function conclude(input: PlanInput): { readonly verdict: Verdict; readonly failedSuiteIds: readonly string[] } {
+  const written = toState(input);
+  const standIns = listStandIns(written, 'holds');
+  const state = withFinalResults(withStandIns(written, standIns));
+  const { pipeline, change, edits } = state;
+  const failedSuiteIds = pipeline.suites.filter((suite) => hasFailedTest(suite, state)).map(({ id }) => id);
+  const judged = { ...withCheckErrors(judge(state), pipeline, change), lintSettings: edits.lintSettings };
+  if (isChangeAtFault(judged)) return { verdict: judged, failedSuiteIds };
+
+  const own = withOwnResults(written, standIns);
+  const verdict = withOldTests(judged, own);
+  const { runs: _, ...proof } = planProof(own, haveTestsPassed(verdict));
+  return { verdict: { ...verdict, ...proof }, failedSuiteIds };
+}
+
+const haveTestsPassed = ({ type, untestedPaths }: Verdict): boolean => type === 'passed' || untestedPaths !== undefined;
+
+function toResults(jobs: readonly Job[], resultOf: (job: Job) => JobResult | undefined): Results {
+  return Object.fromEntries(jobs.map((job) => [job.id, resultOf(job)]).filter(([, result]) => result));
+}
+
+function toState(input: PlanInput): PlanState {
+  const { pipeline, basePipeline, edits } = input;
+  return {
+    ...input,
+    change: toResults(orderJobs(pipeline, input), (job) => collectResult(job, input)),
+    startTools: basePipeline.tools,
+    deletesTestFiles: edits.deletesTestFiles,
+    addedTestFiles: edits.addedTestFiles,
+    deletedTestFiles: edits.deletedTestFiles,
+  };
+}
+
+function groupJobs(state: PlanState) {
+  const testIds = listTestIds(state);
+  return Object.groupBy(orderJobs(state.pipeline, state), (job) => {
+    if (hasAnyStep(job, testIds)) return 'tests';
+    return job.purpose === 'tests' ? 'repeats' : 'checks';
+  });
+}
+
+/** Every job would fail in the same way if the install does. */
+function breaksTests(testJobs: readonly Job[], state: PlanState): boolean {
+  const testIds = listTestIds(state);
+  return testJobs
+    .flatMap(({ id }) => state.change[id]?.steps ?? [])
+    .some((step) => (testIds.includes(step.id) || lacksInstall(step)) && isBlamed(step, state));
+}
+
+/** Says why jobs have not run. After broken tests it drops the jobs that ran beside them, which nobody has compared. */
+function withFinalResults(state: PlanState): PlanState {
+  const { pipeline, change, knownJobs } = state;
+  const { tests = [] } = groupJobs(state);
+  const jobs = breaksTests(tests, state) ? tests : orderJobs(pipeline, state);
+  const resultOf = ({ id }: Job) => change[id] ?? createEmptyResult(knownJobs[id]?.whyUnable ?? tooSlow);
+  return { ...state, change: toResults(jobs, resultOf) };
+}
+
+/** A test command may also run a linter. Its failure is a test's only if the runner says so, or never counts. */
+function hasFailedTest(suite: Suite, state: PlanState): boolean {
+  const way = chooseWay(suite, state);
+  return stepsOf(way, state.change).some(
+    (step) =>
+      step.type === 'failed' &&
+      step.failure.stage === 'test' &&
+      isBlamed(step, state) &&
+      (step.tests?.failed !== undefined || !countBefore(way, state, 'passed')),
+  );
+}

@@ -1,0 +1,74 @@
+/** Whether the change's tests would have caught what it fixes. It is told to reviewers, and never decides anything. */
+import { basename } from 'node:path';
+import { ecosystems, isTestFile } from '../../ecosystems/table.ts';
+import { isOwnFailure } from '../judge/old-tests.ts';
+import { chooseWays, countBefore, countOf, stepsOf } from '../judge/suite.ts';
+import type { Verdict } from '../judge/verdict.ts';
+import { jobsOf, stepIdsOf } from '../pipeline.ts';
+import { findStep, isTimeout, type Results, type StepResult } from '../results.ts';
+import { allowanceMsOf } from './allowance.ts';
+import { hasAnyStep, toCount } from './jobs.ts';
+import { findEnded, type PlannedWay, type PlanState, type Run, toKey } from './state.ts';
+
+/** The proof sets up a view and runs the tests, and failing tests often wait for a timeout. */
+const proofAllowances = 3;
+
+type Finding = Pick<Verdict, 'proof' | 'whyNoProof'>;
+
+const listKeptTestPaths = ({ changedPaths, deletedTestFiles }: PlanState): readonly string[] =>
+  changedPaths.filter((path) => isTestFile(path) && !deletedTestFiles.includes(path));
+
+const listPassedTests = (state: PlanState): readonly StepResult[] =>
+  stepsOf(chooseWays(state), state.change).filter(({ role, type }) => role === 'test' && type === 'passed');
+
+/** An unknown count gives NaN, which is neither a gain nor the lack of one. */
+const countNewTests = (state: PlanState): number =>
+  (countOf(listPassedTests(state), 'passed') ?? Number.NaN) -
+  (countBefore(chooseWays(state), state, 'passed') ?? Number.NaN);
+
+/** Returns what is known so far, and the runs that would tell more. `mayPass` is false once the tests have not passed. */
+export function planProof(state: PlanState, mayPass: boolean): Finding & { readonly runs?: readonly Run[] } {
+  const { basePipeline, baseEndings, changedPaths, edits } = state;
+  if (listKeptTestPaths(state).length === 0) {
+    if (!mayPass) return {};
+    if (countNewTests(state) > 0) return { whyNoProof: 'inseparable' };
+    return edits.mayHideTests ? {} : { proof: 'no-new-tests' };
+  }
+  if (!mayPass) return { whyNoProof: 'not-verified' };
+  if (changedPaths.every(isTestFile)) return { whyNoProof: 'only-tests' };
+  const testIds = listPassedTests(state).map(({ id }) => id);
+  if (testIds.some((id) => baseEndings[id] === 'failed')) return { whyNoProof: 'fails-on-base' };
+
+  const way = chooseWays(state);
+  const limitMs = proofAllowances * allowanceMsOf(state);
+  const run: PlannedWay = { type: 'proof', key: toKey('proof', stepIdsOf(way)), way, limitMs };
+  const results = findEnded(state, run)?.results;
+  if (results === undefined) return { whyNoProof: 'not-run', runs: [run] };
+  const steps = stepsOf(way, results);
+  if (!steps.some((step) => step.role === 'test' && isOwnFailure(step)))
+    return steps.some(isTimeout) ? { whyNoProof: 'too-slow' } : judgePass(results, state);
+
+  // An old test may be the one that fails.
+  const unknownIds = testIds.filter((id) => baseEndings[id] === undefined);
+  if (unknownIds.length === 0) return { proof: 'fails-without' };
+  const jobs = jobsOf(basePipeline, way).filter((job) => hasAnyStep(job, unknownIds));
+  return { whyNoProof: 'not-run', runs: jobs.map((job) => toCount(job, unknownIds)) };
+}
+
+/** No test has failed on the old code. That says something only if the new tests were among those that ran. */
+function judgePass(results: Results, state: PlanState): Finding {
+  const { changedPaths, addedTestFiles, edits } = state;
+  // A new test does not run there if only the change's manifest names it.
+  const editsManifest = changedPaths.some((path) =>
+    ecosystems.some(({ markerFilePattern }) => markerFilePattern.test(basename(path))),
+  );
+  const haveAllPassed = listPassedTests(state).every(({ id, tests }) => {
+    const step = findStep(results, id);
+    return step?.type === 'passed' && (tests?.passed ? (step.tests?.passed ?? 0) >= tests.passed : !editsManifest);
+  });
+  // New files that add nothing to the count may belong to another command, such as that of the browser tests.
+  const addsNothing =
+    countNewTests(state) <= 0 && listKeptTestPaths(state).every((path) => addedTestFiles.includes(path));
+  if (!haveAllPassed || addsNothing) return { whyNoProof: 'not-run' };
+  return edits.mayHideTests ? { whyNoProof: 'inseparable' } : { proof: 'passes-without' };
+}

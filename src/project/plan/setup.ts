@@ -1,0 +1,112 @@
+/**
+ * Says how a view of the warm checkout is set up, and what the warm checkout keeps of that. `run/setup/setup.ts` performs
+ * the steps.
+ *
+ * - The agent's clone keeps what the warm checkout has built, and brings it up to date.
+ * - A check's clone keeps only third-party code. The steps of its job build what they need.
+ */
+
+/** How far a project's install has come. Each stage has one step that leads to the next. */
+const stages = ['missing', 'installed', 'refreshed', 'ready'] as const;
+export type Stage = (typeof stages)[number];
+
+export interface ProjectState {
+  readonly id: string;
+  /** `stopped`: a step has failed, or its program is missing. */
+  readonly stage: Stage | 'stopped';
+  /** Whether the packages are those of the warm checkout, replace those, or are the project's first. */
+  readonly origin: 'restored' | 'renewed' | 'first';
+  readonly isCompiling: boolean;
+  readonly hasOwnScripts: boolean;
+}
+
+export interface ViewFacts {
+  readonly purpose: 'agent' | 'checks';
+  readonly isTrusted: boolean;
+  /** False in a fresh clone, and in one with an agent's unpublished work. */
+  readonly canClean: boolean;
+  /** Whether a file is gone that the warm checkout was built from. */
+  readonly hasLostFiles: boolean;
+  /**
+   * The installs of the warm checkout, by project id. A fresh clone would get other packages than an `outdated` one has.
+   * The repository's own code has left traces in an `edited` one that no cleaning undoes.
+   */
+  readonly installs: Readonly<Record<string, 'current' | 'outdated' | 'edited'>>;
+}
+
+/** An install is reused whole, or made from nothing: package managers leave packages that no manifest names. */
+export function planCleaning({ purpose, isTrusted, canClean, hasLostFiles, installs }: ViewFacts) {
+  // The agent keeps the build, unless that would leave it with the output of a deleted file or of an old package.
+  const isBuildStale = hasLostFiles || Object.values(installs).includes('outdated');
+  const cleans = canClean && (purpose === 'checks' || (isTrusted && isBuildStale));
+  const isDropped = (id: string): boolean => installs[id] === 'outdated' || (cleans && installs[id] === 'edited');
+  return { cleans, droppedIds: Object.keys(installs).filter(isDropped) };
+}
+
+export interface PlannedStep {
+  /** `refresh` repeats the part of an earlier install that depends on the sources. */
+  readonly type: 'install' | 'refresh' | 'own-scripts';
+  readonly projectId: string;
+  readonly reaches: Stage;
+}
+
+/** Returns the steps that bring the projects to `goal`. All get their packages first, because a script may use any. */
+export function planSetup(
+  projects: readonly ProjectState[],
+  goal: Stage,
+  purpose: ViewFacts['purpose'],
+): readonly PlannedStep[] {
+  const toSteps = (type: PlannedStep['type'], reaches: Stage, isNeeded: (project: ProjectState) => boolean) =>
+    projects
+      .filter(({ stage }) => stage !== 'stopped' && isBefore(stage, reaches) && !isBefore(goal, reaches))
+      .filter(isNeeded)
+      .map(({ id }) => ({ type, projectId: id, reaches }));
+  // The tests compile by themselves. In a renewed install, uv may take the repository's own packages from its cache.
+  const needsRefresh = ({ isCompiling, origin }: ProjectState): boolean =>
+    isCompiling ? purpose === 'agent' && origin === 'restored' : origin !== 'first';
+  return [
+    ...toSteps('install', 'installed', () => true),
+    ...toSteps('refresh', 'refreshed', needsRefresh),
+    ...toSteps('own-scripts', 'ready', ({ hasOwnScripts }) => hasOwnScripts),
+  ];
+}
+
+const isBefore = (stage: Stage, other: Stage): boolean => stages.indexOf(stage) < stages.indexOf(other);
+
+export interface SaveFacts extends Pick<ViewFacts, 'purpose'> {
+  /** The failed commands. `killed` is any that did not end by itself, and `other` a custom setup or a renewed install. */
+  readonly failures: readonly ('build' | 'own-scripts' | 'first-install' | 'killed' | 'other')[];
+  /** What the view has. `same` are those of the warm checkout, installed once more. */
+  readonly packages: 'none' | 'restored' | 'same' | 'new';
+  readonly hasRunCommands: boolean;
+  readonly hasNewBrowsers: boolean;
+  /** Whether the warm checkout has more than packages. */
+  readonly isBaseBuilt: boolean;
+  /** How many files the warm checkout is behind the view, and may stay behind an agent's if no command had to run. */
+  readonly behindCount: number;
+  readonly maxBehindCount: number;
+}
+
+export interface Saves {
+  /** What the warm checkout gets, if the view is trusted. */
+  readonly base: 'view' | 'downloads' | 'nothing';
+  /** Whether the other jobs of the same change get this view's packages. */
+  readonly change: boolean;
+}
+
+export function planSaves(facts: SaveFacts): Saves {
+  const { purpose, failures, packages, hasRunCommands, hasNewBrowsers, isBaseBuilt, behindCount } = facts;
+  // These are resumed later. A command that was killed may have left half a file.
+  const isSound = failures.every(
+    (one) => one === 'build' || one === 'own-scripts' || (one === 'first-install' && packages !== 'none'),
+  );
+  if (purpose === 'agent') {
+    const isOutdated = hasRunCommands || behindCount > facts.maxBehindCount;
+    return { base: isSound && isOutdated ? 'view' : 'nothing', change: false };
+  }
+  const hasInstalled = packages === 'same' || packages === 'new';
+  // A warm checkout that is built is worth more to the next agent than a clean one with the same packages.
+  const isBetter = packages === 'new' || (!isBaseBuilt && (hasInstalled || behindCount > 0));
+  const otherwise = hasNewBrowsers ? 'downloads' : 'nothing';
+  return { base: isSound && isBetter ? 'view' : otherwise, change: isSound && (hasInstalled || hasNewBrowsers) };
+}

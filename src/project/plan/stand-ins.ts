@@ -1,0 +1,82 @@
+/**
+ * The same tests run once on a change. CI's command, such as `npm test -- --coverage`, stands in for the project's own if
+ * both have passed with equal counts on the base commit. At any sign that it runs less, the own command runs too.
+ */
+import { isBlamed } from '../judge/step.ts';
+import { hidesLostTests, listCountsBefore, skipsMore, stepsOf } from '../judge/suite.ts';
+import { isChecking, type Suite, stepIdsOf, type TestRun } from '../pipeline.ts';
+import { createEmptyResult, findStep } from '../results.ts';
+import { hasAnyStep } from './jobs.ts';
+import type { PlanState } from './state.ts';
+
+/** `open` means that a run is missing, and that no result speaks against the stand-in. */
+type Standing = 'holds' | 'open' | 'refuted';
+type SuiteWithStandIn = Suite & { readonly standIn: TestRun };
+
+function judgeStandIn({ firstWay, standIn }: SuiteWithStandIn, state: PlanState): Standing {
+  const { basePipeline, change, start, baseEndings, knownJobs, edits } = state;
+  const both = [...firstWay, standIn];
+  const canPassOnBase = (id: string): boolean =>
+    basePipeline.jobs.some((job) => hasAnyStep(job, [id])) &&
+    baseEndings[id] !== 'failed' &&
+    (findStep(start, id)?.type ?? 'passed') === 'passed';
+  if (edits.editsTestSettings || stepsOf(firstWay, change).length > 0) return 'refuted';
+  if (knownJobs[standIn.jobId]?.whyUnable || !stepIdsOf(both).every(canPassOnBase)) return 'refuted';
+
+  const [own, ofCi] = listCountsBefore(both, state);
+  if ([own, ofCi].some((count) => count !== undefined && !count?.passed)) return 'refuted';
+  if (own && ofCi && (own.passed !== ofCi.passed || own.skipped !== ofCi.skipped)) return 'refuted';
+
+  const [step] = stepsOf([standIn], change);
+  if (step === undefined) return 'open';
+  // Whatever the own command would say, the change fails.
+  if (isBlamed(step, state)) return 'holds';
+  // A new file that adds no test may be one that only the own command reads.
+  const expected = (ofCi?.passed ?? 1) + (ofCi ? edits.addedTestFiles.length : 0);
+  if (step.type !== 'passed' || (step.tests?.passed ?? 0) < expected) return 'refuted';
+  if (skipsMore([standIn], state) || hidesLostTests([standIn], state)) return 'refuted';
+  return own && ofCi ? 'holds' : 'open';
+}
+
+export const listStandIns = (state: PlanState, ...standings: readonly Standing[]): readonly SuiteWithStandIn[] =>
+  state.pipeline.suites
+    .filter((suite): suite is SuiteWithStandIn => suite.standIn !== undefined)
+    .filter((suite) => standings.includes(judgeStandIn(suite, state)));
+
+/** The own commands whose count on the base commit is still missing. */
+export const listUnmeasuredIds = (state: PlanState): readonly string[] =>
+  listStandIns(state, 'open')
+    .filter(({ firstWay }) => listCountsBefore(firstWay, state).includes(undefined))
+    .flatMap(({ firstWay }) => stepIdsOf(firstWay));
+
+/** Makes the stand-ins the first ways of their suites, and takes the own commands out of the pipeline. */
+export function withStandIns(state: PlanState, replaced: readonly SuiteWithStandIn[]): PlanState {
+  const { pipeline } = state;
+  const ownIds = stepIdsOf(replaced.flatMap(({ firstWay }) => firstWay));
+  const suites = pipeline.suites.map((suite) => {
+    const standIn = replaced.find(({ id }) => id === suite.id)?.standIn;
+    return standIn ? { ...suite, firstWay: [standIn] } : suite;
+  });
+  const jobs = pipeline.jobs.flatMap((job) => {
+    if (!hasAnyStep(job, ownIds)) return [job];
+    const steps = job.steps.filter(({ id }) => !ownIds.includes(id));
+    return steps.some(isChecking) ? [{ ...job, steps }] : [];
+  });
+  return { ...state, pipeline: { ...pipeline, suites, jobs } };
+}
+
+/**
+ * Gives each own command the result of its stand-in. The old tests and the proof use the own command, because a coverage
+ * threshold would fail on a mix of two commits.
+ */
+export function withOwnResults(state: PlanState, replaced: readonly SuiteWithStandIn[]): PlanState {
+  const change = { ...state.change };
+  for (const { firstWay, standIn } of replaced) {
+    for (const { jobId, stepIds } of firstWay) {
+      const result = change[jobId] ?? createEmptyResult(null);
+      const copies = stepsOf([standIn], state.change).flatMap((step) => stepIds.map((id) => ({ ...step, id })));
+      change[jobId] = { ...result, steps: [...result.steps, ...copies] };
+    }
+  }
+  return { ...state, change };
+}

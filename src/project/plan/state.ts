@@ -1,0 +1,90 @@
+/** What the planner knows, and what it can ask for. */
+import type { JudgeInput } from '../judge/judge.ts';
+import type { Cause, Job, Pipeline, TestRun } from '../pipeline.ts';
+import type { CheckEdits } from '../read/test-edits.ts';
+import type { Results } from '../results.ts';
+
+interface RunBase {
+  /** A run is planned only until one with its key has ended, so every plan comes to an end. */
+  readonly key: string;
+}
+
+/**
+ * - On the change: `check` is the usual run, and `retry` rules out a flaky failure while nothing else runs.
+ * - On the base commit: `compare` looks for the change's failure, and `count` learns what the tests do there.
+ */
+export interface PlannedJob extends RunBase {
+  readonly type: 'check' | 'retry' | 'compare' | 'count';
+  readonly job: Job;
+  /** As much of the job as must run. */
+  readonly part: Job;
+  /** The steps that decide. They and those before them have the full time of a test command. */
+  readonly testIds: readonly string[];
+  /** The time for the steps after those, without their builds and browser tests. With 0, they do not run. */
+  readonly restMs: number;
+  /** The steps that a retry is for. */
+  readonly failedIds?: readonly string[];
+}
+
+/** Tests on a mix of both commits: the old tests on the new code, or for the proof the new tests on the old code. */
+export interface PlannedWay extends RunBase {
+  readonly type: 'old-tests' | 'proof';
+  readonly way: readonly TestRun[];
+  readonly limitMs: number;
+}
+
+export type Run = PlannedJob | PlannedWay;
+
+export interface EndedRun {
+  readonly run: Run;
+  readonly results: Results;
+  readonly testsMs: number;
+  /** Null if no step after the tests has started. */
+  readonly restMs: number | null;
+}
+
+/** What this PC remembers of a job. */
+export interface KnownJob {
+  /** How long the steps that do not decide took when they last finished. */
+  readonly durationMs?: number | undefined;
+  /** When a whole allowance was last too short for those steps, unless they have finished since. */
+  readonly cutOffAtMs?: number | undefined;
+  readonly whyUnable?: Cause | undefined;
+  /** Whether its last baseline run has passed. Absent if it needs one. */
+  readonly isGreen?: boolean | undefined;
+}
+
+/** What is known about the base commit. */
+export interface BaseFacts extends Pick<JudgeInput, 'start' | 'counts'> {
+  /** By job id. */
+  readonly knownJobs: Readonly<Record<string, KnownJob>>;
+  /** By step id, how tests have ended on this very commit. After `just-passed`, a failure must come from the change. */
+  readonly baseEndings: Readonly<Record<string, 'failed' | 'passed' | 'just-passed'>>;
+  readonly nowMs: number;
+}
+
+export interface PlanInput extends BaseFacts, Pick<JudgeInput, 'pipeline' | 'changedPaths' | 'failedSuiteIds'> {
+  readonly basePipeline: Pipeline;
+  /** That of the change without its edits of the tests. Null if it has none, or if they could not be undone. */
+  readonly oldTestsPipeline: Pipeline | null;
+  readonly edits: CheckEdits;
+  readonly hadTestFiles: boolean;
+  /** Set if the task has its own test command, which is expected to fail before the change. */
+  readonly mustPass: boolean;
+  readonly history: readonly EndedRun[];
+  /** Whether runs have competed for the cores. */
+  readonly hasOverlapped: boolean;
+}
+
+/** The input, with the results that its history adds up to. */
+export interface PlanState extends PlanInput, JudgeInput {}
+
+export const toKey = (...parts: readonly unknown[]): string => JSON.stringify(parts);
+
+export const findEnded = ({ history }: PlanInput, { key }: Run): EndedRun | undefined =>
+  history.find(({ run }) => run.key === key);
+
+export const listEnded = ({ history }: PlanInput, { id }: Job, ...types: readonly PlannedJob['type'][]) =>
+  history.flatMap(({ run, ...ended }) =>
+    'job' in run && run.job.id === id && types.includes(run.type) ? [{ ...ended, run }] : [],
+  );

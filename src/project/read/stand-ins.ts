@@ -1,0 +1,163 @@
+/** Finds the step of CI that is a project's own test command with more arguments. `plan/stand-ins.ts` decides on it. */
+import { posix } from 'node:path';
+import { readPackage } from '../../ecosystems/node-package.ts';
+import { mayHoldTests } from '../../ecosystems/table.ts';
+import { isInFolder, type Tree } from '../../ecosystems/tree.ts';
+import { isProse, stepIdsOf, type TestRun } from '../pipeline.ts';
+import type { RoledJob } from './ci-jobs.ts';
+import { findRole, normalizeCommand } from './commands.ts';
+import { commandIdOf, type OwnCommand } from './own-commands.ts';
+import { listCommands } from './script.ts';
+import { findDifferences, findTestStep, listTestSteps, type TestStep } from './test-job.ts';
+import { describeRun, failsWithCommand, toSubject, type Ways } from './ways.ts';
+
+type Words = readonly string[];
+
+interface Commits {
+  readonly start: Tree;
+  readonly tree: Tree;
+  readonly changedPaths: readonly string[];
+}
+
+/**
+ * Options that only report, measure, use more cores or are stricter. Any other may filter tests, retry them or update
+ * snapshots, which equal counts on the base commit would not show.
+ */
+const harmlessFlagPatterns = [
+  /^-(?:v+|q+|[sxl]|r[aAfEsxXpPN]+|n(?:\d+|auto)|Werror|json|race|cover|failfast)$/,
+  /^--(?:verbose|quiet|silent|showlocals|no-?(?:capture|header|input|cache)|(?:no-)?colou?rs?(?:=\w+)?)$/,
+  /^--(?:ci|run|watch(?:All)?=false|runInBand|detectOpenHandles|logHeapUsage|locked|frozen|batch-mode)$/,
+  /^--(?:bail|exitfirst|(?:no-)?fail-?fast|strict[\w-]*|check-leaks|forbid-\w+)$/,
+  /^--(?:(?:no-|experimental-test-)?coverage|collectCoverage|no-cov|cov-(?:branch|append))$/,
+];
+/** The same for options that take a value. */
+const harmlessOptionPatterns = [
+  /^--?(?:cov|cov-[\w-]+|cover[\w.-]+|test-coverage-\w+)(?:=|$)/,
+  /^--(?:(?:test-)?reporters?(?:-\w+)?|outputFile[\w.]*|junit[\w-]*|log-[\w-]+|html|format|durations|tb|verbosity)(?:=|$)/,
+  /^--?(?:maxfail|count|shuffle|timeout|max-?[wW]orkers|numprocesses|parallel|dist|test-concurrency)(?:=|$)/,
+];
+
+/** What measures the coverage of the command after it, or only finds its program. */
+const wrapperPattern =
+  /^(?:npx|(?:nyc|c8|coverage run)(?: (?:(?:-[rxno]|--(?:reporter|exclude|include|source|omit|lines|branches|functions|statements))[ =]\S+|-[pam]|--(?:all|100|branch|check-coverage|parallel-mode|silent)))*) /;
+
+/** Bounds the work for scripts that call each other in a cycle. */
+const maxDepth = 5;
+
+function withoutWrappers(words: Words): Words {
+  const [wrapper] = wrapperPattern.exec(words.join(' ')) ?? [];
+  const length = wrapper?.trim().split(' ').length ?? 0;
+  const isWrapped = length > 0 && words.slice(0, length).every((word) => !word.includes(' '));
+  return isWrapped ? withoutWrappers(words.slice(length)) : words;
+}
+
+/** Returns the commands that run, with package scripts resolved. A script that is more than `a && b` stays one word. */
+function resolve(written: Words, scripts: Readonly<Record<string, string>>, depth = 0): readonly Words[] {
+  const words = withoutWrappers(written);
+  const [program = '', ...rest] = words;
+  if (!/^(?:p?npm|yarn|bun(?= run))\b/.test(words.join(' ')) || depth > maxDepth) return [words];
+  const [name = '', ...args] = rest[0] === 'run' || rest[0] === 'exec' ? rest.slice(1) : rest;
+  if (rest[0] === 'exec' || !Object.hasOwn(scripts, name)) return [program === 'npm' ? words : [name, ...args]];
+  const resolveScript = (script = '', added: Words = []): readonly Words[] => {
+    if (/[;|&$`<>()!\n]/.test(script.replaceAll('&&', ''))) return [[script, ...added]];
+    return listCommands(script, '').flatMap(({ assignments, words: own }, index, all) =>
+      resolve(index === all.length - 1 ? [...own, ...added] : own, scripts, depth + 1).map((one) => [
+        ...assignments,
+        ...one,
+      ]),
+    );
+  };
+  return [
+    ...resolveScript(scripts[`pre${name}`]),
+    ...resolveScript(scripts[name], args[0] === '--' ? args.slice(1) : args),
+    ...resolveScript(scripts[`post${name}`]),
+  ];
+}
+
+/** Returns the paths that `longer` adds to `own`. Null if it lacks a word, or adds more than paths and harmless options. */
+function findAddedPaths(own: Words, longer: Words, folder: Tree): Words | null {
+  const paths: string[] = [];
+  let matchedCount = 0;
+  let takesValue = false;
+  for (const [index, word] of longer.entries()) {
+    const isValue: boolean = takesValue && !word.startsWith('-');
+    const path = posix.join(word, '.');
+    takesValue = false;
+    if (word === own[matchedCount]) matchedCount += 1;
+    else if (matchedCount === 0) return null;
+    else if (harmlessFlagPatterns.some((pattern) => pattern.test(word))) continue;
+    else if (harmlessOptionPatterns.some((pattern) => pattern.test(word))) takesValue = !word.includes('=');
+    // For pytest it is the number of workers, and for minitest a filter.
+    else if (word === '-n' && /^(?:\d+|auto)$/.test(longer[index + 1] ?? '')) takesValue = true;
+    // This value names the sources. After any other option, a path may select the tests.
+    else if (isValue && longer[index - 1] === '--cov') continue;
+    else if (folder.has(path) || folder.subtree(path).paths.length > 0) paths.push(posix.join(folder.folder, path));
+    // With `CI=true`, Vitest runs once anyway.
+    else if (!isValue && !(word === 'run' && own[matchedCount - 1] === 'vitest')) return null;
+  }
+  return matchedCount === own.length ? paths : null;
+}
+
+async function addsOnlyArguments({ command }: TestStep, own: OwnCommand, { start, tree, changedPaths }: Commits) {
+  const resolveBoth = async (root: Tree) => {
+    const { scripts } = (await readPackage(root.subtree(command.folder))).manifest;
+    return [own.command.promptLine ?? own.command.name, command.words.join(' ')].map((line) =>
+      resolve(normalizeCommand(line).split(' '), scripts),
+    );
+  };
+  const [before, after] = [await resolveBoth(start), await resolveBoth(tree)];
+  const [ofOwn = [], ofCi = []] = after;
+  // The counts of the base commit say nothing about an edited script.
+  if (ofOwn.length !== ofCi.length || JSON.stringify(before) !== JSON.stringify(after)) return false;
+  // A runner's settings may find tests under any name, so every new file counts.
+  const mayBeTest = (path: string): boolean =>
+    mayHoldTests(path) || (tree.has(path) && !start.has(path) && !isProse(path));
+  const testPaths = changedPaths.filter((path) => mayBeTest(path) && isInFolder(path, command.folder));
+  return ofOwn.every((words, index) => {
+    const paths = findAddedPaths(words, ofCi[index] ?? [], tree.subtree(command.folder));
+    if (paths === null) return false;
+    return paths.length === 0 || testPaths.every((test) => paths.some((path) => isInFolder(`${test}/`, path)));
+  });
+}
+
+/** Whether the step's result and count are those of its one test command. */
+function isDecidedByCommand(testStep: TestStep): boolean {
+  const { step, command } = testStep;
+  const stopsAtFailure = step.shell.some((word) => /^-e/.test(word)) && !step.script.includes('&');
+  return (
+    failsWithCommand(testStep) &&
+    !/[$`]/.test(command.text) &&
+    (step.script.trim().endsWith(command.text) || stopsAtFailure) &&
+    step.commands.every((one) => one === command || ['shell', 'install', 'lint'].includes(findRole(one)))
+  );
+}
+
+async function findStandIn(own: OwnCommand, jobs: readonly RoledJob[], commits: Commits): Promise<TestRun | undefined> {
+  const testSteps = listTestSteps(jobs, toSubject(own));
+  const chosen = findTestStep(jobs, toSubject(own));
+  for (const one of testSteps.filter(isDecidedByCommand)) {
+    const { job, step, command } = one;
+    const { names, steps } = findDifferences(one, testSteps);
+    const hasSameEnvironment = chosen && describeRun(one) === describeRun(chosen) && names.length + steps.length === 0;
+    const lacksBuild = own.command.build !== undefined && !job.steps.some(({ seemsToBuild }) => seemsToBuild);
+    if (!hasSameEnvironment || lacksBuild || command.folder !== own.command.folder) continue;
+    if (await addsOnlyArguments(one, own, commits)) return { jobId: job.id, stepIds: [step.id], obstacle: null };
+  }
+  return undefined;
+}
+
+export async function addStandIns(
+  ways: Ways,
+  tests: readonly OwnCommand[],
+  jobs: readonly RoledJob[],
+  commits: Commits,
+) {
+  const runnableIds = ways.jobs.flatMap(({ steps }) => steps.map(({ id }) => id));
+  const suites = ways.suites.map(async (suite) => {
+    const own = tests.find(({ command }) => stepIdsOf(suite.firstWay).includes(commandIdOf(command)));
+    const standIn = own && (await findStandIn(own, jobs, commits));
+    const canRun = standIn?.stepIds.every((id) => runnableIds.includes(id) && stepIdsOf(suite.secondWay).includes(id));
+    return standIn && canRun ? { ...suite, standIn } : suite;
+  });
+  return { ...ways, suites: await Promise.all(suites) };
+}

@@ -1,0 +1,41 @@
+/**
+ * What the base branch has downloaded serves its changes, and a change gets no new network.
+ *
+ * No check has the setup's network, on either commit, so that both fail at the same download. If a job fails at a blocked
+ * host, its preparation runs on the trusted branch with that network. The warm checkout keeps the downloads, and the job
+ * runs again.
+ */
+
+import { listDownloadSteps } from '../plan/downloads.ts';
+import type { ProjectSettings } from '../settings.ts';
+import { type DownloadRequest, openJob, type Target } from './job.ts';
+
+/** Returns the `download` of the targets that share this base commit. A job gets one more run on each commit. */
+export function createDownloader(base: Target, { setupNetwork }: ProjectSettings): Target['download'] {
+  if (setupNetwork !== 'public') return undefined;
+  const downloadedIds = new Set<string>();
+  const answeredKeys = new Set<string>();
+  let latest: Promise<unknown> = Promise.resolve();
+  const download = async ({ jobId, commit, purpose, deadline }: DownloadRequest): Promise<boolean> => {
+    const job = base.pipeline.jobs.find(({ id }) => id === jobId);
+    if (job === undefined || answeredKeys.has(`${commit} ${jobId}`)) return false;
+    if (!downloadedIds.has(jobId)) {
+      await base.withCheckout(purpose, async (checkout) => {
+        if (!checkout.canBecomeBase) return;
+        await checkout.downloadForInstalls(deadline, job);
+        const runner = await openJob(checkout, job, [], { head: base.commit, base: base.commit }, deadline);
+        for (const step of checkout.hasSecrets ? [] : listDownloadSteps(job))
+          await checkout.keepDownloads(() => runner.run(step, deadline, false));
+        downloadedIds.add(jobId);
+      });
+    }
+    answeredKeys.add(`${commit} ${jobId}`);
+    return downloadedIds.has(jobId);
+  };
+  // Of two views that save at the same time, the warm checkout takes only one.
+  return (request) => {
+    const result = latest.then(() => download(request));
+    latest = result.catch(() => {});
+    return result;
+  };
+}

@@ -1,0 +1,80 @@
+import { availableParallelism, cpus } from 'node:os';
+import { setTimeout as delay } from 'node:timers/promises';
+
+export interface ScheduledTask {
+  /** Two tasks with the same slot never run together. */
+  readonly slot: string;
+  /** Whether it runs alone. The running tasks are then stopped, and start again in their turn. */
+  readonly isExclusive: boolean;
+  readonly run: (signal: AbortSignal, isBeside: boolean) => Promise<void>;
+}
+
+/** Returns a function that tells whether there was room for one more job since its last call. */
+export type IdleMeter = () => () => boolean;
+
+const sampleMs = 200;
+
+export const measureIdleCores: IdleMeter = () => {
+  const sample = () => ({ atMs: performance.now(), idleMs: cpus().reduce((sum, { times }) => sum + times.idle, 0) });
+  let last = sample();
+  return () => {
+    const before = last;
+    last = sample();
+    return last.idleMs - before.idleMs > (last.atMs - before.atMs) / 2;
+  };
+};
+
+interface ScheduleRequest {
+  /** Returns the tasks that have not ended, in their order. It is asked again whenever one ends. */
+  readonly plan: () => readonly ScheduledTask[];
+  /** Null if tasks must never run side by side. */
+  readonly hasIdleCore: (() => boolean) | null;
+  readonly signal: AbortSignal;
+  /** Each running task needs its own copy of the warm checkout. */
+  readonly maxRunning?: number;
+}
+
+/** Keeps the plan's first task running until the plan is empty, and starts later ones beside it where a core is idle. */
+export async function schedule(request: ScheduleRequest): Promise<void> {
+  const { plan, hasIdleCore, signal, maxRunning = Math.min(3, availableParallelism()) } = request;
+  const running = new Map<string, { readonly controller: AbortController; readonly done: Promise<unknown> }>();
+  const errors: unknown[] = [];
+  const listEnds = () => [...running.values()].map(({ done }) => done);
+  const start = ({ slot, run }: ScheduledTask): void => {
+    const controller = new AbortController();
+    const done = run(AbortSignal.any([signal, controller.signal]), running.size > 0)
+      .catch((error: unknown) => controller.signal.aborted || errors.push(error))
+      .then(() => running.delete(slot));
+    running.set(slot, { controller, done });
+  };
+  const stopAll = async (): Promise<void> => {
+    for (const { controller } of running.values()) controller.abort();
+    await Promise.all(listEnds());
+  };
+  const fillCoresUntilOneEnds = async (tasks: readonly ScheduledTask[]): Promise<void> => {
+    for (;;) {
+      const next = tasks.find(({ slot, isExclusive }) => !isExclusive && !running.has(slot));
+      const hasRoom = next && hasIdleCore && running.size < maxRunning;
+      const event = await Promise.race([...listEnds(), ...(hasRoom ? [delay(sampleMs, 'sample')] : [])]);
+      const isIdle = hasIdleCore?.();
+      if (event !== 'sample') return;
+      if (next && isIdle) start(next);
+    }
+  };
+  try {
+    while (errors.length === 0) {
+      signal.throwIfAborted();
+      const [first, ...later] = plan();
+      // A task may end while it is being stopped, so the plan is asked again.
+      if (running.size > 0 && (first === undefined || first.isExclusive)) await stopAll();
+      else if (first === undefined) return;
+      else {
+        if (!running.has(first.slot) && running.size < maxRunning) start(first);
+        await fillCoresUntilOneEnds(first.isExclusive ? [] : later);
+      }
+    }
+    throw errors[0];
+  } finally {
+    await stopAll();
+  }
+}

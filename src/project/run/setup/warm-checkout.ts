@@ -1,0 +1,61 @@
+import { messageOf } from '../../../base/exit.ts';
+import type { SaveRequest } from '../../../git/base/base.ts';
+import type { View } from '../../../git/base/view.ts';
+import type { LentFile } from '../../../git/commit/checks/leaks.ts';
+import { planSaves, type SaveFacts } from '../../plan/setup.ts';
+import { emptyRecord, maxUnlockedAgeMs, type SetupRecord, setupRecordSchema } from './record.ts';
+
+export interface WarmCheckoutOptions {
+  readonly view: View;
+  /** Aborts the attempt. A save goes on when only a command is stopped, or it would be lost. */
+  readonly signal: AbortSignal;
+  /** Receives a line for the log. */
+  readonly onNotice: (text: string) => void;
+}
+
+/** Saves what one view has set up. */
+export class WarmCheckout {
+  /** What the warm checkout remembers of its setup. */
+  record: SetupRecord;
+  /** Whether it has this view's commit and setup. */
+  isCurrent = false;
+  /** The user's files in the view, which stay out of every save. */
+  lent: { readonly files: readonly LentFile[]; readonly atMs: number } = { files: [], atMs: 0 };
+  readonly #options: WarmCheckoutOptions;
+
+  constructor(options: WarmCheckoutOptions) {
+    this.#options = options;
+    this.record = setupRecordSchema.safeParse(options.view.built?.setup).data ?? emptyRecord;
+  }
+
+  async saveSetup(record: SetupRecord, facts: SaveFacts): Promise<void> {
+    const { view } = this.#options;
+    const { base, change } = planSaves(facts);
+    const times = Object.values(record.installs).flatMap(({ unlockedAtMs }) => unlockedAtMs ?? []);
+    const expiresAtMs = times.length === 0 ? undefined : Math.min(...times) + maxUnlockedAgeMs;
+    const request = { setup: record, hasRunCommands: facts.hasRunCommands, expiresAtMs };
+    if (base === 'view' && (await this.#save(view.save, request))) this.record = record;
+    if (base === 'downloads') await this.add([]);
+    if (change) await this.#save(view.saveChange, request);
+    this.isCurrent = base === 'view' || (facts.behindCount === 0 && facts.failures.length === 0);
+  }
+
+  /** Adds these paths of the clone, and the caches of the home. */
+  async add(onlyPaths: readonly string[], news?: Partial<Pick<SetupRecord, 'prepared' | 'downloads'>>): Promise<void> {
+    this.record = { ...this.record, ...news };
+    await this.#save(this.#options.view.save, { setup: news ? this.record : null, hasRunCommands: true, onlyPaths });
+  }
+
+  async #save(save: View['saveChange'], request: Pick<SaveRequest, 'setup' | 'hasRunCommands' | 'onlyPaths'>) {
+    const { view, signal, onNotice } = this.#options;
+    // An empty file is not private, nor is one that the repository also has, such as an unchanged `.env.example`.
+    const lentFiles = this.lent.files.map(({ path, blobId, readContent }) => {
+      const isPrivate = blobId !== null && !view.files.some(({ modeAndId }) => modeAndId.endsWith(blobId));
+      return { path, privateContent: isPrivate ? readContent() : null };
+    });
+    return save?.({ ...request, lentFiles, lentAtMs: this.lent.atMs, signal }).catch((error: unknown) => {
+      signal.throwIfAborted();
+      onNotice(`could not cache the setup for the next task: ${messageOf(error)}`);
+    });
+  }
+}

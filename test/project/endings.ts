@@ -1,0 +1,44 @@
+/** Makes the results of a case's steps from their exit codes and output. */
+import type { Job, Step } from '../../src/project/pipeline.ts';
+import type { CommandFailure, JobResult, StepResult } from '../../src/project/results.ts';
+import { OutputReader } from '../../src/project/run/shell/output-reader.ts';
+
+/** A text is the output of a step that has passed. The output mentions a `blocked` host, and not an `unnamed` one. */
+export type Ending =
+  | string
+  | { readonly exit: number | null; readonly output: string; readonly blocked?: string; readonly unnamed?: string };
+/** By the name of each step that has run. */
+export type Endings = Readonly<Record<string, Ending>>;
+
+function toStepResult({ id, name, folder, role }: Step, ending: Ending): StepResult {
+  const { exit, output, blocked } = typeof ending === 'string' ? { exit: 0, output: ending, blocked: '' } : ending;
+  const reader = new OutputReader('/code/widgets', () => {});
+  for (const line of output.split('\n')) reader.push(line);
+  const { tests, summary } = reader.end();
+  const step = { id, name, folder, role, tests };
+  if (exit === 0) return { ...step, type: role === 'test' && tests?.passed === 0 ? 'no-tests' : 'passed' };
+  const failure: CommandFailure = {
+    stage: role,
+    command: name,
+    exitDescription: `ended with exit code ${exit}`,
+    exitCode: exit,
+    tail: output.trim(),
+    summary,
+    obstacle: blocked ? { code: 'blocked-host', subject: blocked } : null,
+    blockedHosts: typeof ending === 'object' && ending.unnamed ? [ending.unnamed] : [],
+    missingRoute: null,
+  };
+  return { ...step, type: 'failed', failure };
+}
+
+export const toJobResult = ({ steps, services }: Job, endings: Endings): JobResult => ({
+  tools: [],
+  services: services.map((service) =>
+    service.image.startsWith('postgres')
+      ? { service, type: 'running', title: 'Postgres 17.6', port: 5432, fits: true, ignored: [] }
+      : { service, type: 'unknown' },
+  ),
+  variables: [],
+  steps: steps.flatMap((step) => (step.name in endings ? toStepResult(step, endings[step.name] ?? '') : [])),
+  cause: null,
+});

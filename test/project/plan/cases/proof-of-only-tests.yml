@@ -1,0 +1,6 @@
+# There is no old code to compare with.
+files: { pytest.ini: '', tests/test_a.py: '' }
+change: { tests/test_a.py: new }
+onStart: &base
+  pytest: 5 passed in 0.1s
+remembered: *base

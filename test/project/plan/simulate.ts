@@ -1,0 +1,111 @@
+/** Answers the planner's runs from a case file, without a process or a clock. */
+import { mayHoldTests } from '../../../src/ecosystems/table.ts';
+import { type Job, jobsOf, stepIdsOf, stepsThrough } from '../../../src/project/pipeline.ts';
+import { tooSlow } from '../../../src/project/plan/allowance.ts';
+import { mergeResults, narrowJob } from '../../../src/project/plan/job-parts.ts';
+import { planRuns } from '../../../src/project/plan/plan.ts';
+import type { EndedRun, KnownJob, PlanInput, Run } from '../../../src/project/plan/state.ts';
+import { findCheckEdits } from '../../../src/project/read/test-edits.ts';
+import { type JobResult, runsTests, type StepResult } from '../../../src/project/results.ts';
+import { type RepositoryCase, readCase } from '../cases.ts';
+import { type Endings, toJobResult } from '../endings.ts';
+import { pipelineOf } from '../support.ts';
+
+export interface PlanCase extends RepositoryCase {
+  /** How steps end on the base commit, and everywhere else unless the case says otherwise. Others pass in silence. */
+  readonly onStart: Endings;
+  readonly onChange?: Endings;
+  readonly onRetry?: Endings;
+  readonly onProof?: Endings;
+  /** What the baseline run has found. */
+  readonly remembered?: Endings;
+  /** By the name of a step. */
+  readonly seconds?: Readonly<Record<string, number>>;
+  /** By the name of a job. The time is 0. */
+  readonly knownJobs?: Readonly<Record<string, KnownJob>>;
+}
+
+export async function readPlanInput(planCase: PlanCase): Promise<PlanInput> {
+  const { pipeline, start, tree } = await readCase(planCase);
+  const changedPaths = tree.changedSince(start);
+  const basePipeline = await pipelineOf(start, { changedPaths });
+  const input: PlanInput = {
+    pipeline,
+    basePipeline,
+    oldTestsPipeline: basePipeline,
+    changedPaths,
+    edits: await findCheckEdits(start, tree, changedPaths),
+    hadTestFiles: start.paths.some(mayHoldTests),
+    mustPass: false,
+    failedSuiteIds: [],
+    history: [],
+    hasOverlapped: false,
+    start: {},
+    counts: {},
+    baseEndings: {},
+    knownJobs: Object.fromEntries(pipeline.jobs.map(({ id, name }) => [id, planCase.knownJobs?.[name] ?? {}])),
+    nowMs: 0,
+  };
+  return basePipeline.jobs.flatMap((job) => toJobResult(job, planCase.remembered ?? {}).steps).reduce(remember, input);
+}
+
+function remember(input: PlanInput, step: StepResult): PlanInput {
+  if (!runsTests(step)) return input;
+  const { [step.id]: _, ...counts } = input.counts;
+  const hasFailed = step.type === 'failed';
+  return {
+    ...input,
+    counts: hasFailed ? counts : { ...counts, [step.id]: step.tests },
+    baseEndings: { ...input.baseEndings, [step.id]: hasFailed ? 'failed' : 'just-passed' },
+  };
+}
+
+function answer(run: Run, { basePipeline }: PlanInput, planCase: PlanCase): EndedRun {
+  const { onStart, onChange, onRetry, onProof, seconds = {} } = planCase;
+  const byType: Partial<Record<Run['type'], Endings | undefined>> = {
+    check: onChange,
+    retry: onRetry ?? onChange,
+    proof: onProof,
+  };
+  const toResult = (job: Job, more: Endings = {}): JobResult =>
+    toJobResult(job, {
+      ...Object.fromEntries(job.steps.map(({ name }) => [name, ''])),
+      ...onStart,
+      ...byType[run.type],
+      ...more,
+    });
+  if ('way' in run) {
+    const results = jobsOf(basePipeline, run.way).map((job) => [job.id, toResult(narrowJob(job, stepIdsOf(run.way)))]);
+    return { run, results: Object.fromEntries(results), testsMs: 0, restMs: null };
+  }
+  const { part, testIds } = run;
+  const sumMs = (steps: Job['steps']) => steps.reduce((sum, { name }) => sum + 1_000 * (seconds[name] ?? 0), 0);
+  const tests = stepsThrough(part, testIds);
+  const haveFailed =
+    run.type in byType && toResult(part).steps.some(({ id, type }) => type === 'failed' && testIds.includes(id));
+  const rest = haveFailed || run.restMs === 0 ? [] : part.steps.slice(tests.length);
+  const isCutOff = sumMs(rest) > run.restMs;
+  const timeouts = Object.fromEntries((isCutOff ? rest : []).map(({ name }) => [name, { exit: null, output: '' }]));
+  const result = { ...toResult({ ...part, steps: [...tests, ...rest] }, timeouts), cause: isCutOff ? tooSlow : null };
+  const restMs = rest.length === 0 ? null : Math.min(sumMs(rest), run.restMs);
+  return { run, results: { [part.id]: result }, testsMs: sumMs(tests), restMs };
+}
+
+/** Each of `picks` lets a later run of the plan end first, as on a PC with idle cores. */
+export function simulate(
+  input: PlanInput,
+  planCase: PlanCase,
+  [pick = 0, ...picks]: readonly number[] = [],
+): PlanInput {
+  const runs = planRuns(input);
+  const run = runs[pick % runs.length];
+  if (run === undefined) return input;
+  const ended = answer(run, input, planCase);
+  let next: PlanInput = { ...input, history: [...input.history, ended] };
+  for (const [id, result] of run.type === 'count' || run.type === 'compare' ? Object.entries(ended.results) : [])
+    next = result.steps.reduce(remember, {
+      ...next,
+      start: { ...next.start, [id]: mergeResults(next.start[id], result) },
+    });
+  return simulate(next, planCase, picks);
+}

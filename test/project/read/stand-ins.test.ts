@@ -1,0 +1,53 @@
+import { expect, test } from 'vitest';
+import { type RepositoryCase, readCase } from '../cases.ts';
+
+async function hasStandIn(files: RepositoryCase['files'], step: string | object, change: RepositoryCase['change']) {
+  const { pipeline } = await readCase({ files, ci: { ci: { steps: [step] } }, change });
+  return pipeline.suites.some(({ standIn }) => standIn !== undefined);
+}
+
+const withScripts = (own: string, ofCi: string) => ({ 'package.json': { scripts: { test: own, 'test:ci': ofCi } } });
+
+test.each([
+  [true, 'node --test', 'node --experimental-test-coverage --test'],
+  [true, 'mocha test/', 'nyc --exclude examples --reporter=text npm test'],
+  [true, 'mocha test/', 'c8 mocha --reporter dot test/'],
+  [true, 'eslint . && jest', 'npm test -- --ci --coverage --maxWorkers 2'],
+  [true, 'TZ=UTC vitest', 'TZ=UTC vitest run --coverage.provider=v8'],
+  [false, 'eslint . && jest', 'jest --coverage'],
+  [false, 'eslint . && jest', 'eslint .; jest --coverage'],
+  [false, 'vitest --typecheck', 'vitest --coverage'],
+  [false, 'jest', 'jest --coverage || true'],
+  [false, 'jest', 'UPDATE=1 jest'],
+  [false, 'jest', 'jest -u'],
+  [false, 'jest', 'jest --coverage cart'],
+  [false, 'jest', 'jest --config other.js'],
+  [false, 'mocha', 'mocha --retries=2'],
+  [false, 'go test -v', 'go test -v -run=Unit'],
+  [false, 'mocha', 'mocha --retries 2'],
+  [false, 'mocha', 'nyc --require ./mocks.js mocha'],
+  [false, 'node --test', 'node --test --test-skip-pattern=slow'],
+])('it is %s that for `%s`, `%s` may stand in', async (expected, own, ofCi) => {
+  expect(await hasStandIn(withScripts(own, ofCi), 'npm run test:ci', { 'a.js': '' })).toBe(expected);
+});
+
+test('a script that the change edits does not stand in', async () => {
+  expect(await hasStandIn(withScripts('jest', 'jest -v'), 'npm run test:ci', withScripts('jest', 'jest --ci'))).toBe(
+    false,
+  );
+});
+
+test.each([
+  [true, 'pytest --cov shop tests', 'tests/test_b.py'],
+  [true, 'coverage run -m pytest\ncoverage report', 'shop/test_b.py'],
+  [false, 'pytest --cov shop tests', 'shop/test_b.py'],
+  [false, 'pytest -m "not slow"', 'a.py'],
+  [false, 'pytest -x $OPTIONS', 'a.py'],
+  [false, 'pytest -x | tee log', 'a.py'],
+  [false, 'pytest -x &', 'a.py'],
+  [false, './update-snapshots\npytest -x', 'a.py'],
+  [false, { run: 'pytest -x', 'continue-on-error': true }, 'a.py'],
+])('it is %s that %j may stand in for pytest after a change of %s', async (expected, step, path) => {
+  const files = { 'pytest.ini': '', 'shop/cart.py': '', 'tests/test_a.py': '' };
+  expect(await hasStandIn(files, step, { [path]: '' })).toBe(expected);
+});
