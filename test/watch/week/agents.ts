@@ -21,7 +21,12 @@ import type { Random } from '../../sim/random.ts';
 import { type MemoryForge, repository, type Tip } from './forge.ts';
 
 const fateWeights = { passed: 10, failed: 4, 'not-run': 1, crashes: 2, quits: 2, asks: 1, declines: 1 };
-export type Fate = keyof typeof fateWeights;
+export type Fate = keyof typeof fateWeights | 'removes';
+
+function drawFate(random: Random): Fate {
+  const fate = random.weighted(fateWeights);
+  return fate === 'passed' && random.fork('removal').chance(0.15) ? 'removes' : fate;
+}
 
 export interface AgentWorld {
   readonly forge: MemoryForge;
@@ -134,7 +139,7 @@ export class Attempt {
     // What people say from now on comes too late for this agent.
     await sleep(random.whole(0, 20_000));
     this.#abort.signal.throwIfAborted();
-    const fate = this.#world.fates.shift() ?? random.weighted(fateWeights);
+    const fate = this.#world.fates.shift() ?? drawFate(random);
     if (fate === 'crashes' || fate === 'quits') return failedResult(`the agent ${fate}`, null, fate === 'quits');
     // Each text is new, so that a text which appears twice is the mesh's doing.
     const words = `Thought ${hash('sha1', this.#name).slice(0, 6)}.`;
@@ -147,7 +152,8 @@ export class Attempt {
       const outcome = await publisher.endWithoutChanges(summary, (start ?? forge.main).id);
       return withSummary({ ...outcome, costUsd: null } as AttemptResult, summary);
     }
-    const commit = forge.commit(start, fate, { task: task.id, attempt, event });
+    const commit = forge.commit(start, fate === 'removes' ? 'not-run' : fate, { task: task.id, attempt, event });
+    if (fate === 'removes') commit.removedTests = (commit.removedTests ?? 0) + 1;
     const verdict = forge.check(commit, this.#baseTip());
     const outcome = await publisher.publish({
       commit: commit.id,

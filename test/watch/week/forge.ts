@@ -49,6 +49,8 @@ export interface Commit {
   ci: PullCheck['state'];
   /** A check that no rule requires. Null until it reports. */
   lint: Pick<PullCheck, 'state' | 'heardAt'> | null;
+  /** How many tests it has fewer than main. */
+  removedTests?: number | undefined;
   /** Set for a merge of main that changes nothing else. */
   readonly isCleanMerge?: true;
 }
@@ -376,6 +378,7 @@ export class MemoryForge {
       verdict: 'unchecked',
       quality,
       calls,
+      removedTests: quality === 'not-run' ? parent?.removedTests : undefined,
       renames,
       trailers,
       ci: 'running',
@@ -431,9 +434,13 @@ export class MemoryForge {
   }
 
   /** What the checks say on the merge of a head with a tip of main. */
-  judge({ quality, calls }: Commit, { id, version, isBroken }: Tip = this.main): Verdict {
+  judge({ quality, calls, removedTests }: Commit, { id, version, isBroken }: Tip = this.main): Verdict {
     const base = { branch: 'main', commit: id };
     const type = calls !== null && calls !== version ? 'failed' : quality;
+    if (removedTests && type === 'not-run' && !isBroken) {
+      const checks = [{ name: 'npm test', folder: '', result: 'removed' }] as const;
+      return createVerdict(type, { base, checks, removedTests, problem: { code: 'removed', subject: 'npm test' } });
+    }
     if (!isBroken || type === 'failed')
       return createVerdict(type, { base, checks: [{ name: 'npm test', folder: '', result: type }] });
     return createVerdict('failed', { base, problem: { code: 'fails-on-base', subject: 'npm test' } });

@@ -83,7 +83,7 @@ export function isBaseTooBusy({ work, now }: PlanInput): boolean {
     isRecheck(step) &&
     step.priority === 'high' &&
     hasRunChecks(step) &&
-    (!holdCauseOf(step) || addsNoFailure(step.result ?? {})) &&
+    (!holdCauseOf(step) || addsNoFailure(step.result ?? {}) || step.result?.removedTests !== undefined) &&
     now - endOf(step) < recentMs;
   return lastTwo.every(wasInVain) && new Set(lastTwo.map(({ result }) => result?.base)).size === 2;
 }

@@ -1,16 +1,17 @@
 /** Keeps a pull request's description and draft state consistent with the test result of its head commit. */
+
 import { hasSection, type VerdictSection, withSection } from '../../../forge/text/description.ts';
 import { resultMarker } from '../../../forge/text/marker.ts';
 import { needsApproval } from '../../../protocol/checks.ts';
 import { isRecheck } from '../../../protocol/values/task-key.ts';
-import type { TaskJson } from '../../../view/task-json.ts';
 import { isEnded } from '../../../view/text/task-text.ts';
-import { hasRunChecks, holdCauseOf, type Work } from '../../../view/work.ts';
+import { hasRunChecks, holdCauseOf } from '../../../view/work.ts';
 import { describeHead } from '../../report/head-text.ts';
 import type { Rule } from '../facts/fact.ts';
 import { hasOpenTask, type PollInput, withThreads } from './input.ts';
+import { isHeld } from './merge/holds.ts';
 import { findMissingChecks } from './merge/requirements.ts';
-import { areOldFailuresAccepted, mayAcceptOldFailures } from './merge/result-warnings.ts';
+import { isHoldAccepted, mayAcceptHold } from './merge/result-warnings.ts';
 import { hasRecheckLostTests } from './recheck.ts';
 import { formatCodeSpans, type PullAction, unlessPerformed } from './steps.ts';
 
@@ -103,30 +104,7 @@ function* planReady(input: PollInput): Rule<PullAction | null> {
   const isReady =
     isCleared ||
     (holdCauseOf(checkedBy) === 'base' && hasCiPassed) ||
-    (!input.isStopped && mayAcceptOldFailures(input) && (yield* areOldFailuresAccepted(yield* withThreads(input))));
+    (!input.isStopped && mayAcceptHold(input) && (yield* isHoldAccepted(yield* withThreads(input))));
   if (!isReady) return null;
   return unlessPerformed(input, { type: 'ready', id: `ready ${checkedBy.id} ${holds.draftedAt}` });
-}
-
-/** Whether the test results block the merge. An earlier commit's failure blocks until a later result shows a fix. */
-export function isHeld({ work }: Pick<PollInput, 'work'>): boolean {
-  if (holdCauseOf(work?.head?.checkedBy) !== null) return true;
-  if (work === null || work.head?.verdict === 'passed') return false;
-  const sinceVerified = work.steps.slice(work.steps.findLastIndex(({ result }) => result?.verified) + 1);
-  return sinceVerified.some((step) => (holdCauseOf(step) ?? 'base') !== 'base' && !isFixedOnHead(step, work));
-}
-
-/** Whether each check that failed in `step` passes on the head. Only a check without tests, such as lint, qualifies. */
-function isFixedOnHead(step: TaskJson, { head, steps }: Work): boolean {
-  const failed = step.result?.checks?.filter(({ result }) => result === 'failed') ?? [];
-  if (holdCauseOf(step) !== 'change' || step.result?.failedTests !== undefined || failed.length === 0) return false;
-  const { checks = [], isUpdateBuilt } = head?.checkedBy?.result ?? {};
-  // A command that failed earlier may be missing from `checks`. Either it is an install command, which is listed only
-  // when it fails, or an agent has deleted the check. So a missing command counts as fixed only if the build has passed
-  // (so the install worked) and no agent has pushed (so no agent deleted the check).
-  const hasInstalled = isUpdateBuilt === true && steps.filter(hasRunChecks).every(isRecheck);
-  return failed.every(({ command }) => {
-    const onHead = checks.filter((check) => check.command === command);
-    return onHead.length === 0 ? hasInstalled : onHead.every(({ result, tests }) => result === 'passed' && !tests);
-  });
 }

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import type { CheckRow } from '../../../../src/protocol/checks.ts';
 import type { TaskJson } from '../../../../src/view/task-json.ts';
 import type { Work } from '../../../../src/view/work.ts';
-import { isHeld } from '../../../../src/watch/follow-up/plan/verdict.ts';
+import { isHeld } from '../../../../src/watch/follow-up/plan/merge/holds.ts';
 
 type Result = Partial<NonNullable<TaskJson['result']>>;
 

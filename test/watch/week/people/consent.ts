@@ -71,6 +71,12 @@ export class Consent {
     return yeses.sort((a, b) => a.id - b.id).findLast((yes) => stands(yes) && isCovered(yes));
   }
 
+  /** The most removed tests that a head had when somebody commented `/peer merge`. */
+  countAcceptedRemovals({ number }: StoredPull): number {
+    const commands = this.#forge.commentsOn(number).filter(isMergeCommand);
+    return Math.max(0, ...commands.map(({ id }) => this.#heads.get(id)?.removedTests ?? 0));
+  }
+
   /** Where no yes is needed, the mesh has opened the pull request for main. */
   findWrongBase({ number, base }: StoredPull): string | null {
     const approved = this.#bases.get(number) ?? 'main';

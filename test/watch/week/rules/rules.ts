@@ -98,8 +98,8 @@ const noRequestIsLost: Rule = ({ forge, person, heard, tasks }) =>
 
 const headlines = {
   passed: /^Verified/m,
-  failed: /^\*\*Not ready|^Not verified.*without/m,
-  unverified: /^Not verified(?!.*without)/m,
+  failed: /^\*\*Not ready|^Not verified.*fails without/m,
+  unverified: /^Not verified(?!.*fails without)/m,
   unchecked: /^Not checked: /m,
 };
 
@@ -120,7 +120,8 @@ const allAgreeWithTheHead: Rule = ({ forge, rows, prunedNumbers }) =>
           wrong('the progress comment'),
       ];
     const claims = Object.entries(headlines).flatMap(([verdict, headline]) => (headline.test(body) ? verdict : []));
-    const fails = head.verdict === 'failed' || ciOf(head) === 'failed';
+    const fails =
+      head.verdict === 'failed' || ciOf(head) === 'failed' || (head.verdict === 'unverified' && !!head.removedTests);
     const isRowTrue =
       row?.head?.commit === head.id &&
       row.head.verdict === head.verdict &&
@@ -129,7 +130,7 @@ const allAgreeWithTheHead: Rule = ({ forge, rows, prunedNumbers }) =>
     const isProgressTrue =
       progress === null ||
       (progress.includes(`#${number}`) &&
-        /but (the checks fail|CI fails)/.test(progress) === fails &&
+        /but (the checks fail|CI fails|the change removes tests)/.test(progress) === fails &&
         progress.includes('has not been tested') === (head.verdict === 'unchecked') &&
         (ciOf(head) === 'running' || !/(waits|waiting) for CI/.test(progress)) &&
         !/(waits|waiting)(?! for you| for CI)|working|publishing|looking for/.test(progress));
@@ -276,6 +277,12 @@ const allAgreeOnWhoMustAct: Rule = ({ forge, consent, rows }) =>
     return row === undefined ? [] : listDisagreements(forge, consent, pull, row);
   });
 
+const onlyACommandAcceptsRemovedTests: Rule = ({ forge, consent }) =>
+  [...forge.pulls.values()]
+    .filter(({ mergedBy, head }) => mergedBy === meshAccount.login && head.verdict === 'unverified')
+    .filter((pull) => (pull.head.removedTests ?? 0) > consent.countAcceptedRemovals(pull))
+    .map(({ number }) => `the mesh merged #${number}, whose removal of tests nobody has accepted`);
+
 /** See `parts/plans.ts`. */
 const rulesForParts = [0, 1, 2].map(
   (index): Rule =>
@@ -308,6 +315,7 @@ const rules = [
   nothingIsMergedIntoAnotherBranch,
   noLongLivedBranchIsChanged,
   allAgreeOnWhoMustAct,
+  onlyACommandAcceptsRemovedTests,
 ];
 
 export const findViolations = (week: QuietWeek): readonly string[] =>

@@ -12,7 +12,6 @@ import { isLeftToBot } from '../bot-updates.ts';
 import { findWaitingRequest } from '../context.ts';
 import { hasOpenTask, type PlanInput } from '../input.ts';
 import { canRecheck, endOf, findOpenRecheck, isBaseTooBusy, isVerdictCurrent } from '../recheck.ts';
-import { isHeld } from '../verdict.ts';
 import { groupWarnings, type KeyedWarning } from './acceptance.ts';
 import {
   type ApprovalState,
@@ -23,9 +22,10 @@ import {
   listDecisions,
 } from './approval.ts';
 import { isCiOverdue, judgeCi } from './ci.ts';
+import { isHeld } from './holds.ts';
 import { findLabelObstacle } from './label-evidence.ts';
 import { listRequirements } from './requirements.ts';
-import { areOldFailuresAccepted, listResultWarnings, mayAcceptOldFailures } from './result-warnings.ts';
+import { isHoldAccepted, listResultWarnings, mayAcceptHold } from './result-warnings.ts';
 
 export interface MergeDecision {
   /** The first reason why the pull request cannot be merged. Null if the mesh merges it now. */
@@ -120,13 +120,13 @@ const isAgentWorking = (input: PlanInput): boolean =>
   hasOpenTask(input) || (input.work !== null && !isRecheck(input.work.current) && !isEnded(input.work.current));
 
 const haveTestsFailed = (input: PlanInput): boolean =>
-  isVerdictCurrent(input.work, input.baseTip) && isHeld(input) && !mayAcceptOldFailures(input);
+  isVerdictCurrent(input.work, input.baseTip) && isHeld(input) && !mayAcceptHold(input);
 
 function* findDraft(input: MergeInput): Rule<Finding> {
   if (!input.pull.isDraft) return null;
-  // If `/peer merge` came before the test failures were reported, it has not accepted them. Return the warning about
-  // those failures, which tells the person more than the reason "draft".
-  const isTooEarly = mayAcceptOldFailures(input) && findMergeCommand(input) && !(yield* areOldFailuresAccepted(input));
+  // If `/peer merge` came before failing or removed tests were reported, it has not accepted them. Return the warning
+  // about those tests, which tells the person more than the reason "draft".
+  const isTooEarly = mayAcceptHold(input) && findMergeCommand(input) && !(yield* isHoldAccepted(input));
   const warnings = isTooEarly && (yield* findResultWarnings({ ...input, approval: () => judgeMergeCommand(input) }));
   return warnings || { type: 'draft' };
 }

@@ -2,6 +2,7 @@
  * The warnings about the mesh's own test results. The pull request shows each result at once, so an approval that comes
  * after the result also accepts the warning.
  */
+
 import { needsApproval } from '../../../../protocol/checks.ts';
 import { addsNoFailure, hasOldFailures } from '../../../../protocol/merging.ts';
 import type { TaskJson } from '../../../../view/task-json.ts';
@@ -11,6 +12,7 @@ import type { PlanInput, PollInput } from '../input.ts';
 import { endOf, isVerdictCurrent } from '../recheck.ts';
 import { isAccepted, type KeyedWarning, withKey } from './acceptance.ts';
 import { type ApprovalState, isAutomatic, judgeMergeCommand, listDecisions } from './approval.ts';
+import { mayHideFailure, removedTestsOf } from './holds.ts';
 
 /** Lists the warnings that nobody has seen or accepted. */
 export function* listResultWarnings(input: PlanInput, state: ApprovalState): Rule<readonly KeyedWarning[]> {
@@ -24,16 +26,44 @@ export function* listResultWarnings(input: PlanInput, state: ApprovalState): Rul
     !isFailureAccepted && 'old-failures',
     isUntestedUnseen(input, state) && 'tests-not-run',
   ] as const;
-  return types
+  const warnings = types
     .flatMap((type) => (type ? withKey({ type }, pull.head) : []))
     .filter((warning) => !isAccepted(input, state, warning));
+  const hasOpenRemoval = mayAcceptRemoval(input) && !(yield* isRemovalAccepted(input));
+  return hasOpenRemoval ? [toRemovalWarning(input), ...warnings] : warnings;
+}
+
+/** Whether `/peer merge` may accept the result that holds the pull request back. */
+export const mayAcceptHold = (input: PollInput): boolean => mayAcceptRemoval(input) || mayAcceptOldFailures(input);
+
+export function* isHoldAccepted(input: PlanInput): Rule<boolean> {
+  return mayAcceptRemoval(input) ? yield* isRemovalAccepted(input) : yield* areOldFailuresAccepted(input);
+}
+
+const mayAcceptRemoval = ({ work, mayMerge }: PollInput): boolean =>
+  mayMerge && work !== null && removedTestsOf(work.head?.checkedBy) > 0 && !mayHideFailure(work);
+
+const toRemovalWarning = ({ pull, work }: PlanInput): KeyedWarning =>
+  withKey({ type: 'removed-tests' }, pull.head, removedTestsOf(work?.head?.checkedBy));
+
+/** `/peer merge` accepts as many removed tests as the pull request showed at that time. No review or label does. */
+function* isRemovalAccepted(input: PlanInput): Rule<boolean> {
+  const { work } = input;
+  const state = yield* judgeMergeCommand(input);
+  if (state.type !== 'given') return false;
+  const shown = work?.steps
+    .filter(hasRunChecks)
+    .findLast((step) => step === findOpeningStep(work) || endOf(step) <= state.approval.at);
+  return (
+    removedTestsOf(shown) >= removedTestsOf(work?.head?.checkedBy) || isAccepted(input, state, toRemovalWarning(input))
+  );
 }
 
 /**
  * Whether `/peer merge` may accept the head's failing tests, because they all fail on the base commit too. Never true
  * if the user gave a test command with `--verify`, because that command must pass.
  */
-export const mayAcceptOldFailures = ({ work, mayMerge }: PollInput): boolean =>
+const mayAcceptOldFailures = ({ work, mayMerge }: PollInput): boolean =>
   mayMerge &&
   addsNoFailure(work?.head?.checkedBy?.result ?? {}) &&
   !work?.steps.some(({ hasVerifyCommand }) => hasVerifyCommand);
@@ -42,7 +72,7 @@ export const mayAcceptOldFailures = ({ work, mayMerge }: PollInput): boolean =>
  * Whether `/peer merge` has accepted the tests that also fail on the base commit, such as tests that need the internet.
  * An approving review cannot accept them.
  */
-export function* areOldFailuresAccepted(input: PlanInput): Rule<boolean> {
+function* areOldFailuresAccepted(input: PlanInput): Rule<boolean> {
   const state = yield* judgeMergeCommand(input);
   if (state.type !== 'given') return false;
   return (
@@ -82,7 +112,9 @@ function hasUnseenTestEdits(input: PlanInput, state: ApprovalState): boolean {
 }
 
 const couldNotRun = ({ result }: TaskJson): boolean =>
-  result?.verified === null && result.testProblem !== undefined && result.testProblem.code !== 'no-tests';
+  result?.verified === null &&
+  result.testProblem !== undefined &&
+  !['no-tests', 'removed'].includes(result.testProblem.code);
 
 /** Whether the pull request has no CI, and was approved before the mesh reported that it cannot run the tests. */
 function isUntestedUnseen({ work, pull }: PlanInput, state: ApprovalState): boolean {

@@ -1,0 +1,43 @@
+/** What the results of a piece of work, also those of its earlier commits, have against a merge. */
+import { isRecheck, parsePullKey } from '../../../../protocol/values/task-key.ts';
+import type { TaskJson } from '../../../../view/task-json.ts';
+import { hasRunChecks, holdCauseOf, type Work } from '../../../../view/work.ts';
+import type { PollInput } from '../input.ts';
+
+const listSinceVerified = ({ steps }: Work): readonly TaskJson[] =>
+  steps.slice(steps.findLastIndex(({ result }) => result?.verified) + 1);
+
+/** Whether the test results block the merge. An earlier commit's failure blocks until a later result shows a fix. */
+export function isHeld({ work }: Pick<PollInput, 'work'>): boolean {
+  if (holdCauseOf(work?.head?.checkedBy) !== null) return true;
+  if (work === null || work.head?.verdict === 'passed') return false;
+  return listSinceVerified(work).some((step) => (holdCauseOf(step) ?? 'base') !== 'base' && !isFixedOnHead(step, work));
+}
+
+/** Whether each check that failed in `step` passes on the head. Only a check without tests, such as lint, qualifies. */
+function isFixedOnHead(step: TaskJson, { head, steps }: Work): boolean {
+  const failed = step.result?.checks?.filter(({ result }) => result === 'failed') ?? [];
+  if (holdCauseOf(step) !== 'change' || step.result?.failedTests !== undefined || failed.length === 0) return false;
+  const { checks = [], isUpdateBuilt } = head?.checkedBy?.result ?? {};
+  // A command that failed earlier may be missing from `checks`. Either it is an install command, which is listed only
+  // when it fails, or an agent has deleted the check. So a missing command counts as fixed only if the build has passed
+  // (so the install worked) and no agent has pushed (so no agent deleted the check).
+  const hasInstalled = isUpdateBuilt === true && steps.filter(hasRunChecks).every(isRecheck);
+  return failed.every(({ command }) => {
+    const onHead = checks.filter((check) => check.command === command);
+    return onHead.length === 0 ? hasInstalled : onHead.every(({ result, tests }) => result === 'passed' && !tests);
+  });
+}
+
+export const removedTestsOf = (step: TaskJson | null | undefined): number => step?.result?.removedTests ?? 0;
+
+/** Whether a test may have been removed because it had failed, in the mesh's checks or in CI. */
+export function mayHideFailure(work: Work): boolean {
+  return listSinceVerified(work)
+    .filter(hasRunChecks)
+    .some((step, index, steps) => {
+      const hasFailed = step.result?.verified === false && holdCauseOf(step) !== 'base' && !isFixedOnHead(step, work);
+      const isRepair = parsePullKey(step.key)?.event.kind === 'checks';
+      return hasFailed || (isRepair && removedTestsOf(step) > removedTestsOf(steps[index - 1]));
+    });
+}

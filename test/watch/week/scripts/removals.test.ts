@@ -1,0 +1,66 @@
+// @module-tag slow
+// @module-tag promise (a label becomes a merged pull request)
+
+import { expect, onTestFinished, test, vi } from 'vitest';
+import * as merging from '../../../../src/protocol/merging.ts';
+import * as resultWarnings from '../../../../src/watch/follow-up/plan/merge/result-warnings.ts';
+import type { Fate } from '../agents.ts';
+import type { StoredPull } from '../forge.ts';
+import type { World } from '../world.ts';
+import { playScript, runScript, type Script } from './script.ts';
+
+const deeds = {
+  approves: ({ person }, pull) => person.review(pull, 'approved'),
+  'says merge': ({ person }, pull) => person.sayMerge(pull),
+  'asks for more': ({ person }) => person.request(2),
+  'moves main': ({ person }) => person.pushToMain(false),
+  'marks it ready': (_, pull) => Object.assign(pull, { isDraft: false }),
+  'says merge at a conflict': ({ person }, pull) => person.sayMerge(Object.assign(pull, { hasConflict: true })),
+  'sees CI fail': ({ person }, { head }) => {
+    head.ci = 'failed';
+    person.remark(2);
+  },
+} satisfies Record<string, (world: World, pull: StoredPull) => unknown>;
+type Deed = keyof typeof deeds;
+
+const toScript =
+  (state: string, fates: readonly Fate[], steps: readonly Deed[]): Script =>
+  async (world) => {
+    world.fates.push(...fates);
+    world.person.file();
+    await world.settle();
+    const pull = world.forge.pulls.get(2) as StoredPull;
+    for (const step of steps) {
+      deeds[step](world, pull);
+      await world.settle();
+    }
+    expect([pull.state, world.fates]).toEqual([state, []]);
+  };
+
+test.each<Parameters<typeof toScript>>([
+  ['merged', ['removes'], ['approves', 'says merge']],
+  ['merged', ['removes'], ['approves', 'moves main', 'says merge']],
+  ['merged', ['passed', 'removes'], ['asks for more', 'approves', 'says merge']],
+  ['open', ['removes'], ['marks it ready', 'approves']],
+  ['open', ['removes', 'removes'], ['says merge at a conflict', 'approves']],
+  ['merged', ['removes', 'removes'], ['says merge at a conflict', 'approves', 'says merge']],
+  [
+    'open',
+    ['failed', 'removes'],
+    ['asks for more', 'marks it ready', 'moves main', 'approves', 'says merge', 'says merge'],
+  ],
+  ['open', ['passed', 'removes'], ['sees CI fail', 'marks it ready', 'approves', 'says merge', 'says merge']],
+])('a pull request is %s after agents that end as %j, if Anna %j', async (...story) => {
+  await playScript(toScript(...story));
+});
+
+test('rule 27 notices if a review accepts removed tests', async () => {
+  onTestFinished(() => void vi.restoreAllMocks());
+  vi.spyOn(merging, 'findHoldCause').mockReturnValue(null);
+  const { listResultWarnings } = resultWarnings;
+  vi.spyOn(resultWarnings, 'listResultWarnings').mockImplementation(function* (input, state) {
+    return (yield* listResultWarnings(input, state)).filter(({ warning }) => warning.type !== 'removed-tests');
+  });
+  const { violations } = await runScript(toScript('merged', ['removes'], ['marks it ready', 'approves']));
+  expect(violations.join()).toContain('rule 27');
+});
