@@ -70,7 +70,7 @@ async function mayUse(
 
 /** Also finds `join(dir, '..', 'core')`. */
 const listParentPaths = (text: string): readonly string[] =>
-  text.replaceAll(/['"],\s*['"]/g, '/').match(/(?<!\.)\.\.\/[\w@./-]*/g) ?? [];
+  text.replaceAll(/['"],\s*['"]/g, '/').match(/(?<![\w.])\.\.(?:\/[\w@./-]*|(?=['"]))/g) ?? [];
 
 /** Code outside the members may use any of them. A shared `tsconfig.json` does not, nor does a test's made-up path. */
 const mayBeCode = (path: string, root: Tree): boolean =>
