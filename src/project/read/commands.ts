@@ -142,7 +142,7 @@ export const plainInstallPattern =
 
 /** The toolchain takes their place. */
 export const toolInstallPattern =
-  /^(?:rustup (?:default|update|component|self)|corepack|npm (?:i|install) (?:-g|--global) (?:p?npm|yarn|corepack)|curl .*\b(?:astral\.sh\/uv|python-poetry\.org|bun\.sh|get\.pnpm\.io))\b/;
+  /^(?:rustup (?:default|update|component|self)|corepack|npm (?:i|install) (?:-f |--force )?(?:-f?gf?|--global) (?:-f |--force )?(?:p?npm|yarn|corepack)|curl .*\b(?:astral\.sh\/uv|python-poetry\.org|bun\.sh|get\.pnpm\.io))\b/;
 
 /** Other installs that the project's own command does not need, because the warm checkout has its packages. */
 const ownInstallPatterns = [

@@ -32,6 +32,7 @@ test('a workspace builds the changed member, its dependents, and what these need
 test.each<[string, RepositoryCase['files']]>([
   ['another member imports it without declaring that', { 'packages/mail/a.ts': "import '@shop/cart';" }],
   ['another member reads its folder', { 'packages/mail/lib/a.ts': "join(dir, '..', '..', 'cart')" }],
+  ['another member lists all members', { 'packages/mail/build.js': "readdirSync('..')" }],
   ['it reads the output of another member', { 'packages/web/a.ts': "import '../mail/dist/a.js';" }],
   ['a member uses code outside the members', { 'packages/mail/a.ts': "import '../../all.js';", 'all.ts': '' }],
   ['members have aliases', { 'tsconfig.json': { compilerOptions: { paths: {} } } }],
@@ -79,4 +80,10 @@ test.each([
   const { pipeline } = await readCase({ files, ci: { ci: job([line]) }, change: { a: '' } });
   const step = pipeline.jobs[0]?.steps[0];
   expect(step?.type === 'script' && step.download?.script).toBe(script);
+});
+
+test.each(['-g', '-fg', '-g --force'])('`npm i %s corepack` is left to the toolchain', async (options) => {
+  const ci = { ci: job([`npm i ${options} corepack && corepack enable`, 'pnpm lint']) };
+  const { pipeline } = await readCase({ files: {}, ci, change: { a: '' } });
+  expect(pipeline.jobs[0]?.steps.map(({ name }) => name)).toEqual(['pnpm lint']);
 });
