@@ -24,7 +24,7 @@ export const moneyMutants: readonly Mutant[] = [
     edits: [
       {
         file: 'src/peer/core/worker/availability.ts',
-        find: '!isRecheck(body) && (',
+        find: 'isRecheck(body) || (',
         replace: '(',
       },
     ],
