@@ -104,6 +104,20 @@ export function describeInAMesh({ executor, api: kind, tools, env, planEnv, sess
       expect(turnsOf(api.calls)).toEqual([0, 1]);
     });
 
+    test('takes one turn for a task that leaves a server, a .env file and build output behind', async () => {
+      api.script = conversation([
+        turn([tools.write('.', '.env', 'PORT=3000\n')]),
+        turn([tools.bash('mkdir dist; echo built > dist/app.js; sleep 600 > /dev/null 2>&1 &')]),
+        turn([tools.bash("test -e .env && printf '.env\\ndist\\n' > .gitignore; git add -A; git commit -qm Ignore")]),
+        turn([says('It is done.')]),
+      ]);
+      scene.github.addIssue({ number: 29, title: 'Ignore the build', body: 'It is noise.', labels: [] });
+      const { result } = await scene.done('alpha', await scene.submit('alpha', 29));
+      expect(result).not.toHaveProperty('incomplete');
+      expect(scene.filesAt(result?.commit ?? '')).toEqual(['.gitignore', 'greeting.txt']);
+      expect(turnsOf(api.calls)).toEqual([0, 1, 2, 3]);
+    });
+
     test('asks the agent once about a forgotten stash, in the same session, and publishes both halves', async () => {
       const commit = 'git add -A; git commit -qm';
       api.script = conversation([

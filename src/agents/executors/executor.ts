@@ -144,6 +144,9 @@ export type ExecutorEvent =
       readonly review?: AttemptDetails['review'];
     };
 
+/** Bounds the lists of a `TurnReport`. */
+export const maxReportedItems = 1_000;
+
 /** What an executor knows about a turn that the agent has ended by itself. */
 export interface TurnReport {
   /** The messages with which the agent has ended its turn. There are several after a note or a Stop hook. */

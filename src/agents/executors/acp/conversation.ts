@@ -6,6 +6,7 @@ import { existingBranchOf } from '../../../protocol/task/source.ts';
 import type { McpServer } from '../../specialists/personal.ts';
 import type { LaunchOptions, LaunchOutcome } from '../cli/driver.ts';
 import { meshLogEvent, outputEvent } from '../cli/output.ts';
+import type { TurnReport } from '../executor.ts';
 import { type ExecutorContext, type ExecutorEvent, failedOutcome } from '../executor.ts';
 import {
   authRequiredCode,
@@ -48,6 +49,7 @@ export class AcpConversation {
   #isTurnCancelled = false;
   #isStopped = false;
   #hasUsedTools = false;
+  #report: Omit<TurnReport, 'summary'> = {};
 
   constructor(stream: acp.Stream, deps: AcpConversationDeps) {
     this.#deps = deps;
@@ -223,8 +225,9 @@ export class AcpConversation {
         const reminded = lacksEndMarker(turn) ? await this.#sendPrompt([endMarkerReminder]) : turn;
         // Prompt again only if the turn was cancelled to deliver notes. The caller delivers any later notes in another
         // run.
-        if (reminded.stopReason !== 'cancelled' || this.#pendingNotes.length === 0)
-          return outcomeOfTurn(turn, reminded, needsTools && !this.#hasUsedTools);
+        if (reminded.stopReason === 'cancelled' && this.#pendingNotes.length > 0) continue;
+        const outcome = outcomeOfTurn(turn, reminded, needsTools && !this.#hasUsedTools);
+        return outcome.type === 'finished' ? { ...outcome, ...this.#report } : outcome;
       }
       return { type: 'interrupted' };
     } finally {
@@ -250,6 +253,13 @@ export class AcpConversation {
     await nextTurn();
     this.#updateTracker = null;
     this.#hasUsedTools ||= updateTracker.hasUsedTools;
+    const { runningToolCalls, editedPaths, openSteps = this.#report.openSteps } = updateTracker;
+    const createdPaths = [...(this.#report.createdPaths ?? []), ...editedPaths];
+    this.#report = {
+      ...(runningToolCalls.size > 0 && { runningCommands: [...runningToolCalls.values()] }),
+      ...(openSteps && { openSteps }),
+      ...(createdPaths.length > 0 && { createdPaths }),
+    };
     // Some agents do not report that a turn was cancelled.
     return { stopReason: this.#isTurnCancelled ? 'cancelled' : stopReason, message: updateTracker.flushText() };
   }

@@ -2,7 +2,7 @@ import type { SessionConfigOption, SessionUpdate, ToolCallContent } from '@agent
 import { firstLine } from '../../../base/lines.ts';
 import { Limits } from '../../../protocol/values/limits.ts';
 import { formatResultLines, maxProgressLength, outputEvent, progressEvents } from '../cli/output.ts';
-import type { ExecutorEvent } from '../executor.ts';
+import { type ExecutorEvent, maxReportedItems } from '../executor.ts';
 
 /**
  * Converts an agent's session updates during one prompt into events, and tracks the state that determines the outcome.
@@ -13,6 +13,10 @@ export class SessionUpdateTracker {
   hasUsedTools = false;
   /** The latest title of each running tool call, by id. */
   readonly runningToolCalls = new Map<string, string>();
+  /** The unfinished entries of the agent's plan, if it has sent one. */
+  openSteps: readonly string[] | undefined;
+  readonly editedPaths = new Set<string>();
+  readonly #editCallIds = new Set<string>();
   readonly #onEvent: (event: ExecutorEvent) => void;
 
   constructor(onEvent: (event: ExecutorEvent) => void) {
@@ -25,6 +29,9 @@ export class SessionUpdateTracker {
         if (update.content.type === 'text')
           this.bufferedText = (this.bufferedText + update.content.text).slice(-Limits.prompt);
         return;
+      case 'plan':
+        this.openSteps = update.entries.filter(({ status }) => status !== 'completed').map(({ content }) => content);
+        return;
       case 'config_option_update': {
         const name = findConfigOption(update.configOptions, 'model')?.currentValue;
         if (name !== undefined) this.#onEvent({ type: 'model', name });
@@ -36,12 +43,17 @@ export class SessionUpdateTracker {
         if (update.sessionUpdate === 'tool_call') this.flushText();
         else if (!this.runningToolCalls.has(id)) return;
         this.hasUsedTools = true;
+        if (update.kind === 'edit') this.#editCallIds.add(id);
+        const diffs = (content ?? []).filter((item) => item.type === 'diff');
+        for (const { path } of [...diffs, ...((this.#editCallIds.has(id) && update.locations) || [])])
+          if (this.editedPaths.size < maxReportedItems) this.editedPaths.add(path);
         if (title != null && title !== this.runningToolCalls.get(id)) {
           this.runningToolCalls.set(id, title);
           this.#emit([`> ${title}`], title);
         }
         if (status !== 'completed' && status !== 'failed') return;
         this.runningToolCalls.delete(id);
+        this.#editCallIds.delete(id);
         this.#emit((content ?? []).flatMap(linesOf), '');
       }
     }

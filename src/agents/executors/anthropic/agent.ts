@@ -39,7 +39,10 @@ async function runAgent(request: AgentRequest): Promise<AgentLoopOutcome> {
   );
   const loop = new AgentLoop({ request, client: createClient(request), toolset, conversation, pendingNotes, send });
   try {
-    return await loop.run();
+    const outcome = await loop.run();
+    for (const path of toolset.writtenPaths) send({ type: 'wrote', path });
+    for (const command of await toolset.listRunningJobs()) send({ type: 'running', command });
+    return outcome;
   } finally {
     await toolset.close();
   }

@@ -26,11 +26,12 @@ import {
   type ExecutorContext,
   type ExecutorEvent,
   type ExecutorOutcome,
+  maxReportedItems,
   type Usability,
 } from '../executor.ts';
 import { formatSelfHostedModel, isFreeModel, mayBeClaude } from '../self-hosted-model.ts';
 import { type AnthropicSettings, resolveModelId } from './settings.ts';
-import { type AgentLoopOutcome, type AgentRequest, parseWireMessage } from './wire-protocol.ts';
+import { type AgentRequest, parseWireMessage } from './wire-protocol.ts';
 
 const agentScriptPath = fileURLToPath(
   new URL(import.meta.url.endsWith('.ts') ? './agent.ts' : './agent.js', import.meta.url),
@@ -157,7 +158,9 @@ export class AnthropicExecutor implements Executor {
  * text. A `heard` message acknowledges a user's note.
  */
 class AgentOutputReader {
-  outcome: AgentLoopOutcome | null = null;
+  outcome: ExecutorOutcome | null = null;
+  readonly #createdPaths: string[] = [];
+  readonly #runningCommands: string[] = [];
   readonly stderrTail = createStderrTail();
   readonly #onEvent: (event: ExecutorEvent) => void;
   readonly #onAcknowledged: (key: string) => void;
@@ -179,8 +182,21 @@ class AgentOutputReader {
         return this.#onEvent(message);
       case 'heard':
         return this.#onAcknowledged(message.key);
+      case 'wrote':
+        if (this.#createdPaths.length < maxReportedItems) this.#createdPaths.push(message.path);
+        return;
+      case 'running':
+        if (this.#runningCommands.length < maxReportedItems) this.#runningCommands.push(message.command);
+        return;
       case 'ended':
-        this.outcome ??= message.outcome;
+        this.outcome ??=
+          message.outcome.type !== 'finished'
+            ? message.outcome
+            : {
+                ...message.outcome,
+                ...(this.#createdPaths.length > 0 && { createdPaths: this.#createdPaths }),
+                ...(this.#runningCommands.length > 0 && { runningCommands: this.#runningCommands }),
+              };
     }
   }
 

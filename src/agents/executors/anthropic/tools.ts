@@ -16,7 +16,10 @@ const maxPicturePixels = 8_000;
 
 export interface Toolset {
   readonly tools: readonly BetaRunnableTool[];
+  readonly writtenPaths: ReadonlySet<string>;
   isAllowed(name: string): boolean;
+  /** Returns the commands of the shell's background jobs. */
+  listRunningJobs(): Promise<readonly string[]>;
   close(): Promise<void>;
 }
 
@@ -31,13 +34,17 @@ export function createToolset(
 ): Toolset {
   const allowedNames = allowedTools === null ? null : new Set(allowedTools.map((name) => name.toLowerCase()));
   const deniedNames = new Set(disallowedTools.map((rule) => rule.replace(/\(.*/s, '').toLowerCase()));
+  const writtenPaths = new Set<string>();
   const tools = betaAgentToolset20260401({ workdir: cwd, allowedRoots: [...extraDirs, tmpdir()] })
     .filter((tool) => (allowedNames === null || allowedNames.has(nameOf(tool))) && !deniedNames.has(nameOf(tool)))
     .map((tool) => (nameOf(tool) === 'bash' ? withRestart(withTimeout(tool, commandMs)) : tool))
+    .map((tool) => (nameOf(tool) === 'write' ? withPathLog(tool, writtenPaths) : tool))
     .map((tool) => (nameOf(tool) === 'read' ? withInstructions(withPictureLimit(tool), instructions) : tool));
   return {
     tools: inSequence(tools),
     isAllowed: (name) => tools.some((tool) => nameOf(tool) === name),
+    writtenPaths,
+    listRunningJobs: () => listRunningJobs(tools.find((tool) => nameOf(tool) === 'bash')).catch(() => []),
     close: async () => {
       for (const tool of tools) await tool.close?.();
     },
@@ -83,6 +90,23 @@ function withRestart(bash: BetaRunnableTool): BetaRunnableTool {
     return bash.run(input, context);
   };
   return { ...bash, run };
+}
+
+/** A line of `jobs` looks like `[1]+  Running    npm run dev &`. */
+async function listRunningJobs(bash: BetaRunnableTool | undefined): Promise<readonly string[]> {
+  const output = await bash?.run({ command: 'LC_ALL=C jobs -r', timeout_ms: 5_000 });
+  return [...String(output).matchAll(/^\[\d+\][+-]?\s+Running\s+(.+?)(?: &)?$/gm)].map(([, command = '']) =>
+    oneLine(command, maxDetailLength),
+  );
+}
+
+function withPathLog(write: BetaRunnableTool, paths: Set<string>): BetaRunnableTool {
+  const run: Run = async (input, context) => {
+    const result = await write.run(input, context);
+    paths.add(input.file_path);
+    return result;
+  };
+  return { ...write, run };
 }
 
 function withPictureLimit(read: BetaRunnableTool): BetaRunnableTool {

@@ -64,6 +64,9 @@ export const wireMessageSchema = z.discriminatedUnion('type', [
   z.object({ type: z.literal('said'), text: textSchema }),
   /** The model called a tool that it is not allowed to use. */
   z.object({ type: z.literal('denied'), tool: textSchema, detail: textSchema }),
+  z.object({ type: z.literal('wrote'), path: textSchema }),
+  /** A background job that was still running at the end of the turn. */
+  z.object({ type: z.literal('running'), command: textSchema }),
   /** The outcome of the run. Always the last line. */
   z.object({ type: z.literal('ended'), outcome: outcomeSchema }),
 ]);

@@ -23,6 +23,8 @@ const contentBlocksSchema = z.array(contentBlockSchema).max(10_000);
 
 const assistantSchema = z.object({
   type: z.literal('assistant'),
+  /** Set for the messages of a subagent. */
+  parent_tool_use_id: z.string().nullish(),
   message: z.object({ content: contentBlocksSchema }),
   /** The error type, if the API call failed permanently. The message text then comes from the CLI, not the model. */
   error: z.string().nullish(),
@@ -30,6 +32,9 @@ const assistantSchema = z.object({
 
 const userSchema = z.object({
   type: z.literal('user'),
+  parent_tool_use_id: z.string().nullish(),
+  /** A tool's result as data. */
+  tool_use_result: z.unknown().optional(),
   message: z.object({ content: z.union([z.string(), contentBlocksSchema]) }),
   // True if this event echoes a message from stdin. The CLI sends the echo when the model receives the message.
   isReplay: z.boolean().optional(),

@@ -11,7 +11,7 @@ import type { ClaudeTranscript } from './transcript.ts';
 /** Everything that is known about one launch of the Claude Code CLI after it has ended. */
 export interface EndedClaudeLaunch {
   readonly exit: TimedCommandExit;
-  readonly transcript: Pick<ClaudeTranscript, 'result' | 'apiError' | 'isLoginRejected' | 'planLimit'>;
+  readonly transcript: Pick<ClaudeTranscript, 'result' | 'turn' | 'apiError' | 'isLoginRejected' | 'planLimit'>;
   readonly stderrTail: readonly string[];
   readonly limits: RunLimits;
   readonly login: ClaudeLogin;
@@ -35,8 +35,7 @@ export function toClaudeOutcome(launch: EndedClaudeLaunch): LaunchOutcome {
   if (exit.type === 'not-started') return failedOutcome(`Claude Code could not run: ${exit.reason}`);
   // A CLI that reported its result and then hung has no exit code, but still counts as finished.
   const isExitAcceptable = exit.type !== 'exited' || exit.code === 0;
-  if (result !== null && !result.is_error && isExitAcceptable)
-    return { type: 'finished', summary: result.result?.trim() || null };
+  if (result !== null && !result.is_error && isExitAcceptable) return { type: 'finished', ...transcript.turn.report };
   if (exit.type !== 'exited') return failedOutcome(`the agent ${describeTimeout(exit.type, limits)}`);
   if (result?.is_error === true) return outcomeOfError(result, launch);
   const noResultSuffix = result === null ? ' without a result' : '';

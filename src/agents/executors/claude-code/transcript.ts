@@ -9,6 +9,7 @@ import { type ClaudeEvent, type ContentBlock, parseEvent, type ResultEvent } fro
 import { formatClaudeEvent } from './log-lines.ts';
 import { PlanUsageCounter } from './plan-usage.ts';
 import { describeInput } from './tool-uses.ts';
+import { ClaudeTurn } from './turn.ts';
 
 /** Maximum number of tool calls to remember. It exceeds the number of calls in any one message. */
 const maxTrackedToolUses = 200;
@@ -40,6 +41,7 @@ export class ClaudeTranscript {
    * The id of the stdin message that the last output line acknowledged. Null if that line was not an acknowledgement.
    */
   acknowledgedId: string | null = null;
+  readonly turn = new ClaudeTurn();
   readonly #cwd: string;
   readonly #lineReader = new JsonLineReader();
   /** Descriptions of recent tool calls, by id. A permission denial contains only the id of the call. */
@@ -64,6 +66,7 @@ export class ClaudeTranscript {
     const event = parseEvent(parsed.json);
     this.madeProgress = event !== null && event.type !== 'system' && event.type !== 'rate_limit_event';
     if (event === null) return isLogNoise(parsed.json) ? [] : [outputEvent(parsed.line)];
+    this.turn.handle(event);
     if (event.type === 'user' && event.isReplay === true) {
       this.acknowledgedId = event.uuid ?? null;
       return [];
@@ -127,13 +130,9 @@ export class ClaudeTranscript {
     this.planLimit = isExhausted ? { resetsAtSeconds: resetsAt ?? null } : null;
   }
 
-  /**
-   * Records a result event, and appends its text to the earlier results. The CLI emits an extra result for a message
-   * that arrived during the last turn.
-   */
+  /** The CLI emits an extra result for a message that arrived during the last turn. */
   #onResult(event: ResultEvent): readonly ExecutorEvent[] {
-    const texts = [this.result, event].flatMap((resultEvent) => resultEvent?.result?.trim() || []);
-    this.result = event.is_error ? event : { ...event, result: texts.join('\n\n') };
+    this.result = event;
     return event.permission_denials.flatMap(({ tool_name, tool_use_id, tool_input }) =>
       this.#reportDenial(tool_name, tool_use_id, describeInput(tool_input, this.#cwd)),
     );

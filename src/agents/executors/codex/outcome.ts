@@ -12,7 +12,7 @@ import type { CodexLogin } from './settings.ts';
 /** Everything that is known about one launch of the Codex CLI after it has ended. */
 export interface CodexExit {
   readonly exit: TimedCommandExit;
-  readonly transcript: Pick<CodexTranscript, 'turnEnd' | 'lastMessage' | 'hasStarted'>;
+  readonly transcript: Pick<CodexTranscript, 'turnEnd' | 'report' | 'hasStarted'>;
   /** Null if the CLI has written no session log. */
   readonly sessionLog: Pick<SessionLog, 'failureReason' | 'resetsAtSeconds'> | null;
   /** The last API error that the API proxy saw. Null if there was none, or if the CLI called the API directly. */
@@ -38,7 +38,7 @@ export function toCodexOutcome(codexExit: CodexExit): LaunchOutcome {
   if (exit.type === 'interrupted') return { type: 'interrupted' };
   if (exit.type === 'not-started') return failedOutcome(`Codex could not run: ${exit.reason}`);
   // A CLI that reported its result but then hung also counts as finished.
-  if (turnEnd?.type === 'completed') return { type: 'finished', summary: transcript.lastMessage?.trim() || null };
+  if (turnEnd?.type === 'completed') return { type: 'finished', ...transcript.report };
   if (exit.type !== 'exited') return failedOutcome(`the agent ${describeTimeout(exit.type, limits)}`);
   if (turnEnd?.type === 'failed') return failedOutcome(failureMessage(codexExit));
   if (isResumed && !transcript.hasStarted && exit.signal === null) return { type: 'no-session' };

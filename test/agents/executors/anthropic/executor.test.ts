@@ -45,6 +45,12 @@ const resultsOf = (call = api.calls.at(-1)): unknown[] =>
   (call?.messages ?? []).flatMap(blocksOf).flatMap(({ type, content }) => (type === 'tool_result' ? [content] : []));
 
 describe('the tools', () => {
+  test('report the files that they have written, and the jobs that still run', async () => {
+    const write = turn([uses('write', { file_path: 'b.txt', content: 'b' })]);
+    const executor = await executorOf(conversation([write, bash('true & wait; sleep 600 &'), done]));
+    expect(await bench.run(executor)).toMatchObject({ createdPaths: ['b.txt'], runningCommands: ['sleep 600'] });
+  });
+
   test('of one reply run in order, also after one has failed', async () => {
     const edit = (word: string) =>
       uses('edit', { file_path: 'a.txt', old_string: word, new_string: word.toUpperCase() });

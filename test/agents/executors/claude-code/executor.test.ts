@@ -34,7 +34,11 @@ const executorOf = (plan: Partial<StandInPlan> = {}, env: Record<string, string>
 describe('a run', () => {
   test('reports progress and its result, and keeps its files in the attempt’s folder', async () => {
     const outcome = await bench.run(executorOf(), { specialist: { prompt: 'You are a tester.', model: 'haiku' } });
-    expect(outcome).toEqual({ type: 'finished', summary: 'All done.\nTwo files were written.' });
+    expect(outcome).toEqual({
+      type: 'finished',
+      summary: 'All done.\nTwo files were written.',
+      createdPaths: [expect.stringMatching(/\/b\.txt$/)],
+    });
     expect(bench.progress()).toContain('Write /clone/b.txt');
     const [call] = calls();
     expect(call).toMatchObject({ cwd: bench.cwd, prompt: 'Please add b.txt.' });

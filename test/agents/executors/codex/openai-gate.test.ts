@@ -92,7 +92,11 @@ function endAfter(status: number, headers: Readonly<Record<string, string>>, tex
     .onChunk(Buffer.from(text));
   return toCodexOutcome({
     exit: { type: 'exited', code: 1, signal: null, ranMs: 1 },
-    transcript: { turnEnd: { type: 'failed', message: 'stream disconnected' }, lastMessage: null, hasStarted: true },
+    transcript: {
+      turnEnd: { type: 'failed', message: 'stream disconnected' },
+      report: { summary: null },
+      hasStarted: true,
+    },
     sessionLog: null,
     apiError: read.lastError,
     stderrTail: [],

@@ -9,7 +9,7 @@ const itemSchema = z.object({
   type: z.string(),
   /** Set for `agent_message` and `reasoning` items. */
   text: z.string().optional(),
-  /** `final_answer` for a message to the user, also one that a tool sends during the turn. */
+  /** `final_answer` for a message to the user, also one that a tool sends during the turn, or `commentary`. */
   phase: z.string().nullish(),
   /** Set for `error` items, which are only warnings. */
   message: z.string().optional(),
@@ -23,6 +23,12 @@ const itemSchema = z.object({
     .array(z.object({ path: z.string(), kind: z.string() }))
     .max(10_000)
     .optional(),
+  /** Set for `todo_list` items. */
+  items: z
+    .array(z.object({ text: z.string(), completed: z.boolean() }))
+    .max(1_000)
+    .optional()
+    .catch(undefined),
   /** Set for `mcp_tool_call` items. */
   server: z.string().optional(),
   tool: z.unknown().optional(),

@@ -1,9 +1,10 @@
 import { firstLine } from '../../../../base/lines.ts';
+import { setBounded } from '../../../../protocol/values/set-bounded.ts';
 import type { OutputStream } from '../../../../sandbox/processes/supervised.ts';
 import { readLastMessage } from '../../../prompt/last-message.ts';
 import { JsonLineReader } from '../../cli/json-lines.ts';
 import { deniedEvent, maxProgressLength, outputEvent, progressEvents } from '../../cli/output.ts';
-import type { ExecutorEvent } from '../../executor.ts';
+import { type ExecutorEvent, maxReportedItems, type TurnReport } from '../../executor.ts';
 import { type CodexEvent, type CodexItem, parseEvent } from './events.ts';
 import { describeItem, formatCodexEvent } from './log-lines.ts';
 
@@ -15,18 +16,33 @@ export class CodexTranscript {
   /** Whether the CLI has started or resumed the conversation. */
   hasStarted = false;
   turnEnd: TurnEnd | null = null;
-  lastMessage: string | null = null;
   /**
    * Whether the last line showed activity by the model or a tool, which resets the idle timer. API retries do not
    * count.
    */
   madeProgress = true;
   readonly #cwd: string;
+  #lastMessage: string | null = null;
+  #isOnlyCommentary = false;
+  #openSteps: readonly string[] | undefined;
+  /** By the item's id. The CLI reports no end for a command that outlives the turn. */
+  readonly #runningCommands = new Map<string, string>();
+  readonly #createdPaths: string[] = [];
   readonly #sentToUser: string[] = [];
   readonly #lineReader = new JsonLineReader();
 
   constructor(cwd: string) {
     this.#cwd = cwd;
+  }
+
+  get report(): TurnReport {
+    return {
+      summary: this.#lastMessage?.trim() || null,
+      ...(this.#isOnlyCommentary && { isOnlyCommentary: true }),
+      ...(this.#runningCommands.size > 0 && { runningCommands: [...this.#runningCommands.values()] }),
+      ...(this.#openSteps && { openSteps: this.#openSteps }),
+      ...(this.#createdPaths.length > 0 && { createdPaths: this.#createdPaths }),
+    };
   }
 
   push(chunk: string, stream: OutputStream): readonly ExecutorEvent[] {
@@ -57,6 +73,8 @@ export class CodexTranscript {
       case 'error':
         return firstLineAsProgress(event.message);
       case 'item.started':
+        if (event.item.type === 'command_execution')
+          setBounded(this.#runningCommands, event.item.id, describeItem(event.item, this.#cwd), maxReportedItems);
         return firstLineAsProgress(describeItem(event.item, this.#cwd));
       case 'item.completed':
         return this.#onCompleted(event.item);
@@ -64,10 +82,16 @@ export class CodexTranscript {
   }
 
   #onCompleted(item: CodexItem): readonly ExecutorEvent[] {
+    if (this.turnEnd === null && item.status !== 'in_progress') this.#runningCommands.delete(item.id);
+    if (item.type === 'todo_list')
+      this.#openSteps = item.items?.filter((step) => !step.completed).map(({ text }) => text);
+    for (const { path, kind } of item.changes ?? [])
+      if (kind === 'add' && this.#createdPaths.length < maxReportedItems) this.#createdPaths.push(path);
     if (item.type === 'agent_message') {
+      this.#isOnlyCommentary = item.phase === 'commentary';
       const { text = null } = item;
       // A question may refer to options that the model has sent with a tool. Only the log has those.
-      this.lastMessage = readLastMessage(text).question === null ? text : [...this.#sentToUser, text].join('\n\n');
+      this.#lastMessage = readLastMessage(text).question === null ? text : [...this.#sentToUser, text].join('\n\n');
       if (item.phase === 'final_answer' && text !== null) this.#sentToUser.push(text);
       return firstLineAsProgress(item.text ?? '');
     }
