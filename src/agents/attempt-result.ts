@@ -40,7 +40,7 @@ export function unchangedResult(
   return shouldAskUser
     ? {
         ...result,
-        question: oneLine(`I found nothing to change. ${summary}`, Limits.question),
+        question: oneLine(`The agent changed no file. It said: ${summary}`, Limits.question),
         summary: toShownMessage(summary),
       }
     : result;

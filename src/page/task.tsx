@@ -19,7 +19,7 @@ import {
 import { testProblemText } from '../view/text/checks/test-problem-text.ts';
 import { verdictText } from '../view/text/checks/verdict-text.ts';
 import { describeProposal, findEndedPart, steeringHint } from '../view/text/parts-text.ts';
-import { isEnded, type PeerNameLookup, stepStatusWord } from '../view/text/task-text.ts';
+import { isEnded, type PeerNameLookup, stepStatusWord, unchangedText } from '../view/text/task-text.ts';
 import { findOpeningStep, type Head, lastChangeTimeOf, summaryOf, type Work } from '../view/work.ts';
 import { call, canAct } from './api.ts';
 import { TaskActions } from './forms.tsx';
@@ -65,6 +65,7 @@ export function WorkPage({ work, parent, nameOf }: { work: Work; parent: Work | 
         />
       )}
       {question && <AgentText title={current.plan ? 'The plan' : 'The agent asks'} text={question} />}
+      {question && unchangedText(current) && <p>{unchangedText(current)}</p>}
       {summary && (
         <AgentText
           title={

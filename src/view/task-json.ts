@@ -59,6 +59,8 @@ const attemptJsonSchema = z.object({
   lostSession: z.literal(true).optional(),
   /** Present if a subscription has billed some calls as extra usage. `costUsd` has their estimated cost. */
   extraUsage: z.literal(true).optional(),
+  /** Present if the agent has ended with a question or a message, and has changed no file. */
+  unchanged: z.literal(true).optional(),
   /** The reviewing agent's share of `costUsd`. `peer` is absent if the review ran on the worker's PC. */
   review: z.object({ agent: z.string(), peer: peerIdSchema.optional(), costUsd: z.number().nonnegative() }).optional(),
   /** The attempt's saved progress. `finished` is true if the agent was done and the checkpoint was ready to publish. */
@@ -278,7 +280,7 @@ export const taskJsonSchema = z.object({
       isUpdateBuilt: z.literal(true).exactOptional(),
       /** Set if the tests had a database. It began empty, so no migration has met a row. */
       hasEmptyDatabase: z.literal(true).exactOptional(),
-      /** Set if the agent left work in a stash, a branch or a worktree. The merge then needs a person's approval. */
+      /** Set if the agent left work unfinished or outside its commit. The merge then needs a person's approval. */
       incomplete: z.literal(true).exactOptional(),
       /**
        * The code review that a second agent did before publishing. `by` names the reviewer. `remarks` is the number of

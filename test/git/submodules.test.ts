@@ -106,6 +106,25 @@ describe('a submodule on the repository’s own server', () => {
     );
   });
 
+  test('has its edits reported, committed or not, without what the setup or a build has left', async () => {
+    const [main, lib, inner] = [repository('main'), repository('lib', { 'set-up.txt': '1\n' }), repository('inner')];
+    addSubmodule(lib, 'deep', served(inner), inner);
+    addSubmodule(main, 'lib', served(lib), lib);
+    const workspace = await open(remote(main));
+    await workspace.tree.runSetup(async () => {
+      runAgent(workspace.clone, 'echo 2 > lib/set-up.txt');
+      return { lendResult: { files: [] } };
+    }, signal);
+    const commitInside = 'git -C lib/deep -c user.name=x -c user.email=x commit -qam Own';
+    runAgent(workspace.clone, `git status; echo b > lib/deep/a.txt; ${commitInside}; touch x lib/a.o lib/new.txt`);
+    expect(await workspace.commits.takeSnapshot(signal)).toMatchObject({
+      strandedWork: [
+        { location: 'the submodule `lib`', paths: ['new.txt'] },
+        { location: 'the submodule `lib/deep`', paths: ['a.txt'], patch: expect.stringContaining('-a\n+b') },
+      ],
+    });
+  });
+
   test('keeps the commit of a merged branch', async () => {
     const [main, lib] = [repository('main'), repository('lib')];
     addSubmodule(main, 'lib', '../../lib/origin.git', lib);

@@ -38,6 +38,11 @@ const topics: Readonly<Record<Discrepancy['type'], string>> = {
 export const describeDiscrepancies = (discrepancies: readonly Discrepancy[]): string =>
   discrepancies.map(({ type }) => topics[type]).join(', and about ');
 
+const stashAdvice =
+  'If they belong to your change, bring them into the current branch of your clone, and commit them. Remove each place that you no longer need, with `git stash drop`, `git worktree remove` or `git branch -D`. People are told about the changes that stay there.';
+const submoduleAdvice =
+  'A submodule is another repository, so changes inside it cannot be published from here. If the task needs them, leave them, and say what a person must change there. Otherwise undo them. People are told about the changes that stay.';
+
 const planEnding = `Write your whole plan again, and begin with \`${planPrefix}\`.`;
 const summaryEnding = 'People get your earlier message too, so say only what is new.';
 
@@ -65,10 +70,10 @@ function formatDiscrepancy(discrepancy: Discrepancy): string {
       return [
         'Your clone lacks the changes in these places, so they would not be published:',
         ...limitList(discrepancy.places.map(describeStrandedWork), 20).map((place) => `- ${place}`),
-        'If they belong to your change, bring them into the current branch of your clone, and commit them. Remove each place that you no longer need, with `git stash drop`, `git worktree remove` or `git branch -D`. People are told about the changes that stay there.',
+        ...new Set(discrepancy.places.map(({ isSubmodule }) => (isSubmodule ? submoduleAdvice : stashAdvice))),
       ].join('\n');
     case 'ignored-files':
-      return `You have created these files, but git ignores them, so they would not be published: ${formatPaths(discrepancy.paths)}. If one belongs to your change, narrow the rule that ignores it or use \`git add --force\`, and commit it. Remove the others. People are told the names of those that stay.`;
+      return `You have created these files, but git ignores them, so they would not be published: ${formatPaths(discrepancy.paths)}. If one belongs to your change, narrow the rule that ignores it or use \`git add --force\`, and commit it. Write it again if an interruption has lost it. Remove the others. People are told the names of those that stay.`;
     case 'open-items':
       return [
         'Your turn ended while these were not finished. Running commands have been stopped, perhaps half-way:',

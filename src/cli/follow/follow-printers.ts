@@ -21,6 +21,7 @@ import {
   savedWorkText,
   splitQuestion,
   statusWord,
+  unchangedText,
 } from '../../view/text/task-text.ts';
 import { explainWait } from '../../view/text/wait-reason.ts';
 import type { Context } from '../context.ts';
@@ -140,9 +141,11 @@ const listAgentLines = ({ attempts }: TaskJson): readonly TimedLine[] =>
 
 function formatResultLines(task: TaskJson): readonly string[] {
   const reason = failureText(task);
+  const unchanged = unchangedText(task);
   const { introLines: agentMessageLines } = splitQuestion(task.summary === undefined ? (task.question ?? '') : '');
   return [
     ...agentMessageLines.map((line) => `said: ${line}`),
+    ...(unchanged === null ? [] : [unchanged]),
     ...formatEvidence(task),
     // The next line of progress often replaces the verdict before it is sent.
     ...(task.result?.verified === true ? [`verified: the ${passText(task.result.checks)}`] : []),

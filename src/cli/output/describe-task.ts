@@ -37,6 +37,7 @@ import {
   stepStatusWord,
   submitterText,
   triggerText,
+  unchangedText,
 } from '../../view/text/task-text.ts';
 import { rowTitle } from '../../view/text/titles.ts';
 import {
@@ -67,8 +68,9 @@ export function describeTask(
   const checked = withHeadOf(work, work?.head?.checkedBy ?? task);
   const steps = work !== null && work.steps.length > 1 ? work.steps : [];
   const agentText = task.plan ?? (task.id === work?.origin.id && task.result ? summaryOf(work) : task.summary);
-  const details = [
+  const details: readonly DetailRow[] = [
     ...(task.summary === undefined ? agentMessageRows(task) : []),
+    ['files', unchangedText(task)],
     latestStepRow(task, work, nameOf),
     ...taskDetails(task, work, nameOf).map((row) => withFirstStep(row, firstStep)),
     ...testRows(checked),

@@ -28,6 +28,8 @@ export interface ReadWorkRequest {
   readonly submodules: ReadonlyMap<string, string>;
   /** Changes that the setup made to the clone. They are not part of the work. */
   readonly artifacts: Artifacts;
+  /** When the setup has ended, by the wall clock. `artifacts` lacks its changes inside submodules. */
+  readonly setUpAtMs?: number;
   /** The user's private files that were copied into the clone. They must never be published. */
   readonly lentFiles?: readonly LentFile[] | undefined;
   readonly signal: AbortSignal;

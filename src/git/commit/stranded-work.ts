@@ -1,6 +1,6 @@
 /**
- * Finds work that an agent has left in a stash, on another branch or in another worktree. Only the clone's own files
- * are published, so such work would be lost.
+ * Finds work that an agent has left in a stash, on another branch, in another worktree or in a submodule. Only the
+ * clone's own files are published, so such work would be lost.
  *
  * The comparison is by content and not by history, because an agent may bring its work over with `git stash apply`,
  * `git merge --squash`, `git cherry-pick` or `cp`.
@@ -22,6 +22,7 @@ import {
   refreshIndex,
   withWorkTree,
 } from './staging/index-files.ts';
+import { findSubmoduleEdits } from './submodule-edits.ts';
 import type { Work } from './work.ts';
 
 export const strandedPathsSchema = z.object({
@@ -29,6 +30,7 @@ export const strandedPathsSchema = z.object({
   location: z.string(),
   /** The files whose changes the clone lacks. Empty if the place could not be read. */
   paths: z.array(z.string()).readonly(),
+  isSubmodule: z.literal(true).optional(),
 });
 export type StrandedPaths = z.infer<typeof strandedPathsSchema>;
 
@@ -74,6 +76,7 @@ export async function findStrandedWork(request: ReadWorkRequest, work: Work): Pr
     found.push(await compareTip(tip, comparison).catch(nullIfUnreadable));
   }
   for (const worktree of worktrees) if (worktree.exists) found.push(await compareWorktree(worktree, comparison));
+  found.push(...(await compareSubmodules(comparison)));
   return found.filter((stranded) => stranded !== null);
 }
 
@@ -129,6 +132,24 @@ async function compareWorktree(worktree: Worktree, comparison: Comparison): Prom
   }
 }
 
+async function compareSubmodules({ request, work }: Comparison): Promise<readonly StrandedWork[]> {
+  const edits = await findSubmoduleEdits(request, work.staged.files).catch(nullIfUnreadable);
+  if (edits === null) return [{ location: 'a submodule', paths: [], patch: '', isSubmodule: true }];
+  const found: StrandedWork[] = [];
+  for (const { submodule, paths, change, options } of edits) {
+    const patch = await readPatchOf(change, paths, options);
+    found.push({ location: `the submodule ${inlineCode(submodule)}`, paths, patch, isSubmodule: true });
+  }
+  return found;
+}
+
+async function readPatchOf(change: Change, paths: readonly string[], options: GitOptions): Promise<string> {
+  const diffArgs = ['--literal-pathspecs', 'diff-tree', '-r', '-p', '--binary', '--no-ext-diff', '--no-textconv'];
+  return String(
+    await gitBytes([...diffArgs, ...change, '--', ...paths.slice(0, maxPatchFiles)], options, maxPatchBytes),
+  );
+}
+
 /** Returns the part of the changes that the clone lacks, or null if it has them all. */
 async function findMissing(location: string, changes: readonly Change[], comparison: Comparison) {
   const paths: string[] = [];
@@ -137,9 +158,7 @@ async function findMissing(location: string, changes: readonly Change[], compari
     const missingPaths = await findMissingPaths(change, comparison);
     if (missingPaths.length === 0) continue;
     paths.push(...missingPaths);
-    const diffArgs = ['--literal-pathspecs', 'diff-tree', '-r', '-p', '--binary', '--no-ext-diff', '--no-textconv'];
-    const pathArgs = ['--', ...missingPaths.slice(0, maxPatchFiles)];
-    patch += await gitBytes([...diffArgs, ...change, ...pathArgs], comparison.options, maxPatchBytes);
+    patch += await readPatchOf(change, missingPaths, comparison.options);
   }
   return paths.length === 0 ? null : { location, paths, patch };
 }

@@ -149,6 +149,7 @@ function adviceFor(problem: WorkProblem): string {
       return [
         `Bring it into the files: run \`git switch ${problem.branch}\`, then \`git merge\`, \`git cherry-pick\` or \`git stash pop\`.`,
         'If it is not part of your change, delete it.',
+        'A change inside a submodule cannot be published: if the task needs one, ask the person.',
       ].join(' ');
     case 'only-ignored':
       return 'If they are part of your change, move them, or add them with `git add --force`.';

@@ -8,7 +8,8 @@ import { readWork } from '../commit/snapshot.ts';
 import { findStrandedWork } from '../commit/stranded-work.ts';
 import { attemptPaths, makeReadableForGit } from '../folders.ts';
 
-export interface UnsavedWorkRequest extends Pick<ReadWorkRequest, 'mirrorDir' | 'base' | 'artifacts' | 'submodules'> {
+export interface UnsavedWorkRequest
+  extends Pick<ReadWorkRequest, 'mirrorDir' | 'base' | 'artifacts' | 'submodules' | 'setUpAtMs'> {
   /** The attempt's folder. All processes of the attempt must have exited. */
   readonly root: string;
   /** The git tree id of the most recently saved work. Null if nothing was saved. */

@@ -35,6 +35,8 @@ export class WorkingTree {
   pending: Pick<StartPoint, 'start' | 'merged'>;
   /** Set once `TargetBranch.mergeIntoFiles` has made the work contain a newer commit of the base branch. */
   mergedTarget: Base | null = null;
+  /** When the clone was ready for the agent, by the wall clock. */
+  setUpAtMs = Date.now();
   readonly #context: WorkspaceContext;
   readonly #clone: string;
   /** Files that the setup has changed. Commits exclude these files, because they are not the agent's work. */
@@ -94,6 +96,7 @@ export class WorkingTree {
       const isUntouched = merged ? async () => false : await watchClone(request, this.#context.view.files);
       const result = await action();
       await this.makeReadable();
+      this.setUpAtMs = Date.now();
       this.#lentFiles = result.lendResult.files;
       const savedWorkDir = point.saved === point.base ? null : attemptPaths(root).savedWorkDir;
       const markArtifacts = async () => {
@@ -170,6 +173,7 @@ export class WorkingTree {
       review: this.reviewTrailer,
       trustsCommits: this.#context.trustsCommits === true,
       artifacts: this.#artifacts,
+      setUpAtMs: this.setUpAtMs,
       lentFiles: this.#lentFiles,
       signal,
     };

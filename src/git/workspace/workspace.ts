@@ -216,6 +216,11 @@ export class Workspace {
   #hasUnsavedWork(): Promise<boolean> {
     const { root, point, mirror, submodules } = this.#context;
     const request = { root, base: point.base, mirrorDir: mirror.dir, submodules: submodules.mirrorDirsByPath };
-    return hasUnsavedWork({ ...request, saved: this.#savedTree, artifacts: this.tree.artifacts });
+    return hasUnsavedWork({
+      ...request,
+      saved: this.#savedTree,
+      artifacts: this.tree.artifacts,
+      setUpAtMs: this.tree.setUpAtMs,
+    });
   }
 }

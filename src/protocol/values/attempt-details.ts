@@ -17,13 +17,22 @@ export const attemptDetailsShape = {
   lostSession: z.literal(true).optional(),
   /** Set if a subscription has billed some calls as extra usage. */
   extraUsage: z.literal(true).optional(),
+  /** Set if the agent has ended with a question or a message, and has changed no file. */
+  unchanged: z.literal(true).optional(),
 };
 export type AttemptDetails = z.infer<z.ZodObject<typeof attemptDetailsShape>>;
 
 /** Picks the detail fields from a larger object and omits undefined values. */
-export const pickAttemptDetails = ({ model, review, lostSession, extraUsage }: AttemptDetails): AttemptDetails => ({
+export const pickAttemptDetails = ({
+  model,
+  review,
+  lostSession,
+  extraUsage,
+  unchanged,
+}: AttemptDetails): AttemptDetails => ({
   ...(model !== undefined && { model }),
   ...(review !== undefined && { review }),
   ...(lostSession !== undefined && { lostSession }),
   ...(extraUsage !== undefined && { extraUsage }),
+  ...(unchanged !== undefined && { unchanged }),
 });

@@ -99,6 +99,10 @@ export function failureText(task: TaskJson): string | null {
   return finalQuestion == null ? reason : splitQuestion(finalQuestion).questionText;
 }
 
+/** Stands beside a question, whose words may claim a change that the agent has not made. */
+export const unchangedText = ({ question, attempts }: TaskJson): string | null =>
+  question !== null && attempts.at(-1)?.unchanged ? 'The agent changed no file.' : null;
+
 /** Only work that failed or was cancelled is `retried`. After an answer, a result or a takeover, it is `continued`. */
 export const nextRoundWord = ({ result, answered, resolution, order }: TaskJson): string =>
   result === null && (answered ?? order) === undefined && resolution?.state !== 'taken' ? 'retried' : 'continued';

@@ -11,7 +11,7 @@ import type { PullJson, TaskJson } from '../../view/task-json.ts';
 import { rowOf } from '../../view/text/merge-table.ts';
 import { mergeWaitText, polledReasonOf } from '../../view/text/merge-text.ts';
 import { describeProposal } from '../../view/text/parts-text.ts';
-import { isEnded, modelsText } from '../../view/text/task-text.ts';
+import { isEnded, modelsText, unchangedText } from '../../view/text/task-text.ts';
 import { isBad, removesTests, type Work } from '../../view/work.ts';
 
 /** A task, with what the comments need from its record. */
@@ -132,9 +132,10 @@ const formatProposal = ({ parts }: TaskJson): string =>
 
 const formatPlan = ({ plan }: TaskJson): string => (plan === undefined ? '' : `\n\n---\n\n${sanitizePlan(plan)}`);
 
-function formatProblem({ key, plan, question, summary, reason }: TaskJson): string {
+function formatProblem(task: TaskJson): string {
+  const { key, plan, question, summary, reason } = task;
   if (plan !== undefined) return 'has a plan.';
-  if (question !== null) return `asks:\n\n${toQuote(summary ?? question)}`;
+  if (question !== null) return ['asks:', toQuote(summary ?? question), unchangedText(task) ?? []].flat().join('\n\n');
   const pull = parsePullKey(key);
   const failure = pull === null ? 'failed' : `could not ${followUpGoals[pull.event.kind]} #${pull.number}`;
   return `${failure}: ${sanitizeLine(reason ?? '')}`;

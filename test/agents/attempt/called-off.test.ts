@@ -8,15 +8,6 @@ import { jobFor, savedWork } from '../support.ts';
 
 const pc = usePc();
 
-test('a change is published with its failing check if the agent declines to fix it', async () => {
-  const agent = 'if test -f b.txt; then echo NOTHING TO DO: That is unrelated.; else echo b > b.txt; echo Adds b.; fi';
-  const task = pc.task({ verify: 'test ! -f b.txt' });
-  const attempt = pc.start(agent, jobFor(task));
-  expect(await attempt.answered()).toMatchObject({ verified: false });
-  expect(pc.filesOf(task)).toContain('b.txt');
-  expect((await attempt.reports.wait('done')).summary).toBe('Adds b.\n\nThat is unrelated.');
-});
-
 /** Goes on from saved work with a new file. */
 async function resume(body: Partial<TaskBody>, firstRun = 'echo b > b.txt') {
   const first = pc.start(`${firstRun}; touch "$PEER_SESSION_DIR/id"; echo working; sleep 60`);

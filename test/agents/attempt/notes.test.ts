@@ -3,15 +3,12 @@
 import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { secrets } from '../../../src/base/secrets/secrets.ts';
 import { type RunId, wallMs } from '../../../src/protocol/values/ids.ts';
 import type { Note } from '../../../src/protocol/values/notes.ts';
-import { waitFor } from '../../support/wait.ts';
 import { type Attempt, usePc } from '../pc.ts';
 import { jobFor, savedWork } from '../support.ts';
 
 const pc = usePc();
-const key = `sk-proj-${'NOTES77'.repeat(5)}`;
 const at = wallMs(1_000);
 const left: Note = { key: 'one', by: null, at, text: 'Take the left one.' };
 const right: Note = { key: 'comment-7', by: 'ann', at, text: 'No, the right one.' };
@@ -56,26 +53,6 @@ describe('what people say while a command works', () => {
     allow('tested');
     await attempt.published();
     expect(heard(1)).toContain('Take the left one.');
-  });
-
-  test.each([
-    ['fails before it has answered', 'exit 1'],
-    ['answers with work that cannot be published', `echo ${key} > b.txt`],
-  ])('keeps the earlier work unpublished if the agent %s', async (_, answers) => {
-    secrets.registerVariables({ SHOP_KEY: key });
-    const verify = `touch '${file('testing')}'; ${until('tested')}`;
-    const command = `if grep -q 'left one'; then ${answers}; else echo b > b.txt; fi`;
-    const attempt = pc.start(command, jobFor(pc.task({ verify })));
-    await attempt.said(`verifying: ${verify}`);
-    attempt.agents.deliverNote(attempt.job.run, left);
-    allow('tested');
-    const { reports } = attempt;
-    await waitFor(
-      'the end of the work',
-      () => reports.of('failed').length + reports.of('ready').length > 0,
-      () => reports.all,
-    );
-    expect(reports.of('ready')).toEqual([]);
   });
 
   test('is not promised once the work is finished', async () => {

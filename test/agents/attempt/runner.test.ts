@@ -185,7 +185,7 @@ describe('an attempt ends without a result if', () => {
     expect(await reports.wait('failed')).toMatchObject({
       final: true,
       reason: 'the agent changed nothing; it said: fixed in 1a2b3c4',
-      question: 'I found nothing to change. fixed in 1a2b3c4',
+      question: 'The agent changed no file. It said: fixed in 1a2b3c4',
     });
   });
 

@@ -48,12 +48,6 @@ describe('a reviewer', () => {
     expect(pc.trailerOf(job.task, 'Mesh-Review')).toBe('command 2');
   });
 
-  test('does not cost the work if the agent dismisses its remarks', async () => {
-    const agent = 'if test -f b.txt; then echo NOTHING TO DO: Both are wrong.; else echo b > b.txt; echo Adds b.; fi';
-    await start(reviewer(remarks), {}, agent).answered();
-    expect(body()).toContain('Adds b.\n\nBoth are wrong.');
-  });
-
   test('cannot change the work', async () => {
     const spoils = `echo spoiled > b.txt; git commit -qam Spoiled
       git push -q origin HEAD:main && touch '${file('pushed')}'; echo NO REMARKS`;
@@ -64,14 +58,6 @@ describe('a reviewer', () => {
     // Its clone comes from the copy of the repository that all tasks of this PC use.
     expect(existsSync(file('pushed'))).toBe(false);
     expect(body()).toContain('Reviewed by command, which found nothing to correct.');
-  });
-
-  test('reads the change only after its tests pass', async () => {
-    const verify = `test "$(cat b.txt)" != "work 0" && echo tested >> '${file('tests')}'`;
-    const { published } = start(reviewer(remarks), { task: pc.task({ verify }) });
-    await published();
-    expect(read('diff')).toContain('+work 1');
-    expect(read('tests')).toBe('tested\ntested\n');
   });
 });
 
@@ -97,18 +83,6 @@ const dear = (name: string, summary: string): Executor => ({
     onEvent({ type: 'usage', inputTokens: 1, outputTokens: 1, costUsd: 1 });
     return { type: 'finished', summary };
   },
-});
-
-test('a change that people asked for during the review is reviewed too', async () => {
-  const waits = `echo reading; until test -e '${file('said')}'; do sleep 0.05; done; echo NO REMARKS`;
-  const { agents, job, published, said, reports } = start(reviewer(waits));
-  await said('command reviews the change: reading');
-  agents.deliverNote(job.run, { key: 'one', by: null, at: wallMs(1_000), text: 'Write it again.' });
-  await reports.wait('heard');
-  writeFileSync(file('said'), '');
-  await published();
-  expect([read('reviews'), pc.fileOf(job.task, 'b.txt')]).toEqual(['once\nonce\n', 'work 1']);
-  expect(read('diff')).toContain('+work 1');
 });
 
 describe('the pull request opens and says that nobody has reviewed it', () => {

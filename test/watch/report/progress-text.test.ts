@@ -99,6 +99,13 @@ test.each<[string, TaskJson[], string]>([
   expect(formatProgress(workOf(...tasks), null)).toContain(`**issue-mesh** ${text}`);
 });
 
+test('the peer says beside a question that the agent has changed no file', () => {
+  const asking = taskIn({ name: 'failed', reason: 'it asks', question: 'I have fixed it. Anything else?' });
+  const attempts = [{ ...asking.attempts[0], unchanged: true }] as typeof asking.attempts;
+  expect(formatNotice({ ...asking, attempts })).toContain('Anything else?\n\nThe agent changed no file.');
+  expect(formatNotice(asking)).not.toContain('no file');
+});
+
 test('a question comes with all that leads to it, also after its answer', () => {
   const asking = taskIn({ name: 'failed', reason: 'it asks', question: 'Which one?' });
   const task = { ...asking, summary: '1. Round.\n2. Count cents.\n\nWhich one?' };

@@ -1,5 +1,6 @@
 /** Nothing that the agent made is dropped in silence: the agent is asked once, and people are told what remains. */
 import { oneLine } from '../../../base/lines.ts';
+import { describeStrandedWork } from '../../../git/commit/stranded-work.ts';
 import type { Discrepancy } from '../../prompt/discrepancies.ts';
 import type { Omissions } from '../../publish/omissions.ts';
 import type { At } from './progress.ts';
@@ -12,8 +13,9 @@ export function findOmissions(progress: At<'turn-ended'>, clone: Clone): Omissio
   const lostPaths = lost.ignoredPaths.filter(
     (path) => progress.omissions.ignoredPaths.includes(path) && !turn?.createdPaths.includes(path),
   );
+  const places = [...lost.strandedWork, ...clone.strandedWork];
   return {
-    strandedWork: [...lost.strandedWork, ...clone.strandedWork],
+    strandedWork: [...new Map(places.map((place) => [describeStrandedWork(place), place])).values()],
     ignoredPaths: [...new Set([...lostPaths, ...clone.ignoredPaths])],
     openItems: findOpenItems(progress, clone),
   };
@@ -38,12 +40,12 @@ function findOpenItems({ turn, request, omissions, openSteps }: At<'turn-ended'>
 export function listLeftOut(
   { askedAbout }: At<'turn-ended'>,
   clone: Clone,
-  { openItems }: Omissions,
+  { openItems, ignoredPaths }: Omissions,
 ): readonly Discrepancy[] {
   const found: Discrepancy[] = [];
   if (clone.uncommittedPaths.length > 0) found.push({ type: 'uncommitted-files', paths: clone.uncommittedPaths });
   if (clone.strandedWork.length > 0) found.push({ type: 'stranded-work', places: clone.strandedWork });
-  if (clone.ignoredPaths.length > 0) found.push({ type: 'ignored-files', paths: clone.ignoredPaths });
+  if (ignoredPaths.length > 0) found.push({ type: 'ignored-files', paths: ignoredPaths });
   if (openItems.length > 0) found.push({ type: 'open-items', items: openItems });
   return found.flatMap(subjectsOf).every((subject) => askedAbout.includes(subject)) ? [] : found;
 }

@@ -34,7 +34,7 @@ export type NextStep =
 
 /** How an attempt ends without publishing a commit. */
 export type Ending =
-  | { readonly type: 'question'; readonly question: string; readonly message: string }
+  | { readonly type: 'question'; readonly question: string; readonly message: string; readonly hasChange: boolean }
   | { readonly type: 'plan'; readonly plan: string }
   | { readonly type: 'no-change'; readonly summary: string | null }
   /** Unless the failure is final, the task gets another attempt. */
@@ -103,7 +103,7 @@ function afterCommit(progress: At<'committed'>, facts: Facts): NextStep {
     return publish({ ...progress.work, summary: joinMessages(progress.work.summary, words) }, facts);
   }
 
-  if (answer.type === 'question') return end(answer);
+  if (answer.type === 'question') return end({ ...answer, hasChange: files.type !== 'unchanged' });
   if (answer.type === 'plan') {
     if (answer.mistake !== null) return failFinally(answer.mistake);
     return answer.shown === '' ? fail('the agent presented no plan') : end({ type: 'plan', plan: answer.shown });

@@ -72,7 +72,7 @@ export function committed(progress: At<'turn-ended'>, clone: Clone, facts: Facts
   const { answer, summary, discrepancies } = readTurn(progress, clone, facts);
   const omissions = findOmissions(progress, clone);
   const mayBeDone = answer.type === 'done' || (answer.type === 'question' && discrepancies.length > 0);
-  const leftOut = mayBeDone ? listLeftOut(progress, clone, omissions) : [];
+  const leftOut = mayBeDone && clone.files.type !== 'problem' ? listLeftOut(progress, clone, omissions) : [];
   const wasJustAsked = progress.request.reason === 'clarify' && !progress.turn?.isForPerson;
   const points = wasJustAsked ? [] : [...discrepancies, ...leftOut];
   return { ...progress, stage: 'committed', files: clone.files, answer, summary, omissions, discrepancies: points };
@@ -126,9 +126,11 @@ export const ready = (memory: Memory, work: Work): At<'ready'> => ({
 });
 
 /** → new. The agent gets the task again, with its files and with new repairs. What it has said about checked work stays. */
-export const restarted = ({ stage, summary, work, review, checkHistory }: Progress): At<'new'> => ({
+export const restarted = ({ stage, summary, work, review, checkHistory, omissions }: Progress): At<'new'> => ({
   ...noProgress,
   summary: stage === 'new' ? summary : (work?.summary ?? null),
+  omissions: { ...omissions, openItems: [] },
+  lost: omissions,
   review: review?.isAnswered === false ? null : review,
   checkHistory,
 });

@@ -53,13 +53,15 @@ export async function commitTurn(
 
   const textFiles = mayBePlan(progress, facts) ? await workspace.tree.readNewTextFiles(bench.signal) : [];
   const words = [turn?.proposal, turn?.message, answer.type === 'plan' ? answer.text : ''].join('\n');
-  const createdPaths =
-    isForPublishing && files.type !== 'problem' ? [...omissions.ignoredPaths, ...(turn?.createdPaths ?? [])] : [];
+  const createdPaths = facts.isPlanning ? [] : [...omissions.ignoredPaths, ...(turn?.createdPaths ?? [])];
   const clone = {
     files,
     uncommittedPaths,
     hasUncommittedChanges,
-    strandedWork: strandedWork.map(({ location, paths }) => ({ location, paths: paths.slice(0, maxListedPaths) })),
+    strandedWork: strandedWork.map(({ patch: _, paths, ...place }) => ({
+      ...place,
+      paths: paths.slice(0, maxListedPaths),
+    })),
     ignoredPaths: await workspace.tree.findIgnoredSources(
       createdPaths,
       files.type === 'change' ? files.commit : null,

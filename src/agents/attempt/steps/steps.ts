@@ -172,6 +172,10 @@ export class Steps {
     this.#attempt.notes.close();
     await this.bench.closeAgentSandbox();
     const result = await this.#delivery.end(ending);
+    // The agent's words may claim a change that it has not made.
+    const isUnchanged =
+      ending.type === 'no-change' ? result.type === 'failed' : ending.type === 'question' && !ending.hasChange;
+    if (isUnchanged) this.#attempt.reporter.usage.reportDetails({ unchanged: true });
     const hasJustStarted = performance.now() - (this.#conversation.startedAtMs ?? -Infinity) < immediateFailureMs;
     const hasDiedAtOnce = ending.type === 'failure' && !ending.isFinal && hasJustStarted;
     return hasDiedAtOnce && result.type === 'failed' ? { ...result, diedAtOnce: true } : result;

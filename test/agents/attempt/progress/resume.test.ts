@@ -74,6 +74,13 @@ test.each<[string, ScriptedTurn[], Omit<Interruption, 'how'>, string, object]>([
     'task clarify check',
     { ignoredPaths: ['logs/page.js'] },
   ],
+  [
+    'an ignored file from before a question is asked about after the answer',
+    [{ ...good, leaves: 'ignored', says: 'QUESTION: Which?' }, good],
+    { at: 'ending', next: 'reply' },
+    'task task clarify check',
+    { ignoredPaths: ['logs/page.js'] },
+  ],
 ])('%s', async (_, turns, interruption, steps, result) => {
   const world = await World.run({ turns, maxRepairs: 1 }, { ...interruption, how: 'kill' });
   expect(world).toMatchObject({ steps: steps.split(' '), result, violations: [] });

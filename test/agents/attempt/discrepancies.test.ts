@@ -1,13 +1,12 @@
 // @module-tag slow
 
-/** What happens if an agent's last message and its workspace disagree. */
+/** What happens if an agent's last message and its workspace disagree. `progress/` has the decisions. */
 import { beforeEach, describe, expect, test } from 'vitest';
 import { CommandExecutor } from '../../../src/agents/executors/command.ts';
-import type { Executor } from '../../../src/agents/executors/executor.ts';
+import type { Executor, TurnReport } from '../../../src/agents/executors/executor.ts';
 import type { TaskBody } from '../../../src/protocol/record.ts';
 import type { TaskSource } from '../../../src/protocol/task/source.ts';
 import { Limits } from '../../../src/protocol/values/limits.ts';
-import { plan as planInParts } from '../../watch/parts/world.ts';
 import { asModel, usePc } from '../pc.ts';
 import { jobFor, savedWork } from '../support.ts';
 
@@ -19,17 +18,17 @@ const commits = (file: string): string => `echo ${file} > ${file}; git add ${fil
 const stashes = `echo lost > c.txt; git stash -qu; ${commits('b.txt')}`;
 
 /** What the agent does in one run, and its last message. */
-type Run = readonly [script: string, message: string];
+type Run = readonly [script: string, message: string, report?: Omit<TurnReport, 'summary'>];
 
 /** Starts an agent that repeats its last run. `prompts` gets one entry for each run. */
 function start(runs: readonly Run[], body: Partial<TaskBody> = {}, isProgram = false) {
   const prompts: string[] = [];
   const run: Executor['run'] = async (context, onEvent) => {
-    const [script = '', summary = ''] = runs[prompts.length] ?? runs.at(-1) ?? [];
+    const [script = '', summary = '', report] = runs[prompts.length] ?? runs.at(-1) ?? [];
     prompts.push(context.followUp ?? context.prompt);
     if (isProgram) return new CommandExecutor(`${script}; cat <<'END'\n${summary}\nEND`).run(context, onEvent);
     const outcome = await new CommandExecutor(script).run(context, onEvent);
-    return outcome.type === 'finished' ? { type: 'finished', summary } : outcome;
+    return outcome.type === 'finished' ? { type: 'finished', summary, ...report } : outcome;
   };
   const executor = { ...asModel(''), ...(isProgram && { name: 'command' }), run };
   return { ...pc.start(executor, jobFor(pc.task({ source, ...body })), { mayHaveParts: () => true }), prompts };
@@ -43,37 +42,9 @@ test('an ordinary task runs its agent once', async () => {
   expect(pc.forge.pulls[0]?.body).toMatch(/^Closes #7/);
 });
 
-describe('NOTHING TO DO below the first line', () => {
-  const message = 'Adds b.\n\nNOTHING TO DO: The README is fine.';
-
-  test.each<[string, Run]>([
-    ['confirms its change', [':', 'It is wanted.']],
-    ['begins its answer with the marker', [':', 'NOTHING TO DO: All is committed.']],
-    ['fails', ['exit 1', '']],
-  ])('does not discard a commit if the agent %s', async (_, answer) => {
-    const { job, published, prompts } = start([[commits('b.txt'), message], answer]);
-    await published();
-    expect(pc.filesOf(job.task)).toContain('b.txt');
-    expect(pc.forge.pulls[0]?.body).toContain('Adds b.\n\nThe README is fine.');
-    expect(prompts).toHaveLength(2);
-  });
-
-  test.each<[string, Run[], boolean]>([
-    ['without a change', [[':', message]], false],
-    [
-      'if the agent undoes its change',
-      [
-        [commits('b.txt'), message],
-        ['git reset -q --hard HEAD~', 'Undone.'],
-      ],
-      false,
-    ],
-    ['from a program', [[commits('b.txt'), message]], true],
-  ])('ends the task %s', async (_, runs, isProgram) => {
-    const { answered, prompts } = start(runs, {}, isProgram);
-    expect(await answered()).toMatchObject({ commit: null, nothingToDo: true });
-    expect(prompts).toHaveLength(runs.length);
-  });
+test("a program's NOTHING TO DO counts on any line", async () => {
+  const { answered } = start([[commits('b.txt'), 'Adds b.\n\nNOTHING TO DO: The README is fine.']], {}, true);
+  expect(await answered()).toMatchObject({ commit: null, nothingToDo: true });
 });
 
 test('all points are in one question', async () => {
@@ -86,32 +57,38 @@ test('all points are in one question', async () => {
   await expect(prompts[1]).toMatchFileSnapshot('prompts/discrepancies.txt');
 });
 
-describe('markers that contradict each other', () => {
-  const message = 'NOTHING TO DO: It exists.\n\n**QUESTION:** Which one?';
+test.each([
+  [':', [{ details: { unchanged: true } }]],
+  [commits('b.txt'), []],
+])('a question says whether the agent has changed a file: %s', async (script, details) => {
+  const { reports } = start([[script, 'I have fixed it.\n\nQUESTION: Anything else?']]);
+  await reports.wait('failed');
+  expect(reports.of('details')).toMatchObject(details);
+});
 
-  test.each<[string, Run]>([
-    ['repeats them', [':', message]],
-    ['fails', ['exit 1', '']],
-  ])('reach the person as a question, with the work saved, if the agent %s', async (_, answer) => {
-    const { reports, prompts } = start([[commits('b.txt'), message], answer]);
-    expect(await reports.wait('failed')).toMatchObject({
-      question: 'Which one?',
-      summary: expect.stringContaining('It exists.'),
-    });
-    expect(reports.lastCheckpoint && pc.filesSaved(reports.lastCheckpoint)).toContain('b.txt');
-    expect(prompts).toHaveLength(2);
-  });
+test('an ignored source file is asked about once and then named, and the work stays complete', async () => {
+  pc.personPushes({ '.gitignore': 'logs\n.env*\ndist\ntmp\n' });
+  const createdPaths = ['app/logs/[id].js', '.env.local', 'dist/a.js', 'tmp/try.js', 'node_modules/a/a.js'];
+  const writes = createdPaths.map((path) => `mkdir -p $(dirname '${path}'); echo private > '${path}'`).join('; ');
+  const { published, prompts, log } = start([
+    [
+      `${writes}; ${commits('b.txt')}`,
+      'Adds a page.',
+      { createdPaths: [...createdPaths, 'b.txt', 'logs/removed.js', '/elsewhere/a.js'] },
+    ],
+    [':', 'It stays.'],
+  ]);
+  expect(await published()).not.toHaveProperty('incomplete');
+  expect(prompts.slice(1)).toEqual([expect.stringContaining('would not be published: `app/logs/[id].js`. If')]);
+  expect(pc.forge.pulls[0]?.body).toMatch(/^Closes #7.*git ignores\.\n\n```text\napp\/logs\/\[id\]\.js\n```/s);
+  expect(await log()).not.toContain('private');
+});
 
-  test.each([
-    [':', false],
-    [commits('b.txt'), true],
-  ])('are settled by the answer, which discards no work: %s', async (script, isPublished) => {
-    const { answered } = start([
-      [script, message],
-      [':', 'NOTHING TO DO: I have no question.'],
-    ]);
-    expect((await answered()).commit !== null).toBe(isPublished);
-  });
+test('a command that stays open beside uncommitted changes leaves the issue open', async () => {
+  const { published, prompts } = start([['echo half > a.txt', 'It runs.', { runningCommands: ['make rewrite'] }]]);
+  expect(await published()).toMatchObject({ incomplete: true });
+  expect(pc.forge.pulls[0]?.body).toMatch(/^Part of #7.*Not finished.*command: make rewrite/s);
+  expect(prompts).toHaveLength(2);
 });
 
 describe('a stash', () => {
@@ -156,17 +133,6 @@ describe('a stash', () => {
     expect(pc.forge.pulls[0]?.body).toMatch(/^Part of #7\./);
     expect(pc.forge.replies.at(-1)?.body).toContain('the stash: c.txt');
   });
-
-  test('may lead to a question for the person', async () => {
-    const { reports } = start([
-      [stashes, 'Adds b.'],
-      [':', 'QUESTION: Is c wanted?'],
-    ]);
-    expect(await reports.wait('failed')).toMatchObject({
-      question: 'Is c wanted?',
-      summary: 'Adds b.\n\nIs c wanted?',
-    });
-  });
 });
 
 describe('a plan', () => {
@@ -176,8 +142,6 @@ describe('a plan', () => {
 
   test.each<[string, Run, string]>([
     ['writes it out', [':', '## PLAN\nUse cents.'], 'Use cents.'],
-    ['only comments on it', [':', 'Yes.'], `See \`plan.md\`.\n\nYes.\n\n${shownFile}`],
-    ['calls it off', [':', 'NOTHING TO DO: It is there.'], `See \`plan.md\`.\n\n${shownFile}`],
     ['fails', ['exit 1', ''], `See \`plan.md\`.\n\n${shownFile}`],
   ])('in a file reaches the person if the agent %s', async (_, answer, plan) => {
     const { reports, prompts } = start([inFile, answer], wanted);
@@ -194,19 +158,6 @@ describe('a plan', () => {
     const { plan = '' } = await start([['seq 20000 > plan.md', 'See the file.']], wanted).reports.wait('failed');
     expect(plan).toMatch(/`plan.md` \(truncated.*\n```\n1\n2\n.*```$/s);
     expect(plan.length).toBeLessThanOrEqual(Limits.plan);
-  });
-
-  test('keeps the text before its marker', async () => {
-    const { reports, prompts } = start([[':', `This is large.\n\n**PLAN:**\n${planInParts}`]]);
-    expect((await reports.wait('failed')).plan).toBe(`This is large.\n\n${planInParts}`);
-    expect(prompts).toHaveLength(1);
-  });
-
-  test('is not ended by NOTHING TO DO in one of its steps', async () => {
-    const steps = '1. Add sub.\n2. NOTHING TO DO: the README.';
-    const { reports, prompts } = start([[':', steps]], wanted);
-    expect((await reports.wait('failed')).plan).toBe(steps);
-    expect(prompts).toHaveLength(2);
   });
 });
 
