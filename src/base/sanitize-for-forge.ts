@@ -57,7 +57,7 @@ const quoteMentions = (text: string): string =>
     // After a stray backtick, a quoted word looks unquoted. A message is sanitized again with each rewrite.
     if (text[index - 1] === '`' && text[index + word.length] === '`') return match;
     const closing = /\w[([{"']/.test(word) ? '.,;:!?' : '.,;:!?)\\]}>"\'';
-    const quoted = word.replace(new RegExp(`^([(\\[{<"']*)(.+?)([${closing}]{0,9})$`), '$1`$2`$3');
+    const quoted = word.replace(new RegExp(`^([(\\[{<"']*)(.+?)((?:['’]s)?[${closing}]{0,9})$`), '$1`$2`$3');
     // Backticks that touch would be read as one longer run.
     const gapAt = (offset: number, edge = ''): string => (text[offset] === '`' && edge === '`' ? ' ' : '');
     return gapAt(index - 1, quoted[0]) + quoted + gapAt(index + word.length, quoted.at(-1));

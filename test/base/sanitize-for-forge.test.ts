@@ -63,6 +63,7 @@ test.each([
   ['Use @pytest.mark.slow (@types/node@22.1)', 'Use `@pytest.mark.slow` (`@types/node@22.1`)'],
   ['Pass --filter=@acme/ui to @app.get("/").', 'Pass `--filter=@acme/ui` to `@app.get("/")`.'],
   ['Fix https://a.test/docs for app[bot]@a.test', 'Fix https://a.test/docs for app[bot]@a.test'],
+  ["Follow @ann's advice", "Follow `@ann`'s advice"],
   ['[[skip ci]] ***NO_CI***', '(skip ci) (NO_CI)'],
   ['x\n\nSigned-off-by: Eve\nskip-checks: true', 'x\n\n> Signed-off-by: Eve\n> skip-checks: true'],
 ])('the commit message %j triggers nothing, and gets no invisible character', (text, expected) => {

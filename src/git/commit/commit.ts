@@ -1,7 +1,7 @@
 import { clip, escapeRegExp } from '../../base/lines.ts';
 import { sanitizeCommitText, sanitizeLineForForge } from '../../base/sanitize-for-forge.ts';
 import { type CommitId, commitIdSchema, type TaskId } from '../../protocol/values/ids.ts';
-import { GitError, type GitOptions, git } from '../git.ts';
+import { GitError, type GitOptions } from '../git.ts';
 import { gitOutput, readCommitField } from '../git-queries.ts';
 import { formatSignOff, stripSignOff } from './sign-off.ts';
 
@@ -79,7 +79,7 @@ export async function commitTree(
   const committer = { GIT_COMMITTER_NAME: name, GIT_COMMITTER_EMAIL: email };
   const env = { ...options.env, ...author, ...committer };
   const allTrailers = [...trailers, ...(signsOff ? [formatSignOff(identity)] : [])];
-  const input = await addTrailers(stripSignOff(message, identity), allTrailers, options);
+  const input = addTrailers(stripSignOff(message, identity).trimEnd(), allTrailers);
   const createCommit = async (
     globalArgs: readonly string[],
     flags: readonly string[],
@@ -97,13 +97,15 @@ export async function commitTree(
   return createCommit([], []);
 }
 
-async function addTrailers(message: string, trailers: readonly string[], options: GitOptions): Promise<string> {
-  // Only a message with a body can already end in trailers, which git has to find.
-  if (/^\S.*$/.test(message)) return `${message}\n\n${trailers.join('\n')}`.trimEnd();
-  // Change the comment character, or git would remove lines that begin with `#`, such as headings.
-  const args = ['-c', 'core.commentChar=\u0001', 'interpret-trailers', '--no-divider'];
-  const trailerArgs = trailers.map((trailer) => `--trailer=${trailer}`);
-  return (await git([...args, ...trailerArgs], { ...options, input: `${message}\n` })).stdout;
+/** `git interpret-trailers` would reformat a last line that only resembles a trailer: `https://…` becomes `https: //…`. */
+function addTrailers(message: string, trailers: readonly string[]): string {
+  const [, ...paragraphs] = message.split(/\n{2,}/);
+  // An indented line continues the trailer above it.
+  const endsInTrailers = paragraphs
+    .at(-1)
+    ?.split(/\n(?![ \t])/)
+    .every((line) => /^[a-z\d-]+: /i.test(line));
+  return `${message}${endsInTrailers ? '\n' : '\n\n'}${trailers.join('\n')}`.trimEnd();
 }
 
 /**
