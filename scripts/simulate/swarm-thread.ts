@@ -1,5 +1,5 @@
 import type { MessagePort } from 'node:worker_threads';
-import type { RunOptions, RunResult, Violation } from '../../test/sim/result.ts';
+import type { AgentTime, RunOptions, RunResult, Violation } from '../../test/sim/result.ts';
 
 /** The options that all seeds of a swarm share. */
 export type SwarmRun = Omit<RunOptions, 'seed' | 'onProgress'>;
@@ -12,6 +12,7 @@ export interface SeedReport {
   readonly lastEvents: readonly string[];
   readonly occurred: Partial<RunResult['occurred']>;
   readonly virtualMs: number;
+  readonly agentTime?: AgentTime | undefined;
   /** Why there is no result: the error that the run threw. */
   readonly error: string | null;
 }
@@ -24,8 +25,8 @@ export function answerSeeds(port: MessagePort | null, common: SwarmRun, run: (op
 
 function reportOf(options: RunOptions, run: (options: RunOptions) => RunResult): SeedReport {
   try {
-    const { seed, violations, lastEvents, occurred, virtualMs } = run(options);
-    return { seed, violations, lastEvents: lastEvents.slice(-keptEvents), occurred, virtualMs, error: null };
+    const { seed, violations, lastEvents, occurred, virtualMs, agentTime } = run(options);
+    return { seed, violations, lastEvents: lastEvents.slice(-keptEvents), occurred, virtualMs, agentTime, error: null };
   } catch (error) {
     return failedSeed(options.seed, error);
   }

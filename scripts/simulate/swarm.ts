@@ -2,7 +2,7 @@ import { availableParallelism } from 'node:os';
 import { NamedEvents, type OtherVersion, type Profile } from '../../test/sim/result.ts';
 import type { Context } from './context.ts';
 import { SeedPool } from './pool.ts';
-import { count, duration, plural } from './report/format.ts';
+import { agentTimeText, count, duration, plural } from './report/format.ts';
 import { Progress } from './report/progress.ts';
 import { type Failure, type SwarmSummary, Tally } from './report/tally.ts';
 import { type ExitCode, ExitCodes, violationText } from './report/violations.ts';
@@ -85,6 +85,7 @@ export function swarmText(summary: SwarmSummary): string {
   return [
     `Named events of ${plural(seeds, `${profile} seed`)}:`,
     ...events,
+    ...(summary.agentTime.totalMs > 0 ? [`Agent time: ${agentTimeText(summary.agentTime)}`] : []),
     `${count(seedsPerMinute)} seeds a minute, ${duration(virtualMs)} of virtual time`,
     ...(cutShort === null ? [] : [`Interrupted; under way: ${cutShort.join(', ') || 'none'}`]),
     ...(never.length === 0

@@ -57,6 +57,9 @@ export function draftOf({ body }: Pick<Task, 'body'>): Draft {
   return draft;
 }
 
+/** Identifies what a person has asked for once. Tasks with the same request are duplicates. */
+export const requestOf = ({ key, round }: Pick<TaskBody, 'key' | 'round'>): string => `${key} ${round}`;
+
 export type Sign = (bytes: Uint8Array) => Uint8Array;
 export type Verify = (peer: PeerId, bytes: Uint8Array, signature: Uint8Array) => boolean;
 

@@ -1,9 +1,10 @@
 /** The options and results of a seeded run: the simulator's interface for its tools and tests. */
 
-export const Profiles = ['calm', 'distant', 'rough', 'hostile', 'rechecks', 'members'] as const;
+export const Profiles = ['calm', 'distant', 'rough', 'hostile', 'rechecks', 'members', 'commuter'] as const;
 /**
  * How many faults occur: none, none but slow answers, those of a bad day, or all kinds all the time. `members` has
- * invitations, removals and cuts instead of tasks. `rechecks` is `hostile` with rechecks among its tasks.
+ * invitations, removals and cuts instead of tasks. `rechecks` is `hostile` with rechecks among its tasks. `commuter` is
+ * a week with a laptop that leaves home.
  */
 export type Profile = (typeof Profiles)[number];
 
@@ -128,6 +129,12 @@ export interface Traffic {
   readonly idleMessagesPerPeerPerSecond: number;
 }
 
+export interface AgentTime {
+  readonly totalMs: number;
+  /** The part of it in which an agent did what another agent had already done. */
+  readonly repeatedMs: number;
+}
+
 export interface RunResult {
   readonly seed: number;
   readonly profile: Profile;
@@ -147,6 +154,8 @@ export interface RunResult {
   readonly failoversMs: readonly number[];
   /** The same for failovers during which the task's electors had no majority for a while. */
   readonly headlessFailoversMs: readonly number[];
+  /** Absent if the run has no virtual agents. */
+  readonly agentTime?: AgentTime;
   readonly traffic: Traffic | null;
 }
 

@@ -17,6 +17,7 @@ import { programOf } from './pc/programs.ts';
 import { EventQueue } from './queue.ts';
 import { Random } from './random.ts';
 import type { Pc, RunOptions, RunResult, Traffic } from './result.ts';
+import { runCommuterWeek } from './scenario/commuter/run.ts';
 import { Faults } from './scenario/faults.ts';
 import { Holiday } from './scenario/holiday.ts';
 import { runMembership } from './scenario/membership-run.ts';
@@ -62,6 +63,7 @@ interface Unended {
 
 /** One run: a phase with faults and submissions, then a phase without faults in which every task must end. */
 export function run(options: RunOptions): RunResult {
+  if (options.profile === 'commuter') return runCommuterWeek(options);
   return options.profile === 'members' ? runMembership(options) : new Run(options, traitsOf[options.profile]).result();
 }
 
@@ -171,6 +173,7 @@ class Run {
       faults: history.faults,
       failoversMs: failovers.ms,
       headlessFailoversMs: failovers.headlessMs,
+      agentTime: this.#workers.agentTime.totals,
       traffic,
     };
   }

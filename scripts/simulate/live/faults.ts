@@ -9,6 +9,7 @@ const calmMs: Readonly<Record<Profile, number>> = {
   calm: Number.POSITIVE_INFINITY,
   distant: Number.POSITIVE_INFINITY,
   members: Number.POSITIVE_INFINITY,
+  commuter: Number.POSITIVE_INFINITY,
   rough: 8_000,
   hostile: 3_000,
   rechecks: 3_000,

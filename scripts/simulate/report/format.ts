@@ -1,4 +1,5 @@
 /** Formats numbers for people. All functions are pure. */
+import type { AgentTime } from '../../../test/sim/result.ts';
 
 const grouped = new Intl.NumberFormat('en', { maximumFractionDigits: 0 });
 
@@ -33,3 +34,6 @@ export function bytes(value: number): string {
 }
 
 export const percent = (share: number): string => `${Math.round(share * 100)} %`;
+
+export const agentTimeText = ({ totalMs, repeatedMs }: AgentTime): string =>
+  `${duration(totalMs)}, of which ${duration(repeatedMs)} (${((100 * repeatedMs) / totalMs).toFixed(1)} %) was spent twice`;

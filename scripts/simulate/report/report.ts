@@ -1,7 +1,7 @@
 import type { RunResult } from '../../../test/sim/result.ts';
 import { NamedEvents } from '../../../test/sim/result.ts';
 import { type Distribution, histogram } from './distribution.ts';
-import { bytes, clock, count, duration, plural } from './format.ts';
+import { agentTimeText, bytes, clock, count, duration, plural } from './format.ts';
 import { pcLines, scheduleLines } from './schedule-text.ts';
 import { type Summary, submitToStart } from './summary.ts';
 import { violationText } from './violations.ts';
@@ -13,6 +13,7 @@ export function reportOf(summary: Summary, result: RunResult): string {
     section('Tasks', taskLines(summary)),
     section('Submit → start', distributionLines(summary.submitToStartMs, submitToStart(result))),
     section('Failover', failoverLines(summary, result)),
+    section('Agent time', summary.agentTime?.totalMs ? [agentTimeText(summary.agentTime)] : []),
     section('Schedule', scheduleLines(summary.schedule)),
     section('PCs', pcLines(summary.schedule, result.pcs)),
     section('Traffic', trafficLines(summary)),

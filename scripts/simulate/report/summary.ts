@@ -1,4 +1,4 @@
-import type { RunOptions, RunResult, Traffic, Violation } from '../../../test/sim/result.ts';
+import type { AgentTime, RunOptions, RunResult, Traffic, Violation } from '../../../test/sim/result.ts';
 import { compareSchedules, type Schedule } from '../placement/schedule.ts';
 import { type Distribution, distributionOf } from './distribution.ts';
 import { type Engine, replayOf } from './violations.ts';
@@ -20,6 +20,7 @@ export interface Summary {
   readonly headlessFailoverMs: Distribution | null;
   /** `ideal` is the schedule of the central scheduler. */
   readonly schedule: { readonly actual: Schedule; readonly ideal: Schedule } | null;
+  readonly agentTime: AgentTime | null;
   readonly traffic: TrafficSummary | null;
   readonly faults: Readonly<Record<string, number>>;
   readonly occurred: RunResult['occurred'];
@@ -76,6 +77,7 @@ export function summaryOf(options: RunOptions, result: RunResult, engine: Engine
     failoverMs: distributionOf(result.failoversMs),
     headlessFailoverMs: distributionOf(result.headlessFailoversMs),
     schedule: compareSchedules(result),
+    agentTime: result.agentTime ?? null,
     traffic: result.traffic === null ? null : trafficSummary(result, result.traffic),
     faults: tally(result.faults.map(({ kind }) => kind)),
     occurred: result.occurred,

@@ -1,4 +1,4 @@
-import { type NamedEvent, NamedEvents, type RunResult } from '../../../test/sim/result.ts';
+import { type AgentTime, type NamedEvent, NamedEvents, type RunResult } from '../../../test/sim/result.ts';
 import type { SeedReport, SwarmRun } from '../swarm-thread.ts';
 import { replayOf } from './violations.ts';
 
@@ -12,6 +12,7 @@ export interface SwarmSummary {
   readonly seeds: number;
   readonly seedsPerMinute: number;
   readonly virtualMs: number;
+  readonly agentTime: AgentTime;
   readonly failing: readonly Failure[];
   readonly occurred: RunResult['occurred'];
   /** Named events that did not occur with any seed. Only hostile runs are expected to cause them all. */
@@ -28,6 +29,7 @@ export class Tally {
   readonly #run: SwarmRun;
   readonly #occurred: Record<NamedEvent, number>;
   readonly #failures: Failure[] = [];
+  readonly #agentTime = { totalMs: 0, repeatedMs: 0 };
   #seeds = 0;
   #virtualMs = 0;
 
@@ -45,9 +47,11 @@ export class Tally {
   }
 
   /** Returns the failure, or null if the seed passed. */
-  add({ seed, violations, lastEvents, occurred, virtualMs, error }: SeedReport): Failure | null {
+  add({ seed, violations, lastEvents, occurred, virtualMs, agentTime, error }: SeedReport): Failure | null {
     this.#seeds += 1;
     this.#virtualMs += virtualMs;
+    this.#agentTime.totalMs += agentTime?.totalMs ?? 0;
+    this.#agentTime.repeatedMs += agentTime?.repeatedMs ?? 0;
     for (const name of NamedEvents) this.#occurred[name] += occurred[name] ?? 0;
     if (violations.length === 0 && error === null) return null;
     const failure = { seed, violations, lastEvents, error, replay: replayOf({ ...this.#run, seed }) };
@@ -62,6 +66,7 @@ export class Tally {
       seeds: this.#seeds,
       seedsPerMinute: (this.#seeds * 60_000) / elapsedMs,
       virtualMs: this.#virtualMs,
+      agentTime: this.#agentTime,
       failing: this.#failures.toSorted((a, b) => a.seed - b.seed),
       occurred: this.#occurred,
       never: isHostile ? NamedEvents.filter((name) => this.#occurred[name] === 0) : [],

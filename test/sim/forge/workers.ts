@@ -28,6 +28,7 @@ import {
 } from '../../../src/protocol/values/ids.ts';
 import { addUsd } from '../../../src/protocol/values/money.ts';
 import type { Note } from '../../../src/protocol/values/notes.ts';
+import { AgentTimeMeter } from '../observers/agent-time.ts';
 import { isRecheckTask } from '../oracles/money/rechecks.ts';
 import type { AgentHost, VirtualAgents } from '../pc/agents.ts';
 import type { Random } from '../random.ts';
@@ -94,6 +95,7 @@ const stopMs = [5, 400] as const;
  * Agents that work for a while and publish their results at the virtual forge: the product's `JobRun` in virtual time.
  */
 export class Workers implements VirtualAgents {
+  readonly agentTime = new AgentTimeMeter();
   readonly #forge: VirtualForge;
   readonly #wire: Wire;
   readonly #random: Random;
@@ -323,6 +325,7 @@ export class Workers implements VirtualAgents {
       const ms = Math.min((untilShare - work.share) * workMs, random.magnitude(...milestoneMs));
       yield* sleeping(host, ms);
       this.#charge(work, ms);
+      this.agentTime.add(job.task, work.share, ms, workMs);
       work.share = Math.min(work.share + ms / workMs, untilShare);
       if (untilShare - work.share < 1e-9) work.share = untilShare;
       else {

@@ -1,0 +1,79 @@
+import { isDuplicate } from '../../../../src/peer/core/tasks/rounds.ts';
+import { requestOf, type Task } from '../../../../src/protocol/record.ts';
+import type { Draft } from '../../../../src/protocol/task/draft.ts';
+import type { TaskSource } from '../../../../src/protocol/task/source.ts';
+import { type TaskId, type TaskKey, wallMs } from '../../../../src/protocol/values/ids.ts';
+import { issueKey } from '../../../../src/protocol/values/task-key.ts';
+import { watchKeyOf } from '../../../../src/protocol/watch.ts';
+import type { FollowUps } from '../../forge/follow-ups.ts';
+import type { Observation, Observer } from '../../observers/observation.ts';
+import { draftOf } from '../../pc/script.ts';
+import type { Random } from '../../random.ts';
+import type { World } from '../../world.ts';
+
+const repository = { type: 'github', owner: 'acme', name: 'shop' } as const;
+const watchKey = watchKeyOf(repository);
+const pollEveryMs = 30_000;
+const answerMs = [20_000, 400_000] as const;
+
+/** One watched repository: people label its issues and answer questions there, and each side's poller acts on that. */
+export class CommuterRepository implements Observer {
+  readonly #world: World;
+  readonly #random: Random;
+  readonly #followUps: FollowUps;
+  readonly #issues: Draft[] = [];
+  readonly #tasks = new Map<TaskId, Task>();
+  /** When each request's question is answered on the forge. */
+  readonly #answeredAt = new Map<string, number>();
+
+  constructor(world: World, random: Random, followUps: FollowUps) {
+    this.#world = world;
+    this.#random = random;
+    this.#followUps = followUps;
+  }
+
+  watch(names: readonly string[]): void {
+    const { owner, name } = repository;
+    const watch = { owner, name, label: 'peer', since: wallMs(0), bots: [], budgetUsd: null };
+    this.#world.command('desktop', { type: 'watch', watch });
+    for (const pc of names) this.#world.queue.after(this.#random.between(0, pollEveryMs), () => this.#poll(pc));
+  }
+
+  label(): void {
+    const number = 1_001 + this.#issues.length;
+    const source: TaskSource = { type: 'issue', number, url: '', author: 'ann', labels: [] };
+    this.#issues.push(draftOf({ key: issueKey(repository, number), title: `Issue ${number}`, source, repository }));
+  }
+
+  /** Returns the issues for which this PC shows no result. */
+  listUnsolved(name: string): readonly TaskKey[] {
+    const isSolved = (key: TaskKey): boolean => this.#world.rounds(name, key).some(({ end }) => end?.name === 'done');
+    return this.#issues.flatMap(({ key }) => (isSolved(key) ? [] : key));
+  }
+
+  see(observation: Observation): void {
+    if (observation.type === 'record') this.#tasks.set(observation.task.id, observation.task);
+    const task = observation.type === 'told-end' ? this.#tasks.get(observation.task) : undefined;
+    if (task !== undefined && !this.#answeredAt.has(requestOf(task.body)))
+      this.#answeredAt.set(requestOf(task.body), observation.at + this.#random.magnitude(...answerMs));
+  }
+
+  #poll(name: string): void {
+    this.#world.queue.after(pollEveryMs, () => this.#poll(name));
+    if (!this.#world.isRunning(name)) return;
+    this.#world.command(name, { type: 'polls', keys: [watchKey] });
+    if (this.#world.watches(name).some(({ isOurs }) => isOurs)) this.#decide(name);
+  }
+
+  #decide(name: string): void {
+    for (const draft of this.#issues) {
+      const [latest] = this.#world.rounds(name, draft.key).filter(({ end }) => !isDuplicate(end));
+      if (latest === undefined) this.#world.submit(name, draft);
+      if (latest?.end?.name !== 'failed') continue;
+      const answeredAt = this.#answeredAt.get(requestOf({ ...draft, round: latest.round })) ?? Infinity;
+      if (answeredAt <= this.#world.nowMs)
+        this.#world.command(name, { type: 'retry', task: latest.task, words: 'The left one.' });
+    }
+    this.#followUps.poll(name, watchKey);
+  }
+}
