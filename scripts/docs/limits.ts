@@ -64,6 +64,7 @@ limit only if its row names a setting.
 | Chances for an agent to fix failing checks, in each attempt | [${settings.maxFixes.default}](test-results.md#how-the-checks-run) | \`maxFixes\` |
 | Time for a review by a second agent | [${duration(reviewTimeoutMs)}](../guides/agents.md#have-a-second-agent-review-each-change) | |
 | Time that finished work waits for another PC to test it | [${duration(defaultTiming.workMoveTimeoutMs)}](../guides/placement.md#if-a-pc-cannot-run-your-tests) | |
+| Time after which the claim of a silent PC expires | ${duration(defaultTiming.claimTtlMs)} | |
 | Time that a PC stays unfit for a repository | [${duration(defaultTiming.checkFaultMs)}](../guides/placement.md#unfit-pcs) | |
 | Messages that you can send to a working agent | ${Limits.notes} for each task | |
 | Unfinished tasks submitted from one PC | ${Limits.openTasks} | |

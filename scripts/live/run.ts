@@ -15,6 +15,7 @@ import type { StepRunner } from './step-runner.ts';
 import { checkPermissions, checkRepository, checkToken } from './steps/access.ts';
 import { mergeBotUpdate, openBotUpdate } from './steps/bot.ts';
 import { passCi } from './steps/ci.ts';
+import { raceForClaim } from './steps/claims.ts';
 import { measureFeedLag, measureNotModified } from './steps/feeds.ts';
 import { mergeOnCommand } from './steps/merge.ts';
 import { addProject, startPeer, watchRepository } from './steps/setup.ts';
@@ -46,6 +47,7 @@ export async function runLiveTest(
   const peer = await steps.run(startPeer, permissions);
   // This is the first step that changes the repository.
   const project = await steps.run(addProject, peer);
+  await steps.run(raceForClaim, project);
   await steps.run(measureFeedLag, project);
   const watch = await steps.run(watchRepository, project);
   const label = await steps.run(labelIssue, watch);

@@ -38,8 +38,8 @@ const minFreeBytes = 1024 ** 3;
 /** Minimum number of free inodes: enough for one clone with its dependencies. */
 const minFreeInodes = 50_000;
 const problemsWithOwnRow = ['store-lost', 'undeletable-files'];
-/** The mesh works in spite of someone else's mesh on the network, and of a PC that cannot test a repository. */
-const harmlessProblems = ['other-mesh', 'unfit'];
+/** The mesh works in spite of someone else's mesh on the network, a PC that cannot test a repository, or a failed claim. */
+const harmlessProblems = ['other-mesh', 'unfit', 'claim-failed'];
 const unusedSandboxWarning =
   'the running peer does not use a sandbox, although one works on this PC: restart the peer with `--sandbox auto`';
 

@@ -8,8 +8,11 @@ import { noRoundLinks } from '../peer/core/tasks/rounds.ts';
 import type { PeerService } from '../peer/service.ts';
 import { terminalPhaseOf } from '../protocol/state.ts';
 import { type WallMs, wallMs } from '../protocol/values/ids.ts';
+import { pollIntervalMs } from '../watch/intake/watcher.ts';
 import { ProgressComments } from '../watch/report/progress-comments.ts';
 import type { ReportedTask } from '../watch/report/progress-text.ts';
+import type { WantedComment } from '../watch/report/wanted-comments.ts';
+import { ClaimedWork } from './watching/claimed-work.ts';
 import { underCurrentNames } from './watching/renamed-view.ts';
 import { supervisedClock } from './watching/start-watching.ts';
 
@@ -27,6 +30,8 @@ const cacheInvalidationDelayMs = 10_000;
 /** Tasks change in bursts, and one update looks at all of them. */
 const debounceMs = 250;
 
+/** Each poll reads the claims, so a running poller needs no further request. */
+const maxClaimAgeMs = 2 * pollIntervalMs;
 const jobName = 'updating comments';
 
 /**
@@ -47,7 +52,8 @@ export function startProgressReporter(
     wallMs(service.startedAt.getTime()),
     requestsAllowedAt,
   );
-  const updateComments = (): void => {
+  const otherSide = new ClaimedWork(service, server.id);
+  const reportAll = (): void => {
     const view = service.view();
     const polledWatches = view.watches().filter(({ isOurs }) => isOurs);
     if (polledWatches.length === 0) return;
@@ -57,7 +63,20 @@ export function startProgressReporter(
       .map((task) => toReportedTask(task, polledWatches));
     const names = new Map<string, string>(view.names());
     const nameOf = (peer: string): string => names.get(peer) ?? 'another PC';
-    for (const { watch } of polledWatches) spawnJob(jobName, () => comments.report(watch, tasks, nameOf));
+    for (const { watch } of polledWatches) {
+      const isClaimed = ({ issue, work }: WantedComment): boolean =>
+        otherSide.findWorker(watch, [issue, work.pull?.number]) !== null;
+      spawnJob(jobName, () => comments.report(watch, tasks, nameOf, isClaimed));
+    }
+  };
+  // After a start or a sleep, this PC's tasks may be older than the comments that the other side has written.
+  const updateComments = (): void => {
+    if (!otherSide.exists()) return reportAll();
+    spawnJob(jobName, async () => {
+      for (const { watch, isOurs } of service.view().watches())
+        if (isOurs) await otherSide.readClaims(watch, maxClaimAgeMs);
+      reportAll();
+    });
   };
   let invalidateCacheAt = Number.POSITIVE_INFINITY;
   let debounceTimer: NodeJS.Timeout | undefined;

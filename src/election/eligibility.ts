@@ -15,6 +15,14 @@ export interface Requirement {
 
 export const decline = (why: Cause, until: Decline['until'] = null): Decline => ({ type: 'decline', why, until });
 
+export function findMissingSpecialties(
+  required: readonly string[],
+  pc: { readonly specialties: readonly string[] },
+): Decline | null {
+  const missing = required.filter((specialty) => !pc.specialties.includes(specialty));
+  return missing.length === 0 ? null : decline({ code: 'requires', missing });
+}
+
 /**
  * Returns why the PC declines a task, or null if it may bid. `obstacle` is a condition that currently blocks the PC,
  * either for all tasks or for this one. A permanent reason, such as a missing specialty, takes precedence over it. `busy`
@@ -30,9 +38,8 @@ export function findDecline(
   obstacle: Decline | null,
 ): Decline | null {
   if (capacity === 0) return decline({ code: 'no-capacity' });
-  const missing = requirement.specialties.filter((specialty) => !specialties.includes(specialty));
-  if (requirement.explicit && missing.length > 0) return decline({ code: 'requires', missing });
-  return obstacle ?? (running >= capacity ? decline({ code: 'busy', running, capacity }) : null);
+  const missing = requirement.explicit ? findMissingSpecialties(requirement.specialties, { specialties }) : null;
+  return missing ?? obstacle ?? (running >= capacity ? decline({ code: 'busy', running, capacity }) : null);
 }
 
 /** The causes that stop all attempts of a PC. Any other cause in an advert stops only its agents. */

@@ -3,8 +3,10 @@ import { secrets } from '../base/secrets/secrets.ts';
 import { spawnJob } from '../base/supervisor.ts';
 import type { LogChunk, LogUnavailable } from '../protocol/agent.ts';
 import { encodeGossip, encodeHello } from '../protocol/codec.ts';
+import type { ClaimRequest, ClaimResponse } from '../protocol/coordination/claim.ts';
 import type { Gossip, Message, MessageOf } from '../protocol/messages.ts';
 import type { Verify } from '../protocol/record.ts';
+import type { Repository } from '../protocol/task/repository.ts';
 import { type CommandId, monoMs, type Now, type PeerId, taskOfRun, wallMs } from '../protocol/values/ids.ts';
 import type { CheckpointTransfers } from './checkpoints/transfers.ts';
 import { ControlError } from './control/errors.ts';
@@ -36,6 +38,12 @@ export type Log = (
   fields: Readonly<Record<string, unknown>>,
 ) => void;
 
+/** This peer's access to the claims at the git servers. `send` must not reject. */
+export interface ClaimAccess {
+  readonly secret: string;
+  readonly send: (repository: Repository, request: ClaimRequest) => Promise<ClaimResponse>;
+}
+
 export interface DriverDeps {
   readonly core: Core;
   /**
@@ -54,6 +62,7 @@ export interface DriverDeps {
   readonly reviews: Reviews;
   /** Transfers issue-mesh releases between peers. The file name of a release starts with `program/`. */
   readonly programs: FileHandler | undefined;
+  readonly claims?: ClaimAccess | undefined;
   readonly rateLimit?: MemberLimit | undefined;
   /** Problems of this PC's setup. `problems()` reports them along with network problems. */
   readonly localProblems?: () => readonly Problem[];
@@ -371,6 +380,13 @@ export class Driver implements Omit<PeerService, 'checkpoints'> {
       case 'forget-checkpoints':
         agents.onTaskEnded(effect.task);
         return spawnJob('removing saved work', () => this.#deps.copies.remove(effect.task, effect.except));
+      case 'claim-request':
+        return spawnJob('reading or writing claims', async () => {
+          const response = (await this.#deps.claims?.send(effect.repository, effect.request)) ?? {
+            type: 'unreachable',
+          };
+          this.#mailbox.put({ type: 'claim-response', repository: effect.repository, response });
+        });
       case 'keep-mesh':
         network.changeKey(effect.mesh.key.key);
         return this.#deps.saveMesh?.(effect.mesh);

@@ -5,6 +5,7 @@ import { persistentFailures } from '../base/supervisor.ts';
 import { isMac, localNetworkPermissionHint } from '../base/systems/macos.ts';
 import { type PeerId, shortPeerId } from '../protocol/values/ids.ts';
 import { Limits } from '../protocol/values/limits.ts';
+import type { ClaimFault } from './core/claims/claim-cache.ts';
 import type { PeerClock } from './core/step/io.ts';
 import type { View } from './core/view.ts';
 import type { ConnectionObstacle } from './network/obstacles.ts';
@@ -70,10 +71,17 @@ export interface LostStoreProblem {
   readonly file: string;
 }
 
+interface ClaimProblem {
+  readonly type: 'claim-failed';
+  readonly repository: string;
+  readonly fault: ClaimFault;
+}
+
 /** A problem that the user must fix before the PCs can work together. */
 export type Problem =
   | ConnectionObstacle
   | ClockProblem
+  | ClaimProblem
   | OverloadProblem
   | LockedOutProblem
   | RepeatedFailure
@@ -106,6 +114,7 @@ export function findPeerProblems(
     ...persistentFailures().map((failure) => ({ type: 'keeps-failing' as const, ...failure })),
     ...(paths.length > 0 ? [{ type: 'undeletable-files', paths } as const] : []),
     ...findClockProblems(view.clocks()),
+    ...view.claimFaults().map((fault) => ({ type: 'claim-failed' as const, ...fault })),
     ...throttledPeers.map((id) => ({ type: 'sends-too-much' as const, name: nameOf(id) })),
     ...view
       .peersAtTaskLimit()
@@ -172,6 +181,8 @@ export function formatProblem(problem: Problem): string {
       return `the disk with ${problem.folder} is full, so no peer can run here: free some space, and a peer that waits for it goes on by itself`;
     case 'undeletable-files':
       return describeUndeletable(problem.paths);
+    case 'claim-failed':
+      return formatClaimFault(problem);
     case 'store-lost':
       return formatLostStore(problem);
     case 'keeps-failing':
@@ -190,6 +201,13 @@ export function formatProblem(problem: Problem): string {
     case 'clocks-differ':
       return `the clocks of ${problem.names.join(' and ')} are ${formatTimeSpan(problem.byMs)} apart: set the wrong one, for example by \`sudo timedatectl set-ntp true\``;
   }
+}
+
+function formatClaimFault({ repository, fault }: ClaimProblem): string {
+  if (fault.type === 'refused')
+    return `work in ${repository} may be done twice while another PC is out of reach, because the git server refuses claims (${oneLine(fault.reason, maxReasonLength)}): allow pushes to refs/issue-mesh/, or set "claims": false in config.json`;
+  const cause = fault.type === 'too-large' ? 'too large' : 'damaged, or written with another mesh key';
+  return `work in ${repository} may be done twice, because this PC has replaced a claim that was ${cause}`;
 }
 
 function formatLostStore({ cause, repositories, file }: LostStoreProblem): string {

@@ -1,5 +1,6 @@
 import { randomUUID } from 'node:crypto';
 import { setTimeout as delay } from 'node:timers/promises';
+import { findMissingSpecialties } from '../election/eligibility.ts';
 import type { Task } from '../protocol/record.ts';
 import { decodeCbor, encodeCbor } from '../protocol/values/cbor.ts';
 import type { PeerId, TaskId } from '../protocol/values/ids.ts';
@@ -37,6 +38,7 @@ export interface ReviewsDeps {
   readonly network: Pick<Network, 'put' | 'get'>;
   readonly peers: () => readonly PeerView[];
   readonly taskOf: (id: TaskId) => Task | null;
+  readonly requiredSpecialtiesOf?: (task: Task) => readonly string[];
   readonly performReview: PerformReviewFn;
   /** Returns this PC's remaining budget for today, or null if it has no daily budget. */
   readonly remainingTodayUsd: () => number | null;
@@ -71,9 +73,12 @@ export class Reviews {
 
   /** Tries the available PCs in turn until one completes the review. */
   readonly requestReview: RequestReviewFn = async (request, onUpdate, signal) => {
+    const task = this.#deps.taskOf(request.task);
+    const required = (task && this.#deps.requiredSpecialtiesOf?.(task)) ?? [];
     const candidates = this.#deps
       .peers()
-      .filter((peer) => !peer.self && isAvailable(peer) && hasAgent(peer, request.agent));
+      .filter((peer) => !peer.self && isAvailable(peer) && hasAgent(peer, request.agent))
+      .filter(({ advert }) => findMissingSpecialties(required, advert) === null);
     let spentUsd: number | null = null;
     for (const { advert } of candidates) {
       let latestUpdate: ReviewUpdate = { progress: '', costUsd: null };

@@ -4,12 +4,13 @@ import type { Sign, Verify } from '../protocol/record.ts';
 import { defaultTiming, type Timing } from '../protocol/timing.ts';
 import type { PeerId, TaskId } from '../protocol/values/ids.ts';
 import { remainingUsd } from '../protocol/values/money.ts';
+import { requiredSpecialtiesOf } from '../protocol/watch.ts';
 import type { CheckpointFolder } from './checkpoints/folder.ts';
 import { CheckpointTransfers } from './checkpoints/transfers.ts';
 import { Core } from './core/core.ts';
 import type { CoreConfig, MeshState } from './core/step/io.ts';
 import type { View } from './core/view.ts';
-import { Driver, type Log, readClocks } from './driver.ts';
+import { type ClaimAccess, Driver, type Log, readClocks } from './driver.ts';
 import type { FileHandler, Network } from './network/network.ts';
 import type { Problem } from './problems.ts';
 import type { MemberLimit } from './rate-limiter.ts';
@@ -61,6 +62,8 @@ export interface PeerOptions
   readonly localProblems?: () => readonly Problem[];
   /** Returns how many of this PC's cores are idle now. */
   readonly idleCores?: () => number;
+  /** Absent if this peer uses no claims. */
+  readonly claims?: ClaimAccess;
   readonly log: Log;
   readonly timing?: Partial<Timing>;
   /**
@@ -86,7 +89,7 @@ export async function startPeer(options: PeerOptions): Promise<PeerService> {
     programs,
     ...remainingOptions
   } = options;
-  const { log, onFatal, saveMesh, idleCores, localProblems = () => [], ...coreOptions } = remainingOptions;
+  const { log, onFatal, saveMesh, idleCores, claims, localProblems = () => [], ...coreOptions } = remainingOptions;
   const { stored, tasks, incarnation } = restoredState;
   const { peer: self, sign, verify } = identity;
   try {
@@ -112,6 +115,7 @@ export async function startPeer(options: PeerOptions): Promise<PeerService> {
     const reviews: Reviews = new Reviews({
       network,
       peers: () => core.view(readClocks()).peers(),
+      requiredSpecialtiesOf: ({ body }) => requiredSpecialtiesOf(body.repository, core.view(readClocks()).watches()),
       taskOf: (id) => core.view(readClocks()).task(id)?.task ?? null,
       remainingTodayUsd: () => {
         const { here, budgets } = core.view(readClocks()).spend();
@@ -135,6 +139,7 @@ export async function startPeer(options: PeerOptions): Promise<PeerService> {
       },
       timing,
       addresses: () => network.addresses(),
+      claimSecret: claims?.secret,
       idleCoresAtStart: idleCores?.(),
       random: Math.random,
       fitness: (repository) => agents.fitness(repository),
@@ -157,7 +162,7 @@ export async function startPeer(options: PeerOptions): Promise<PeerService> {
       log,
       onFatal,
     };
-    const driver: Driver = new Driver({ ...deps, localProblems, idleCores, rateLimit: options.rateLimit });
+    const driver: Driver = new Driver({ ...deps, localProblems, idleCores, claims, rateLimit: options.rateLimit });
     await driver.start();
     return Object.assign(driver, { checkpoints: checkpointTransfers });
   } catch (error) {

@@ -162,11 +162,16 @@ export type AgentReport =
   | { readonly type: 'stopped'; readonly costUsd?: number };
 
 /**
- * Why a run is stopped. `draining`: this peer is shutting down. `quota`: this peer has reached a spending limit. In
- * these two cases, the progress is saved so that another peer can continue. `moved`: another PC will test the finished work.
+ * Why a run is stopped. `draining`: this peer is shutting down. `quota`: this peer has reached a spending limit.
+ * `moved`: another PC will test the finished work. `displaced`: another PC has claimed the work, or the sides of the mesh
+ * have met, and this run's task or history has lost.
  */
-export const StopReasons = ['cancelled', 'superseded', 'draining', 'quota', 'moved'] as const;
+export const StopReasons = ['cancelled', 'superseded', 'draining', 'quota', 'moved', 'displaced'] as const;
 export type StopReason = (typeof StopReasons)[number];
+
+/** Whether a run saves its progress before it stops, because another attempt will continue from there. */
+export const savesProgress = (reason: StopReason | null): boolean =>
+  reason === 'draining' || reason === 'quota' || reason === 'displaced';
 
 /**
  * A task's status, for deciding how long to retain its data. `settled` means done or cancelled, so the data of its

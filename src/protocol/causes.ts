@@ -97,6 +97,8 @@ const strictCauseSchema = z.discriminatedUnion('code', [
    * This peer is too old for the task: the task record contains a value that only newer issue-mesh versions understand.
    */
   extensible({ code: z.literal('outdated') }),
+  /** Another attempt has claimed the work, or has done it. `by` names its PC if that is out of reach. */
+  extensible({ code: z.literal('claimed'), by: nameSchema.optional() }),
   workMovedSchema,
   extensible({ code: z.literal('other') }),
   /** Placeholder for a cause that only newer versions know. */

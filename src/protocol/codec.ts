@@ -1,4 +1,5 @@
 import { z } from 'zod';
+import { type Claim, claimSchema } from './coordination/claim.ts';
 import {
   type Hello,
   helloSchema,
@@ -52,6 +53,9 @@ export function splitFrame(bytes: Uint8Array): Decoded<readonly unknown[]> {
 
 export const decodeMessage = (rawMessage: unknown, now: WallMs): Decoded<Message> =>
   parse(messageSchema, rawMessage, now);
+
+export const decodeClaim = (bytes: Uint8Array, now: WallMs): Decoded<Claim> =>
+  parse(claimSchema, decodeCbor(bytes), now);
 
 export function decodeGossip(bytes: Uint8Array, now: WallMs): Decoded<Gossip> {
   if (bytes.length > Limits.gossip) return failure('the message is too large');

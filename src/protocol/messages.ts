@@ -1,17 +1,26 @@
 import { z } from 'zod';
 import { PublishSteps } from './agent.ts';
-import { checkpointSchema } from './checkpoint.ts';
+import { checkpointSchema, savedWorkSchema } from './checkpoint.ts';
 import { ballotSchema, ownerSchema, versionSchema } from './coordination/ballot.ts';
 import { bidAnswerSchema } from './coordination/bids.ts';
+import { claimHolderSchema, claimNameSchema } from './coordination/claim.ts';
 import { advertSchema } from './mesh/hello.ts';
 import { meshKeySchema, namedPeerSchema, signedMemberSchema } from './mesh/member.ts';
 import { signedRecordSchema } from './record.ts';
 import { outcomeSchema, publicationSchema, taskStateSchema } from './state.ts';
 import { commitMetadataShape, progressSchema, stampSchema, summarySchema } from './summary.ts';
 import { draftSchema } from './task/draft.ts';
+import { knownRepositorySchema } from './task/repository.ts';
 import { tombstoneSchema } from './tombstone.ts';
 import { attemptDetailsShape } from './values/attempt-details.ts';
-import { commitIdSchema, generationIdSchema, peerIdSchema, taskIdSchema, wallMsSchema } from './values/ids.ts';
+import {
+  commitIdSchema,
+  generationIdSchema,
+  peerIdSchema,
+  taskIdSchema,
+  taskKeySchema,
+  wallMsSchema,
+} from './values/ids.ts';
 import { Limits } from './values/limits.ts';
 import { Priorities } from './values/names.ts';
 import { noteKeysSchema, noteSchema } from './values/notes.ts';
@@ -265,7 +274,7 @@ export const messageSchema = z.discriminatedUnion('type', [
     members: z.array(signedMemberSchema).max(Limits.members),
     key: meshKeySchema.nullable(),
     reply: z.boolean(),
-    /** On a new link in an open mesh: the PCs that the sender knows, and the receiver may never meet. */
+    /** On a new link: the PCs that the sender knows, and the receiver may never meet. */
     met: z.array(namedPeerSchema).max(Limits.members).readonly().optional(),
   }),
   /**
@@ -284,6 +293,22 @@ export const messageSchema = z.discriminatedUnion('type', [
    */
   messageVariant('committed', commitMetadataShape),
   messageVariant('need-summary', { task }),
+  /** The sender has written this claim at the git server. */
+  messageVariant('claim', {
+    repository: knownRepositorySchema,
+    name: claimNameSchema,
+    commit: commitIdSchema,
+    holder: claimHolderSchema.nullable(),
+    ends: z.array(z.object({ task, stamp: stampSchema })).max(Limits.endsPerClaim),
+  }),
+  /** Work from a task or history that has lost. It replaces the survivor's checkpoints from before `asOf`. */
+  messageVariant('salvaged', {
+    key: taskKeySchema,
+    round: z.int().positive(),
+    saved: savedWorkSchema,
+    notes: notes.unwrap(),
+    asOf: wallMsSchema,
+  }),
   /** The short record that replaces an old task after it is pruned. */
   messageVariant('tombstone', { tombstone: tombstoneSchema }),
 

@@ -8,7 +8,7 @@ import { attemptDetailsShape } from './values/attempt-details.ts';
 import { extensible } from './values/bounds.ts';
 import { generationIdSchema, type PeerId, peerIdSchema, taskIdSchema, wallMsSchema } from './values/ids.ts';
 import { Limits } from './values/limits.ts';
-import { costSchema } from './values/schemas.ts';
+import { costSchema, nameSchema } from './values/schemas.ts';
 
 /** One event in a task's history. For display only, never used for decisions. */
 export const historyEventSchema = extensible({
@@ -19,6 +19,9 @@ export const historyEventSchema = extensible({
   attempt: z.int().positive().optional(),
   /** The peers that declined the task or could not continue their attempt, grouped by reason. */
   declined: declineGroupsSchema.optional(),
+  /** See `discarded-costs.ts`. */
+  costUsd: costSchema.optional(),
+  agent: nameSchema.optional(),
   /** The counts of `old-failures.ts`. */
   tests: extensible({
     passed: z.int().nonnegative().nullable(),

@@ -83,6 +83,13 @@ export interface Timing {
    * sends a keep-alive every 3 s.
    */
   readonly silenceTimeoutMs: number;
+  /** How often a worker writes its claim again, and how often a PC with open tasks reads the claims. */
+  readonly claimRenewIntervalMs: number;
+  readonly claimReadIntervalMs: number;
+  /** A claim expires once its reader has seen no change for this long, so one renewal may fail. */
+  readonly claimTtlMs: number;
+  /** How long a claim waits for the next attempt on its side. */
+  readonly claimReleaseDelayMs: number;
   /** How long a lost peer is still shown to the user. */
   readonly lostPeerDisplayMs: number;
   /**
@@ -136,6 +143,10 @@ export const defaultTiming: Timing = {
   endedTaskRetentionMs: 30 * 24 * 3_600_000,
   savedWorkRetentionMs: 14 * 24 * 3_600_000,
   silenceTimeoutMs: 20_000,
+  claimRenewIntervalMs: 2 * 60_000,
+  claimReadIntervalMs: 30_000,
+  claimTtlMs: 5 * 60_000,
+  claimReleaseDelayMs: 30_000,
   lostPeerDisplayMs: 15 * 60_000,
   initialPollDelayMs: 5_000,
   incompatiblePeerStartupMs: 2 * 60_000,

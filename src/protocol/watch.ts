@@ -10,7 +10,7 @@ import { encodeCbor } from './values/cbor.ts';
 import { editSchema } from './values/edits.ts';
 import { commitIdSchema, wallMsSchema } from './values/ids.ts';
 import { Limits } from './values/limits.ts';
-import { budgetSchema, lineCountsSchema, otherRepositoryIdsSchema } from './values/schemas.ts';
+import { budgetSchema, lineCountsSchema, otherRepositoryIdsSchema, specialtySchema } from './values/schemas.ts';
 
 declare const brand: unique symbol;
 /** Identifies a watched repository: `owner/name` in lower case. */
@@ -40,6 +40,8 @@ export const watchBaseSchema = z
     (name) => utf8ToBytes(name).length <= Limits.baseBranchName,
     `at most ${Limits.baseBranchName} bytes expected`,
   );
+
+export const requiredSpecialtiesSchema = z.array(specialtySchema).max(Limits.specialties);
 
 export const maxOpenSchema = z.int().min(0).max(Limits.maxOpen);
 
@@ -91,6 +93,8 @@ export const watchSchema = extensible({
   with: otherRepositoryIdsSchema.optional(),
   /** The most issues that may be in progress or in review at once. Absent or 0: no limit. */
   maxOpen: maxOpenSchema.optional(),
+  /** Only a PC with all these specialties works in the repository. */
+  requires: requiredSpecialtiesSchema.refine(fitsUnknownFields).readonly().optional(),
   /** The CI checks that do not count, unless the forge requires them. */
   ignored: ignoredChecksSchema.refine(fitsUnknownFields).readonly().optional(),
   /** The logins that `--only-from` lists, each with the time from which its requests count. See `isRestricted`. */
@@ -141,6 +145,11 @@ export function findWatchOf(repository: Repository, watches: readonly { readonly
   const onForge = watches.map(({ watch }) => watch).filter(({ server }) => server === serverHashOf(repository.server));
   return onForge.find((watch) => watchKeyOf(watch) === key) ?? onForge.find(({ formerly }) => formerly === key) ?? null;
 }
+
+export const requiredSpecialtiesOf = (
+  repository: Repository,
+  watches: readonly { readonly watch: Watch }[],
+): readonly string[] => findWatchOf(repository, watches)?.requires ?? [];
 
 /** Returns the short hash by which a peer advertises that it can poll a watched repository. */
 export const watchKeyHashOf = (key: WatchKey): string => bytesToHex(sha256(utf8ToBytes(key))).slice(0, 16);

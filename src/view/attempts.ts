@@ -21,9 +21,9 @@ export const wasRefusedBeforeStart = (attempt: Attempt): boolean =>
   attempt.checkpoints.length === 0 &&
   !hasMovedWork(attempt);
 
-/** Such a refusal is part of every busy auction. Any other refusal has a cause that the user may have to fix. */
+/** Such a refusal is part of every race for a slot or a claim. Any other has a cause that the user may have to fix. */
 export const wasRefusedAsBusy = (attempt: Attempt): boolean =>
-  wasRefusedBeforeStart(attempt) && attempt.why?.code === 'busy';
+  wasRefusedBeforeStart(attempt) && (attempt.why?.code === 'busy' || attempt.why?.code === 'claimed');
 
 export const listShownAttempts = ({ attempts }: Attempts): readonly Attempt[] =>
   attempts.filter((attempt) => !wasRefusedAsBusy(attempt));

@@ -2,7 +2,7 @@ import { z } from 'zod';
 import { peerIdSchema } from '../protocol/values/ids.ts';
 import { addUsd, remainingUsd } from '../protocol/values/money.ts';
 import { isRecheck } from '../protocol/values/task-key.ts';
-import { wasRefusedBeforeStart } from './attempts.ts';
+import { listStartedAttempts } from './attempts.ts';
 import { costUsdSchema, type TaskJson } from './task-json.ts';
 
 /**
@@ -92,16 +92,26 @@ export const allCosts = (
   isOnOthersPull: (key: string) => boolean = () => false,
 ): readonly CostRow[] =>
   sumRows(
-    tasks.flatMap((task) =>
-      task.attempts.flatMap((attempt) =>
-        isRecheck(task) || wasRefusedBeforeStart(attempt)
-          ? []
-          : attemptRows(task, attempt, attempt.endedAt?.slice(0, 10) ?? dayText(nowMs)).map((row) =>
-              isOnOthersPull(task.key) ? chargeToOthers(row) : row,
-            ),
-      ),
-    ),
+    tasks
+      .filter((task) => !isRecheck(task))
+      .flatMap((task) => {
+        const rows = listStartedAttempts(task).flatMap((attempt) =>
+          attemptRows(task, attempt, attempt.endedAt?.slice(0, 10) ?? dayText(nowMs)),
+        );
+        return [...rows, ...discardedRows(task)].map((row) => (isOnOthersPull(task.key) ? chargeToOthers(row) : row));
+      }),
   );
+
+const discardedRows = ({ repository, discardedCosts = [] }: TaskJson): readonly CostRow[] =>
+  discardedCosts.map(({ at, worker, agent, costUsd }) => ({
+    day: at.slice(0, 10),
+    repository,
+    peer: worker,
+    agent,
+    costUsd,
+    runs: 0,
+    unpriced: 0,
+  }));
 
 export const chargeToOthers = (row: CostRow): CostRow => (row.costUsd ? { ...row, othersUsd: row.costUsd } : row);
 

@@ -52,6 +52,7 @@ type OtherReason =
       | 'tests-failed'
       | 'changes-requested'
       | 'edits-checks-file'
+      | 'unknown-task'
       | 'in-queue'
       | 'left-queue'
       | 'not-approved'

@@ -26,6 +26,8 @@ export const reasonSchema = z.discriminatedUnion('type', [
   /** The poller acts on the command at its next poll. */
   reason('due', commandFacts),
   reason('working', {}),
+  /** The PC `by` works on it, and cannot be reached from here. */
+  reason('claimed', { by: z.string() }),
   reason('needs-person', { need: z.enum(['answer', 'approval', 'retry']) }),
   reason('has-pull', { pull: z.int() }),
   reason('finished', {}),

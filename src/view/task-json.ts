@@ -196,8 +196,22 @@ export const taskJsonSchema = z.object({
    * made without a majority, so two peers may both work on the task.
    */
   generation: z.object({ number: z.int(), forced: z.boolean() }),
+  /** Set with `generation.forced` if claims at the git server keep two peers from both working on the task. */
+  usesClaims: z.literal(true).exactOptional(),
   bids: z.array(bidJsonSchema),
   attempts: z.array(attemptJsonSchema),
+  /** What attempts have cost that `attempts` lacks, as after two PCs have continued the task apart. Part of `costUsd`. */
+  discardedCosts: z
+    .array(
+      z.object({
+        worker: peerIdSchema,
+        attempt: z.int(),
+        at: timestampSchema,
+        agent: z.string().nullable(),
+        costUsd: z.number().nonnegative(),
+      }),
+    )
+    .exactOptional(),
   /** The total cost of all attempts. Null if no attempt reported a cost. */
   costUsd: costUsdSchema,
   budgetUsd: costUsdSchema,

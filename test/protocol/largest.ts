@@ -7,6 +7,7 @@ const candidates: readonly unknown[] = [
   'z'.repeat(128),
   'f'.repeat(64),
   'f'.repeat(40),
+  'f'.repeat(32),
   'f'.repeat(16),
   `${'x'.repeat(100)}/${'x'.repeat(100)}`,
   new Uint8Array(Limits.record),

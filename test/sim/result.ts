@@ -66,7 +66,7 @@ export interface RunOptions {
   readonly onProgress?: (done: number, tasksEnded: number) => void;
 }
 
-/** `invariant` is one of I1 to I29. */
+/** `invariant` is one of I1 to I33. */
 export interface Violation {
   readonly invariant: string;
   readonly atMs: number;

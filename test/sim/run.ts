@@ -3,6 +3,7 @@ import type { Phase } from '../../src/protocol/state.ts';
 import { defaultTiming } from '../../src/protocol/timing.ts';
 import type { TaskId } from '../../src/protocol/values/ids.ts';
 import { type CheckTraits, flawless, VirtualChecks } from './forge/checks.ts';
+import { VirtualClaimRefs } from './forge/claim-refs.ts';
 import { FollowUps } from './forge/follow-ups.ts';
 import { VirtualForge } from './forge/forge.ts';
 import { Maintainers } from './forge/maintainers.ts';
@@ -77,6 +78,7 @@ class Run {
   readonly #trace = new Trace();
   readonly #world: World;
   readonly #workers: Workers;
+  readonly #claimRefs: VirtualClaimRefs;
   readonly #maintainers: Maintainers;
   readonly #faults: Faults | null;
   readonly #survivors = new Survivors();
@@ -105,6 +107,7 @@ class Run {
     const random = (purpose: string): Random => this.#random.fork(purpose);
     const checks = new VirtualChecks(this.#pcs, random('checks'), options.peers === 0 ? flawed : flawless);
     this.#workers = new Workers(forge, new Wire(queue, random('wire'), wire), random('agents'), agents, checks);
+    this.#claimRefs = new VirtualClaimRefs(new Wire(queue, random('claims'), wire));
     this.#maintainers = new Maintainers(queue, random('maintainers'), forge, maintainers);
     this.#observers.add(this.#survivors);
     this.#observers.add(this.#maintainers);
@@ -113,6 +116,8 @@ class Run {
       queue,
       random,
       agents: this.#workers,
+      // Claims keep most duplicates from starting, so the fence needs runs without them.
+      ...(random('uses claims').chance(0.6) && { claimRefs: this.#claimRefs }),
       lostCheckpoints: faults?.lostCheckpoints ?? 0,
       conditions,
       timing: { budgetDayMs: money.dayMs },
@@ -285,6 +290,7 @@ class Run {
   #makePeace(): void {
     this.#world.network.calmDown();
     this.#workers.calmDown();
+    this.#claimRefs.calmDown();
     this.#maintainers.calmDown();
     if (this.#faults === null) return;
     const present = this.#replacement?.present ?? this.#world.names;

@@ -20,6 +20,7 @@ import type { Tombstone } from '../../src/protocol/tombstone.ts';
 import type { BlobId, CommandId, Now, PeerId, RunId, TaskId, TaskKey } from '../../src/protocol/values/ids.ts';
 import { promptKey } from '../../src/protocol/values/task-key.ts';
 import type { WatchKey } from '../../src/protocol/watch.ts';
+import type { VirtualClaimRefs } from './forge/claim-refs.ts';
 import { membersText } from './network/doors.ts';
 import { type Conditions, type Cut, type CutKind, goodConditions, VirtualNetwork } from './network/network.ts';
 import { TrafficCounter } from './network/traffic.ts';
@@ -48,6 +49,8 @@ export interface WorldOptions {
   readonly stop?: StopScript;
   /** Replaces the scripted agents. */
   readonly agents?: VirtualAgents;
+  /** Without a git server, the peers use no claims. */
+  readonly claimRefs?: VirtualClaimRefs;
   /** The share of crashes that also destroy the checkpoints on the disk. */
   readonly lostCheckpoints?: number;
   readonly conditions?: Conditions;
@@ -93,6 +96,7 @@ export class World implements Records {
       nodes: new Map(specs.map((spec) => [peerIdOf(spec.name), new Node(peerIdOf(spec.name), spec)])),
       network: (host) => new VirtualNetwork(this.queue, random('network'), host, options.conditions ?? goodConditions),
       agents: options.agents ?? new ScriptedAgents(options.agent, options.publish, options.stop),
+      claimRefs: options.claimRefs ?? null,
       lostCheckpoints: options.lostCheckpoints ?? 0,
       timing: { ...defaultTiming, ...options.timing },
       traffic: this.traffic,

@@ -1,3 +1,4 @@
+import { claimMutants } from './mistakes/claims.ts';
 import { crowdMutants } from './mistakes/crowds.ts';
 import { generationMutants } from './mistakes/generations.ts';
 import { leaseMutants } from './mistakes/lease.ts';
@@ -23,6 +24,7 @@ export const mutants: readonly Mutant[] = [
   ...noteMutants,
   ...placementMutants,
   ...workMoveMutants,
+  ...claimMutants,
   ...moneyMutants,
   ...pruningMutants,
   ...watchMutants,

@@ -33,6 +33,10 @@ export const Invariants = [
   'I27',
   'I28',
   'I29',
+  'I30',
+  'I31',
+  'I32',
+  'I33',
 ] as const;
 export type Invariant = (typeof Invariants)[number];
 

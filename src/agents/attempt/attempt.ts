@@ -4,7 +4,7 @@ import type { OtherRepository } from '../../git/other-repositories.ts';
 import type { Workspace } from '../../git/workspace/workspace.ts';
 import { retryCold } from '../../project/run/checkout.ts';
 import { Programs } from '../../project/run/programs.ts';
-import type { AgentReport, Job, PublishStep, StopReason } from '../../protocol/agent.ts';
+import { type AgentReport, type Job, type PublishStep, type StopReason, savesProgress } from '../../protocol/agent.ts';
 import { eventIdOf } from '../../protocol/record.ts';
 import { existingBranchOf, isPlanning } from '../../protocol/task/source.ts';
 import { isRecheck } from '../../protocol/values/task-key.ts';
@@ -101,7 +101,7 @@ export class Attempt {
 
   /** Whether the attempt was stopped so that another attempt can continue the work. The work must then be saved. */
   get #isHandingOver(): boolean {
-    return this.#stopReason === 'draining' || this.#stopReason === 'quota';
+    return savesProgress(this.#stopReason);
   }
 
   /** Pictures travel with saved work, so the secrets of earlier attempts count too. */

@@ -3,7 +3,12 @@ import { usageError } from '../../base/exit.ts';
 import { parseList } from '../../base/user-input/list.ts';
 import { slugOf } from '../../forge/names.ts';
 import type { WatchRequest } from '../../peer/control/watch-schemas.ts';
-import { createParser, createTextParser, parseUsdOption } from '../../peer/home/settings/flag-parsers.ts';
+import {
+  createParser,
+  createTextParser,
+  parseSpecialties,
+  parseUsdOption,
+} from '../../peer/home/settings/flag-parsers.ts';
 import { Limits } from '../../protocol/values/limits.ts';
 import { connectToMesh } from '../connection.ts';
 import { type Context, clientOf } from '../context.ts';
@@ -26,6 +31,8 @@ interface WatchFlags {
   readonly base?: string;
   readonly autoMerge?: boolean;
   readonly maxOpen?: number;
+  /** False for `--no-requires`. */
+  readonly requires?: readonly string[] | false;
   /** False for `--no-with`. */
   readonly with?: readonly string[] | false;
   /** False for `--no-ignore-check`. */
@@ -47,6 +54,9 @@ const collectLogins = (text: string, previous?: readonly string[] | false): read
   ...(previous || []),
   ...parseLogins(text),
 ];
+
+const collectSpecialties = (text: string, previous?: readonly string[] | false): readonly string[] =>
+  parseSpecialties(text, previous || []);
 
 export function addWatchCommand(program: Command, context: Context): void {
   program
@@ -72,6 +82,8 @@ export function addWatchCommand(program: Command, context: Context): void {
       'the maximum number of issues in progress or in review; other labelled issues wait (default: 0, no limit)',
       parseMaxOpen,
     )
+    .option('--requires <list>', 'let only PCs with all these specialties work in the repository', collectSpecialties)
+    .option('--no-requires', 'let every PC work in the repository (default)')
     .option('--base <branch>', 'the base branch of pull requests (default: the default branch)')
     .option('--auto-merge', "merge the mesh's pull requests after an approval, or once required checks pass")
     .option('--no-auto-merge', 'merge only after `/peer merge` (default)')
@@ -148,7 +160,17 @@ async function listWatches(context: Context, json: boolean): Promise<void> {
  */
 async function saveWatch(
   context: Context,
-  { repo, allowBot, with: otherTexts, ignoreCheck, onlyFrom, json, backlog = false, ...watchOptions }: WatchFlags,
+  {
+    repo,
+    allowBot,
+    with: otherTexts,
+    ignoreCheck,
+    onlyFrom,
+    requires,
+    json,
+    backlog = false,
+    ...watchOptions
+  }: WatchFlags,
 ): Promise<void> {
   const bots = allowBot === undefined ? {} : { bots: [...allowBot] };
   const request: WatchRequest = {
@@ -156,6 +178,7 @@ async function saveWatch(
     ...bots,
     ...(otherTexts !== undefined && { with: await parseWithFlag(context, otherTexts || []) }),
     ...(onlyFrom !== undefined && { onlyFrom: [...(onlyFrom || [])] }),
+    ...(requires !== undefined && { requires: [...(requires || [])] }),
     ...(ignoreCheck !== undefined && { ignoredChecks: [...(ignoreCheck || [])] }),
     repo: await resolveHostedRepository(context, repo),
     backlog,

@@ -52,6 +52,7 @@ const settingLines = ({
   onlyFrom,
   base,
   maxOpen,
+  requires,
   autoMerge,
   here,
   with: others,
@@ -63,6 +64,7 @@ const settingLines = ({
     : `only ${sanitizeLine(onlyFrom.join(', '))} can start agents`,
   ...(bots.length === 0 ? [] : [`${bots.join(', ')} can also start work`]),
   ...(others === undefined ? [] : [`agents and checks may also read ${formatOthers(others)}`]),
+  ...(requires === undefined ? [] : [`only PCs with \`--specialties ${requires.join(',')}\` work in this repository`]),
   ...(maxOpen === undefined
     ? []
     : [`at most ${pluralize(maxOpen, 'issue is', 'issues are')} in progress or in review at a time`]),

@@ -5,6 +5,7 @@
 import { z } from 'zod';
 import { tasksJson } from '../../peer/control/json.ts';
 import type { View } from '../../peer/core/view.ts';
+import { taskIdOf } from '../../protocol/record.ts';
 import type { Tombstone } from '../../protocol/tombstone.ts';
 import { isRecheck } from '../../protocol/values/task-key.ts';
 import {
@@ -57,7 +58,9 @@ export type LedgerView = Pick<
 
 /** Adds the tasks that have ended since the last update. */
 export function updateLedger(stored: Ledger, view: LedgerView, nowMs: number): Ledger {
-  const tasks = tasksJson(view).filter((task) => isEnded(task) && !isRecheck(task));
+  const tasks = tasksJson(view)
+    .filter((task) => isEnded(task) && !isRecheck(task))
+    .flatMap(splitOffDiscardedCosts);
   const tombstones = view.tombstones().filter((tombstone) => !isRecheck(tombstone));
   const ledger = stored.added === undefined ? importLedger(stored, tasks, tombstones) : stored;
   const addedIds = new Set(Object.values(ledger.added ?? {}).flat());
@@ -132,6 +135,15 @@ function keepIds(
   for (const { id, day } of known) idsByDay.set(day, (idsByDay.get(day) ?? new Set()).add(id.slice(0, idDigits)));
   return Object.fromEntries([...idsByDay].map(([day, ids]) => [day, [...ids].sort()]));
 }
+
+/** A task is added once, but a discarded cost may arrive days after the task's end. So each gets an id of its own. */
+const splitOffDiscardedCosts = ({ discardedCosts = [], ...task }: TaskJson): readonly TaskJson[] => [
+  task,
+  ...discardedCosts.map((cost) => {
+    const id = taskIdOf(Buffer.from(`${task.id} ${cost.worker} ${cost.attempt}`));
+    return { ...task, id, attempts: [], discardedCosts: [cost] };
+  }),
+];
 
 /** A tombstone has only the task's total, and its agent if there was only one. */
 function tombstoneCosts({ endedAt, repository, attempts: runs, spentUsd, agent }: Tombstone): readonly CostRow[] {

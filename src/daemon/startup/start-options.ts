@@ -107,6 +107,7 @@ export function resolveStartOptions(flags: StartFlags, config: Config, savedName
     peers: (flags.peer ?? config.peers ?? []).map(toMultiaddr),
     mdns: flags.mdns && (config.mdns ?? settings.mdns.default),
     /** Whether other PCs may roll out updates to this PC. */
+    claims: config.claims ?? settings.claims.default,
     takeUpdates: config.takeUpdates ?? settings.takeUpdates.default,
     keepAwake: flags.keepAwake && (config.keepAwake ?? settings.keepAwake.default),
     notify: {

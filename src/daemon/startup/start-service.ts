@@ -26,6 +26,7 @@ import { hostIdSchema, type WallMs } from '../../protocol/values/ids.ts';
 import { findWatchOf, watchKeyOf } from '../../protocol/watch.ts';
 import { keepAwake } from '../../sandbox/processes/keep-awake.ts';
 import { setPipesFolder } from '../../sandbox/processes/supervised.ts';
+import { ClaimClient } from '../claims/claim-client.ts';
 import type { MeshFileWriter } from '../mesh/mesh-file-writer.ts';
 import { cliPath } from '../updater/cli-path.ts';
 import { Rollout } from '../updater/rollout.ts';
@@ -72,6 +73,17 @@ export async function startService(
   const acceptsUpdates = options.takeUpdates && !options.isAlone && cliPath.endsWith('.js');
   const rollout = acceptsUpdates ? new Rollout({ home, identity, network, log }) : null;
   const forge = openForge(env);
+  const forgeFor = createForgeResolver(env, home.scratch);
+  const meshSecret = commitSecretOf(mesh);
+  const claimClient = new ClaimClient({
+    forgeFor,
+    meshSecret,
+    meshKey: () => meshFile.mesh.key,
+    verify: identity.verify,
+    scratchDir: home.scratch,
+    log,
+  });
+  const usesClaims = options.claims && !options.isAlone;
   const service = await startPeer({
     identity,
     mesh: {
@@ -95,6 +107,7 @@ export async function startService(
     idleCores: createIdleCoresMeter(),
     network,
     ...(rollout && { programs: rollout }),
+    ...(usesClaims && { claims: { secret: meshSecret, send: claimClient.send.bind(claimClient) } }),
     store,
     restoredState,
     createAgentRunner: (files, getRetentionStatus, askForReview, getWatches) =>
@@ -105,7 +118,7 @@ export async function startService(
         extraExecutors: 'reason' in agentChoice ? [] : agentChoice.agents.slice(1).map(({ executor }) => executor),
         reviewer: options.reviewerChoice,
         askForReview,
-        forgeFor: createForgeResolver(env, home.scratch),
+        forgeFor,
         files,
         specialists: options.catalogue,
         model: options.model,
@@ -127,7 +140,7 @@ export async function startService(
         watchOf: (repository) => findWatchOf(repository, getWatches()),
         mayHaveParts: (draft) => mayHaveParts(draft, getWatches()),
         retentionStatusOf: getRetentionStatus,
-        meshSecret: commitSecretOf(mesh),
+        meshSecret,
       }),
     checkpointFolder: new CheckpointFolder(home.folder),
     log,

@@ -13,14 +13,7 @@ import type { Log } from '../../peer/driver.ts';
 import type { PeerService } from '../../peer/service.ts';
 import { endTimeOf } from '../../protocol/state.ts';
 import { type WallMs, wallMs } from '../../protocol/values/ids.ts';
-import {
-  excessBytesOf,
-  pollsByOlderRules,
-  serverHashOf,
-  type Watch,
-  type WatchKey,
-  watchKeyOf,
-} from '../../protocol/watch.ts';
+import { excessBytesOf, serverHashOf, type Watch, type WatchKey, watchKeyOf } from '../../protocol/watch.ts';
 import { toIsoTime } from '../../view/text/cause-text.ts';
 import type { Clock } from '../../watch/clock.ts';
 import { submitBacklog } from '../../watch/intake/backlog.ts';
@@ -30,6 +23,13 @@ import { reportBranchStates } from './folder-branches.ts';
 import { watchSchedules } from './schedules.ts';
 import { replaceSkippedPlans } from './skipped-plans.ts';
 import { unwatchedPullsPoll } from './unwatched-pulls.ts';
+import {
+  requireAgentInMesh,
+  requireCurrentMembers,
+  requireNoOlderPoller,
+  requireNoOlderWorker,
+  warnOfUnmetRequirement,
+} from './watch-preconditions.ts';
 import { WatchedIssues } from './watched-issues.ts';
 
 /** Creates a clock whose timer callbacks run under the supervisor, which logs their errors under `name`. */
@@ -150,8 +150,10 @@ export function startWatching(
         requireAgentInMesh(service);
         if (watchOptions.with?.length) requireNoOlderPoller(service);
         if (watchOptions.onlyFrom?.length) requireCurrentMembers(service);
+        if (watchOptions.requires?.length) requireNoOlderWorker(service);
         const [owner = '', name = ''] = repo.split('/');
-        return prepareWatch(openForge(context.env), { owner, name, ...watchOptions }, existing);
+        const { watch, notes } = await prepareWatch(openForge(context.env), { owner, name, ...watchOptions }, existing);
+        return { watch, notes: [...notes, ...warnOfUnmetRequirement(service, watch)] };
       }),
     submitBacklog: (watch) =>
       withControlErrors(() => submitBacklog(openForge(context.env).repository(watch), watch, watchedIssues)),
@@ -192,40 +194,6 @@ async function updateWatchName(service: PeerService, key: WatchKey, { owner, nam
 }
 
 const isWatchAccepted = ({ type }: Reply): boolean => type === 'watched';
-
-/** @throws ControlError if no PC can run an agent. Without an agent, every labelled issue would wait indefinitely. */
-function requireAgentInMesh(service: PeerService): void {
-  const peers = service.view().peers();
-  if (peers.some(({ advert }) => advert.executor !== null)) return;
-  throw new ControlError('conflict', 'no PC of the mesh can run an agent: `peer doctor` says what is missing');
-}
-
-/** @throws ControlError if a PC could poll that does not know `--with`. Its tasks would lack the other repositories. */
-function requireNoOlderPoller(service: PeerService): void {
-  const older = service
-    .view()
-    .peers()
-    .flatMap(({ advert }) => (advert.with || advert.noGitHub?.code === 'no-token' ? [] : advert.name));
-  if (older.length === 0) return;
-  const problem = `--with needs a newer version of issue-mesh on ${older.join(', ')}, which could poll the repository`;
-  throw new ControlError('conflict', `${problem}: update issue-mesh there, or on all PCs with \`peer update --all\``);
-}
-
-/** @throws ControlError if a PC may not know `--only-from`. Whenever it polled, it would start agents for everybody. */
-function requireCurrentMembers(service: PeerService): void {
-  const view = service.view();
-  const versions = new Map(view.versions());
-  const older = view.members().flatMap(({ peer, name, isMember }) => {
-    const version = versions.get(peer);
-    if (!isMember || peer === service.self) return [];
-    if (version === undefined) return `${name} (not seen lately, so its version is unknown)`;
-    return pollsByOlderRules(version) ? `${name} (${version})` : [];
-  });
-  if (older.length === 0) return;
-  const fix =
-    'update issue-mesh there and start the peer, or remove a PC that you no longer use with `peer remove NAME`';
-  throw new ControlError('conflict', `--only-from needs issue-mesh 0.3.0 or later on ${older.join(', ')}: ${fix}`);
-}
 
 /** Rethrows forge errors as control API errors. */
 async function withControlErrors<T>(operation: () => Promise<T>): Promise<T> {

@@ -55,12 +55,14 @@ import { listRounds } from '../../watch/tasks/issue-rounds.ts';
 import { listNotesFor, listTasksToTell } from '../../watch/tasks/notes.ts';
 import { findTaskToPrioritize } from '../../watch/tasks/priority.ts';
 import { buildDraft, contentFromIssue, contentFromPrompt, type SubmissionContext } from '../requests/draft.ts';
+import { ClaimedWork } from './claimed-work.ts';
 import { PartsTasks } from './parts-tasks.ts';
 import { alsoUnderFormerNames, type TaskLookup, underCurrentNames } from './renamed-view.ts';
 
 /** Connects `src/watch` to this peer: it reads the peer's tasks, builds drafts, and sends commands. */
 export class WatchedIssues implements WatcherMesh {
   readonly parts: PartsTasks;
+  readonly otherSide: ClaimedWork;
   readonly updatedAt: number;
   readonly #requestOrigin: SubmissionContext;
   readonly #service: PeerService;
@@ -80,6 +82,7 @@ export class WatchedIssues implements WatcherMesh {
     this.#requestOrigin = { env, cwd: '/', warn: () => {} };
     this.#service = service;
     this.#specialists = resolveSpecialists(specialists);
+    this.otherSide = new ClaimedWork(service, forgeAddress(env).id);
     this.parts = new PartsTasks(service, this.#requestOrigin, () => this.#lookup(), log);
   }
 
@@ -199,7 +202,10 @@ export class WatchedIssues implements WatcherMesh {
   }
 
   listTakenSlots(repository: RepositoryName): ReadonlySet<TaskKey> {
-    return listTakenSlots(this.#lookup(), repository, Date.now());
+    return new Set([
+      ...listTakenSlots(this.#lookup(), repository, Date.now()),
+      ...this.otherSide.listIssueKeys(repository),
+    ]);
   }
 
   listExpiredPulls(repository: RepositoryName): readonly ExpiredPull[] {

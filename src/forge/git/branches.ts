@@ -15,14 +15,13 @@ import { parsePushRejection, remedyFor } from './refusal.ts';
 
 const branchRef = (branch: string): string => `refs/heads/${branch}`;
 
-export async function readBranchCommit(
-  remote: GitRemote,
-  branch: string,
-  signal?: AbortSignal,
-): Promise<CommitId | null> {
-  const { stdout } = await git(['ls-remote', '--refs', '--', remote.url, branchRef(branch)], { remote, signal });
+export const readBranchCommit = (remote: GitRemote, branch: string, signal?: AbortSignal): Promise<CommitId | null> =>
+  readRef(remote, branchRef(branch), signal);
+
+async function readRef(remote: GitRemote, ref: string, signal?: AbortSignal): Promise<CommitId | null> {
+  const { stdout } = await git(['ls-remote', '--refs', '--', remote.url, ref], { remote, signal });
   // git treats the argument as a pattern, which also matches `refs/heads/other/refs/heads/<branch>`.
-  const line = stdout.split('\n').find((candidate) => candidate.endsWith(`\t${branchRef(branch)}`));
+  const line = stdout.split('\n').find((candidate) => candidate.endsWith(`\t${ref}`));
   return line === undefined ? null : commitIdSchema.parse(line.slice(0, line.indexOf('\t')));
 }
 
@@ -104,8 +103,8 @@ function parseLogRecord(line: string) {
   };
 }
 
-const forceWithLeaseOption = (branch: string, expectedTip: CommitId | null): string =>
-  `--force-with-lease=${branchRef(branch)}:${expectedTip ?? ''}`;
+const forceWithLeaseOption = (ref: string, expectedTip: CommitId | null): string =>
+  `--force-with-lease=${ref}:${expectedTip ?? ''}`;
 
 const basePushArgs = [
   ...['push', '--quiet', '--porcelain', '--no-verify', '--no-signed', '--no-follow-tags'],
@@ -117,24 +116,29 @@ const basePushArgs = [
  * (see I3 in docs/internals/protocol.md).
  * @throws GitError `rejected` if the server rejects the push for another reason, which is in the message.
  */
-export async function pushBranch(
+export const pushBranch = (remote: GitRemote, { branch, ...request }: PushRequest): Promise<PushResult> =>
+  swapRef(remote, { ...request, ref: branchRef(branch) });
+
+interface RefSwap extends Pick<PushRequest, 'gitDir' | 'expectedTip'> {
+  readonly ref: string;
+  /** Null deletes the ref. */
+  readonly commit: CommitId | null;
+  readonly signal?: AbortSignal;
+}
+
+/** Like `pushBranch`, for any ref. */
+export async function swapRef(
   remote: GitRemote,
-  { gitDir, commit, branch, expectedTip }: PushRequest,
+  { gitDir, commit, ref, expectedTip, signal }: RefSwap,
 ): Promise<PushResult> {
   try {
-    const args = [
-      ...basePushArgs,
-      forceWithLeaseOption(branch, expectedTip),
-      '--',
-      remote.url,
-      `${commit}:${branchRef(branch)}`,
-    ];
-    await git(args, { gitDir, remote });
+    const args = [...basePushArgs, forceWithLeaseOption(ref, expectedTip), '--', remote.url, `${commit ?? ''}:${ref}`];
+    await git(args, { gitDir, remote, signal });
     return { type: 'pushed' };
   } catch (error) {
     if (!(error instanceof GitError) || !ambiguousPushErrors.has(error.code)) throw error;
-    // Each server reports a moved branch differently, so read the branch to see whether it has moved.
-    const tip = await readBranchCommit(remote, branch);
+    // Each server reports a moved ref differently, so read the ref to see whether it has moved.
+    const tip = await readRef(remote, ref, signal);
     if (tip === commit) return { type: 'pushed' };
     if (tip !== expectedTip) return { type: 'moved' };
     throw classifyPushError(error, remote);
@@ -168,10 +172,13 @@ export async function removeBranch(
   const gitDir = folder.path;
   try {
     await initBare(gitDir, commit);
-    await git([...basePushArgs, forceWithLeaseOption(branch, commit), '--', remote.url, `:${branchRef(branch)}`], {
-      gitDir,
-      remote,
-    });
+    await git(
+      [...basePushArgs, forceWithLeaseOption(branchRef(branch), commit), '--', remote.url, `:${branchRef(branch)}`],
+      {
+        gitDir,
+        remote,
+      },
+    );
     return true;
   } catch (error) {
     if (!(error instanceof GitError && ambiguousPushErrors.has(error.code))) throw error;

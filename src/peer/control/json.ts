@@ -8,10 +8,10 @@ import {
   type Outcome,
   priorityOf,
   type TaskResult,
-  type TaskState,
   terminalPhaseOf,
 } from '../../protocol/state.ts';
 import type { RankedAnswer, TaskHistoryEvent } from '../../protocol/summary.ts';
+import { discardedUsdOf, listDiscardedCosts } from '../../protocol/task/discarded-costs.ts';
 import { findOldFailures } from '../../protocol/task/old-failures.ts';
 import { findPlan, findSummary, isAttachedText } from '../../protocol/task/plan.ts';
 import { formatRepository } from '../../protocol/task/repository.ts';
@@ -64,6 +64,7 @@ export function taskJson(
   const plan = findPlan(view);
   const summary = findSummary(view);
   const oldFailures = findOldFailures(view);
+  const discardedCosts = listDiscardedCosts(view).map((cost) => ({ ...cost, at: toIsoTime(cost.at) }));
   const existing = existingBranchOf(body);
   const { resolution } = view;
   // No PC is meant to take an order.
@@ -95,9 +96,11 @@ export function taskJson(
     attempt: attemptsStarted,
     electors: view.electors.map(peerReachabilityJson),
     generation: { number: view.generation.number, forced: view.generation.forced },
+    ...(view.usesClaims && { usesClaims: true }),
     bids: view.answers.map(bidJson).sort(compareBids),
     attempts: attempts.map((attempt) => attemptJson(attempt, liveCostUsd, view.progress ?? {})),
-    costUsd: totalCost(view.state, liveCostUsd),
+    ...(discardedCosts.length > 0 && { discardedCosts }),
+    costUsd: totalCost(view, liveCostUsd),
     budgetUsd: body.limits.budgetUsd,
     progress: view.progress && {
       text: view.progress.text,
@@ -389,7 +392,9 @@ const attemptJson = (
   })),
 });
 
-function totalCost({ attempts, spentUsd }: TaskState, liveCostUsd: number | null): number | null {
+function totalCost(view: TaskView, liveCostUsd: number | null): number | null {
+  const { attempts } = view.state;
+  const spentUsd = addUsd(view.state.spentUsd, discardedUsdOf(view));
   const isCostKnown = liveCostUsd !== null || spentUsd > 0 || attempts.some(({ costUsd }) => costUsd !== null);
   return isCostKnown ? addUsd(spentUsd, liveCostUsd ?? 0) : null;
 }

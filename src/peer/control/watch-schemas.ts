@@ -2,7 +2,12 @@ import { z } from 'zod';
 import { peerIdSchema, taskIdSchema } from '../../protocol/values/ids.ts';
 import { Limits } from '../../protocol/values/limits.ts';
 import { budgetSchema } from '../../protocol/values/schemas.ts';
-import { ignoredChecksSchema, maxOpenSchema, watchBaseSchema } from '../../protocol/watch.ts';
+import {
+  ignoredChecksSchema,
+  maxOpenSchema,
+  requiredSpecialtiesSchema,
+  watchBaseSchema,
+} from '../../protocol/watch.ts';
 
 const timeSchema = z.iso.datetime();
 
@@ -23,6 +28,8 @@ export const watchJsonSchema = z.object({
   budgetUsd: budgetSchema.nullable(),
   /** The most issues that may be in progress or in review. Absent if there is no limit. */
   maxOpen: maxOpenSchema.exactOptional(),
+  /** Only a PC with all these specialties works in the repository. Absent if every PC may. */
+  requires: z.array(z.string()).exactOptional(),
   /** Base branch for pull requests. Defaults to the repository's default branch. */
   base: z.string().exactOptional(),
   /**
@@ -101,6 +108,8 @@ export const watchRequestSchema = z.strictObject({
   budgetUsd: budgetSchema.exactOptional(),
   /** The most issues that may be in progress or in review. 0 removes the limit. */
   maxOpen: maxOpenSchema.exactOptional(),
+  /** The specialties that a PC needs to work in the repository. An empty list lets every PC work there. */
+  requires: requiredSpecialtiesSchema.exactOptional(),
   /** Base branch for pull requests. */
   base: watchBaseSchema.exactOptional(),
   /** Whether the mesh merges its pull requests after an approving review, or once the required checks pass. */

@@ -97,6 +97,7 @@ const watchJson = (
   budgetUsd: watch.budgetUsd,
   ...(watch.formerly !== undefined && { formerly: watch.formerly }),
   ...(watch.maxOpen && { maxOpen: watch.maxOpen }),
+  ...(watch.requires && { requires: [...watch.requires] }),
   ...(watch.base !== undefined && { base: watch.base }),
   ...(watch.autoMerge === true && { autoMerge: true }),
   ...(watch.with?.length && { with: watch.with.map((id) => ({ id, repository: null })) }),

@@ -36,15 +36,19 @@ export class Core {
    * Returns the startup effects: timers, the first advert, and recovery of work that the previous run left unfinished.
    */
   start(now: Now): readonly Effect[] {
-    const { config, membership, registers, seats, submissions, adverts, bidder } = this.#machines;
+    const { config, membership, registers, seats, submissions, adverts, bidder, salvage } = this.#machines;
     const step = new Step(now, membership);
     step.setTimer({ type: 'tick' }, tickIntervalMs);
     step.setTimer({ type: 'sync' }, config.timing.syncIntervalMs);
     adverts.onIntervalTimer(step);
     submissions.resumeUnfinished(step);
+    this.#machines.claimKeeper.onPeersChanged(step);
     for (const task of registers.tasks()) {
       const state = registers.current(task)?.acceptor.accepted?.value;
-      if (state !== undefined) bidder.restoreInterrupted(task, state, step);
+      if (state !== undefined) {
+        bidder.restoreInterrupted(task, state, step);
+        salvage.restore(task, state);
+      }
       seats.scheduleTurn(task, step);
     }
     return step.effects;
@@ -55,7 +59,9 @@ export class Core {
     const { membership, catalogue } = this.#machines;
     const step = new Step(now, membership, catalogue.tombstones.evictionHorizon);
     this.#handle(input, step);
-    if (input.type !== 'message' || !statusNeutralMessageTypes.has(input.message.type)) {
+    const mayChangeStatus = input.type !== 'message' || !statusNeutralMessageTypes.has(input.message.type);
+    if (this.#applyStateChanges(step) || mayChangeStatus) this.#machines.claimKeeper.update(step);
+    if (mayChangeStatus) {
       this.#machines.pollers.update(step);
       this.#machines.adverts.advertiseIfChanged(step);
     }
@@ -83,8 +89,20 @@ export class Core {
     return this.#machines.leaders.isLeaderOf(task, now);
   }
 
+  /** Returns whether the state of any task has changed in this step. */
+  #applyStateChanges(step: Step): boolean {
+    const { catalogue, worker, salvage, claimedEnds } = this.#machines;
+    const changes = catalogue.takeChanges();
+    for (const { replaced, entry } of changes) {
+      worker.onStateChange(replaced, entry, step);
+      salvage.onStateChange(replaced, entry, step);
+      claimedEnds.onStateChange(entry, step);
+    }
+    return changes.length > 0;
+  }
+
   #handle(input: Input, step: Step): void {
-    const { membership, leaders, worker, pollers } = this.#machines;
+    const { membership, leaders, worker, pollers, claimKeeper } = this.#machines;
     switch (input.type) {
       case 'message':
         return dispatchMessage(this.#machines, input.from, input.message, step);
@@ -96,9 +114,11 @@ export class Core {
         return this.#onPeerUp(input.peer, input.hello, step);
       case 'peer-down':
         membership.onPeerDown(input.peer, input.hasEnded, step);
+        claimKeeper.onPeersChanged(step);
         return leaders.onPeerGone(input.peer, 'its connection closed', step);
       case 'peer-silence':
         membership.onSilence(input.peer, input.isSilent, step);
+        claimKeeper.onPeersChanged(step);
         return leaders.reevaluateAll(step);
       case 'incompatible-peer':
         return this.#machines.incompatiblePeers.onDirectIntroduction(input, step);
@@ -108,11 +128,14 @@ export class Core {
         return this.#onAgentReport(input, step);
       case 'replicated':
         return worker.onReplicated(input, step);
+      case 'claim-response':
+        return claimKeeper.onResponse(input, step);
       case 'idle-cores':
         return this.#machines.bidder.setIdleCores(input.count);
       case 'woke':
         membership.onWake(step.monoMs);
         pollers.onWake(step.monoMs);
+        claimKeeper.onWake(step);
         leaders.dropAllLeases(step);
         worker.onWake(step);
         return this.#machines.bidder.refresh(step);
@@ -126,6 +149,7 @@ export class Core {
     adverts.recordPeerFunds(hello.advert);
     resolutions.sendToNewPeer(peer, step);
     members.onPeerUp(peer, step);
+    this.#machines.claimKeeper.onPeersChanged(step);
     sync.onPeerUp(peer, step);
     incompatiblePeers.onPeerUp(peer, step);
     leaders.reevaluateAll(step);
@@ -186,6 +210,8 @@ export class Core {
       case 'polls':
         pollers.setReadable(command.keys);
         return step.reply(id, { type: 'polls-noted' });
+      case 'read-claims':
+        return this.#machines.claimKeeper.read(id, command.repository, command.maxAgeMs, step);
       case 'pulls':
         return this.#machines.resolutions.broadcastPulls(id, command.pulls, step);
       case 'resolve':

@@ -1,4 +1,6 @@
 import type { CommandId } from '../../protocol/values/ids.ts';
+import type { ClaimKeeper } from './claims/claim-keeper.ts';
+import type { Salvage } from './claims/salvage.ts';
 import type { Generations } from './electors/generations.ts';
 import type { Seats } from './electors/seats.ts';
 import type { Leaders } from './leader/leaders.ts';
@@ -12,6 +14,8 @@ interface DrainDeps {
   readonly seats: Seats;
   readonly generations: Generations;
   readonly leaders: Leaders;
+  readonly claimKeeper: ClaimKeeper;
+  readonly salvage: Salvage;
   /** Timeout for the whole handover. */
   readonly drainTimeoutMs: number;
 }
@@ -41,8 +45,9 @@ export class Drain {
 
   /** Finishes the drain if everything is handed over. Called after every step. */
   finishIfDone(step: Step): void {
-    const { worker, seats } = this.#deps;
-    if (this.#pendingCommand !== null && worker.isIdle && seats.isHandoverComplete()) this.finish(step);
+    const { worker, seats, claimKeeper } = this.#deps;
+    if (this.#pendingCommand !== null && worker.isIdle && claimKeeper.isIdle && seats.isHandoverComplete())
+      this.finish(step);
   }
 
   /** Releases the leases and answers the drain command. Called when everything is handed over, or on timeout. */
@@ -50,6 +55,7 @@ export class Drain {
     if (this.#pendingCommand === null) return;
     const id = this.#pendingCommand;
     this.#pendingCommand = null;
+    this.#deps.salvage.onExit(this.#deps.worker.runs, step);
     this.#deps.leaders.drain(step);
     step.reply(id, { type: 'drained' });
   }

@@ -58,7 +58,7 @@ export function dispatchMessage(machines: Machines, from: PeerId, message: Recei
       return leaders.reevaluate(message.task, step);
     case 'assign':
       bidder.clearBids(message.task);
-      return worker.onAssign(from, message, bidder.termsFor(message.task, step.wallMs), step);
+      return worker.onAssign(from, message, bidder.termsFor(message.task, step), step);
     case 'report':
       return worker.onReportRequest(from, message, step);
     case 'heartbeat':
@@ -97,7 +97,8 @@ export function dispatchMessage(machines: Machines, from: PeerId, message: Recei
     case 'watches':
       return machines.watches.onEntries(from, message, step);
     case 'members':
-      return machines.members.onMembers(from, message.members, message, step);
+      machines.members.onMembers(from, message.members, message, step);
+      return machines.claimKeeper.onPeersChanged(step);
     case 'incompatible-peer':
       return machines.incompatiblePeers.onRelayedIntroduction(message, step);
     case 'summary':
@@ -106,6 +107,10 @@ export function dispatchMessage(machines: Machines, from: PeerId, message: Recei
       return taskUpdates.onCommitted(from, message, step);
     case 'need-summary':
       return registers.sendSummary(from, message.task, step);
+    case 'claim':
+      return machines.claimKeeper.onAnnouncement(message, step);
+    case 'salvaged':
+      return machines.salvage.onOffer(message);
     case 'tombstone':
       return machines.pruning.onTombstone(message.tombstone, step);
     case 'submit': {

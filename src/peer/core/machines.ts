@@ -1,6 +1,11 @@
 import type { Task } from '../../protocol/record.ts';
 import type { Now } from '../../protocol/values/ids.ts';
 import { Adverts } from './adverts.ts';
+import { Absences } from './claims/absences.ts';
+import { ClaimBook } from './claims/claim-book.ts';
+import { ClaimKeeper } from './claims/claim-keeper.ts';
+import { ClaimedEnds } from './claims/claimed-ends.ts';
+import { Salvage } from './claims/salvage.ts';
 import { Drain } from './drain.ts';
 import type { ElectorDeps } from './electors/deps.ts';
 import { ElectorateHealer } from './electors/electorate-healer.ts';
@@ -46,6 +51,13 @@ export interface Machines extends ElectorDeps {
   readonly mover: WorkMover;
   readonly worker: Worker;
   readonly bidder: Bidder;
+  readonly absences: Absences;
+  /** The claims at the git servers, which keep PCs that cannot reach each other from doing the same work. */
+  readonly claims: ClaimBook;
+  readonly claimedEnds: ClaimedEnds;
+  readonly claimKeeper: ClaimKeeper;
+  /** Keeps the work of a task or history that has lost. */
+  readonly salvage: Salvage;
   readonly taskUpdates: TaskUpdates;
   readonly pruning: Pruning;
   readonly submissions: Submissions;
@@ -76,16 +88,24 @@ export function createMachines(config: CoreConfig, stored: StoredState, tasks: r
   const leaders = new Leaders(deps, seats, generations.moves);
   const funds = new Funds(config, stored);
   const availability = new Availability(config, membership, funds);
-  const mover = new WorkMover(config, catalogue, membership);
-  const worker = new Worker(config, catalogue, funds, mover);
-  const bidder = new Bidder({ config, catalogue, membership, worker, availability, mover });
   const watches = new Watches(config, membership, stored);
+  const mover = new WorkMover(config, catalogue, membership, watches);
+  const salvage = new Salvage(config, catalogue, membership);
+  const worker = new Worker(config, catalogue, funds, mover, salvage);
+  const absences = new Absences(config.timing, membership, members);
+  const claims = new ClaimBook({ config, catalogue, membership, absences, worker });
+  const bidder = new Bidder({ config, catalogue, membership, worker, availability, mover, claims, salvage, watches });
   const incompatiblePeers = new IncompatiblePeers(config.timing, membership);
   const pollers = new Pollers(config, membership, watches, incompatiblePeers, now.monoMs);
   const pulls = new PullRequestCache(config.timing, catalogue);
   const resolutions = new Resolutions(catalogue, pulls);
   const pruning = new Pruning(deps, { seats, leaders, worker, bidder, resolutions }, pulls);
   const taskUpdates = new TaskUpdates(deps, { seats, generations, leaders, worker, bidder, pruning });
+  const claimedEnds = new ClaimedEnds({ config, catalogue, membership, absences, claims, taskUpdates });
+  const claimKeeper = new ClaimKeeper(
+    { config, catalogue, membership, absences, claims, claimedEnds, salvage, worker, bidder },
+    now.monoMs,
+  );
   return {
     ...deps,
     members,
@@ -96,6 +116,11 @@ export function createMachines(config: CoreConfig, stored: StoredState, tasks: r
     mover,
     worker,
     bidder,
+    absences,
+    claims,
+    claimedEnds,
+    claimKeeper,
+    salvage,
     pruning,
     taskUpdates,
     submissions: new Submissions({ config, catalogue, membership, taskUpdates, bidder, watches }, stored),
@@ -107,6 +132,15 @@ export function createMachines(config: CoreConfig, stored: StoredState, tasks: r
     resolutions,
     sync: new Sync(config, catalogue, membership, watches, members),
     adverts: new Adverts(membership, worker, availability, funds, pollers),
-    drain: new Drain({ bidder, worker, seats, generations, leaders, drainTimeoutMs: config.timing.drainTimeoutMs }),
+    drain: new Drain({
+      bidder,
+      worker,
+      seats,
+      generations,
+      leaders,
+      claimKeeper,
+      salvage,
+      drainTimeoutMs: config.timing.drainTimeoutMs,
+    }),
   };
 }

@@ -1,6 +1,6 @@
 import { liveLease } from '../../election/acceptor.ts';
 import { majorityOf } from '../../election/majority.ts';
-import { endTimeOf, isTerminal } from '../../protocol/state.ts';
+import { endTimeOf, isTerminal, terminalPhaseOf } from '../../protocol/state.ts';
 import { compareNullableStamps } from '../../protocol/summary.ts';
 import { handoverOf } from '../../protocol/task/source.ts';
 import { type Tombstone, tombstoneOf } from '../../protocol/tombstone.ts';
@@ -13,6 +13,7 @@ import type { Leaders } from './leader/leaders.ts';
 import type { Step } from './step/step.ts';
 import { isAbandoned, isPrunable } from './tasks/age.ts';
 import type { CatalogueEntry } from './tasks/catalogue.ts';
+import { isDuplicate } from './tasks/rounds.ts';
 import { mayHaveSavedWork, shouldKeepWork } from './tasks/saved-work.ts';
 import { findKeptSessions } from './tasks/sessions.ts';
 import { findSurplusTasks } from './tasks/surplus.ts';
@@ -137,12 +138,9 @@ export class Pruning {
 
   /** Deletes an ended task's checkpoints once no retry can continue from them. */
   #expireCheckpoints({ task: { id, body }, state }: CatalogueEntry, step: Step): void {
-    if (
-      !mayHaveSavedWork(state) ||
-      (state.checkpoint ?? handoverOf(body)) === null ||
-      this.#tasksWithDeletedCheckpoints.has(id)
-    )
-      return;
+    // The worker of a duplicate saves its work after the task's end.
+    const hasCheckpoints = (state.checkpoint ?? handoverOf(body)) !== null || isDuplicate(terminalPhaseOf(state));
+    if (!mayHaveSavedWork(state) || !hasCheckpoints || this.#tasksWithDeletedCheckpoints.has(id)) return;
     const { catalogue, config } = this.#deps;
     if (shouldKeepWork(id, catalogue, step, config.timing)) return;
     this.#tasksWithDeletedCheckpoints.add(id);

@@ -51,6 +51,8 @@ export function tick(machines: Machines, step: Step): void {
   membership.prune(step);
   incompatiblePeers.prune(step.monoMs);
   bidder.refresh(step);
+  machines.claimKeeper.onTick(step);
+  machines.salvage.onTick(step);
   pruning.collectGarbage(step);
   generations.checkElectorates(step);
   leaders.reevaluateAll(step);

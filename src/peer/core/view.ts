@@ -1,14 +1,19 @@
 import { majorityOf } from '../../election/majority.ts';
 import type { RetentionStatus } from '../../protocol/agent.ts';
+import { type ClaimHolder, claimSubjectOf } from '../../protocol/coordination/claim.ts';
 import { generationOf } from '../../protocol/coordination/generation.ts';
 import { queueRefOf } from '../../protocol/queue.ts';
 import { isTerminal } from '../../protocol/state.ts';
+import { listDiscardedCosts } from '../../protocol/task/discarded-costs.ts';
+import { formatRepository, type Repository } from '../../protocol/task/repository.ts';
 import { handoverOf } from '../../protocol/task/source.ts';
 import type { Tombstone } from '../../protocol/tombstone.ts';
 import { dayOf } from '../../protocol/values/days.ts';
 import type { BlobId, Now, PeerId, TaskId, TaskKey } from '../../protocol/values/ids.ts';
 import { addUsd } from '../../protocol/values/money.ts';
+import { isRecheck } from '../../protocol/values/task-key.ts';
 import type { WatchKey } from '../../protocol/watch.ts';
+import type { ClaimFault } from './claims/claim-cache.ts';
 import type { Machines } from './machines.ts';
 import type {
   LostPeerView,
@@ -92,11 +97,19 @@ export class CoreView {
         return dayOf(endedAt, config.timing.budgetDayMs) === localSpend.day ? (costUsd ?? 0) : 0;
       }),
     );
+    const discardedCosts = catalogue
+      .all()
+      .flatMap(listDiscardedCosts)
+      .flatMap(({ at, costUsd }) => (dayOf(at, config.timing.budgetDayMs) === localSpend.day ? costUsd : []));
     const prunedCosts = catalogue.tombstones
       .all()
       .filter(({ endedAt }) => dayOf(endedAt, config.timing.budgetDayMs) === localSpend.day)
       .map(({ spentUsd }) => spentUsd);
-    return { here: localSpend, meshUsd: [...costs, ...prunedCosts].reduce(addUsd, 0), budgets: config.budgets };
+    return {
+      here: localSpend,
+      meshUsd: [...costs, ...discardedCosts, ...prunedCosts].reduce(addUsd, 0),
+      budgets: config.budgets,
+    };
   }
 
   /** Returns the versions of this peer and of each member seen in the last 30 days. */
@@ -153,14 +166,36 @@ export class CoreView {
     );
   }
 
+  /** Whether a member is missing, and may be working out of reach. */
+  isApart(): boolean {
+    return this.#machines.absences.isApart(this.#now.monoMs);
+  }
+
+  /** Returns the attempt that works on this subject out of reach, or null. See `claimSubjectOf`. */
+  remoteHolder(repository: Repository, subject: number | string): ClaimHolder | null {
+    return this.#machines.claims.findRemoteHolder(repository, subject, this.#now.monoMs);
+  }
+
+  remoteHolders(repository: Repository): readonly ClaimHolder[] {
+    return this.#machines.claims.listRemoteHolders(repository, this.#now.monoMs);
+  }
+
+  /** Returns the repositories in which claims have failed. In a complete mesh, that does no harm. */
+  claimFaults(): readonly { readonly repository: string; readonly fault: ClaimFault }[] {
+    return (this.isApart() ? this.#machines.claims.caches : []).flatMap((cache) => {
+      const fault = cache.faultAt(this.#now.monoMs);
+      return fault === null ? [] : { repository: formatRepository(cache.repository), fault };
+    });
+  }
+
   /** Returns all tasks that are not pruned, oldest first. */
   tasks(): readonly TaskView[] {
-    return this.#machines.catalogue.all().map((entry) => toTaskView(entry, this.#machines));
+    return this.#machines.catalogue.all().map((entry) => toTaskView(entry, this.#machines, this.#now));
   }
 
   task(id: TaskId): TaskView | null {
     const entry = this.#machines.catalogue.get(id);
-    return entry === undefined ? null : toTaskView(entry, this.#machines);
+    return entry === undefined ? null : toTaskView(entry, this.#machines, this.#now);
   }
 
   /** Returns the tombstone of a pruned task. `tasks` does not list pruned tasks. */
@@ -228,7 +263,8 @@ export class CoreView {
 /** The public interface of `CoreView`. */
 export type View = Pick<CoreView, keyof CoreView>;
 
-function toTaskView(entry: CatalogueEntry, { membership, requests, pulls, resolutions, config }: Machines): TaskView {
+function toTaskView(entry: CatalogueEntry, machines: Machines, now: Now): TaskView {
+  const { membership, requests, pulls, resolutions, config } = machines;
   const { task, state, leader, answers, progress, story } = entry;
   const generation = generationOf(task, state);
   const describePeers = (peers: readonly PeerId[]): TaskView['electors'] =>
@@ -240,19 +276,33 @@ function toTaskView(entry: CatalogueEntry, { membership, requests, pulls, resolu
     state,
     leader,
     generation,
+    ...(generation.forced &&
+      !isTerminal(state) &&
+      machines.claims.isEffective(task.body.repository, now) && { usesClaims: true }),
     electors,
     answers,
     progress,
     story,
     pull: pulls.statusOf(entry),
     resolution: resolutions.resolutionOf(entry),
-    stalled: stallOf(entry, electors),
+    stalled: claimStallOf(entry, machines, now) ?? stallOf(entry, electors),
     cancelPending: requests.isCancelPending(task.id),
     keptWork: savedWork && {
       finished: savedWork.checkpoint.finished,
       until: workExpiryOf(entry, config.timing),
       peers: describePeers(savedWork.holders),
     },
+  };
+}
+
+/** A claim may be newer than the last auction, and explains more than missing electors do. */
+function claimStallOf({ task: { body }, state }: CatalogueEntry, { claims }: Machines, now: Now): Stall | null {
+  if (isTerminal(state) || isRecheck(body)) return null;
+  const holder = claims.findRemoteHolder(body.repository, claimSubjectOf(body), now.monoMs);
+  if (holder === null) return null;
+  return {
+    type: 'declined',
+    declined: [{ why: { code: 'claimed', by: holder.name }, until: null, count: 1, names: [] }],
   };
 }
 

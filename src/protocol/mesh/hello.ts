@@ -24,6 +24,9 @@ export function negotiateProtocol(a: ProtocolRange, b: ProtocolRange): number | 
   return highestCommon >= Math.max(a.lowest, b.lowest) ? highestCommon : null;
 }
 
+/** Whether this version of issue-mesh ignores claims, and the specialties that a watch requires. */
+export const predatesClaims = (version: string): boolean => /^0\.[0-4]\./.test(version);
+
 /** Why a peer currently takes no work. */
 export const unavailableSchema = z.object({ until: wallMsSchema.nullable(), why: causeSchema });
 

@@ -33,8 +33,15 @@ interface Told {
   readonly story: readonly TaskHistoryEvent[];
 }
 
-const joinParts = ({ state, story }: Told): string =>
-  story.flatMap((event) => (isPlanPart(event) && event.attempt === state.attemptsStarted ? event.detail : [])).join('');
+/**
+ * Two histories of a task may each have an attempt with the last number. The survivor's text counts. If it has none,
+ * because it only found the other PC's pull request, the other PC's text does.
+ */
+function joinParts({ state, story }: Told): string {
+  const parts = story.filter((event) => isPlanPart(event) && event.attempt === state.attemptsStarted);
+  const author = (parts.find(({ by }) => by === state.attempts.at(-1)?.worker) ?? parts[0])?.by;
+  return parts.flatMap(({ by, detail }) => (by === author ? detail : [])).join('');
+}
 
 /** Returns the plan with which the task has ended. Returns null if there is none, or if this peer lacks a part. */
 export function findPlan(task: Told): string | null {

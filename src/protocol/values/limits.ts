@@ -83,6 +83,10 @@ export const Limits = {
   /** Open tasks per submitting PC. */
   openTasks: 500,
   electors: 5,
+  /** A claim at the git server, in bytes. It keeps the newest ends that fit. */
+  claim: 512 * 1024,
+  endsPerClaim: 50,
+  peersPerClaim: 64,
   /** Size of one member list entry, in bytes. */
   memberEntry: 1_000,
   /** Entries in the member list, including removed members. */

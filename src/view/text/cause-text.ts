@@ -127,6 +127,10 @@ function describeCause(
         : `${cause.running} of ${cause.capacity} slots`;
       return { summary: `${name} ${is} busy`, detail };
     }
+    case 'claimed':
+      return {
+        summary: cause.by === undefined ? 'another attempt has claimed this work' : describeRemoteWork(cause.by),
+      };
     case 'no-capacity':
       return { summary: `${name} ${has} a capacity of 0` };
     case 'draining':
@@ -295,3 +299,5 @@ export const joinWords = (words: readonly string[], conjunction: 'and' | 'or'): 
 /** Returns the address of the forge that a cause is about, or null for GitHub. */
 export const serverOf = (cause: Cause): string | null =>
   'server' in cause && typeof cause.server === 'string' ? cause.server : null;
+
+export const describeRemoteWork = (pc: string): string => `${pc} works on this, and cannot be reached from here`;

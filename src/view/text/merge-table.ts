@@ -404,6 +404,13 @@ export const mergeTable: MergeTable = {
     text: 'the pull request changes `.peer/checks.yml`, so merge it yourself',
     needs: () => 'a merge by hand, because it changes `.peer/checks.yml`',
   },
+  'unknown-task': {
+    ...blocker,
+    wire: 'person',
+    label: 'Merge by hand',
+    text: 'only a PC that is out of reach has the results of one of its commits, so merge it yourself',
+    needs: () => 'a merge by hand, because only a PC that is out of reach has the results of one of its commits',
+  },
   'review-required': {
     ...blocker,
     wire: 'review',

@@ -2,7 +2,7 @@ import { findClosestWord } from '../../base/closest-word.ts';
 import { pluralize } from '../../base/console-text.ts';
 import { hasLabel, planLabelOf } from '../../protocol/watch.ts';
 import type { Explanation, Reason } from '../reason.ts';
-import { joinWords } from './cause-text.ts';
+import { describeRemoteWork, joinWords } from './cause-text.ts';
 
 /** Why the mesh does what it does, and what a person can do next. */
 export interface ReasonText {
@@ -74,6 +74,11 @@ export function describeReason(explanation: Explanation, formatTime: TimeFormatt
           };
     case 'working':
       return { why: 'The issue has a task that is still open.', next: null };
+    case 'claimed':
+      return {
+        why: `${describeRemoteWork(reason.by)}.`,
+        next: 'Comment `/peer` with a message for its agent, or `/peer stop`.',
+      };
     case 'needs-person':
       return needs[reason.need];
     case 'has-pull':

@@ -58,7 +58,7 @@ export function tasksWaitingAfterStopText({
  * Whether two peers may be working on the task, because its electors were replaced without a majority. This happens in
  * a mesh of two PCs, or after `peer adopt`.
  */
-export const mayRunTwice = (task: TaskJson): boolean => task.generation.forced && !isEnded(task);
+export const mayRunTwice = (task: TaskJson): boolean => task.generation.forced && !task.usesClaims && !isEnded(task);
 
 /** Whether too few electors are reachable to form a majority, as seen by the peer that produced this `TaskJson`. */
 export const hasLostMajority = ({ electors }: Pick<TaskJson, 'electors'>): boolean =>

@@ -21,7 +21,7 @@ export function formatWaitReason(waiting: StallInfo, isShort = false): string {
  * `other` and `newer` (known only to a newer version) are included, because no fix can be suggested for them.
  */
 const transientCauses: readonly Cause['code'][] = [
-  ...(['unreachable', 'rate-limit', 'mirror-in-use', 'memory-full', 'work-moved'] as const),
+  ...(['unreachable', 'rate-limit', 'mirror-in-use', 'memory-full', 'work-moved', 'claimed'] as const),
   ...(['busy', 'draining', 'usage-limit', 'api-down', 'daily-budget', 'mesh-budget', 'other', 'newer'] as const),
 ];
 
@@ -53,8 +53,10 @@ export function explainWait({ id, requires, waiting, electors }: TaskJson): stri
   }
   // The groups of declining PCs are sorted by the number of missing specialties, in ascending order. If even the first
   // group lacks a specialty, no PC offers all that the task requires.
-  const allPcsLackSpecialty = waiting.declined[0]?.why.code === 'requires';
-  if (!allPcsLackSpecialty) return reason;
-  const specialtiesHint = `Start a peer with \`peer start --specialties ${requires.join(',')}\``;
+  const why = waiting.declined[0]?.why;
+  if (why?.code !== 'requires') return reason;
+  // The task's watch may require further specialties.
+  const specialties = [...new Set([...requires, ...why.missing])];
+  const specialtiesHint = `Start a peer with \`peer start --specialties ${specialties.join(',')}\``;
   return `${reason}. ${specialtiesHint}, or cancel the task with \`peer cancel ${shortId}\`.`;
 }

@@ -10,7 +10,7 @@ import { formatResultComment } from '../../forge/text/description.ts';
 import { resultMarker } from '../../forge/text/marker.ts';
 import { findPostedSpelling, type PullMarker } from '../../forge/text/pull-marker.ts';
 import { parseAnsweredRequest } from '../../forge/text/replies.ts';
-import { wallMs } from '../../protocol/values/ids.ts';
+import { type TaskId, wallMs } from '../../protocol/values/ids.ts';
 import { isRecheck, pullKeyPrefix } from '../../protocol/values/task-key.ts';
 import type { MergeReasonType } from '../../view/merge-reason.ts';
 import { rowOf } from '../../view/text/merge-table.ts';
@@ -93,7 +93,11 @@ export class Follower {
     this.#forgetChecksIfSelectionChanged();
     for (const number of this.#states.keys())
       if (!pulls.some((pull) => pull.number === number)) this.#states.delete(number);
-    await this.#poller.poll(pulls, (tracked) => this.#handlerOf(repository, tracked), repository.autoMerge);
+    const unclaimed = pulls.filter(
+      ({ number, issue }) => mesh.otherSide.findWorker(repository, [number, issue?.number]) === null,
+    );
+    for (const [number, state] of this.#states) state.hasTurn &&= unclaimed.some((pull) => pull.number === number);
+    await this.#poller.poll(unclaimed, (tracked) => this.#handlerOf(repository, tracked), repository.autoMerge);
   }
 
   /** Clears the cached checks when `--ignore-check` changes, so that the mesh stops waiting for an ignored check. */
@@ -215,6 +219,7 @@ export class Follower {
    * pull request is now the next one to merge.
    */
   #wakeUpStateOf({ number, lastStatus }: TrackedPull, { reason, base, hasTurn }: FollowState): unknown {
+    if ((reason ?? lastStatus?.reason) === 'unknown-task') return this.#deps.mesh.otherSide.exists();
     const waits = [reason && rowOf(reason).wire, lastStatus?.merge];
     if (waits.includes('unprotected') || reason === 'bot-rebases')
       return Math.floor(this.#deps.now() / (2 * rulesTtlMs));
@@ -251,6 +256,7 @@ export class Follower {
         ((isOwn && scheduler === pull.author) || scheduler === (await forge.server.fetchLoginName())),
       areChecksInFingerprint: fingerprint?.coversChecks === true,
       isMeshFull: mesh.isFull(),
+      ...(mesh.otherSide.exists() && { knowsEndOf: (task: TaskId) => mesh.otherSide.knowsEndOf(task) }),
       updatedAt: mesh.updatedAt,
       mayMerge: repository !== undefined && !trackedPull.needsPerson && read.fork === null,
       autoMerge: this.#autoMergeOf(trackedPull, repository),

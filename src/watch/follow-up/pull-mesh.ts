@@ -71,7 +71,18 @@ export interface FollowUpDraft {
 
 export type FollowedRepository = Pick<Watch, 'owner' | 'name' | 'budgetUsd' | 'autoMerge' | 'anyBranch' | 'base'>;
 
+/** What the poller knows about the PCs that are out of reach, and may be polling too (C6). */
+export interface OtherSide {
+  exists(): boolean;
+  /** Applies the ends of tasks that the repository's claims carry. Does nothing in a complete mesh. */
+  readClaims(repository: RepositoryName, maxAgeMs?: number): Promise<void>;
+  /** Returns the name of the PC that has claimed one of these issues or pull requests, or null. */
+  findWorker(repository: RepositoryName, numbers: readonly (number | undefined)[]): string | null;
+  knowsEndOf(task: TaskId): boolean;
+}
+
 export interface FollowUpMesh {
+  readonly otherSide: OtherSide;
   /** When this PC was updated from a version before 0.3.0. */
   readonly updatedAt?: number;
   /** Returns the pull requests that the mesh opened in a repository and that may still be open. */

@@ -23,6 +23,7 @@ export async function explainIssue(
   number: number,
   now: () => WallMs,
 ): Promise<Omit<Explanation, 'isPolled'>> {
+  await mesh.otherSide.readClaims(watch);
   const sources = openSources(forge, mesh, now, () => watch);
   const { histories, families } = sources;
   const [issue] = await Promise.all([forge.tracker.fetchIssue(number), histories.reread(number)]);

@@ -27,6 +27,8 @@ export interface WatchOptions extends RepositoryName {
   readonly autoMerge?: boolean;
   /** 0 removes the limit. */
   readonly maxOpen?: number;
+  /** The specialties that a PC needs to work in the repository. Replaces the list. */
+  readonly requires?: readonly string[];
   /** The `owner/name` of each other repository that tasks may read. Replaces the list. */
   readonly with?: readonly string[];
   /** The names of the CI checks and workflows that do not count. Replaces the list. */
@@ -54,6 +56,7 @@ export async function prepareWatch(
     base,
     autoMerge,
     maxOpen,
+    requires,
     with: otherSlugs,
     ignoredChecks,
     onlyFrom,
@@ -85,6 +88,7 @@ export async function prepareWatch(
     // Preserve unknown fields, which a newer version of issue-mesh may have written.
     ...existingWatch,
     ...(maxOpen !== undefined && { maxOpen }),
+    ...(requires && { requires: requires.length === 0 ? undefined : requires }),
     ...(base !== undefined && { base }),
     ...(autoMerge !== undefined && { autoMerge }),
     ...(autoMerge === true && { anyBranch: true }),
@@ -128,6 +132,7 @@ function requireRoomFor(watch: Watch): void {
   const remedies = [
     watch.ignored && 'fewer or shorter --ignore-check names (that of a workflow covers all its jobs)',
     watch.from && 'fewer --only-from accounts',
+    watch.requires && 'fewer --requires specialties',
     watch.base && 'a --base branch with a shorter name',
     watch.with && 'fewer --with repositories',
   ].filter(Boolean);

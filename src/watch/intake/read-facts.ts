@@ -40,14 +40,16 @@ export function readMeshFacts({ mesh, watch, families }: Sources, number: number
     const rounds = [...keys].flatMap((key) => mesh.rounds(key));
     const expiredAt = own === undefined ? findExpiry(pulls.expired, number) : undefined;
     const ownFacts = own === undefined ? null : { needsPerson: own.needsPerson === true };
-    return { isPull, rounds, expiredAt, own: ownFacts } as const;
+    const claimedBy = mesh.otherSide.findWorker(watch(), [number, own?.issue?.number]);
+    return { isPull, claimedBy, rounds, expiredAt, own: ownFacts } as const;
   }
   const rounds = mesh.rounds(issueKey(watch(), number));
   const hasOpened = (pull: { readonly number: number }): boolean => rounds.some((round) => round.pull === pull.number);
   const followedPulls = pulls.followed.filter((pull) => hasOpened(pull) && isOpen(pull)).map((pull) => pull.number);
   const expiredPulls = pulls.expired.filter(hasOpened).map(({ number, expiredAt }) => ({ number, expiredAt }));
   const sharedPull = followedPulls.find((pull) => pull === latestOf(rounds)?.pull);
-  return { isPull, rounds, followedPulls, expiredPulls, sharedPull, role: families.roleOf(number) } as const;
+  const claimedBy = mesh.otherSide.findWorker(watch(), [number, ...followedPulls]);
+  return { isPull, claimedBy, rounds, followedPulls, expiredPulls, sharedPull, role: families.roleOf(number) } as const;
 }
 
 /** Returns undefined if no limit applies: the watch has none, or the issue or its parent holds a slot already. */
@@ -79,6 +81,9 @@ export async function readDecision(sources: Sources, number: number, options: Re
   const known = readMeshFacts(sources, number, isPull, pulls);
   const isOwnPull = known.isPull && (known.own !== null || known.expiredAt !== undefined);
   const timeline = await readTimeline(sources, number, { isPull, isOwnPull }, known.rounds);
+  // The poller of the other side has the task, and answers.
+  if (known.claimedBy !== null)
+    return { decision: { actions: [], reason: { type: 'claimed', by: known.claimedBy } }, timeline, lookups: {} };
   const shared =
     known.sharedPull === undefined
       ? null

@@ -145,6 +145,7 @@ export class RepositoryWatcher {
     const needsCheck = hasNews || (version === undefined && !this.#isWatchedRepository(await this.#fetchInfo()));
     const currentWatch = needsCheck ? await this.checkAccess() : this.watch;
     if (!this.#isWatchedRepository(currentWatch)) return currentWatch;
+    await this.#mesh.otherSide.readClaims(this.watch);
     await families.sync(news.comments, news.events);
     news.commit((issue) => this.#reconciler.isWaiting(issue));
     this.#listsVersion = version;
@@ -155,6 +156,7 @@ export class RepositoryWatcher {
     if (!areAllSettled) return currentWatch;
     if (!(await this.#stopWorkOnRemovedIssues())) return this.checkAccess();
     for (const issue of this.#mesh.listIssuesWithOpenTask(this.watch)) {
+      if (this.#mesh.otherSide.findWorker(this.watch, [issue]) !== null) continue;
       const heardAt = Math.max(
         0,
         ...histories.get(issue).comments.map(({ body, editedAt }) => (isByMesh(body) ? 0 : editedAt)),
@@ -185,6 +187,8 @@ export class RepositoryWatcher {
     const { events, comments } = await this.#sources.histories.readNews(feedStartOf(this.watch, this.#now()));
     const heard = [...events, ...comments.filter(({ body }) => !isByMesh(body))];
     if (heard.some(({ issue }) => numbers.includes(issue))) return false;
+    await this.#mesh.otherSide.readClaims(this.watch);
+    if (this.#mesh.otherSide.findWorker(this.watch, numbers) !== null) return false;
     return this.#mesh
       .watches()
       .some(({ watch, isOurs }) => isOurs && watch.autoMerge === autoMerge && this.#isWatchedRepository(watch));

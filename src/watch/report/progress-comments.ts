@@ -66,12 +66,18 @@ export class ProgressComments {
   }
 
   /** Updates a repository's comments, given all of its tasks. A forge error only delays a comment. */
-  report(repository: WatchedRepository, tasks: readonly ReportedTask[], nameOf: (peer: string) => string) {
+  report(
+    repository: WatchedRepository,
+    tasks: readonly ReportedTask[],
+    nameOf: (peer: string) => string,
+    isClaimedElsewhere: (comment: WantedComment) => boolean = () => false,
+  ) {
     const state = this.#repositories.get(watchKeyOf(repository)) ?? this.#createState(repository);
     const now = this.#clock.now();
     state.watch = repository;
     const isCatchingUp = now < this.#startedAt + catchUpMs;
-    state.wanted = listWantedComments(repository, tasks, nameOf, now).filter(
+    const unclaimed = listWantedComments(repository, tasks, nameOf, now).filter((one) => !isClaimedElsewhere(one));
+    state.wanted = unclaimed.filter(
       ({ work: { current } }) =>
         !(isCatchingUp && Date.parse(current.createdAt) < this.#startedAt) &&
         // A result is a single write, and a person waits for it.

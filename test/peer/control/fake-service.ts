@@ -16,6 +16,7 @@ import type { View } from '../../../src/peer/core/view.ts';
 import type { Problem } from '../../../src/peer/problems.ts';
 import type { LogRequest, PeerService } from '../../../src/peer/service.ts';
 import type { LogChunk, RetentionStatus } from '../../../src/protocol/agent.ts';
+import type { ClaimHolder } from '../../../src/protocol/coordination/claim.ts';
 import { originGenerationOf } from '../../../src/protocol/coordination/generation.ts';
 import { signTask } from '../../../src/protocol/record.ts';
 import { assign, endAttempt, initialState, type Outcome, type TaskState } from '../../../src/protocol/state.ts';
@@ -88,6 +89,8 @@ export const endedAs = (outcome: Outcome, costUsd: number | null = null): TaskSt
 
 /** A peer that answers as the test says, and records its commands. */
 export class FakeService implements PeerService, View {
+  /** Holds every claim, out of reach. */
+  holder: ClaimHolder | null = null;
   readonly self = alpha;
   readonly name = 'alpha';
   readonly mesh = 'home';
@@ -125,6 +128,22 @@ export class FakeService implements PeerService, View {
 
   /** The PCs that have too many open tasks. */
   full: readonly PeerId[] = [];
+
+  isApart(): boolean {
+    return this.holder !== null;
+  }
+
+  remoteHolder(): ClaimHolder | null {
+    return this.holder;
+  }
+
+  remoteHolders(): readonly ClaimHolder[] {
+    return this.holder === null ? [] : [this.holder];
+  }
+
+  claimFaults(): ReturnType<View['claimFaults']> {
+    return [];
+  }
 
   peersAtTaskLimit(): readonly PeerId[] {
     return this.full;

@@ -84,9 +84,18 @@ describe('of two tasks with one key', () => {
     expect(winnerOver(knowing([[first.id, initialState]]), second, monthMs)).toBe(first.id);
   });
 
-  it('the newer one stays if the older one was cancelled', () => {
-    const catalogue = knowing([[first.id, cancel(assigned, 'a person asked', null, at)]]);
-    expect(winnerOver(catalogue, second)).toBeNull();
+  it('the newer one gives way to a cancelled one while it waits, and stays while it runs', () => {
+    const cancelled = cancel(assigned, 'a person asked', null, at);
+    expect(winnerOver(knowing([[first.id, cancelled]]), second)).toBe(first.id);
+    expect(
+      winnerOver(
+        knowing([
+          [first.id, cancelled],
+          [second.id, assigned],
+        ]),
+        second,
+      ),
+    ).toBeNull();
   });
 });
 

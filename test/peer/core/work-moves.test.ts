@@ -3,7 +3,7 @@ import { isTerminal } from '../../../src/protocol/state.ts';
 import type { Draft } from '../../../src/protocol/task/draft.ts';
 import { leftUntested } from '../../../src/protocol/task/findings.ts';
 import { formatRepository } from '../../../src/protocol/task/repository.ts';
-import type { TaskId } from '../../../src/protocol/values/ids.ts';
+import { type TaskId, wallMs } from '../../../src/protocol/values/ids.ts';
 import { pullKey } from '../../../src/protocol/values/task-key.ts';
 import { type CheckTraits, flawless, VirtualChecks } from '../../sim/forge/checks.ts';
 import { VirtualForge } from '../../sim/forge/forge.ts';
@@ -144,6 +144,14 @@ describe('work that its PC cannot judge', () => {
     expect(mesh.finish(task).path).toBe('studio tower attic');
     expect(world.started.at(-1)?.job.retest).toBeUndefined();
     expect(violations(world)).toEqual([]);
+  });
+
+  it('stays if the other PC lacks the specialty that its watch requires', () => {
+    const mesh = new Mesh([{ ...studio, specialties: ['work'] }, tower]);
+    const name = { owner: 'acme', name: 'shop' };
+    const watch = { ...name, label: 'peer', since: wallMs(0), bots: [], budgetUsd: null, requires: ['work'] };
+    mesh.world.command('studio', { type: 'watch', watch });
+    expect(mesh.finish(mesh.submit({ repository: { type: 'github', ...name } })).path).toBe('studio');
   });
 
   it('stays if no majority has its checkpoint', () => {

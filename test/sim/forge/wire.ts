@@ -36,12 +36,12 @@ interface Request {
  * may a push that was delayed by its PC's sleep. Nobody gets the answer then.
  */
 export class Wire {
-  readonly #queue: Clockwork;
+  readonly #queue: Pick<Clockwork, 'after'>;
   readonly #random: Random;
   readonly #underWay = new Map<string, Set<Request>>();
   #traits: WireTraits;
 
-  constructor(queue: Clockwork, random: Random, traits: WireTraits) {
+  constructor(queue: Pick<Clockwork, 'after'>, random: Random, traits: WireTraits) {
     this.#queue = queue;
     this.#random = random;
     this.#traits = traits;

@@ -13,6 +13,7 @@ import {
   type PublishStep,
   type RepositoryFitness,
   type StopReason,
+  savesProgress,
 } from '../../../src/protocol/agent.ts';
 import type { Task } from '../../../src/protocol/record.ts';
 import { resultBranchOf } from '../../../src/protocol/task/branch-names.ts';
@@ -181,7 +182,7 @@ export class Workers implements VirtualAgents {
   stop({ peer }: AgentHost, { run }: Job, reason: StopReason): void {
     const running = this.#running.get(keyOf(peer, run));
     running?.steps.stop();
-    if ((reason === 'draining' || reason === 'quota') && running !== undefined) this.#save(running.work);
+    if (savesProgress(reason) && running !== undefined) this.#save(running.work);
   }
 
   killed(peer: string): void {

@@ -98,6 +98,10 @@ export function describeMessage(message: Message | Gossip): string {
       return `${type} ${message.pulls.map(({ repository, number, state }) => `${repository}!${number} ${state}`).join(', ')}`;
     case 'watches':
       return `${type} ${message.entries.map(watchText).join(', ')}`;
+    case 'claim':
+      return `claim held by ${message.holder?.name ?? 'nobody'}`;
+    case 'salvaged':
+      return `salvaged ${message.saved.checkpoint.blob.slice(-6)}`;
     case 'members':
       return `${type} ${message.members.length}${message.key === null ? '' : ', with the key'}`;
     case 'incompatible-peer':

@@ -83,6 +83,15 @@ function lineOf(observation: Observation): Omit<Line, 'at'> | null {
     case 'register':
     case 'said':
       return null;
+    case 'claim-written': {
+      const { holder, ends } = observation.claim;
+      const held = holder && `attempt ${holder.attempt} of ${holder.name}, which sees [${holder.sees}]`;
+      const about = (holder ?? observation.replaced ?? ends.at(-1)?.summary)?.task ?? null;
+      return {
+        about,
+        text: `${observation.peer} writes a claim with ${ends.length} ends, held by ${held ?? 'nobody'}`,
+      };
+    }
     case 'told-end':
       return {
         about: observation.task,

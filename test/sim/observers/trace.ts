@@ -49,6 +49,8 @@ function describe(input: Input): string {
     case 'peer-silence':
     case 'incompatible-peer':
       return `${input.type} ${input.peer}`;
+    case 'claim-response':
+      return `claims ${input.response.type}`;
     case 'command':
       return `${input.command.type} ${input.id}`;
     case 'idle-cores':

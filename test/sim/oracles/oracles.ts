@@ -2,6 +2,9 @@ import type { TaskId } from '../../../src/protocol/values/ids.ts';
 import type { Observation, Observer } from '../observers/observation.ts';
 import type { Violation } from '../result.ts';
 import { peerIdOf, type World } from '../world.ts';
+import { RunningAgents } from './claims/agents.ts';
+import { HealthyHolders, SalvagedWork } from './claims/kept-work.ts';
+import { OneFinisher, ShortOverlaps } from './claims/one-agent.ts';
 import { TakenOverAlone } from './election/alone.ts';
 import { LeadersApart } from './election/apart.ts';
 import { OneLeader } from './election/lease.ts';
@@ -41,7 +44,7 @@ export class Judge implements Observer {
   readonly #electorates = new Electorates();
   readonly #exempt: readonly string[];
   readonly #progress: Progress;
-  readonly #oracles: readonly Observer[];
+  readonly #oracles: Observer[];
 
   constructor(idOf: IdOf = peerIdOf, isPeaceful = false, exempt: readonly string[] = []) {
     this.#exempt = exempt;
@@ -79,6 +82,14 @@ export class Judge implements Observer {
       new BoundedMoves(report),
       ...(isPeaceful ? [new PromptStarts(report), new StartsInOrder(report), new TestedElsewhere(report)] : []),
     ];
+  }
+
+  /** Adds I30 to I33, which hold only while every PC uses claims and the git server answers. */
+  watchClaims(): void {
+    const report = (finding: Finding): void => this.#note(finding);
+    const agents = new RunningAgents();
+    const oracles = [ShortOverlaps, HealthyHolders, SalvagedWork].map((Oracle) => new Oracle(report, agents));
+    this.#oracles.push(agents, new OneFinisher(report), ...oracles);
   }
 
   see(observation: Observation): void {

@@ -7,7 +7,7 @@ import type { Node } from './node.ts';
 /** What the live peer reads from its settings. */
 export function configOf(
   { spec, id, incarnation, mesh }: Node,
-  { timing, random, agents }: Pick<DriverParts, 'timing' | 'random' | 'agents'>,
+  { timing, random, agents, claimRefs }: Pick<DriverParts, 'timing' | 'random' | 'agents' | 'claimRefs'>,
 ): CoreConfig {
   return {
     self: id,
@@ -15,7 +15,7 @@ export function configOf(
     role: spec.role ?? 'peer',
     name: spec.called ?? spec.name,
     host: `host-${spec.name}` as HostId,
-    version: '0.0.0',
+    version: '0.5.0',
     specialties: spec.specialties ?? ['general'],
     capacity: spec.capacity ?? 1,
     executor: {
@@ -25,6 +25,7 @@ export function configOf(
     noGitHub: spec.noGitHub,
     budgets: { dailyUsd: spec.dailyUsd ?? null, meshDailyUsd: spec.meshDailyUsd ?? null },
     timing,
+    ...(claimRefs && { claimSecret: 'secret' }),
     openTasks: spec.openTasks,
     ...(spec.onlyAsked && { onlyAsked: true }),
     ...(spec.endedKept !== undefined && { endedKept: spec.endedKept }),

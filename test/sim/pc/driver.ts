@@ -4,6 +4,7 @@ import { isTerminal } from '../../../src/protocol/state.ts';
 import type { Timing } from '../../../src/protocol/timing.ts';
 import { dayOf } from '../../../src/protocol/values/days.ts';
 import { type Now, type PeerId, type RunId, type TaskId, taskOfRun } from '../../../src/protocol/values/ids.ts';
+import type { VirtualClaimRefs } from '../forge/claim-refs.ts';
 import { Doors } from '../network/doors.ts';
 import type { NetworkHost, VirtualNetwork } from '../network/network.ts';
 import { opened, receivedOf } from '../network/opened.ts';
@@ -29,6 +30,7 @@ export interface DriverParts {
   readonly nodes: ReadonlyMap<PeerId, Node>;
   readonly network: (host: NetworkHost) => VirtualNetwork;
   readonly agents: VirtualAgents;
+  readonly claimRefs: VirtualClaimRefs | null;
   /** The share of crashes that also destroy the checkpoints on the disk. */
   readonly lostCheckpoints: number;
   readonly timing: Timing;
@@ -119,6 +121,7 @@ export class Driver {
     for (const run of node.agents.keys()) this.#noteEnded(node, run, 'killed');
     if (change === 'crashed') this.#copies.crashed(node);
     this.#parts.agents.killed(node.name);
+    this.#parts.claimRefs?.killed(node.name);
     node.die();
     this.endSleepCut(node);
     this.changed(node, change);
@@ -278,6 +281,13 @@ export class Driver {
         if (node.checkpoints.forget(effect.task, effect.except))
           this.#noteRemoved(node, effect.task, effect.except !== null);
         return;
+      case 'claim-request':
+        return this.#parts.claimRefs?.request(
+          this.#agentHost(node),
+          effect,
+          (replaced, claim) => this.observe({ ...seen, at: this.nowMs, type: 'claim-written', replaced, claim }),
+          (response) => this.input(node, { type: 'claim-response', repository: effect.repository, response }),
+        );
       case 'keep-mesh':
         return this.doors.keepMesh(node, effect.mesh);
       case 'dismiss':

@@ -13,6 +13,7 @@ import type { FakeRepository } from '../../support/fake-github/given.ts';
 import { type FakeGitHub, startFakeGitHub } from '../../support/fake-github/server.ts';
 import { git, makeBareRepository } from '../../support/git/repository.ts';
 import { pushed, step } from '../../view/steps.ts';
+import { noOtherSide } from '../complete-mesh.ts';
 import { commandsOf } from './commands.ts';
 
 const name = { owner: 'acme', name: 'widgets' };
@@ -53,6 +54,7 @@ export class Followed implements AsyncDisposable {
       mayStillMerge: async () => true,
       listAdoptedPulls: () => [],
       mesh: {
+        otherSide: noOtherSide,
         isFull: () => false,
         listMeshPulls: () => [{ number: this.pull, task: 'first' as TaskId, issue: null }],
         findWork: (_, __, head) => this.#verifiedWork(head),

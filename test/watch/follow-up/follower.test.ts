@@ -11,6 +11,7 @@ import type { FollowUpDraft, FollowUpMesh, FollowUpTask, TrackedPull } from '../
 import { pollingForge } from '../../forge/polling.ts';
 import { type FakeGitHub, startFakeGitHub } from '../../support/fake-github/server.ts';
 import { git, makeBareRepository } from '../../support/git/repository.ts';
+import { noOtherSide } from '../complete-mesh.ts';
 import { commandsOf } from './commands.ts';
 
 const name = { owner: 'acme', name: 'widgets', budgetUsd: null };
@@ -55,6 +56,7 @@ beforeEach(async () => {
   [isStopped, continuedAt] = [false, null];
   const env = { GITHUB_API_URL: github.apiUrl, GITHUB_SERVER_URL: github.serverUrl, GITHUB_TOKEN: 'writer' };
   const mesh: FollowUpMesh = {
+    otherSide: noOtherSide,
     isFull: () => false,
     findWork: () => null,
     listFollowUps: () => tasks,

@@ -11,6 +11,7 @@ import type { FollowUpDraft, FollowUpTask } from '../../../src/watch/follow-up/p
 import { pollingForge } from '../../forge/polling.ts';
 import { type FakeGitHub, startFakeGitHub } from '../../support/fake-github/server.ts';
 import { git, makeBareRepository } from '../../support/git/repository.ts';
+import { noOtherSide } from '../complete-mesh.ts';
 import { commandsOf } from './commands.ts';
 
 const name = { owner: 'acme', name: 'widgets' };
@@ -76,6 +77,7 @@ function followerOf(tasks: (FollowUpTask & FollowUpDraft)[], askedAt: () => Wall
     forge: pollingForge(env, now).repository(name),
     now,
     mesh: {
+      otherSide: noOtherSide,
       isFull: () => false,
 
       listMeshPulls: () => [],

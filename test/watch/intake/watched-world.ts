@@ -12,6 +12,7 @@ import { pollingForge } from '../../forge/polling.ts';
 import type { FakeRepository } from '../../support/fake-github/given.ts';
 import { type FakeGitHub, startFakeGitHub } from '../../support/fake-github/server.ts';
 import { git, makeBareRepository } from '../../support/git/repository.ts';
+import { noOtherSide } from '../complete-mesh.ts';
 import { noParts } from '../parts/no-parts.ts';
 import { VirtualClock } from './virtual-clock.ts';
 
@@ -73,6 +74,7 @@ export class WatchedWorld implements AsyncDisposable {
     this.server = pollingForge(env, this.clock.now);
     let refresh = (): void => {};
     const mesh: WatcherMesh = {
+      otherSide: noOtherSide,
       watches: () =>
         this.watches.map((watch) => {
           const key = watchKeyOf(watch);

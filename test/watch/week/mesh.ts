@@ -3,10 +3,12 @@ import type { Command, Effect, Input, PeerEvent, Reply, TaskView } from '../../.
 import { emptyStoredState } from '../../../src/peer/core/step/stored.ts';
 import type { View } from '../../../src/peer/core/view.ts';
 import { readClocks } from '../../../src/peer/driver.ts';
+import type { ClaimResponse } from '../../../src/protocol/coordination/claim.ts';
 import type { Message } from '../../../src/protocol/messages.ts';
 import { defaultTiming } from '../../../src/protocol/timing.ts';
-import type { CommandId, HostId, RunId, TaskId } from '../../../src/protocol/values/ids.ts';
+import type { CommandId, HostId, PeerId, RunId, TaskId } from '../../../src/protocol/values/ids.ts';
 import { alpha } from '../../peer/control/fake-service.ts';
+import type { VirtualClaimRefs } from '../../sim/forge/claim-refs.ts';
 import type { Random } from '../../sim/random.ts';
 import { type AgentWorld, Attempt } from './agents.ts';
 
@@ -33,11 +35,22 @@ function restartedEachInstant(random: Random): () => number {
   };
 }
 
+export const timerClockwork = { after: (ms: number, action: () => void) => void setTimeout(action, Math.ceil(ms)) };
+
+/** One of two peers that never reach each other, and share a git server. */
+export interface Side {
+  readonly name: string;
+  readonly self: PeerId;
+  readonly other: PeerId;
+  readonly claimRefs: VirtualClaimRefs;
+}
+
 /** The tasks of the mesh, in the real core of one peer. `test/sim` shows that several peers agree on them. */
 export class Mesh {
   /** The last state of every task, also of the pruned ones. */
   readonly archive = new Map<TaskId, TaskView>();
   readonly #world: AgentWorld;
+  readonly #side: Side | null;
   readonly #core: Core;
   readonly #inputs: Input[] = [];
   readonly #replies = new Map<CommandId, (reply: Reply) => void>();
@@ -45,14 +58,22 @@ export class Mesh {
   readonly #listeners = new Set<(event: PeerEvent) => void>();
   readonly #onBug: (error: unknown) => void;
 
-  constructor(world: AgentWorld, random: Random, endedKept: number | null, onBug: (error: unknown) => void) {
+  constructor(
+    world: AgentWorld,
+    random: Random,
+    endedKept: number | null,
+    onBug: (error: unknown) => void,
+    side: Side | null = null,
+  ) {
+    this.#side = side;
     this.#world = world;
     this.#onBug = onBug;
     const config = {
-      self: alpha,
+      self: side?.self ?? alpha,
       incarnation: 1,
       role: 'peer',
-      name: 'alpha',
+      name: side?.name ?? 'alpha',
+      ...(side && { claimSecret: 'secret' }),
       host: 'here' as HostId,
       version: '0.0.0',
       specialties: ['general'],
@@ -66,7 +87,8 @@ export class Mesh {
       ...(endedKept !== null && { endedKept }),
       fitness: () => ({ noAccess: null, warm: false }),
     } as const;
-    this.#core = new Core(config, emptyStoredState(), [], readClocks());
+    const peers = side === null ? [] : [{ peer: side.other, name: 'the other PC', addresses: [] }];
+    this.#core = new Core(config, { ...emptyStoredState(), peers }, [], readClocks());
     this.subscribe((event) => {
       const view = event.type === 'task' ? this.view().task(event.task) : null;
       if (view !== null) this.archive.set(view.task.id, view);
@@ -106,12 +128,28 @@ export class Mesh {
     };
   }
 
+  #requestClaims(effect: Extract<Effect, { type: 'claim-request' }>): void {
+    const host = {
+      peer: this.#side?.name ?? '',
+      clocks: readClocks,
+      isAsleep: () => false,
+      after: timerClockwork.after,
+    };
+    const answer = (response: ClaimResponse) =>
+      this.#put({ type: 'claim-response', repository: effect.repository, response });
+    this.#side?.claimRefs.request(host, effect, () => {}, answer);
+  }
+
   #perform(effect: Effect): void {
     switch (effect.type) {
+      case 'claim-request':
+        return this.#requestClaims(effect);
       case 'send':
-        return this.#put({ type: 'message', from: alpha, message: this.#receive(effect.message) } as Input);
+        if (effect.to === this.#side?.other) return;
+        return this.#put({ type: 'message', from: effect.to, message: this.#receive(effect.message) } as Input);
       case 'set-timer': {
-        const afterMs = effect.timer.type === 'tick' ? 120_000 : Math.ceil(effect.afterMs);
+        const tickMs = this.#side === null ? 120_000 : 15_000;
+        const afterMs = effect.timer.type === 'tick' ? tickMs : Math.ceil(effect.afterMs);
         return void setTimeout(() => this.#put({ type: 'timer', timer: effect.timer }), afterMs);
       }
       case 'start-agent': {

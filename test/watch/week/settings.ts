@@ -45,6 +45,8 @@ export interface Settings {
   readonly hasSecondLabel: boolean;
   /** The poller restarts before the first poll after each deed. */
   readonly hasRestarts: boolean;
+  /** The PC `away` has its own tasks and polls all week. It reaches only the forge. */
+  readonly hasTwoSides?: boolean;
 }
 
 export function drawSettings(random: Random): Settings {

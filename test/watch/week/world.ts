@@ -10,6 +10,7 @@ import { isTerminal } from '../../../src/protocol/state.ts';
 import { type Watch, watchKeyOf } from '../../../src/protocol/watch.ts';
 import { piecesOfWork } from '../../../src/view/work.ts';
 import { alpha } from '../../peer/control/fake-service.ts';
+import type { VirtualClaimRefs } from '../../sim/forge/claim-refs.ts';
 import { Random } from '../../sim/random.ts';
 import { type Fate, sleep } from './agents.ts';
 import { type Decide, type Decision, numberOf, observeTasks } from './decisions.ts';
@@ -32,6 +33,7 @@ import { findViolations } from './rules/rules.ts';
 import { Starts } from './rules/starts.ts';
 import { useMemoryForIo } from './seams.ts';
 import { describeSettings, type Settings } from './settings.ts';
+import { createSides, listDoubledRequests } from './sides/sides.ts';
 import { sendWebhooks } from './webhooks.ts';
 
 export const monday = Date.UTC(2026, 5, 1, 9);
@@ -77,6 +79,8 @@ export async function inWorld(
 export class World {
   readonly forge: MemoryForge;
   readonly mesh: Mesh;
+  readonly awayMesh: Mesh | null;
+  readonly claimRefs: VirtualClaimRefs | null;
   readonly network: Network;
   readonly plans: Plans;
   readonly consent: Consent;
@@ -119,7 +123,12 @@ export class World {
         : null;
     const server = openMemoryForge(forge, this.network.wire);
     const agentWorld = { forge, server, propose, random: random.fork('agents'), fates, heard, tell };
-    this.mesh = new Mesh(agentWorld, new Random(1), settings.endedKept, this.onBug);
+    const sides = settings.hasTwoSides ? createSides(random.fork('claims')) : null;
+    this.claimRefs = sides?.home.claimRefs ?? null;
+    this.mesh = new Mesh(agentWorld, new Random(1), settings.endedKept, this.onBug, sides?.home);
+    this.awayMesh = sides && new Mesh(agentWorld, new Random(2), settings.endedKept, this.onBug, sides.away);
+    if (this.awayMesh !== null)
+      observeTasks(this.awayMesh, (kind, number, detail) => this.#decide(kind, number, `${detail} (away)`));
     observeTasks(this.mesh, this.#decide);
     if (hasParts) this.plans.observe(this.mesh);
     const consent = new Consent(forge, this.#watch, (issue) => this.plans.partOf(issue)?.plan.parent);
@@ -173,7 +182,9 @@ export class World {
     const deadline = Date.now() + 3 * hourMs;
     const isQuiet = (): boolean =>
       Date.now() - (this.#story.at(-1)?.[0] ?? 0) > 3.5 * minuteMs &&
-      [...this.mesh.archive.values()].every(({ state }) => isTerminal(state));
+      [...this.mesh.archive.values(), ...(this.awayMesh?.archive.values() ?? [])].every(({ state }) =>
+        isTerminal(state),
+      );
     while (!isQuiet() && Date.now() < deadline) await this.pass(minuteMs - (performance.now() % minuteMs));
     if (!isQuiet()) this.#bugs.push('the mesh never comes to rest');
   }
@@ -190,7 +201,7 @@ export class World {
     await sleep(pollMs - (performance.now() % pollMs) - 1);
     const name = this.poller;
     if (name === null) return;
-    this.#kill(name);
+    this.switchOff(name);
     await sleep(1);
     if (this.poller === name) await this.handPollingTo(name);
   }
@@ -201,6 +212,7 @@ export class World {
     if (this.poller !== null && this.poller !== name) this.#limit.noteSecondPoller();
     this.poller = name;
     if (!this.#pcs.has(name)) this.#pcs.set(name, await this.#startPc(name));
+    if (this.awayMesh !== null && !this.#pcs.has('away')) this.#pcs.set('away', await this.#startPc('away'));
     for (const pc of this.#pcs.values()) pc.onPollerChange();
   }
 
@@ -217,7 +229,7 @@ export class World {
   switchOffPoller(): void {
     if (this.poller === null) return;
     this.tell(`${this.poller} is switched off, and nobody polls`);
-    this.#kill(this.poller);
+    this.switchOff(this.poller);
     this.poller = null;
   }
 
@@ -225,10 +237,11 @@ export class World {
   serviceOf(name: string): PeerService {
     const watch = this.#watch;
     const watches = () => [
-      { key: watchKeyOf(watch), watch, poller: null, isOurs: [this.poller, this.#formerPoller].includes(name) },
+      { key: watchKeyOf(watch), watch, poller: null, isOurs: [this.poller, this.#formerPoller, 'away'].includes(name) },
     ];
-    const { sendCommand, subscribe } = this.mesh;
-    const view = () => Object.assign(this.mesh.view(), { watches });
+    const mesh = (name === 'away' && this.awayMesh) || this.mesh;
+    const { sendCommand, subscribe } = mesh;
+    const view = () => Object.assign(mesh.view(), { watches });
     return { self: alpha, startedAt: new Date(), view, sendCommand, subscribe } as Partial<PeerService> as PeerService;
   }
 
@@ -243,7 +256,7 @@ export class World {
     const decisionCount = decisions.length;
     await this.handPollingTo('gamma');
     await this.pass(1.5 * minuteMs);
-    for (const name of this.#pcs.keys()) this.#kill(name);
+    for (const name of this.#pcs.keys()) this.switchOff(name);
     const tasks = [...mesh.archive.values()].map((last) => mesh.view().task(last.task.id) ?? last);
     const pruned = tasks.filter(({ task }) => mesh.view().task(task.id) === null);
     const violations = findViolations({
@@ -260,14 +273,18 @@ export class World {
     });
     const gaps = violations.filter((violation) => isKnownGap(violation, this.#settings));
     return {
-      violations: [...this.#bugs, ...violations.filter((one) => !gaps.includes(one))],
+      violations: [
+        ...this.#bugs,
+        ...listDoubledRequests(this.awayMesh ? [mesh, this.awayMesh] : []),
+        ...violations.filter((one) => !gaps.includes(one)),
+      ],
       gaps,
       story: this.#story.map(formatLine),
       decisions,
     };
   }
 
-  #kill(name: string): void {
+  switchOff(name: string): void {
     this.#pcs.get(name)?.kill();
     this.#pcs.delete(name);
   }
@@ -275,7 +292,7 @@ export class World {
   /** The PC starts again, and two poll for a moment. */
   #killAndReplace(name: string): void {
     this.tell(`${name} is killed`);
-    this.#kill(name);
+    this.switchOff(name);
     const replace = async (): Promise<void> => {
       await this.handPollingTo('beta');
       this.keepPollingForAMoment();

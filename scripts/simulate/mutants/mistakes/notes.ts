@@ -21,7 +21,7 @@ export const noteMutants: readonly Mutant[] = [
     edits: [
       {
         file: 'src/peer/core/worker/worker.ts',
-        find: 'if (run.forwardedNoteKeys.has(note.key) || run.end !== null) continue;',
+        find: 'run.notes.some(({ key }) => key === note.key) || ',
         replace: '',
       },
     ],

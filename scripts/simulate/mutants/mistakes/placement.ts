@@ -88,7 +88,7 @@ export const placementMutants: readonly Mutant[] = [
     edits: [
       {
         file: 'src/peer/core/tasks/catalogue.ts',
-        find: 'return bestRival !== undefined && byPrecedence(bestRival, entry) < 0 ? bestRival.task.id : null;',
+        find: 'if (bestRival !== undefined && byPrecedence(bestRival, entry) < 0) return bestRival.task.id;',
         replace: 'return null;',
       },
     ],

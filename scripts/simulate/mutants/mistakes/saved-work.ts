@@ -9,7 +9,7 @@ export const savedWorkMutants: readonly Mutant[] = [
     edits: [
       {
         file: 'src/peer/core/tasks/catalogue.ts',
-        find: "    if (state.phase.name === 'failed') return;\n",
+        find: "state.phase.name === 'failed' || ",
         replace: '',
       },
     ],

@@ -21,6 +21,7 @@ import type { TaskRequest } from '../schemas.ts';
 import { describeIgnoredOptions, listDifferingOptions } from './ignored-options.ts';
 import { followOrder, sendOrder } from './parts.ts';
 import { changePriority, hasPriority } from './priority.ts';
+import { requireWithinReach } from './remote-work.ts';
 import { type RetryResult, retryTask } from './retry.ts';
 import { bindLocalPathToThisPc, type CreateDraft, submitReplyJson, waitForTask } from './submission.ts';
 
@@ -72,6 +73,7 @@ export function taskHandlers(
     cancel: async ({ id }) => {
       const found = requireTask(service, id, findTaskToCancel);
       const { task, title } = identify(found);
+      requireWithinReach(service, task, '/peer stop');
       const order =
         found.type === 'found' && (await sendOrder(service, followOrder(service.view(), found.view), 'stop'));
       if (order) return { type: order.type === 'submitted' ? 'cancelled' : 'cancel-pending', task, title };

@@ -18,6 +18,7 @@ import { foundTaskJson } from '../json.ts';
 import type { retryRequestSchema } from '../schemas.ts';
 import { findLineage, type Lineage } from './lineage.ts';
 import { followOrder, sendOrder } from './parts.ts';
+import { requireWithinReach } from './remote-work.ts';
 import type { NoteSentReply } from './submission.ts';
 
 type RetryRequest = z.output<typeof retryRequestSchema>;
@@ -126,6 +127,7 @@ const toPromptDraft = ({ task }: TaskView, { branch }: ContinuedBranch): Draft =
 
 /** Sends a user's note to the task's agent. Returns null if the task has ended. */
 async function sendNote(service: PeerService, task: TaskId, text: string): Promise<NoteSentReply | null> {
+  requireWithinReach(service, task, '/peer');
   const note = { key: randomBytes(8).toString('hex'), by: null, at: wallMs(Date.now()), text };
   const { type } = await service.sendCommand({ type: 'note', task, note });
   switch (type) {

@@ -1,6 +1,7 @@
-import { predictDecline } from '../../../election/eligibility.ts';
+import { findMissingSpecialties, predictDecline } from '../../../election/eligibility.ts';
 import { groupDeclines } from '../../../election/placement.ts';
 import type { Cause } from '../../../protocol/causes.ts';
+import type { Advert } from '../../../protocol/mesh/hello.ts';
 import type { PeerView, Stall, TaskView } from '../../core/step/io.ts';
 import { needsAgent } from '../../core/worker/availability.ts';
 
@@ -24,20 +25,25 @@ export function predictStall({ task, state, stalled }: TaskView, peers: readonly
  */
 export function refreshStall({ task, state, stalled, answers }: TaskView, peers: readonly PeerView[]): Stall | null {
   if (stalled?.type !== 'declined' || answers.length === 0) return stalled;
+  if (stalled.declined[0]?.why.code === 'claimed') return stalled;
   const answersByPeer = new Map(answers.map(({ peer, answer }) => [peer, answer]));
   const declines = peers.flatMap(({ advert }) => {
     const previousAnswer = answersByPeer.get(advert.peer);
     const stillValidDecline =
-      previousAnswer?.type === 'decline' && !advertisedCauses.has(previousAnswer.why.code) ? previousAnswer : null;
+      previousAnswer?.type === 'decline' && isStillValid(previousAnswer.why, advert) ? previousAnswer : null;
     const currentDecline = predictDecline(advert, task.body, needsAgent({ task, state })) ?? stillValidDecline;
     return currentDecline === null ? [] : [{ name: advert.name, decline: currentDecline }];
   });
   return declines.length === 0 ? stalled : { type: 'declined', declined: groupDeclines(declines) };
 }
 
+/** A watch can require specialties that the task's record does not list. */
+const isStillValid = (why: Cause, advert: Advert): boolean =>
+  why.code === 'requires' ? findMissingSpecialties(why.missing, advert) !== null : !advertisedCauses.has(why.code);
+
 /** Decline reasons that also appear in adverts. The current advert overrides an earlier decline with such a reason. */
 const advertisedCauses: ReadonlySet<Cause['code']> = new Set<Cause['code']>([
-  ...(['busy', 'draining', 'paused', 'requires', 'no-capacity', 'no-executor', 'agent-fails'] as const),
+  ...(['busy', 'draining', 'paused', 'no-capacity', 'no-executor', 'agent-fails'] as const),
   ...(['login-rejected', 'no-credit', 'usage-limit', 'api-down', 'daily-budget', 'mesh-budget'] as const),
   ...(['no-token', 'token-rejected'] as const),
 ]);

@@ -22,6 +22,7 @@ import { ControlError, validateRequest } from '../errors.ts';
 import type { Handlers, RouteRequest } from '../routes.ts';
 import type { LineageJson, TakeOverReply, WorkJson } from '../work-schemas.ts';
 import { findLineage, type Lineage } from './lineage.ts';
+import { requireWithinReach } from './remote-work.ts';
 import { bindLocalPathToThisPc, submitReplyJson, waitForTask } from './submission.ts';
 
 /** Allows a few seconds for the agent to stop, and a few more to pack and copy a large checkpoint. */
@@ -148,6 +149,7 @@ async function takeOver(
   task: TaskId,
   { by, cancel }: RouteRequest<'take'>['body'],
 ): Promise<TakeOverReply['type']> {
+  requireWithinReach(service, task, '/peer stop');
   const currentPhase = () => requireTaskView(service, task).state.phase.name;
   if (cancel && currentPhase() === 'open')
     await service.sendCommand({ type: 'cancel', task, reason: formatUserTakeoverReason(by) });

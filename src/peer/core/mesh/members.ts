@@ -123,11 +123,16 @@ export class Members {
     step.reply(id, { type: 'member-removed', outdated: outdatedPeers });
   }
 
-  /** Tells a new neighbour of the unlisted PCs that are absent, or it would shut them out when it closes the mesh. */
+  /**
+   * Tells a new neighbour of the members that are absent. Otherwise it would shut them out when it closes the mesh, and
+   * would work without claims (C1).
+   */
   onPeerUp(to: PeerId, step: Step): void {
     if (!this.#membership.isNonClientLink(to) || !this.#membership.allSupportNotes([to])) return;
     const present = new Set([this.#config.self, ...this.#membership.neighbours()]);
-    const met = this.#unlistedPeers(step.wallMs).filter(({ peer }) => !present.has(peer));
+    const met = this.#membership
+      .recentlySeenPeers(step.wallMs)
+      .filter(({ peer }) => !present.has(peer) && this.statusOf(peer) === 'member');
     if (met.length > 0) step.send(to, { type: 'members', ...this.payloadFor(to), reply: false, met });
   }
 

@@ -1,4 +1,4 @@
-import { type Advert, type Hello, supportedProtocols } from '../../../protocol/mesh/hello.ts';
+import { type Advert, type Hello, predatesClaims, supportedProtocols } from '../../../protocol/mesh/hello.ts';
 import type { Gossip } from '../../../protocol/messages.ts';
 import { stripNoteText, type TaskState } from '../../../protocol/state.ts';
 import { compareStrings } from '../../../protocol/values/compare-strings.ts';
@@ -253,6 +253,17 @@ export class Membership {
   isConnected(peer: PeerId): boolean {
     if (peer === this.#config.self) return true;
     return this.#presenceByPeer.get(peer)?.isConnected === true && !this.#silentSince.has(peer);
+  }
+
+  /** Whether `peer` is this peer, or is heard from, directly or by gossip. */
+  isLive(peer: PeerId): boolean {
+    return peer === this.#config.self || (this.#presenceByPeer.has(peer) && !this.#silentSince.has(peer));
+  }
+
+  /** An older peer would count the messages `claim` and `salvaged` as invalid. */
+  supportsClaims(peer: PeerId): boolean {
+    const version = this.#presenceByPeer.get(peer)?.advert.version;
+    return version !== undefined && !predatesClaims(version);
   }
 
   /**

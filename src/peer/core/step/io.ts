@@ -1,6 +1,7 @@
 import type { AgentReport, Job, PublishStep, RepositoryFitness, StopReason } from '../../../protocol/agent.ts';
 import type { Cause, DeclineGroup } from '../../../protocol/causes.ts';
 import type { Ballot } from '../../../protocol/coordination/ballot.ts';
+import type { ClaimRequest, ClaimResponse } from '../../../protocol/coordination/claim.ts';
 import type { Generation } from '../../../protocol/coordination/generation.ts';
 import type { Advert, DaySpend, Hello } from '../../../protocol/mesh/hello.ts';
 import type { MemberListEntry, MeshKey, SignedMember, Voucher } from '../../../protocol/mesh/member.ts';
@@ -60,6 +61,7 @@ export type Input =
       readonly holders: readonly PeerId[];
       readonly isLast: boolean;
     }
+  | { readonly type: 'claim-response'; readonly repository: Repository; readonly response: ClaimResponse }
   /** A new reading of how many of this PC's cores are idle. */
   | { readonly type: 'idle-cores'; readonly count: number }
   /** The machine slept or this process was suspended for `lostMs`, so every lease and grant must be dropped. */
@@ -102,6 +104,8 @@ export type Effect =
    * follow-up task may need.
    */
   | { readonly type: 'forget-checkpoints'; readonly task: TaskId; readonly except: BlobId | null }
+  /** Read or write claims at the repository's git server. Exactly one `claim-response` follows. */
+  | { readonly type: 'claim-request'; readonly repository: Repository; readonly request: ClaimRequest }
   /** Persist the changed member list and mesh key for the next start. The key also takes effect immediately. */
   | { readonly type: 'keep-mesh'; readonly mesh: MeshState }
   /** Close all connections to `peer` after the pending messages are delivered. */
@@ -198,6 +202,8 @@ export type Command =
   | { readonly type: 'remove-member'; readonly peer: PeerId | null; readonly key: Uint8Array }
   /** Tell the core which watched repositories this PC is able to poll. */
   | { readonly type: 'polls'; readonly keys: readonly WatchKey[] }
+  /** Apply the repository's claims if a member is missing, unless they were read within `maxAgeMs`. */
+  | { readonly type: 'read-claims'; readonly repository: Repository; readonly maxAgeMs: number }
   /** Record how a user resolved an ended task. */
   | { readonly type: 'resolve'; readonly task: TaskId; readonly resolution: Resolution }
   /** Tell the core the state of these pull requests, for display. */
@@ -245,6 +251,7 @@ export type Reply =
   | { readonly type: 'unknown-member' }
   | { readonly type: 'is-self' }
   | { readonly type: 'polls-noted' }
+  | { readonly type: 'claims-read' }
   | { readonly type: 'pulls-noted' }
   | { readonly type: 'resolved' }
   | { readonly type: 'take-sent' }
@@ -329,6 +336,8 @@ export interface CoreConfig {
   readonly budgets: { readonly dailyUsd: number | null; readonly meshDailyUsd: number | null };
   /** The name of the sandbox that confines agents here, or null if there is none. */
   readonly sandbox?: string | null;
+  /** The secret from which claims get their names. Absent if this peer neither reads nor writes claims. */
+  readonly claimSecret?: string | undefined;
   readonly timing: Timing;
   /** Maximum number of ended tasks to keep. Older tasks are pruned. Defaults to `Limits.endedTasks`. */
   readonly endedKept?: number;
@@ -448,6 +457,8 @@ export interface TaskView {
   readonly state: TaskState;
   readonly leader: PeerId | null;
   readonly generation: Generation;
+  /** Set if the task may have a second history, and claims keep the two from both running an agent. */
+  readonly usesClaims?: true;
   readonly electors: readonly { readonly peer: PeerId; readonly name: string; readonly reachable: boolean }[];
   /** Why the task cannot make progress, or null if it can. */
   readonly stalled: Stall | null;

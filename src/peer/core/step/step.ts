@@ -1,5 +1,7 @@
 import type { Job, PublishStep, StopReason } from '../../../protocol/agent.ts';
+import type { ClaimRequest } from '../../../protocol/coordination/claim.ts';
 import type { Gossip, Message } from '../../../protocol/messages.ts';
+import type { Repository } from '../../../protocol/task/repository.ts';
 import type { BlobId, CommandId, MonoMs, Now, PeerId, RunId, TaskId, WallMs } from '../../../protocol/values/ids.ts';
 import type { Note } from '../../../protocol/values/notes.ts';
 import type { Effect, MeshState, PeerEvent, Reply, Timer } from './io.ts';
@@ -104,6 +106,10 @@ export class Step {
 
   deleteCheckpoints(task: TaskId, except: BlobId | null = null): void {
     this.#effects.push({ type: 'forget-checkpoints', task, except });
+  }
+
+  requestClaims(repository: Repository, request: ClaimRequest): void {
+    this.#effects.push({ type: 'claim-request', repository, request });
   }
 
   saveMesh(mesh: MeshState): void {

@@ -1,9 +1,16 @@
 import { workMovesOf } from '../../../election/work-moves.ts';
 import type { Version } from '../../../protocol/coordination/ballot.ts';
 import { generationOf } from '../../../protocol/coordination/generation.ts';
-import type { Task } from '../../../protocol/record.ts';
+import type { Task, TaskBody } from '../../../protocol/record.ts';
 import type { Resolution } from '../../../protocol/resolution.ts';
-import { activePhase, initialState, isTerminal, ProgressRank, type TaskState } from '../../../protocol/state.ts';
+import {
+  activePhase,
+  initialState,
+  isTerminal,
+  ProgressRank,
+  type TaskState,
+  terminalPhaseOf,
+} from '../../../protocol/state.ts';
 import {
   compareNullableStamps,
   initialVersion,
@@ -14,6 +21,7 @@ import {
   stampOf,
   type TaskHistoryEvent,
 } from '../../../protocol/summary.ts';
+import { isDiscardedAttempt } from '../../../protocol/task/discarded-costs.ts';
 import { fitAgainEvent } from '../../../protocol/task/findings.ts';
 import { isAttachedText } from '../../../protocol/task/plan.ts';
 import { handoverOf } from '../../../protocol/task/source.ts';
@@ -27,6 +35,7 @@ import type { Step } from '../step/step.ts';
 import type { DurableRecord, StoredState } from '../step/stored.ts';
 import { isAbandoned } from './age.ts';
 import { OpenTasks } from './open-tasks.ts';
+import { hasOwnEnd, isDuplicate } from './rounds.ts';
 import { Tombstones } from './tombstones.ts';
 
 /** What this peer knows about one task from its leader's summaries. Elector state and leases are stored elsewhere. */
@@ -48,6 +57,11 @@ export interface CatalogueEntry {
 
 /** A task's id and the stamp of its state. The stamp is null if this peer knows the task but no state for it yet. */
 export type TaskStamp = Pick<CatalogueEntry, 'stamp'> & { readonly task: TaskId };
+
+export interface StateChange {
+  readonly replaced: TaskState;
+  readonly entry: CatalogueEntry;
+}
 
 const maxHistoryEvents = 200;
 
@@ -71,6 +85,7 @@ export class Catalogue {
    * accumulate.
    */
   readonly #waitingTaskIds = new Set<TaskId>();
+  readonly #changes: StateChange[] = [];
   #revision = 0;
   #lastWorkMoveAt = -Infinity;
 
@@ -134,6 +149,21 @@ export class Catalogue {
   /** Returns the tasks that wait for a worker, unsorted. */
   waitingTasks(): readonly CatalogueEntry[] {
     return [...this.#waitingTaskIds].flatMap((id) => this.#entries.get(id) ?? []);
+  }
+
+  /** Returns the tasks that have not ended, unsorted. */
+  unendedTasks(): readonly CatalogueEntry[] {
+    return this.openTasks.ids().flatMap((id) => this.#entries.get(id) ?? []);
+  }
+
+  /** Returns the task that goes on with this request. */
+  findOpenTaskOf({ key, round }: Pick<TaskBody, 'key' | 'round'>): CatalogueEntry | undefined {
+    return this.findByKey(key).find(({ task, state }) => task.body.round === round && !isTerminal(state));
+  }
+
+  /** Returns the changes of state since the last call. */
+  takeChanges(): readonly StateChange[] {
+    return this.#changes.splice(0);
   }
 
   /** The electors of the task's latest known generation. */
@@ -203,7 +233,10 @@ export class Catalogue {
     this.#indexPhase(updatedEntry);
     this.#revision += 1;
     this.#persistChange(entry, updatedEntry, newEvents, step);
-    if (stampComparison > 0) this.#updateCheckpoints(entry, updatedEntry, step);
+    if (stampComparison > 0) {
+      this.#updateCheckpoints(entry, updatedEntry, step);
+      this.#changes.push({ replaced: entry.state, entry: updatedEntry });
+    }
     for (const event of newEvents)
       if (!isAttachedText(event)) step.emit({ type: 'story', task: summary.task, story: event });
     step.emit({ type: 'task', task: summary.task });
@@ -264,7 +297,22 @@ export class Catalogue {
       .filter(({ task, state }) => task.id !== id && task.body.round === round && !endedWithoutResult(state))
       .filter((rival) => !isAbandoned(rival, step, timing))
       .sort(byPrecedence);
-    return bestRival !== undefined && byPrecedence(bestRival, entry) < 0 ? bestRival.task.id : null;
+    if (bestRival !== undefined && byPrecedence(bestRival, entry) < 0) return bestRival.task.id;
+    return entry.state.phase.name === 'open' ? this.findEndedTwinOf(id) : null;
+  }
+
+  /**
+   * Returns another task that has ended the same request, also with a question, a failure or a cancel (C5). Work that
+   * may be on its branch already gives way only to a result.
+   */
+  findEndedTwinOf(id: TaskId): TaskId | null {
+    const entry = this.#entries.get(id);
+    if (entry === undefined) return null;
+    const twin = this.findByKey(entry.task.body.key).find(
+      ({ task, state }) => task.id !== id && task.body.round === entry.task.body.round && hasOwnEnd(state),
+    );
+    const givesWay = twin !== undefined && (entry.state.publication === null || !endedWithoutResult(twin.state));
+    return givesWay ? twin.task.id : null;
   }
 
   /** Returns every task with this key, newest round first, and by precedence within a round. */
@@ -304,7 +352,10 @@ export class Catalogue {
     const { task, state, stamp } = entry;
     if (stamp === null) return;
     const isNewEnd = isTerminal(state) && compareNullableStamps(stamp, previous.stamp) > 0;
-    if (newEvents.some(isAttachedText) || (isNewEnd && this.electorate(task.id).length < 3))
+    if (
+      newEvents.some((event) => isAttachedText(event) || isDiscardedAttempt(event)) ||
+      (isNewEnd && this.electorate(task.id).length < 3)
+    )
       return step.persist(toTaskStateRecord(entry, stamp.version, step));
     const hasNewElectors = state.generation?.id !== previous.state.generation?.id;
     const hasNewPriority = state.priority !== previous.state.priority;
@@ -352,11 +403,11 @@ export class Catalogue {
 
   /**
    * Updates local checkpoints after a state change. Replicates the checkpoint to new electors, and deletes the
-   * checkpoints of an ended task. Checkpoints that a retry or a follow-up may need are left for `Pruning` to delete
+   * checkpoints of an ended task. Checkpoints that a retry, a follow-up or a duplicate's survivor may need are left for `Pruning` to delete
    * later.
    */
   #updateCheckpoints(previousEntry: CatalogueEntry, { task, state }: CatalogueEntry, step: Step): void {
-    if (state.phase.name === 'failed') return;
+    if (state.phase.name === 'failed' || isDuplicate(terminalPhaseOf(state))) return;
     const { checkpoint } = state;
     const checkpointToKeep = hasResumableSession(state) ? checkpoint : null;
     if (isTerminal(state)) return step.deleteCheckpoints(task.id, checkpointToKeep?.blob);
@@ -395,7 +446,7 @@ const byPrecedence = (a: CatalogueEntry, b: CatalogueEntry): number =>
   a.task.body.createdAt - b.task.body.createdAt ||
   compareStrings(a.task.id, b.task.id);
 
-/** Whether the task failed or was cancelled. Such a task does not block other tasks with the same key. */
+/** Whether the task failed or was cancelled. Such a task stops no running task with the same key. */
 export const endedWithoutResult = ({ phase }: TaskState): boolean =>
   phase.name === 'cancelled' || phase.name === 'failed';
 

@@ -16,6 +16,10 @@ export class OpenTasks {
     this.#maxOpen = maxOpen;
   }
 
+  ids(): readonly TaskId[] {
+    return [...this.#bySubmitter.values()].flatMap((ids) => [...ids]);
+  }
+
   setOpen({ id, body: { submitter } }: Task, isOpen: boolean): void {
     const openTaskIds = this.#bySubmitter.get(submitter) ?? new Set();
     if (isOpen) openTaskIds.add(id);

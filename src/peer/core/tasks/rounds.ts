@@ -1,6 +1,6 @@
 import type { RetentionStatus } from '../../../protocol/agent.ts';
 import type { Task } from '../../../protocol/record.ts';
-import { endTimeOf, type TaskState, type TerminalPhase, terminalPhaseOf } from '../../../protocol/state.ts';
+import { endTimeOf, isTerminal, type TaskState, type TerminalPhase, terminalPhaseOf } from '../../../protocol/state.ts';
 import type { TaskId, WallMs } from '../../../protocol/values/ids.ts';
 
 /** One round of a task. Each retry creates a new task with the same task key and the next round number. */
@@ -62,3 +62,6 @@ const isDoneOrUserCancelled = (end: TerminalPhase | null): boolean =>
 
 export const isDuplicate = (end: TerminalPhase | null): boolean =>
   end?.name === 'cancelled' && end.duplicateOf !== null;
+
+/** Whether the task has ended, and not as the duplicate of another task. */
+export const hasOwnEnd = (state: TaskState): boolean => isTerminal(state) && !isDuplicate(terminalPhaseOf(state));

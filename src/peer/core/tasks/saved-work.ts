@@ -1,12 +1,12 @@
 import type { SavedWork, UnsavedWork } from '../../../protocol/checkpoint.ts';
 import { generationOf } from '../../../protocol/coordination/generation.ts';
-import { isTerminal, type TaskState } from '../../../protocol/state.ts';
+import { isTerminal, type TaskState, terminalPhaseOf } from '../../../protocol/state.ts';
 import { handoverOf } from '../../../protocol/task/source.ts';
 import type { Timing } from '../../../protocol/timing.ts';
 import { type TaskId, type WallMs, wallMs } from '../../../protocol/values/ids.ts';
 import type { Step } from '../step/step.ts';
 import { type Catalogue, type CatalogueEntry, hasResumableSession } from './catalogue.ts';
-import { retentionStatusOf, roundOf } from './rounds.ts';
+import { isDuplicate, retentionStatusOf, roundOf } from './rounds.ts';
 
 /**
  * Returns the work that the next attempt continues from. Prefers the task's own checkpoint, then the previous round's
@@ -41,11 +41,14 @@ export function unsavedWorkOf({ task, state }: Pick<CatalogueEntry, 'task' | 'st
 }
 
 /**
- * Whether copies of the task's saved work may still exist. This is true if the task is still open, has failed, or has
- * an agent session that a follow-up can resume. Any other task's copies are deleted when it ends.
+ * Whether copies of the task's saved work may still exist. This is true if the task is still open, has failed, is a
+ * duplicate, or has an agent session that a follow-up can resume. Any other task's copies are deleted when it ends.
  */
 export const mayHaveSavedWork = (state: TaskState): boolean =>
-  !isTerminal(state) || state.phase.name === 'failed' || hasResumableSession(state);
+  !isTerminal(state) ||
+  state.phase.name === 'failed' ||
+  isDuplicate(terminalPhaseOf(state)) ||
+  hasResumableSession(state);
 
 /** Returns the time when the copies of an ended task's saved work expire. */
 export const workExpiryOf = (
@@ -61,6 +64,7 @@ export const workExpiryOf = (
 export function shouldKeepWork(id: TaskId, catalogue: Catalogue, step: Pick<Step, 'wallMs'>, timing: Timing): boolean {
   const entry = catalogue.get(id);
   if (entry === undefined) return false;
+  if (isDuplicate(terminalPhaseOf(entry.state))) return catalogue.findOpenTaskOf(entry.task.body) !== undefined;
   const entriesWithSameKey = catalogue.findByKey(entry.task.body.key);
   const rounds = entriesWithSameKey.map(({ task, state }) => roundOf(task, state));
   if (retentionStatusOf(roundOf(entry.task, entry.state), rounds) === 'settled') return false;

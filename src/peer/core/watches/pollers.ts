@@ -27,8 +27,8 @@ const noKeys: ReadonlySet<WatchKey> = new Set();
  * Peers with the same information choose the same poller. A peer with an incompatible protocol version takes precedence
  * over all other peers.
  *
- * A repository may briefly have two pollers or none. Two pollers are harmless, because submitting the same issue twice
- * returns the existing task.
+ * PCs that reach each other may briefly have two pollers or none, and submitting an issue twice returns the existing
+ * task. PCs that cannot reach each other have one poller on each side, and only claims keep those from doubling the work.
  */
 export class Pollers {
   readonly #config: CoreConfig;

@@ -1,8 +1,17 @@
+import { findMissingSpecialties } from '../../../election/eligibility.ts';
+import type { Decline } from '../../../protocol/coordination/bids.ts';
 import type { MessageOf } from '../../../protocol/messages.ts';
+import type { Repository } from '../../../protocol/task/repository.ts';
 import { compareStrings } from '../../../protocol/values/compare-strings.ts';
 import type { CommandId, PeerId } from '../../../protocol/values/ids.ts';
 import { Limits } from '../../../protocol/values/limits.ts';
-import { type Watch, type WatchEntry, type WatchKey, watchKeyOf } from '../../../protocol/watch.ts';
+import {
+  requiredSpecialtiesOf,
+  type Watch,
+  type WatchEntry,
+  type WatchKey,
+  watchKeyOf,
+} from '../../../protocol/watch.ts';
 import type { Membership } from '../mesh/membership.ts';
 import type { CoreConfig } from '../step/io.ts';
 import type { Step } from '../step/step.ts';
@@ -45,6 +54,12 @@ export class Watches {
 
   get(key: WatchKey): Watch | null {
     return this.#entries.get(key)?.watch ?? null;
+  }
+
+  /** Returns a decline if the repository's watch requires a specialty that the PC lacks. */
+  findDecline(repository: Repository, pc: { readonly specialties: readonly string[] }): Decline | null {
+    const isAnyRestricted = [...this.#entries.values()].some(({ watch }) => watch?.requires !== undefined);
+    return isAnyRestricted ? findMissingSpecialties(requiredSpecialtiesOf(repository, this.all()), pc) : null;
   }
 
   /** Returns the active watches, sorted by key. */

@@ -8,15 +8,20 @@ import type { Task } from '../../../protocol/record.ts';
 import { activePhase, type TaskState } from '../../../protocol/state.ts';
 import { isSupportedDraft } from '../../../protocol/task/draft.ts';
 import { type MonoMs, monoMs, type PeerId, type TaskId, type WallMs } from '../../../protocol/values/ids.ts';
+import type { ClaimBook } from '../claims/claim-book.ts';
+import type { Salvage } from '../claims/salvage.ts';
 import type { Membership } from '../mesh/membership.ts';
 import type { CoreConfig } from '../step/io.ts';
 import type { Step } from '../step/step.ts';
 import type { Catalogue, CatalogueEntry } from '../tasks/catalogue.ts';
+import type { WatchEntries } from '../watches/entries.ts';
+import type { Watches } from '../watches/watches.ts';
 import { type Availability, needsAgent } from './availability.ts';
 import { adjustBidForEarlierWork } from './earlier-work.ts';
+import type { AssignmentTerms } from './jobs.ts';
 import { toWaitingTask, type WaitingTask, WaitingTasks } from './waiting-tasks.ts';
 import type { WorkMover } from './work-mover.ts';
-import type { AssignmentTerms, Worker } from './worker.ts';
+import type { Worker } from './worker.ts';
 
 /** Delay before bidding for waiting tasks after a slot becomes free or a task opens. */
 const bidDebounceMs = 5;
@@ -33,6 +38,9 @@ interface BidderDeps {
   readonly worker: Worker;
   readonly availability: Availability;
   readonly mover: WorkMover;
+  readonly claims: ClaimBook;
+  readonly salvage: Salvage;
+  readonly watches: Watches;
 }
 
 /**
@@ -55,9 +63,12 @@ export class Bidder {
   /** The number of the most recent timer. A timer with another number is stale. */
   #timerSequence = 0;
   #idleCores: number;
+  /** An edit of a watch may lift its required specialties. */
+  #seenWatches: WatchEntries;
 
   constructor(deps: BidderDeps) {
     this.#deps = deps;
+    this.#seenWatches = deps.watches.entries;
     this.#idleCores = deps.config.idleCoresAtStart ?? 0;
     this.#waiting = new WaitingTasks(deps.config.timing, deps.catalogue, deps.membership);
   }
@@ -72,14 +83,17 @@ export class Bidder {
   }
 
   /** Returns the terms on which this peer accepts an assignment. Its bid may be old, so they are checked again. */
-  termsFor(task: TaskId, now: WallMs): AssignmentTerms {
-    const { catalogue, availability, mover } = this.#deps;
+  termsFor(task: TaskId, step: Step): AssignmentTerms {
+    const now = step.wallMs;
+    const { config, catalogue, availability, mover, claims, watches } = this.#deps;
     const entry = catalogue.get(task);
-    if (entry === undefined) return { mayStart: false, mayRunAgent: false, mustTest: false };
+    if (entry === undefined) return { mayStart: false, mayRunAgent: false, mustTest: false, needsClaim: false };
+    const refusal = watches.findDecline(entry.task.body.repository, config) ?? mover.findDecline(entry, now);
     return {
-      mayStart: availability.unavailability(now, needsAgent(entry)) === null && mover.findDecline(entry, now) === null,
+      mayStart: availability.unavailability(now, needsAgent(entry)) === null && refusal === null,
       mayRunAgent: availability.unavailability(now) === null,
       mustTest: availability.mustTest(entry.task),
+      needsClaim: claims.needsClaim(entry.task, step.monoMs),
     };
   }
 
@@ -177,7 +191,9 @@ export class Bidder {
       (this.#freeSlots > 0 && catalogue.waitingTasks().some(({ task, state }) => isMovedWork(task.body, state)));
     const isDue =
       step.monoMs - this.#refreshedAt >= (waitsForOtherPc ? config.timing.stallThresholdMs : recheckIntervalMs);
-    if (!availability.refresh(step) && !isDue) return;
+    const haveWatchesChanged = this.#seenWatches !== this.#deps.watches.entries;
+    if (!availability.refresh(step) && !isDue && !haveWatchesChanged) return;
+    this.#seenWatches = this.#deps.watches.entries;
     this.#refreshedAt = step.monoMs;
     this.scheduleBids(step);
   }
@@ -214,15 +230,21 @@ export class Bidder {
   }
 
   /** Computes this peer's bid or decline for a task, ignoring other waiting tasks. */
-  #computeAnswer(entry: CatalogueEntry, { wallMs: now }: Step): BidAnswer {
-    const { config, worker, availability, mover } = this.#deps;
+  #computeAnswer(entry: CatalogueEntry, step: Step): BidAnswer {
+    const now = step.wallMs;
+    const { config, worker, availability, mover, claims, salvage, watches } = this.#deps;
     const { capacity, specialties } = config;
     const { id, body } = entry.task;
     if (!isSupportedDraft(body)) return decline({ code: 'outdated' });
     if (config.onlyAsked === true && !this.#requestedTasks.has(id)) return this.#busyDecline;
+    const claimed = claims.findObstacle(entry.task, entry.state.attemptsStarted + 1, step);
+    if (claimed !== null) return decline(claimed);
     const { noAccess, warm } = config.fitness(body.repository);
     const obstacle =
-      availability.findObstacle(entry, now) ?? (noAccess && decline(noAccess)) ?? mover.findDecline(entry, now);
+      watches.findDecline(body.repository, config) ??
+      availability.findObstacle(entry, now) ??
+      (noAccess && decline(noAccess)) ??
+      mover.findDecline(entry, now);
     const refusal = findDecline(body.requires, { specialties, capacity, running: worker.runningCount }, obstacle);
     if (refusal !== null) return refusal;
     const bid = createBid(body.requires.specialties, {
@@ -232,7 +254,7 @@ export class Bidder {
       idleCores: this.#idleCores,
       warm,
     });
-    return adjustBidForEarlierWork(bid, body, config);
+    return salvage.isHere(entry) ? { ...bid, score: 1 } : adjustBidForEarlierWork(bid, body, config);
   }
 
   #shortlist(tasks: readonly WaitingTask[], step: Step): readonly WaitingTask[] {
@@ -241,11 +263,15 @@ export class Bidder {
       .filter(({ running, capacity }) => running < capacity)
       .map((advert) => ({ advert, specialties: advert.specialties, freeSlots: advert.capacity - advert.running }));
     return shortlist({
-      tasks,
+      // Like moved work, salvaged work has had its turn in the queue.
+      tasks: tasks.map((task) => (this.#deps.salvage.isHere(task.entry) ? { ...task, isMoved: true } : task)),
       self: { specialties: this.#deps.config.specialties, freeSlots: this.#freeSlots },
       others,
       mayBid: ({ entry }) => this.#computeAnswer(entry, step).type === 'bid',
-      mayOtherBid: ({ advert }, { entry, isMoved }) => !isMoved && seemsAble(advert, entry.task.body),
+      mayOtherBid: ({ advert }, { entry, isMoved }) =>
+        !isMoved &&
+        seemsAble(advert, entry.task.body) &&
+        this.#deps.watches.findDecline(entry.task.body.repository, advert) === null,
       isStuck: ({ id }) => this.#waiting.isStuck(id, step),
     });
   }

@@ -19,7 +19,7 @@ export interface Replication {
 export class CheckpointReplicator {
   /** The newest checkpoint that a majority of the electors has. */
   savedCheckpoint: Checkpoint | null = null;
-  #latestCheckpoint: Checkpoint | null = null;
+  latestCheckpoint: Checkpoint | null = null;
   #inFlight: Replication | null = null;
   #queuedCheckpoint: Checkpoint | null = null;
 
@@ -30,11 +30,11 @@ export class CheckpointReplicator {
 
   /** Whether a majority has the run's latest checkpoint. Also true if the run has made none. */
   get isUpToDate(): boolean {
-    return this.savedCheckpoint === this.#latestCheckpoint;
+    return this.savedCheckpoint === this.latestCheckpoint;
   }
 
   enqueue(checkpoint: Checkpoint, electorate: readonly PeerId[]): Replication | null {
-    this.#latestCheckpoint = checkpoint;
+    this.latestCheckpoint = checkpoint;
     this.#queuedCheckpoint = checkpoint;
     return this.#inFlight === null ? this.#startNext(electorate) : null;
   }

@@ -87,7 +87,9 @@ export class Reporter {
   #shareTexts({ task: { id }, attempt }: Run, { text = '', oldFailures }: RunEnd, step: Step): void {
     const known = this.#catalogue.summaryOf(id);
     if (known === null) return;
-    const sharedParts = known.story.filter((event) => isAttachedText(event) && event.attempt === attempt);
+    const sharedParts = known.story.filter(
+      (event) => isAttachedText(event) && event.attempt === attempt && event.by === this.#config.self,
+    );
     const origin = { at: step.wallMs, by: this.#config.self, attempt };
     const parts = [...splitPlan(text, origin), ...(oldFailures ? splitOldFailures(oldFailures, origin) : [])];
     const summary = { ...known, story: sharedParts.length > 0 ? sharedParts : parts };

@@ -1,4 +1,5 @@
 import type { AgentReport, PublishStep, StopReason } from '../../../protocol/agent.ts';
+import type { SavedWork } from '../../../protocol/checkpoint.ts';
 import type { MessageOf } from '../../../protocol/messages.ts';
 import type { Task } from '../../../protocol/record.ts';
 import { activePhase, isTerminal, type Outcome, type TaskState } from '../../../protocol/state.ts';
@@ -56,7 +57,14 @@ export interface Run {
   progress: Progress | null;
   /** What the checks have shown on this PC. Null until they have run for the last time. */
   testReport: TestReport | null;
-  readonly forwardedNoteKeys: Set<string>;
+  /** The assignment, while the run waits for its claim and has no agent yet. */
+  pendingAssignment: MessageOf<'assign'> | null;
+  /** Set once the run has needed a claim. Another side may then have a task or a history for the same request. */
+  needsClaim: boolean;
+  /** The saved work that the run began with. */
+  resumedWork: SavedWork | null;
+  /** The notes that the agent was given. */
+  notes: readonly Note[];
   /** The keys of the user notes that the agent has received, or will receive before it ends. */
   acknowledgedNoteKeys: readonly string[];
   publishRequest: PublishRequest | null;
@@ -70,10 +78,10 @@ export interface Run {
   end: RunEnd | null;
 }
 
-export const createRun = (task: Task, attempt: number, notes: readonly Note[], leader: PeerId, step: Step): Run => ({
-  id: runIdOf(task.id, attempt),
+export const createRun = (task: Task, assignment: MessageOf<'assign'>, leader: PeerId, step: Step): Run => ({
+  id: runIdOf(task.id, assignment.attempt),
   task,
-  attempt,
+  attempt: assignment.attempt,
   replicator: new CheckpointReplicator(),
   agent: undefined,
   details: {},
@@ -81,8 +89,11 @@ export const createRun = (task: Task, attempt: number, notes: readonly Note[], l
   ackedAt: step.monoMs,
   progress: null,
   testReport: null,
-  forwardedNoteKeys: new Set(notes.map(({ key }) => key)),
-  acknowledgedNoteKeys: notes.map(({ key }) => key),
+  pendingAssignment: assignment,
+  needsClaim: false,
+  resumedWork: null,
+  notes: assignment.notes ?? [],
+  acknowledgedNoteKeys: (assignment.notes ?? []).map(({ key }) => key),
   publishRequest: null,
   deferredMessage: null,
   isReadyToPublish: false,
@@ -95,6 +106,9 @@ export const createRun = (task: Task, attempt: number, notes: readonly Note[], l
 export const hasEnded = ({ end, deferredMessage }: Run): boolean => end !== null || deferredMessage?.type === 'end';
 
 export const lastCostOf = ({ progress }: Run): number | null => progress?.costUsd ?? null;
+
+export const finalCostOf = ({ end, deferredMessage }: Run): number | null =>
+  (deferredMessage?.type === 'end' ? deferredMessage.end : end)?.costUsd ?? null;
 
 export type EndReport = Extract<AgentReport, { type: 'done' | 'failed' | 'refused' | 'quota' }>;
 

@@ -29,6 +29,7 @@ import type { Membership } from '../mesh/membership.ts';
 import type { CoreConfig } from '../step/io.ts';
 import type { Step } from '../step/step.ts';
 import type { Catalogue, CatalogueEntry } from '../tasks/catalogue.ts';
+import type { Watches } from '../watches/watches.ts';
 
 /**
  * Moves finished work that this PC could not judge to another PC, and decides what this PC does with moved work. It
@@ -38,12 +39,14 @@ export class WorkMover {
   readonly #config: CoreConfig;
   readonly #catalogue: Catalogue;
   readonly #membership: Membership;
+  readonly #watches: Watches;
   #cachedFaults: { readonly revision: number; readonly faults: readonly CheckFault[] } | null = null;
 
-  constructor(config: CoreConfig, catalogue: Catalogue, membership: Membership) {
+  constructor(config: CoreConfig, catalogue: Catalogue, membership: Membership, watches: Watches) {
     this.#config = config;
     this.#catalogue = catalogue;
     this.#membership = membership;
+    this.#watches = watches;
   }
 
   /** Returns the faults of all PCs. */
@@ -84,7 +87,7 @@ export class WorkMover {
       unjudged.filter(({ name }) => mayPassElsewhere(name)),
     );
     const moves = [...workMovesOf(entry.state), { attempt, peer: self, at: now, cause }];
-    const hasTarget = findTargets(this.#toMovedWork(entry, moves, now), this.#membership.otherAdverts()).length > 0;
+    const hasTarget = findTargets(this.#toMovedWork(entry, moves, now), this.#otherPcsFor(entry.task.body)).length > 0;
     return hasTarget && now < this.#deadlineOf(moves) ? cause : null;
   }
 
@@ -153,9 +156,11 @@ export class WorkMover {
   /** Whether another PC has saved the finished work, and can take the task. That PC has its own copy. */
   #isAuthorThere({ task, state: { attempts, checkpoint } }: CatalogueEntry): boolean {
     const author = attempts.find(({ number }) => number === checkpoint?.attempt)?.worker;
-    return this.#membership
-      .otherAdverts()
-      .some((advert) => advert.peer === author && seemsAble(advert, task.body, false));
+    return this.#otherPcsFor(task.body).some((advert) => advert.peer === author && seemsAble(advert, task.body, false));
+  }
+
+  #otherPcsFor({ repository }: TaskBody): readonly Advert[] {
+    return this.#membership.otherAdverts().filter((advert) => this.#watches.findDecline(repository, advert) === null);
   }
 
   #deadlineOf([first]: readonly WorkMove[]): WallMs {
@@ -168,11 +173,11 @@ export class WorkMover {
   }
 
   /** The other PCs, except those that have declined the waiting task although they were not busy. */
-  #willingPcs({ stalled, answers }: CatalogueEntry): readonly Advert[] {
+  #willingPcs({ task, stalled, answers }: CatalogueEntry): readonly Advert[] {
     const unwilling = (stalled === null ? [] : answers).flatMap(({ peer, answer }) =>
       answer.type === 'decline' && !['busy', 'work-moved'].includes(answer.why.code) ? [peer] : [],
     );
-    return this.#membership.otherAdverts().filter(({ peer }) => !unwilling.includes(peer));
+    return this.#otherPcsFor(task.body).filter(({ peer }) => !unwilling.includes(peer));
   }
 
   #toMovedWork({ task: { body } }: CatalogueEntry, moves: readonly WorkMove[], now: WallMs): MovedWork {

@@ -1,25 +1,27 @@
-import type { AgentReport, Job, StopReason } from '../../../protocol/agent.ts';
+import type { AgentReport, StopReason } from '../../../protocol/agent.ts';
 import type { Cause } from '../../../protocol/causes.ts';
 import type { MessageOf } from '../../../protocol/messages.ts';
 import type { Task } from '../../../protocol/record.ts';
 import { formatUserTakeoverReason } from '../../../protocol/resolution.ts';
-import type { Outcome } from '../../../protocol/state.ts';
+import { activePhase, isTerminal, type Outcome, type TaskState } from '../../../protocol/state.ts';
 import { toFindings } from '../../../protocol/task/findings.ts';
 import { type PeerId, type RunId, runIdOf, type TaskId } from '../../../protocol/values/ids.ts';
 import { Limits } from '../../../protocol/values/limits.ts';
 import type { Note } from '../../../protocol/values/notes.ts';
 import { isRecheck } from '../../../protocol/values/task-key.ts';
+import type { Salvage } from '../claims/salvage.ts';
 import type { CoreConfig, InputOf } from '../step/io.ts';
 import type { Step } from '../step/step.ts';
-import type { Catalogue } from '../tasks/catalogue.ts';
-import { savedWorkOf } from '../tasks/saved-work.ts';
+import type { Catalogue, CatalogueEntry } from '../tasks/catalogue.ts';
 import type { Replication } from './checkpoint-replicator.ts';
 import type { Funds } from './funds.ts';
+import { type AssignmentTerms, Jobs } from './jobs.ts';
 import { Reporter } from './reporter.ts';
 import {
   checkRunStatus,
   createRun,
   type DeferredMessage,
+  finalCostOf,
   hasEnded,
   lastCostOf,
   type Run,
@@ -28,35 +30,32 @@ import {
 } from './run.ts';
 import type { WorkMover } from './work-mover.ts';
 
-/** Whether a newly assigned attempt may start, may run an agent, and must be able to run the tests. */
-export interface AssignmentTerms {
-  readonly mayStart: boolean;
-  readonly mayRunAgent: boolean;
-  readonly mustTest: Job['mustTest'];
-}
-
 /**
  * Manages the attempts that run on this peer. A run is the local state of one attempt. A run continues even while no
  * leader answers, and stops when a leader or the task's state shows that its attempt is no longer current.
  *
- *   assigned → working → (publish request → grant → publishing)* → ended → reported, until the leader confirms it
+ *   assigned → (claim) → working → (publish request → grant → publishing)* → ended → reported, until it is confirmed
  */
 export class Worker {
   readonly #config: CoreConfig;
   readonly #catalogue: Catalogue;
   readonly #funds: Funds;
   readonly #mover: WorkMover;
+  readonly #salvage: Salvage;
+  readonly #jobs: Jobs;
   readonly #reporter: Reporter;
   readonly #runs = new Map<RunId, Run>();
   /** The highest attempt number accepted here for each task. Used to ignore late or repeated assignments. */
   readonly #lastAcceptedAttempt = new Map<TaskId, number>();
   #isDraining = false;
 
-  constructor(config: CoreConfig, catalogue: Catalogue, funds: Funds, mover: WorkMover) {
+  constructor(config: CoreConfig, catalogue: Catalogue, funds: Funds, mover: WorkMover, salvage: Salvage) {
     this.#config = config;
     this.#catalogue = catalogue;
     this.#funds = funds;
     this.#mover = mover;
+    this.#salvage = salvage;
+    this.#jobs = new Jobs(funds, mover, salvage);
     this.#reporter = new Reporter(config, catalogue);
   }
 
@@ -74,52 +73,63 @@ export class Worker {
     return this.#runs.get(run)?.task ?? null;
   }
 
+  get runs(): readonly Run[] {
+    return [...this.#runs.values()];
+  }
+
+  findRun(id: RunId): Run | undefined {
+    return this.#runs.get(id);
+  }
+
   onAssign(from: PeerId, message: MessageOf<'assign'>, terms: AssignmentTerms, step: Step): void {
-    const { mayStart, mayRunAgent, mustTest } = terms;
-    const { task: id, attempt, publication, checkpoint, spentUsd: earlierCostUsd, failures, notes } = message;
+    const { task: id, attempt } = message;
     const existingRun = this.#runs.get(runIdOf(id, attempt));
     if (existingRun !== undefined) return this.#reporter.followLeader(existingRun, from, step);
-    if ((this.#lastAcceptedAttempt.get(id) ?? 0) >= attempt) return;
     const entry = this.#catalogue.get(id);
-    if (entry === undefined || !mayStart || this.runningCount >= this.#config.capacity) {
-      const { capacity } = this.#config;
-      const cause: Cause =
-        entry === undefined ? { code: 'other' } : { code: 'busy', running: this.runningCount, capacity };
-      return step.send(from, {
-        type: 'outcome',
-        task: id,
-        attempt,
-        outcome: { type: 'refused', why: cause },
-        costUsd: null,
-        checkpoint: null,
-      });
+    const isUsed = (this.#lastAcceptedAttempt.get(id) ?? 0) >= attempt;
+    // After a fork, the surviving history may reach a number that the other has used here. Silence would count as a lapse.
+    if (isUsed && entry?.state.generation == null) return;
+    const { mayStart } = terms;
+    if (entry === undefined || isUsed || !mayStart || this.runningCount >= this.#config.capacity) {
+      const outcome: Outcome = { type: 'refused', why: entry === undefined ? { code: 'other' } : this.#busyCause };
+      return step.send(from, { type: 'outcome', task: id, attempt, outcome, costUsd: null, checkpoint: null });
     }
     this.#lastAcceptedAttempt.set(id, attempt);
-    const { task, state } = entry;
-    const run = createRun(task, attempt, notes ?? [], from, step);
+    const run = createRun(entry.task, message, from, step);
     this.#runs.set(run.id, run);
-    // The assignment can arrive before the summary with its checkpoint.
-    const assignedEntry = { ...entry, state: { ...state, checkpoint } };
-    const savedWork = savedWorkOf(assignedEntry);
-    const funding = this.#funds.allocate(run.id, task, earlierCostUsd, mayRunAgent, step);
-    run.agent = funding.agent;
-    const earlierModels = state.attempts.flatMap(({ model }) => model ?? []);
-    step.startAgent({
-      run: run.id,
-      task,
-      attempt,
-      publication,
-      saved: savedWork,
-      ...funding,
-      earlierCostUsd,
-      mustTest,
-      ...this.#mover.jobFieldsFor(assignedEntry, step.wallMs),
-      ...(failures !== undefined && { failures }),
-      ...(earlierModels.length > 0 && { earlierModels }),
-      ...(notes && { notes }),
-    });
-    step.emit({ type: 'attempt-started', task: id, attempt });
+    if (!terms.needsClaim) this.start(run, terms, step);
     this.#reporter.heartbeat(run, step);
+  }
+
+  /** Starts the agent of an assigned run. The terms may have changed while the run waited for its claim. */
+  start(run: Run, terms: AssignmentTerms, step: Step): void {
+    const entry = this.#catalogue.get(run.task.id);
+    const assignment = run.pendingAssignment;
+    if (entry === undefined || assignment === null) return;
+    if (!terms.mayStart) return this.displace(run, this.#busyCause, step);
+    const job = this.#jobs.create(entry, assignment, terms, step);
+    run.pendingAssignment = null;
+    run.agent = job.agent;
+    run.resumedWork = job.saved;
+    run.notes = job.notes ?? [];
+    step.startAgent(job);
+    step.emit({ type: 'attempt-started', task: run.task.id, attempt: run.attempt });
+  }
+
+  /** Saves the run's work, and ends its attempt without a failure. */
+  displace(run: Run, why: Cause, step: Step): void {
+    this.#handOver(run, 'displaced', { type: 'refused', why }, step);
+  }
+
+  /**
+   * Stops a run whose history has lost. The survivor may have no leader that would say so, because every other PC
+   * declines the claimed task.
+   */
+  onStateChange(replaced: TaskState, { task, state }: CatalogueEntry, step: Step): void {
+    const [before, after] = [activePhase(replaced), activePhase(state)];
+    const run = before?.worker === this.#config.self ? this.#runs.get(runIdOf(task.id, before.attempt)) : undefined;
+    const goesOn = after?.worker === before?.worker && after?.attempt === before?.attempt;
+    if (run?.needsClaim && !goesOn) this.#discardRun(run, 'superseded', step);
   }
 
   /**
@@ -347,9 +357,11 @@ export class Worker {
   }
 
   #forwardNotes(run: Run, notes: readonly Note[], step: Step): void {
+    if (run.pendingAssignment !== null || run.end !== null) return;
     for (const note of notes) {
-      if (run.forwardedNoteKeys.has(note.key) || run.end !== null) continue;
-      run.forwardedNoteKeys.add(note.key);
+      // Salvaged notes take room too, and a report holds no more keys than a register.
+      if (run.notes.some(({ key }) => key === note.key) || run.notes.length >= Limits.notes) continue;
+      run.notes = [...run.notes, note];
       step.sendNoteToAgent(run.id, note);
     }
   }
@@ -378,6 +390,9 @@ export class Worker {
     run.end = end;
     step.emit({ type: 'attempt-ended', task: run.task.id, attempt: run.attempt, how: type, ...questionField });
     this.#reporter.sendOutcome(run, end, step);
+    // An agent may end by itself while it is being stopped. An ended task has no leader that would confirm that.
+    const state = this.#catalogue.get(run.task.id)?.state;
+    if (state === undefined || isTerminal(state)) this.#removeRun(run, step);
   }
 
   #handOver(run: Run, reason: StopReason, outcome: Outcome, step: Step): void {
@@ -394,24 +409,34 @@ export class Worker {
     const outcome = run.handoverOutcome;
     if (outcome !== null) return this.#deferUntilSaved(run, { type: 'end', end: { outcome, costUsd } }, step);
     step.emit({ type: 'attempt-ended', task: run.task.id, attempt: run.attempt, how: run.stopReason ?? 'stopped' });
-    this.#removeRun(run, step);
+    this.#removeRun(run, step, costUsd);
   }
 
   #discardRun(run: Run, reason: StopReason, step: Step): void {
     if (hasEnded(run)) return this.#removeRun(run, step);
     // The attempt is over, so there is nothing to hand over.
     run.handoverOutcome = null;
-    if (run.stopReason === null) this.#stop(run, reason, step);
+    const isContinued = run.needsClaim && this.#catalogue.findOpenTaskOf(run.task.body) !== undefined;
+    if (run.stopReason === null) this.#stop(run, isContinued ? 'displaced' : reason, step);
   }
 
   #stop(run: Run, reason: StopReason, step: Step): void {
     run.stopReason = reason;
     run.publishRequest = null;
     run.deferredMessage = null;
-    step.stopAgent(run.id, reason);
+    if (run.pendingAssignment === null) return step.stopAgent(run.id, reason);
+    run.pendingAssignment = null;
+    if (run.handoverOutcome === null) return this.#removeRun(run, step);
+    run.end = { outcome: run.handoverOutcome, costUsd: null };
+    this.#reporter.sendOutcome(run, run.end, step);
   }
 
-  #removeRun(run: Run, step: Step): void {
+  get #busyCause(): Cause {
+    return { code: 'busy', running: this.runningCount, capacity: this.#config.capacity };
+  }
+
+  #removeRun(run: Run, step: Step, costUsd = finalCostOf(run)): void {
+    this.#salvage.onRunRemoved(run, costUsd, step);
     this.#runs.delete(run.id);
     step.emit({ type: 'task', task: run.task.id });
   }

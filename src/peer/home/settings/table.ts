@@ -264,6 +264,12 @@ export const settings = {
     flag: { usage: '--no-mdns', help: 'do not announce this peer or look for others by mDNS' },
     description: 'Whether to look for peers on the local network.',
   },
+  claims: {
+    type: t.boolean,
+    default: true,
+    description:
+      'Whether this PC uses [claims](../guides/security.md#claims-at-the-git-server) while another PC is out of reach.',
+  },
   takeUpdates: {
     type: t.boolean,
     default: true,

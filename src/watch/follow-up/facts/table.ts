@@ -11,7 +11,7 @@ import { PullRequestForge } from '../../../forge/pull-request-forge.ts';
 import { countBlockingThreads, type PullCheck, type RuleState } from '../../../forge/reviews.ts';
 import type { RelatedUpdate } from '../../../forge/updates/history.ts';
 import { checksFile } from '../../../protocol/checks.ts';
-import type { CommitId } from '../../../protocol/values/ids.ts';
+import { type CommitId, taskIdSchema } from '../../../protocol/values/ids.ts';
 import { defineFact, type FactSource } from './fact.ts';
 
 const minuteMs = 60_000;
@@ -130,6 +130,17 @@ export const facts = {
     lifetimeMs: untilRetry,
     isReloadedBeforeMerge: false,
   }),
+  /** The tasks that the commits name in their `Mesh-Task` trailers. */
+  tasksOfCommits: defineFact({
+    load: async ({ forge, pull }) =>
+      (await forge.reviews.listCommitMessages(pull.number)).flatMap(
+        (message) => taskIdSchema.safeParse(/^Mesh-Task: (\w+)$/m.exec(message)?.[1]).data ?? [],
+      ),
+    key: byHead,
+    lifetimeMs: forever,
+    isReloadedBeforeMerge: false,
+  }),
+
   editsChecksFile: defineFact({
     load: ({ forge, pull, baseTip }) => changesFile(forge, pull, baseTip, checksFile),
     key: byHead,

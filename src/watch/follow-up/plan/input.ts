@@ -4,7 +4,7 @@ import type { MergeRefusal } from '../../../forge/merge-refusal.ts';
 import type { MergeRules, QueueState, ThreadStatus } from '../../../forge/reviews.ts';
 import { isSameMarker, type PostedMarker, type PullMarker } from '../../../forge/text/pull-marker.ts';
 import type { Comment } from '../../../forge/tracker.ts';
-import { type CommitId, type WallMs, wallMs } from '../../../protocol/values/ids.ts';
+import { type CommitId, type TaskId, type WallMs, wallMs } from '../../../protocol/values/ids.ts';
 import type { Work } from '../../../view/work.ts';
 import type { Rule } from '../facts/fact.ts';
 import { facts } from '../facts/table.ts';
@@ -42,6 +42,8 @@ export interface PullSnapshot extends PullWish {
   /** Whether the poller's quick test for changes (the fingerprint) notices when a CI check changes. */
   readonly areChecksInFingerprint: boolean;
   readonly isMeshFull: boolean;
+  /** Set while a member of the mesh is missing. Only that member may know how a task has ended. */
+  readonly knowsEndOf?: (task: TaskId) => boolean;
   /** Set if a person has started `peer run` for the pull request. */
   readonly isAskedNow?: true;
   /** When this PC was updated from a version before 0.3.0. */

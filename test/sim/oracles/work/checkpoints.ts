@@ -4,7 +4,7 @@ import { isNewerCheckpoint } from '../../../../src/protocol/checkpoint.ts';
 import { generationOf } from '../../../../src/protocol/coordination/generation.ts';
 import type { Task } from '../../../../src/protocol/record.ts';
 import { AttemptLimits, type AttemptRecord } from '../../../../src/protocol/state.ts';
-import type { BlobId, PeerId, TaskId } from '../../../../src/protocol/values/ids.ts';
+import { type BlobId, type PeerId, type RunId, runIdOf, type TaskId } from '../../../../src/protocol/values/ids.ts';
 import type { Observation, ObservationOf, Observer } from '../../observers/observation.ts';
 import { peerIdOf } from '../../world.ts';
 import type { GrowingRegisters } from '../election/registers.ts';
@@ -20,6 +20,7 @@ export class NewestCheckpoint implements Observer {
   readonly #electorates: Electorates;
   readonly #tasks = new Map<TaskId, Task>();
   readonly #keepers = new Map<BlobId, Set<PeerId>>();
+  readonly #displaced = new Set<RunId>();
 
   constructor(report: Report, registers: GrowingRegisters, electorates: Electorates) {
     this.#report = report;
@@ -33,6 +34,8 @@ export class NewestCheckpoint implements Observer {
     } else if (observation.type === 'checkpoint-kept') {
       const keepers = this.#keepers.get(observation.blob) ?? new Set();
       this.#keepers.set(observation.blob, keepers.add(peerIdOf(observation.peer)));
+    } else if (observation.type === 'agent-stopped' && observation.reason === 'displaced') {
+      this.#displaced.add(observation.run);
     } else if (observation.type === 'agent-started') {
       const wrong = this.#wrongWith(observation);
       if (wrong !== null)
@@ -46,6 +49,8 @@ export class NewestCheckpoint implements Observer {
     // The saved work of an earlier round is older than anything in this one.
     const checkpoint = saved?.task === task.id ? saved.checkpoint : null;
     const name = `attempt ${attempt} of ${peer}`;
+    // Salvaged work is only on the PC that has saved it, and I33 watches it.
+    if (saved !== null && this.#isSalvaged(task, saved)) return null;
     const missed = states.find(
       (state) =>
         state.attemptsStarted < attempt && state.checkpoint !== null && isNewerCheckpoint(state.checkpoint, checkpoint),
@@ -59,6 +64,11 @@ export class NewestCheckpoint implements Observer {
     if (saved !== null && !this.#wasWithMajority(saved))
       return `${name} continues from ${saved.checkpoint.blob.slice(-6)}, which no majority ever had`;
     return null;
+  }
+
+  #isSalvaged({ id, body }: Task, { task, checkpoint }: SavedWork): boolean {
+    const isOfTwin = task !== id && this.#tasks.get(task)?.body.round === body.round;
+    return isOfTwin || this.#displaced.has(runIdOf(task, checkpoint.attempt));
   }
 
   #wasWithMajority({ task: id, checkpoint }: SavedWork): boolean {

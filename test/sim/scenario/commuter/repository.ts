@@ -1,4 +1,5 @@
 import { isDuplicate } from '../../../../src/peer/core/tasks/rounds.ts';
+import { claimSubjectOf } from '../../../../src/protocol/coordination/claim.ts';
 import { requestOf, type Task } from '../../../../src/protocol/record.ts';
 import type { Draft } from '../../../../src/protocol/task/draft.ts';
 import type { TaskSource } from '../../../../src/protocol/task/source.ts';
@@ -52,6 +53,8 @@ export class CommuterRepository implements Observer {
   }
 
   see(observation: Observation): void {
+    if (observation.type === 'replied' && observation.reply.type === 'claims-read')
+      this.#world.queue.after(0, () => this.#decide(observation.peer));
     if (observation.type === 'record') this.#tasks.set(observation.task.id, observation.task);
     const task = observation.type === 'told-end' ? this.#tasks.get(observation.task) : undefined;
     if (task !== undefined && !this.#answeredAt.has(requestOf(task.body)))
@@ -62,11 +65,14 @@ export class CommuterRepository implements Observer {
     this.#world.queue.after(pollEveryMs, () => this.#poll(name));
     if (!this.#world.isRunning(name)) return;
     this.#world.command(name, { type: 'polls', keys: [watchKey] });
-    if (this.#world.watches(name).some(({ isOurs }) => isOurs)) this.#decide(name);
+    if (this.#world.watches(name).some(({ isOurs }) => isOurs))
+      this.#world.command(name, { type: 'read-claims', repository, maxAgeMs: 0 });
   }
 
   #decide(name: string): void {
     for (const draft of this.#issues) {
+      if (!this.#world.isRunning(name) || this.#world.view(name)?.remoteHolder(repository, claimSubjectOf(draft)))
+        continue;
       const [latest] = this.#world.rounds(name, draft.key).filter(({ end }) => !isDuplicate(end));
       if (latest === undefined) this.#world.submit(name, draft);
       if (latest?.end?.name !== 'failed') continue;

@@ -1,4 +1,7 @@
 import { isTerminal } from '../../../../src/protocol/state.ts';
+import { discardedUsdOf } from '../../../../src/protocol/task/discarded-costs.ts';
+import { addUsd } from '../../../../src/protocol/values/money.ts';
+import { VirtualClaimRefs } from '../../forge/claim-refs.ts';
 import { FollowUps } from '../../forge/follow-ups.ts';
 import { VirtualForge } from '../../forge/forge.ts';
 import { Maintainers } from '../../forge/maintainers.ts';
@@ -6,6 +9,7 @@ import { Wire } from '../../forge/wire.ts';
 import { type AgentTraits, Workers } from '../../forge/workers.ts';
 import { Observers } from '../../observers/observers.ts';
 import { Trace } from '../../observers/trace.ts';
+import { ReportedCosts } from '../../oracles/claims/kept-work.ts';
 import { EventQueue } from '../../queue.ts';
 import { Random } from '../../random.ts';
 import type { Pc, RunOptions, RunResult, Violation } from '../../result.ts';
@@ -46,6 +50,7 @@ export function runCommuterWeek(options: RunOptions): RunResult {
     queue,
     random,
     agents: workers,
+    claimRefs: new VirtualClaimRefs(new Wire(queue, random('claims'), calm.wire)),
     conditions: calm.conditions,
     observer: observers,
     trace,
@@ -53,7 +58,9 @@ export function runCommuterWeek(options: RunOptions): RunResult {
   });
   const followUps = new FollowUps(world, forge);
   const repository = new CommuterRepository(world, random('repository'), followUps);
-  for (const observer of [maintainers, followUps, repository]) observers.add(observer);
+  const costs = new ReportedCosts();
+  for (const observer of [maintainers, followUps, repository, costs]) observers.add(observer);
+  observers.judge.watchClaims();
 
   world.runFor(metMs);
   for (const name of retired) world.kill(name);
@@ -79,7 +86,7 @@ export function runCommuterWeek(options: RunOptions): RunResult {
     pcs,
     virtualMs: world.nowMs,
     events: trace.events,
-    violations: [...judge.violations, ...unsolved],
+    violations: [...judge.violations, ...unsolved, ...names.flatMap((name) => checkCosts(world, name, costs))],
     occurred: named.counts,
     trace: trace.hash,
     lastEvents: judge.findings.length === 0 ? [] : log.about(judge.suspect),
@@ -125,4 +132,13 @@ function finishWork(
       .listUnsolved(name)
       .map((key) => ({ invariant: 'I5', atMs: at, text: `${name} has no result for ${key}` })),
   );
+}
+
+function checkCosts(world: World, name: string, { totalUsd }: ReportedCosts): readonly Violation[] {
+  const shownUsd = world
+    .tasks(name)
+    .flatMap((task) => [task.state.spentUsd, discardedUsdOf(task)])
+    .reduce(addUsd, 0);
+  const text = `${name} shows $${shownUsd}, and the agents have reported $${totalUsd}`;
+  return shownUsd === totalUsd ? [] : [{ invariant: 'I33', atMs: world.nowMs, text }];
 }

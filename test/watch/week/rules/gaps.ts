@@ -11,6 +11,8 @@ const gaps: readonly Gap[] = [
     /^rule (5: one more poll reacts|16: .* refusal)/,
     ({ hasStrangers, endedKept }) => hasStrangers && endedKept !== null,
   ],
+  // Two sides post an answer in the same second, and the request that would find the duplicate is lost.
+  [/^rule 5: said twice: .*answer to/, ({ hasTwoSides = false, hasFaults }) => hasTwoSides && hasFaults],
   // After a stop and a `/peer merge`, only a later poller lists the requests that the merge has dropped.
   [/^rule 5: one more poll posts .* was merged before/, ({ endedKept }) => endedKept !== null],
 ];

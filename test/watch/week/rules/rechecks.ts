@@ -1,4 +1,5 @@
 import { isRecheck, parsePullKey, recheckedHeadOf } from '../../../../src/protocol/values/task-key.ts';
+import { alpha } from '../../../peer/control/fake-service.ts';
 import type { MemoryForge, StoredPull } from '../forge.ts';
 import type { Mesh } from '../mesh.ts';
 import type { Consent } from '../people/consent.ts';
@@ -25,7 +26,8 @@ export class Rechecks {
       if (event.type !== 'task' || body === undefined) return;
       seen.add(event.task);
       const pull = forge.pulls.get(parsePullKey(body.key)?.number ?? 0);
-      if (pull === undefined || !isRecheck(body)) return;
+      // A recheck of the other side arrives only after its end.
+      if (pull === undefined || !isRecheck(body) || body.submitter !== alpha) return;
       const isAwaited =
         (consent.findYes(pull) ?? consent.findYes(pull, forge.exactNow() - pollMs)) !== undefined ||
         (person.askedAt.get(pull.issue) ?? 0) > (lastRecheckAt.get(pull) ?? pull.openedAt) - pollMs ||

@@ -56,6 +56,7 @@ const mergeRules: readonly ((input: MergeInput) => Finding | Rule<Finding>)[] = 
   (input) => (haveTestsFailed(input) ? { type: 'tests-failed' } : null),
   (input) => (listDecisions(input, 'changes-requested').length > 0 ? { type: 'changes-requested' } : null),
   findChecksFileEdit,
+  findUnknownTask,
   findCancellationOrHoldLabel,
   findEndedBase,
   findResultWarnings,
@@ -140,6 +141,12 @@ function* findConflict(input: PlanInput): Rule<Finding> {
 function* findChecksFileEdit({ approval }: MergeInput): Rule<Finding> {
   const isApproved = (yield* approval()).type === 'given';
   return isApproved && (yield* facts.editsChecksFile()) ? { type: 'edits-checks-file' } : null;
+}
+
+/** The result of a task that only a missing PC knows may have a warning, such as work that was left out (C6). */
+function* findUnknownTask({ knowsEndOf, approval }: MergeInput): Rule<Finding> {
+  if (knowsEndOf === undefined || (yield* approval()).type !== 'given') return null;
+  return (yield* facts.tasksOfCommits()).every(knowsEndOf) ? null : { type: 'unknown-task' };
 }
 
 /** Matches labels such as `do-not-merge/hold` or `status: on hold`, once their punctuation is replaced by spaces. */

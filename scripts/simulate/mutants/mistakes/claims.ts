@@ -1,0 +1,48 @@
+import type { Edit, Mutant } from '../mutant.ts';
+
+const edit = (file: string, find: string, replace: string): readonly Edit[] => [{ file, find, replace }];
+const folder = 'src/peer/core/claims';
+
+const mistakes: readonly Mutant[] = [
+  {
+    id: 'running-agent-unclaimed',
+    mistake: 'C1: only a new attempt claims its work, and not one that is running when a member goes missing',
+    breaks: ['I30'],
+    edits: edit(
+      `${folder}/claim-keeper.ts`,
+      'if (claims.needsClaim(run.task, step.monoMs)) {',
+      'if (run.pendingAssignment !== null && claims.needsClaim(run.task, step.monoMs)) {',
+    ),
+  },
+  {
+    id: 'healthy-claim-taken',
+    mistake: 'C3: a PC takes a claim at once, although the holder does not name it',
+    breaks: ['I31'],
+    edits: edit('src/election/claims.ts', '!holder.sees.includes(contender.peer) || ', ''),
+  },
+  {
+    id: 'question-not-carried',
+    mistake: 'C5: a claim carries only results, and no question or failure',
+    breaks: ['I32'],
+    edits: edit(
+      `${folder}/claimed-ends.ts`,
+      'end === null || isOutdated',
+      "entry.state.phase.name !== 'done' || end === null || isOutdated",
+    ),
+  },
+  {
+    id: 'work-not-salvaged',
+    mistake: 'C7: the surviving task continues from its own checkpoint',
+    breaks: ['I33'],
+    edits: edit('src/peer/core/worker/jobs.ts', 'salvaged?.saved ?? ', ''),
+  },
+  {
+    id: 'cost-discarded',
+    mistake: 'C7: a PC that comes back does not learn what the losing history has cost',
+    breaks: ['I33'],
+    edits: edit(`${folder}/claim-keeper.ts`, 'salvage.onPeerReturned(peer, step);', ''),
+  },
+];
+
+/** Mistakes of PCs that cannot reach each other. */
+export const claimMutants: readonly Mutant[] = mistakes.map((mutant) => ({ ...mutant, profile: 'commuter' }));

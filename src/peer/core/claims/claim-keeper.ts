@@ -1,0 +1,228 @@
+import { isRenewalDue } from '../../../election/claims.ts';
+import type { ClaimHolder } from '../../../protocol/coordination/claim.ts';
+import type { MessageOf } from '../../../protocol/messages.ts';
+import type { Task } from '../../../protocol/record.ts';
+import { activePhase } from '../../../protocol/state.ts';
+import type { Repository } from '../../../protocol/task/repository.ts';
+import { type CommandId, type MonoMs, type PeerId, runIdOf } from '../../../protocol/values/ids.ts';
+import type { Membership } from '../mesh/membership.ts';
+import type { CoreConfig, InputOf } from '../step/io.ts';
+import type { Step } from '../step/step.ts';
+import type { Catalogue } from '../tasks/catalogue.ts';
+import type { Bidder } from '../worker/bidder.ts';
+import type { Run } from '../worker/run.ts';
+import type { Worker } from '../worker/worker.ts';
+import type { Absences } from './absences.ts';
+import type { ClaimBook } from './claim-book.ts';
+import type { CachedClaim, ClaimCache } from './claim-cache.ts';
+import type { ClaimedEnds } from './claimed-ends.ts';
+import type { Salvage } from './salvage.ts';
+
+interface ClaimKeeperDeps {
+  readonly config: CoreConfig;
+  readonly catalogue: Catalogue;
+  readonly membership: Membership;
+  readonly absences: Absences;
+  readonly claims: ClaimBook;
+  readonly claimedEnds: ClaimedEnds;
+  readonly salvage: Salvage;
+  readonly worker: Worker;
+  readonly bidder: Bidder;
+}
+
+/** What a claim should say next. `delete` removes its ref. */
+interface ClaimChange {
+  readonly name: string;
+  readonly holder: ClaimHolder | null | 'delete';
+  /** Set if an agent waits for the write, which is therefore tried even after a failure. */
+  readonly isAwaited?: boolean;
+}
+
+/**
+ * Keeps the claims at the git servers in step with this peer's runs. `update` compares the two, starts or stops runs,
+ * and sends each repository the next request. So a lost response or a restart needs no handling of its own.
+ */
+export class ClaimKeeper {
+  readonly #deps: ClaimKeeperDeps;
+  /** Since when each of this peer's claims has had no run. */
+  readonly #idleSince = new WeakMap<CachedClaim, MonoMs>();
+  #updatedAt: MonoMs;
+
+  constructor(deps: ClaimKeeperDeps, now: MonoMs) {
+    this.#deps = deps;
+    this.#updatedAt = now;
+  }
+
+  get isIdle(): boolean {
+    return this.#deps.claims.caches.every(({ isBusy }) => !isBusy);
+  }
+
+  onWake(step: Step): void {
+    this.#deps.absences.onWake(step.monoMs);
+    for (const cache of this.#deps.claims.caches) cache.onWake();
+  }
+
+  /** Tells the PCs that have come back what this peer holds, because a complete mesh reads no claims. */
+  onPeersChanged(step: Step): void {
+    const { config, absences, claims, salvage } = this.#deps;
+    for (const peer of absences.refresh(step.wallMs)) {
+      claims.onPeerReturned(peer);
+      for (const cache of claims.caches)
+        for (const [name, { holder }] of cache.claims)
+          if (holder?.peer === config.self) this.#announce(cache, name, [peer], step);
+      salvage.onPeerReturned(peer, step);
+    }
+  }
+
+  /** C2: reads the claims of the tasks that run here or wait. */
+  onTick(step: Step): void {
+    const { config, catalogue, membership, claims } = this.#deps;
+    this.onPeersChanged(step);
+    for (const { task, state } of catalogue.unendedTasks()) {
+      const worker = activePhase(state)?.worker ?? config.self;
+      const { repository } = task.body;
+      if ((worker !== config.self && membership.isLive(worker)) || !claims.needsClaim(task, step.monoMs)) continue;
+      if (config.fitness(repository).noAccess === null)
+        claims.cacheOf(repository).refresh(config.timing.claimReadIntervalMs, null, step);
+    }
+  }
+
+  /** C6. A complete mesh gets its reply without a request. */
+  read(id: CommandId, repository: Repository, maxAgeMs: number, step: Step): void {
+    const { absences, claims } = this.#deps;
+    if (claims.usesClaims(repository) && absences.isApart(step.monoMs))
+      claims.cacheOf(repository).refresh(maxAgeMs, id, step);
+    else step.reply(id, { type: 'claims-read' });
+  }
+
+  onResponse({ repository, response }: InputOf<'claim-response'>, step: Step): void {
+    const { membership, claims, claimedEnds, bidder } = this.#deps;
+    const cache = claims.cacheOf(repository);
+    for (const { content } of response.type === 'read' ? response.refs : [])
+      if (typeof content?.claim === 'object') claimedEnds.apply(content.claim, step);
+    const request = cache.onResponse(response, step);
+    if (request?.type === 'write' && response.type === 'written')
+      this.#announce(cache, request.name, membership.neighbours(), step);
+    // C8: an outage keeps no agent from starting.
+    if (response.type === 'unreachable') for (const run of this.#runsIn(cache)) this.#supervise(run, true, step);
+    bidder.scheduleBids(step);
+  }
+
+  /** With the commit of a neighbour's claim, a failover needs one push and no read. */
+  onAnnouncement({ repository, name, commit, holder, ends }: MessageOf<'claim'>, step: Step): void {
+    const { config, claims, claimedEnds, bidder } = this.#deps;
+    if (!claims.usesClaims(repository)) return;
+    const cache = claims.cacheOf(repository);
+    const cached = cache.claims.get(name);
+    // The message may be older than this peer's own write.
+    if (cached?.holder?.peer === config.self) return cache.refresh(0, null, step);
+    // A write would drop the ends that this peer lacks. Without the commit, it conflicts and reads them first.
+    const hasAllEnds = ends.every((end) => claimedEnds.isKnown(end));
+    const times = { writtenAt: step.wallMs, seenAt: step.monoMs };
+    cache.claims.set(name, { ...times, commit: hasAllEnds ? commit : null, holder, ends });
+    bidder.scheduleBids(step);
+  }
+
+  update(step: Step): void {
+    const { config, claims, claimedEnds, worker } = this.#deps;
+    if (config.claimSecret === undefined) return;
+    // A running peer ticks every 5 s, so this process was suspended.
+    if (step.monoMs - this.#updatedAt >= config.timing.silenceTimeoutMs) this.onWake(step);
+    this.#updatedAt = step.monoMs;
+    this.#settleSalvage(step);
+    for (const run of worker.runs) this.#supervise(run, false, step);
+    const unwritten = Map.groupBy(claimedEnds.listUnwritten(step), ({ body }) => claims.cacheOf(body.repository));
+    for (const cache of claims.caches) if (!cache.isBusy) this.#sendNext(cache, unwritten.get(cache) ?? [], step);
+  }
+
+  /** Starts a run once it holds its claim, and stops one whose work is claimed elsewhere. */
+  #supervise(run: Run, hasFailed: boolean, step: Step): void {
+    const { claims, worker, bidder } = this.#deps;
+    if (claims.needsClaim(run.task, step.monoMs)) {
+      run.needsClaim = true;
+      const obstacle = claims.findObstacle(run.task, run.attempt, step);
+      if (obstacle !== null) return worker.displace(run, obstacle, step);
+      const isRefused = claims.cacheOf(run.task.body.repository).isRefused(step.monoMs);
+      if (!claims.isHeldBy(run) && !isRefused && !hasFailed) return;
+    }
+    if (run.pendingAssignment !== null) worker.start(run, bidder.termsFor(run.task.id, step), step);
+  }
+
+  /** C7: the work of a superseded run is the newest only if no other PC has taken the claim in the meantime. */
+  #settleSalvage(step: Step): void {
+    const { config, claims, salvage } = this.#deps;
+    for (const task of salvage.unconfirmedTasks) {
+      const cache = claims.cacheOf(task.body.repository);
+      if (!cache.isBusy && (!cache.isStale || cache.isBackingOff(step.monoMs)))
+        salvage.confirm(task, (claims.claimOf(task)?.holder?.peer ?? config.self) === config.self, step);
+      else if (!cache.isBusy) cache.refresh(0, null, step);
+    }
+  }
+
+  #sendNext(cache: ClaimCache, unwritten: readonly Task[], step: Step): void {
+    const change = cache.isRefused(step.monoMs) ? null : this.#findChange(cache, unwritten, step);
+    const isDue = change !== null && (change.isAwaited === true || !cache.isBackingOff(step.monoMs));
+    if (!isDue) return cache.isReadWanted ? cache.read(step) : undefined;
+    if (cache.isStale || (cache.isReadWanted && !change.isAwaited)) return cache.read(step);
+    const { name, holder } = change;
+    cache.write(name, holder === 'delete' ? null : { holder, ends: this.#deps.claimedEnds.collect(cache, name) }, step);
+  }
+
+  /** Returns the most urgent write: a claim for a run, the end of a task, a release, or a deletion. */
+  #findChange(cache: ClaimCache, [endedTask]: readonly Task[], step: Step): ClaimChange | null {
+    const { config, absences, claims } = this.#deps;
+    const claiming = this.#runsIn(cache).filter((run) => this.#mustWrite(run, step));
+    const run = claiming.find(({ pendingAssignment }) => pendingAssignment !== null) ?? claiming[0];
+    if (run !== undefined)
+      return { name: claims.nameOf(run.task), holder: claims.describe(run), isAwaited: run.pendingAssignment !== null };
+    if (endedTask !== undefined)
+      return { name: claims.nameOf(endedTask), holder: claims.activeHolderOf(claims.claimOf(endedTask)) };
+    for (const [name, claim] of cache.claims) if (this.#mustRelease(claim, step)) return { name, holder: null };
+    if (!absences.isApart(step.monoMs) || this.#isLeaving) return null;
+    for (const [name, claim] of cache.claims) {
+      const isOld = step.wallMs - claim.writtenAt >= config.timing.endedTaskRetentionMs;
+      if (isOld && claims.activeHolderOf(claim) === null) return { name, holder: 'delete' };
+    }
+    return null;
+  }
+
+  #mustWrite(run: Run, step: Step): boolean {
+    const { config, claims } = this.#deps;
+    if (run.stopReason !== null || !claims.needsClaim(run.task, step.monoMs)) return false;
+    const claim = claims.claimOf(run.task);
+    if (claim?.holder && claims.isHeldBy(run))
+      return isRenewalDue(claim.holder, claims.describe(run), step.monoMs - claim.seenAt, config.timing);
+    // An ended run needs the claim until its outcome is committed, but must not compete with its successor.
+    if (run.end !== null && claims.activeHolderOf(claim) !== null) return false;
+    return claims.findObstacle(run.task, run.attempt, step) === null;
+  }
+
+  /** A claim outlasts its run for a moment, so that the next attempt starts on the side that has the checkpoint. */
+  #mustRelease(claim: CachedClaim, step: Step): boolean {
+    const { config, claims, worker } = this.#deps;
+    const { holder } = claim;
+    if (holder?.peer !== config.self || worker.findRun(runIdOf(holder.task, holder.attempt)) !== undefined)
+      return false;
+    const idleSince = this.#idleSince.get(claim) ?? step.monoMs;
+    this.#idleSince.set(claim, idleSince);
+    const isOverdue = step.monoMs - idleSince >= config.timing.claimReleaseDelayMs;
+    return isOverdue || this.#isLeaving || claims.activeHolderOf(claim) === null;
+  }
+
+  #announce({ repository, claims }: ClaimCache, name: string, peers: readonly PeerId[], step: Step): void {
+    const claim = claims.get(name);
+    if (!claim?.commit) return;
+    const { commit, holder, ends } = claim;
+    const recipients = peers.filter((peer) => this.#deps.membership.supportsClaims(peer));
+    step.sendAll(recipients, { type: 'claim', repository, name, commit, holder, ends });
+  }
+
+  #runsIn(cache: ClaimCache): readonly Run[] {
+    const { claims, worker } = this.#deps;
+    return worker.runs.filter(({ needsClaim, task }) => needsClaim && claims.cacheOf(task.body.repository) === cache);
+  }
+
+  get #isLeaving(): boolean {
+    return this.#deps.membership.isLeaving(this.#deps.config.self);
+  }
+}

@@ -1,0 +1,117 @@
+import { chooseEndWriter } from '../../../election/claims.ts';
+import type { Claim, ReceivedClaim } from '../../../protocol/coordination/claim.ts';
+import type { Task } from '../../../protocol/record.ts';
+import { compareNullableStamps, stampOf } from '../../../protocol/summary.ts';
+import { encodeCbor } from '../../../protocol/values/cbor.ts';
+import type { MonoMs, TaskId } from '../../../protocol/values/ids.ts';
+import { Limits } from '../../../protocol/values/limits.ts';
+import { isRecheck } from '../../../protocol/values/task-key.ts';
+import type { Membership } from '../mesh/membership.ts';
+import type { CoreConfig } from '../step/io.ts';
+import type { Step } from '../step/step.ts';
+import type { TaskUpdates } from '../task-updates.ts';
+import type { Catalogue, CatalogueEntry, TaskStamp } from '../tasks/catalogue.ts';
+import { hasOwnEnd } from '../tasks/rounds.ts';
+import { type Absences, detectionMs } from './absences.ts';
+import type { ClaimBook } from './claim-book.ts';
+import type { ClaimCache } from './claim-cache.ts';
+
+interface ClaimedEndsDeps {
+  readonly config: CoreConfig;
+  readonly catalogue: Catalogue;
+  readonly membership: Membership;
+  readonly absences: Absences;
+  readonly claims: ClaimBook;
+  readonly taskUpdates: TaskUpdates;
+}
+
+/** Room for the holder and the encryption. */
+const claimOverheadBytes = 16 * 1024;
+
+/** Carries the ends of tasks through claims to the PCs that are out of reach (C5). */
+export class ClaimedEnds {
+  readonly #deps: ClaimedEndsDeps;
+  /** A PC may have missed these ends, although it does not count as missing yet. */
+  readonly #recentEnds = new Map<TaskId, MonoMs>();
+  readonly #unwritten = new Set<TaskId>();
+
+  constructor(deps: ClaimedEndsDeps) {
+    this.#deps = deps;
+  }
+
+  onStateChange({ task, state }: CatalogueEntry, step: Step): void {
+    const { config, claims } = this.#deps;
+    // Sync also brings ends that another PC has dealt with long ago.
+    const isNews = step.wallMs - (state.endedAt ?? 0) < config.timing.claimTtlMs;
+    if (isNews && hasOwnEnd(state) && claims.usesClaims(task.body.repository))
+      this.#recentEnds.set(task.id, step.monoMs);
+  }
+
+  /** Returns the ended tasks that this peer must still write into their claims. */
+  listUnwritten(step: Step): readonly Task[] {
+    const { config, catalogue, membership, absences, claims } = this.#deps;
+    for (const [id, endedAt] of this.#recentEnds) {
+      if (step.monoMs - endedAt < detectionMs(config.timing)) break;
+      this.#recentEnds.delete(id);
+    }
+    for (const id of absences.isApart(step.monoMs) ? this.#recentEnds.keys() : []) {
+      const entry = catalogue.get(id);
+      const writer = entry && chooseEndWriter(entry.task, entry.state, (peer) => membership.isLive(peer));
+      if (writer !== config.self) continue;
+      this.#recentEnds.delete(id);
+      this.#unwritten.add(id);
+    }
+    return [...this.#unwritten].flatMap((id) => {
+      const entry = catalogue.get(id);
+      const written = entry && claims.claimOf(entry.task)?.ends.find(({ task }) => task === id);
+      const isNeeded = entry !== undefined && compareNullableStamps(written?.stamp ?? null, entry.stamp) < 0;
+      if (isNeeded && absences.isApart(step.monoMs)) return entry.task;
+      this.#unwritten.delete(id);
+      return [];
+    });
+  }
+
+  /** Returns the newest ends that fit into a claim. An end without room is not tried again. */
+  collect(cache: ClaimCache, name: string): Claim['ends'] {
+    const { catalogue, claims } = this.#deps;
+    const entries = catalogue
+      .all()
+      .filter(({ task, state }) => hasOwnEnd(state) && claims.nameOf(task) === name)
+      .filter(({ task }) => claims.cacheOf(task.body.repository) === cache)
+      .reverse();
+    const lastRecheck = entries.find(({ task }) => isRecheck(task.body));
+    const ends: Claim['ends'] = [];
+    let freeBytes = Limits.claim - claimOverheadBytes;
+    for (const entry of entries) {
+      const summary = catalogue.summaryOf(entry.task.id);
+      const end = summary && { record: entry.task.signed, summary };
+      const bytes = encodeCbor(end).length;
+      const isOutdated = isRecheck(entry.task.body) && entry !== lastRecheck;
+      if (end === null || isOutdated || bytes > freeBytes || ends.length === Limits.endsPerClaim) {
+        this.#unwritten.delete(entry.task.id);
+        continue;
+      }
+      freeBytes -= bytes;
+      ends.unshift(end);
+    }
+    return ends;
+  }
+
+  /** Applies the ends as sync would, and passes the new ones on to the PCs of this side. */
+  apply({ ends }: ReceivedClaim, step: Step): void {
+    const { config, membership, taskUpdates } = this.#deps;
+    for (const { task, summary } of ends) {
+      if (this.isKnown({ task: task.id, stamp: stampOf(summary.state, summary.version) })) continue;
+      taskUpdates.onRecord(null, task, step);
+      taskUpdates.onSummary(config.self, summary, step);
+      const state = membership.downgradeForOldPeers(summary.state);
+      step.sendAll(membership.neighbours(), { type: 'task', record: task.signed });
+      step.sendAll(membership.neighbours(), { type: 'summary', summary: { ...summary, state } });
+    }
+  }
+
+  isKnown({ task, stamp }: TaskStamp): boolean {
+    const { catalogue } = this.#deps;
+    return compareNullableStamps((catalogue.get(task) ?? catalogue.tombstones.get(task))?.stamp ?? null, stamp) >= 0;
+  }
+}

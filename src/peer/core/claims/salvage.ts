@@ -1,0 +1,177 @@
+import type { MessageOf } from '../../../protocol/messages.ts';
+import { requestOf, type Task } from '../../../protocol/record.ts';
+import {
+  type AttemptRecord,
+  isTerminal,
+  notesWithText,
+  type TaskState,
+  terminalPhaseOf,
+} from '../../../protocol/state.ts';
+import type { TaskHistoryEvent } from '../../../protocol/summary.ts';
+import { discardedUsdOf, isDiscardedAttempt, recordedCostOf } from '../../../protocol/task/discarded-costs.ts';
+import { isAttachedText } from '../../../protocol/task/plan.ts';
+import { type MonoMs, type PeerId, type TaskId, wallMs } from '../../../protocol/values/ids.ts';
+import { Limits } from '../../../protocol/values/limits.ts';
+import { addUsd, formatUsd } from '../../../protocol/values/money.ts';
+import type { Membership } from '../mesh/membership.ts';
+import type { CoreConfig } from '../step/io.ts';
+import type { Step } from '../step/step.ts';
+import type { Catalogue, CatalogueEntry } from '../tasks/catalogue.ts';
+import { isDuplicate } from '../tasks/rounds.ts';
+import { finalCostOf, type Run } from '../worker/run.ts';
+
+type Offer = Omit<MessageOf<'salvaged'>, 'type'>;
+type AttemptCost = Pick<AttemptRecord, 'number' | 'costUsd' | 'agent'>;
+
+/** A PC that wakes and finds its work claimed saves its old work about now. The holder's work must count as newer. */
+const holderHeadStartMs = 15_000;
+/** By then, the summary with a run's end has arrived. */
+const auditDelayMs = 10_000;
+
+/**
+ * Keeps the work, notes and costs of this PC's attempts when the sides meet, and their task or its history loses (C7).
+ * The surviving task continues from that work, preferably on this PC.
+ */
+export class Salvage {
+  readonly #config: CoreConfig;
+  readonly #catalogue: Catalogue;
+  readonly #membership: Membership;
+  /** By request. */
+  readonly #offers = new Map<string, Offer>();
+  readonly #unconfirmed = new Map<Task, Offer>();
+  /** The catalogue is not written at each checkpoint, so after a restart only the registers have the last one. */
+  readonly #restoredStates = new Map<TaskId, TaskState>();
+  #unaudited: readonly { readonly task: TaskId; readonly cost: AttemptCost; readonly at: MonoMs }[] = [];
+
+  constructor(config: CoreConfig, catalogue: Catalogue, membership: Membership) {
+    this.#config = config;
+    this.#catalogue = catalogue;
+    this.#membership = membership;
+  }
+
+  get unconfirmedTasks(): readonly Task[] {
+    return [...this.#unconfirmed.keys()];
+  }
+
+  restore(task: TaskId, state: TaskState): void {
+    if (!isTerminal(state)) this.#restoredStates.set(task, state);
+  }
+
+  /** Returns the work that the task should continue from instead of its own checkpoint, or null. */
+  findFor({ task, state: { checkpoint, publication } }: Pick<CatalogueEntry, 'task' | 'state'>): Offer | null {
+    const offer = this.#offers.get(requestOf(task.body));
+    if (offer === undefined || publication !== null || checkpoint?.finished) return null;
+    const isNewer =
+      checkpoint === null || (checkpoint.at < offer.asOf && checkpoint.blob !== offer.saved.checkpoint.blob);
+    return isNewer && offer.saved.holders.some((peer) => this.#membership.isLive(peer)) ? offer : null;
+  }
+
+  isHere(entry: CatalogueEntry): boolean {
+    const holders = this.findFor(entry)?.saved.holders ?? [];
+    const isSameRequest = ({ body }: Task): boolean => requestOf(body) === requestOf(entry.task.body);
+    return holders.includes(this.#config.self) || this.unconfirmedTasks.some(isSameRequest);
+  }
+
+  /** Returns what the request has cost besides the attempts in this task's state. */
+  otherCostsOf(entry: CatalogueEntry): number {
+    return this.#catalogue
+      .findByKey(entry.task.body.key)
+      .filter(({ state: { phase } }) => phase.name === 'cancelled' && phase.duplicateOf === entry.task.id)
+      .flatMap((duplicate) => [duplicate.state.spentUsd, discardedUsdOf(duplicate)])
+      .reduce(addUsd, discardedUsdOf(entry));
+  }
+
+  onRunRemoved(run: Run, costUsd: number | null, step: Step): void {
+    const { task, attempt, agent, end, notes, replicator } = run;
+    const cost = { number: attempt, costUsd, agent };
+    if (costUsd) this.#unaudited = [...this.#unaudited, { task: task.id, cost, at: step.monoMs }];
+    if (end !== null || run.stopReason !== 'displaced') return;
+    this.#keepCost(task.id, cost, step);
+    const checkpoint = replicator.latestCheckpoint;
+    const saved = checkpoint === null ? run.resumedWork : { task: task.id, checkpoint, holders: [this.#config.self] };
+    const { key, round } = task.body;
+    if (saved !== null)
+      this.#unconfirmed.set(task, { key, round, saved, notes, asOf: wallMs(step.wallMs + holderHeadStartMs) });
+  }
+
+  confirm(task: Task, isNewest: boolean, step: Step): void {
+    const offer = this.#unconfirmed.get(task);
+    this.#unconfirmed.delete(task);
+    if (offer !== undefined && isNewest) this.#share(offer, step);
+  }
+
+  /** Keeps what this PC's earlier attempts have left in a state that has just lost. */
+  onStateChange(replaced: TaskState, { task, state }: CatalogueEntry, step: Step): void {
+    const { self } = this.#config;
+    const previous = this.#restoredStates.get(task.id) ?? replaced;
+    this.#restoredStates.delete(task.id);
+    if (previous.generation?.id === state.generation?.id && !isDuplicate(terminalPhaseOf(state))) return;
+    const ownAttempts = previous.attempts.filter(({ worker }) => worker === self);
+    for (const attempt of ownAttempts) this.#keepCost(task.id, attempt, step);
+    const { checkpoint } = previous;
+    const survivor = this.#catalogue.findOpenTaskOf(task.body);
+    if (
+      checkpoint === null ||
+      survivor === undefined ||
+      !ownAttempts.some(({ number }) => number === checkpoint.attempt)
+    )
+      return;
+    const isInSurvivor = survivor.state.attempts.some(({ checkpoints }) =>
+      checkpoints.some(({ at }) => at >= checkpoint.at),
+    );
+    if (isInSurvivor) return;
+    const { key, round } = task.body;
+    const saved = { task: task.id, checkpoint, holders: [self] };
+    this.#share({ key, round, saved, notes: notesWithText(previous), asOf: checkpoint.at }, step);
+  }
+
+  onOffer(offer: Offer): void {
+    if (this.#catalogue.findOpenTaskOf(offer) === undefined) return;
+    if (offer.asOf > (this.#offers.get(requestOf(offer))?.asOf ?? 0)) this.#offers.set(requestOf(offer), offer);
+  }
+
+  /** Sync compares only states, so it would not bring a cost that was added while the PC was away. */
+  onPeerReturned(peer: PeerId, step: Step): void {
+    for (const { task, story } of this.#catalogue.all()) {
+      const summary = story.some(isDiscardedAttempt) ? this.#catalogue.summaryOf(task.id) : null;
+      if (summary !== null) step.send(peer, { type: 'summary', summary });
+    }
+  }
+
+  onTick(step: Step): void {
+    const due = this.#unaudited.filter(({ at }) => step.monoMs - at >= auditDelayMs);
+    this.#unaudited = this.#unaudited.slice(due.length);
+    for (const { task, cost } of due) this.#keepCost(task, cost, step);
+    for (const [request, offer] of this.#offers)
+      if (this.#catalogue.findOpenTaskOf(offer) === undefined) this.#offers.delete(request);
+  }
+
+  /** The peer exits. No leader has confirmed the ends of these runs, so their costs would be lost. */
+  onExit(runs: readonly Run[], step: Step): void {
+    for (const run of runs)
+      this.#keepCost(run.task.id, { number: run.attempt, costUsd: finalCostOf(run), agent: run.agent }, step);
+  }
+
+  #share(offer: Offer, step: Step): void {
+    this.onOffer(offer);
+    const recipients = this.#membership.neighbours().filter((peer) => this.#membership.supportsClaims(peer));
+    step.sendAll(recipients, { type: 'salvaged', ...offer });
+  }
+
+  #keepCost(task: TaskId, { number: attempt, costUsd, agent }: AttemptCost, step: Step): void {
+    const { self } = this.#config;
+    const known = this.#catalogue.summaryOf(task);
+    if (known === null || costUsd === null || costUsd <= recordedCostOf(known.state, self, attempt)) return;
+    const isKept = (event: TaskHistoryEvent): boolean =>
+      event.by === self && event.attempt === attempt && (event.costUsd ?? 0) >= costUsd;
+    if (known.story.some(isKept)) return;
+    const detail = `attempt ${attempt} of ${this.#membership.name} has cost ${formatUsd(costUsd)}`;
+    const event = { at: step.wallMs, by: self, event: 'discarded', detail, attempt, costUsd, ...(agent && { agent }) };
+    const summary = {
+      ...known,
+      story: [...known.story.filter(isAttachedText).slice(1 - Limits.historyEventsPerSummary), event],
+    };
+    this.#catalogue.applySummary(summary, step);
+    step.broadcast({ type: 'summary', summary });
+  }
+}

@@ -1,0 +1,60 @@
+import type { Job } from '../../../protocol/agent.ts';
+import type { MessageOf } from '../../../protocol/messages.ts';
+import { runIdOf } from '../../../protocol/values/ids.ts';
+import { Limits } from '../../../protocol/values/limits.ts';
+import { addUsd } from '../../../protocol/values/money.ts';
+import type { Salvage } from '../claims/salvage.ts';
+import type { Step } from '../step/step.ts';
+import type { CatalogueEntry } from '../tasks/catalogue.ts';
+import { savedWorkOf } from '../tasks/saved-work.ts';
+import type { Funds } from './funds.ts';
+import type { WorkMover } from './work-mover.ts';
+
+/** Whether a newly assigned attempt may start, may run an agent, and must be able to run the tests. */
+export interface AssignmentTerms {
+  readonly mayStart: boolean;
+  readonly mayRunAgent: boolean;
+  readonly mustTest: Job['mustTest'];
+  /** If set, `ClaimKeeper` starts the attempt once it holds the claim. */
+  readonly needsClaim: boolean;
+}
+
+/** Turns an assignment into the job that the agent runner gets. */
+export class Jobs {
+  readonly #funds: Funds;
+  readonly #mover: WorkMover;
+  readonly #salvage: Salvage;
+
+  constructor(funds: Funds, mover: WorkMover, salvage: Salvage) {
+    this.#funds = funds;
+    this.#mover = mover;
+    this.#salvage = salvage;
+  }
+
+  create(entry: CatalogueEntry, assignment: MessageOf<'assign'>, terms: AssignmentTerms, step: Step): Job {
+    const { attempt, publication, checkpoint, spentUsd, failures } = assignment;
+    const { task, state } = entry;
+    const run = runIdOf(task.id, attempt);
+    // The assignment can arrive before the summary with its checkpoint.
+    const assignedEntry = { ...entry, state: { ...state, checkpoint, publication } };
+    const salvaged = this.#salvage.findFor(assignedEntry);
+    const earlierCostUsd = addUsd(spentUsd, this.#salvage.otherCostsOf(entry));
+    const earlierModels = state.attempts.flatMap(({ model }) => model ?? []);
+    const allNotes = [...(assignment.notes ?? []), ...(salvaged?.notes ?? [])];
+    const notes = [...new Map(allNotes.map((note) => [note.key, note])).values()].slice(0, Limits.notes);
+    return {
+      run,
+      task,
+      attempt,
+      publication,
+      saved: salvaged?.saved ?? savedWorkOf(assignedEntry),
+      ...this.#funds.allocate(run, task, earlierCostUsd, terms.mayRunAgent, step),
+      earlierCostUsd,
+      mustTest: terms.mustTest,
+      ...this.#mover.jobFieldsFor(assignedEntry, step.wallMs),
+      ...(failures !== undefined && { failures }),
+      ...(earlierModels.length > 0 && { earlierModels }),
+      ...(notes.length > 0 && { notes }),
+    };
+  }
+}

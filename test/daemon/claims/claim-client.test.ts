@@ -1,0 +1,133 @@
+import { execFileSync } from 'node:child_process';
+import { randomBytes } from 'node:crypto';
+import { subscribe, unsubscribe } from 'node:diagnostics_channel';
+import { mkdtempSync, rmSync } from 'node:fs';
+import type { IncomingMessage } from 'node:http';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { expect, onTestFinished, test } from 'vitest';
+import { ClaimClient, type ClaimClientOptions } from '../../../src/daemon/claims/claim-client.ts';
+import { createForgeResolver } from '../../../src/forge/open.ts';
+import type { Claim } from '../../../src/protocol/coordination/claim.ts';
+import { signTask } from '../../../src/protocol/record.ts';
+import { cancel, initialState } from '../../../src/protocol/state.ts';
+import type { Repository } from '../../../src/protocol/task/repository.ts';
+import { type CommitId, wallMs } from '../../../src/protocol/values/ids.ts';
+import { Limits } from '../../../src/protocol/values/limits.ts';
+import { body, messages } from '../../protocol/samples.ts';
+import { startFakeGitHub } from '../../support/fake-github/server.ts';
+import { git, makeBareRepository } from '../../support/git/repository.ts';
+
+const { name, holder } = messages.claim;
+const task = signTask(body, () => new Uint8Array(64));
+const summary = { ...messages.summary.summary, task: task.id, state: cancel(initialState, 'stopped', null, wallMs(1)) };
+const claim: Claim = { holder, ends: [{ record: task.signed, summary }] };
+const meshKey = randomBytes(32);
+
+async function startServer() {
+  const folder = mkdtempSync(join(tmpdir(), 'claims-'));
+  const bare = makeBareRepository(join(folder, 'widgets.git'), { 'a.txt': 'a\n' });
+  const github = await startFakeGitHub({
+    repositories: [{ owner: 'acme', name: 'widgets', gitDir: bare, issues: [] }],
+    tokens: ['token'],
+  });
+  onTestFinished(async () => {
+    await github[Symbol.asyncDispose]();
+    rmSync(folder, { recursive: true, force: true });
+  });
+  const env = { GITHUB_API_URL: github.apiUrl, GITHUB_SERVER_URL: github.serverUrl, GITHUB_TOKEN: 'token' };
+  const connect = (
+    options: Partial<ClaimClientOptions> = {},
+    repository: Repository = { type: 'github', owner: 'acme', name: 'widgets' },
+  ) => {
+    const client = new ClaimClient({
+      forgeFor: createForgeResolver(env, folder),
+      meshSecret: 'ours',
+      meshKey: () => meshKey,
+      verify: () => true,
+      scratchDir: folder,
+      log: () => {},
+      ...options,
+    });
+    return {
+      write: (expected: CommitId | null, next: Claim | null = claim) =>
+        client.send(repository, { type: 'write', name, expected, claim: next }),
+      read: async (knownCommits: readonly CommitId[] = []) => {
+        const response = await client.send(repository, { type: 'read', knownCommits });
+        return response.type === 'read' ? response.refs : expect.unreachable(response.type);
+      },
+    };
+  };
+  const stored = () =>
+    git(bare, 'for-each-ref', '--format=%(objectname) %(refname)', 'refs/issue-mesh').split(' ') as [CommitId, string];
+  return { folder, bare, github, connect, stored };
+}
+
+test('one of two PCs gets the claim, and only their mesh can read it', async () => {
+  const { bare, connect, stored } = await startServer();
+  const [laptop, desktop] = [connect(), connect()];
+  const race = await Promise.all([laptop.write(null), desktop.write(null)]);
+  expect(race.map(({ type }) => type).sort()).toEqual(['conflict', 'written']);
+  const [commit] = stored();
+  expect(await desktop.read()).toMatchObject([
+    { name, commit, content: { claim: { holder, ends: [{ task, summary }] } } },
+  ]);
+  expect(await desktop.read([commit])).toEqual([{ name, commit }]);
+  expect(git(bare, 'rev-list', '--count', commit)).toBe('1');
+  expect(atob(git(bare, 'log', '--format=%b', commit))).not.toContain(body.title);
+  expect(await connect({ meshSecret: 'theirs' }).read()).toEqual([]);
+  expect(await connect({ meshKey: () => randomBytes(32) }).read()).toMatchObject([{ content: { claim: 'damaged' } }]);
+  expect(await connect({ verify: () => false }).read()).toMatchObject([{ content: { claim: { ends: [] } } }]);
+  expect(await laptop.write(commit, null)).toEqual({ type: 'written', commit: null });
+  expect(await desktop.read([commit])).toEqual([]);
+});
+
+test('a damaged or too large claim is reported, and can be replaced', async () => {
+  const { bare, connect, stored } = await startServer();
+  const pc = connect();
+  await pc.write(null);
+  const commitArgs = ['-c', 'user.name=a', '-c', 'user.email=a@b.test', 'commit-tree', 'HEAD^{tree}'];
+  const cases = [
+    [commitArgs, 'hello', 'damaged'],
+    [commitArgs, 'x'.repeat(2 * Limits.claim), 'too-large'],
+    [['hash-object', '-w', '--stdin'], 'a blob', 'damaged'],
+  ] as const;
+  for (const [args, input, defect] of cases) {
+    git(bare, 'update-ref', stored()[1], execFileSync('git', args, { cwd: bare, input, encoding: 'utf8' }).trim());
+    expect(await pc.read()).toMatchObject([{ content: { claim: defect } }]);
+    expect(await pc.write(stored()[0])).toMatchObject({ type: 'written' });
+  }
+});
+
+test("a refusal has the server's reason, and a missing repository is no refusal", async () => {
+  const { bare, connect } = await startServer();
+  git(bare, 'config', 'receive.hideRefs', 'refs/issue-mesh');
+  expect(await connect().write(null)).toEqual({ type: 'refused', reason: expect.stringContaining('hidden ref') });
+  expect(await connect({}, { type: 'github', owner: 'acme', name: 'gone' }).write(null)).toEqual({
+    type: 'unreachable',
+  });
+});
+
+test('a plain git server with SHA-256 stores claims', async () => {
+  const { folder, connect } = await startServer();
+  const url = join(folder, 'sha256');
+  git(folder, 'init', '--quiet', '--object-format=sha256', url);
+  git(url, 'commit', '--quiet', '--allow-empty', '--message', 'First');
+  expect(await connect({}, { type: 'git', url }).write(null)).toMatchObject({ type: 'written' });
+  expect(await connect({}, { type: 'git', url }).read()).toMatchObject([{ content: { claim: { holder } } }]);
+});
+
+test('a read without news is one HTTP request', async () => {
+  const { connect, github, stored } = await startServer();
+  const pc = connect();
+  await pc.write(null);
+  await pc.read();
+  const urls: string[] = [];
+  const onRequest = (message: unknown): void => {
+    const { headers, url = '' } = (message as { request: IncomingMessage }).request;
+    if ([github.serverUrl, github.apiUrl].some((one) => new URL(one).host === headers.host)) urls.push(url);
+  };
+  subscribe('http.server.request.start', onRequest);
+  await pc.read([stored()[0]]).finally(() => unsubscribe('http.server.request.start', onRequest));
+  expect(urls).toEqual(['/acme/widgets.git/info/refs?service=git-upload-pack']);
+});

@@ -1,0 +1,49 @@
+import { expect, it } from 'vitest';
+import { emptyLedger, updateLedger } from '../../../src/daemon/costs/ledger.ts';
+import { taskJson } from '../../../src/peer/control/json.ts';
+import { retryTask } from '../../../src/peer/control/tasks/retry.ts';
+import { splitPlan } from '../../../src/protocol/task/plan.ts';
+import { wallMs } from '../../../src/protocol/values/ids.ts';
+import { issueKey } from '../../../src/protocol/values/task-key.ts';
+import { watchKeyOf } from '../../../src/protocol/watch.ts';
+import { messages } from '../../protocol/samples.ts';
+import { alpha, beta, endedAs, FakeService, makeView } from './fake-service.ts';
+
+it('refuses a note for a task that runs out of reach, and names the comment that reaches it', async () => {
+  const repository = { type: 'github', owner: 'acme', name: 'shop' } as const;
+  const key = issueKey(repository, 7);
+  const view = makeView('Add an invoice', {}, { key, repository });
+  const watch = { ...repository, label: 'peer', since: wallMs(0), bots: [], budgetUsd: null };
+  const service = Object.assign(new FakeService(view), {
+    watches: () => [{ key: watchKeyOf(watch), watch, poller: null, isOurs: true }],
+  });
+  service.holder = messages.claim.holder && { ...messages.claim.holder, key, name: 'desktop' };
+  await expect(retryTask(service, view, { words: 'In euros.', allowWorkflows: false })).rejects.toThrow(
+    'desktop works on this, and cannot be reached from here: comment `/peer` with your message on acme/shop#7',
+  );
+  expect(service.commands).toEqual([]);
+});
+
+const state = endedAs({ type: 'done', result: { branch: 'peer/x', commit: null, pullRequest: null } }, 0.1);
+const at = wallMs(1_500);
+
+it("adds the losing history's cost to the task, and once to a ledger that already has the task", () => {
+  const discarded = { at, by: alpha, event: 'discarded', detail: '', attempt: 1, costUsd: 0.3 };
+  const [before, after] = [makeView('Fix', { state }), makeView('Fix', { state, story: [discarded] })];
+  expect(taskJson(after)).toMatchObject({ costUsd: 0.4, discardedCosts: [{ worker: alpha, costUsd: 0.3 }] });
+  const ledger = [before, after, after].reduce(
+    (last, view) => updateLedger(last, new FakeService(view), 3_000),
+    emptyLedger,
+  );
+  expect(ledger.rows.map(({ peer, costUsd }) => [peer, costUsd])).toEqual([
+    [beta, 0.1],
+    [alpha, 0.3],
+  ]);
+});
+
+it("shows the surviving history's message, or else that of the losing one", () => {
+  const lost = splitPlan('From the laptop.', { at, by: alpha, attempt: 1 });
+  const own = splitPlan('From the desktop.', { at, by: beta, attempt: 1 });
+  expect(taskJson(makeView('Fix', { state, story: [...lost, ...own] })).summary).toBe('From the desktop.');
+  expect(taskJson(makeView('Fix', { state, story: lost })).summary).toBe('From the laptop.');
+});

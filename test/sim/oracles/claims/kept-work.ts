@@ -1,0 +1,117 @@
+import type { ClaimHolder } from '../../../../src/protocol/coordination/claim.ts';
+import { requestOf } from '../../../../src/protocol/record.ts';
+import { type BlobId, runIdOf } from '../../../../src/protocol/values/ids.ts';
+import { addUsd } from '../../../../src/protocol/values/money.ts';
+import type { Observation, ObservationOf, Observer } from '../../observers/observation.ts';
+import type { Report } from '../oracle.ts';
+import type { RunningAgent, RunningAgents } from './agents.ts';
+
+/** Right after a cut, the majority cannot tell a worker that has left from one that has died. */
+const failoverMs = 30_000;
+
+/** I31: no other PC takes the claim of an agent whose PC has been awake since it wrote the claim, and can publish. */
+export class HealthyHolders implements Observer {
+  readonly #report: Report;
+  readonly #agents: RunningAgents;
+  readonly #writtenAt = new WeakMap<ClaimHolder, number>();
+  #cutAt = -Infinity;
+
+  constructor(report: Report, agents: RunningAgents) {
+    this.#report = report;
+    this.#agents = agents;
+  }
+
+  see(observation: Observation): void {
+    if (observation.type === 'cut') this.#cutAt = observation.at;
+    if (observation.type !== 'claim-written') return;
+    const { at, peer, replaced, claim } = observation;
+    if (claim.holder?.name === peer) this.#writtenAt.set(claim.holder, at);
+    if (!replaced?.hasQuorum || claim.holder?.name !== peer || replaced.name === peer) return;
+    // A PC that has just woken may claim for an attempt that has lapsed during its sleep.
+    const isSettled = at - Math.max(this.#cutAt, this.#agents.awakeSince(replaced.name)) > failoverMs;
+    const wasAwake = this.#agents.awakeSince(replaced.name) <= (this.#writtenAt.get(replaced) ?? 0);
+    if (isSettled && wasAwake && this.#agents.find(replaced.name, runIdOf(replaced.task, replaced.attempt)))
+      this.#report({ invariant: 'I31', at, task: replaced.task, text: `${peer} takes the claim of ${replaced.name}` });
+  }
+}
+
+/**
+ * I33: if the agent that holds a claim is stopped because the sides meet, the next agent continues from its last
+ * checkpoint. That needs the holder's PC to stay within reach.
+ */
+export class SalvagedWork implements Observer {
+  readonly #report: Report;
+  readonly #agents: RunningAgents;
+  /** Both by request. */
+  readonly #holders = new Map<string, ClaimHolder>();
+  readonly #stopped = new Map<string, RunningAgent>();
+  readonly #lastBlobs = new WeakMap<RunningAgent, BlobId>();
+
+  constructor(report: Report, agents: RunningAgents) {
+    this.#report = report;
+    this.#agents = agents;
+  }
+
+  see(observation: Observation): void {
+    switch (observation.type) {
+      case 'claim-written': {
+        const { holder } = observation.claim;
+        if (holder !== null) this.#holders.set(requestOf(holder), holder);
+        return;
+      }
+      case 'told': {
+        const { peer, run, report } = observation;
+        const agent = this.#agents.find(peer, run);
+        if (agent !== undefined && report.type === 'checkpoint') this.#lastBlobs.set(agent, report.checkpoint.blob);
+        return;
+      }
+      case 'cut':
+      case 'peer':
+        return this.#stopped.clear();
+      case 'agent-stopped':
+        return this.#onStopped(observation);
+      case 'agent-started':
+        return this.#onStarted(observation);
+      default:
+    }
+  }
+
+  #onStopped({ peer, run, reason }: ObservationOf<'agent-stopped'>): void {
+    const agent = this.#agents.find(peer, run);
+    if (agent === undefined || reason === 'draining' || this.#agents.rivalsOf(agent).length > 0) return;
+    const request = requestOf(agent.job.task.body);
+    const holder = this.#holders.get(request);
+    if (holder?.name === peer && runIdOf(holder.task, holder.attempt) === run) this.#stopped.set(request, agent);
+  }
+
+  #onStarted({ at, peer, job: { task, saved, publication } }: ObservationOf<'agent-started'>): void {
+    const stopped = this.#stopped.get(requestOf(task.body));
+    this.#stopped.delete(requestOf(task.body));
+    const blob = stopped && this.#lastBlobs.get(stopped);
+    if (blob === undefined || saved?.checkpoint.blob === blob || saved?.checkpoint.finished || publication !== null)
+      return;
+    const text = `${peer} does not continue from ${blob.slice(-6)}, which ${stopped?.peer} has saved under its claim`;
+    this.#report({ invariant: 'I33', at, task: task.id, text });
+  }
+}
+
+/** I33 for money: after the sides have met, every PC shows all that the agents have reported. */
+export class ReportedCosts implements Observer {
+  readonly #usdByRun = new Map<string, number>();
+  #endedUsd = 0;
+
+  get totalUsd(): number {
+    return [...this.#usdByRun.values()].reduce(addUsd, this.#endedUsd);
+  }
+
+  see(observation: Observation): void {
+    if (observation.type === 'agent-started') {
+      // Two histories may each have an attempt with this number on this PC.
+      const key = `${observation.peer} ${observation.job.run}`;
+      this.#endedUsd = addUsd(this.#endedUsd, this.#usdByRun.get(key) ?? 0);
+      this.#usdByRun.delete(key);
+    }
+    if (observation.type === 'told' && 'costUsd' in observation.report && observation.report.costUsd)
+      this.#usdByRun.set(`${observation.peer} ${observation.run}`, observation.report.costUsd);
+  }
+}

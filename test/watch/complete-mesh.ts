@@ -1,0 +1,9 @@
+import type { OtherSide } from '../../src/watch/follow-up/pull-mesh.ts';
+
+/** For a mesh in which no member is missing. */
+export const noOtherSide: OtherSide = {
+  exists: () => false,
+  readClaims: async () => {},
+  findWorker: () => null,
+  knowsEndOf: () => true,
+};

@@ -1,0 +1,69 @@
+// @module-tag slow
+// @module-tag promise (each request gets one agent)
+
+import { expect, test } from 'vitest';
+import { tasksJson } from '../../../../src/peer/control/json.ts';
+import { piecesOfWork } from '../../../../src/view/work.ts';
+import { playScript, runScript, type Script } from '../scripts/script.ts';
+import { simulateWeek } from '../week.ts';
+
+const [first = 1, last = first] = (process.env.WEEK_SEEDS ?? '1-40').split('-').map(Number);
+const seeds = Array.from({ length: last - first + 1 }, (_, index) => first + index);
+
+/** Two sides may take the last slot at the same moment, and each prunes its own tasks. */
+test.each(seeds)('week %i with two sides breaks no rule', async (seed) => {
+  const { violations, story } = await simulateWeek(seed, { hasTwoSides: true, endedKept: null, maxOpen: null });
+  expect(violations, `\n${story.join('\n')}\n`).toEqual([]);
+});
+
+const settings = { hasTwoSides: true, demand: 'nothing', autoMerge: false } as const;
+
+/** The laptop does the work, and the desktop only polls. */
+const workAway: Script = async (world) => {
+  await world.mesh.sendCommand({ type: 'pause' });
+  world.person.file();
+  await world.settle();
+};
+
+test('the idle side shows the result, and writes nothing over the comment of the side that works', async () => {
+  const { story } = await playScript(async (world) => {
+    await workAway(world);
+    expect(piecesOfWork(tasksJson(world.mesh.view()))).toMatchObject([
+      { status: 'in-review', head: { verdict: 'passed' } },
+    ]);
+  }, settings);
+  const edits = story.filter((line) => /the mesh (posts|edits)/.test(line));
+  expect(edits.slice(edits.findLastIndex((line) => line.includes('is working'))).join()).not.toMatch(
+    /paused|claimed|reached/,
+  );
+});
+
+test('without claims, both sides do the work', async () => {
+  const { violations } = await runScript(async (world) => {
+    Object.assign(world.claimRefs ?? {}, { mode: 'refuses' });
+    world.person.file();
+    await world.settle();
+  }, settings);
+  expect(violations).toContainEqual(expect.stringContaining('rule 28'));
+});
+
+test('a side that lacks the task of a commit leaves the merge to a person, and says why', async () => {
+  await runScript(async (world) => {
+    Object.assign(world.claimRefs ?? {}, { mode: 'refuses' });
+    await workAway(world);
+    world.switchOff('away');
+    for (const task of world.mesh.archive.keys()) void world.mesh.sendCommand({ type: 'cancel', task, reason: '' });
+    await world.settle();
+    await world.mesh.sendCommand({ type: 'resume' });
+    const pull = world.forge.openPulls()[0] ?? expect.unreachable();
+    world.person.sayMerge(pull);
+    await world.settle();
+    expect(pull.state).toBe('open');
+    expect(
+      world.forge
+        .commentsOn(pull.number)
+        .map(({ body }) => body)
+        .join(),
+    ).toContain('only a PC that is out of reach');
+  }, settings);
+});
