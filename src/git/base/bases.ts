@@ -93,12 +93,12 @@ export class Bases {
     const fingerprintAt = (root: string) => hashOf(`${key.fingerprint}\n${this.#sandboxRemapsClones || root}`);
     let isReleased = false;
     let taken: BaseState | null = null;
-    // A change's setup ends with the next save of the base, which may bring downloads that the change needs.
+    // A change's setup ends with the next setup of the base, which may bring downloads that the change needs.
     let changeFingerprint = '';
     return {
       name: `${idOf(key)}-${view}`,
       take: async (root, signal) => {
-        changeFingerprint = `${fingerprintAt(root)} ${change && (await folder.readState())?.version}`;
+        changeFingerprint = hashOf(JSON.stringify([fingerprintAt(root), change && (await folder.readState())?.setup]));
         const isOfChange = async ({ fingerprint, commit, copies, hasClone }: BaseState) =>
           fingerprint === changeFingerprint && commit === change && copies === (key.copies ?? '') && hasClone;
         const ofChange = change && (await changeFolder.take(view, root, isOfChange, signal));

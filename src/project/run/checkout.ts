@@ -280,7 +280,10 @@ export class Checkout {
     await this.#withPublicAccess(action, hosts);
     const added = listSharedCaches(home).filter((path) => !before.includes(path));
     if (hosts.size > 0)
-      await this.#warm.add([], { downloads: [...new Set([...this.#warm.record.downloads, ...added])] });
+      await this.#warm.add([], {
+        downloads: [...new Set([...this.#warm.record.downloads, ...added])],
+        downloadedAtMs: Date.now(),
+      });
   }
 
   async #install(deadline: Deadline): Promise<void> {
@@ -348,7 +351,7 @@ export class Checkout {
     return result;
   }
 
-  /** Adds to the warm checkout what a baseline run has downloaded and compiled. A later check keeps the third-party part. */
+  /** Adds to the warm checkout what a job has downloaded and compiled. A later check keeps the third-party part. */
   async keepCaches(): Promise<void> {
     await this.shell.cleanUp();
     await this.#warm.add(listBuildCaches(this.#projects));

@@ -44,7 +44,7 @@ export interface DownloadRequest {
 
 export interface Purpose {
   readonly signal: AbortSignal;
-  /** A rehearsal runs at low priority, and the warm checkout keeps its caches. */
+  /** A rehearsal runs at low priority. */
   readonly isRehearsal?: boolean | undefined;
   /** Marks its lines in the log, if other jobs may run beside it. */
   readonly label?: string | undefined;
@@ -56,6 +56,8 @@ export interface JobRequest extends Omit<Purpose, 'signal'>, Pick<PlannedJob, 't
   /** By step id, how long the steps have taken to pass on the starting commit. */
   readonly baseDurationsMs?: Readonly<Record<string, number | undefined>>;
   readonly deadline: Deadline;
+  /** Whether the warm checkout keeps what the job has downloaded and compiled, if the commit is trusted. */
+  readonly keepsCaches?: boolean;
   readonly onSetUp?: () => void;
   /** An install without a lock file that is older than this runs again. */
   readonly renewedSince?: InstallTimes;
@@ -136,7 +138,7 @@ function runInView(target: Target, job: Job, request: JobRequest): Promise<JobRu
       if (!steps.some((step) => 'failure' in step && step.failure === failure))
         steps.push({ ...toSetup(command), type: 'failed', failure });
     const result = { ...(await describeJob(checkout, runner, job, testIds)), steps, cause };
-    if (isRehearsal) await checkout.keepCaches();
+    if (request.keepsCaches) await checkout.keepCaches();
     return { result, testsMs, restMs, durationsMs };
   });
 }

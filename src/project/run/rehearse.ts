@@ -60,7 +60,7 @@ export async function rehearse(
       start.results[job.id] = createEmptyResult(tooSlow);
       continue;
     }
-    const run = await start.run(target, job, { testIds, restMs, deadline, isRehearsal: true });
+    const run = await start.run(target, job, { testIds, restMs, deadline, isRehearsal: true, keepsCaches: true });
     [testsMs, usedMs] = [testsMs + run.testsMs, usedMs + (run.restMs ?? 0)];
     const { steps, cause } = run.result;
     const isGreen = steps.every((step) => step.type !== 'failed' || (cause !== null && isTimeout(step)));

@@ -102,11 +102,13 @@ class Verification {
   }
 
   async #runJob(run: PlannedJob, deadline: Deadline): Promise<EndedRun> {
-    const { before, start } = this.#request;
+    const { before, start, idleMeter, mustPass } = this.#request;
     const { job, part, testIds } = run;
     const label = run.type === 'count' ? this.#toLabel('without the change') : undefined;
+    // After a baseline run that was cut short, each view would compile the dependencies again, as for `go test -race`.
+    const keepsCaches = idleMeter !== null && !mustPass && start.recall(job).isGreen === undefined;
     const { result, testsMs, restMs } = isOnBase(run)
-      ? await start.run(before, job, { testIds, restMs: run.restMs, deadline, label }, part)
+      ? await start.run(before, job, { testIds, restMs: run.restMs, deadline, label, keepsCaches }, part)
       : await this.#runOnChange(run, deadline);
     const failure = this.#failures.get(job.id);
     if (failure && run.type !== 'compare') start.requirePackagesOf(job.id, failure);

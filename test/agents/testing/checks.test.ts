@@ -1,5 +1,6 @@
 // @module-tag slow
 
+import { getPriority } from 'node:os';
 import { join } from 'node:path';
 import { beforeEach, describe, expect, test, vi } from 'vitest';
 import { unpackChecks } from '../../../src/protocol/checks.ts';
@@ -71,6 +72,22 @@ describe.skipIf(reason !== null)('in a sandbox', () => {
     const text = await log();
     expect(text.match(/(?<=^\[tox] )(?:litter|env|pip|tool)$/gm)).toEqual(['pip']);
     expect(text).not.toContain('without the change');
+  });
+
+  test('the count of the base commit fills the caches that a stopped rehearsal has left cold', async () => {
+    // Only the rehearsal has a lower priority than this test, and so it never ends.
+    const wait = `[ $(nice) = ${getPriority()} ] || sleep 600`;
+    const compile = '[ -e ~/.cache/go-build ] || echo compiling; mkdir -p ~/.cache/go-build';
+    pc.personPushes({ ...suite, 'run.sh': `${wait}; ${compile}; echo ok 1` });
+    const logs: string[] = [];
+    for (const title of ['first', 'second']) {
+      const options = { sandboxes: await sandboxesFor(pc.home), freeBytes: async () => 100 * 1024 ** 3 };
+      const { published, log, agents } = pc.start('echo "int a;" > a.c', jobFor(pc.task({ title })), options);
+      await published();
+      logs.push(await log());
+      await agents.close();
+    }
+    expect(logs.map((log) => /^compiling$/m.test(log))).toEqual([true, false]);
   });
 
   test('a checkpoint does not suspend the rehearsal, because `script` would not go on afterwards', async () => {

@@ -41,7 +41,7 @@ export class WarmCheckout {
   }
 
   /** Adds these paths of the clone, and the caches of the home. */
-  async add(onlyPaths: readonly string[], news?: Partial<Pick<SetupRecord, 'prepared' | 'downloads'>>): Promise<void> {
+  async add(onlyPaths: readonly string[], news?: Partial<SetupRecord>): Promise<void> {
     this.record = { ...this.record, ...news };
     await this.#save(this.#options.view.save, { setup: news ? this.record : null, hasRunCommands: true, onlyPaths });
   }
