@@ -106,14 +106,15 @@ it.skipIf(whyNoPostgres !== null)(
   },
 );
 
-it.skipIf((await whyNoSandbox()) !== null)('advises no host if an earlier step has failed', async () => {
+it.skipIf((await whyNoSandbox()) !== null)('calls no host the fix if an earlier step has failed', async () => {
   const files = {
     Makefile: `test:\n\t@node -e 'fetch("https://smtp.firm.test")'\n`,
     ...workflow({ ci: job(['migrate up', 'make test']) }),
   };
   const { stdout } = await rehearse(repositoryWith(files));
   expect(stdout).toMatch(/^BAD +first fault +`migrate up`/m);
-  expect(stdout).not.toContain('"allowHosts"');
+  expect(stdout).toContain('The sandbox blocked `smtp.firm.test` during a failed command.');
+  expect(stdout).not.toContain('To fix this');
 });
 
 it('starts no task for --fix if the tests work, and needs a repository for it', async () => {

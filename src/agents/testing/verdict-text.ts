@@ -79,18 +79,17 @@ export function listHostsToAllow({ checks, blockedHosts = [] }: Verdict): readon
   return [...new Set([...named, ...blockedHosts])].filter((host) => !mayBeDatabase(host)).slice(0, maxListedHosts);
 }
 
+export function describeBlockedHosts(verdict: Verdict): string | null {
+  const hosts = listHostsToAllow(verdict);
+  if (hosts.length === 0) return null;
+  return `The sandbox blocked ${shortList(hosts).join(', ')} during a failed command. If the checks need that access, ${allowHostsText(hosts)}.`;
+}
+
 /** Says what to do if the tests do not work on the starting commit. */
 function describeWayOut(verdict: Verdict, repository: Repository): readonly string[] {
   const { type, problem, checks } = verdict;
-  const advice = describeNeededRepositories(verdict);
+  const advice = describeNeededRepositories(verdict) ?? describeBlockedHosts(verdict);
   if (advice !== null) return [advice];
-  const hosts = listHostsToAllow(verdict);
-  if (hosts.length > 0) {
-    const names = shortList(hosts).join(', ');
-    return [
-      `The sandbox blocked ${names} during a failed command. If the checks need that access, ${allowHostsText(hosts)}.`,
-    ];
-  }
   const hasOnlyCi = type === 'not-run' && checks.length > 0 && !checks.some(hasPassed);
   if (!(problem === null ? hasOnlyCi : hasWayOut(problem))) return [];
   return verdict.isFromUnfitPc

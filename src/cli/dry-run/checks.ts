@@ -1,4 +1,9 @@
-import { describeNeededRepositories, describeResult, unverifiedReasonOf } from '../../agents/testing/verdict-text.ts';
+import {
+  describeBlockedHosts,
+  describeNeededRepositories,
+  describeResult,
+  unverifiedReasonOf,
+} from '../../agents/testing/verdict-text.ts';
 import { sanitizeLine } from '../../base/console-text.ts';
 import { inlineCode } from '../../base/lines.ts';
 import { mayBeDatabase } from '../../base/service-address.ts';
@@ -136,10 +141,11 @@ export function summarizeDryRun(
   const hasEarlierFault = verdict?.problem?.code === 'fails-on-base';
   const checkCauses = hasEarlierFault ? [] : [verdict?.problem, ...(verdict?.checks ?? []).map(({ cause }) => cause)];
   const installCauses = verdict?.type === 'passed' ? [] : setup.steps.map((step) => failureOf(step)?.obstacle);
-  const blocked = (verdict?.blockedHosts ?? []).map((subject) => ({ code: 'blocked-host', subject }));
-  const settings = suggestSettings(
-    advice ? [] : [...installCauses, ...checkCauses, ...blocked].flatMap((one) => one ?? []),
-  );
+  const settings = suggestSettings(advice ? [] : [...installCauses, ...checkCauses].flatMap((one) => one ?? []));
+  // A host that may not be the cause is named, but is not offered as the fix.
+  const hasOtherHosts = verdict?.blockedHosts?.some((host) => !settings.join().includes(`"${host}"`));
+  const otherHosts = verdict && hasOtherHosts && !advice && describeBlockedHosts(verdict);
+  if (otherHosts) checks.push(warn('sandbox', otherHosts));
   if (settings.length === 0 && hasSetupFailed && !advice)
     settings.push(`"setup": { ${JSON.stringify(repository)}: "YOUR COMMAND" }`);
   if (verdict === null)
