@@ -20,6 +20,8 @@ export interface Family {
   /** The parent's own tasks, oldest first. */
   readonly tasks: readonly TaskJson[];
   readonly parts: readonly PartFacts[];
+  /** While a PC is out of reach: the issues that it has claimed. It may never finish the others that it has started. */
+  readonly claimedIssues?: { readonly parts: readonly number[]; readonly hasParent: boolean };
 }
 
 export interface PartFacts extends Part {
@@ -130,10 +132,14 @@ function stateOf(family: Family, part: PartFacts): PartState {
   // The forge knows of a pull request's end before the mesh does.
   const goesOn = (piece: Work): boolean =>
     piece.waitsFor !== null && (piece.pull?.number !== pull?.number || (pull?.state ?? 'open') === 'open');
-  if (pull?.state === 'open' || work.some(goesOn)) return 'started';
+  if (pull?.state === 'open' || work.some(goesOn) || family.claimedIssues?.parts.includes(issue.number))
+    return 'started';
   if (known.isDone && !wasCancelledByParent(work)) return 'ended';
-  // Its tasks are pruned, or have not reached this PC yet.
-  if (work.length === 0 && known.isStarted && !known.isPaused) return pull === null ? 'started' : 'ended';
+  if (work.length === 0 && known.isStarted && !known.isPaused) {
+    if (pull !== null) return 'ended';
+    // Its tasks are pruned, or have not reached this PC yet.
+    if (family.claimedIssues === undefined) return 'started';
+  }
   const isDue = work.length === 0 || wasCancelledByParent(work);
   return isDue && !part.isStopped ? 'waiting' : 'ended';
 }
@@ -201,6 +207,7 @@ const stopAll = ({ parts }: Family): readonly PartsAction[] =>
 function finish(family: Family): readonly PartsAction[] {
   const tasks = listLastTasks(family).filter(({ duplicateOf }) => duplicateOf === null);
   const task = tasks.at(-1);
+  if (task === undefined && family.claimedIssues?.hasParent === false) return [{ type: 'start-last' }];
   const hasOpenPull = tasks.some(({ result }) => result?.pullRequest?.state === 'open');
   return task?.result?.nothingToDo && !hasOpenPull ? [{ type: 'finish', task }] : [];
 }

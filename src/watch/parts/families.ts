@@ -12,7 +12,6 @@ import type { Writers } from '../commands/writers.ts';
 import { decideParts, isStopped, listBlockers } from './decide.ts';
 import { FamilyKeeper, type KeeperDeps } from './family-keeper.ts';
 import type { PreparedTask } from './mesh.ts';
-import type { ReadFamily } from './read-family.ts';
 import { parentOfPart, parseRecord } from './record.ts';
 import { entryKeyOf, type PartsRole } from './role.ts';
 import { prepareTask } from './task-text.ts';
@@ -171,7 +170,7 @@ export class Families {
     const work = mesh.parts.listWork(forge.name);
     for (const [parent, tracked] of active) {
       const { keeper } = tracked;
-      const version = versionOf(keeper.family, work, mesh.isFull());
+      const version = versionOf(keeper, work, mesh.isFull());
       const isOld = keeper.family?.isOpen && Math.abs(now() - tracked.readAt) >= rereadMs;
       if (version === tracked.version && !isOld) continue;
       tracked.version = null;
@@ -209,12 +208,13 @@ function isOpenRecord(comment: Comment): boolean {
   return record !== null && !record.progress.isEnded;
 }
 
-function versionOf(family: ReadFamily | null, work: ReadonlyMap<number, readonly Work[]>, isFull: boolean): string {
+function versionOf(keeper: FamilyKeeper, work: ReadonlyMap<number, readonly Work[]>, isFull: boolean): string {
+  const { family } = keeper;
   const issues = [family?.number, ...(family?.parts.map(({ issue }) => issue?.number) ?? [])];
   const pieces = issues.flatMap((issue) => work.get(issue ?? 0) ?? []);
   const states = pieces.map(({ status, waitsFor, steps, current, costUsd }) => [
     [status, waitsFor, current.worker, costUsd],
     steps.map(({ id, state }) => [id, state]),
   ]);
-  return JSON.stringify([isFull, states]);
+  return JSON.stringify([isFull, states, keeper.findClaimedIssues()]);
 }

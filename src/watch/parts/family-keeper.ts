@@ -5,11 +5,13 @@ import { visibleTitle } from '../../forge/text/issue-text.ts';
 import { findingsMarkerPrefix, onceMarker } from '../../forge/text/marker.ts';
 import { cancelReasons } from '../../protocol/parts/cancel-causes.ts';
 import { type Part, parseParts } from '../../protocol/parts/sections.ts';
+import { defaultTiming } from '../../protocol/timing.ts';
 import { type WallMs, wallMs } from '../../protocol/values/ids.ts';
 import { Limits } from '../../protocol/values/limits.ts';
 import { isRecheck } from '../../protocol/values/task-key.ts';
 import { type PullRequestStatus, type Watch, watchKeyOf } from '../../protocol/watch.ts';
 import { isEnded } from '../../view/text/task-text.ts';
+import type { OtherSide } from '../follow-up/pull-mesh.ts';
 import {
   editText,
   formatAnswer,
@@ -37,6 +39,7 @@ import { headingOf, listWords, prepareTask } from './task-text.ts';
 export interface KeeperDeps extends ReadDeps {
   readonly mesh: {
     readonly parts: PartsMesh;
+    readonly otherSide: OtherSide;
     isFull(): boolean;
     broadcastPulls(pulls: readonly PullRequestStatus[]): Promise<void>;
   };
@@ -82,7 +85,19 @@ export class FamilyKeeper {
     const wasDeleted = family === null && this.family !== null;
     // Without its record, as when the parent is deleted, nothing is approved any more. What runs is stopped.
     this.family = wasDeleted ? withoutParent(this.family as ReadFamily, workOf) : family;
+    const claimedIssues = this.findClaimedIssues();
+    if (this.family !== null && claimedIssues !== undefined) this.family = { ...this.family, claimedIssues };
     return this.family;
+  }
+
+  findClaimedIssues(): ReadFamily['claimedIssues'] {
+    const { forge, mesh, now } = this.#deps;
+    if (this.family === null || !mesh.otherSide.exists()) return undefined;
+    // The tasks and claims of an older plan may be pruned, so their absence proves nothing.
+    if (now() - this.family.record.at >= defaultTiming.endedTaskRetentionMs) return undefined;
+    const isClaimed = (issue: number): boolean => mesh.otherSide.findWorker(forge.name, [issue]) !== null;
+    const parts = this.family.parts.flatMap(({ issue }) => issue?.number ?? []).filter(isClaimed);
+    return { parts, hasParent: isClaimed(this.#number) };
   }
 
   /** Writes an order into the record, and ends it. */
@@ -235,6 +250,9 @@ export class FamilyKeeper {
       },
     ]);
     if (family.parent === null || family.record.progress.isEnded) return;
+    // Each side knows only its own agents, so the two would overwrite each other's list in turn.
+    const isShared = family.claimedIssues?.hasParent || (family.claimedIssues?.parts.length ?? 0) > 0;
+    if (isShared && JSON.stringify(progress) === JSON.stringify(family.record.progress)) return;
     const record = { ...family.record, progress };
     const list = formatList(family, decision, this.#isPrivate ? (peer) => mesh.parts.nameOf(peer) : null);
     const body = formatRecord(record, list);
