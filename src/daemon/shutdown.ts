@@ -47,7 +47,7 @@ export function createShutdown(
       log('warn', 'stopping', { reason: timeoutMessage });
       settle();
     }, shutdownTimeoutMs).unref();
-    service.stop().then(settle, (error: unknown) => {
+    service.stop(restart).then(settle, (error: unknown) => {
       completion.reject(shouldRestart ? (errors[0] ?? error) : failedError(messageOf(error)));
     });
   };

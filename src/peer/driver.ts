@@ -226,14 +226,14 @@ export class Driver implements Omit<PeerService, 'checkpoints'> {
     return this.#deps.network.traffic();
   }
 
-  stop(): Promise<void> {
-    this.#stopPromise ??= this.#stop();
+  stop(isRestart = false): Promise<void> {
+    this.#stopPromise ??= this.#stop(isRestart);
     return this.#stopPromise;
   }
 
-  async #stop(): Promise<void> {
+  async #stop(isRestart: boolean): Promise<void> {
     // After a fatal error the drain fails and nothing is handed over. Other peers then notice the closed connection.
-    await this.sendCommand({ type: 'drain' }).catch(() => {});
+    await this.sendCommand({ type: 'drain', isRestart }).catch(() => {});
     await this.#mailbox.close();
     this.#rejectCommands();
     for (const timer of this.#timers) clearTimeout(timer);

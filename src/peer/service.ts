@@ -56,5 +56,5 @@ export interface PeerService {
    * Hands this peer's work over to other peers, within a time limit, and then shuts down. Later calls return the same
    * promise.
    */
-  stop(): Promise<void>;
+  stop(isRestart?: boolean): Promise<void>;
 }

@@ -3,7 +3,7 @@ import { extensible } from './values/bounds.ts';
 import { blobIdSchema, commitIdSchema, peerIdSchema, taskIdSchema, wallMsSchema } from './values/ids.ts';
 import { Limits } from './values/limits.ts';
 import { openEnum } from './values/newer.ts';
-import { noteKeysSchema } from './values/notes.ts';
+import { noteKeysSchema, noteSchema } from './values/notes.ts';
 import { otherRepositoryIdsSchema } from './values/schemas.ts';
 
 /** Describes a worker's saved progress. `blob` is the hash of the checkpoint data. */
@@ -61,3 +61,11 @@ export type SavedWork = z.infer<typeof savedWorkSchema>;
 /** Work that could not be saved as a checkpoint. It remains in a folder on `peer`, where a retry can continue it. */
 export const unsavedWorkSchema = z.object({ task: taskIdSchema, peer: peerIdSchema });
 export type UnsavedWork = z.infer<typeof unsavedWorkSchema>;
+
+/** Work from a task or history that has lost. It replaces the survivor's checkpoints from before `asOf`. */
+export const salvagedWorkSchema = z.object({
+  saved: savedWorkSchema,
+  notes: z.array(noteSchema).max(Limits.notes).readonly(),
+  asOf: wallMsSchema,
+});
+export type SalvagedWork = z.infer<typeof salvagedWorkSchema>;

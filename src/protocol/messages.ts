@@ -1,6 +1,6 @@
 import { z } from 'zod';
 import { PublishSteps } from './agent.ts';
-import { checkpointSchema, savedWorkSchema } from './checkpoint.ts';
+import { checkpointSchema, salvagedWorkSchema } from './checkpoint.ts';
 import { ballotSchema, ownerSchema, versionSchema } from './coordination/ballot.ts';
 import { bidAnswerSchema } from './coordination/bids.ts';
 import { claimHolderSchema, claimNameSchema } from './coordination/claim.ts';
@@ -301,13 +301,11 @@ export const messageSchema = z.discriminatedUnion('type', [
     holder: claimHolderSchema.nullable(),
     ends: z.array(z.object({ task, stamp: stampSchema })).max(Limits.endsPerClaim),
   }),
-  /** Work from a task or history that has lost. It replaces the survivor's checkpoints from before `asOf`. */
+  /** Offers the work of a task or history that has lost to the task that goes on with its request. */
   messageVariant('salvaged', {
     key: taskKeySchema,
     round: z.int().positive(),
-    saved: savedWorkSchema,
-    notes: notes.unwrap(),
-    asOf: wallMsSchema,
+    ...salvagedWorkSchema.shape,
   }),
   /** The short record that replaces an old task after it is pruned. */
   messageVariant('tombstone', { tombstone: tombstoneSchema }),

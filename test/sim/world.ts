@@ -144,9 +144,9 @@ export class World implements Records {
   }
 
   /** Says goodbye, hands everything over, and exits when that is done. */
-  leave(name: string): void {
+  leave(name: string, isRestart = false): void {
     this.#node(name).leaving = true;
-    this.command(name, { type: 'drain' });
+    this.command(name, { type: 'drain', isRestart });
   }
 
   /** The PC gets into other hands, while its peer runs. Returns false if it does not run. */

@@ -60,7 +60,7 @@ export class ClaimClient {
       this.#forges.delete(key);
       const reason = secrets.redact(messageOf(error));
       this.#options.log('debug', 'claim-failed', { repository: formatRepository(repository), reason });
-      const isRefused = error instanceof GitError && (error.code === 'rejected' || error.code === 'forbidden');
+      const isRefused = error instanceof GitError && ['rejected', 'forbidden', 'auth'].includes(error.code);
       return request.type === 'write' && isRefused ? { type: 'refused', reason } : { type: 'unreachable' };
     }
   }

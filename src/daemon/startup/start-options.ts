@@ -106,8 +106,8 @@ export function resolveStartOptions(flags: StartFlags, config: Config, savedName
     listen: (flags.listen ?? config.listen)?.map(toMultiaddr) ?? null,
     peers: (flags.peer ?? config.peers ?? []).map(toMultiaddr),
     mdns: flags.mdns && (config.mdns ?? settings.mdns.default),
-    /** Whether other PCs may roll out updates to this PC. */
     claims: config.claims ?? settings.claims.default,
+    /** Whether other PCs may roll out updates to this PC. */
     takeUpdates: config.takeUpdates ?? settings.takeUpdates.default,
     keepAwake: flags.keepAwake && (config.keepAwake ?? settings.keepAwake.default),
     notify: {

@@ -3,8 +3,9 @@ import { messageOf } from '../../base/exit.ts';
 import type { ProcessContext } from '../../base/process-context.ts';
 import { nullIfFailed } from '../../forge/errors.ts';
 import type { ForgeServer } from '../../forge/server.ts';
+import { isDuplicate } from '../../peer/core/tasks/rounds.ts';
 import type { PeerService } from '../../peer/service.ts';
-import { isTerminal } from '../../protocol/state.ts';
+import { isTerminal, terminalPhaseOf } from '../../protocol/state.ts';
 import { scheduledRunOf } from '../../protocol/task/source.ts';
 import { type Watch, watchKeyOf } from '../../protocol/watch.ts';
 import { type ScheduleMesh, SchedulePoller } from '../../watch/schedule/schedule-poller.ts';
@@ -22,7 +23,7 @@ export function watchSchedules({ env }: ProcessContext, service: PeerService, se
         .tasks()
         .flatMap(({ task: { body }, state, resolution }) => {
           const run = body.key.startsWith(prefix) ? scheduledRunOf(body) : null;
-          if (run === null) return [];
+          if (run === null || isDuplicate(terminalPhaseOf(state))) return [];
           const known = { slot: run.slot, createdAt: body.createdAt, isOpen: !isTerminal(state) };
           if (state.phase.name !== 'failed' || resolution !== null) return known;
           return { ...known, problem: state.phase.question ? 'asked' : 'failed' } as const;

@@ -217,6 +217,7 @@ export class Core {
       case 'resolve':
         return this.#machines.resolutions.resolve(id, command.task, command.resolution, step);
       case 'drain':
+        if (command.isRestart) this.#machines.claimKeeper.keepForRestart();
         return drain.begin(id, step);
     }
   }

@@ -110,7 +110,7 @@ export function dispatchMessage(machines: Machines, from: PeerId, message: Recei
     case 'claim':
       return machines.claimKeeper.onAnnouncement(message, step);
     case 'salvaged':
-      return machines.salvage.onOffer(message);
+      return machines.salvage.onOffer(message, step);
     case 'tombstone':
       return machines.pruning.onTombstone(message.tombstone, step);
     case 'submit': {

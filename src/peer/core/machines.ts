@@ -90,7 +90,7 @@ export function createMachines(config: CoreConfig, stored: StoredState, tasks: r
   const availability = new Availability(config, membership, funds);
   const watches = new Watches(config, membership, stored);
   const mover = new WorkMover(config, catalogue, membership, watches);
-  const salvage = new Salvage(config, catalogue, membership);
+  const salvage = new Salvage(config, catalogue, membership, requests);
   const worker = new Worker(config, catalogue, funds, mover, salvage);
   const absences = new Absences(config.timing, membership, members);
   const claims = new ClaimBook({ config, catalogue, membership, absences, worker });

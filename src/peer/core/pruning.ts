@@ -137,9 +137,10 @@ export class Pruning {
   }
 
   /** Deletes an ended task's checkpoints once no retry can continue from them. */
-  #expireCheckpoints({ task: { id, body }, state }: CatalogueEntry, step: Step): void {
+  #expireCheckpoints({ task: { id, body }, state, salvaged }: CatalogueEntry, step: Step): void {
     // The worker of a duplicate saves its work after the task's end.
-    const hasCheckpoints = (state.checkpoint ?? handoverOf(body)) !== null || isDuplicate(terminalPhaseOf(state));
+    const hasCheckpoints =
+      (state.checkpoint ?? salvaged ?? handoverOf(body)) !== null || isDuplicate(terminalPhaseOf(state));
     if (!mayHaveSavedWork(state) || !hasCheckpoints || this.#tasksWithDeletedCheckpoints.has(id)) return;
     const { catalogue, config } = this.#deps;
     if (shouldKeepWork(id, catalogue, step, config.timing)) return;

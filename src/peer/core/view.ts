@@ -29,7 +29,7 @@ import type {
 } from './step/io.ts';
 import type { CatalogueEntry } from './tasks/catalogue.ts';
 import { type Round, retentionStatusOf, roundOf } from './tasks/rounds.ts';
-import { savedWorkOf, shouldKeepWork, workExpiryOf } from './tasks/saved-work.ts';
+import { newestWorkOf, shouldKeepWork, workExpiryOf } from './tasks/saved-work.ts';
 import { findKeptSessions } from './tasks/sessions.ts';
 
 /**
@@ -270,7 +270,7 @@ function toTaskView(entry: CatalogueEntry, machines: Machines, now: Now): TaskVi
   const describePeers = (peers: readonly PeerId[]): TaskView['electors'] =>
     peers.map((peer) => ({ peer, name: membership.nameOf(peer), reachable: membership.isConnected(peer) }));
   const electors = describePeers(generation.electorate);
-  const savedWork = state.phase.name === 'failed' ? savedWorkOf(entry) : null;
+  const savedWork = state.phase.name === 'failed' ? newestWorkOf(entry) : null;
   return {
     task,
     state,
@@ -283,6 +283,7 @@ function toTaskView(entry: CatalogueEntry, machines: Machines, now: Now): TaskVi
     answers,
     progress,
     story,
+    ...(entry.salvaged && { salvaged: entry.salvaged }),
     pull: pulls.statusOf(entry),
     resolution: resolutions.resolutionOf(entry),
     stalled: claimStallOf(entry, machines, now) ?? stallOf(entry, electors),

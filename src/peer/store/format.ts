@@ -1,4 +1,5 @@
 import { z } from 'zod';
+import { salvagedWorkSchema } from '../../protocol/checkpoint.ts';
 import { ballotSchema, versionSchema } from '../../protocol/coordination/ballot.ts';
 import { originGenerationId } from '../../protocol/coordination/generation.ts';
 import { unavailableSchema } from '../../protocol/mesh/hello.ts';
@@ -82,6 +83,8 @@ const knownTaskStateSchema = z.object({
   answers: z.array(rankedAnswerSchema),
   resolution: resolutionSchema.optional(),
   progress: progressSchema.optional(),
+  salvaged: salvagedWorkSchema.optional(),
+  isEndUnwritten: z.boolean().optional(),
 });
 const submissionSchema = z.literal(true);
 const peerSchema = z.object({

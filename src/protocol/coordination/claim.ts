@@ -32,7 +32,11 @@ export type ClaimHolder = z.infer<typeof claimHolderSchema>;
 
 export const claimSchema = z.object({
   holder: claimHolderSchema.nullable(),
-  ends: z.array(z.object({ record: signedRecordSchema, summary: summarySchema })).max(Limits.endsPerClaim),
+  /** The holder counts even if this version cannot read the ends. */
+  ends: z
+    .array(z.object({ record: signedRecordSchema, summary: summarySchema }))
+    .max(Limits.endsPerClaim)
+    .catch([]),
 });
 export type Claim = z.infer<typeof claimSchema>;
 

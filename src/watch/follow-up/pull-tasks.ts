@@ -1,6 +1,7 @@
 /** Searches the mesh's tasks for the pull requests that the mesh has opened, and for the follow-ups of each. */
 import type { RepositoryName } from '../../forge/names.ts';
 import { endTimeOf, isTerminal, notesWithText } from '../../protocol/state.ts';
+import { discardedUsdOf } from '../../protocol/task/discarded-costs.ts';
 import { existingBranchOf } from '../../protocol/task/source.ts';
 import type { TaskKey } from '../../protocol/values/ids.ts';
 import { addUsd, remainingUsd } from '../../protocol/values/money.ts';
@@ -104,6 +105,6 @@ export function findUnspentBudget(
   budgetUsd: number | null,
 ): number | null {
   const tasks = [...(original === null ? [] : [original]), ...listAgentTasks(lookup, extractPullKeyPrefix(key))];
-  const spentUsd = tasks.reduce((sum, { state }) => addUsd(sum, state.spentUsd), 0);
+  const spentUsd = tasks.flatMap((task) => [task.state.spentUsd, discardedUsdOf(task)]).reduce(addUsd, 0);
   return budgetUsd === null ? null : remainingUsd(budgetUsd, spentUsd);
 }

@@ -246,9 +246,12 @@ export class Reconciler {
         version: null,
         wantsSlot: true,
       });
-    this.#updateAdoption(number, adoptedAt);
-    if (decision.hasMergeLabel) this.#withMergeLabel.add(number);
-    else this.#withMergeLabel.delete(number);
+    // A claim ends the look before these are read.
+    if (reason.type !== 'claimed') {
+      this.#updateAdoption(number, adoptedAt);
+      if (decision.hasMergeLabel) this.#withMergeLabel.add(number);
+      else this.#withMergeLabel.delete(number);
+    }
     let isSettled = true;
     for (const action of decision.actions.filter(isNew))
       isSettled = (await this.#performer.perform(number, isPull, action)) && isSettled;

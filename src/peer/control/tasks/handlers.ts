@@ -21,7 +21,7 @@ import type { TaskRequest } from '../schemas.ts';
 import { describeIgnoredOptions, listDifferingOptions } from './ignored-options.ts';
 import { followOrder, sendOrder } from './parts.ts';
 import { changePriority, hasPriority } from './priority.ts';
-import { requireWithinReach } from './remote-work.ts';
+import { readClaims, requireWithinReach } from './remote-work.ts';
 import { type RetryResult, retryTask } from './retry.ts';
 import { bindLocalPathToThisPc, type CreateDraft, submitReplyJson, waitForTask } from './submission.ts';
 
@@ -50,6 +50,7 @@ export function taskHandlers(
       // This is the only place where user input is validated against the task limits.
       const draft = completeDraft(bindLocalPathToThisPc(validateRequest(built.draft, localDraftSchema), service.self));
       if (handoverOf(draft) !== null) throw new ControlError('bad-request', 'use `peer submit --here` for a handover');
+      await readClaims(service, draft.repository);
       const reply = await service.sendCommand({ type: 'submit', draft, again: body.again });
       const open = reply.type === 'existing' && !reply.ended ? await waitForTask(service, reply.task) : null;
       if (open?.type !== 'found') return respond(c, { reply, notices: built.notes });
@@ -65,12 +66,14 @@ export function taskHandlers(
       return foundTaskJson(service.view(), requireTask(service, task));
     },
     retry: async ({ id, body }, c) => {
+      await readClaimsOf(service, id);
       const found = requireTask(service, id, body.answer === undefined && !body.approve ? findTaskToRetry : findTask);
       if (found.type === 'found') return respond(c, await retryTask(service, found.view, body), found);
       const reason = 'it ended too long ago, and its prompt is no longer stored';
       throw new ControlError('conflict', `${reason}: submit it with --again`);
     },
     cancel: async ({ id }) => {
+      await readClaimsOf(service, id);
       const found = requireTask(service, id, findTaskToCancel);
       const { task, title } = identify(found);
       requireWithinReach(service, task, '/peer stop');
@@ -150,3 +153,8 @@ const identify = (found: FoundTask): { readonly task: TaskId; readonly title: st
   found.type === 'found'
     ? { task: found.view.task.id, title: found.view.task.body.title }
     : { task: found.tombstone.task, title: found.tombstone.title };
+
+async function readClaimsOf(service: PeerService, id: string): Promise<void> {
+  const found = service.view().isApart() ? requireTask(service, id) : null;
+  if (found?.type === 'found') await readClaims(service, found.view.task.body.repository);
+}

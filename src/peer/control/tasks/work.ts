@@ -15,14 +15,14 @@ import {
 import { joinWords, toIsoTime } from '../../../view/text/cause-text.ts';
 import { CheckpointError } from '../../checkpoints/folder.ts';
 import type { TaskView } from '../../core/step/io.ts';
-import { savedWorkOf } from '../../core/tasks/saved-work.ts';
+import { newestWorkOf, savedWorkOf } from '../../core/tasks/saved-work.ts';
 import type { PeerService } from '../../service.ts';
 import { waitUntil } from '../../wait-until.ts';
 import { ControlError, validateRequest } from '../errors.ts';
 import type { Handlers, RouteRequest } from '../routes.ts';
 import type { LineageJson, TakeOverReply, WorkJson } from '../work-schemas.ts';
 import { findLineage, type Lineage } from './lineage.ts';
-import { requireWithinReach } from './remote-work.ts';
+import { readClaims, requireWithinReach } from './remote-work.ts';
 import { bindLocalPathToThisPc, submitReplyJson, waitForTask } from './submission.ts';
 
 /** Allows a few seconds for the agent to stop, and a few more to pack and copy a large checkpoint. */
@@ -86,7 +86,7 @@ async function loadNewestWork(service: PeerService, id: string, retries = 2): Pr
 /** Returns the newest work that any of the tasks has saved or published. */
 async function loadWork(service: PeerService, { tasks }: Lineage): Promise<WorkJson['work']> {
   const findStoredWork = (view: TaskView): SavedWork | null => {
-    const savedWork = savedWorkOf(view);
+    const savedWork = newestWorkOf(view);
     return savedWork !== null && service.view().needsCheckpoints(savedWork.task) ? savedWork : null;
   };
   const view = tasks.findLast(
@@ -176,6 +176,7 @@ async function takeOver(
 async function handOver(service: PeerService, { draft, again, file }: RouteRequest<'handOver'>['body']) {
   const blob = handoverOf(draft)?.blob;
   if (blob === undefined) throw new ControlError('bad-request', 'draft.source.handover: name the work');
+  await readClaims(service, draft.repository);
   const reply = await service.sendCommand({ type: 'submit', draft: bindLocalPathToThisPc(draft, service.self), again });
   if (reply.type !== 'submitted' && reply.type !== 'pending')
     return { reply: await submitReplyJson(service, reply), holders: [] };

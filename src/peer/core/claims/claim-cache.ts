@@ -31,8 +31,8 @@ export interface CachedClaim {
 export type ClaimFault = Extract<ClaimResponse, { type: 'refused' }> | { readonly type: ClaimDefect };
 
 const faultDisplayMs = 24 * 3_600_000;
-/** A server that has refused a claim gets the next one after this time, because its rules may have changed. */
-const refusalRetryMs = 3_600_000;
+/** A refusal may be a passing fault or a rule, so the delay before the next write doubles up to this limit. */
+const maxRefusalBackoffMs = 3_600_000;
 
 /**
  * This peer's copy of the claims in one repository. At most one request is in flight, so no response is older than the
@@ -48,6 +48,7 @@ export class ClaimCache {
   #readAt = -Infinity;
   #failedAt = -Infinity;
   #fault: (ClaimFault & { readonly at: MonoMs }) | null = null;
+  #refusalCount = 0;
   #isReadWanted = false;
   /** The commands that wait for the next read, and for the one in flight. */
   readonly #queuedReaders: CommandId[] = [];
@@ -71,7 +72,8 @@ export class ClaimCache {
   }
 
   isRefused(now: MonoMs): boolean {
-    return this.#fault?.type === 'refused' && now - this.#fault.at < refusalRetryMs;
+    const backoffMs = this.#config.timing.claimReadIntervalMs * 2 ** (this.#refusalCount - 1);
+    return this.#fault?.type === 'refused' && now - this.#fault.at < Math.min(backoffMs, maxRefusalBackoffMs);
   }
 
   isBackingOff(now: MonoMs): boolean {
@@ -130,13 +132,11 @@ export class ClaimCache {
       case 'refused':
         // A server may accept claims, and only forbid deleting them.
         if (request?.type === 'write' && request.claim === null) this.#postponeDeletions(step);
-        // The first reason stays, so that the log reports the refusal once.
-        else this.#fault = { ...(this.#fault?.type === 'refused' ? this.#fault : response), at: step.monoMs };
+        else this.#onRefused(response, step);
         break;
       case 'unreachable':
         this.isStale = true;
-        // The holders may be unable to renew as well, so an outage expires no claim (C8).
-        for (const claim of this.claims.values()) if (!this.#isOwn(claim)) claim.seenAt = step.monoMs;
+        if (request?.type === 'read') this.#postponeExpiry(step);
     }
     return request;
   }
@@ -175,6 +175,21 @@ export class ClaimCache {
     if (typeof claim === 'string') return void this.claims.set(name, { ...ref, holder: null, ends: [], defect: claim });
     const ends = claim.ends.map(({ summary: { task, state, version } }) => ({ task, stamp: stampOf(state, version) }));
     this.claims.set(name, { ...ref, holder: claim.holder, ends });
+  }
+
+  #onRefused(refusal: ClaimFault, step: Step): void {
+    // The first reason stays, so that the log reports the refusal once.
+    const earlier = this.#fault?.type === 'refused' ? this.#fault : null;
+    this.#refusalCount = earlier === null ? 1 : this.#refusalCount + 1;
+    this.#fault = { ...(earlier ?? refusal), at: step.monoMs };
+  }
+
+  /** The holders may be unable to renew as well, so they get three tries after an outage (C8). */
+  #postponeExpiry(step: Step): void {
+    const { claimTtlMs, claimReadIntervalMs } = this.#config.timing;
+    const earliest = step.monoMs - claimTtlMs + 3 * claimReadIntervalMs;
+    for (const claim of this.claims.values())
+      if (!this.#isOwn(claim)) claim.seenAt = monoMs(Math.max(claim.seenAt, earliest));
   }
 
   #postponeDeletions({ wallMs }: Step): void {

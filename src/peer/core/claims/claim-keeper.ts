@@ -47,6 +47,7 @@ export class ClaimKeeper {
   /** Since when each of this peer's claims has had no run. */
   readonly #idleSince = new WeakMap<CachedClaim, MonoMs>();
   #updatedAt: MonoMs;
+  #isRestarting = false;
 
   constructor(deps: ClaimKeeperDeps, now: MonoMs) {
     this.#deps = deps;
@@ -55,6 +56,11 @@ export class ClaimKeeper {
 
   get isIdle(): boolean {
     return this.#deps.claims.caches.every(({ isBusy }) => !isBusy);
+  }
+
+  /** The peer will be back before its claims expire, and only its side has the checkpoints. */
+  keepForRestart(): void {
+    this.#isRestarting = true;
   }
 
   onWake(step: Step): void {
@@ -165,7 +171,11 @@ export class ClaimKeeper {
     if (!isDue) return cache.isReadWanted ? cache.read(step) : undefined;
     if (cache.isStale || (cache.isReadWanted && !change.isAwaited)) return cache.read(step);
     const { name, holder } = change;
-    cache.write(name, holder === 'delete' ? null : { holder, ends: this.#deps.claimedEnds.collect(cache, name) }, step);
+    cache.write(
+      name,
+      holder === 'delete' ? null : { holder, ends: this.#deps.claimedEnds.collect(cache, name, step) },
+      step,
+    );
   }
 
   /** Returns the most urgent write: a claim for a run, the end of a task, a release, or a deletion. */
@@ -206,7 +216,7 @@ export class ClaimKeeper {
     const idleSince = this.#idleSince.get(claim) ?? step.monoMs;
     this.#idleSince.set(claim, idleSince);
     const isOverdue = step.monoMs - idleSince >= config.timing.claimReleaseDelayMs;
-    return isOverdue || this.#isLeaving || claims.activeHolderOf(claim) === null;
+    return isOverdue || (this.#isLeaving && !this.#isRestarting) || claims.activeHolderOf(claim) === null;
   }
 
   #announce({ repository, claims }: ClaimCache, name: string, peers: readonly PeerId[], step: Step): void {

@@ -37,6 +37,7 @@ export class ClaimedEnds {
 
   constructor(deps: ClaimedEndsDeps) {
     this.#deps = deps;
+    for (const { task, isEndUnwritten } of deps.catalogue.all()) if (isEndUnwritten) this.#unwritten.add(task.id);
   }
 
   onStateChange({ task, state }: CatalogueEntry, step: Step): void {
@@ -60,24 +61,27 @@ export class ClaimedEnds {
       if (writer !== config.self) continue;
       this.#recentEnds.delete(id);
       this.#unwritten.add(id);
+      catalogue.annotate(id, { isEndUnwritten: true }, step);
     }
     return [...this.#unwritten].flatMap((id) => {
       const entry = catalogue.get(id);
       const written = entry && claims.claimOf(entry.task)?.ends.find(({ task }) => task === id);
       const isNeeded = entry !== undefined && compareNullableStamps(written?.stamp ?? null, entry.stamp) < 0;
-      if (isNeeded && absences.isApart(step.monoMs)) return entry.task;
-      this.#unwritten.delete(id);
+      if (isNeeded && hasOwnEnd(entry.state) && absences.isApart(step.monoMs)) return entry.task;
+      this.#settle(id, step);
       return [];
     });
   }
 
   /** Returns the newest ends that fit into a claim. An end without room is not tried again. */
-  collect(cache: ClaimCache, name: string): Claim['ends'] {
+  collect(cache: ClaimCache, name: string, step: Step): Claim['ends'] {
     const { catalogue, claims } = this.#deps;
+    // After a repository is renamed, its claims also have the ends of tasks with the former name.
+    const writtenEnds = new Set(cache.claims.get(name)?.ends.map(({ task }) => task));
     const entries = catalogue
       .all()
       .filter(({ task, state }) => hasOwnEnd(state) && claims.nameOf(task) === name)
-      .filter(({ task }) => claims.cacheOf(task.body.repository) === cache)
+      .filter(({ task }) => writtenEnds.has(task.id) || claims.cacheOf(task.body.repository) === cache)
       .reverse();
     const lastRecheck = entries.find(({ task }) => isRecheck(task.body));
     const ends: Claim['ends'] = [];
@@ -88,7 +92,7 @@ export class ClaimedEnds {
       const bytes = encodeCbor(end).length;
       const isOutdated = isRecheck(entry.task.body) && entry !== lastRecheck;
       if (end === null || isOutdated || bytes > freeBytes || ends.length === Limits.endsPerClaim) {
-        this.#unwritten.delete(entry.task.id);
+        this.#settle(entry.task.id, step);
         continue;
       }
       freeBytes -= bytes;
@@ -113,5 +117,9 @@ export class ClaimedEnds {
   isKnown({ task, stamp }: TaskStamp): boolean {
     const { catalogue } = this.#deps;
     return compareNullableStamps((catalogue.get(task) ?? catalogue.tombstones.get(task))?.stamp ?? null, stamp) >= 0;
+  }
+
+  #settle(id: TaskId, step: Step): void {
+    if (this.#unwritten.delete(id)) this.#deps.catalogue.annotate(id, { isEndUnwritten: false }, step);
   }
 }

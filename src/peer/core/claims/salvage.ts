@@ -1,7 +1,9 @@
+import type { SalvagedWork } from '../../../protocol/checkpoint.ts';
 import type { MessageOf } from '../../../protocol/messages.ts';
 import { requestOf, type Task } from '../../../protocol/record.ts';
 import {
   type AttemptRecord,
+  hasNote,
   isTerminal,
   notesWithText,
   type TaskState,
@@ -14,10 +16,12 @@ import { type MonoMs, type PeerId, type TaskId, wallMs } from '../../../protocol
 import { Limits } from '../../../protocol/values/limits.ts';
 import { addUsd, formatUsd } from '../../../protocol/values/money.ts';
 import type { Membership } from '../mesh/membership.ts';
+import type { Requests } from '../requests/requests.ts';
 import type { CoreConfig } from '../step/io.ts';
 import type { Step } from '../step/step.ts';
 import type { Catalogue, CatalogueEntry } from '../tasks/catalogue.ts';
 import { isDuplicate } from '../tasks/rounds.ts';
+import { salvagedWorkOf } from '../tasks/saved-work.ts';
 import { finalCostOf, type Run } from '../worker/run.ts';
 
 type Offer = Omit<MessageOf<'salvaged'>, 'type'>;
@@ -36,17 +40,17 @@ export class Salvage {
   readonly #config: CoreConfig;
   readonly #catalogue: Catalogue;
   readonly #membership: Membership;
-  /** By request. */
-  readonly #offers = new Map<string, Offer>();
+  readonly #requests: Requests;
   readonly #unconfirmed = new Map<Task, Offer>();
   /** The catalogue is not written at each checkpoint, so after a restart only the registers have the last one. */
   readonly #restoredStates = new Map<TaskId, TaskState>();
   #unaudited: readonly { readonly task: TaskId; readonly cost: AttemptCost; readonly at: MonoMs }[] = [];
 
-  constructor(config: CoreConfig, catalogue: Catalogue, membership: Membership) {
+  constructor(config: CoreConfig, catalogue: Catalogue, membership: Membership, requests: Requests) {
     this.#config = config;
     this.#catalogue = catalogue;
     this.#membership = membership;
+    this.#requests = requests;
   }
 
   get unconfirmedTasks(): readonly Task[] {
@@ -58,12 +62,9 @@ export class Salvage {
   }
 
   /** Returns the work that the task should continue from instead of its own checkpoint, or null. */
-  findFor({ task, state: { checkpoint, publication } }: Pick<CatalogueEntry, 'task' | 'state'>): Offer | null {
-    const offer = this.#offers.get(requestOf(task.body));
-    if (offer === undefined || publication !== null || checkpoint?.finished) return null;
-    const isNewer =
-      checkpoint === null || (checkpoint.at < offer.asOf && checkpoint.blob !== offer.saved.checkpoint.blob);
-    return isNewer && offer.saved.holders.some((peer) => this.#membership.isLive(peer)) ? offer : null;
+  findFor(entry: CatalogueEntry): SalvagedWork | null {
+    const salvaged = salvagedWorkOf(entry);
+    return salvaged?.saved.holders.some((peer) => this.#membership.isLive(peer)) ? salvaged : null;
   }
 
   isHere(entry: CatalogueEntry): boolean {
@@ -101,7 +102,7 @@ export class Salvage {
   }
 
   /** Keeps what this PC's earlier attempts have left in a state that has just lost. */
-  onStateChange(replaced: TaskState, { task, state }: CatalogueEntry, step: Step): void {
+  onStateChange(replaced: TaskState, { task, state, salvaged }: CatalogueEntry, step: Step): void {
     const { self } = this.#config;
     const previous = this.#restoredStates.get(task.id) ?? replaced;
     this.#restoredStates.delete(task.id);
@@ -110,24 +111,26 @@ export class Salvage {
     for (const attempt of ownAttempts) this.#keepCost(task.id, attempt, step);
     const { checkpoint } = previous;
     const survivor = this.#catalogue.findOpenTaskOf(task.body);
-    if (
-      checkpoint === null ||
-      survivor === undefined ||
-      !ownAttempts.some(({ number }) => number === checkpoint.attempt)
-    )
-      return;
+    if (survivor === undefined) return;
+    const { key, round } = task.body;
+    if (salvaged !== undefined) this.onOffer({ key, round, ...salvaged }, step);
+    // The poller passes on a comment again, but nobody else has a note from the terminal or the page.
+    for (const note of notesWithText(previous))
+      if (note.by === null && !hasNote(survivor.state, note.key))
+        this.#requests.resendNote(survivor.task.id, note, step);
+    if (checkpoint === null || !ownAttempts.some(({ number }) => number === checkpoint.attempt)) return;
     const isInSurvivor = survivor.state.attempts.some(({ checkpoints }) =>
       checkpoints.some(({ at }) => at >= checkpoint.at),
     );
     if (isInSurvivor) return;
-    const { key, round } = task.body;
     const saved = { task: task.id, checkpoint, holders: [self] };
     this.#share({ key, round, saved, notes: notesWithText(previous), asOf: checkpoint.at }, step);
   }
 
-  onOffer(offer: Offer): void {
-    if (this.#catalogue.findOpenTaskOf(offer) === undefined) return;
-    if (offer.asOf > (this.#offers.get(requestOf(offer))?.asOf ?? 0)) this.#offers.set(requestOf(offer), offer);
+  onOffer({ key, round, saved, notes, asOf }: Offer, step: Step): void {
+    const survivor = this.#catalogue.findOpenTaskOf({ key, round });
+    if (survivor !== undefined && asOf > (survivor.salvaged?.asOf ?? 0))
+      this.#catalogue.annotate(survivor.task.id, { salvaged: { saved, notes, asOf } }, step);
   }
 
   /** Sync compares only states, so it would not bring a cost that was added while the PC was away. */
@@ -142,8 +145,6 @@ export class Salvage {
     const due = this.#unaudited.filter(({ at }) => step.monoMs - at >= auditDelayMs);
     this.#unaudited = this.#unaudited.slice(due.length);
     for (const { task, cost } of due) this.#keepCost(task, cost, step);
-    for (const [request, offer] of this.#offers)
-      if (this.#catalogue.findOpenTaskOf(offer) === undefined) this.#offers.delete(request);
   }
 
   /** The peer exits. No leader has confirmed the ends of these runs, so their costs would be lost. */
@@ -153,7 +154,7 @@ export class Salvage {
   }
 
   #share(offer: Offer, step: Step): void {
-    this.onOffer(offer);
+    this.onOffer(offer, step);
     const recipients = this.#membership.neighbours().filter((peer) => this.#membership.supportsClaims(peer));
     step.sendAll(recipients, { type: 'salvaged', ...offer });
   }

@@ -12,7 +12,7 @@ import type { Catalogue } from '../tasks/catalogue.ts';
 
 type ElectorCommand =
   | { readonly type: 'cancel'; readonly id: CommandId; readonly task: TaskId; readonly reason: string }
-  | { readonly type: 'note'; readonly id: CommandId; readonly task: TaskId; readonly note: Note }
+  | { readonly type: 'note'; readonly id: CommandId | null; readonly task: TaskId; readonly note: Note }
   | { readonly type: 'prioritize'; readonly id: CommandId; readonly task: TaskId; readonly priority: Priority };
 
 /**
@@ -74,6 +74,11 @@ export class Requests {
     this.#sendToElectors({ type: 'note', id, task, note }, step);
   }
 
+  /** Sends a note that was lost with another task or history. No caller waits for the answer. */
+  resendNote(task: TaskId, note: Note, step: Step): void {
+    this.#startRequest({ type: 'note', id: null, task, note }, null, step);
+  }
+
   /** A later change replaces one that this peer still resends. */
   prioritize(id: CommandId, task: TaskId, priority: Priority, step: Step): void {
     for (const [requestId, request] of this.#requests)
@@ -91,7 +96,7 @@ export class Requests {
     step.reply(id, { type: 'take-sent' });
   }
 
-  #sendToElectors(command: ElectorCommand, step: Step): void {
+  #sendToElectors(command: ElectorCommand & { readonly id: CommandId }, step: Step): void {
     const { id, task } = command;
     const entry = this.#catalogue.get(task);
     if (entry === undefined) return step.reply(id, { type: this.#catalogue.isPruned(task) ? 'ended' : 'unknown-task' });
@@ -236,7 +241,7 @@ export class Requests {
   }
 
   #reply(request: PendingRequest, reply: Reply, step: Step): void {
-    if (!request.hasRepliedToCaller) step.reply(request.command.id, reply);
+    if (!request.hasRepliedToCaller && request.command.id !== null) step.reply(request.command.id, reply);
     request.hasRepliedToCaller = true;
   }
 }

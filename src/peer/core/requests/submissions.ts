@@ -19,7 +19,7 @@ import type { StoredState } from '../step/stored.ts';
 import type { TaskUpdates } from '../task-updates.ts';
 import { isAbandoned, isTooOldToAccept } from '../tasks/age.ts';
 import { type Catalogue, type CatalogueEntry, endedWithoutResult } from '../tasks/catalogue.ts';
-import { savedWorkOf, shouldKeepWork, unsavedWorkOf } from '../tasks/saved-work.ts';
+import { newestWorkOf, shouldKeepWork, unsavedWorkOf } from '../tasks/saved-work.ts';
 import { findSessionFor } from '../tasks/sessions.ts';
 import type { Watches } from '../watches/watches.ts';
 import type { Bidder } from '../worker/bidder.ts';
@@ -219,7 +219,7 @@ export class Submissions {
       .findByKey(key)
       .filter(({ task, state }) => task.body.round === round && state.phase.name === 'failed')
       .filter(({ task }) => shouldKeepWork(task.id, this.#catalogue, step, this.#config.timing));
-    const [savedWork] = failedEntries.flatMap((entry) => savedWorkOf(entry) ?? []);
+    const [savedWork] = failedEntries.flatMap((entry) => newestWorkOf(entry) ?? []);
     const [unsavedWork] = failedEntries.flatMap((entry) => unsavedWorkOf(entry) ?? []);
     return { ...(savedWork && { savedWork }), ...(unsavedWork && { unsavedWork }) };
   }

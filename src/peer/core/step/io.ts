@@ -1,5 +1,6 @@
 import type { AgentReport, Job, PublishStep, RepositoryFitness, StopReason } from '../../../protocol/agent.ts';
 import type { Cause, DeclineGroup } from '../../../protocol/causes.ts';
+import type { SalvagedWork } from '../../../protocol/checkpoint.ts';
 import type { Ballot } from '../../../protocol/coordination/ballot.ts';
 import type { ClaimRequest, ClaimResponse } from '../../../protocol/coordination/claim.ts';
 import type { Generation } from '../../../protocol/coordination/generation.ts';
@@ -211,7 +212,7 @@ export type Command =
   /**
    * Stop accepting work, hand over running attempts, and release every lease. The reply comes on completion or timeout.
    */
-  | { readonly type: 'drain' };
+  | { readonly type: 'drain'; readonly isRestart?: boolean };
 
 /** The core's reply to a command. `is-self` means that a peer tried to remove itself from the mesh. */
 export type Reply =
@@ -466,6 +467,7 @@ export interface TaskView {
   readonly cancelPending: boolean;
   /** The work that a retry would continue from. Null if the task has not failed or saved nothing. */
   readonly keptWork: RetainedWork | null;
+  readonly salvaged?: SalvagedWork;
   /** Each peer's bid or decline from the last call for bids. */
   readonly answers: readonly RankedAnswer[];
   readonly progress: Progress | null;

@@ -1,4 +1,5 @@
 import type { Cause } from '../../../protocol/causes.ts';
+import type { SalvagedWork } from '../../../protocol/checkpoint.ts';
 import type { Ballot, Version } from '../../../protocol/coordination/ballot.ts';
 import type { DaySpend } from '../../../protocol/mesh/hello.ts';
 import type { SignedRecord } from '../../../protocol/record.ts';
@@ -25,7 +26,7 @@ export interface StoredRegister {
 }
 
 /** The latest known state of a task, and its version. Every peer stores this record, not only the electors. */
-export interface StoredTaskState {
+export interface StoredTaskState extends TaskAnnotations {
   readonly version: Version;
   readonly state: TaskState;
   /** When this record was written. */
@@ -37,6 +38,13 @@ export interface StoredTaskState {
   readonly resolution?: Resolution | undefined;
   /** The last report of the running attempt, with its cost. Older releases ignore this field too. */
   readonly progress?: Progress | undefined;
+}
+
+/** What only this peer records about a task. Older releases ignore these fields. */
+export interface TaskAnnotations {
+  readonly salvaged?: SalvagedWork | undefined;
+  /** Set while this peer must still write the task's end into its claim. */
+  readonly isEndUnwritten?: boolean | undefined;
 }
 
 /** An executor's usage limit. It applies until `until`, even across restarts. */

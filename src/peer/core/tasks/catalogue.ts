@@ -32,14 +32,14 @@ import { type GenerationId, type PeerId, runIdOf, type TaskId } from '../../../p
 import { Limits } from '../../../protocol/values/limits.ts';
 import type { Membership } from '../mesh/membership.ts';
 import type { Step } from '../step/step.ts';
-import type { DurableRecord, StoredState } from '../step/stored.ts';
+import type { DurableRecord, StoredState, TaskAnnotations } from '../step/stored.ts';
 import { isAbandoned } from './age.ts';
 import { OpenTasks } from './open-tasks.ts';
 import { hasOwnEnd, isDuplicate } from './rounds.ts';
 import { Tombstones } from './tombstones.ts';
 
 /** What this peer knows about one task from its leader's summaries. Elector state and leases are stored elsewhere. */
-export interface CatalogueEntry {
+export interface CatalogueEntry extends TaskAnnotations {
   readonly task: Task;
   /** The version of `state`, used to tell which of two states is newer. Null until the first summary arrives. */
   readonly stamp: Stamp | null;
@@ -102,8 +102,8 @@ export class Catalogue {
     for (const { task, knowledge } of stored.knowledge) {
       const entry = this.#entries.get(task);
       if (entry === undefined) continue;
-      const { version, state, story, answers, resolution = null, progress = null } = knowledge;
-      const restoredEntry = { ...entry, stamp: stampOf(state, version), state, story, answers, resolution, progress };
+      const { version, heardAt: _heardAt, resolution = null, progress = null, ...fields } = knowledge;
+      const restoredEntry = { ...entry, ...fields, stamp: stampOf(fields.state, version), resolution, progress };
       this.#entries.set(task, restoredEntry);
       this.#indexPhase(restoredEntry);
     }
@@ -251,6 +251,14 @@ export class Catalogue {
     this.#entries.set(id, updatedEntry);
     step.persist(toTaskStateRecord(updatedEntry, entry.stamp.version, step));
     step.emit({ type: 'task', task: id });
+  }
+
+  annotate(id: TaskId, annotations: TaskAnnotations, step: Step): void {
+    const entry = this.#entries.get(id);
+    if (entry === undefined) return;
+    const updatedEntry = { ...entry, ...annotations };
+    this.#entries.set(id, updatedEntry);
+    if (entry.stamp !== null) step.persist(toTaskStateRecord(updatedEntry, entry.stamp.version, step));
   }
 
   updateProgress(id: TaskId, attempt: number, progress: Progress, step: Step): void {
@@ -403,8 +411,8 @@ export class Catalogue {
 
   /**
    * Updates local checkpoints after a state change. Replicates the checkpoint to new electors, and deletes the
-   * checkpoints of an ended task. Checkpoints that a retry, a follow-up or a duplicate's survivor may need are left for `Pruning` to delete
-   * later.
+   * checkpoints of an ended task. Checkpoints that a retry, a follow-up or a duplicate's survivor may need are left
+   * for `Pruning` to delete later.
    */
   #updateCheckpoints(previousEntry: CatalogueEntry, { task, state }: CatalogueEntry, step: Step): void {
     if (state.phase.name === 'failed' || isDuplicate(terminalPhaseOf(state))) return;
@@ -424,7 +432,7 @@ const progressIn = (state: TaskState, entry: CatalogueEntry): Progress | null =>
   state.attemptsStarted > entry.state.attemptsStarted ? null : entry.progress;
 
 const toTaskStateRecord = (
-  { task, state, story, answers, resolution, progress }: CatalogueEntry,
+  { task, state, story, answers, resolution, progress, salvaged, isEndUnwritten }: CatalogueEntry,
   version: Version,
   step: Step,
 ): DurableRecord => ({
@@ -438,6 +446,8 @@ const toTaskStateRecord = (
     answers,
     ...(resolution && { resolution }),
     ...(progress && activePhase(state) && { progress }),
+    ...(salvaged && { salvaged }),
+    ...(isEndUnwritten && { isEndUnwritten }),
   },
 });
 

@@ -1,4 +1,4 @@
-import type { SavedWork, UnsavedWork } from '../../../protocol/checkpoint.ts';
+import type { SalvagedWork, SavedWork, UnsavedWork } from '../../../protocol/checkpoint.ts';
 import { generationOf } from '../../../protocol/coordination/generation.ts';
 import { isTerminal, type TaskState, terminalPhaseOf } from '../../../protocol/state.ts';
 import { handoverOf } from '../../../protocol/task/source.ts';
@@ -6,7 +6,21 @@ import type { Timing } from '../../../protocol/timing.ts';
 import { type TaskId, type WallMs, wallMs } from '../../../protocol/values/ids.ts';
 import type { Step } from '../step/step.ts';
 import { type Catalogue, type CatalogueEntry, hasResumableSession } from './catalogue.ts';
-import { isDuplicate, retentionStatusOf, roundOf } from './rounds.ts';
+import { hasOwnEnd, isDuplicate, retentionStatusOf, roundOf } from './rounds.ts';
+
+type WorkSources = Pick<CatalogueEntry, 'task' | 'state' | 'salvaged'>;
+
+/** Returns the salvaged work, unless the task has got further by itself (C7). */
+export function salvagedWorkOf({ state: { checkpoint, publication }, salvaged }: WorkSources): SalvagedWork | null {
+  if (salvaged === undefined || publication !== null || checkpoint?.finished) return null;
+  const isNewer =
+    checkpoint === null || (checkpoint.at < salvaged.asOf && checkpoint.blob !== salvaged.saved.checkpoint.blob);
+  return isNewer ? salvaged : null;
+}
+
+/** Returns the work that a retry or a person continues from. */
+export const newestWorkOf = (entry: WorkSources): SavedWork | null =>
+  salvagedWorkOf(entry)?.saved ?? savedWorkOf(entry);
 
 /**
  * Returns the work that the next attempt continues from. Prefers the task's own checkpoint, then the previous round's
@@ -64,8 +78,13 @@ export const workExpiryOf = (
 export function shouldKeepWork(id: TaskId, catalogue: Catalogue, step: Pick<Step, 'wallMs'>, timing: Timing): boolean {
   const entry = catalogue.get(id);
   if (entry === undefined) return false;
-  if (isDuplicate(terminalPhaseOf(entry.state))) return catalogue.findOpenTaskOf(entry.task.body) !== undefined;
   const entriesWithSameKey = catalogue.findByKey(entry.task.body.key);
+  if (isDuplicate(terminalPhaseOf(entry.state))) {
+    const survivor =
+      catalogue.findOpenTaskOf(entry.task.body) ??
+      entriesWithSameKey.find((other) => hasOwnEnd(other.state) && salvagedWorkOf(other)?.saved.task === id);
+    return survivor !== undefined && shouldKeepWork(survivor.task.id, catalogue, step, timing);
+  }
   const rounds = entriesWithSameKey.map(({ task, state }) => roundOf(task, state));
   if (retentionStatusOf(roundOf(entry.task, entry.state), rounds) === 'settled') return false;
   return entriesWithSameKey.some((other) => !isTerminal(other.state) || step.wallMs < workExpiryOf(other, timing));

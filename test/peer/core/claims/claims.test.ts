@@ -136,6 +136,32 @@ describe('a laptop that is away', () => {
     expect([home.costAt('laptop'), home.costAt('desktop')]).toEqual([home.spentUsd, home.spentUsd]);
   });
 
+  it('keeps its claim while its peer restarts', () => {
+    const home = new Household();
+    home.submit('desktop');
+    home.leaveHome();
+    home.wait(3);
+    home.world.leave('laptop', true);
+    home.wait(1);
+    home.world.start('laptop');
+    home.wait(10);
+    expect([home.agents, ...home.resultsAt('desktop')]).toEqual(['laptop laptop', 'done']);
+  });
+
+  it('writes an end after a restart, if the server was down before', () => {
+    const home = apart(['desktop'], { ...quick, questions: 1 });
+    home.submit('laptop');
+    home.wait(0.1);
+    home.server.mode = 'down';
+    home.wait(2);
+    home.world.kill('laptop');
+    home.server.mode = 'works';
+    home.world.start('laptop');
+    home.wait(1);
+    home.readClaims('desktop');
+    expect(home.resultsAt('desktop')).toEqual(['failed']);
+  });
+
   it('holds nothing up if it has too few electors to publish', () => {
     const home = new Household(['desktop', 'server']);
     home.submit('desktop');
@@ -175,8 +201,7 @@ describe('when the sides meet', () => {
       expect([home.costAt(name), ...home.resultsAt(name)]).toEqual([home.spentUsd, 'done']);
   }
 
-  it('the holder continues its work if its task loses', () => {
-    const home = apart();
+  function runLosingTask(home: Household): TaskId {
     home.world.command('desktop', { type: 'pause' });
     home.submit('desktop');
     home.world.runFor(10);
@@ -185,7 +210,37 @@ describe('when the sides meet', () => {
     home.world.until('the claim', () => home.server.claims.length > 0);
     home.world.command('desktop', { type: 'resume' });
     home.wait(4);
-    expectToContinue(home, task);
+    return task;
+  }
+
+  it('the holder continues its work if its task loses', () => {
+    const home = apart();
+    expectToContinue(home, runLosingTask(home));
+  });
+
+  it('the work of the losing task outlasts a restart of all PCs', () => {
+    const home = apart();
+    const { world } = home;
+    const task = runLosingTask(home);
+    for (const name of world.names) world.command(name, { type: 'pause' });
+    world.heal();
+    home.wait(1);
+    for (const name of world.names) world.kill(name);
+    for (const name of world.names) world.start(name);
+    home.wait(1);
+    expect(world.started.map(({ job }) => job.saved?.task)).toEqual([undefined, task]);
+  });
+
+  it('a note for a waiting task that loses reaches the agent', () => {
+    const home = apart();
+    home.world.command('laptop', { type: 'pause' });
+    const task = home.submit('laptop');
+    home.world.reply(home.world.command('laptop', { type: 'note', task, note }));
+    const survivor = home.submit('desktop');
+    home.wait(1);
+    home.world.heal();
+    home.wait(1);
+    expect(stateAt(home.world, 'desktop', survivor)?.notes).toMatchObject([note]);
   });
 
   it('the holder continues its work if its history loses', () => {
@@ -234,10 +289,35 @@ describe('claims fail open', () => {
     for (const number of [1, 2]) home.submit('laptop', number);
     home.wait(4);
     expect(home.resultsAt('laptop')).toEqual(['done', 'done']);
-    expect(home.server.requestCounts.write).toBe(1);
+    expect(home.server.requestCounts.write).toBeLessThanOrEqual(4);
     expect(home.world.view('laptop')?.claimFaults()).toMatchObject([
       { repository: 'acme/shop', fault: { type: 'refused' } },
     ]);
+  });
+
+  it('only briefly if the server refuses one write', () => {
+    const home = apart();
+    home.server.mode = 'refuses';
+    home.submit('laptop');
+    home.wait(0.2);
+    home.server.mode = 'works';
+    home.wait(1);
+    home.submit('desktop');
+    home.wait(1);
+    expect(home.agents).toBe('laptop');
+  });
+
+  it("and a dead holder's claim expires although every fourth minute is an outage", () => {
+    const home = apart();
+    home.submit('laptop');
+    home.wait(0.5);
+    home.world.kill('laptop');
+    home.submit('desktop');
+    for (let minute = 1; minute < 8; minute += 1) {
+      home.server.mode = minute % 4 === 0 ? 'down' : 'works';
+      home.wait(1);
+    }
+    expect(home.agents).toBe('laptop desktop');
   });
 
   it.each(['damaged', 'too-large'] as const)('if one is %s', (type) => {
