@@ -37,14 +37,20 @@ export class Followed implements AsyncDisposable {
   readonly #deps: ConstructorParameters<typeof Follower>[0];
   readonly #watch: Partial<FollowedRepository>;
 
-  private constructor(github: FakeGitHub, folder: string, clock: { ms: number }, watch: Partial<FollowedRepository>) {
+  private constructor(
+    github: FakeGitHub,
+    folder: string,
+    clock: { ms: number },
+    watch: Partial<FollowedRepository>,
+    title: string,
+  ) {
     this.github = github;
     this.#folder = folder;
     this.#gitDir = join(folder, 'widgets.git');
     this.#clock = clock;
     this.#watch = watch;
     this.push('work', 'main');
-    this.pull = github.openPull({ title: 'Work', head: branch, base: 'main', author: 'mesh-bot' });
+    this.pull = github.openPull({ title, head: branch, base: 'main', author: 'mesh-bot' });
     const now = (): WallMs => wallMs(clock.ms);
     const env = { GITHUB_API_URL: github.apiUrl, GITHUB_SERVER_URL: github.serverUrl, GITHUB_TOKEN: 'writer' };
     this.#deps = {
@@ -79,6 +85,7 @@ export class Followed implements AsyncDisposable {
   static async start(
     repository: Partial<FakeRepository> = {},
     watch: Partial<FollowedRepository> = {},
+    title = 'Work',
   ): Promise<Followed> {
     const folder = mkdtempSync(join(tmpdir(), 'followed-'));
     const gitDir = makeBareRepository(join(folder, 'widgets.git'), { 'a.txt': 'a\n' });
@@ -88,7 +95,7 @@ export class Followed implements AsyncDisposable {
       tokens: ['writer'],
       now: () => clock.ms,
     });
-    return new Followed(github, folder, clock, watch);
+    return new Followed(github, folder, clock, watch, title);
   }
 
   /** As if a recheck had just passed. */

@@ -30,6 +30,14 @@ describe('no agent is paid for a check', () => {
     expect([followed.tasks, followed.said()]).toEqual([[], [expect.stringContaining('fails because of the title')]]);
   });
 
+  test('of the title, whose correction closes no issue', async () => {
+    await using followed = await Followed.start({}, {}, '#12 is broken again');
+    followed.github.discussion().check(followed.head(), [{ ...failed, name: 'Semantic Pull Request' }]);
+    await followed.look();
+    await followed.look(minute / 2);
+    expect(followed.github.pulls()[0]?.title).toBe('fix: issue #12 is broken again');
+  });
+
   test.each([
     [{ step: 'Check the PR description' }, 'description'],
     [{ name: 'require-labels' }, 'label'],

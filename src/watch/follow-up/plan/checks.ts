@@ -1,5 +1,6 @@
+import { sanitizeLineForForge } from '../../../base/sanitize-for-forge.ts';
 import { failsAlike, type PullCheck } from '../../../forge/reviews.ts';
-import { toConventionalTitle } from '../../../forge/text/conventional-commits.ts';
+import { isConventional, toConventionalTitle } from '../../../forge/text/conventional-commits.ts';
 import { findUnfixableCause } from '../../../forge/unfixable-checks.ts';
 import type { Rule } from '../facts/fact.ts';
 import { facts } from '../facts/table.ts';
@@ -68,9 +69,10 @@ function planUnfixableCheck(input: PlanInput, failure: FailedCheck): PullStep | 
   const { name, outputText, log, annotations } = failure;
   const needsConventionalTitle =
     cause === 'title' && /conventional|semantic|release type|\bfeat\b/i.test([name, outputText, log].join());
-  const retitleAction = { type: 'retitle', id: 'retitle', title: toConventionalTitle(input.pull.title, []) } as const;
-  const isRetitleNeededOrDone =
-    retitleAction.title !== input.pull.title || unlessPerformed(input, retitleAction) === null;
+  // The type can complete a closing phrase, as in `fix: #12 is back`.
+  const title = sanitizeLineForForge(toConventionalTitle(input.pull.title, []), 250);
+  const retitleAction = { type: 'retitle', id: 'retitle', title } as const;
+  const isRetitleNeededOrDone = !isConventional(input.pull.title) || unlessPerformed(input, retitleAction) === null;
   const retitleStep =
     needsConventionalTitle && input.trackedPull.task !== null && isRetitleNeededOrDone
       ? performThenWait(input, retitleAction)
