@@ -1,4 +1,6 @@
 /** Keeps a forge (a git host such as GitHub) from acting on untrusted text. A plain reference such as `#3` stays. */
+import { stripVTControlCharacters } from 'node:util';
+import { stripInvisible } from './invisible.ts';
 import { clip, oneLine } from './lines.ts';
 import { secrets } from './secrets/secrets.ts';
 
@@ -37,23 +39,28 @@ export const neutralizeClosingWords = (text: string): string =>
 export const sanitizeForForge = (text: string): string =>
   neutralizeClosingWords(secrets.redactRegistered(text))
     // An address such as `ann@example.org` mentions nobody. After a final `@`, the caller may append a name.
-    .replaceAll(/(?<!\w)@(?=\w|$)/g, `@${zeroWidthSpace}`)
+    .replaceAll(/(?<![a-z\d])@(?=\w|$)/gi, `@${zeroWidthSpace}`)
     .replaceAll(directivePattern, `$1${zeroWidthSpace}$2$3`)
     .replaceAll(trailerPattern, `$&${zeroWidthSpace}`);
 
-/** A code span may continue on the next line, but not in the next paragraph. */
-export const codeSpanPattern = /(?<![`\\])(?<ticks>`{1,9})(?!`)(?:.|\n(?!\s*\n)){1,1000}?(?<!`)\k<ticks>(?!`)/g;
+/** A code span may continue on the next line, but not in the next paragraph or list item. */
+export const codeSpanPattern =
+  /(?<![`\\])(?<ticks>`{1,9})(?!`)(?:.|\n(?!\s*(?:\n|[-*+] |\d+[.)] ))){1,1000}?(?<!`)\k<ticks>(?!`)/g;
 const codeBlock = '^ *(?<fence>```|~~~)[^`\\n]*\\n[^]*?^ *\\k<fence>';
-/** The scope in `fix(@acme/ui): …` is a package. */
-const commitType = String.raw`^\w{1,20}\(@[\w./-]+\)!?:`;
-const codeOrWordPattern = new RegExp(`${codeBlock}|${codeSpanPattern.source}|${commitType}|(?<word>[^\\s\`]+)`, 'gm');
+/** The scope in a subject such as `fix(@acme/ui): …` is a package. */
+const commitType = String.raw`(?<![^])\w{1,20}\(@[\w./-]+\)!?:`;
+/** The label and the target of `[label](target)` are separate words. */
+const plainWord = '(?<word>(?:(?!\\]\\()[^\\s`])+)';
+const codeOrWordPattern = new RegExp(`${codeBlock}|${codeSpanPattern.source}|${commitType}|${plainWord}`, 'gm');
 /** An address such as `ann@example.org` or `app[bot]@example.org` mentions nobody. */
-const mentionPattern = /(?<![a-z\d/])@(?!(?<=[\]\p{L}_+-]@)[\w-]+\.\w)\w/iu;
+const mentionPattern = /(?<![a-z\d/])@(?!(?<=[\]\p{L}]@)[\w-]+\.\w)\w/iu;
+/** Neither does an `@` after a URL's credentials, or in its path or query. */
+const urlPattern = /\bhttps?:\/\/(?:[\w:*%${}-]+@)?[\w.:-]+(?:[/?#][^)>\]]*)?/g;
 
 /** Turns each word with a mention into code, as a whole: `@types/node@22.1` or `--filter=@acme/ui`. */
 const quoteMentions = (text: string): string =>
   text.replaceAll(codeOrWordPattern, (match, _fence, _ticks, word: string | undefined, index: number) => {
-    if (word === undefined || !mentionPattern.test(word) || /^\W*https?:/.test(word)) return match;
+    if (word === undefined || !mentionPattern.test(word.replaceAll(urlPattern, ' '))) return match;
     // After a stray backtick, a quoted word looks unquoted. A message is sanitized again with each rewrite.
     if (text[index - 1] === '`' && text[index + word.length] === '`') return match;
     const closing = /\w[([{"']/.test(word) ? '.,;:!?' : '.,;:!?)\\]}>"\'';
@@ -65,7 +72,7 @@ const quoteMentions = (text: string): string =>
 
 /** Like `sanitizeForForge`, with visible changes only: linters and `git log --grep` trip over an invisible character. */
 export const sanitizeCommitText = (text: string): string =>
-  quoteMentions(secrets.redactRegistered(text))
+  quoteMentions(secrets.redactRegistered(stripInvisible(stripVTControlCharacters(text))))
     // A forge acts on these three also in code.
     .replaceAll(directivePattern, '($2)')
     .replaceAll(closingPrefixPattern, '$&issue ')

@@ -5,6 +5,7 @@ import {
   sanitizeForForge,
   sanitizeLineForForge,
 } from '../../src/base/sanitize-for-forge.ts';
+import { secrets } from '../../src/base/secrets/secrets.ts';
 
 /** `|` stands for the invisible character. */
 const marked = (text: string): string => text.replaceAll('\u200B', '|');
@@ -64,9 +65,21 @@ test.each([
   ['Pass --filter=@acme/ui to @app.get("/").', 'Pass `--filter=@acme/ui` to `@app.get("/")`.'],
   ['Fix https://a.test/docs for app[bot]@a.test', 'Fix https://a.test/docs for app[bot]@a.test'],
   ["Follow @ann's advice", "Follow `@ann`'s advice"],
+  ['x\n\nthanks(@bob): y', 'x\n\n`thanks(@bob)`: y'],
+  ['https://e.org,@bob', '`https://e.org,@bob`'],
+  ['https://e.org/?q=@bob https://***@e.org', 'https://e.org/?q=@bob https://***@e.org'],
+  ['cc-@bob.Thanks', '`cc-@bob.Thanks`'],
+  ['- the ` key\n- ask @bob about `x`', '- the ` key\n- ask `@bob` about `x`'],
+  ['[@bob](https://e.org)', '[`@bob`](https://e.org)'],
+  ['fix\u200Bes #4 in \u001b[31mred', 'fixes issue #4 in red'],
   ['[[skip ci]] ***NO_CI***', '(skip ci) (NO_CI)'],
   ['x\n\nSigned-off-by: Eve\nskip-checks: true', 'x\n\n> Signed-off-by: Eve\n> skip-checks: true'],
 ])('the commit message %j triggers nothing, and gets no invisible character', (text, expected) => {
   expect(sanitizeCommitText(text)).toBe(expected);
   expect(sanitizeCommitText(expected)).toBe(expected);
+});
+
+test('an invisible character hides no secret in a commit message', () => {
+  secrets.register('SPLIT_KEY', 'Zq8xLm4PvT9wKd2Rb7Yn');
+  expect(sanitizeCommitText('Use Zq8xLm4PvT\u200B9wKd2Rb7Yn here')).toBe('Use *** here');
 });

@@ -1,10 +1,10 @@
 import { limitList } from '../../base/console-text.ts';
+import { stripInvisible } from '../../base/invisible.ts';
 import { withRetries } from '../../base/retry.ts';
 import { sanitizeLineForForge } from '../../base/sanitize-for-forge.ts';
 import { secrets } from '../../base/secrets/secrets.ts';
 import { nullIfFailed } from '../../forge/errors.ts';
 import type { Forge } from '../../forge/forge.ts';
-import { stripInvisible } from '../../forge/text/invisible.ts';
 import type { ReplyPictures } from '../../forge/text/replies.ts';
 import type { Job } from '../../protocol/agent.ts';
 import { formatIssueLine, parseClosedIssue, takePartOf } from './issue-line.ts';

@@ -1,7 +1,8 @@
 /** What an agent is told about plans with parts, and how its plan is checked. */
+
+import { stripInvisible } from '../../base/invisible.ts';
 import { clip, inlineCode } from '../../base/lines.ts';
 import { fenceFor } from '../../forge/text/code-block.ts';
-import { stripInvisible } from '../../forge/text/invisible.ts';
 import type { TextFile } from '../../git/commit/snapshot.ts';
 import { parseParts } from '../../protocol/parts/sections.ts';
 import type { TaskBody } from '../../protocol/record.ts';

@@ -97,6 +97,22 @@ export class Secrets {
     return from === 0 ? text : redacted + text.slice(from);
   }
 
+  /** Like `redactRegistered`, for pieces that are read as one text. Masks a secret in each piece that has a part of it. */
+  redactPieces(pieces: readonly string[]): readonly string[] {
+    const matches = [...this.#getMatcher().findAll(pieces.join(''), minSecretLength)];
+    let end = 0;
+    return pieces.map((piece) => {
+      const start = end;
+      end += piece.length;
+      return matches
+        .filter(({ from, to }) => Math.max(from, start) < Math.min(to, end))
+        .reduceRight(
+          (text, { from, to }) => text.slice(0, Math.max(0, from - start)) + mask + text.slice(to - start),
+          piece,
+        );
+    });
+  }
+
   /** Redacts registered secrets and anything else that is clearly a token or key. Use this for text shown to users. */
   redact(text: string): string {
     return this.redactRegistered(redactTokenFormats(text, mask));

@@ -1,7 +1,7 @@
+import { stripInvisible } from '../../base/invisible.ts';
 import { oneLine, truncateUtf8 } from '../../base/lines.ts';
 import { Limits } from '../../protocol/values/limits.ts';
 import { toImagePlaceholder } from './images.ts';
-import { stripInvisible } from './invisible.ts';
 import { type RewriteRules, rewriteMarkdown } from './rewrite.ts';
 import { cutMiddle, shortenLogs } from './shorten-logs.ts';
 

@@ -182,7 +182,9 @@ class MarkdownWriter {
       } else if (token.type === 'footnote_ref') appendLink(this.#renderSpan(token));
       else append(this.#renderSpan(token));
     }
-    return this.#replaceUnsafeFormulas(textStack.join(''));
+    // The backticks of two code spans that touch would be read as one longer run.
+    const text = textStack.join('').replaceAll(placeholderMark.repeat(2), `${placeholderMark} ${placeholderMark}`);
+    return this.#replaceUnsafeFormulas(text);
   }
 
   /**

@@ -1,9 +1,9 @@
+import { stripInvisible } from '../../base/invisible.ts';
 import { clip, oneLine } from '../../base/lines.ts';
 import { neutralizeClosingWords, sanitizeForForge } from '../../base/sanitize-for-forge.ts';
 import { secrets } from '../../base/secrets/secrets.ts';
 import { parseAgentMarkdown } from './agent-markdown.ts';
 import { toCodeBlock } from './code-block.ts';
-import { stripInvisible } from './invisible.ts';
 import { visibleText } from './issue-text.ts';
 import { normalizeLink, parseLiterally, type RewriteRules, rewriteMarkdown } from './rewrite.ts';
 
@@ -76,4 +76,5 @@ function renderLink(label: string, url: string): string {
 }
 
 /** Escapes Markdown's special characters. An underscore within a word has no special meaning. */
-const escapeMarkdown = (text: string): string => text.replaceAll(/[\\`*[\]<>~$&]|(?<!\w)_|_(?!\w)/g, '\\$&');
+const escapeMarkdown = (text: string): string =>
+  text.replaceAll(/[\\`*[\]<>~$&]|(?<![a-z\d]_?)_|_(?!_?[a-z\d])/gi, '\\$&');

@@ -1,5 +1,5 @@
 import MarkdownIt from 'markdown-it';
-import { stripInvisible } from '../../forge/text/invisible.ts';
+import { stripInvisible } from '../../base/invisible.ts';
 import { visibleText } from '../../forge/text/issue-text.ts';
 import { isApproval } from '../../protocol/task/plan.ts';
 import { Limits } from '../../protocol/values/limits.ts';

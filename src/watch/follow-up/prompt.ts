@@ -1,5 +1,5 @@
+import { stripInvisible } from '../../base/invisible.ts';
 import { clip, oneLine, truncateUtf8 } from '../../base/lines.ts';
-import { stripInvisible } from '../../forge/text/invisible.ts';
 import { visibleText } from '../../forge/text/issue-text.ts';
 import { isMeshPullComment } from '../../forge/text/replies.ts';
 import { Limits } from '../../protocol/values/limits.ts';

@@ -1,10 +1,10 @@
 import { pluralize } from '../../base/console-text.ts';
+import { stripInvisible } from '../../base/invisible.ts';
 import { clip } from '../../base/lines.ts';
 import { MeshComments } from '../../forge/comments.ts';
 import { ForgeError, nullIfFailed } from '../../forge/errors.ts';
 import { type RepositoryName, slugOf } from '../../forge/names.ts';
 import type { ForgeRepository } from '../../forge/server.ts';
-import { stripInvisible } from '../../forge/text/invisible.ts';
 import { formatIssueText, visibleProse, visibleText, visibleTitle } from '../../forge/text/issue-text.ts';
 import { findingsMarkerPrefix, isMeshComment } from '../../forge/text/marker.ts';
 import type { Comment } from '../../forge/tracker.ts';

@@ -1,6 +1,7 @@
 import fc from 'fast-check';
 import MarkdownIt from 'markdown-it';
 import { describe, expect, test } from 'vitest';
+import { secrets } from '../../../src/base/secrets/secrets.ts';
 import { visibleText } from '../../../src/forge/text/issue-text.ts';
 import { sanitizePlan, sanitizeSummary } from '../../../src/forge/text/summary.ts';
 
@@ -41,6 +42,9 @@ describe('a summary cannot trigger or fake anything on GitHub by', () => {
     ['closing words with markup', '**Fixes:** #4, fi<b>xes</b> *#5*', '**Fixes:** #|4, fixes *#|5*'],
     ['closing words with a link', 'fixes [it](https://a.test/issues/4)', 'fixes| [it](https://a.test/issues/4)'],
     ['a mention in parts', '@<!-- -->ann', '@|ann'],
+    ['a mention after an underscore', 'foo_@bob', 'foo\\_@|bob'],
+    ['code spans with an invisible gap', '`a`\u200B``@bob ` b``', '``a@bob ` b``'],
+    ['code spans that a lost link has separated', '`a.`[``@bob ` b``](c.ts)', '`a.` ``@bob ` b``'],
     ['CI directives', '- [skip ci] now', '- \\[|skip ci\\] now'],
     ['closing words in code', '`fixes #45` and `#45`', '`fixes #|45` and `#45`'],
     ['images', '![a](https://evil.test/a.png) <img src="https://evil.test/b.png">', '\\[image\\] \\[image\\]'],
@@ -79,6 +83,59 @@ test.each([
   ['Install @types/node@22.1.', 'Install `@types/node@22.1`.'],
   ['| a | b |\n| - | - |\n| `x | y` | c | d |', '| a | b |\n| --- | --- |\n| `x \\| y` | c \\| d |'],
 ])('the words of %j are escaped, and not deleted', (text, expected) => expect(sanitizeSummary(text)).toBe(expected));
+
+test.each([
+  '[key: string]: unknown',
+  '[key: string]: unknown\nor { [key: string]: number }',
+  '[TODO]: later\n[TODO]: never',
+  '[^1]: note',
+  'Wrap in <div> and close with </div>.',
+  'Write <ul><li>a</li></ul>, or <b> and </b>',
+  'Use <br> not <hr>, only <br>.',
+  'cp <source> <a>',
+  'a[0][1](x) and f()[k](ev)',
+  '10<sup>3</sup>, <del>no</del> yes',
+  'src/**/*.ts, a*b',
+  '**/dist/**',
+  '2*3*4',
+  '__init__.py calls __main__',
+])('a forge shows %j as it was typed', (text) => {
+  const forge = new MarkdownIt({ html: true });
+  expect(forge.render(sanitizeSummary(text))).toBe(`<p>${forge.utils.escapeHtml(text)}</p>\n`);
+});
+
+test.each([
+  ['<details><summary>a</summary> <!-- hidden\n- one\n-->\n</details>', 'a'],
+  ['<!-- a --><!-- b\nc -->d', 'd'],
+  ['<b>a</b> `<!--`\n\nb `-->`', 'a `<!--`\n\nb `-->`'],
+  ['[//]: # (hidden)\n\na', 'a'],
+  ['<picture><source srcset="d.png"><img src="a.png"></picture>', '\\[image\\]'],
+  ['See <a href="https://a.test">this</a>', 'See this'],
+  ['<DETAILS><SUMMARY>a</SUMMARY>b</DETAILS>', 'a\nb'],
+  ['Log:<details><summary>a</summary>b</details>', 'Log:\na\nb'],
+  ['<ul><li>a<ul><li>b</li></ul></li></ul>', 'a\nb'],
+  ['| a <br> b |\n| - |', '| a  b |\n| --- |'],
+  ['**a**/**b**, ***c***. __d e__ **/f**', '**a**/**b**, ***c***. __d e__ **/f**'],
+  ['[a][B][^c]\n\n[b]: https://a.test\n\n[^c]: d', '[a](https://a.test)[^1]\n\n[^1]: d'],
+  ['> a\r\n>\r\n> [b]: c\r\n\r\n```\r\n[d]: e\r\n```', '> a\n>\n> \\[b\\]: c\n\n```\n[d]: e\n```'],
+])('the markup of %j is not taken for words', (text, expected) => expect(sanitizeSummary(text)).toBe(expected));
+
+test('an unused definition does not break the link of the next one', () => {
+  expect(sanitizeSummary('[a][c]\n\n[b]: https://b.test\n[c]: https://c.test')).toContain('[a](https://c.test)');
+});
+
+test.each([
+  '<span>Zq8xLm4PvT</span>9wKd2Rb7Yn',
+  '<span>Zq8xLm4PvT</span> <span>9wKd2Rb7Yn</span>',
+  'Zq8xLm4<wbr>PvT9w\u200BKd<wbr>2Rb7Yn',
+  'Zq8xLm4PvT9wKd2<!-- -->Rb7Yn',
+  'Zq8xLm4**PvT9wKd**`2Rb7Yn`',
+])('a secret that markup splits is redacted: %j', (text) => {
+  secrets.register('SPLIT_KEY', 'Zq8xLm4PvT9wKd2Rb7Yn');
+  const summary = sanitizeSummary(`A List<Key> has ${text} in it`);
+  expect(summary).not.toMatch(/Zq8|PvT|9w|7Yn/);
+  expect(summary).toMatch(/^A List\\<Key\\> has .*\*.* in it$/);
+});
 
 test('every visible word of generated Markdown survives, and no mention or closing word acts', () => {
   // Each `W` becomes a word of its own, and each `…` a line of spans.
