@@ -184,11 +184,11 @@ export class StepRunner {
     const lentPaths = checkout.services.areOwn && this.#job.services.length > 0 ? [] : checkout.lentPaths;
     const line = keepsSources ? guardLine(plainLine, stepDir, lentPaths) : plainLine;
     const command = { name: step.name, line, folder: '', program: null };
-    const { failure, tests } = await checkout.shell.runCheck(stages[step.role], command, deadline, true);
+    const { failure, tests, outputs } = await checkout.shell.runCheck(stages[step.role], command, deadline, true);
     const read = (name: string) => readStepFile(checkout.tree.clone, join(folder, name));
     this.#env = { ...this.#env, ...parseVariables(await read('ENV')) };
     this.#pathDirs = [...(await read('PATH')).split(/\r?\n/).filter(Boolean).toReversed(), ...this.#pathDirs];
-    report(failure === null ? 'success' : 'failure', parseVariables(await read('OUTPUT')));
+    report(failure === null ? 'success' : 'failure', { ...outputs, ...parseVariables(await read('OUTPUT')) });
     const changed = (await read('changed')).split('\0').filter(Boolean);
     const restored = changed.filter(decidesTests);
     if (restored.length > 0) this.#restoreLines = [restoreLine(stepDir, restored), ...this.#restoreLines];

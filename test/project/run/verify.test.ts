@@ -104,6 +104,13 @@ describe('a lint error is found, and the agent sees it', () => {
       ],
     ],
     [
+      'after a condition on an output that a step has printed',
+      [
+        { id: 'list', run: 'echo ::set-output name=linter::7' },
+        { if: "steps.list.outputs.linter != ''", run: lint },
+      ],
+    ],
+    [
       'through a variable of several lines',
       ['printf "FILES<<END\\nrun.sh\\na.c\\nEND" >> "$GITHUB_ENV"', '! grep -Hn debugger $FILES < /dev/null'],
     ],

@@ -10,6 +10,9 @@ import { TestCounter } from './test-count.ts';
 /** Playwright fills the heading of a failed test with a rule, whose length depends on the line number. */
 const rulePattern = /(?<=\S) ─+$/;
 
+const setOutputPattern = /^::set-output name=([\w-]{1,100})::(.{0,10000})$/;
+const maxOutputs = 1_000;
+
 /** Reads the counts, the failures and an excerpt from the output of one command. */
 export class OutputReader {
   readonly #prefixes = new PrefixStripper();
@@ -19,6 +22,7 @@ export class OutputReader {
   readonly #excerpt = new Excerpt();
   readonly #counter = new TestCounter();
   readonly #goEvents = new GoEvents(this.#counter);
+  readonly #outputs = new Map<string, string>();
   readonly #clone: string;
   readonly #show: (line: string) => void;
 
@@ -29,6 +33,8 @@ export class OutputReader {
   }
 
   push(line: string): void {
+    const [, name, value = ''] = setOutputPattern.exec(line) ?? [];
+    if (name !== undefined && this.#outputs.size < maxOutputs) this.#outputs.set(name, value);
     const decodedLines = this.#goEvents.push(line);
     if (decodedLines === null) this.#counter.push(this.#read(line));
     else for (const decoded of decodedLines) this.#read(decoded);
@@ -39,7 +45,7 @@ export class OutputReader {
     const tests = this.#counter.end();
     const { endsInFailure } = this.#counter;
     const summary = { ...this.#failures.end(), ...this.#causes.end(), errors: this.#errors.end() };
-    return { tests, endsInFailure, summary, excerpt: this.#excerpt.end() };
+    return { tests, endsInFailure, summary, excerpt: this.#excerpt.end(), outputs: Object.fromEntries(this.#outputs) };
   }
 
   /** Returns the line without colours, padding and prefix. */

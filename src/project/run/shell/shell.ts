@@ -24,6 +24,8 @@ import { OutputReader } from './output-reader.ts';
 export interface CommandResult {
   readonly failure: CommandFailure | null;
   readonly tests: TestCount | null;
+  /** What it has printed with `::set-output`, which older workflows use in place of `GITHUB_OUTPUT`. */
+  readonly outputs: Readonly<Record<string, string>>;
 }
 
 export type ShellEvent = { readonly stage: CommandStage; readonly command: ProjectCommand } & (
@@ -194,7 +196,7 @@ export class Shell {
     const hasLeftServers = exit.type === 'exited' && exit.hasLeftServers === true;
     if (hasLeftServers) this.#servers.push({ tree: new ProcessTree(processTag), resume: async () => {} });
     if (exit.type === 'interrupted') throw signal.reason;
-    const { tests, endsInFailure, summary, excerpt } = reader.end();
+    const { tests, endsInFailure, summary, excerpt, outputs } = reader.end();
     // A pipe or `|| true` loses the runner's exit code.
     const reportsFailures = (stage === 'test' || stage === 'check') && endsInFailure;
     const exitDescription =
@@ -228,7 +230,7 @@ export class Shell {
       tests,
       hasLeftServers,
     });
-    return { failure, tests };
+    return { failure, tests, outputs };
   }
 
   /** Resumes the suspended servers, runs `action`, and suspends the servers again. */
