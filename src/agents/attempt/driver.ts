@@ -11,6 +11,7 @@ import {
   checked,
   committed,
   ended,
+  inspected,
   ready,
   restarted,
   reviewed,
@@ -25,7 +26,7 @@ export type TurnOutcome =
   | Extract<ExecutorOutcome, { type: 'failed' }>
   | Quota;
 
-/** Committing and checking are instant in a repository without hooks or checks. Otherwise they call this first. */
+/** Checking is instant in a repository without checks. Otherwise that step calls this first. */
 export type SaveFirst = () => Promise<void>;
 
 /** All that an attempt does to the world. A step rejects if the attempt is stopped. */
@@ -37,7 +38,10 @@ export interface AttemptPorts {
   prepareTurn(progress: Progress, request: TurnRequest): Promise<string>;
   /** Saves `point` from time to time, with the files that the agent has by then. */
   runTurn(progress: At<'working'>, point: SavePoint | null): Promise<TurnOutcome>;
-  commit(progress: At<'turn-ended'>, saveFirst: SaveFirst): Promise<{ clone: Clone; checkHistory: CheckHistory }>;
+  commit(
+    progress: At<'turn-ended'>,
+    saveBeforeHook: (clone: Clone) => Promise<void>,
+  ): Promise<{ clone: Clone; checkHistory: CheckHistory }>;
   check(
     progress: Progress,
     change: Change,
@@ -73,7 +77,10 @@ export async function drive(first: Progress, ports: AttemptPorts): Promise<Attem
       case 'abandon-turn':
         return turnFailed(step.from, step, ports.readFacts());
       case 'commit': {
-        const { clone, checkHistory } = await ports.commit(step.from, save);
+        const { clone, checkHistory } = await ports.commit(step.from, (beforeHook) => {
+          progress = inspected(step.from, beforeHook);
+          return save();
+        });
         return committed({ ...step.from, checkHistory }, clone, ports.readFacts());
       }
       case 'check': {

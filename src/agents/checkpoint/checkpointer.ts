@@ -124,6 +124,8 @@ export class Checkpointer {
     } catch (error) {
       this.latestCheckpoint = null;
       this.#lastContentId = null;
+      // A commit cannot change, so it is safe to try again.
+      if (change !== null) this.#lastPoint = null;
       log(`no checkpoint: ${messageOf(error)}`);
     }
   }

@@ -154,9 +154,13 @@ export function joinMessages(first: string | null, second: string | null, isRepa
 
 /**
  * Adds what an agent has said after a Stop hook made it go on. Its question, plan or `NOTHING TO DO` from before the hook
- * stands. A hook is no person, so a reply to it never calls work off.
+ * stands. A hook is no person, so a reply to it never calls work off. `hasUsedTools` is about the time after the hook.
  */
-export function withHookReplies(message: string | null, replies: readonly string[]): string | null {
+export function withHookReplies(
+  message: string | null,
+  replies: readonly string[],
+  hasUsedTools: boolean,
+): string | null {
   return replies.reduce((earlier, reply) => {
     const [before, after] = [readLastMessage(earlier), readLastMessage(reply)];
     if (before.question !== null) return earlier;
@@ -164,6 +168,8 @@ export function withHookReplies(message: string | null, replies: readonly string
     const text = lines.join('\n').trim();
     if (after.question !== null) return [earlier ?? [], text].flat().join('\n\n');
     if (before.plan !== null) return after.plan === null ? earlier : text;
-    return before.nothingToDo === null ? joinMessages(earlier, text) : earlier;
+    if (before.nothingToDo === null) return joinMessages(earlier, text);
+    // Below the first line, the marker discards no change that the agent has made for the hook.
+    return hasUsedTools ? `${text}\n\n${earlier}` : earlier;
   }, message);
 }

@@ -30,6 +30,8 @@ export const strandedPathsSchema = z.object({
   location: z.string(),
   /** The files whose changes the clone lacks. Empty if the place could not be read. */
   paths: z.array(z.string()).readonly(),
+  /** The mode and id of each path in the commit that lacked its change. Once all differ, the work counts as brought in. */
+  versions: z.array(z.string()).readonly().optional(),
   isSubmodule: z.literal(true).optional(),
 });
 export type StrandedPaths = z.infer<typeof strandedPathsSchema>;

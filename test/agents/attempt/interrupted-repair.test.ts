@@ -72,3 +72,15 @@ test('a repair with NOTHING TO DO and a question leaves the checked commit in pl
   expect(await answered()).toMatchObject({ verified: false });
   expect(pc.filesOf(job.task)).toEqual(['a.txt', 'b.txt']);
 });
+
+test.each([
+  ['git stash pop -q', undefined],
+  [':', true],
+])('a stash is lost with its clone, unless the interrupted agent had brought it in: %s', async (answer, incomplete) => {
+  const stashes = 'echo c > c.txt; git stash -qu; echo b > b.txt';
+  const job = await interrupt(
+    `if test -f b.txt; then ${answer}; echo repairing; sleep 60; else ${stashes}; fi`,
+    jobFor(pc.task()),
+  );
+  expect((await pc.start(':', job).answered()).incomplete).toBe(incomplete);
+});

@@ -26,6 +26,16 @@ describe('Claude Code', () => {
     expect(reportOf([says('Let me look.'), toolResult({}), says(first), hook], reply)).toEqual({ summary });
   });
 
+  test('does not let NOTHING TO DO discard work for a Stop hook', () => {
+    const { summary } = reportOf([says('NOTHING TO DO: It exists.'), hook, toolResult({})], 'Fixed a test.');
+    expect(summary).toBe('Fixed a test.\n\nNOTHING TO DO: It exists.');
+  });
+
+  test('does not repeat a question that a note has answered', () => {
+    const note = { type: 'user', message: { content: 'A.' }, isReplay: true };
+    expect(reportOf([says('QUESTION: A or B?'), hook, note], 'Done with A.').summary).toBe('A or B?\n\nDone with A.');
+  });
+
   test("ignores a subagent's Stop hook", () => {
     const events = [says('QUESTION: Cents?'), hook].map((event) => ({ ...event, parent_tool_use_id: 'call' }));
     expect(reportOf(events, 'Adds b.')).toEqual({ summary: 'Adds b.' });

@@ -13,7 +13,7 @@ export function findOmissions(progress: At<'turn-ended'>, clone: Clone): Omissio
   const lostPaths = lost.ignoredPaths.filter(
     (path) => progress.omissions.ignoredPaths.includes(path) && !turn?.createdPaths.includes(path),
   );
-  const places = [...lost.strandedWork, ...clone.strandedWork];
+  const places = [...clone.stillLost, ...clone.strandedWork];
   return {
     strandedWork: [...new Map(places.map((place) => [describeStrandedWork(place), place])).values()],
     ignoredPaths: [...new Set([...lostPaths, ...clone.ignoredPaths])],

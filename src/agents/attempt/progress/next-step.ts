@@ -97,8 +97,9 @@ function afterCommit(progress: At<'committed'>, facts: Facts): NextStep {
     if (discrepancies.length > 0) return startTurn({ reason: 'clarify', discrepancies });
   }
 
-  // Moving finished work to another PC must not cost its pull request, even if the repair there brings no change.
-  if (progress.isMoved && progress.work !== null && (answer.type !== 'done' || files.type === 'unchanged')) {
+  // Moving finished work to another PC must not cost its pull request, unless a note has changed the task since.
+  const bringsNoChange = answer.type !== 'done' || files.type === 'unchanged';
+  if (bringsNoChange && progress.isMoved && progress.work !== null && !hasHeardMore(facts, progress.work)) {
     const words = answer.type === 'question' ? withoutMarkers(answer.message) : null;
     return publish({ ...progress.work, summary: joinMessages(progress.work.summary, words) }, facts);
   }

@@ -20,6 +20,8 @@ export interface Clone extends Pick<Omissions, 'strandedWork' | 'ignoredPaths'> 
   readonly files: Files;
   /** New files beside the agent's own commits. They are not published. */
   readonly uncommittedPaths: readonly string[];
+  /** The stranded work of earlier clones that the agent has not brought in or written again. */
+  readonly stillLost: Omissions['strandedWork'];
   readonly hasUncommittedChanges: boolean;
   readonly hasEditedDescription: boolean;
   /** Read only if `mayBePlan`. */
@@ -120,7 +122,7 @@ export function mayBePlan({ turn, answer, work, repairCount }: At<'turn-ended'>,
 }
 
 /** False if the message alone shows that the turn's files will not be published. */
-export const mayBePublished = ({ turn }: At<'turn-ended'>, { isPlanning }: Facts): boolean =>
+export const mayBePublished = ({ turn }: At<'turn-ended'>, { isPlanning }: Pick<Facts, 'isPlanning'>): boolean =>
   !isPlanning && (turn === null || (markersOf(turn).question === null && !callsWorkOff(turn)));
 
 const markersOf = ({ message, question }: Turn): LastMessage => ({

@@ -4,6 +4,7 @@ import { isChangeAtFault } from '../../../project/judge/verdict.ts';
 import type { Checkpoint } from '../../../protocol/checkpoint.ts';
 import { costsMoney, type NextStep } from './next-step.ts';
 import type { Change, Files, Progress } from './progress.ts';
+import { mayBePublished } from './read-turn.ts';
 import { ready, recommitted, restarted } from './transitions.ts';
 
 export interface SavePoint extends Pick<Checkpoint, 'finished' | 'awaits'> {
@@ -16,7 +17,8 @@ export interface SavePoint extends Pick<Checkpoint, 'finished' | 'awaits'> {
 export function toSavePoint(progress: Progress, next: NextStep): SavePoint | null {
   const { stage, isMoved } = progress;
   // Half a repair must not replace moved work and its failing verdict: the next PC may be unable to see that bug.
-  if (stage === 'unjudged' || (isMoved && stage === 'working')) return null;
+  const hasKnownBug = isMoved && progress.work !== null && isChangeAtFault(progress.work.check.verdict);
+  if (stage === 'unjudged' || (stage === 'working' && hasKnownBug)) return null;
   const needsAgent = costsMoney(next) || (next.type === 'end' && next.ending.type === 'wait-for-funds');
   return {
     progress,
@@ -63,7 +65,7 @@ export interface Resumption {
 
 export function resume(saved: Progress, { cause, files, isVerdictOutdated }: Resumption): Progress {
   if (cause === 'reply') return restarted(saved);
-  const progress = inNewClone(saved, files);
+  const progress = inNewClone(cause === 'retry' ? { ...saved, repairCount: 0 } : saved, files);
   const change = changeOf(progress);
 
   if (change !== null && isFinished(progress)) {
@@ -78,9 +80,10 @@ export function resume(saved: Progress, { cause, files, isVerdictOutdated }: Res
 
   const current = isVerdictOutdated ? withoutWork(progress) : progress;
   if (cause !== 'retry') return current;
+  if (current.stage === 'turn-ended' && mayBePublished(current, { isPlanning: false })) return current;
   const hasChangeToDeliver = change !== null && progress.answer.type === 'done' && !progress.work?.check.isFutileMerge;
   if (!hasChangeToDeliver) return restarted(progress);
-  return { ...current, repairCount: 0, ...(current.stage === 'checked' && { isStuck: false }) };
+  return current.stage === 'checked' ? { ...current, isStuck: false } : current;
 }
 
 /** Forgets the last checked work, so that its verdict is never published. */

@@ -67,6 +67,12 @@ export function turnFailed(
   };
 }
 
+/** Records what no checkpoint can hold, before a commit hook runs. */
+export const inspected = (progress: At<'turn-ended'>, clone: Clone): At<'turn-ended'> => ({
+  ...progress,
+  omissions: findOmissions(progress, clone),
+});
+
 /** turn-ended → committed */
 export function committed(progress: At<'turn-ended'>, clone: Clone, facts: Facts): At<'committed'> {
   const { answer, summary, discrepancies } = readTurn(progress, clone, facts);
@@ -74,8 +80,19 @@ export function committed(progress: At<'turn-ended'>, clone: Clone, facts: Facts
   const mayBeDone = answer.type === 'done' || (answer.type === 'question' && discrepancies.length > 0);
   const leftOut = mayBeDone && clone.files.type !== 'problem' ? listLeftOut(progress, clone, omissions) : [];
   const wasJustAsked = progress.request.reason === 'clarify' && !progress.turn?.isForPerson;
+  // A list that was stale beside finished work must not count after a later turn.
+  const openSteps = omissions.openItems.length === 0 ? [] : progress.openSteps;
   const points = wasJustAsked ? [] : [...discrepancies, ...leftOut];
-  return { ...progress, stage: 'committed', files: clone.files, answer, summary, omissions, discrepancies: points };
+  return {
+    ...progress,
+    stage: 'committed',
+    files: clone.files,
+    answer,
+    summary,
+    omissions,
+    openSteps,
+    discrepancies: points,
+  };
 }
 
 /** → committed, if the files have turned out to be others, or need new checks. */
@@ -126,14 +143,22 @@ export const ready = (memory: Memory, work: Work): At<'ready'> => ({
 });
 
 /** → new. The agent gets the task again, with its files and with new repairs. What it has said about checked work stays. */
-export const restarted = ({ stage, summary, work, review, checkHistory, omissions }: Progress): At<'new'> => ({
-  ...noProgress,
-  summary: stage === 'new' ? summary : (work?.summary ?? null),
-  omissions: { ...omissions, openItems: [] },
-  lost: omissions,
-  review: review?.isAnswered === false ? null : review,
-  checkHistory,
-});
+export function restarted(progress: Progress): At<'new'> {
+  const { stage, answer, summary, work, review, checkHistory, askedAbout } = progress;
+  // If the agent has passed the question about a stash on to a person, that person decides.
+  const strandedWork = progress.omissions.strandedWork.filter(
+    ({ location }) => answer.type !== 'question' || !askedAbout.includes(location),
+  );
+  const omissions = { ...progress.omissions, strandedWork, openItems: [] };
+  return {
+    ...noProgress,
+    summary: stage === 'new' ? summary : (work?.summary ?? null),
+    omissions,
+    lost: omissions,
+    review: review?.isAnswered === false ? null : review,
+    checkHistory,
+  };
+}
 
 /** Returns what the next attempt finds. An answer stays, because this PC may die before it has told anybody. */
 export function ended(progress: Progress, ending: Ending): Progress {

@@ -1,46 +1,67 @@
+import { addAbortListener } from 'node:events';
 import type { WorkSnapshot } from '../../../git/commit/snapshot.ts';
-import { describeStrandedWork } from '../../../git/commit/stranded-work.ts';
+import { listTreeFiles } from '../../../git/commit/staging/index-files.ts';
+import { describeStrandedWork, type StrandedPaths } from '../../../git/commit/stranded-work.ts';
 import { toFiles } from '../../checkpoint/restore-progress.ts';
 import { readTextChange } from '../../description/present-text.ts';
 import { hasNothingToDo } from '../../prompt/last-message.ts';
 import { hasCommitHook, runCommitHook } from '../../testing/commit-hook.ts';
 import type { AttemptResources } from '../deps.ts';
-import type { AttemptPorts, SaveFirst } from '../driver.ts';
+import type { AttemptPorts } from '../driver.ts';
 import type { At, Facts } from '../progress/progress.ts';
-import { mayBePlan, mayBePublished } from '../progress/read-turn.ts';
+import { type Clone, mayBePlan, mayBePublished } from '../progress/read-turn.ts';
 import type { Workbench } from './workbench.ts';
 
 const maxListedPaths = 100;
+/** An attempt that is stopped still reads its clone, to learn what its checkpoint will lack. */
+const stopDelayMs = 10_000;
+
+type Resources = Pick<AttemptResources, 'executor' | 'publisher'>;
 
 /** Commits the files that a turn has left, and finds what that commit lacks. */
 export async function commitTurn(
   bench: Workbench,
-  { executor, publisher: { isNewWork } }: Pick<AttemptResources, 'executor' | 'publisher'>,
+  resources: Resources,
   progress: At<'turn-ended'>,
   facts: Facts,
-  saveFirst: SaveFirst,
+  saveBeforeHook: (clone: Clone) => Promise<void>,
 ): ReturnType<AttemptPorts['commit']> {
-  const { workspace, reportProgress, onEvent } = bench.context;
-  const { turn, answer, omissions } = progress;
+  const { workspace, reportProgress } = bench.context;
   // The setup installs the hooks. It has already run, unless the turn was that of an earlier attempt.
   const { foreignLines } = await bench.getAgentSetup();
   const isForPublishing = mayBePublished(progress, facts);
-  let hasHookFailed = false;
   if (isForPublishing) {
     reportProgress('the agent has finished; committing its work');
-    if (await hasCommitHook(workspace.clone)) {
-      // A hook may put changes aside, and be stopped before it brings them back.
-      await saveFirst();
-      hasHookFailed = (await runCommitHook(await bench.getProject(), bench.createDeadline())).hasFailed;
-    }
     bench.startFetch();
   }
+  let clone = await readClone(bench, resources, progress, facts);
+  let hasHookFailed = false;
+  const needsHook = isForPublishing && (clone.hasUncommittedChanges || clone.uncommittedPaths.length > 0);
+  if (needsHook && (await hasCommitHook(workspace.clone))) {
+    // A hook may put changes aside, and be stopped before it brings them back.
+    await saveBeforeHook(clone);
+    hasHookFailed = (await runCommitHook(await bench.getProject(), bench.createDeadline())).hasFailed;
+    bench.signal.throwIfAborted();
+    await bench.forgetFetch();
+    clone = await readClone(bench, resources, progress, facts);
+  }
+  if (clone.files.type === 'problem' && isForPublishing) reportProgress(clone.files.description);
+  return { clone, checkHistory: { ...progress.checkHistory, foreignLines, hasHookFailed } };
+}
 
-  const needsChange = isForPublishing && isNewWork && !hasNothingToDo(turn?.message ?? null);
-  const snapshot = facts.isPlanning ? ({ type: 'unchanged' } as const) : await takeSnapshot(bench, needsChange);
-  const files = toFiles(snapshot);
-  if (files.type === 'problem' && isForPublishing) reportProgress(files.description);
+async function readClone(
+  bench: Workbench,
+  { executor, publisher: { isNewWork } }: Resources,
+  progress: At<'turn-ended'>,
+  facts: Facts,
+): Promise<Clone> {
+  const { workspace, reportProgress, onEvent } = bench.context;
+  const { turn, answer, omissions, lost } = progress;
+  const signal = delayed(bench.signal, stopDelayMs);
+  const needsChange = mayBePublished(progress, facts) && isNewWork && !hasNothingToDo(turn?.message ?? null);
+  const snapshot = facts.isPlanning ? ({ type: 'unchanged' } as const) : await takeSnapshot(bench, needsChange, signal);
   const {
+    commit = null,
     strandedWork = [],
     uncommittedPaths = [],
     hasUncommittedChanges = false,
@@ -50,35 +71,46 @@ export async function commitTurn(
     reportProgress(`not in the commit: ${describeStrandedWork(place)}`);
     for (const line of place.patch.split('\n')) onEvent({ type: 'output', line });
   }
+  const hasPlaces = commit !== null && strandedWork.length + lost.strandedWork.length > 0;
+  const entries = hasPlaces ? await listTreeFiles(commit, { gitDir: workspace.publishDir, signal }) : [];
+  const versionOf = (path: string): string => entries.find((entry) => entry.path === path)?.modeAndId ?? '';
+  const isBack = ({ paths, versions = [], isSubmodule }: StrandedPaths): boolean =>
+    hasPlaces &&
+    !isSubmodule &&
+    versions.length > 0 &&
+    paths.every((path, index) => versionOf(path) !== versions[index]);
 
-  const textFiles = mayBePlan(progress, facts) ? await workspace.tree.readNewTextFiles(bench.signal) : [];
+  const textFiles = mayBePlan(progress, facts) ? await workspace.tree.readNewTextFiles(signal) : [];
   const words = [turn?.proposal, turn?.message, answer.type === 'plan' ? answer.text : ''].join('\n');
   const createdPaths = facts.isPlanning ? [] : [...omissions.ignoredPaths, ...(turn?.createdPaths ?? [])];
-  const clone = {
-    files,
+  return {
+    files: toFiles(snapshot),
     uncommittedPaths,
     hasUncommittedChanges,
-    strandedWork: strandedWork.map(({ patch: _, paths, ...place }) => ({
-      ...place,
-      paths: paths.slice(0, maxListedPaths),
-    })),
-    ignoredPaths: await workspace.tree.findIgnoredSources(
-      createdPaths,
-      files.type === 'change' ? files.commit : null,
-      bench.signal,
-    ),
+    strandedWork: strandedWork.map(({ patch: _, ...place }) => {
+      const paths = place.paths.slice(0, maxListedPaths);
+      return { ...place, paths, versions: paths.map(versionOf) };
+    }),
+    stillLost: lost.strandedWork.filter((place) => !isBack(place)),
+    ignoredPaths: await workspace.tree.findIgnoredSources(createdPaths, commit, signal),
     hasEditedDescription: !isNewWork && (await readTextChange(workspace.outputDir)) !== null,
     // A program may ignore the request for a plan and do its usual work, so only the files that it names count.
     newTextFiles: textFiles.filter(({ path }) => executor.name !== 'command' || words.includes(path)),
   };
-  return { clone, checkHistory: { ...progress.checkHistory, foreignLines, hasHookFailed } };
 }
 
 async function takeSnapshot(
-  { context: { workspace }, signal }: Workbench,
+  { context: { workspace } }: Workbench,
   needsChange: boolean,
+  signal: AbortSignal,
 ): Promise<WorkSnapshot> {
   const snapshot = await workspace.commits.takeSnapshot(signal);
   const files = snapshot.type === 'unchanged' && needsChange ? await workspace.tree.findNeededIgnoredFiles(signal) : [];
   return files.length === 0 ? snapshot : { type: 'complaint', complaint: { code: 'only-ignored', files } };
+}
+
+function delayed(signal: AbortSignal, delayMs: number): AbortSignal {
+  const controller = new AbortController();
+  addAbortListener(signal, () => setTimeout(() => controller.abort(signal.reason), delayMs).unref());
+  return controller.signal;
 }

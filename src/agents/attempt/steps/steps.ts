@@ -83,7 +83,7 @@ export class Steps {
       save: (point) => this.#save(point),
       prepareTurn: (progress, request) => this.#conversation.prepareTurn(progress, request),
       runTurn: (progress, point) => this.#conversation.runTurn(progress, point),
-      commit: (progress, saveFirst) => commitTurn(this.bench, this.#attempt, progress, this.#readFacts(), saveFirst),
+      commit: (progress, save) => commitTurn(this.bench, this.#attempt, progress, this.#readFacts(), save),
       check: (progress, change, saveFirst) => this.#checker.check(progress, change, saveFirst),
       review: (work) => this.#review(work),
       seal: (work, review, notice) => this.#seal(work, review, notice),
@@ -117,6 +117,8 @@ export class Steps {
     const { job, executor } = this.#attempt;
     const first = this.#first;
     if (job.saved === null || isBeforeFirstAnswer(first)) return true;
+    // Work that the forge has rejected stays finished until an agent runs, because a person may relax the rule.
+    if (isFinished(first) && progress.stage === 'new' && !this.#attempt.notes.hasPending) return true;
     const { task, checkpoint } = job.saved;
     if (!finished || !isFinished(first))
       return (

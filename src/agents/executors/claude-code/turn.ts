@@ -1,6 +1,6 @@
 import { z } from 'zod';
 import { setBounded } from '../../../protocol/values/set-bounded.ts';
-import { withHookReplies } from '../../prompt/last-message.ts';
+import { joinMessages, readLastMessage, withHookReplies } from '../../prompt/last-message.ts';
 import { maxReportedItems, type TurnReport } from '../executor.ts';
 import type { ClaudeEvent } from './events.ts';
 
@@ -20,15 +20,16 @@ export class ClaudeTurn {
   #text: string[] = [];
   /** The messages after which a Stop hook has made the agent go on. */
   #beforeHooks: string[] = [];
-  /** One for the prompt, and one for each note that came after the agent had ended. */
-  readonly #answers: string[] = [];
+  #hasUsedToolsSinceHook = false;
+  /** The answer to the prompt, and to each note that came after the agent had ended. */
+  #summary: string | null = null;
   readonly #createdPaths: string[] = [];
   #steps: Map<string, { readonly subject: string; readonly status: string }> | null = null;
 
   get report(): TurnReport {
     const openSteps = this.#steps && [...this.#steps.values()].filter(({ status }) => isOpen(status));
     return {
-      summary: this.#answers.join('\n\n') || null,
+      summary: this.#summary,
       ...(openSteps && { openSteps: openSteps.map(({ subject }) => subject) }),
       ...(this.#createdPaths.length > 0 && { createdPaths: this.#createdPaths }),
     };
@@ -48,13 +49,17 @@ export class ClaudeTurn {
     if (texts[0]?.startsWith('Stop hook feedback:')) this.#beforeHooks.push(this.#text.join('\n\n').trim());
     // What follows a person's note is no reply to a hook.
     else if (event.isReplay) this.#endAnswer('');
+    else this.#hasUsedToolsSinceHook = this.#beforeHooks.length > 0;
     this.#text = [];
   }
 
   #endAnswer(lastMessage: string): void {
     const [first = '', ...replies] = [...this.#beforeHooks, lastMessage];
-    const answer = withHookReplies(first || null, replies.filter(Boolean));
-    if (answer) this.#answers.push(answer);
+    const answer = withHookReplies(first || null, replies.filter(Boolean), this.#hasUsedToolsSinceHook);
+    // The note may have answered an earlier question, so only the last answer can ask.
+    if (answer && this.#summary && readLastMessage(answer).question !== null) this.#summary += `\n\n${answer}`;
+    else if (answer) this.#summary = joinMessages(this.#summary, answer);
+    this.#hasUsedToolsSinceHook = false;
     this.#beforeHooks = [];
     this.#text = [];
   }

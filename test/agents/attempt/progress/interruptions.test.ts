@@ -53,6 +53,7 @@ const scenarios: readonly Scenario[] = fc.sample(
         turns: fc.array(turns, { minLength: 12, maxLength: 12 }).map((all) => all.map(withNumber)),
         isPlanning: fc.constantFrom(...times(9, false), true),
         isMoved: fc.constantFrom(...times(4, false), true),
+        hasHook: fc.constantFrom(...times(4, false), true),
         maxRepairs: fc.constantFrom(0, 1, 2, 2),
         budget: fc.constantFrom(1, 2, 3, ...times(4, 12)),
       }),

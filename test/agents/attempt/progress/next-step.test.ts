@@ -94,6 +94,13 @@ describe("a person's note", () => {
       { summary: 'Adds b.\n\nFixed.' },
     ],
     ['may call the work off', [noted, { says: 'NOTHING TO DO: Dropped.' }], 'task check notes', { type: 'no-change' }],
+    [
+      'may call moved work off',
+      [{ ...good, note: 'retest' }, { says: 'NOTHING TO DO: Dropped.' }],
+      'task check check notes',
+      { type: 'no-change' },
+      { isMoved: true },
+    ],
     ['holds the work back if the agent fails', [noted, fails], 'task check notes', { type: 'failure' }],
     [
       'holds the work back if the answer has a secret',
@@ -180,6 +187,15 @@ describe('what is left out', () => {
       [listed, done],
       'task clarify check',
       { openItems: ['step: Test it'] },
+    ],
+    [
+      'a stale list does not come back in a repair',
+      [
+        { ...buggy, steps: ['Commit'] },
+        { ...fixed, leaves: 'edits' },
+      ],
+      'task check repair check',
+      { openItems: [] },
     ],
     ['a step can be ticked off', [listed, { ...done, steps: [] }], 'task clarify check', { openItems: [] }],
   ]);

@@ -81,8 +81,29 @@ test.each<[string, ScriptedTurn[], Omit<Interruption, 'how'>, string, object]>([
     'task task clarify check',
     { ignoredPaths: ['logs/page.js'] },
   ],
+  [
+    'a stash that is lost during a commit hook is named',
+    [{ ...good, leaves: 'stash' }],
+    { at: 'in the hook' },
+    'task check',
+    { strandedWork: [{ paths: ['c.txt'] }] },
+  ],
+  [
+    'a retry runs no agent if only the commit is left',
+    [good],
+    { at: 'in the hook', next: 'retry' },
+    'task check',
+    { summary: 'Adds b.' },
+  ],
+  [
+    'a person settles a question about a stash',
+    [{ ...good, leaves: 'stash' }, { says: 'QUESTION: Is c wanted?' }, good],
+    { at: 'ending', next: 'reply' },
+    'task clarify task check',
+    { strandedWork: [] },
+  ],
 ])('%s', async (_, turns, interruption, steps, result) => {
-  const world = await World.run({ turns, maxRepairs: 1 }, { ...interruption, how: 'kill' });
+  const world = await World.run({ turns, maxRepairs: 1, hasHook: true }, { ...interruption, how: 'kill' });
   expect(world).toMatchObject({ steps: steps.split(' '), result, violations: [] });
 });
 

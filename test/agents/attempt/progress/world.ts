@@ -23,13 +23,14 @@ export interface ScriptedTurn {
   readonly running?: readonly string[];
   readonly steps?: readonly string[];
   /** When a person's note arrives: so that this turn hears it, at its end, or during the next checks or review. */
-  readonly note?: 'turn' | 'end' | 'check' | 'review';
+  readonly note?: 'turn' | 'end' | 'check' | 'review' | 'retest';
 }
 
 export interface Scenario {
   /** Further turns change nothing, and say nothing. */
   readonly turns: readonly ScriptedTurn[];
   readonly isPlanning?: boolean;
+  readonly hasHook?: boolean;
   readonly maxRepairs?: number;
   /** Absent without a reviewer. */
   readonly remarks?: number;
@@ -155,7 +156,8 @@ export class World {
 
   #receiveNote(when: ScriptedTurn['note']): void {
     const disk = this.#disk;
-    if (this.#scenario.turns[disk.turnCount - 1]?.note === when && !this.#hasMoved) disk.noteCount += 1;
+    if (this.#scenario.turns[disk.turnCount - 1]?.note === when && this.#hasMoved === (when === 'retest'))
+      disk.noteCount += 1;
   }
 
   #commitFiles(): Files {
@@ -240,7 +242,7 @@ export class World {
       return reason;
     },
     runTurn: async (progress, point) => this.#runTurn(progress, point),
-    commit: async ({ checkHistory }) => {
+    commit: async ({ checkHistory, lost }, saveBeforeHook) => {
       this.#pass('committing');
       const { leftover } = this.#disk;
       const clone = {
@@ -251,7 +253,12 @@ export class World {
         newTextFiles: leftover === 'plan-file' ? [{ path: 'plan.md', text: 'Use cents.' }] : [],
         hasUncommittedChanges: leftover === 'edits',
         hasEditedDescription: false,
+        stillLost: lost.strandedWork,
       };
+      if (this.#scenario.hasHook) {
+        await saveBeforeHook(clone);
+        this.#passLong('in the hook');
+      }
       return { clone, checkHistory };
     },
     check: async ({ stage, work, checkHistory }, change, saveFirst) => {
@@ -268,7 +275,7 @@ export class World {
       if (stage !== 'unjudged' && work?.check.content === tree) return { check: work.check, checkHistory };
       this.#passLong(`in the checks of ${tree}`);
       this.steps.push('check');
-      this.#receiveNote('check');
+      this.#receiveNote(stage === 'unjudged' ? 'retest' : 'check');
       const verdict = this.#judge(tree);
       const failedSuiteIds = verdict.type === 'failed' ? ['unit'] : checkHistory.failedSuiteIds;
       return {
