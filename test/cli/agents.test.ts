@@ -171,7 +171,7 @@ describe('peer doctor', () => {
     writeFileSync(config, '{"specialties":["bakcend"]}');
     expect(await world.run(['doctor'])).toBe(0);
     expect(world.stdout.join('\n')).toMatch(
-      /^! +specialists +none for bakcend \(did you mean backend\?\): `general` is used instead/m,
+      /^! +specialists +none for bakcend \(did you mean backend\?\): its tasks get the instructions of `general`/m,
     );
   });
 });

@@ -1,4 +1,4 @@
-import type { OtherSide } from '../../src/watch/follow-up/pull-mesh.ts';
+import type { OtherSide } from '../../src/watch/tasks/other-side.ts';
 
 /** For a mesh in which no member is missing. */
 export const noOtherSide: OtherSide = {

@@ -330,5 +330,5 @@ export function missingSpecialistWarning(
     (name) => findClosestWord(name, [...specialistsByName.keys()]) ?? [],
   );
   const didYouMean = suggestions.length === 0 ? '' : ` (did you mean ${suggestions.join(', ')}?)`;
-  return `none for ${unmatchedSpecialties.join(', ')}${didYouMean}: \`general\` is used instead; \`peer agents\` lists all specialists`;
+  return `none for ${unmatchedSpecialties.join(', ')}${didYouMean}: its tasks get the instructions of \`general\`; \`peer agents\` lists all specialists`;
 }

@@ -4,6 +4,7 @@ import type { CommitId, TaskId, TaskKey, WallMs } from '../../protocol/values/id
 import type { Note } from '../../protocol/values/notes.ts';
 import type { PullRequestStatus, Watch } from '../../protocol/watch.ts';
 import type { Work } from '../../view/work.ts';
+import type { OtherSide } from '../tasks/other-side.ts';
 
 /**
  * A pull request that the mesh follows. Either the mesh opened it, or it is adopted: a user asked the mesh to follow
@@ -70,16 +71,6 @@ export interface FollowUpDraft {
 }
 
 export type FollowedRepository = Pick<Watch, 'owner' | 'name' | 'budgetUsd' | 'autoMerge' | 'anyBranch' | 'base'>;
-
-/** What the poller knows about the PCs that are out of reach, and may be polling too (C6). */
-export interface OtherSide {
-  exists(): boolean;
-  /** Applies the ends of tasks that the repository's claims carry. Does nothing in a complete mesh. */
-  readClaims(repository: RepositoryName, maxAgeMs?: number): Promise<void>;
-  /** Returns the name of the PC that has claimed one of these issues or pull requests, or null. */
-  findWorker(repository: RepositoryName, numbers: readonly (number | undefined)[]): string | null;
-  knowsEndOf(task: TaskId): boolean;
-}
 
 export interface FollowUpMesh {
   readonly otherSide: OtherSide;

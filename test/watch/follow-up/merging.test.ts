@@ -16,7 +16,7 @@ describe('a required check', () => {
     await followed.look();
     await followed.look();
     expect(followed.said()).toEqual([
-      'The required check `DCO` is waiting for someone to act. The check says:\n\nPlease sign: @\u200Banna',
+      'The required check `DCO` is waiting for someone to act. The check says:\n\nPlease sign: @\u200Banna \\<b\\>',
     ]);
     expect([followed.tasks, followed.told]).toMatchObject([[], { waitsFor: 'DCO' }]);
   });

@@ -1,0 +1,12 @@
+import type { RepositoryName } from '../../forge/names.ts';
+import type { TaskId } from '../../protocol/values/ids.ts';
+
+/** What the poller knows about the PCs that are out of reach, and may be polling too (C6). */
+export interface OtherSide {
+  exists(): boolean;
+  /** Applies the ends of tasks that the repository's claims carry. Does nothing in a complete mesh. */
+  readClaims(repository: RepositoryName, maxAgeMs?: number): Promise<void>;
+  /** Returns the name of the PC that has claimed one of these issues or pull requests, or null. */
+  findWorker(repository: RepositoryName, numbers: readonly (number | undefined)[]): string | null;
+  knowsEndOf(task: TaskId): boolean;
+}
