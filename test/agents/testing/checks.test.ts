@@ -59,7 +59,7 @@ describe.skipIf(reason !== null)('in a sandbox', () => {
 
   test('the warm checkout keeps the downloads of the rehearsal, and nothing else of it', async () => {
     const check =
-      'ls -d litter .tox/* ~/.cache/{pip,tool} 2> /dev/null | xargs -n 1 basename; mkdir -p .tox ~/.cache; touch .tox/env ~/.cache/{pip,tool} litter';
+      'ls -d litter .tox/* ~/.cache/{uv,tool} 2> /dev/null | xargs -n 1 basename; mkdir -p .tox ~/.cache; touch .tox/env ~/.cache/{uv,tool} litter';
     pc.personPushes({ ...suite, 'tox.ini': '', ...workflow({ tox: job([`set +e; ${check}`]) }) });
     const task = pc.task();
     const { published, log } = pc.start('echo b > b.txt; until [ -e go ]; do sleep 0.1; done; rm go', jobFor(task), {
@@ -70,7 +70,7 @@ describe.skipIf(reason !== null)('in a sandbox', () => {
     writeTree(join(pc.home, 'work', `${shortTaskId(task.id)}-1`, 'clone'), { go: '' });
     await published();
     const text = await log();
-    expect(text.match(/(?<=^\[tox] )(?:litter|env|pip|tool)$/gm)).toEqual(['pip']);
+    expect(text.match(/(?<=^\[tox] )(?:litter|env|uv|tool)$/gm)).toEqual(['uv']);
     expect(text).not.toContain('without the change');
   });
 
