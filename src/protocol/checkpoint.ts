@@ -62,8 +62,9 @@ export type SavedWork = z.infer<typeof savedWorkSchema>;
 export const unsavedWorkSchema = z.object({ task: taskIdSchema, peer: peerIdSchema });
 export type UnsavedWork = z.infer<typeof unsavedWorkSchema>;
 
-/** Work from a task or history that has lost. It replaces the survivor's checkpoints from before `asOf`. */
+/** Work from a task or history that has lost. It replaces other PCs' checkpoints from before `asOf`. */
 export const salvagedWorkSchema = z.object({
+  by: peerIdSchema,
   saved: savedWorkSchema,
   notes: z.array(noteSchema).max(Limits.notes).readonly(),
   asOf: wallMsSchema,

@@ -92,7 +92,7 @@ export class Salvage {
     const saved = checkpoint === null ? run.resumedWork : { task: task.id, checkpoint, holders: [this.#config.self] };
     const { key, round } = task.body;
     if (saved !== null)
-      this.#unconfirmed.set(task, { key, round, saved, notes, asOf: wallMs(step.wallMs + holderHeadStartMs) });
+      this.#unconfirmed.set(task, { key, round, by: this.#config.self, saved, notes, asOf: wallMs(step.wallMs + holderHeadStartMs) });
   }
 
   confirm(task: Task, isNewest: boolean, step: Step): void {
@@ -124,13 +124,13 @@ export class Salvage {
     );
     if (isInSurvivor) return;
     const saved = { task: task.id, checkpoint, holders: [self] };
-    this.#share({ key, round, saved, notes: notesWithText(previous), asOf: checkpoint.at }, step);
+    this.#share({ key, round, by: self, saved, notes: notesWithText(previous), asOf: checkpoint.at }, step);
   }
 
-  onOffer({ key, round, saved, notes, asOf }: Offer, step: Step): void {
+  onOffer({ key, round, by, saved, notes, asOf }: Offer, step: Step): void {
     const survivor = this.#catalogue.findOpenTaskOf({ key, round });
     if (survivor !== undefined && asOf > (survivor.salvaged?.asOf ?? 0))
-      this.#catalogue.annotate(survivor.task.id, { salvaged: { saved, notes, asOf } }, step);
+      this.#catalogue.annotate(survivor.task.id, { salvaged: { by, saved, notes, asOf } }, step);
   }
 
   /** Sync compares only states, so it would not bring a cost that was added while the PC was away. */

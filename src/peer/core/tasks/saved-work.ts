@@ -11,11 +11,13 @@ import { hasOwnEnd, isDuplicate, retentionStatusOf, roundOf } from './rounds.ts'
 type WorkSources = Pick<CatalogueEntry, 'task' | 'state' | 'salvaged'>;
 
 /** Returns the salvaged work, unless the task has got further by itself (C7). */
-export function salvagedWorkOf({ state: { checkpoint, publication }, salvaged }: WorkSources): SalvagedWork | null {
+export function salvagedWorkOf({ state, salvaged }: WorkSources): SalvagedWork | null {
+  const { checkpoint, publication, attempts } = state;
   if (salvaged === undefined || publication !== null || checkpoint?.finished) return null;
-  const isNewer =
-    checkpoint === null || (checkpoint.at < salvaged.asOf && checkpoint.blob !== salvaged.saved.checkpoint.blob);
-  return isNewer ? salvaged : null;
+  if (checkpoint === null) return salvaged;
+  const { at, blob } = salvaged.saved.checkpoint;
+  const isFromSamePc = attempts.some(({ number, worker }) => number === checkpoint.attempt && worker === salvaged.by);
+  return checkpoint.at < (isFromSamePc ? at : salvaged.asOf) && checkpoint.blob !== blob ? salvaged : null;
 }
 
 /** Returns the work that a retry or a person continues from. */

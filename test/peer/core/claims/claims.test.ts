@@ -231,6 +231,22 @@ describe('when the sides meet', () => {
     expect(world.started.map(({ job }) => job.saved?.task)).toEqual([undefined, task]);
   });
 
+  it('what the holder saves right after the meeting replaces the salvaged work', () => {
+    const home = apart();
+    const { world } = home;
+    runLosingTask(home);
+    world.heal();
+    world.until('the next attempt', () => world.started.length === 2, minuteMs);
+    home.wait(0.1);
+    world.leave('laptop', true);
+    world.command('desktop', { type: 'pause' });
+    home.wait(0.5);
+    world.start('laptop');
+    home.wait(1);
+    const job = world.started[2]?.job;
+    expect(job?.saved).toMatchObject({ task: job?.task.id });
+  });
+
   it('a note for a waiting task that loses reaches the agent', () => {
     const home = apart();
     home.world.command('laptop', { type: 'pause' });
