@@ -88,9 +88,8 @@ const deciders = [
   'src/watch/intake/decide',
   'src/watch/follow-up/plan',
   'src/watch/tasks',
-  ...['answers', 'command', 'grammar', 'horizon', 'mail', 'timeline', 'wish'].map(
-    (name) => `src/watch/commands/${name}.ts`,
-  ),
+  'src/watch/commands/syntax',
+  ...['answers', 'command', 'horizon', 'timeline', 'wish'].map((name) => `src/watch/commands/${name}.ts`),
   ...['decide', 'role'].map((name) => `src/watch/parts/${name}.ts`),
 ];
 
@@ -306,7 +305,7 @@ describe('the source', () => {
 
   it('changes a branch on a forge only behind the guard for long-lived branches', () => {
     const calling = (call: RegExp) => sources.filter(({ code }) => call.test(code)).map(({ path }) => path);
-    expect(calling(/\.(?:updateBranch|deleteBranch)\(/)).toEqual(['src/forge/long-lived.ts']);
+    expect(calling(/\.(?:updateBranch|deleteBranch)\(/)).toEqual(['src/forge/pulls/long-lived.ts']);
     // A plain git remote has no pull requests.
     expect(calling(/(?<!function )\bpushBranch\(/)).toEqual([
       'src/forge/git/git-forge.ts',

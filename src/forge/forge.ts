@@ -7,8 +7,8 @@ import type { Repository } from '../protocol/task/repository.ts';
 import type { Fork } from '../protocol/task/source.ts';
 import type { CommitId, TaskId } from '../protocol/values/ids.ts';
 import type { Picture } from './code-host.ts';
-import type { Hold } from './hold.ts';
 import type { CommitRules } from './patterns.ts';
+import type { Hold } from './pulls/hold.ts';
 import type { VerdictSection } from './text/description.ts';
 import type { ReviewReply } from './text/replies.ts';
 

@@ -1,16 +1,16 @@
 import { randomUUID } from 'node:crypto';
 import { setTimeout as delay } from 'node:timers/promises';
-import { findMissingSpecialties } from '../election/eligibility.ts';
+import { findMissingSpecialties } from '../election/placement/eligibility.ts';
 import type { Task } from '../protocol/record.ts';
-import { decodeCbor, encodeCbor } from '../protocol/values/cbor.ts';
-import type { PeerId, TaskId } from '../protocol/values/ids.ts';
-import { addUsd } from '../protocol/values/money.ts';
 import {
   type ReviewRequest,
   type ReviewUpdate,
   reviewRequestSchema,
   reviewUpdateSchema,
-} from '../protocol/values/review.ts';
+} from '../protocol/values/attempt/review.ts';
+import { decodeCbor, encodeCbor } from '../protocol/values/cbor.ts';
+import type { PeerId, TaskId } from '../protocol/values/ids.ts';
+import { addUsd } from '../protocol/values/money.ts';
 import type { PeerView } from './core/step/io.ts';
 import type { Network } from './network/network.ts';
 

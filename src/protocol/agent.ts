@@ -6,9 +6,9 @@ import type { Coverage, TestReport } from './task/findings.ts';
 import type { OldFailures } from './task/old-failures.ts';
 import type { Repository } from './task/repository.ts';
 import { handoverOf } from './task/source.ts';
-import type { AttemptDetails } from './values/attempt-details.ts';
+import type { AttemptDetails } from './values/attempt/attempt-details.ts';
+import type { Note } from './values/attempt/notes.ts';
 import type { CommitId, RunId, TaskId, WallMs } from './values/ids.ts';
-import type { Note } from './values/notes.ts';
 
 /**
  * A job is one attempt at a task. The peer's core starts the job, and the `AgentRunner` runs it and sends reports:

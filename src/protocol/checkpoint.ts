@@ -1,9 +1,9 @@
 import { z } from 'zod';
+import { noteKeysSchema, noteSchema } from './values/attempt/notes.ts';
 import { extensible } from './values/bounds.ts';
 import { blobIdSchema, commitIdSchema, peerIdSchema, taskIdSchema, wallMsSchema } from './values/ids.ts';
 import { Limits } from './values/limits.ts';
 import { openEnum } from './values/newer.ts';
-import { noteKeysSchema, noteSchema } from './values/notes.ts';
 import { otherRepositoryIdsSchema } from './values/schemas.ts';
 
 /** Describes a worker's saved progress. `blob` is the hash of the checkpoint data. */

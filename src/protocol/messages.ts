@@ -12,7 +12,8 @@ import { commitMetadataShape, progressSchema, stampSchema, summarySchema } from 
 import { draftSchema } from './task/draft.ts';
 import { knownRepositorySchema } from './task/repository.ts';
 import { tombstoneSchema } from './tombstone.ts';
-import { attemptDetailsShape } from './values/attempt-details.ts';
+import { attemptDetailsShape } from './values/attempt/attempt-details.ts';
+import { noteKeysSchema, noteSchema } from './values/attempt/notes.ts';
 import {
   commitIdSchema,
   generationIdSchema,
@@ -23,7 +24,6 @@ import {
 } from './values/ids.ts';
 import { Limits } from './values/limits.ts';
 import { Priorities } from './values/names.ts';
-import { noteKeysSchema, noteSchema } from './values/notes.ts';
 import { costSchema, nameSchema, totalCostSchema } from './values/schemas.ts';
 import { pollIdSchema, pullStatusSchema, watchEntrySchema } from './watch.ts';
 

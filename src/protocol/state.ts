@@ -5,7 +5,8 @@ import { baseDigits, maxCommandLength, maxPackedChecks, maxTestNameLength } from
 import { type Generation, generationSchema } from './coordination/generation.ts';
 import type { TaskBody } from './record.ts';
 import { findingsSchema } from './task/findings.ts';
-import { type AttemptDetails, attemptDetailsShape, pickAttemptDetails } from './values/attempt-details.ts';
+import { type AttemptDetails, attemptDetailsShape, pickAttemptDetails } from './values/attempt/attempt-details.ts';
+import { type Note, storedNotesSchema } from './values/attempt/notes.ts';
 import { extensible } from './values/bounds.ts';
 import {
   commitIdSchema,
@@ -21,7 +22,6 @@ import { Limits } from './values/limits.ts';
 import { addUsd, formatUsd } from './values/money.ts';
 import { Priorities, type Priority } from './values/names.ts';
 import { openEnum, openUnion } from './values/newer.ts';
-import { type Note, storedNotesSchema } from './values/notes.ts';
 import { costSchema, lineCountsSchema, nameSchema, totalCostSchema } from './values/schemas.ts';
 
 const packedChecksSchema = z

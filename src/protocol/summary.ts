@@ -4,7 +4,7 @@ import { compareVersions, describeVersion, type Version, versionSchema } from '.
 import { bidAnswerSchema } from './coordination/bids.ts';
 import { compareGenerations, type Generation, originGenerationId } from './coordination/generation.ts';
 import { isTerminal, type TaskState, taskStateSchema } from './state.ts';
-import { attemptDetailsShape } from './values/attempt-details.ts';
+import { attemptDetailsShape } from './values/attempt/attempt-details.ts';
 import { extensible } from './values/bounds.ts';
 import { generationIdSchema, type PeerId, peerIdSchema, taskIdSchema, wallMsSchema } from './values/ids.ts';
 import { Limits } from './values/limits.ts';

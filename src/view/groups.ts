@@ -1,4 +1,4 @@
-import { type QueuedTask, queueOrderOf } from '../election/queue.ts';
+import { type QueuedTask, queueOrderOf } from '../election/placement/queue.ts';
 import { findPendingMove } from './attempts.ts';
 import type { TaskJson } from './task-json.ts';
 import type { Work } from './work.ts';

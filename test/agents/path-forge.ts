@@ -1,7 +1,7 @@
 import type { Picture } from '../../src/forge/code-host.ts';
 import type { Forge, NewPullRequest, PullText } from '../../src/forge/forge.ts';
 import { readLocalTip } from '../../src/forge/git/branches.ts';
-import type { Hold } from '../../src/forge/hold.ts';
+import type { Hold } from '../../src/forge/pulls/hold.ts';
 import type { VerdictSection } from '../../src/forge/text/description.ts';
 import type { ReviewReply } from '../../src/forge/text/replies.ts';
 import { GitError, git } from '../../src/git/git.ts';

@@ -1,8 +1,8 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { decline, findDecline, type Requirement } from '../../src/election/eligibility.ts';
-import { type Decliner, groupDeclines, rankBids } from '../../src/election/placement.ts';
-import { createBid, type ScoreInput } from '../../src/election/score.ts';
+import { decline, findDecline, type Requirement } from '../../src/election/placement/eligibility.ts';
+import { type Decliner, groupDeclines, rankBids } from '../../src/election/placement/placement.ts';
+import { createBid, type ScoreInput } from '../../src/election/placement/score.ts';
 import { declineGroupsSchema } from '../../src/protocol/causes.ts';
 import {
   type Bid,

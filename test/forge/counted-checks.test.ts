@@ -1,5 +1,9 @@
 import { describe, expect, test } from 'vitest';
-import { type CheckSelection, defaultCheckSelection, selectCountedChecks } from '../../src/forge/counted-checks.ts';
+import {
+  type CheckSelection,
+  defaultCheckSelection,
+  selectCountedChecks,
+} from '../../src/forge/checks/counted-checks.ts';
 import { toChecks } from '../../src/forge/github/checks.ts';
 import type { CheckRun, WorkflowRun } from '../../src/forge/github/schemas.ts';
 import type { PullCheck } from '../../src/forge/reviews.ts';

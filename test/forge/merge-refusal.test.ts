@@ -4,7 +4,7 @@ import { GitHubApi } from '../../src/forge/github/api/api.ts';
 import { RepositoryClient } from '../../src/forge/github/client.ts';
 import { enqueueMutation, mergeMutation } from '../../src/forge/github/queries.ts';
 import { gitHubSettings } from '../../src/forge/github/settings.ts';
-import { toMergeRefusal } from '../../src/forge/merge-refusal.ts';
+import { toMergeRefusal } from '../../src/forge/pulls/merge-refusal.ts';
 
 test.each([
   ['Base branch was modified. Review and try the merge again.', 'brief'],

@@ -1,8 +1,8 @@
 import { beforeEach, expect, test } from 'vitest';
 import type { PeerView } from '../../src/peer/core/step/io.ts';
 import { type PerformReviewFn, Reviews } from '../../src/peer/reviews.ts';
+import type { ReviewRequest, ReviewUpdate } from '../../src/protocol/values/attempt/review.ts';
 import { type BlobId, type CommitId, type PeerId, wallMs } from '../../src/protocol/values/ids.ts';
-import type { ReviewRequest, ReviewUpdate } from '../../src/protocol/values/review.ts';
 import { taskFor } from '../agents/support.ts';
 
 const task = taskFor('/repository');

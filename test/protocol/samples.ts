@@ -5,6 +5,7 @@ import type { SignedRecord, TaskBody } from '../../src/protocol/record.ts';
 import { assign, enterGeneration, initialState, seal } from '../../src/protocol/state.ts';
 import { type Progress, type Summary, stampOf } from '../../src/protocol/summary.ts';
 import type { Tombstone } from '../../src/protocol/tombstone.ts';
+import type { Note } from '../../src/protocol/values/attempt/notes.ts';
 import {
   type BlobId,
   type CommitId,
@@ -13,7 +14,6 @@ import {
   type TaskId,
   wallMs,
 } from '../../src/protocol/values/ids.ts';
-import type { Note } from '../../src/protocol/values/notes.ts';
 import { promptKey } from '../../src/protocol/values/task-key.ts';
 import type { PullRequestStatus, WatchEntry, WatchKey } from '../../src/protocol/watch.ts';
 

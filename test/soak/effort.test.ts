@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { inferRequirements } from '../../src/agents/intake/classify/requirements.ts';
 import { visibleText } from '../../src/forge/text/issue-text.ts';
-import { parsePeerCommand } from '../../src/watch/commands/grammar.ts';
+import { parsePeerCommand } from '../../src/watch/commands/syntax/grammar.ts';
 import { effortFor } from './effort.ts';
 
 /** As long as GitHub allows for an issue. A pattern that backtracks would take minutes. */

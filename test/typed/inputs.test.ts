@@ -22,7 +22,7 @@ import {
   parseUsdOption,
   parseWordList,
 } from '../../src/peer/home/settings/flag-parsers.ts';
-import { parsePeerCommand } from '../../src/watch/commands/grammar.ts';
+import { parsePeerCommand } from '../../src/watch/commands/syntax/grammar.ts';
 
 /** What `inputs.txt` writes as `\n`, `\xE9` or `\u200B`. */
 const meant = (written: string): string =>

@@ -8,9 +8,9 @@ import type {
   StopReason,
 } from '../../../src/protocol/agent.ts';
 import { defaultTiming } from '../../../src/protocol/timing.ts';
+import type { Note } from '../../../src/protocol/values/attempt/notes.ts';
 import { dayOf } from '../../../src/protocol/values/days.ts';
 import type { RunId } from '../../../src/protocol/values/ids.ts';
-import type { Note } from '../../../src/protocol/values/notes.ts';
 import type { Workers } from '../../../test/sim/forge/workers.ts';
 import type { Observation } from '../../../test/sim/observers/observation.ts';
 import type { AgentHost } from '../../../test/sim/pc/agents.ts';

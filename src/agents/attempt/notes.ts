@@ -1,5 +1,5 @@
 import type { Task } from '../../protocol/record.ts';
-import { type Note, parseCommentKey } from '../../protocol/values/notes.ts';
+import { type Note, parseCommentKey } from '../../protocol/values/attempt/notes.ts';
 import type { NoteChannel } from '../executors/executor.ts';
 import { formatNotes } from '../prompt/prompt.ts';
 

@@ -4,7 +4,7 @@ import type { SetupSettings, VerifySettings } from '../../project/settings.ts';
 import type { RetentionStatus } from '../../protocol/agent.ts';
 import type { Draft } from '../../protocol/task/draft.ts';
 import type { Repository } from '../../protocol/task/repository.ts';
-import type { Effort } from '../../protocol/values/effort.ts';
+import type { Effort } from '../../protocol/values/attempt/effort.ts';
 import type { HostId, TaskId } from '../../protocol/values/ids.ts';
 import type { Watch } from '../../protocol/watch.ts';
 import type { SandboxFactory } from '../../sandbox/sandbox.ts';

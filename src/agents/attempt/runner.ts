@@ -13,9 +13,9 @@ import type {
   StopReason,
 } from '../../protocol/agent.ts';
 import type { Repository } from '../../protocol/task/repository.ts';
+import type { Note } from '../../protocol/values/attempt/notes.ts';
+import type { ReviewUpdate } from '../../protocol/values/attempt/review.ts';
 import type { RunId, TaskId } from '../../protocol/values/ids.ts';
-import type { Note } from '../../protocol/values/notes.ts';
-import type { ReviewUpdate } from '../../protocol/values/review.ts';
 import { removeComposeProjects } from '../../sandbox/processes/containers.ts';
 import { ProcessTree } from '../../sandbox/processes/process-tree.ts';
 import { errorToAttemptResult, refusedResult } from '../attempt-result.ts';

@@ -1,7 +1,7 @@
 import type { GitIdentity } from '../../git/commit/commit.ts';
 import type { Cause } from '../../protocol/causes.ts';
 import type { Task } from '../../protocol/record.ts';
-import type { AttemptDetails } from '../../protocol/values/attempt-details.ts';
+import type { AttemptDetails } from '../../protocol/values/attempt/attempt-details.ts';
 import type { WallMs } from '../../protocol/values/ids.ts';
 import { remainingUsd } from '../../protocol/values/money.ts';
 import type { TimeLimits } from '../../sandbox/limits/time-limits.ts';

@@ -4,8 +4,8 @@ import type { Task } from '../../protocol/record.ts';
 import type { Draft } from '../../protocol/task/draft.ts';
 import { planQuestion } from '../../protocol/task/plan.ts';
 import { existingBranchOf, type TaskSource } from '../../protocol/task/source.ts';
+import { type Note, parseCommentKey } from '../../protocol/values/attempt/notes.ts';
 import { Limits } from '../../protocol/values/limits.ts';
-import { type Note, parseCommentKey } from '../../protocol/values/notes.ts';
 import { formatPaths, formatRules, type PromptContext } from './rules.ts';
 
 type IssueSource = Extract<TaskSource, { type: 'issue' }>;

@@ -1,7 +1,7 @@
 import { messageOf } from '../../base/exit.ts';
 import type { SnapshotCommit } from '../../git/commit/snapshot.ts';
 import type { Workspace } from '../../git/workspace/workspace.ts';
-import type { ReviewRequest, ReviewUpdate } from '../../protocol/values/review.ts';
+import type { ReviewRequest, ReviewUpdate } from '../../protocol/values/attempt/review.ts';
 import type { Sandbox } from '../../sandbox/sandbox.ts';
 import type { AgentRuns } from '../attempt/agent-runs.ts';
 import type { NoExecutor, Reviewer } from '../executors/choose.ts';

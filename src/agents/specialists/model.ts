@@ -1,6 +1,6 @@
 import type { Job } from '../../protocol/agent.ts';
 import type { Task } from '../../protocol/record.ts';
-import type { Effort } from '../../protocol/values/effort.ts';
+import type { Effort } from '../../protocol/values/attempt/effort.ts';
 import type { LoadedSpecialist, Specialist } from './specialist.ts';
 
 export interface ModelSelectionOptions {

@@ -3,7 +3,7 @@ import { clip, oneLine } from '../../base/lines.ts';
 import { type FrontMatter, readFrontMatter } from '../../base/user-input/front-matter.ts';
 import { parseList } from '../../base/user-input/list.ts';
 import type { ParseProblem } from '../../base/user-input/yaml.ts';
-import { Efforts } from '../../protocol/values/effort.ts';
+import { Efforts } from '../../protocol/values/attempt/effort.ts';
 import { specialtySchema } from '../../protocol/values/schemas.ts';
 import { normalizeModelName, normalizeToolRule, unknownModelWarning } from './known-names.ts';
 import type { Specialist } from './specialist.ts';

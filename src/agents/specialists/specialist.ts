@@ -1,5 +1,5 @@
 import { formatFileLocation } from '../../base/user-input/text-file.ts';
-import type { Effort } from '../../protocol/values/effort.ts';
+import type { Effort } from '../../protocol/values/attempt/effort.ts';
 
 /** The prompt, model and tools for one kind of work. */
 export interface Specialist {

@@ -1,6 +1,6 @@
 import type { Environment } from '../../base/process-context.ts';
 import type { SubmissionLookups } from '../../daemon/requests/draft.ts';
-import type { BranchPull, PullQuery } from '../../forge/branch-pull.ts';
+import type { BranchPull, PullQuery } from '../../forge/pulls/branch-pull.ts';
 import { type ControlClient, ControlError } from '../../peer/control/client.ts';
 import type { ControlErrorCode } from '../../peer/control/errors.ts';
 import type { RouteInput, RouteName, RouteReply } from '../../peer/control/routes.ts';
@@ -29,7 +29,7 @@ const createRequester =
 
 export const findPull = (client: ControlClient, env: Environment, query: PullQuery): Promise<BranchPull | null> =>
   createRequester(client, env)('forgePull', { body: query }, async () =>
-    (await import('../../forge/branch-pull.ts')).findBranchPull(await loadForge(env), query),
+    (await import('../../forge/pulls/branch-pull.ts')).findBranchPull(await loadForge(env), query),
   );
 
 /** Creates the GitHub lookups that submitting a task needs. */

@@ -1,5 +1,5 @@
 import { formatDateTime, formatLocalTime, sanitizeLine } from '../../base/console-text.ts';
-import { ScoreCriteria } from '../../election/score.ts';
+import { ScoreCriteria } from '../../election/placement/score.ts';
 import { parseIssueKey } from '../../protocol/values/task-key.ts';
 import {
   type Attempt,

@@ -3,7 +3,7 @@ import { messageOf, usageError } from '../../base/exit.ts';
 import type { SubmitRequest } from '../../daemon/requests/draft.ts';
 import { findRemoteFor, type RepositoryRemote, withRemote } from '../../daemon/work/repository.ts';
 import { requestLineage } from '../../daemon/work/saved-work.ts';
-import type { BranchPull } from '../../forge/branch-pull.ts';
+import type { BranchPull } from '../../forge/pulls/branch-pull.ts';
 import { gitOutputOrNull, isAncestor } from '../../git/git-queries.ts';
 import { findLocalClone, type LocalClone } from '../../git/local/clone.ts';
 import { findParentBranch, type LocalBranch, readCurrentBranch } from '../../git/local/target.ts';

@@ -1,10 +1,10 @@
 import { checkTarget } from '../../agents/intake/check-target.ts';
 import { RepositoryError } from '../../agents/intake/errors.ts';
 import type { Environment } from '../../base/process-context.ts';
-import { findBranchPull } from '../../forge/branch-pull.ts';
 import { ForgeError } from '../../forge/errors.ts';
 import { checkPermissions, checkToken, openForge } from '../../forge/open.ts';
 import { resolveOtherRepositories } from '../../forge/other-repositories.ts';
+import { findBranchPull } from '../../forge/pulls/branch-pull.ts';
 import { ControlError } from '../../peer/control/errors.ts';
 import type { Handlers, RouteReply } from '../../peer/control/routes.ts';
 import { fetchIssueWithBlockers } from '../../watch/issue-text/read-issue.ts';

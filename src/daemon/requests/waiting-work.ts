@@ -7,7 +7,7 @@ import type { Draft } from '../../protocol/task/draft.ts';
 import { wallMs } from '../../protocol/values/ids.ts';
 import { pullKeyPrefix } from '../../protocol/values/task-key.ts';
 import { findWatchOf } from '../../protocol/watch.ts';
-import { Writers } from '../../watch/commands/writers.ts';
+import { Writers } from '../../watch/commands/access/writers.ts';
 import { Follower } from '../../watch/follow-up/follower.ts';
 import { findPushObstacle } from '../../watch/follow-up/open-pull.ts';
 import { requestsOnly } from '../../watch/follow-up/pull-commands.ts';

@@ -1,6 +1,6 @@
 /** Checks that the PCs of the mesh can do what `peer watch` asks for. */
 
-import { findMissingSpecialties } from '../../election/eligibility.ts';
+import { findMissingSpecialties } from '../../election/placement/eligibility.ts';
 import { ControlError } from '../../peer/control/errors.ts';
 import type { PeerService } from '../../peer/service.ts';
 import { predatesClaims } from '../../protocol/mesh/hello.ts';

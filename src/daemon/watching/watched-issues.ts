@@ -15,6 +15,7 @@ import { draftOf as draftOfTask } from '../../protocol/record.ts';
 import { isTerminal, priorityOf } from '../../protocol/state.ts';
 import { type Draft, draftSchema } from '../../protocol/task/draft.ts';
 import { existingBranchOf } from '../../protocol/task/source.ts';
+import type { Note } from '../../protocol/values/attempt/notes.ts';
 import {
   type CommitId,
   type PeerId,
@@ -25,7 +26,6 @@ import {
 } from '../../protocol/values/ids.ts';
 import { Limits } from '../../protocol/values/limits.ts';
 import type { Priority } from '../../protocol/values/names.ts';
-import type { Note } from '../../protocol/values/notes.ts';
 import { formatTaskKey, isRecheck, parseIssueKey } from '../../protocol/values/task-key.ts';
 import { type PullRequestStatus, watchKeyOf } from '../../protocol/watch.ts';
 import { piecesOfWork, type Work, workWithStep } from '../../view/work.ts';

@@ -17,7 +17,7 @@ import { findPlan, findSummary, isAttachedText } from '../../protocol/task/plan.
 import { formatRepository } from '../../protocol/task/repository.ts';
 import { existingBranchOf, type TaskSource } from '../../protocol/task/source.ts';
 import type { Tombstone } from '../../protocol/tombstone.ts';
-import { type AttemptDetails, pickAttemptDetails } from '../../protocol/values/attempt-details.ts';
+import { type AttemptDetails, pickAttemptDetails } from '../../protocol/values/attempt/attempt-details.ts';
 import { compareStrings } from '../../protocol/values/compare-strings.ts';
 import type { WallMs } from '../../protocol/values/ids.ts';
 import { addUsd } from '../../protocol/values/money.ts';

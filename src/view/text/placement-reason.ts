@@ -1,5 +1,5 @@
-import { groupDeclines } from '../../election/placement.ts';
-import { ScoreCriteria } from '../../election/score.ts';
+import { groupDeclines } from '../../election/placement/placement.ts';
+import { ScoreCriteria } from '../../election/placement/score.ts';
 import { wallMs } from '../../protocol/values/ids.ts';
 import { hasMovedWork } from '../attempts.ts';
 import type { BidJson, TaskJson } from '../task-json.ts';

@@ -10,7 +10,7 @@ import {
   hasMergeLine,
   parseMessage,
   parsePeerCommand,
-} from './grammar.ts';
+} from './syntax/grammar.ts';
 
 /**
  * - `start` and `stop`: the watch's label is added or removed, a `/peer` line says so, or the issue is closed.

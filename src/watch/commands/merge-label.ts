@@ -1,7 +1,7 @@
 /** The label `peer:merge` is a standing approval for what a bot pushes to its own pull request. This file is pure. */
 import { loginOf } from '../../forge/tracker.ts';
 import { type Command, isMergeLabel } from './command.ts';
-import { isMergeCommand } from './grammar.ts';
+import { isMergeCommand } from './syntax/grammar.ts';
 import type { Timeline } from './timeline.ts';
 
 /** A person may set the label on any bot's pull request, and a bot only on its own. */

@@ -3,13 +3,13 @@ import type { ForgeRepository } from '../../forge/server.ts';
 import { markerPrefix } from '../../forge/text/marker.ts';
 import type { Comment } from '../../forge/tracker.ts';
 import type { Watch } from '../../protocol/watch.ts';
+import { findRefusal, type Refusal } from './access/authorization.ts';
+import { markBot } from './access/bots.ts';
+import { Refusals } from './access/refusals.ts';
+import type { Writers } from './access/writers.ts';
 import { readAnswers } from './answers.ts';
-import { findRefusal, type Refusal } from './authorization.ts';
-import { markBot } from './bots.ts';
 import { type Command, type GivenCommand, type Grammar, isMergeLabel } from './command.ts';
-import { Refusals } from './refusals.ts';
 import { buildTimeline, type ForbiddenCommand, type History, listCommands, type Timeline } from './timeline.ts';
-import type { Writers } from './writers.ts';
 
 export interface TimelineDeps extends Pick<Grammar, 'isSpecialty'> {
   readonly forge: ForgeRepository;

@@ -3,9 +3,9 @@ import { nullIfNotFound } from '../../forge/errors.ts';
 import { latestDecisions } from '../../forge/reviews.ts';
 import type { ForgeRepository } from '../../forge/server.ts';
 import type { RelatedUpdate } from '../../forge/updates/history.ts';
+import type { Writers } from './access/writers.ts';
 import { listUpdateDecisions, type UpdateDecision } from './merge-label.ts';
 import type { TimelineReader } from './read-timeline.ts';
-import type { Writers } from './writers.ts';
 
 interface DecisionDeps {
   readonly forge: ForgeRepository;

@@ -1,4 +1,4 @@
-import { defaultCheckSelection, readChecks } from '../../forge/counted-checks.ts';
+import { defaultCheckSelection, readChecks } from '../../forge/checks/counted-checks.ts';
 import { nullIfNotFound } from '../../forge/errors.ts';
 import type { RepositoryName } from '../../forge/names.ts';
 import {
@@ -15,7 +15,7 @@ import { isByMesh, isMeshPullComment, parseAnsweredThread } from '../../forge/te
 import { type Comment, loginOf } from '../../forge/tracker.ts';
 import type { Fork } from '../../protocol/task/source.ts';
 import type { WallMs } from '../../protocol/values/ids.ts';
-import { hasPeerCommand } from '../commands/grammar.ts';
+import { hasPeerCommand } from '../commands/syntax/grammar.ts';
 import type { TrackedPull } from './pull-mesh.ts';
 
 /** A request for changes: either a review's body, without its inline comments, or a conversation comment. */

@@ -1,7 +1,7 @@
 import type { RepositoryName } from '../../forge/names.ts';
 import type { TaskSource } from '../../protocol/task/source.ts';
+import type { Note } from '../../protocol/values/attempt/notes.ts';
 import type { CommitId, TaskId, TaskKey, WallMs } from '../../protocol/values/ids.ts';
-import type { Note } from '../../protocol/values/notes.ts';
 import type { PullRequestStatus, Watch } from '../../protocol/watch.ts';
 import type { Work } from '../../view/work.ts';
 import type { OtherSide } from '../tasks/other-side.ts';

@@ -4,8 +4,8 @@ import type { TaskSource } from '../../protocol/task/source.ts';
 import { type TaskKey, type WallMs, wallMs } from '../../protocol/values/ids.ts';
 import { Limits } from '../../protocol/values/limits.ts';
 import { type PullEvent, pullKey } from '../../protocol/values/task-key.ts';
-import { isNonActionable } from '../commands/courtesy.ts';
-import { hasPeerCommand } from '../commands/grammar.ts';
+import { isNonActionable } from '../commands/syntax/courtesy.ts';
+import { hasPeerCommand } from '../commands/syntax/grammar.ts';
 import type { OpenPull, PullFeedback } from './open-pull.ts';
 
 type PullSource = Extract<TaskSource, { type: 'pull' }>;

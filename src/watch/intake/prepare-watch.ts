@@ -12,8 +12,8 @@ import {
   serverHashOf,
   type Watch,
 } from '../../protocol/watch.ts';
-import { changeRestriction } from '../commands/restriction.ts';
-import { requireWriteAccess, Writers } from '../commands/writers.ts';
+import { changeRestriction } from '../commands/access/restriction.ts';
+import { requireWriteAccess, Writers } from '../commands/access/writers.ts';
 import { listLabelledIssues } from '../labelled-issues.ts';
 
 /** A user's request to watch a repository. If it is already watched, omitted settings keep their current values. */

@@ -2,12 +2,12 @@ import type { ForgeRepository } from '../../forge/server.ts';
 import type { WallMs } from '../../protocol/values/ids.ts';
 import type { Watch } from '../../protocol/watch.ts';
 import { Blockers } from '../blocked/blocked-issues.ts';
-import { isAllowedBot } from '../commands/bots.ts';
+import { isAllowedBot } from '../commands/access/bots.ts';
+import { withOwnAccounts } from '../commands/access/restriction.ts';
+import { Writers } from '../commands/access/writers.ts';
 import { Histories } from '../commands/histories.ts';
 import { findHorizon, type Horizon } from '../commands/horizon.ts';
 import { TimelineReader } from '../commands/read-timeline.ts';
-import { withOwnAccounts } from '../commands/restriction.ts';
-import { Writers } from '../commands/writers.ts';
 import { Families, trustOf } from '../parts/families.ts';
 import type { WatcherMesh } from './mesh.ts';
 

@@ -9,7 +9,7 @@ import { onceMarker, quoteMarker, quoteMarkerPrefix } from '../../forge/text/mar
 import type { Issue } from '../../forge/tracker.ts';
 import type { Trigger } from '../../protocol/task/source.ts';
 import { Limits } from '../../protocol/values/limits.ts';
-import type { Writers } from '../commands/writers.ts';
+import type { Writers } from '../commands/access/writers.ts';
 
 /**
  * Makes sure that no user without write access has changed `issue` since the trigger approved it. Call it after reading

@@ -4,7 +4,7 @@ import { type IssueName, isSameRepository, referenceTo, slugOf } from '../../for
 import type { ForgeRepository } from '../../forge/server.ts';
 import { visibleText, visibleTitle } from '../../forge/text/issue-text.ts';
 import type { Issue } from '../../forge/tracker.ts';
-import { Writers } from '../commands/writers.ts';
+import { Writers } from '../commands/access/writers.ts';
 import { canQuote } from '../comments.ts';
 
 /** Maximum number of mentioned issues to fetch. Each costs several requests. */

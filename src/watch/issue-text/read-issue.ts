@@ -13,7 +13,7 @@ import type { TaskKey } from '../../protocol/values/ids.ts';
 import { Limits } from '../../protocol/values/limits.ts';
 import { issueKey } from '../../protocol/values/task-key.ts';
 import { listOpenBlockers, toReferences } from '../blocked/blocked-issues.ts';
-import { Writers } from '../commands/writers.ts';
+import { Writers } from '../commands/access/writers.ts';
 import { assertApproved } from './approval.ts';
 import { fetchLinkedIssueTexts } from './linked-issues.ts';
 

@@ -10,7 +10,7 @@ import { setBounded } from '../../protocol/values/set-bounded.ts';
 import { watchKeyOf } from '../../protocol/watch.ts';
 import { isEnded } from '../../view/text/task-text.ts';
 import type { Clock } from '../clock.ts';
-import { withOwnAccounts } from '../commands/restriction.ts';
+import { withOwnAccounts } from '../commands/access/restriction.ts';
 import type { ReportedTask } from './progress-text.ts';
 import { listWantedComments, type WantedComment, type WatchedRepository } from './wanted-comments.ts';
 

@@ -11,8 +11,8 @@ import { type Watch, watchKeyOf } from '../../protocol/watch.ts';
 import type { TaskJson } from '../../view/task-json.ts';
 import { isEnded } from '../../view/text/task-text.ts';
 import { lastChangeTimeOf, piecesOfWork, type Work } from '../../view/work.ts';
+import type { Restriction } from '../commands/access/restriction.ts';
 import { maxCommandAgeMs } from '../commands/horizon.ts';
-import type { Restriction } from '../commands/restriction.ts';
 import {
   type Answer,
   formatFindings,

@@ -3,8 +3,8 @@ import type { Resolution } from '../../protocol/resolution.ts';
 import { notesWithText, type TaskState, type TerminalPhase } from '../../protocol/state.ts';
 import type { TaskHistoryEvent } from '../../protocol/summary.ts';
 import type { TaskSource } from '../../protocol/task/source.ts';
+import { parseCommentKey } from '../../protocol/values/attempt/notes.ts';
 import type { TaskId, TaskKey, WallMs } from '../../protocol/values/ids.ts';
-import { parseCommentKey } from '../../protocol/values/notes.ts';
 import { isRecheck } from '../../protocol/values/task-key.ts';
 import type { PullRequestStatus } from '../../protocol/watch.ts';
 

@@ -1,11 +1,11 @@
 /** A note is what a person tells an agent whose task has already been submitted. */
 import { createHash } from 'node:crypto';
 import { isTerminal } from '../../protocol/state.ts';
+import { commentKey, type Note } from '../../protocol/values/attempt/notes.ts';
 import type { TaskId, TaskKey, WallMs } from '../../protocol/values/ids.ts';
 import { Limits } from '../../protocol/values/limits.ts';
-import { commentKey, type Note } from '../../protocol/values/notes.ts';
 import type { Command } from '../commands/command.ts';
-import { toNoteText } from '../commands/grammar.ts';
+import { toNoteText } from '../commands/syntax/grammar.ts';
 import { listRounds } from './issue-rounds.ts';
 import { commentIdsToAnswer, listAgentTasks, type TaskLookup } from './known-task.ts';
 import { isMissingFromPrompt } from './rounds.ts';

@@ -1,7 +1,7 @@
 /** Compares the commands on an issue with its tasks. This file is pure. */
 import type { TaskId, WallMs } from '../../protocol/values/ids.ts';
 import type { Command } from '../commands/command.ts';
-import { parseMessage } from '../commands/grammar.ts';
+import { parseMessage } from '../commands/syntax/grammar.ts';
 
 /** One task of an issue. An issue gets a new task, called a round, each time work on it starts again. */
 export interface IssueRound {

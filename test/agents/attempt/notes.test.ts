@@ -3,8 +3,8 @@
 import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
+import type { Note } from '../../../src/protocol/values/attempt/notes.ts';
 import { type RunId, wallMs } from '../../../src/protocol/values/ids.ts';
-import type { Note } from '../../../src/protocol/values/notes.ts';
 import { type Attempt, usePc } from '../pc.ts';
 import { jobFor, savedWork } from '../support.ts';
 

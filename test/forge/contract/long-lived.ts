@@ -1,12 +1,12 @@
 import { expect, test } from 'vitest';
+import { PullRequestForge } from '../../../src/forge/pull-request-forge.ts';
 import {
   deleteHeadBranch,
   findEndedPullFrom,
   findLongLivedCause,
   LongLivedBranchError,
   updateHeadBranch,
-} from '../../../src/forge/long-lived.ts';
-import { PullRequestForge } from '../../../src/forge/pull-request-forge.ts';
+} from '../../../src/forge/pulls/long-lived.ts';
 import type { ForgeWorld } from './world.ts';
 
 export function longLivedContract(start: () => Promise<ForgeWorld>): void {

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { findLongLivedCause } from '../../../src/forge/long-lived.ts';
-import { toMergeRefusal } from '../../../src/forge/merge-refusal.ts';
+import { findLongLivedCause } from '../../../src/forge/pulls/long-lived.ts';
+import { toMergeRefusal } from '../../../src/forge/pulls/merge-refusal.ts';
 import { git } from '../../support/git/repository.ts';
 import { branch, Setup } from './setup.ts';
 

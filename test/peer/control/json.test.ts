@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { groupDeclines } from '../../../src/election/placement.ts';
+import { groupDeclines } from '../../../src/election/placement/placement.ts';
 import { peerJson, statusJson, taskJson, tasksJson } from '../../../src/peer/control/json.ts';
 import { statusJsonSchema } from '../../../src/peer/control/schemas.ts';
 import type { Advert } from '../../../src/protocol/mesh/hello.ts';

@@ -19,6 +19,7 @@ import type { Task } from '../../../src/protocol/record.ts';
 import { resultBranchOf } from '../../../src/protocol/task/branch-names.ts';
 import { createWorkMoved, leftUnfunded, leftUntested } from '../../../src/protocol/task/findings.ts';
 import { formatRepository, type Repository } from '../../../src/protocol/task/repository.ts';
+import type { Note } from '../../../src/protocol/values/attempt/notes.ts';
 import {
   type BlobId,
   type CommitId,
@@ -28,7 +29,6 @@ import {
   wallMs,
 } from '../../../src/protocol/values/ids.ts';
 import { addUsd } from '../../../src/protocol/values/money.ts';
-import type { Note } from '../../../src/protocol/values/notes.ts';
 import { AgentTimeMeter } from '../observers/agent-time.ts';
 import { isRecheckTask } from '../oracles/money/rechecks.ts';
 import type { AgentHost, VirtualAgents } from '../pc/agents.ts';

@@ -8,8 +8,8 @@ import type { Claim, ClaimHolder } from '../../../src/protocol/coordination/clai
 import type { Task } from '../../../src/protocol/record.ts';
 import type { TaskState } from '../../../src/protocol/state.ts';
 import type { Tombstone } from '../../../src/protocol/tombstone.ts';
+import type { Note } from '../../../src/protocol/values/attempt/notes.ts';
 import type { BlobId, CommitId, PeerId, RunId, TaskId, TaskKey } from '../../../src/protocol/values/ids.ts';
-import type { Note } from '../../../src/protocol/values/notes.ts';
 import type { Watch, WatchEntry, WatchKey } from '../../../src/protocol/watch.ts';
 import type { Pc } from '../result.ts';
 

@@ -1,7 +1,7 @@
 import type { AgentReport, Job, PublishStep, RepositoryFitness, StopReason } from '../../../src/protocol/agent.ts';
 import type { Repository } from '../../../src/protocol/task/repository.ts';
+import type { Note } from '../../../src/protocol/values/attempt/notes.ts';
 import type { BlobId, Now, RunId } from '../../../src/protocol/values/ids.ts';
-import type { Note } from '../../../src/protocol/values/notes.ts';
 import type { ObservationOf } from '../observers/observation.ts';
 import type { Wanted } from './copies.ts';
 import {

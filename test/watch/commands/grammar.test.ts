@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { parseMessage, parsePeerCommand } from '../../../src/watch/commands/grammar.ts';
+import { parseMessage, parsePeerCommand } from '../../../src/watch/commands/syntax/grammar.ts';
 
 const known = new Set(['backend', 'testing', 'general']);
 const read = (comment: string) => parsePeerCommand(comment, (name) => known.has(name));

@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { parseCommand } from '../../../src/watch/commands/command.ts';
-import { isMergeCommand, isOnlyCommand, parseMessage } from '../../../src/watch/commands/grammar.ts';
+import { isMergeCommand, isOnlyCommand, parseMessage } from '../../../src/watch/commands/syntax/grammar.ts';
 import { day, onIssue, onPull, said, summarize } from '../intake/decide/desk.ts';
 
 const quote = '> Closes #1.\n>\n> To approve it, comment\n> /peer approve';

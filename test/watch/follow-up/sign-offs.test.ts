@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { readChecks } from '../../../src/forge/counted-checks.ts';
+import { readChecks } from '../../../src/forge/checks/counted-checks.ts';
 import { type CommitId, wallMs } from '../../../src/protocol/values/ids.ts';
 import { useFolder } from '../../agents/support.ts';
 import { pollingForge } from '../../forge/polling.ts';

@@ -23,7 +23,7 @@ export const placementMutants: readonly Mutant[] = [
     size: { peers: 3, tasks: 40 },
     edits: [
       {
-        file: 'src/election/queue.ts',
+        file: 'src/election/placement/queue.ts',
         find: '1 / (1 + others.filter((other) => competesFor(task, other)).length)',
         replace: '1 / 1_000',
       },
@@ -37,7 +37,7 @@ export const placementMutants: readonly Mutant[] = [
     size: { peers: 0, tasks: 60 },
     edits: [
       {
-        file: 'src/election/queue.ts',
+        file: 'src/election/placement/queue.ts',
         find: 'specialistHeadStartMs = 3_600_000',
         replace: 'specialistHeadStartMs = 0',
       },

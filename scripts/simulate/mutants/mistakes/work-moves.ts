@@ -4,7 +4,7 @@ const editOf =
   (file: string) =>
   (find: string, replace: string): Edit => ({ file, find, replace });
 const worker = editOf('src/peer/core/worker/worker.ts');
-const rules = editOf('src/election/work-moves.ts');
+const rules = editOf('src/election/placement/work-moves.ts');
 const verdicts = editOf('src/project/judge/retest.ts');
 
 /** Mistakes in moving work to a PC that can test it. */

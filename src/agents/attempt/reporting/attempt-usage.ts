@@ -1,5 +1,5 @@
 import type { AgentReport } from '../../../protocol/agent.ts';
-import type { AttemptDetails } from '../../../protocol/values/attempt-details.ts';
+import type { AttemptDetails } from '../../../protocol/values/attempt/attempt-details.ts';
 import { modelPattern } from '../../../protocol/values/names.ts';
 import type { ExecutorEvent } from '../../executors/executor.ts';
 

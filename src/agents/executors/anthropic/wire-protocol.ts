@@ -1,7 +1,7 @@
 import { z } from 'zod';
 import { parseJsonAs } from '../../../base/parse-json.ts';
 import { apiRefusalSchema } from '../../../protocol/causes.ts';
-import { Efforts } from '../../../protocol/values/effort.ts';
+import { Efforts } from '../../../protocol/values/attempt/effort.ts';
 import { wallMsSchema } from '../../../protocol/values/ids.ts';
 
 /** The request that the agent process reads from a JSON file. It does not contain the API key. */

@@ -1,6 +1,6 @@
 import { z } from 'zod';
 import { parseJsonAs } from '../../../base/parse-json.ts';
-import { type Effort, Efforts } from '../../../protocol/values/effort.ts';
+import { type Effort, Efforts } from '../../../protocol/values/attempt/effort.ts';
 
 /** Matches Claude's model aliases, and ids such as `claude-opus-5-6`. */
 const claudeModelPattern = /^(?:sonnet|opus|haiku|fable|best|opusplan|default)(?:\[1m\])?$|claude/i;

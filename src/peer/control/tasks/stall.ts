@@ -1,5 +1,5 @@
-import { findMissingSpecialties, predictDecline } from '../../../election/eligibility.ts';
-import { groupDeclines } from '../../../election/placement.ts';
+import { findMissingSpecialties, predictDecline } from '../../../election/placement/eligibility.ts';
+import { groupDeclines } from '../../../election/placement/placement.ts';
 import type { Cause } from '../../../protocol/causes.ts';
 import type { Advert } from '../../../protocol/mesh/hello.ts';
 import type { PeerView, Stall, TaskView } from '../../core/step/io.ts';

@@ -92,7 +92,14 @@ export class Salvage {
     const saved = checkpoint === null ? run.resumedWork : { task: task.id, checkpoint, holders: [this.#config.self] };
     const { key, round } = task.body;
     if (saved !== null)
-      this.#unconfirmed.set(task, { key, round, by: this.#config.self, saved, notes, asOf: wallMs(step.wallMs + holderHeadStartMs) });
+      this.#unconfirmed.set(task, {
+        key,
+        round,
+        by: this.#config.self,
+        saved,
+        notes,
+        asOf: wallMs(step.wallMs + holderHeadStartMs),
+      });
   }
 
   confirm(task: Task, isNewest: boolean, step: Step): void {

@@ -1,4 +1,4 @@
-import { rankBids } from '../../../election/placement.ts';
+import { rankBids } from '../../../election/placement/placement.ts';
 import type { BidAnswer } from '../../../protocol/coordination/bids.ts';
 import type { RankedAnswer } from '../../../protocol/summary.ts';
 import type { Timing } from '../../../protocol/timing.ts';

@@ -1,4 +1,4 @@
-import { groupDeclines } from '../../../election/placement.ts';
+import { groupDeclines } from '../../../election/placement/placement.ts';
 import type { DeclineGroup } from '../../../protocol/causes.ts';
 import type { BidAnswer } from '../../../protocol/coordination/bids.ts';
 import { type AttemptRecord, assign, type TaskState } from '../../../protocol/state.ts';

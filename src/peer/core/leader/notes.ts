@@ -7,8 +7,8 @@ import {
   type TaskState,
   unacknowledgedNotes,
 } from '../../../protocol/state.ts';
+import type { Note } from '../../../protocol/values/attempt/notes.ts';
 import { Limits } from '../../../protocol/values/limits.ts';
-import type { Note } from '../../../protocol/values/notes.ts';
 import { unexpiredRequests } from '../electors/seats.ts';
 import type { Step } from '../step/step.ts';
 import type { Tenure } from './tenure.ts';

@@ -1,5 +1,5 @@
-import { decline } from '../../../election/eligibility.ts';
-import { groupDeclines } from '../../../election/placement.ts';
+import { decline } from '../../../election/placement/eligibility.ts';
+import { groupDeclines } from '../../../election/placement/placement.ts';
 import { type Checkpoint, isNewerCheckpoint } from '../../../protocol/checkpoint.ts';
 import type { MessageOf } from '../../../protocol/messages.ts';
 import {

@@ -4,9 +4,9 @@ import { notesWithText, priorityOf } from '../../../protocol/state.ts';
 import { type Draft, withEarlierWork } from '../../../protocol/task/draft.ts';
 import { findPlan, findSummary, planLengthOf } from '../../../protocol/task/plan.ts';
 import { buildsOnEarlierWork, handoverOf, withPlan } from '../../../protocol/task/source.ts';
+import type { Note } from '../../../protocol/values/attempt/notes.ts';
 import { Limits } from '../../../protocol/values/limits.ts';
 import { raisePriority } from '../../../protocol/values/names.ts';
-import type { Note } from '../../../protocol/values/notes.ts';
 import type { Command } from '../step/io.ts';
 import type { CatalogueEntry } from '../tasks/catalogue.ts';
 

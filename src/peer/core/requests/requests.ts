@@ -1,9 +1,9 @@
 import type { MessageOf } from '../../../protocol/messages.ts';
 import { activePhase, isTerminal, terminalPhaseOf } from '../../../protocol/state.ts';
 import { type Draft, encodeDraft } from '../../../protocol/task/draft.ts';
+import type { Note } from '../../../protocol/values/attempt/notes.ts';
 import type { CommandId, PeerId, TaskId } from '../../../protocol/values/ids.ts';
 import type { Priority } from '../../../protocol/values/names.ts';
-import type { Note } from '../../../protocol/values/notes.ts';
 import type { Membership } from '../mesh/membership.ts';
 import type { CoreConfig, Reply } from '../step/io.ts';
 import { randomHex } from '../step/random.ts';

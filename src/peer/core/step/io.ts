@@ -15,6 +15,7 @@ import type { Draft } from '../../../protocol/task/draft.ts';
 import type { Repository } from '../../../protocol/task/repository.ts';
 import type { Trigger } from '../../../protocol/task/source.ts';
 import type { Timing } from '../../../protocol/timing.ts';
+import type { Note } from '../../../protocol/values/attempt/notes.ts';
 import type {
   BlobId,
   CommandId,
@@ -27,7 +28,6 @@ import type {
   WallMs,
 } from '../../../protocol/values/ids.ts';
 import type { Priority } from '../../../protocol/values/names.ts';
-import type { Note } from '../../../protocol/values/notes.ts';
 import type { PullRequestStatus, Watch, WatchKey } from '../../../protocol/watch.ts';
 import type { DurableRecord } from './stored.ts';
 

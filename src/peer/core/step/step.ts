@@ -2,8 +2,8 @@ import type { Job, PublishStep, StopReason } from '../../../protocol/agent.ts';
 import type { ClaimRequest } from '../../../protocol/coordination/claim.ts';
 import type { Gossip, Message } from '../../../protocol/messages.ts';
 import type { Repository } from '../../../protocol/task/repository.ts';
+import type { Note } from '../../../protocol/values/attempt/notes.ts';
 import type { BlobId, CommandId, MonoMs, Now, PeerId, RunId, TaskId, WallMs } from '../../../protocol/values/ids.ts';
-import type { Note } from '../../../protocol/values/notes.ts';
 import type { Effect, MeshState, PeerEvent, Reply, Timer } from './io.ts';
 import type { DurableRecord } from './stored.ts';
 

@@ -1,4 +1,4 @@
-import { workMovesOf } from '../../../election/work-moves.ts';
+import { workMovesOf } from '../../../election/placement/work-moves.ts';
 import type { Version } from '../../../protocol/coordination/ballot.ts';
 import { generationOf } from '../../../protocol/coordination/generation.ts';
 import type { Task, TaskBody } from '../../../protocol/record.ts';

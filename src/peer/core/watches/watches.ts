@@ -1,4 +1,4 @@
-import { findMissingSpecialties } from '../../../election/eligibility.ts';
+import { findMissingSpecialties } from '../../../election/placement/eligibility.ts';
 import type { Decline } from '../../../protocol/coordination/bids.ts';
 import type { MessageOf } from '../../../protocol/messages.ts';
 import type { Repository } from '../../../protocol/task/repository.ts';

@@ -1,5 +1,5 @@
-import { decline } from '../../../election/eligibility.ts';
-import { isMovedWork, workMovesOf } from '../../../election/work-moves.ts';
+import { decline } from '../../../election/placement/eligibility.ts';
+import { isMovedWork, workMovesOf } from '../../../election/placement/work-moves.ts';
 import type { AgentReport } from '../../../protocol/agent.ts';
 import { type Cause, maxSuggestedFixes } from '../../../protocol/causes.ts';
 import type { Decline } from '../../../protocol/coordination/bids.ts';

@@ -1,7 +1,7 @@
-import { decline, findDecline, seemsAble } from '../../../election/eligibility.ts';
-import { shortlist } from '../../../election/queue.ts';
-import { createBid } from '../../../election/score.ts';
-import { isMovedWork } from '../../../election/work-moves.ts';
+import { decline, findDecline, seemsAble } from '../../../election/placement/eligibility.ts';
+import { shortlist } from '../../../election/placement/queue.ts';
+import { createBid } from '../../../election/placement/score.ts';
+import { isMovedWork } from '../../../election/placement/work-moves.ts';
 import type { AgentReport } from '../../../protocol/agent.ts';
 import type { BidAnswer, Decline } from '../../../protocol/coordination/bids.ts';
 import type { Task } from '../../../protocol/record.ts';

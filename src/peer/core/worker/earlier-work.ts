@@ -1,4 +1,4 @@
-import { decline } from '../../../election/eligibility.ts';
+import { decline } from '../../../election/placement/eligibility.ts';
 import type { BidAnswer } from '../../../protocol/coordination/bids.ts';
 import type { TaskBody } from '../../../protocol/record.ts';
 import { handoverOf } from '../../../protocol/task/source.ts';

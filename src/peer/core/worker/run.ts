@@ -6,10 +6,10 @@ import { activePhase, isTerminal, type Outcome, type TaskState } from '../../../
 import type { Progress } from '../../../protocol/summary.ts';
 import type { TestReport } from '../../../protocol/task/findings.ts';
 import type { OldFailures } from '../../../protocol/task/old-failures.ts';
-import type { AttemptDetails } from '../../../protocol/values/attempt-details.ts';
+import type { AttemptDetails } from '../../../protocol/values/attempt/attempt-details.ts';
+import type { Note } from '../../../protocol/values/attempt/notes.ts';
 import { type MonoMs, type Now, type PeerId, type RunId, runIdOf } from '../../../protocol/values/ids.ts';
 import { Limits } from '../../../protocol/values/limits.ts';
-import type { Note } from '../../../protocol/values/notes.ts';
 import type { Step } from '../step/step.ts';
 import { CheckpointReplicator } from './checkpoint-replicator.ts';
 

@@ -1,6 +1,6 @@
 import { majorityOf } from '../../../election/majority.ts';
-import type { QueuedTask } from '../../../election/queue.ts';
-import { isMovedWork } from '../../../election/work-moves.ts';
+import type { QueuedTask } from '../../../election/placement/queue.ts';
+import { isMovedWork } from '../../../election/placement/work-moves.ts';
 import { activePhase, isTerminal, priorityOf } from '../../../protocol/state.ts';
 import type { Timing } from '../../../protocol/timing.ts';
 import type { MonoMs, TaskId } from '../../../protocol/values/ids.ts';

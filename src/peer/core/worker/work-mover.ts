@@ -1,5 +1,5 @@
-import { type CheckFault, findCheckFaults } from '../../../election/check-faults.ts';
-import { decline, seemsAble } from '../../../election/eligibility.ts';
+import { type CheckFault, findCheckFaults } from '../../../election/placement/check-faults.ts';
+import { decline, seemsAble } from '../../../election/placement/eligibility.ts';
 import {
   findAwaitedPcs,
   findTargets,
@@ -9,7 +9,7 @@ import {
   type MovedWork,
   type WorkMove,
   workMovesOf,
-} from '../../../election/work-moves.ts';
+} from '../../../election/placement/work-moves.ts';
 import type { Job } from '../../../protocol/agent.ts';
 import type { Decline } from '../../../protocol/coordination/bids.ts';
 import type { Advert } from '../../../protocol/mesh/hello.ts';

@@ -1,4 +1,4 @@
-import { Efforts } from '../../../protocol/values/effort.ts';
+import { Efforts } from '../../../protocol/values/attempt/effort.ts';
 import { Limits } from '../../../protocol/values/limits.ts';
 import { Executors, NamedExecutors, SandboxModes } from '../choices.ts';
 import { parseExecutorList, parseSpecialties, parseWordList } from './flag-parsers.ts';

@@ -1,4 +1,4 @@
-import type { BaseChecks } from '../../../forge/base-checks.ts';
+import type { BaseChecks } from '../../../forge/checks/base-checks.ts';
 import type { MergeRules } from '../../../forge/reviews.ts';
 import type { ForgeRepository } from '../../../forge/server.ts';
 import type { UpdateHistory } from '../../../forge/updates/history.ts';

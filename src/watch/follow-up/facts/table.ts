@@ -5,9 +5,9 @@
 import { CodedError } from '../../../base/exit.ts';
 import { isTransient } from '../../../base/retry.ts';
 import { ForgeError, nullIfInaccessible } from '../../../forge/errors.ts';
-import { findEndedPullFrom, findLongLivedCause } from '../../../forge/long-lived.ts';
-import { changesFile, compareRepairs } from '../../../forge/pull-commits.ts';
 import { PullRequestForge } from '../../../forge/pull-request-forge.ts';
+import { findEndedPullFrom, findLongLivedCause } from '../../../forge/pulls/long-lived.ts';
+import { changesFile, compareRepairs } from '../../../forge/pulls/pull-commits.ts';
 import { countBlockingThreads, type PullCheck, type RuleState } from '../../../forge/reviews.ts';
 import type { RelatedUpdate } from '../../../forge/updates/history.ts';
 import { checksFile } from '../../../protocol/checks.ts';

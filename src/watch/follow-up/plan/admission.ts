@@ -2,8 +2,9 @@
  * `--only-from` lists the users who may start agents. Anyone else's request waits until a listed user comments `/peer`
  * after it. Without that flag, every user with write access may start an agent.
  */
-import { hasPeerCommand } from '../../commands/grammar.ts';
-import { isListedAt } from '../../commands/restriction.ts';
+
+import { isListedAt } from '../../commands/access/restriction.ts';
+import { hasPeerCommand } from '../../commands/syntax/grammar.ts';
 import type { Post } from '../open-pull.ts';
 import type { PullSnapshot } from './input.ts';
 

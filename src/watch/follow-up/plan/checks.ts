@@ -1,7 +1,7 @@
 import { sanitizeLineForForge } from '../../../base/sanitize-for-forge.ts';
+import { findUnfixableCause } from '../../../forge/checks/unfixable-checks.ts';
 import { failsAlike, type PullCheck } from '../../../forge/reviews.ts';
 import { isConventional, toConventionalTitle } from '../../../forge/text/conventional-commits.ts';
-import { findUnfixableCause } from '../../../forge/unfixable-checks.ts';
 import type { Rule } from '../facts/fact.ts';
 import { facts } from '../facts/table.ts';
 import type { FailedCheck } from '../open-pull.ts';

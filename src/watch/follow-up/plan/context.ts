@@ -3,7 +3,7 @@ import { isMeshPullComment } from '../../../forge/text/replies.ts';
 import { type CommitId, type TaskKey, wallMs } from '../../../protocol/values/ids.ts';
 import { addTimestampToKey, parsePullKey } from '../../../protocol/values/task-key.ts';
 import { isRequested } from '../../../view/work.ts';
-import { hasPeerCommand } from '../../commands/grammar.ts';
+import { hasPeerCommand } from '../../commands/syntax/grammar.ts';
 import type { OpenPull } from '../open-pull.ts';
 import type { FollowUpTask } from '../pull-mesh.ts';
 import { type FollowUpContext, type FollowUpNeed, findNeed } from '../pull-to-task.ts';

@@ -1,6 +1,6 @@
 /** The data about a pull request that every rule gets. More expensive data is loaded on demand, as facts. */
-import type { PastHolds } from '../../../forge/hold.ts';
-import type { MergeRefusal } from '../../../forge/merge-refusal.ts';
+import type { PastHolds } from '../../../forge/pulls/hold.ts';
+import type { MergeRefusal } from '../../../forge/pulls/merge-refusal.ts';
 import type { MergeRules, QueueState, ThreadStatus } from '../../../forge/reviews.ts';
 import { isSameMarker, type PostedMarker, type PullMarker } from '../../../forge/text/pull-marker.ts';
 import type { Comment } from '../../../forge/tracker.ts';

@@ -1,5 +1,5 @@
 import { parsePullKey } from '../../../protocol/values/task-key.ts';
-import { toNoteText } from '../../commands/grammar.ts';
+import { toNoteText } from '../../commands/syntax/grammar.ts';
 import { toRemarkNote } from '../../tasks/notes.ts';
 import type { Rule } from '../facts/fact.ts';
 import type { FailedCheck } from '../open-pull.ts';

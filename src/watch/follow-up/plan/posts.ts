@@ -1,7 +1,7 @@
 /** Compares the current comments with those that a task has received, to find new, edited and deleted requests. */
 import { isRecheck, parsePullKey } from '../../../protocol/values/task-key.ts';
-import { isNonActionable } from '../../commands/courtesy.ts';
-import { hasPeerCommand, isOnlyCommand, toNoteText } from '../../commands/grammar.ts';
+import { isNonActionable } from '../../commands/syntax/courtesy.ts';
+import { hasPeerCommand, isOnlyCommand, toNoteText } from '../../commands/syntax/grammar.ts';
 import { isComment, type OpenPull, type Post } from '../open-pull.ts';
 import type { FollowUpTask } from '../pull-mesh.ts';
 import { isAdmitted } from './admission.ts';

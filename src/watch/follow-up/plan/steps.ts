@@ -1,10 +1,10 @@
 import { inlineCode } from '../../../base/lines.ts';
-import type { Hold } from '../../../forge/hold.ts';
+import type { Hold } from '../../../forge/pulls/hold.ts';
 import type { PullCheck } from '../../../forge/reviews.ts';
 import type { VerdictSection } from '../../../forge/text/description.ts';
 import { markerIdOf, type PullMarker } from '../../../forge/text/pull-marker.ts';
+import type { Note } from '../../../protocol/values/attempt/notes.ts';
 import type { TaskKey } from '../../../protocol/values/ids.ts';
-import type { Note } from '../../../protocol/values/notes.ts';
 import type { Command } from '../../commands/command.ts';
 import type { FollowUpDraft } from '../pull-mesh.ts';
 import type { PollInput } from './input.ts';

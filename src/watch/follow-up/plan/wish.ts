@@ -1,8 +1,8 @@
 /** Sums up the labels and `/peer` commands that apply to one pull request. */
 import type { WallMs } from '../../../protocol/values/ids.ts';
+import { type Restriction, restrictedUntil } from '../../commands/access/restriction.ts';
 import { type Command, isMergeLabel } from '../../commands/command.ts';
 import type { Horizon } from '../../commands/horizon.ts';
-import { type Restriction, restrictedUntil } from '../../commands/restriction.ts';
 import type { ForbiddenCommand } from '../../commands/timeline.ts';
 import { isStart, type Wish } from '../../commands/wish.ts';
 import type { TrackedPull } from '../pull-mesh.ts';

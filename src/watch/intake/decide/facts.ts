@@ -39,7 +39,7 @@ export interface Facts extends Lookups {
   readonly number: number;
   readonly now: WallMs;
   readonly horizon: Horizon;
-  /** Up to this time, a command may have been meant for another mesh. See `commands/restriction.ts`. */
+  /** Up to this time, a command may have been meant for another mesh. See `commands/access/restriction.ts`. */
   readonly restrictedUntil?: number;
   readonly timeline: Timeline;
   /** The tasks of the issue, or the follow-ups of the pull request. */

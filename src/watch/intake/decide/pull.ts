@@ -5,8 +5,8 @@
 import { wallMs } from '../../../protocol/values/ids.ts';
 import type { Reason } from '../../../view/reason.ts';
 import { type Command, isMergeLabel } from '../../commands/command.ts';
-import { isMergeCommand } from '../../commands/grammar.ts';
 import { findMergeLabel, mayCarryMergeLabel } from '../../commands/merge-label.ts';
+import { isMergeCommand } from '../../commands/syntax/grammar.ts';
 import { findWish, type Wish } from '../../commands/wish.ts';
 import { hasNote, isInstructionDuring } from '../../tasks/rounds.ts';
 import { answerUnclear, ignoreForbidden } from './answers.ts';

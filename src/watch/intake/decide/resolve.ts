@@ -1,7 +1,7 @@
 /** Some commands mean a start or a stop only in some situations. This file settles which. */
 import { hasLabel } from '../../../protocol/watch.ts';
 import type { Command } from '../../commands/command.ts';
-import { hasApprovalLine } from '../../commands/grammar.ts';
+import { hasApprovalLine } from '../../commands/syntax/grammar.ts';
 import { byTime } from '../../commands/timeline.ts';
 import { findWish } from '../../commands/wish.ts';
 import { clarify, findOpenQuestion, hasEndedBefore, isClosedByKnownMerge, roundBefore } from '../../tasks/rounds.ts';

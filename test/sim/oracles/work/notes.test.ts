@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
+import type { Note } from '../../../../src/protocol/values/attempt/notes.ts';
 import { type CommandId, runIdOf, wallMs } from '../../../../src/protocol/values/ids.ts';
-import type { Note } from '../../../../src/protocol/values/notes.ts';
 import type { Observation } from '../../observers/observation.ts';
 import {
   assignedTo,

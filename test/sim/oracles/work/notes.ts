@@ -1,5 +1,5 @@
+import type { Note } from '../../../../src/protocol/values/attempt/notes.ts';
 import { type RunId, runIdOf, type TaskId } from '../../../../src/protocol/values/ids.ts';
-import type { Note } from '../../../../src/protocol/values/notes.ts';
 import type { Observation, ObservationOf, Observer } from '../../observers/observation.ts';
 import type { IdOf, Report } from '../oracle.ts';
 

@@ -1,5 +1,5 @@
-import { BaseChecks } from '../../../../src/forge/base-checks.ts';
-import { defaultCheckSelection } from '../../../../src/forge/counted-checks.ts';
+import { BaseChecks } from '../../../../src/forge/checks/base-checks.ts';
+import { defaultCheckSelection } from '../../../../src/forge/checks/counted-checks.ts';
 import type { LineComment, PullCheck } from '../../../../src/forge/reviews.ts';
 import type { ForgeRepository } from '../../../../src/forge/server.ts';
 import { UpdateHistory } from '../../../../src/forge/updates/history.ts';

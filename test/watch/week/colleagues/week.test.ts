@@ -2,7 +2,7 @@
 // @module-tag promise (with --only-from, only the listed accounts start agents)
 
 import { afterEach, describe, expect, test, vi } from 'vitest';
-import * as restriction from '../../../../src/watch/commands/restriction.ts';
+import * as restriction from '../../../../src/watch/commands/access/restriction.ts';
 import * as admission from '../../../../src/watch/follow-up/plan/admission.ts';
 import { seedAfter } from '../../../sim/seeds.ts';
 import { isLongRun } from '../../../support/vitest/long-run.ts';

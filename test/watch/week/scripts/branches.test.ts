@@ -1,6 +1,6 @@
 /** Faults in how the mesh treats branches and people's rights. They show that the rules about both can fail. */
 import { afterEach, expect, test, vi } from 'vitest';
-import * as longLived from '../../../../src/forge/long-lived.ts';
+import * as longLived from '../../../../src/forge/pulls/long-lived.ts';
 import * as work from '../../../../src/view/work.ts';
 import { carol, repository, type StoredPull } from '../forge.ts';
 import { minuteMs, type Tampering, type World } from '../world.ts';

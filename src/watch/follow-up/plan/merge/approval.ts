@@ -5,7 +5,7 @@ import { isRecheck, parsePullKey } from '../../../../protocol/values/task-key.ts
 import type { EndOfApproval } from '../../../../view/merge-reason.ts';
 import type { TaskJson } from '../../../../view/task-json.ts';
 import { hasRunChecks, isRequested } from '../../../../view/work.ts';
-import { hasMergeLine, isMergeCommand } from '../../../commands/grammar.ts';
+import { hasMergeLine, isMergeCommand } from '../../../commands/syntax/grammar.ts';
 import type { Rule } from '../../facts/fact.ts';
 import { facts } from '../../facts/table.ts';
 import { isComment, type Post } from '../../open-pull.ts';

@@ -111,7 +111,7 @@ export function* decideMerge(input: PlanInput): Rule<MergeDecision> {
   return { reason: null, requirements, approval };
 }
 
-/** The mesh never updates or repairs a long-lived branch such as `develop`. See `forge/long-lived.ts`. */
+/** The mesh never updates or repairs a long-lived branch such as `develop`. See `forge/pulls/long-lived.ts`. */
 export function* findLongLivedHead({ pull }: PlanInput): Rule<MergeReason | null> {
   const isLongLived = pull.fork === null && (yield* facts.isHeadLongLived());
   return isLongLived ? { type: 'long-lived-head', branch: pull.branch } : null;

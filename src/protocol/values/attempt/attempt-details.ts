@@ -1,0 +1,38 @@
+import { z } from 'zod';
+import { peerIdSchema } from '../ids.ts';
+import { costSchema, modelSchema } from '../schemas.ts';
+
+/**
+ * Optional details that a worker reports about an attempt. Keep them small: together with the attempt's `agent` field,
+ * they must fit in `Limits.unknownFields` bytes, because older peers do not know these fields.
+ */
+export const attemptDetailsShape = {
+  /** The last model that the agent used, if it reported one. */
+  model: modelSchema.optional().catch(undefined),
+  /**
+   * The agent that reviewed the work, and its share of the cost. `peer` is absent if the review ran on the worker's PC.
+   */
+  review: z.object({ agent: z.string().max(20), peer: peerIdSchema.optional(), costUsd: costSchema }).optional(),
+  /** Set if the task came with a conversation, and its agent had to start a new one. */
+  lostSession: z.literal(true).optional(),
+  /** Set if a subscription has billed some calls as extra usage. */
+  extraUsage: z.literal(true).optional(),
+  /** Set if the agent has ended with a question or a message, and has changed no file. */
+  unchanged: z.literal(true).optional(),
+};
+export type AttemptDetails = z.infer<z.ZodObject<typeof attemptDetailsShape>>;
+
+/** Picks the detail fields from a larger object and omits undefined values. */
+export const pickAttemptDetails = ({
+  model,
+  review,
+  lostSession,
+  extraUsage,
+  unchanged,
+}: AttemptDetails): AttemptDetails => ({
+  ...(model !== undefined && { model }),
+  ...(review !== undefined && { review }),
+  ...(lostSession !== undefined && { lostSession }),
+  ...(extraUsage !== undefined && { extraUsage }),
+  ...(unchanged !== undefined && { unchanged }),
+});

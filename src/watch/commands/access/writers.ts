@@ -1,0 +1,57 @@
+import { ForgeError } from '../../../forge/errors.ts';
+import { slugOf } from '../../../forge/names.ts';
+import type { ForgeRepository } from '../../../forge/server.ts';
+import { setBounded } from '../../../protocol/values/set-bounded.ts';
+
+const cacheTtlMs = 5 * 60_000;
+const maxCachedLogins = 1_000;
+
+/** Knows which people have write access to a repository. On Gitea, `isBot` tells their accounts from those of bots. */
+export class Writers {
+  readonly #forge: ForgeRepository;
+  readonly #now: () => number;
+  readonly #cache = new Map<string, { readonly isWriter: boolean; readonly at: number }>();
+  readonly #isBot: (login: string) => boolean;
+  #isDenied = false;
+
+  constructor(forge: ForgeRepository, now: () => number = Date.now, isBot: (login: string) => boolean = () => false) {
+    this.#isBot = isBot;
+    this.#forge = forge;
+    this.#now = now;
+  }
+
+  /** @throws ForgeError, also if the forge does not tell this login. */
+  async has(login: string): Promise<boolean> {
+    if (this.#isBot(login)) return false;
+    const key = login.toLowerCase();
+    if (key === this.#forge.name.owner.toLowerCase()) return true;
+    const cached = this.#cache.get(key);
+    if (cached !== undefined && this.#now() - cached.at < cacheTtlMs) return cached.isWriter;
+    const isWriter = await this.#forge.tracker.hasWriteAccess(login);
+    setBounded(this.#cache, key, { isWriter, at: this.#now() }, maxCachedLogins);
+    return isWriter;
+  }
+
+  /** Like `has`, but after a denied query only the owner counts. `login` is null for a deleted account. */
+  async hasKnown(login: string | null): Promise<boolean> {
+    if (login === null) return false;
+    if (this.#isDenied) return login.toLowerCase() === this.#forge.name.owner.toLowerCase();
+    return this.has(login).catch((error) => {
+      if (!(error instanceof ForgeError && ['forbidden', 'unauthorized'].includes(error.code))) throw error;
+      this.#isDenied = true;
+      return false;
+    });
+  }
+}
+
+/** @throws ForgeError unless this PC's login has write access, without which it cannot learn who else has. */
+export async function requireWriteAccess({ server, tracker, name }: ForgeRepository, mayPush: boolean): Promise<void> {
+  try {
+    if (mayPush) return void (await tracker.hasWriteAccess(name.owner));
+  } catch (error) {
+    // An error without a status has its own advice.
+    if (!(error instanceof ForgeError && error.code === 'forbidden' && error.status !== null)) throw error;
+  }
+  const problem = `this PC's ${server.name} login may not write to ${slugOf(name)}`;
+  throw new ForgeError('forbidden', problem, 'log in with an account or token that may', 403);
+}

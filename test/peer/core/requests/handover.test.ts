@@ -1,0 +1,135 @@
+import { describe, expect, it } from 'vitest';
+import type { Checkpoint } from '../../../../src/protocol/checkpoint.ts';
+import { verifyTask } from '../../../../src/protocol/record.ts';
+import { sourceSchema } from '../../../../src/protocol/task/source.ts';
+import { decodeCbor } from '../../../../src/protocol/values/cbor.ts';
+import { type BlobId, wallMs } from '../../../../src/protocol/values/ids.ts';
+import { violations } from '../../../sim/oracles/oracles.ts';
+import { readyToPush, someCommit } from '../../../sim/pc/script.ts';
+import { World } from '../../../sim/world.ts';
+import { declinesAt, firstTask, five, names, others, submitted, untilPhase, workerOf } from '../support.ts';
+
+const handover: Checkpoint = {
+  blob: 'b'.repeat(64) as BlobId,
+  bytes: 1,
+  base: someCommit,
+  commit: someCommit,
+  attempt: 1,
+  number: 1,
+  finished: false,
+  session: null,
+  at: wallMs(1),
+};
+const fails = { type: 'failed', reason: 'no way', final: true, costUsd: null } as const;
+
+function handOver(world: World, changes: Partial<Checkpoint> = {}, name = 'alpha') {
+  world.runFor(100);
+  return submitted(world, world.submit(name, { source: { type: 'prompt', handover: { ...handover, ...changes } } }));
+}
+
+describe("a task that begins with a person's work", () => {
+  it('starts from that work, on another PC than theirs', () => {
+    for (let seed = 1; seed <= 10; seed += 1) {
+      const world = new World(five.slice(0, 2), { seed, agent: () => [] });
+      const task = handOver(world);
+      expect(workerOf(world, task), `seed ${seed}`).toBe('beta');
+      expect(world.started[0]?.job.saved).toMatchObject({ task, checkpoint: handover });
+    }
+  });
+
+  it('has a kind of source that older versions do not know, also if a client sends it', () => {
+    const world = new World([...five, { name: 'client', role: 'client' }], { agent: () => [] });
+    const task = handOver(world);
+    handOver(world, {}, 'client');
+    const source = { type: 'prompt-continued' };
+    expect(world.sent.find(({ message }) => message.type === 'submit')?.message).toMatchObject({ draft: { source } });
+    const signed = world.task('alpha', task)?.task.signed ?? expect.unreachable();
+    expect(decodeCbor(signed.bytes)).toMatchObject({ source });
+    expect(verifyTask(signed, () => true)).toMatchObject({ body: { source: { type: 'prompt', handover } } });
+  });
+
+  it('on a person’s own pull request has a repository that older versions do not follow up on', () => {
+    const world = new World(five, { agent: () => [] });
+    world.runFor(100);
+    const repository = { type: 'github', owner: 'acme', name: 'tools' } as const;
+    const continues = { branch: 'lexer', pull: { number: 12, url: 'https://x/12' }, adopted: true } as const;
+    const task = submitted(world, world.submit('alpha', { repository, source: { type: 'prompt', continues } }));
+    const { signed, body } = world.task('beta', task)?.task ?? expect.unreachable();
+    const unknownKinds = { repository: { type: 'github-adopted' }, source: { type: 'prompt-continued' } };
+    expect(decodeCbor(signed.bytes)).toMatchObject(unknownKinds);
+    expect(body.repository).toEqual(repository);
+  });
+
+  it('is still read in the form that older versions sign', () => {
+    expect(sourceSchema.parse({ type: 'prompt-handover', handover })).toEqual({ type: 'prompt', handover });
+  });
+
+  it('waits for an agent that can continue its conversation', () => {
+    const world = new World(five);
+    const task = handOver(world, { session: 'codex' });
+    world.until('it waits', () => declinesAt(world, 'alpha', task) !== null, 30_000);
+    expect(declinesAt(world, 'alpha', task)).toMatchObject([[5, { code: 'no-executor' }]]);
+  });
+
+  it('is retried from that work with new limits, and never without it', () => {
+    const world = new World(five, { agent: ({ task }) => (task.body.round === 1 ? [[5, fails]] : []) });
+    const task = handOver(world);
+    untilPhase(world, task, 'failed');
+    const next = submitted(world, world.command('beta', { type: 'retry', task, budgetUsd: 9, timeoutMs: 7_000 }));
+    workerOf(world, next);
+    const limits = { budgetUsd: 9, wallMs: 7_000 };
+    expect(world.started[1]?.job).toMatchObject({ saved: { task, checkpoint: handover }, task: { body: { limits } } });
+    world.command('beta', { type: 'cancel', task: next, reason: 'enough' });
+    untilPhase(world, next, 'cancelled');
+    expect(world.reply(world.command('beta', { type: 'retry', task: next }))).toMatchObject({ type: 'refused' });
+  });
+});
+
+describe('a task that a person takes over', () => {
+  it('ends with the checkpoint that its agent makes when it stops, and no other agent starts', () => {
+    const world = new World(five, {
+      agent: () => [],
+      stop: () => [
+        [5, { type: 'checkpoint', checkpoint: handover }],
+        [5, { type: 'stopped' }],
+      ],
+    });
+    const task = firstTask(world);
+    const [person = ''] = others(world, workerOf(world, task));
+    world.runFor(500);
+    world.command(person, { type: 'take', task, by: person });
+    untilPhase(world, task, 'failed');
+    world.runFor(60_000);
+    expect([world.started.length, world.stopped[0]?.reason]).toEqual([1, 'draining']);
+    const resolution = { state: 'taken', by: person };
+    for (const name of names)
+      expect(world.task(name, task)).toMatchObject({ state: { checkpoint: handover }, resolution });
+    expect(violations(world)).toEqual([]);
+  });
+
+  it('is published as usual if its agent had finished', () => {
+    const world = new World(five, { agent: () => [[1_000, readyToPush]] });
+    const task = firstTask(world);
+    const worker = workerOf(world, task);
+    world.until(
+      'it asks to publish',
+      () => world.sent.some(({ message }) => message.type === 'publish-request'),
+      5_000,
+    );
+    world.command(worker, { type: 'take', task, by: worker });
+    untilPhase(world, task, 'done');
+    expect(world.stopped).toEqual([]);
+  });
+});
+
+it('a pause for some time ends by itself', () => {
+  const world = new World([{ name: 'alpha', capacity: 2 }], { agent: () => [] });
+  const first = firstTask(world);
+  workerOf(world, first);
+  const until = wallMs((world.task('alpha', first)?.task.body.createdAt ?? 0) + 60_000);
+  world.command('alpha', { type: 'pause', until });
+  const second = submitted(world, world.submit('alpha'));
+  world.runFor(55_000);
+  expect(world.task('alpha', second)?.stalled).toMatchObject({ declined: [{ why: { code: 'paused' }, until }] });
+  expect(workerOf(world, second, 15_000)).toBe('alpha');
+});

@@ -1,0 +1,156 @@
+import { describe, expect, it } from 'vitest';
+import { priorityOf } from '../../../../src/protocol/state.ts';
+import type { Draft } from '../../../../src/protocol/task/draft.ts';
+import type { TaskId } from '../../../../src/protocol/values/ids.ts';
+import type { Priority } from '../../../../src/protocol/values/names.ts';
+import type { PeerSpec } from '../../../sim/observers/records.ts';
+import { load, programOf } from '../../../sim/pc/programs.ts';
+import { readyToPush } from '../../../sim/pc/script.ts';
+import { peerIdOf, World } from '../../../sim/world.ts';
+import { whyNotReleased } from '../../../support/programs/other-programs.ts';
+import { five, outcomes, stateAt, submitted, untilPhase } from '../support.ts';
+
+const minuteMs = 60_000;
+const needing = (specialty: string): Partial<Draft> => ({
+  requires: { specialties: [specialty], explicit: false, reason: 'a label' },
+});
+
+/** A paused mesh, whose agents work for a minute. */
+class Backlog {
+  readonly world: World;
+
+  constructor(specs: readonly PeerSpec[], seed = 1) {
+    this.world = new World(specs, { seed, agent: () => [[minuteMs, readyToPush]] });
+    this.world.runFor(100);
+    for (const name of this.world.names) this.world.command(name, { type: 'pause' });
+  }
+
+  add(title: string, draft: Partial<Draft> = {}, thenWaitMs = 10_000): TaskId {
+    const task = submitted(this.world, this.world.submit('alpha', { title, ...draft }));
+    this.world.runFor(thenWaitMs);
+    return task;
+  }
+
+  prioritize(task: TaskId, priority: Priority, on = 'alpha') {
+    return this.world.reply(this.world.command(on, { type: 'prioritize', task, priority }));
+  }
+
+  /** Resumes all PCs, and returns what starts within this time. */
+  starts(withinMs = 10 * minuteMs): readonly string[] {
+    for (const name of this.world.names) this.world.command(name, { type: 'resume' });
+    this.world.runFor(withinMs);
+    return this.world.started.map(({ peer, job }) => `${job.task.body.title} on ${peer}`);
+  }
+}
+
+const alone = five.slice(0, 1);
+const backend = [{ name: 'alpha', specialties: ['backend'] }];
+
+describe('the queue', () => {
+  it('starts an urgent task before a backlog, however long that has waited', () => {
+    const backlog = new Backlog(alone);
+    backlog.add('low', { priority: 'low' }, 90 * minuteMs);
+    backlog.add('normal', {}, 30 * minuteMs);
+    backlog.add('urgent', { priority: 'high' });
+    expect(backlog.starts()).toEqual(['urgent on alpha', 'normal on alpha', 'low on alpha']);
+  });
+
+  it("counts a task of a PC's own specialty as one hour older, within its priority", () => {
+    const backlog = new Backlog(backend);
+    backlog.add('old', needing('frontend'), 20 * minuteMs);
+    backlog.add('recent', needing('frontend'), 50 * minuteMs);
+    backlog.add('own', needing('backend'));
+    backlog.add('own but low', { ...needing('backend'), priority: 'low' });
+    expect(backlog.starts()).toEqual(['old', 'own', 'recent', 'own but low'].map((title) => `${title} on alpha`));
+  });
+
+  it('gives no head start to the specialty general', () => {
+    const backlog = new Backlog(alone);
+    backlog.add('first', needing('frontend'));
+    backlog.add('second', needing('general'));
+    expect(backlog.starts()).toEqual(['first on alpha', 'second on alpha']);
+  });
+
+  it('lets PCs that become free together each take their own specialty, and the other one the oldest task', () => {
+    const specs = [...backend, { name: 'beta', specialties: ['frontend'] }, { name: 'gamma', specialties: ['devops'] }];
+    for (let seed = 1; seed <= 10; seed += 1) {
+      const backlog = new Backlog(specs, seed);
+      const tasks = [{}, {}, {}, needing('frontend'), needing('backend')].map((draft, index) =>
+        backlog.add(`${index}`, draft),
+      );
+      expect(backlog.starts(5_000).toSorted(), `seed ${seed}`).toEqual(['0 on gamma', '3 on beta', '4 on alpha']);
+      expect(tasks.flatMap((task) => outcomes(stateAt(backlog.world, 'alpha', task)))).not.toContain('refused');
+    }
+  });
+
+  it('gives one of two slots that become free together to the urgent task, whatever their specialties', () => {
+    for (let seed = 1; seed <= 10; seed += 1) {
+      const backlog = new Backlog([...backend, { name: 'beta', specialties: ['frontend'] }], seed);
+      backlog.add('api', needing('backend'));
+      backlog.add('css', needing('frontend'));
+      backlog.add('urgent', { priority: 'high' });
+      expect(backlog.starts(5_000), `seed ${seed}`).toEqual([expect.stringMatching(/^urgent/), expect.any(String)]);
+    }
+  });
+});
+
+describe("a waiting task's priority", () => {
+  it('can be changed on any PC, and the task stays the same', () => {
+    const backlog = new Backlog([{ name: 'alpha' }, ...five.slice(1, 3).map((spec) => ({ ...spec, capacity: 0 }))]);
+    const [first, , last] = ['first', 'second', 'last'].map((title) => backlog.add(title)) as [TaskId, TaskId, TaskId];
+    expect(backlog.prioritize(last, 'high', 'gamma')).toEqual({ type: 'prioritized' });
+    expect(backlog.prioritize(first, 'low', 'beta')).toEqual({ type: 'prioritized' });
+    expect(backlog.starts()).toEqual(['last on alpha', 'second on alpha', 'first on alpha']);
+    expect(backlog.world.tasks('beta')).toHaveLength(3);
+  });
+
+  it('survives a restart of the only PC', () => {
+    const backlog = new Backlog(alone);
+    backlog.add('first');
+    backlog.prioritize(backlog.add('last'), 'high');
+    backlog.world.exit('alpha');
+    backlog.world.start('alpha');
+    expect(backlog.starts()).toEqual(['last on alpha', 'first on alpha']);
+  });
+
+  it('is inherited by the next round', () => {
+    const failure = { type: 'failed', reason: 'no idea', final: true, costUsd: null } as const;
+    const world = new World(alone, { agent: () => [[minuteMs, failure]] });
+    const task = submitted(world, world.submit('alpha'));
+    world.reply(world.command('alpha', { type: 'prioritize', task, priority: 'high' }));
+    untilPhase(world, task, 'failed', 2 * minuteMs);
+    expect(world.reply(world.command('alpha', { type: 'prioritize', task, priority: 'low' }))).toEqual({
+      type: 'ended',
+    });
+    const next = submitted(world, world.command('alpha', { type: 'retry', task }));
+    expect(world.task('alpha', next)?.task.body.priority).toBe('high');
+  });
+
+  it('stays as it is without a majority of the electors', () => {
+    const backlog = new Backlog(five.slice(0, 3));
+    const task = backlog.add('first');
+    for (const name of ['beta', 'gamma']) backlog.world.kill(name);
+    expect(backlog.prioritize(task, 'high')).toEqual({ type: 'priority-unchanged', outdated: [] });
+    backlog.world.runFor(10_000);
+    backlog.world.start('beta');
+    backlog.world.runFor(10_000);
+    const view = backlog.world.task('alpha', task);
+    expect(view && priorityOf(view.task.body, view.state)).toBe('normal');
+  });
+
+  it.skipIf(whyNotReleased !== null)(
+    whyNotReleased ?? 'names the older PC that leads the task and cannot change it',
+    async () => {
+      await load('ninth-release');
+      const older = { name: 'alpha', capacity: 0, program: programOf('ninth-release') };
+      const world = new World([older, { name: 'beta' }, { name: 'gamma', capacity: 0 }], { agent: () => [] });
+      world.runFor(100);
+      const task = submitted(world, world.submit('alpha'));
+      world.runFor(2_000);
+      expect(world.reply(world.command('beta', { type: 'prioritize', task, priority: 'high' }))).toEqual({
+        type: 'priority-unchanged',
+        outdated: [peerIdOf('alpha')],
+      });
+    },
+  );
+});
