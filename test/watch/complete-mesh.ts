@@ -1,4 +1,4 @@
-import type { OtherSide } from '../../src/watch/tasks/other-side.ts';
+import type { OtherSide } from '../../src/watch/other-side.ts';
 
 /** For a mesh in which no member is missing. */
 export const noOtherSide: OtherSide = {

@@ -4,7 +4,7 @@ import type { Note } from '../../protocol/values/attempt/notes.ts';
 import type { CommitId, TaskId, TaskKey, WallMs } from '../../protocol/values/ids.ts';
 import type { PullRequestStatus, Watch } from '../../protocol/watch.ts';
 import type { Work } from '../../view/work.ts';
-import type { OtherSide } from '../tasks/other-side.ts';
+import type { OtherSide } from '../other-side.ts';
 
 /**
  * A pull request that the mesh follows. Either the mesh opened it, or it is adopted: a user asked the mesh to follow

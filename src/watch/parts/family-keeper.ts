@@ -11,7 +11,7 @@ import { Limits } from '../../protocol/values/limits.ts';
 import { isRecheck } from '../../protocol/values/task-key.ts';
 import { type PullRequestStatus, type Watch, watchKeyOf } from '../../protocol/watch.ts';
 import { isEnded } from '../../view/text/task-text.ts';
-import type { OtherSide } from '../tasks/other-side.ts';
+import type { OtherSide } from '../other-side.ts';
 import {
   editText,
   formatAnswer,

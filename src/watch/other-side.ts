@@ -1,5 +1,5 @@
-import type { RepositoryName } from '../../forge/names.ts';
-import type { TaskId } from '../../protocol/values/ids.ts';
+import type { RepositoryName } from '../forge/names.ts';
+import type { TaskId } from '../protocol/values/ids.ts';
 
 /** What the poller knows about the PCs that are out of reach, and may be polling too (C6). */
 export interface OtherSide {
