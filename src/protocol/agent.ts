@@ -69,10 +69,6 @@ export interface Job {
   readonly notes?: readonly Note[];
 }
 
-/** Whether the task has a note that no agent has acknowledged, according to the saved checkpoint. */
-export const hasUnacknowledgedNotes = ({ notes = [], saved }: Pick<Job, 'notes' | 'saved'>): boolean =>
-  notes.some(({ key }) => saved?.checkpoint.heard?.includes(key) !== true);
-
 /**
  * Whether the attempt starts directly from unfinished work that a user submitted, rather than from an agent's
  * checkpoint.

@@ -8,7 +8,6 @@ import {
 } from '../../../src/project/judge/retest.ts';
 import { isChangeAtFault, toVerifiedFlag, type Verdict } from '../../../src/project/judge/verdict.ts';
 import {
-  hasUnacknowledgedNotes,
   type Job,
   type PublishStep,
   type RepositoryFitness,
@@ -412,3 +411,7 @@ const defaultTip = '0'.repeat(40) as CommitId;
 const baseOf = ({ publishing }: RunningAttempt): CommitId => publishing.start ?? defaultTip;
 
 const keyOf = (peer: string, run: RunId): string => `${peer} ${run}`;
+
+/** Whether the task has a note that no agent has acknowledged, according to the saved checkpoint. */
+const hasUnacknowledgedNotes = ({ notes = [], saved }: Pick<Job, 'notes' | 'saved'>): boolean =>
+  notes.some(({ key }) => saved?.checkpoint.heard?.includes(key) !== true);
