@@ -62,9 +62,10 @@ export type SavedWork = z.infer<typeof savedWorkSchema>;
 export const unsavedWorkSchema = z.object({ task: taskIdSchema, peer: peerIdSchema });
 export type UnsavedWork = z.infer<typeof unsavedWorkSchema>;
 
-/** Work from a task or history that has lost. It replaces other PCs' checkpoints from before `asOf`. */
+/** Work from a task or history that has lost. It replaces no checkpoint from after `asOf`. */
 export const salvagedWorkSchema = z.object({
-  by: peerIdSchema,
+  /** The survivor's checkpoint when the work was salvaged. */
+  replaces: blobIdSchema.nullable(),
   saved: savedWorkSchema,
   notes: z.array(noteSchema).max(Limits.notes).readonly(),
   asOf: wallMsSchema,

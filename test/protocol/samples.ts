@@ -249,7 +249,7 @@ export const messages: { readonly [Type in Message['type']]: MessageOf<Type> } =
     type: 'salvaged',
     key: body.key,
     round: 1,
-    by: peer,
+    replaces: null,
     saved: { task, checkpoint, holders: [peer] },
     notes: [note],
     asOf: wallMs(9),

@@ -91,11 +91,13 @@ export class Salvage {
     const checkpoint = replicator.latestCheckpoint;
     const saved = checkpoint === null ? run.resumedWork : { task: task.id, checkpoint, holders: [this.#config.self] };
     const { key, round } = task.body;
-    if (saved !== null)
+    const replaces = this.#catalogue.findOpenTaskOf(task.body)?.state.checkpoint?.blob ?? null;
+    // The survivor has the work of the previous round too.
+    if (saved !== null && saved.task !== task.body.savedWork?.task)
       this.#unconfirmed.set(task, {
         key,
         round,
-        by: this.#config.self,
+        replaces,
         saved,
         notes,
         asOf: wallMs(step.wallMs + holderHeadStartMs),
@@ -131,13 +133,23 @@ export class Salvage {
     );
     if (isInSurvivor) return;
     const saved = { task: task.id, checkpoint, holders: [self] };
-    this.#share({ key, round, by: self, saved, notes: notesWithText(previous), asOf: checkpoint.at }, step);
+    this.#share(
+      {
+        key,
+        round,
+        replaces: survivor.state.checkpoint?.blob ?? null,
+        saved,
+        notes: notesWithText(previous),
+        asOf: checkpoint.at,
+      },
+      step,
+    );
   }
 
-  onOffer({ key, round, by, saved, notes, asOf }: Offer, step: Step): void {
+  onOffer({ key, round, replaces, saved, notes, asOf }: Offer, step: Step): void {
     const survivor = this.#catalogue.findOpenTaskOf({ key, round });
     if (survivor !== undefined && asOf > (survivor.salvaged?.asOf ?? 0))
-      this.#catalogue.annotate(survivor.task.id, { salvaged: { by, saved, notes, asOf } }, step);
+      this.#catalogue.annotate(survivor.task.id, { salvaged: { replaces, saved, notes, asOf } }, step);
   }
 
   /** Sync compares only states, so it would not bring a cost that was added while the PC was away. */

@@ -15,9 +15,11 @@ export function salvagedWorkOf({ state, salvaged }: WorkSources): SalvagedWork |
   const { checkpoint, publication, attempts } = state;
   if (salvaged === undefined || publication !== null || checkpoint?.finished) return null;
   if (checkpoint === null) return salvaged;
-  const { at, blob } = salvaged.saved.checkpoint;
-  const isFromSamePc = attempts.some(({ number, worker }) => number === checkpoint.attempt && worker === salvaged.by);
-  return checkpoint.at < (isFromSamePc ? at : salvaged.asOf) && checkpoint.blob !== blob ? salvaged : null;
+  // Clocks differ, so a later checkpoint wins whatever its time is, unless its PC has found the work claimed.
+  const outcome = attempts.find(({ number }) => number === checkpoint.attempt)?.outcome;
+  const isReplaceable = checkpoint.blob === salvaged.replaces || outcome?.type === 'refused';
+  const isOlder = checkpoint.at < salvaged.asOf && checkpoint.blob !== salvaged.saved.checkpoint.blob;
+  return isReplaceable && isOlder ? salvaged : null;
 }
 
 /** Returns the work that a retry or a person continues from. */

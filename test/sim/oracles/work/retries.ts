@@ -29,6 +29,9 @@ export class KeptForRetries implements Observer {
   /** By command: what its peer had shown by then. */
   readonly #retries = new Map<string, ReadonlySet<TaskId>>();
 
+  /** When an agent saved each checkpoint. */
+  readonly #savedAt = new Map<string, number>();
+
   constructor(report: Report, electorates: Electorates, idOf: IdOf) {
     this.#report = report;
     this.#electorates = electorates;
@@ -44,6 +47,10 @@ export class KeptForRetries implements Observer {
         if (storedEnds !== undefined) this.#shown.set(peer, new Set(storedEnds));
         return;
       }
+      case 'told':
+        if (observation.report.type === 'checkpoint')
+          this.#savedAt.set(observation.report.checkpoint.blob, observation.at);
+        return;
       case 'told-end':
         return this.#onEnd(observation);
       case 'asked': {
@@ -108,7 +115,10 @@ export class KeptForRetries implements Observer {
       shown.has(task) ? this.#savedIn(task, state, next) : [],
     );
     const isOneOf = before.some((blob) => blob === savedWork?.checkpoint.blob);
-    if (before.length === 0 || isOneOf) return;
+    // Salvaged work is newer than what the failed task has committed (C7).
+    const savedAt = this.#savedAt.get(savedWork?.checkpoint.blob ?? '') ?? -Infinity;
+    const isNewer = before.every((blob) => (this.#savedAt.get(blob) ?? Infinity) < savedAt);
+    if (before.length === 0 || isOneOf || isNewer) return;
     this.#report({ invariant: 'I13', at, task: next.id, text: `${peer} retries it from the beginning` });
   }
 

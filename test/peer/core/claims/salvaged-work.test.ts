@@ -1,0 +1,8 @@
+// @module-tag slow
+
+import { expect, it } from 'vitest';
+import { run } from '../../../sim/run.ts';
+
+it.each([31289731, 31289829])('salvaged work hides no later checkpoint of a PC with a slow clock: seed %i', (seed) => {
+  expect(run({ profile: 'hostile', seed, peers: 0, tasks: 0, durationMs: 30 * 60_000 }).violations).toEqual([]);
+});
