@@ -18,7 +18,7 @@ describe.concurrent('npm run test:live on the fake GitHub', () => {
     await using run = new LiveRun([slug, ...quickPeer()], { ...scratch.env, ...ownMesh });
 
     expect(await run.process.ended(), run.output + run.report).toBe(0);
-    expect(run.output).toContain('\n16 passed, 0 failed, 0 skipped, 0 not run');
+    expect(run.output).toContain('\n17 passed, 0 failed, 0 skipped, 0 not run');
     expect(run.output).toContain('events 5 of 5, comments 5 of 5, pull requests 5 of 5; the rate limit went down at 0');
     expect(scratch.github.pulls()).toMatchObject([
       { author: 'ann', state: 'merged' },
