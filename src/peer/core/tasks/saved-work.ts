@@ -11,11 +11,14 @@ import { hasOwnEnd, isDuplicate, retentionStatusOf, roundOf } from './rounds.ts'
 type WorkSources = Pick<CatalogueEntry, 'task' | 'state' | 'salvaged'>;
 
 /** Returns the salvaged work, unless the task has got further by itself (C7). */
-export function salvagedWorkOf({ state, salvaged }: WorkSources): SalvagedWork | null {
+export function salvagedWorkOf({ task, state, salvaged }: WorkSources): SalvagedWork | null {
   const { checkpoint, publication, attempts } = state;
   if (salvaged === undefined || publication !== null || checkpoint?.finished) return null;
   if (checkpoint === null) return salvaged;
-  // Clocks differ, so a later checkpoint wins whatever its time is, unless its PC has found the work claimed.
+  // A restarted PC reports its task's last checkpoint only after an election, which may be after the duplicate's end.
+  const isFromDuplicate = salvaged.saved.task !== task.id && !isTerminal(state);
+  if (isFromDuplicate && checkpoint.at < salvaged.saved.checkpoint.at) return salvaged;
+  // Clocks differ, so any other new checkpoint wins, unless its PC has found the work claimed.
   const outcome = attempts.find(({ number }) => number === checkpoint.attempt)?.outcome;
   const isReplaceable = checkpoint.blob === salvaged.replaces || outcome?.type === 'refused';
   const isOlder = checkpoint.at < salvaged.asOf && checkpoint.blob !== salvaged.saved.checkpoint.blob;

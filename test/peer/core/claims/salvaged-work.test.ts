@@ -6,3 +6,7 @@ import { run } from '../../../sim/run.ts';
 it.each([31289731, 31289829])('salvaged work hides no later checkpoint of a PC with a slow clock: seed %i', (seed) => {
   expect(run({ profile: 'hostile', seed, peers: 0, tasks: 0, durationMs: 30 * 60_000 }).violations).toEqual([]);
 });
+
+it('salvaged work replaces an older checkpoint that a restarted PC reports late', () => {
+  expect(run({ profile: 'commuter', seed: 47, peers: 2, tasks: 0, durationMs: 30 * 60_000 }).violations).toEqual([]);
+});
