@@ -234,7 +234,7 @@ describe('following a task', () => {
     service.change({ ...view, electors, story: [{ ...story('stalled', ''), declined: stalled.declined }], stalled });
     const followed = follow(world.context(), client, view.task.id, false);
     await waitFor('the fix', () =>
-      world.stdout.some((line) => line.includes(`${why}. Start a peer with \`peer start --specialties backend\``)),
+      world.stdout.some((line) => line.includes(`${why}. Start a peer with \`peer start --specialties backend,rust\``)),
     );
     service.change(done);
     await followed;
