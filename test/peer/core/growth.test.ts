@@ -46,13 +46,14 @@ describe('a peer that has seen thousands of tasks and hundreds of peers', () => 
     const after = residents.map((name) => world.held(name));
     // It keeps a bounded number of these, which takes years to reach. See tombstones and known peers.
     const tombstones = ['Tombstones.#byTask', 'Tombstones.#byKey', 'Tombstones.#internedPeers'];
-    const bounded = [...tombstones, 'Sync.#inventories', 'KnownPeers.#peers'];
+    const bounded = [...tombstones, 'Sync.#inventories', 'KnownPeers.#peers', 'Absences.#missing'];
     const kept = Object.fromEntries(bounded.map((name) => [name, expect.any(Number)]));
     expect(after).toEqual(before.map((held) => ({ ...held, ...kept })));
     // Each has one address, which is counted too.
     const mostMet = 2 * (residents.length - 1 + visitors.length);
     for (const held of after) {
       expect(held['KnownPeers.#peers']).toBeLessThanOrEqual(mostMet);
+      expect(held['Absences.#missing']).toBeLessThan((held['KnownPeers.#peers'] ?? 0) / 2);
       expect(held['Tombstones.#internedPeers']).toBeLessThanOrEqual(100);
     }
   });
