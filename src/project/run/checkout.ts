@@ -15,7 +15,8 @@ import type { Programs } from './programs.ts';
 import { Services } from './services/services.ts';
 import { Browsers, toBrowserVariables } from './setup/browsers.ts';
 import { isWrapper } from './setup/builder.ts';
-import { listSharedCaches } from './setup/clean.ts';
+import { listUnknownCaches } from './setup/clean.ts';
+import { findHomeOutputs } from './setup/home-outputs.ts';
 import { type FindInstallCommand, type SetupStep, WarmSetupError } from './setup/installer.ts';
 import { type LendResult, lendFiles, removeLentFiles } from './setup/lend.ts';
 import { listCheckoutCommands } from './setup/other-checkouts.ts';
@@ -267,23 +268,32 @@ export class Checkout {
   async downloadForInstalls(deadline: Deadline, needs: InstallNeeds): Promise<void> {
     this.#options.programs.failedInstalls.clear();
     await this.installPackages(deadline, needs);
-    await this.keepDownloads(async () => {
+    const finish = async (): Promise<void> => {
       await this.#setup.finishForChecks(deadline);
       for (const id of needs.projectIds ?? []) await this.ensureInstalled(id, deadline);
-    });
+    };
+    await this.keepDownloads(finish, () => this.#setup.rerunOwnScripts(deadline));
   }
 
-  /** Runs `action` with the setup's network. If it uses that, later checks get the cache folders that it has made. */
-  async keepDownloads(action: () => Promise<unknown>): Promise<void> {
+  /**
+   * Runs `action` with the setup's network, and keeps for later checks what it downloads into cache folders. `repeat`
+   * runs the same commands again, and returns whether they have succeeded.
+   */
+  async keepDownloads(action: () => Promise<unknown>, repeat: () => Promise<boolean>): Promise<void> {
     const home = sandboxHomeOf(this.#options.paths);
-    const [before, hosts] = [listSharedCaches(home), new Set<string>()];
+    const [before, hosts] = [listUnknownCaches(home), new Set<string>()];
     await this.#withPublicAccess(action, hosts);
-    const added = listSharedCaches(home).filter((path) => !before.includes(path));
-    if (hosts.size > 0)
-      await this.#warm.add([], {
-        downloads: [...new Set([...this.#warm.record.downloads, ...added])],
-        downloadedAtMs: Date.now(),
-      });
+    if (hosts.size === 0) return;
+    const added = listUnknownCaches(home).filter((path) => !before.includes(path));
+    if (added.length > 0)
+      this.#options.onNotice('repeating the command without downloads, to see what it builds itself');
+    const outputs = await findHomeOutputs(home, added, repeat);
+    const { downloads, homeOutputs = [] } = this.#warm.record;
+    await this.#warm.add([], {
+      downloads: [...new Set([...downloads, ...added])],
+      homeOutputs: [...homeOutputs.filter((path) => !added.includes(path)), ...outputs],
+      downloadedAtMs: Date.now(),
+    });
   }
 
   async #install(deadline: Deadline): Promise<void> {

@@ -24,8 +24,10 @@ export function createDownloader(base: Target, { setupNetwork }: ProjectSettings
         if (!checkout.canBecomeBase) return;
         await checkout.downloadForInstalls(deadline, job);
         const runner = await openJob(checkout, job, [], { head: base.commit, base: base.commit }, deadline);
-        for (const step of checkout.hasSecrets ? [] : listDownloadSteps(job))
-          await checkout.keepDownloads(() => runner.run(step, deadline, false));
+        for (const step of checkout.hasSecrets ? [] : listDownloadSteps(job)) {
+          const run = async () => (await runner.run(step, deadline, false)).type === 'passed';
+          await checkout.keepDownloads(run, run);
+        }
         downloadedIds.add(jobId);
       });
     }

@@ -72,17 +72,20 @@ export async function removeGeneratedFiles({ ecosystem, tree }: Project, package
   await removePaths(tree.clone, generated);
 }
 
-/** Lists the entries of the cache folders that any program may use, relative to the sandbox's home. */
-export const listSharedCaches = (home: string): readonly string[] =>
-  sharedCacheFolders.flatMap((folder) => listEntries(join(home, folder)).map(({ name }) => `${folder}/${name}`));
-
 const knownCaches = sharedCacheFolders.flatMap((folder) =>
   ecosystems.flatMap(({ sharedCaches = [] }) => sharedCaches.map((name) => `${folder}/${name}`)),
 );
 
+/** Lists the entries of the shared cache folders that belong to no known tool, relative to the sandbox's home. */
+export const listUnknownCaches = (home: string): readonly string[] =>
+  sharedCacheFolders
+    .flatMap((folder) => listEntries(join(home, folder)).map(({ name }) => `${folder}/${name}`))
+    .filter((path) => path !== browsersFolder && !knownCaches.includes(path));
+
 /** Leaves downloads, and the build caches of Go and ccache. `home` belongs to a sandbox, and is never the user's. */
-export async function cleanHome(home: string, { downloads }: SetupRecord): Promise<void> {
-  await removePaths(home, listSharedCaches(home), [...knownCaches, browsersFolder, ...downloads]);
+export async function cleanHome(home: string, { downloads, homeOutputs = [] }: SetupRecord): Promise<void> {
+  await removePaths(home, listUnknownCaches(home), downloads);
+  await removePaths(home, homeOutputs);
   await removePaths(
     home,
     ecosystems.flatMap(({ findOwnHomeFiles }) => findOwnHomeFiles?.(home) ?? []),

@@ -33,6 +33,8 @@ export const setupRecordSchema = z.object({
   customPaths: pathsSchema,
   /** What installs and preparation steps have downloaded to the shared cache folders of the home. */
   downloads: pathsSchema,
+  /** What those commands have built among their downloads. */
+  homeOutputs: pathsSchema.optional(),
   /** When downloads were last added. A change's own setup from before then lacks them, and is not reused. */
   downloadedAtMs: z.number().optional(),
   /** The ids of the projects that are built. */

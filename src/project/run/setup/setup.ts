@@ -18,7 +18,7 @@ import { findProjectsForFolder, type Project } from '../../read/projects.ts';
 import { type InstallTimes, isOutage, type PartialInstall } from '../../results.ts';
 import type { Deadline } from '../shell/shell.ts';
 import { buildForAgent, isWrapper } from './builder.ts';
-import { cleanHome, cleanView, listSharedCaches, removeInstalls, survivesCleaning } from './clean.ts';
+import { cleanHome, cleanView, listUnknownCaches, removeInstalls, survivesCleaning } from './clean.ts';
 import {
   type FailedSetupStep,
   hasInstallOutput,
@@ -157,10 +157,10 @@ export class Setup {
   /** Runs the user's setup command, or installs the third-party packages that the view lacks. */
   async installPackages(deadline: Deadline): Promise<void> {
     const { customCommand, home } = this.#options;
-    const caches = listSharedCaches(home);
+    const caches = listUnknownCaches(home);
     if (customCommand) this.#customStep = await this.#runCustom(customCommand, deadline);
     if (customCommand === null) await this.#advance(this.projects, 'installed', deadline);
-    const downloads = listSharedCaches(home).filter((path) => !caches.includes(path));
+    const downloads = listUnknownCaches(home).filter((path) => !caches.includes(path));
     this.record = { ...this.record, downloads: [...new Set([...this.record.downloads, ...downloads])] };
   }
 
@@ -179,6 +179,16 @@ export class Setup {
   async rerunCustom(deadline: Deadline): Promise<void> {
     const { customCommand, shell } = this.#options;
     if (customCommand) await shell.run('install', customCommand, deadline, true);
+  }
+
+  /** Runs the repository's own install scripts again, and records nothing. Returns whether all have succeeded. */
+  async rerunOwnScripts(deadline: Deadline): Promise<boolean> {
+    for (const { id, install } of this.projects) {
+      const { ownScripts } = this.needs.partialBuilds?.[id] ?? install ?? {};
+      if (!ownScripts || this.#progress.get(id)?.stage !== 'ready') continue;
+      if ((await this.#options.shell.run('install', ownScripts.command, deadline)) !== null) return false;
+    }
+    return true;
   }
 
   #stateOf({ id, install }: Project): ProjectState {

@@ -86,6 +86,20 @@ describe.skipIf(reason !== null)('downloads from public hosts', () => {
     expect(log).toContain(advice);
   });
 
+  const buildOnce = (file: string): string =>
+    `npx orm && { [ -e ${file} ] || install -D schema.json ${file}; } && cp ${file} client.json`;
+
+  test.each([
+    ['a step builds beside them', { steps: [buildOnce('~/.cache/shop/client')] }],
+    ['a step builds among them', { steps: [buildOnce('~/.cache/orm/client')] }],
+    ['an install script builds', { steps: [], ownScripts: { postinstall: buildOnce('~/.cache/shop/client') } }],
+  ])('are kept without what %s', async (_, repository) => {
+    push(repository);
+    const first = await work('npm pkg set description=shop');
+    expect(first.verified, first.log).toBe(true);
+    expect((await work('echo 2 > schema.json')).verified).toBe(false);
+  });
+
   test.each(['a lent file', 'a passed secret', 'the allow-list alone'])(
     'are denied to a step with %s',
     async (kind) => {
