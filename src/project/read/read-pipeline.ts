@@ -18,6 +18,7 @@ import { findProjects, findProjectsForFolder, type Project } from './projects.ts
 import { addStandIns } from './stand-ins.ts';
 import { findTestStep, listTestSteps, toTestRuns } from './test-job.ts';
 import { findToolRequests } from './tools/requests.ts';
+import { addToxLinters } from './tox.ts';
 import { readCiOnlyWays, readFileWays, readWays, toLintJob, toSubject, type Ways } from './ways.ts';
 import { readWorkflows } from './workflows/read-workflows.ts';
 import type { WorkflowSource } from './workflows/workflow.ts';
@@ -71,7 +72,8 @@ export async function readPipeline(request: PipelineRequest): Promise<Pipeline> 
   const wanted = await Promise.all(
     ways.jobs.filter(isWanted).map((job) => addPartialBuilds(job, projects, changedPaths)),
   );
-  const jobs = [...(await addHookDownloads(wanted, start)), ...lints.map(toLintJob)];
+  const withLinters = await addToxLinters(wanted, start);
+  const jobs = [...(await addHookDownloads(withLinters, start)), ...lints.map(toLintJob)];
   const otherCheckouts = ciJobs
     .filter(({ steps }) => isConfined && steps.some(isChecking))
     .flatMap((job) => job.otherCheckouts ?? []);

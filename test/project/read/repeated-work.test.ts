@@ -82,6 +82,23 @@ test.each([
   expect(step?.type === 'script' && step.download?.script).toBe(script);
 });
 
+test.each([
+  ['tox', '\n', [['pip install tox tox-gh-actions', 'tox -e lint,mypy']]],
+  ['python -m tox', '\r\n', [['pip install tox tox-gh-actions', 'python -m tox -e lint,mypy']]],
+  ['tox -e py', '\n', []],
+])('linters that tox ties to one Python get a job of their own after %j', async (line, lineEnd, expected) => {
+  const ini = [
+    '[tox]\nenvlist = py{312,313},lint,\n  mypy, style',
+    '[gh-actions]\npython =\n  3.12: py312\n  # 3.11: style\n  3.13: py313, lint, mypy, format',
+    '[testenv:format]\ncommands = ruff format',
+  ];
+  const files = { 'tox.ini': ini.join('\n\n').replaceAll('\n', lineEnd) };
+  const ci = { ci: job(['pip install tox tox-gh-actions', line]) };
+  const { pipeline } = await readCase({ files, ci, change: { a: '' } });
+  const added = pipeline.jobs.filter(({ name }) => name === 'ci (lint, mypy)');
+  expect(added.map(({ steps }) => steps.map(({ name }) => name))).toEqual(expected);
+});
+
 test.each(['-g', '-fg', '-g --force'])('`npm i %s corepack` is left to the toolchain', async (options) => {
   const ci = { ci: job([`npm i ${options} corepack && corepack enable`, 'pnpm lint']) };
   const { pipeline } = await readCase({ files: {}, ci, change: { a: '' } });
