@@ -146,7 +146,7 @@ export type ServiceStatus = { readonly service: Service } & (
   | { readonly type: 'left-to-setup'; readonly hasServer: boolean }
 );
 
-/** Begins the id of an install or a detected build, which is no step of a job. */
+/** Begins the id of an install or a detected build, which is not a step of a job. */
 export const setupIdPrefix = 'setup ';
 
 export const createEmptyResult = (cause: Cause | null): JobResult => ({

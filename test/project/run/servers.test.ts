@@ -17,6 +17,7 @@ import { isLongRun, leftToLongRun } from '../../support/vitest/long-run.ts';
 import { patientMs } from '../../support/wait.ts';
 import { job, pipelineOf, workflow, writeTree } from '../support.ts';
 import { useRealMicromamba } from './tools/support.ts';
+import { findMicromamba } from '../../../src/project/run/tools/micromamba.ts';
 
 const folder = useFolder();
 useRealMicromamba();
@@ -68,7 +69,7 @@ test.for<[image: string, port: number, service: object, query: string]>([
   { timeout: 900_000 },
   async ([image, port, service, line], { skip, signal }) => {
     skip(whyNot !== null, whyNot ?? '');
-    skip((await packages.whyUnavailable()) !== null, 'it needs micromamba');
+    skip((await findMicromamba()) === null, 'it needs micromamba');
     const db = { image, ports: [`4000:${port}`], volumes: ['./init:/docker-entrypoint-initdb.d'], ...service };
     const files = {
       ...workflow({ ci: job(['docker compose up -d', 'make test']) }),

@@ -68,12 +68,6 @@ export class Packages {
     this.#isEnabled = options.isEnabled;
   }
 
-  /** Says why nothing new can be installed. What is installed already is still used. */
-  async whyUnavailable(): Promise<keyof typeof unavailableTexts | null> {
-    if (!this.#isEnabled) return 'disabled';
-    return (await findMicromamba()) === null ? 'no-micromamba' : null;
-  }
-
   /**
    * Returns a prefix with these packages, and installs it if there is none.
    * @throws InstallError, or the signal's reason.

@@ -14,6 +14,7 @@ import { cliCache } from '../../../support/agents/other-cli.ts';
 import { isLongRun, leftToLongRun } from '../../../support/vitest/long-run.ts';
 import { writeTree } from '../../support.ts';
 import { quietly, sourceOf, useRealMicromamba } from './support.ts';
+import { findMicromamba } from '../../../../src/project/run/tools/micromamba.ts';
 
 const folder = useFolder();
 useRealMicromamba();
@@ -98,7 +99,7 @@ describe('from conda-forge, in the sandbox', () => {
   test.for(cases)('%s', { timeout: timeoutMs }, async ([, files, line, expected], { skip, onTestFinished }) => {
     skip(!isLongRun, leftToLongRun);
     const packages = new Packages({ folder: join(peerHome, 'tools'), isEnabled: true });
-    skip((await packages.whyUnavailable()) !== null, 'it needs micromamba');
+    skip((await findMicromamba()) === null, 'it needs micromamba');
     // Hides the version managers of this PC.
     mkdirSync(join(folder.path, 'home'));
     vi.stubEnv('HOME', join(folder.path, 'home'));
