@@ -12,10 +12,10 @@ import {
   mayRunTests,
   plainInstallPattern,
   toolInstallPattern,
-} from './commands.ts';
+} from './commands/commands.ts';
+import { findWorkFolder, listCommands, type ScriptCommand, withoutCommands } from './commands/script.ts';
 import type { Project } from './projects.ts';
-import { adaptPythonSteps } from './python-steps.ts';
-import { findWorkFolder, listCommands, type ScriptCommand, withoutCommands } from './script.ts';
+import { adaptPythonSteps } from './python/python-steps.ts';
 import type { CiJob, CiStep } from './workflows/workflow.ts';
 
 export interface RoledStep extends CiStep {

@@ -3,7 +3,7 @@ import type { ProjectCommand, TestSuite } from '../../ecosystems/ecosystem.ts';
 import { make } from '../../ecosystems/table.ts';
 import { isInFolder, type Tree } from '../../ecosystems/tree.ts';
 import type { Doubt } from '../pipeline.ts';
-import { findDoubt } from './linters.ts';
+import { findDoubt } from './commands/linters.ts';
 import { findAffectedProjects, type Project, type SourceFile } from './projects.ts';
 
 export interface OwnCommand {

@@ -5,9 +5,9 @@ import { isInForeignFolder, isInSideFolder } from '../../ecosystems/folders.ts';
 import { ecosystems, make } from '../../ecosystems/table.ts';
 import { folderOf, isInFolder, type Tree } from '../../ecosystems/tree.ts';
 import type { GitFileEntry } from '../../git/commit/staging/index-files.ts';
-import { ecosystemOf, hasOwnRunners } from './commands.ts';
-import { expandCommand } from './expand-command.ts';
-import { isNeutral } from './linters.ts';
+import { ecosystemOf, hasOwnRunners } from './commands/commands.ts';
+import { expandCommand } from './commands/expand-command.ts';
+import { isNeutral } from './commands/linters.ts';
 
 /**
  * A folder of a repository that is installed and tested with the tools of one ecosystem, such as JavaScript or Rust.

@@ -5,9 +5,9 @@ import { mayHoldTests } from '../../ecosystems/table.ts';
 import { isInFolder, type Tree } from '../../ecosystems/tree.ts';
 import { isProse, stepIdsOf, type TestRun } from '../pipeline.ts';
 import type { RoledJob } from './ci-jobs.ts';
-import { findRole, normalizeCommand } from './commands.ts';
+import { findRole, normalizeCommand } from './commands/commands.ts';
+import { listCommands } from './commands/script.ts';
 import { commandIdOf, type OwnCommand } from './own-commands.ts';
-import { listCommands } from './script.ts';
 import { findDifferences, findTestStep, listTestSteps, type TestStep } from './test-job.ts';
 import { describeRun, failsWithCommand, toSubject, type Ways } from './ways.ts';
 

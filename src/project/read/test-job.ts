@@ -5,8 +5,8 @@ import { isInFolder } from '../../ecosystems/tree.ts';
 import type { TestRun, Variables } from '../pipeline.ts';
 import { findServiceKind, namesService } from '../service-kinds.ts';
 import { canRun, isFileTestJob, type RoledJob, type RoledStep } from './ci-jobs.ts';
-import { coversCommand, ecosystemOf, findRole } from './commands.ts';
-import type { ScriptCommand } from './script.ts';
+import { coversCommand, ecosystemOf, findRole } from './commands/commands.ts';
+import type { ScriptCommand } from './commands/script.ts';
 
 /** What is to be tested. Without a command, it is a project that has none. */
 export interface Subject {

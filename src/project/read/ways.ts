@@ -19,7 +19,7 @@ import {
   type Variables,
 } from '../pipeline.ts';
 import { canRun, isFileTestJob, type RoledJob, type RoledStep, toJob, toScriptStep } from './ci-jobs.ts';
-import { findRole, isSameCommand } from './commands.ts';
+import { findRole, isSameCommand } from './commands/commands.ts';
 import { commandIdOf, type OwnCommand } from './own-commands.ts';
 import type { Project } from './projects.ts';
 import {

@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { findPublishingCommand, findRole } from '../../../src/project/read/commands.ts';
-import { listCommands } from '../../../src/project/read/script.ts';
+import { findPublishingCommand, findRole } from '../../../src/project/read/commands/commands.ts';
+import { listCommands } from '../../../src/project/read/commands/script.ts';
 
 test.each(
   Object.entries({

@@ -10,6 +10,7 @@ import { Tree } from '../../../src/ecosystems/tree.ts';
 import { Programs } from '../../../src/project/run/programs.ts';
 import { Services } from '../../../src/project/run/services/services.ts';
 import { Shell } from '../../../src/project/run/shell/shell.ts';
+import { findMicromamba } from '../../../src/project/run/tools/micromamba.ts';
 import { Packages } from '../../../src/project/run/tools/packages.ts';
 import { useFolder } from '../../agents/support.ts';
 import { placesIn, sandboxesFor, whyNoSandbox } from '../../sandbox/support.ts';
@@ -17,7 +18,6 @@ import { isLongRun, leftToLongRun } from '../../support/vitest/long-run.ts';
 import { patientMs } from '../../support/wait.ts';
 import { job, pipelineOf, workflow, writeTree } from '../support.ts';
 import { useRealMicromamba } from './tools/support.ts';
-import { findMicromamba } from '../../../src/project/run/tools/micromamba.ts';
 
 const folder = useFolder();
 useRealMicromamba();

@@ -2,10 +2,10 @@
 import type { Tree } from '../../../ecosystems/tree.ts';
 import { browsersPathVariable } from '../../browser-kinds.ts';
 import type { BrowserRequest, Variables } from '../../pipeline.ts';
-import { findRole } from '../commands.ts';
-import { expandCommand } from '../expand-command.ts';
+import { findRole } from '../commands/commands.ts';
+import { expandCommand } from '../commands/expand-command.ts';
+import { listCommands, replaceCommands, type ScriptCommand } from '../commands/script.ts';
 import type { Project } from '../projects.ts';
-import { listCommands, replaceCommands, type ScriptCommand } from '../script.ts';
 import type { CiJob, CiStep } from '../workflows/workflow.ts';
 import { listInstalls, playwrightPattern, withoutInstalls, withoutRootInstalls } from './installs.ts';
 import { findBrowserRequests } from './requests.ts';

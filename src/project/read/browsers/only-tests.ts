@@ -5,9 +5,9 @@ import { testFilePattern } from '../../../ecosystems/node-build.ts';
 import { dependenciesOf, readPackage } from '../../../ecosystems/node-package.ts';
 import { folderOf, isInFolder, type Tree } from '../../../ecosystems/tree.ts';
 import type { BrowserRequest } from '../../pipeline.ts';
+import { listCommands } from '../commands/script.ts';
 import type { OwnCommand, OwnCommands } from '../own-commands.ts';
 import type { Project } from '../projects.ts';
-import { listCommands } from '../script.ts';
 import type { Ways } from '../ways.ts';
 import { readTestArguments } from './ci-steps.ts';
 

@@ -3,7 +3,7 @@ import { posix } from 'node:path';
 import { parseArgs, parseEnv } from 'node:util';
 import { z } from 'zod';
 import { laterRunner, type Service, type Variables } from '../../pipeline.ts';
-import { listCommands, type ScriptCommand } from '../script.ts';
+import { listCommands, type ScriptCommand } from '../commands/script.ts';
 import { resolveText, Unknown, type Values } from './expression.ts';
 import { type JobSyntax, readYaml } from './syntax.ts';
 import type { WorkflowSource } from './workflow.ts';

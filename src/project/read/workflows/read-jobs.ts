@@ -2,7 +2,7 @@ import { posix } from 'node:path';
 import { clip } from '../../../base/lines.ts';
 import { checksFile, isMisnamedChecksFile } from '../../../protocol/checks.ts';
 import type { Cause } from '../../pipeline.ts';
-import { preparingActionPattern } from '../commands.ts';
+import { preparingActionPattern } from '../commands/commands.ts';
 import { findMistake } from './checks-file.ts';
 import { findRuns, withForgeValues } from './events.ts';
 import { isMapping, resolve, resolveCondition, type Values } from './expression.ts';

@@ -6,6 +6,7 @@ import { describe, expect, test, vi } from 'vitest';
 import { createCommand } from '../../../../src/ecosystems/ecosystem.ts';
 import { findToolRequests } from '../../../../src/project/read/tools/requests.ts';
 import { Shell } from '../../../../src/project/run/shell/shell.ts';
+import { findMicromamba } from '../../../../src/project/run/tools/micromamba.ts';
 import { Packages } from '../../../../src/project/run/tools/packages.ts';
 import { provideTools, withToolchain } from '../../../../src/project/run/tools/toolchain.ts';
 import { openSandboxes } from '../../../../src/sandbox/open-sandboxes.ts';
@@ -14,7 +15,6 @@ import { cliCache } from '../../../support/agents/other-cli.ts';
 import { isLongRun, leftToLongRun } from '../../../support/vitest/long-run.ts';
 import { writeTree } from '../../support.ts';
 import { quietly, sourceOf, useRealMicromamba } from './support.ts';
-import { findMicromamba } from '../../../../src/project/run/tools/micromamba.ts';
 
 const folder = useFolder();
 useRealMicromamba();

@@ -1,9 +1,9 @@
 /** pre-commit clones its hooks on first use. `install-hooks` does only that, and runs none of them. */
-import { quoteIfNeeded } from '../../base/console-text.ts';
-import type { Tree } from '../../ecosystems/tree.ts';
-import type { Job, Step } from '../pipeline.ts';
-import { findRole } from './commands.ts';
-import { listCommands, type ScriptCommand } from './script.ts';
+import { quoteIfNeeded } from '../../../base/console-text.ts';
+import type { Tree } from '../../../ecosystems/tree.ts';
+import type { Job, Step } from '../../pipeline.ts';
+import { findRole } from '../commands/commands.ts';
+import { listCommands, type ScriptCommand } from '../commands/script.ts';
 
 const name = 'pre-commit install-hooks';
 const runPattern = /^(.*\bpre[-_]commit(?:@\S+)?) run\b/;

@@ -1,9 +1,9 @@
 /** Tells a detected test command that may run no tests. Such a command must prove itself with a test count. */
 import { posix } from 'node:path';
-import type { ProjectCommand } from '../../ecosystems/ecosystem.ts';
-import { ecosystems, mayHoldTests } from '../../ecosystems/table.ts';
-import { folderOf, isInFolder, type Tree } from '../../ecosystems/tree.ts';
-import { type Doubt, isProse } from '../pipeline.ts';
+import type { ProjectCommand } from '../../../ecosystems/ecosystem.ts';
+import { ecosystems, mayHoldTests } from '../../../ecosystems/table.ts';
+import { folderOf, isInFolder, type Tree } from '../../../ecosystems/tree.ts';
+import { type Doubt, isProse } from '../../pipeline.ts';
 import { findRole, hasOwnRunners } from './commands.ts';
 import { expandCommand } from './expand-command.ts';
 import type { ScriptCommand } from './script.ts';

@@ -1,9 +1,9 @@
 /** Follows a detected command through package scripts and Make targets, to the programs that it runs. */
-import { escapeRegExp } from '../../base/lines.ts';
-import type { ProjectCommand } from '../../ecosystems/ecosystem.ts';
-import { makefileNames } from '../../ecosystems/makefile.ts';
-import { readPackage } from '../../ecosystems/node-package.ts';
-import type { Tree } from '../../ecosystems/tree.ts';
+import { escapeRegExp } from '../../../base/lines.ts';
+import type { ProjectCommand } from '../../../ecosystems/ecosystem.ts';
+import { makefileNames } from '../../../ecosystems/makefile.ts';
+import { readPackage } from '../../../ecosystems/node-package.ts';
+import type { Tree } from '../../../ecosystems/tree.ts';
 import { listCommands, type ScriptCommand } from './script.ts';
 
 /** Bounds the work for scripts that call each other in a cycle. */

@@ -1,7 +1,7 @@
 /** What the words of a command say about it. A wrong guess costs time, or a verdict that the repository's file can save. */
 
 import { posix } from 'node:path';
-import type { ProjectCommand } from '../../ecosystems/ecosystem.ts';
+import type { ProjectCommand } from '../../../ecosystems/ecosystem.ts';
 import type { ScriptCommand } from './script.ts';
 
 /**

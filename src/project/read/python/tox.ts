@@ -3,9 +3,9 @@
  * `3.13: py313, lint`. The peer runs one Python of the matrix, so the linters get a job of their own.
  */
 import { posix } from 'node:path';
-import type { Tree } from '../../ecosystems/tree.ts';
-import { isChecking, type Job, type ScriptStep, type Step } from '../pipeline.ts';
-import { checkNamePattern } from './ci-jobs.ts';
+import type { Tree } from '../../../ecosystems/tree.ts';
+import { isChecking, type Job, type ScriptStep, type Step } from '../../pipeline.ts';
+import { checkNamePattern } from '../ci-jobs.ts';
 
 const isPlainTox = (step: Step): step is ScriptStep =>
   step.type === 'script' && /^(?:python3? -m |(?:uv|poetry) run )?tox(?: run)?(?: -[vq]+)?$/.test(step.script.trim());
