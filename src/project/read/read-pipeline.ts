@@ -72,7 +72,7 @@ export async function readPipeline(request: PipelineRequest): Promise<Pipeline> 
   const wanted = await Promise.all(
     ways.jobs.filter(isWanted).map((job) => addPartialBuilds(job, projects, changedPaths)),
   );
-  const withLinters = await addToxLinters(wanted, start);
+  const withLinters = await addToxLinters(wanted, start, tree);
   const jobs = [...(await addHookDownloads(withLinters, start)), ...lints.map(toLintJob)];
   const otherCheckouts = ciJobs
     .filter(({ steps }) => isConfined && steps.some(isChecking))

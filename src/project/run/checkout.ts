@@ -15,8 +15,7 @@ import type { Programs } from './programs.ts';
 import { Services } from './services/services.ts';
 import { Browsers, toBrowserVariables } from './setup/browsers.ts';
 import { isWrapper } from './setup/builder.ts';
-import { listUnknownCaches } from './setup/clean.ts';
-import { findHomeOutputs } from './setup/home-outputs.ts';
+import { findDownloads, listCacheEntries } from './setup/download-probe.ts';
 import { type FindInstallCommand, type SetupStep, WarmSetupError } from './setup/installer.ts';
 import { type LendResult, lendFiles, removeLentFiles } from './setup/lend.ts';
 import { listCheckoutCommands } from './setup/other-checkouts.ts';
@@ -281,17 +280,15 @@ export class Checkout {
    */
   async keepDownloads(action: () => Promise<unknown>, repeat: () => Promise<boolean>): Promise<void> {
     const home = sandboxHomeOf(this.#options.paths);
-    const [before, hosts] = [listUnknownCaches(home), new Set<string>()];
+    const [before, hosts] = [new Set(listCacheEntries(home)), new Set<string>()];
     await this.#withPublicAccess(action, hosts);
     if (hosts.size === 0) return;
-    const added = listUnknownCaches(home).filter((path) => !before.includes(path));
+    const added = listCacheEntries(home).filter((path) => !before.has(path));
     if (added.length > 0)
       this.#options.onNotice('repeating the command without downloads, to see what it builds itself');
-    const outputs = await findHomeOutputs(home, added, repeat);
-    const { downloads, homeOutputs = [] } = this.#warm.record;
+    const downloads = added.length > 0 ? await findDownloads(home, added, repeat) : [];
     await this.#warm.add([], {
-      downloads: [...new Set([...downloads, ...added])],
-      homeOutputs: [...homeOutputs.filter((path) => !added.includes(path)), ...outputs],
+      downloads: [...new Set([...this.#warm.record.downloads, ...downloads])],
       downloadedAtMs: Date.now(),
     });
   }

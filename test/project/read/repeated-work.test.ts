@@ -99,6 +99,12 @@ test.each([
   expect(added.map(({ steps }) => steps.map(({ name }) => name))).toEqual(expected);
 });
 
+test('a tox linter that the change renames is left to CI', async () => {
+  const ini = (name: string) => ({ 'tox.ini': `[tox]\nenvlist = ${name}\n[gh-actions]\npython =\n  3.13: ${name}\n` });
+  const { pipeline } = await readCase({ files: ini('flake8'), ci: { ci: job(['tox']) }, change: ini('ruff') });
+  expect(pipeline.jobs.flatMap(({ steps }) => steps.map(({ name }) => name))).not.toContain('tox -e flake8');
+});
+
 test.each(['-g', '-fg', '-g --force'])('`npm i %s corepack` is left to the toolchain', async (options) => {
   const ci = { ci: job([`npm i ${options} corepack && corepack enable`, 'pnpm lint']) };
   const { pipeline } = await readCase({ files: {}, ci, change: { a: '' } });

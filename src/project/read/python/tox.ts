@@ -4,7 +4,7 @@
  */
 import { posix } from 'node:path';
 import type { Tree } from '../../../ecosystems/tree.ts';
-import { isChecking, type Job, type ScriptStep, type Step } from '../../pipeline.ts';
+import type { Job, ScriptStep, Step } from '../../pipeline.ts';
 import { checkNamePattern } from '../ci-jobs.ts';
 
 const isPlainTox = (step: Step): step is ScriptStep =>
@@ -25,15 +25,18 @@ function listMappedLinters(ini: string): readonly string[] {
   );
 }
 
-export async function addToxLinters(jobs: readonly Job[], start: Tree): Promise<readonly Job[]> {
+export async function addToxLinters(jobs: readonly Job[], start: Tree, tree: Tree): Promise<readonly Job[]> {
   const job = jobs.find(({ steps }) => steps.some(isPlainTox));
   const tox = job?.steps.find(isPlainTox);
-  if (job === undefined || tox === undefined) return jobs;
-  const names = listMappedLinters((await start.read(posix.join(tox.folder, 'tox.ini'))) ?? '');
+  if (job === undefined || tox === undefined || 'TOXENV' in { ...job.env, ...tox.env }) return jobs;
+  const readLinters = async (one: Tree) => listMappedLinters((await one.read(posix.join(tox.folder, 'tox.ini'))) ?? '');
+  const [before, after] = await Promise.all([readLinters(start), readLinters(tree)]);
+  // tox reads the change's file, and refuses an environment that the change has renamed.
+  const names = before.filter((name) => after.includes(name));
   if (names.length === 0) return jobs;
   const script = `${tox.script.trim()} -e ${names.join(',')}`;
   const steps: readonly Step[] = [
-    ...job.steps.slice(0, job.steps.indexOf(tox)).filter((step) => !isChecking(step)),
+    ...job.steps.slice(0, job.steps.indexOf(tox)).filter((step) => step.role !== 'test'),
     { ...tox, name: script, script, role: 'check' },
   ];
   const lintJob: Job = {

@@ -83,9 +83,8 @@ export const listUnknownCaches = (home: string): readonly string[] =>
     .filter((path) => path !== browsersFolder && !knownCaches.includes(path));
 
 /** Leaves downloads, and the build caches of Go and ccache. `home` belongs to a sandbox, and is never the user's. */
-export async function cleanHome(home: string, { downloads, homeOutputs = [] }: SetupRecord): Promise<void> {
+export async function cleanHome(home: string, { downloads }: SetupRecord): Promise<void> {
   await removePaths(home, listUnknownCaches(home), downloads);
-  await removePaths(home, homeOutputs);
   await removePaths(
     home,
     ecosystems.flatMap(({ findOwnHomeFiles }) => findOwnHomeFiles?.(home) ?? []),

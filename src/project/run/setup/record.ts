@@ -33,8 +33,6 @@ export const setupRecordSchema = z.object({
   customPaths: pathsSchema,
   /** What installs and preparation steps have downloaded to the shared cache folders of the home. */
   downloads: pathsSchema,
-  /** What those commands have built among their downloads. */
-  homeOutputs: pathsSchema.optional(),
   /** When downloads were last added. A change's own setup from before then lacks them, and is not reused. */
   downloadedAtMs: z.number().optional(),
   /** The ids of the projects that are built. */
@@ -51,4 +49,4 @@ export const maxUnlockedAgeMs = 24 * 60 * 60_000;
 export const emptyRecord: SetupRecord = { installs: {}, customPaths: [], downloads: [], built: [], prepared: {} };
 
 /** Part of a warm checkout's fingerprint. The warm checkout of an older format is made again. */
-export const recordFormat = 4;
+export const recordFormat = 5;

@@ -92,6 +92,7 @@ describe.skipIf(reason !== null)('downloads from public hosts', () => {
   test.each([
     ['a step builds beside them', { steps: [buildOnce('~/.cache/shop/client')] }],
     ['a step builds among them', { steps: [buildOnce('~/.cache/orm/client')] }],
+    ['a later step builds', { steps: ['npx orm', `export ENGINE=two; ${buildOnce('~/.cache/orm/client')}`] }],
     ['an install script builds', { steps: [], ownScripts: { postinstall: buildOnce('~/.cache/shop/client') } }],
   ])('are kept without what %s', async (_, repository) => {
     push(repository);
