@@ -1,6 +1,7 @@
 import { createHash } from 'node:crypto';
 import { mkdir, readdir, rename } from 'node:fs/promises';
 import { join } from 'node:path';
+import { z } from 'zod';
 import { spawnJob } from '../../base/supervisor.ts';
 import type { CommitId } from '../../protocol/values/ids.ts';
 import { type GitFileEntry, isGitlink } from '../commit/staging/index-files.ts';
@@ -8,6 +9,12 @@ import { type FreeSpaceReader, minFreeGibToKeepWarm } from '../disk-space.ts';
 import type { GitRemote } from '../git.ts';
 import { isAncestor } from '../git-queries.ts';
 import { BaseFolder, type BaseState, type SaveRequest } from './base.ts';
+
+/** The part of a saved setup that this module reads. */
+export const baseSetupSchema = z.object({
+  /** When downloads were last added. A change's own setup from before then lacks them, and is not reused. */
+  downloadedAtMs: z.number().optional(),
+});
 
 /**
  * A base is a checkout of a trusted branch that is installed and built. An attempt works in a view: a copy of the base
@@ -93,12 +100,12 @@ export class Bases {
     const fingerprintAt = (root: string) => hashOf(`${key.fingerprint}\n${this.#sandboxRemapsClones || root}`);
     let isReleased = false;
     let taken: BaseState | null = null;
-    // A change's setup ends with the next setup of the base, which may bring downloads that the change needs.
     let changeFingerprint = '';
     return {
       name: `${idOf(key)}-${view}`,
       take: async (root, signal) => {
-        changeFingerprint = hashOf(JSON.stringify([fingerprintAt(root), change && (await folder.readState())?.setup]));
+        const baseSetup = baseSetupSchema.safeParse(change && (await folder.readState())?.setup).data;
+        changeFingerprint = hashOf(`${fingerprintAt(root)}\n${baseSetup?.downloadedAtMs ?? 0}`);
         const isOfChange = async ({ fingerprint, commit, copies, hasClone }: BaseState) =>
           fingerprint === changeFingerprint && commit === change && copies === (key.copies ?? '') && hasClone;
         const ofChange = change && (await changeFolder.take(view, root, isOfChange, signal));

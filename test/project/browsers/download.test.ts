@@ -135,7 +135,7 @@ describe.skipIf(reason !== null)("Playwright's browser", { timeout: 600_000 }, (
     expect(first.body).toContain('| `pages` | 1 test passes |');
 
     const update = await work(`${updatePlaywright}; ${breakPage}`);
-    expect(update).toMatchObject({ verified: false, downloadCount: 2 });
+    expect(update, update.log).toMatchObject({ verified: false, downloadCount: 2 });
     expect(update.testProblem).toBeUndefined();
     expect(update.log).toContain('started chromium-2');
 

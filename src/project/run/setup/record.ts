@@ -1,4 +1,5 @@
 import { z } from 'zod';
+import { baseSetupSchema } from '../../../git/base/bases.ts';
 
 const pathsSchema = z.array(z.string()).readonly();
 
@@ -26,15 +27,13 @@ const installSchema = z.object({
 export type Install = z.infer<typeof installSchema>;
 
 /** What the warm checkout remembers of its setup. */
-export const setupRecordSchema = z.object({
+export const setupRecordSchema = baseSetupSchema.extend({
   /** By project id. */
   installs: z.record(z.string(), installSchema),
   /** What the user's own setup command has made. */
   customPaths: pathsSchema,
   /** What installs and preparation steps have downloaded to the shared cache folders of the home. */
   downloads: pathsSchema,
-  /** When downloads were last added. A change's own setup from before then lacks them, and is not reused. */
-  downloadedAtMs: z.number().optional(),
   /** The ids of the projects that are built. */
   built: pathsSchema,
   /** What the build steps of CI have made, by the folder and script of the step. */
