@@ -1,6 +1,6 @@
 /** The same dependencies, as each package manager declares them. All packages are files, so none needs a registry. */
 import { execFileSync } from 'node:child_process';
-import { cpSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { chmodSync, cpSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Files } from '../../../agents/support.ts';
 import { writeTree } from '../../support.ts';
@@ -186,7 +186,7 @@ export const managers: Readonly<Record<string, Manager>> = {
   Yarn: {
     needs: ['yarn'],
     other: 'Bun',
-    byHand: 'yarn install && yarn test',
+    byHand: 'yarn install --immutable && yarn test',
     lock: ['yarn install', 'yarn.lock'],
     files: (dependencies) => ({
       ...nodeFiles(dependencies, '1.0.0'),
@@ -251,6 +251,9 @@ export function withLockFile({ lock }: Manager, files: Files, checkout: string):
   for (const folder of ['archives', 'api/wheels'].filter((one) => existsSync(join(checkout, one))))
     cpSync(join(checkout, folder), join(cwd, folder), { recursive: true });
   writeTree(cwd, files);
+  // Yarn's hash of a `file:` package includes the modes of its files.
+  for (const file of Object.keys(files)) chmodSync(join(cwd, file), 0o644);
   execFileSync('sh', ['-c', command], { cwd, env: { PATH: process.env.PATH, HOME }, stdio: 'pipe' });
-  return { ...files, [path]: readFileSync(join(cwd, path), 'utf8') };
+  // Yarn also formats the manifests, and the peer refuses a change that its install rewrites.
+  return Object.fromEntries([...Object.keys(files), path].map((file) => [file, readFileSync(join(cwd, file), 'utf8')]));
 }
