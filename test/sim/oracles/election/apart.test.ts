@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { enterGeneration, initialState } from '../../../../src/protocol/state.ts';
 import type { Observation } from '../../observers/observation.ts';
-import { accepts, found, generation, names, recorded, starts, task, versionOf } from '../histories.ts';
+import { accepts, assignedTo, found, generation, names, recorded, starts, task, versionOf } from '../histories.ts';
 
 describe('I14 (a worker does not lead its own task)', () => {
   const up = names.map((peer): Observation => ({ at: 0, peer, type: 'peer', change: 'started', leases: 0 }));
@@ -22,6 +22,13 @@ describe('I14 (a worker does not lead its own task)', () => {
   it('is violated by a worker that keeps leading its task, although another elector is up', () => {
     expect(found(recorded(), ...up, leads, ...works)).toContain('I14');
     expect(found(recorded(), ...up, leads, moved, ...works)).not.toContain('I14');
+  });
+
+  it('counts a handover before the agent starts, but none before the assignment', () => {
+    const assigns = accepts('alpha', versionOf(1, 0), assignedTo('alpha'));
+    const releases: Observation = { ...leads, change: 'released' };
+    expect(found(recorded(), ...up, leads, assigns, releases, leads, ...works)).not.toContain('I14');
+    expect(found(recorded(), ...up, leads, releases, leads, assigns, ...works)).toContain('I14');
   });
 
   it('does not count a worker of one copy that leads the other', () => {

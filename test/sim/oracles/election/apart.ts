@@ -31,6 +31,8 @@ export class LeadersApart implements Observer {
   readonly #cuts = new Set<number>();
   /** Workers that led their task at the start of the attempt and still lead it. */
   readonly #both = new Map<TaskId, Worker>();
+  /** The number of each task's latest attempt, and the peers that have released the lease since its assignment. */
+  readonly #assignments = new Map<TaskId, { readonly attempt: number; readonly releasers: Set<string> }>();
   #troubledAt = 0;
 
   constructor(report: Report, idOf: IdOf, electorates: Electorates) {
@@ -46,6 +48,8 @@ export class LeadersApart implements Observer {
         return this.#onGeneration(observation.task.id, originGenerationOf(observation.task));
       case 'generation':
         return this.#onGeneration(observation.task, observation.generation);
+      case 'register':
+        return this.#onAccept(observation.task, observation.register?.accepted?.value.attempts.at(-1)?.number ?? 0);
       case 'lease':
         return this.#onLease(observation.task, observation.peer, observation.change);
       case 'agent-started':
@@ -86,7 +90,13 @@ export class LeadersApart implements Observer {
     if (known === undefined || compareGenerations(generation, known) > 0) this.#generations.set(task, generation);
   }
 
+  #onAccept(task: TaskId, attempt: number): void {
+    if (attempt > (this.#assignments.get(task)?.attempt ?? 0))
+      this.#assignments.set(task, { attempt, releasers: new Set() });
+  }
+
   #onLease(task: TaskId, peer: string, change: string): void {
+    if (change === 'released') this.#assignments.get(task)?.releasers.add(peer);
     if (change === 'won') this.#leaders.set(task, peer);
     else if (this.#leaders.get(task) === peer) this.#leaders.delete(task);
     if (this.#leaders.get(task) !== this.#both.get(task)?.peer) this.#both.delete(task);
@@ -94,6 +104,8 @@ export class LeadersApart implements Observer {
 
   #onStart(task: TaskId, peer: string, at: number): void {
     if (this.#electorates.mayFork(task)) return;
+    // While the agent waits for its claim, the peer may hand its lease over, and win it back from a slow elector.
+    if (this.#assignments.get(task)?.releasers.has(peer)) return;
     const isCalm = this.#cuts.size === 0 && at - this.#troubledAt >= calmMs;
     const electors = this.#generations.get(task)?.electorate ?? [];
     const others = [...this.#up].filter((name) => name !== peer && electors.includes(this.#idOf(name)));
