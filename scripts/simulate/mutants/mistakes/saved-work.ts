@@ -28,7 +28,7 @@ export const savedWorkMutants: readonly Mutant[] = [
     edits: [
       {
         file: 'src/peer/core/requests/submissions.ts',
-        find: 'const [savedWork] = failedEntries.flatMap((entry) => savedWorkOf(entry) ?? []);',
+        find: 'const [savedWork] = failedEntries.flatMap((entry) => newestWorkOf(entry) ?? []);',
         replace: 'const savedWork = undefined;',
       },
     ],
