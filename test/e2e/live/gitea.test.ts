@@ -22,7 +22,7 @@ describe.skipIf(lacksGitea)(onGitea('npm run test:live on the real Gitea'), () =
     }
     expect(await first.process.ended(), first.output + first.report).toBe(0);
     expect(first.exceptions).toEqual({ 304: 'skipped' });
-    expect(first.output).toContain('\n15 passed');
+    expect(first.output).toContain('\n16 passed');
     expect(await repository.pulls()).toMatchObject([{ merged: true }, { merged: true }]);
     for (const { token } of [gitea.bob, gitea.bot]) expect(first.output + first.report).not.toContain(token);
 
