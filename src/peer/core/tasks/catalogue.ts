@@ -5,6 +5,7 @@ import type { Task, TaskBody } from '../../../protocol/record.ts';
 import type { Resolution } from '../../../protocol/resolution.ts';
 import {
   activePhase,
+  endTimeOf,
   initialState,
   isTerminal,
   ProgressRank,
@@ -77,7 +78,7 @@ export class Catalogue {
   readonly tombstones: Tombstones;
   /** The tasks that have not ended, in any phase (not only `open`). */
   readonly openTasks: OpenTasks;
-  readonly #membership: Pick<Membership, 'downgradeForOldPeers'>;
+  readonly #membership: Pick<Membership, 'downgradeForOldPeers' | 'allSupportNotes'>;
   readonly #entries = new Map<TaskId, CatalogueEntry>();
   readonly #byKey = new Map<string, TaskId[]>();
   /**
@@ -92,7 +93,7 @@ export class Catalogue {
   constructor(
     stored: Pick<StoredState, 'knowledge' | 'registers' | 'tombstones'>,
     tasks: readonly Task[],
-    membership: Pick<Membership, 'downgradeForOldPeers'>,
+    membership: Pick<Membership, 'downgradeForOldPeers' | 'allSupportNotes'>,
     maxOpenTasks?: number,
   ) {
     this.#membership = membership;
@@ -319,8 +320,17 @@ export class Catalogue {
     const twin = this.findByKey(entry.task.body.key).find(
       ({ task, state }) => task.id !== id && task.body.round === entry.task.body.round && hasOwnEnd(state),
     );
-    const givesWay = twin !== undefined && (entry.state.publication === null || !endedWithoutResult(twin.state));
-    return givesWay ? twin.task.id : null;
+    if (twin === undefined) return null;
+    const mayContinue = entry.state.publication !== null || this.#isLaterRequestOfOldPeer(entry, twin);
+    return mayContinue && endedWithoutResult(twin.state) ? null : twin.task.id;
+  }
+
+  /** The oldest releases cannot store every task, so they may use a task's round again for an event after its end. */
+  #isLaterRequestOfOldPeer({ task }: CatalogueEntry, twin: CatalogueEntry): boolean {
+    const { source, submitter } = task.body;
+    const trigger = source.type === 'issue' ? source.trigger : undefined;
+    if (trigger === undefined || this.#membership.allSupportNotes([submitter])) return false;
+    return trigger.at > (endTimeOf(twin.task.body, twin.state) ?? Infinity);
   }
 
   /** Returns every task with this key, newest round first, and by precedence within a round. */
