@@ -138,7 +138,8 @@ function runInView(target: Target, job: Job, request: JobRequest): Promise<JobRu
       if (!steps.some((step) => 'failure' in step && step.failure === failure))
         steps.push({ ...toSetup(command), type: 'failed', failure });
     const result = { ...(await describeJob(checkout, runner, job, testIds)), steps, cause };
-    if (request.keepsCaches) await checkout.keepCaches();
+    // The warm checkout takes only one of two concurrent saves, and the view that downloads for this job must win.
+    if (request.keepsCaches && !lacksDownload(job, result)) await checkout.keepCaches();
     return { result, testsMs, restMs, durationsMs };
   });
 }
