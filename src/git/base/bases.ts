@@ -55,6 +55,8 @@ export interface BaseLease {
   readonly take: (root: string, signal: AbortSignal) => Promise<BaseState | null>;
   /** Returns whether the view was saved. */
   readonly save: (root: string, request: Omit<SaveRequest, 'fingerprint'>) => Promise<boolean>;
+  /** Whether another view was saved since `take`, so that `save` refuses this one. */
+  readonly isOutdated: () => Promise<boolean>;
   /** Keeps the view for the next lease of the same change. The base gets nothing of it. */
   readonly saveChange: BaseLease['save'];
   /** Moves the view back from `root`, before that folder is removed. */
@@ -124,6 +126,7 @@ export class Bases {
         taken = saved ?? taken;
         return saved !== undefined;
       },
+      isOutdated: async () => (await folder.readState())?.version !== taken?.version,
       saveChange: async (root, request) => {
         const saved = await changeFolder.save(view, root, null, { ...request, fingerprint: changeFingerprint });
         if (saved?.hasClone) owner = changeFolder;

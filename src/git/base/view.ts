@@ -85,6 +85,7 @@ export interface View {
    * trusted and at least as new as the base.
    */
   readonly save: ((request: ViewSaveRequest) => Promise<boolean>) | null;
+  readonly isOutdated?: BaseLease['isOutdated'] | undefined;
   /** Keeps the setup for the next view of this commit, and no other. Set in the views that check an agent's commit. */
   readonly saveChange?: View['save'];
 }
@@ -135,6 +136,7 @@ export async function openView(request: ViewRequest): Promise<View & { readonly 
     clean: warm && !work ? clean : undefined,
     isTrusted,
     save: canSave ? saveWith(lease.save) : null,
+    isOutdated: lease?.isOutdated,
     saveChange: lease && source ? saveWith(lease.saveChange) : null,
     submodules,
   };

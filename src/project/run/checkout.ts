@@ -219,6 +219,10 @@ export class Checkout {
     return this.lentPaths.length > 0 || this.sandbox.passesSecrets === true;
   }
 
+  get hasSaveConflict(): boolean {
+    return this.#warm.hasSaveConflict;
+  }
+
   get canBecomeBase(): boolean {
     return this.#options.view.save !== null;
   }

@@ -6,9 +6,27 @@
  * runs again.
  */
 
+import type { Job } from '../pipeline.ts';
 import { listDownloadSteps } from '../plan/downloads.ts';
 import type { ProjectSettings } from '../settings.ts';
+import type { Checkout } from './checkout.ts';
 import { type DownloadRequest, openJob, type Target } from './job.ts';
+import type { Deadline } from './shell/shell.ts';
+
+/** A download is lost if another job saves the warm checkout meanwhile. */
+const maxTries = 3;
+
+async function downloadIn(checkout: Checkout, job: Job, commit: string, deadline: Deadline) {
+  if (!checkout.canBecomeBase) return 'unable';
+  await checkout.downloadForInstalls(deadline, job);
+  const runner = await openJob(checkout, job, [], { head: commit, base: commit }, deadline);
+  for (const step of checkout.hasSecrets ? [] : listDownloadSteps(job)) {
+    if (checkout.hasSaveConflict) break;
+    const run = async () => (await runner.run(step, deadline, false)).type === 'passed';
+    await checkout.keepDownloads(run, run);
+  }
+  return checkout.hasSaveConflict ? 'conflict' : 'done';
+}
 
 /** Returns the `download` of the targets that share this base commit. A job gets one more run on each commit. */
 export function createDownloader(base: Target, { setupNetwork }: ProjectSettings): Target['download'] {
@@ -19,17 +37,10 @@ export function createDownloader(base: Target, { setupNetwork }: ProjectSettings
   const download = async ({ jobId, commit, purpose, deadline }: DownloadRequest): Promise<boolean> => {
     const job = base.pipeline.jobs.find(({ id }) => id === jobId);
     if (job === undefined || answeredKeys.has(`${commit} ${jobId}`)) return false;
-    if (!downloadedIds.has(jobId)) {
-      await base.withCheckout(purpose, async (checkout) => {
-        if (!checkout.canBecomeBase) return;
-        await checkout.downloadForInstalls(deadline, job);
-        const runner = await openJob(checkout, job, [], { head: base.commit, base: base.commit }, deadline);
-        for (const step of checkout.hasSecrets ? [] : listDownloadSteps(job)) {
-          const run = async () => (await runner.run(step, deadline, false)).type === 'passed';
-          await checkout.keepDownloads(run, run);
-        }
-        downloadedIds.add(jobId);
-      });
+    for (let count = 0; count < maxTries && !downloadedIds.has(jobId); count += 1) {
+      const outcome = await base.withCheckout(purpose, (checkout) => downloadIn(checkout, job, base.commit, deadline));
+      if (outcome === 'unable') break;
+      if (outcome === 'done') downloadedIds.add(jobId);
     }
     answeredKeys.add(`${commit} ${jobId}`);
     return downloadedIds.has(jobId);

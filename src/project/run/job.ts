@@ -138,7 +138,7 @@ function runInView(target: Target, job: Job, request: JobRequest): Promise<JobRu
       if (!steps.some((step) => 'failure' in step && step.failure === failure))
         steps.push({ ...toSetup(command), type: 'failed', failure });
     const result = { ...(await describeJob(checkout, runner, job, testIds)), steps, cause };
-    // The warm checkout takes only one of two concurrent saves, and the view that downloads for this job must win.
+    // A save would conflict with the view that downloads for this job, which would then start again.
     if (request.keepsCaches && !lacksDownload(job, result)) await checkout.keepCaches();
     return { result, testsMs, restMs, durationsMs };
   });

@@ -19,6 +19,8 @@ export class WarmCheckout {
   record: SetupRecord;
   /** Whether it has this view's commit and setup. */
   isCurrent = false;
+  /** Whether a save was refused because another view had saved first. */
+  hasSaveConflict = false;
   /** The user's files in the view, which stay out of every save. */
   lent: { readonly files: readonly LentFile[]; readonly atMs: number } = { files: [], atMs: 0 };
   readonly #options: WarmCheckoutOptions;
@@ -53,9 +55,13 @@ export class WarmCheckout {
       const isPrivate = blobId !== null && !view.files.some(({ modeAndId }) => modeAndId.endsWith(blobId));
       return { path, privateContent: isPrivate ? readContent() : null };
     });
-    return save?.({ ...request, lentFiles, lentAtMs: this.lent.atMs, signal }).catch((error: unknown) => {
-      signal.throwIfAborted();
-      onNotice(`could not cache the setup for the next task: ${messageOf(error)}`);
-    });
+    const isSaved = await save?.({ ...request, lentFiles, lentAtMs: this.lent.atMs, signal }).catch(
+      (error: unknown) => {
+        signal.throwIfAborted();
+        onNotice(`could not cache the setup for the next task: ${messageOf(error)}`);
+      },
+    );
+    if (isSaved === false && (await view.isOutdated?.())) this.hasSaveConflict = true;
+    return isSaved;
   }
 }

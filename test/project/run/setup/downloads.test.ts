@@ -2,7 +2,7 @@
 
 /** The PC's proxy stands in for all public hosts. It answers every request itself, and forwards nothing. */
 import { once } from 'node:events';
-import { readdirSync, writeFileSync } from 'node:fs';
+import { globSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
@@ -28,11 +28,14 @@ describe.skipIf(reason !== null)('downloads from public hosts', () => {
   const scene = useSetup();
   const { pc } = scene;
   let requests: string[] = [];
+  let onRequest: (() => void) | null = null;
 
   beforeEach(async () => {
     requests = [];
+    onRequest = null;
     const server = createServer((request, response) => {
       requests.push(`${request.headers.host}${request.url}`);
+      onRequest?.();
       response.end('1');
     });
     server.on('connect', (_, socket) => {
@@ -138,6 +141,22 @@ describe.skipIf(reason !== null)('downloads from public hosts', () => {
     expect([code, report]).toEqual([0, expect.stringContaining('a harmless change would be verified')]);
     expect(report).toContain(advice);
     expect((await work(':')).verified).toBe(true);
+  });
+
+  test('are repeated if another job has saved the warm checkout meanwhile', async () => {
+    push();
+    await using world = new World();
+    let conflictCount = 0;
+    onRequest = () => {
+      const [file] = globSync(join(world.home, '**/downloads/*/base.json'));
+      if (file === undefined || conflictCount === 2) return;
+      conflictCount += 1;
+      const state: object = JSON.parse(readFileSync(file, 'utf8'));
+      writeFileSync(file, JSON.stringify({ ...state, version: `other-${conflictCount}` }));
+    };
+    await world.run(['doctor', '--repo', pc.origin], { PATH: process.env.PATH });
+    expect(world.stdout.join(' ').replaceAll(/\s+/g, ' ')).toContain('a harmless change would be verified');
+    expect(conflictCount).toBe(2);
   });
 
   test("of a Python lie beside the user's own, and only the trusted branch's are kept", async () => {
