@@ -32,7 +32,8 @@ export class Absences {
   refresh(now: WallMs): readonly PeerId[] {
     const others = this.#membership.knownPeers
       .recentlySeen(now)
-      .flatMap(({ peer }) => (this.#members.statusOf(peer) === 'member' ? peer : []));
+      .map(({ peer }) => peer)
+      .filter((peer) => this.#members.statusOf(peer) === 'member');
     const returned = [...this.#missing].filter((peer) => this.#membership.isLive(peer));
     this.#hasOtherMembers = others.length > 0;
     this.#missing = new Set(others.filter((peer) => !this.#membership.isLive(peer)));

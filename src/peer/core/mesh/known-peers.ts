@@ -74,9 +74,11 @@ export class KnownPeers {
    * count as recent.
    */
   recentlySeen(now: WallMs): readonly NamedPeer[] {
-    return [...this.#peers]
-      .flatMap(([peer, { name, heardAt = now }]) => (now - heardAt < membershipTtlMs ? [{ peer, name }] : []))
-      .slice(-maxRecentPeers);
+    // This runs on every tick and connection, so it allocates no array for each peer.
+    const recent: NamedPeer[] = [];
+    for (const [peer, { name, heardAt = now }] of this.#peers)
+      if (now - heardAt < membershipTtlMs) recent.push({ peer, name });
+    return recent.slice(-maxRecentPeers);
   }
 
   /** Records a peer that only a neighbour has met. It never evicts one that this peer has met. */

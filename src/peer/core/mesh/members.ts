@@ -129,10 +129,10 @@ export class Members {
    */
   onPeerUp(to: PeerId, step: Step): void {
     if (!this.#membership.isNonClientLink(to) || !this.#membership.allSupportNotes([to])) return;
-    const present = new Set([this.#config.self, ...this.#membership.neighbours()]);
+    const isPresent = (peer: PeerId): boolean => peer === this.#config.self || this.#membership.isNeighbour(peer);
     const met = this.#membership
       .recentlySeenPeers(step.wallMs)
-      .filter(({ peer }) => !present.has(peer) && this.statusOf(peer) === 'member');
+      .filter(({ peer }) => !isPresent(peer) && this.statusOf(peer) === 'member');
     if (met.length > 0) step.send(to, { type: 'members', ...this.payloadFor(to), reply: false, met });
   }
 

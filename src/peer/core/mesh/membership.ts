@@ -288,6 +288,12 @@ export class Membership {
     return this.#currentRoster().neighbours;
   }
 
+  /** Whether `neighbours` includes the peer. It needs no roster, which each new connection would have to sort again. */
+  isNeighbour(peer: PeerId): boolean {
+    const presence = this.#presenceByPeer.get(peer);
+    return presence?.role === 'peer' && presence.isConnected;
+  }
+
   /** Returns the peers that can become electors: connected and not about to stop. Sorted, and includes this peer. */
   electorCandidates(): readonly PeerId[] {
     return this.#currentRoster().electorCandidates;

@@ -52,7 +52,7 @@ export function buildRoster(
   const sortedEntries = [...presenceByPeer].sort(([a], [b]) => compareStrings(a, b));
   const peerEntries = sortedEntries.filter(([, presence]) => presence.role === 'peer');
   const otherPeers = peerEntries.map(([peer]) => peer);
-  const neighbours = peerEntries.flatMap(([peer, { isConnected }]) => (isConnected ? [peer] : []));
+  const neighbours = peerEntries.filter(([, { isConnected }]) => isConnected).map(([peer]) => peer);
   const canSendDirectly =
     sortedEntries.length < directSendSizeLimit && sortedEntries.every(([, { isConnected }]) => isConnected);
   const livePeers = role === 'client' ? otherPeers : [...otherPeers, self].sort(compareStrings);
@@ -65,14 +65,9 @@ export function buildRoster(
     membershipHash,
     isFullyConnected:
       membershipHash !== null && peerEntries.every(([, { advert }]) => advert.circle === membershipHash),
-    pollerCandidates: peerEntries.flatMap(
-      ([
-        peer,
-        {
-          advert: { polls },
-        },
-      ]) => (polls === undefined || unavailablePeers.has(peer) ? [] : [{ peer, polls: new Set(polls) }]),
-    ),
+    pollerCandidates: peerEntries
+      .filter(([peer, { advert }]) => advert.polls !== undefined && !unavailablePeers.has(peer))
+      .map(([peer, { advert }]) => ({ peer, polls: new Set(advert.polls) })),
   };
 }
 
