@@ -5,7 +5,7 @@ import type { Environment } from '../../src/base/process-context.ts';
 import { secrets } from '../../src/base/secrets/secrets.ts';
 import { forgeAddress } from '../../src/forge/http/address.ts';
 import { slugOf } from '../../src/forge/names.ts';
-import { fenceFor } from '../../src/forge/text/code-block.ts';
+import { fenceFor } from '../../src/forge/text/markdown/code-block.ts';
 import type { LiveOptions } from './options.ts';
 import type { StepResult } from './step-runner.ts';
 import { formatSeconds } from './wait.ts';

@@ -7,7 +7,7 @@ import { isInParts, totalCostOf } from '../view/parts.ts';
 import type { PeerJson } from '../view/peer-json.ts';
 import type { Status } from '../view/statuses.ts';
 import { joinWords } from '../view/text/cause-text.ts';
-import { rowOf } from '../view/text/merge-table.ts';
+import { rowOf } from '../view/text/merge/merge-table.ts';
 import { findEndedPart, parentTexts } from '../view/text/parts-text.ts';
 import { lostPeerText, peerActivity, slotsText, titlesByWorker } from '../view/text/peer-text.ts';
 import { formatWaitingCount } from '../view/text/queue-text.ts';

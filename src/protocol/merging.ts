@@ -1,4 +1,4 @@
-/** The released names of what a merge waits for. `view/text/merge-table.ts` maps each reason to one of them. */
+/** The released names of what a merge waits for. `view/text/merge/merge-table.ts` maps each reason to one. */
 export const MergeWaits = [
   'stopped',
   'request',

@@ -1,4 +1,4 @@
-/** Why an open pull request is not merged yet. `text/merge-table.ts` has a row for each type, and says what it means. */
+/** Why an open pull request is not merged yet. `text/merge/merge-table.ts` says what each type means. */
 export type MergeReason = Requirement | EndOfApproval | Warning | OtherReason;
 
 export type MergeReasonType = MergeReason['type'];

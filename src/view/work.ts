@@ -12,8 +12,8 @@ import type { MergeReasonType } from './merge-reason.ts';
 import { findParts, isInParts, type PartWith } from './parts.ts';
 import type { Status } from './statuses.ts';
 import type { PullJson, TaskJson } from './task-json.ts';
-import { rowOf } from './text/merge-table.ts';
-import { polledReasonOf } from './text/merge-text.ts';
+import { rowOf } from './text/merge/merge-table.ts';
+import { polledReasonOf } from './text/merge/merge-text.ts';
 import { isEnded } from './text/task-text.ts';
 import { isWaitingForUser } from './text/wait-reason.ts';
 

@@ -9,7 +9,7 @@ import { inlineCode } from '../../base/lines.ts';
 import { secrets } from '../../base/secrets/secrets.ts';
 import { decodeText } from '../../base/user-input/text-file.ts';
 import type { Picture } from '../../forge/code-host.ts';
-import { findLinks } from '../../forge/text/rewrite.ts';
+import { findLinks } from '../../forge/text/markdown/rewrite.ts';
 
 export const textFileName = 'pull-request.md';
 export const maxPictures = 6;

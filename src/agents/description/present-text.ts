@@ -7,7 +7,7 @@ import { readRegularFile } from '../../base/files/regular-file.ts';
 import { stripInvisible } from '../../base/invisible.ts';
 import { parseJsonAs } from '../../base/parse-json.ts';
 import type { PullText } from '../../forge/forge.ts';
-import { findLinks } from '../../forge/text/rewrite.ts';
+import { findLinks } from '../../forge/text/markdown/rewrite.ts';
 import { type AgentOutput, readOutput, readPicture, textFileName } from './output.ts';
 import { hashOf, maxDescriptionLength, parseAgentSection, sanitizeToFit, versionOf } from './section.ts';
 

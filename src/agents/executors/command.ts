@@ -2,7 +2,7 @@ import { homedir } from 'node:os';
 import { join } from 'node:path';
 import { writeFreshFile } from '../../base/files/fresh-file.ts';
 import { clip, oneLine, stripControlCharacters, TailBuffer } from '../../base/lines.ts';
-import { findBlocks } from '../../forge/text/blocks.ts';
+import { findBlocks } from '../../forge/text/markdown/blocks.ts';
 import { resultBranchOf } from '../../protocol/task/branch-names.ts';
 import { isPlanning } from '../../protocol/task/source.ts';
 import { Limits } from '../../protocol/values/limits.ts';

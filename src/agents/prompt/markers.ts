@@ -4,7 +4,7 @@
  * is ordinary text.
  */
 import { escapeRegExp } from '../../base/lines.ts';
-import { type Block, findBlocks } from '../../forge/text/blocks.ts';
+import { type Block, findBlocks } from '../../forge/text/markdown/blocks.ts';
 
 export interface Line {
   readonly source: string;

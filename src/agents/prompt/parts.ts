@@ -2,7 +2,7 @@
 
 import { stripInvisible } from '../../base/invisible.ts';
 import { clip, inlineCode } from '../../base/lines.ts';
-import { fenceFor } from '../../forge/text/code-block.ts';
+import { fenceFor } from '../../forge/text/markdown/code-block.ts';
 import type { TextFile } from '../../git/commit/snapshot.ts';
 import { parseParts } from '../../protocol/parts/sections.ts';
 import type { TaskBody } from '../../protocol/record.ts';

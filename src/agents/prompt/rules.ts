@@ -1,7 +1,7 @@
 /** The part of a prompt that says where the agent is, how it works, and where its words go. */
 import { limitList } from '../../base/console-text.ts';
 import { inlineCode } from '../../base/lines.ts';
-import { toCodeBlock } from '../../forge/text/code-block.ts';
+import { toCodeBlock } from '../../forge/text/markdown/code-block.ts';
 import type { PendingMerge } from '../../git/workspace/target-branch.ts';
 import type { Task } from '../../protocol/record.ts';
 import { existingBranchOf, isPlanning, scheduledRunOf } from '../../protocol/task/source.ts';

@@ -1,6 +1,6 @@
 /** Tells people what the agent has made or begun, and what its commit lacks. */
 import { z } from 'zod';
-import { toCodeBlock } from '../../forge/text/code-block.ts';
+import { toCodeBlock } from '../../forge/text/markdown/code-block.ts';
 import { describeStrandedWork, strandedPathsSchema } from '../../git/commit/stranded-work.ts';
 import { shortTaskId, type TaskId } from '../../protocol/values/ids.ts';
 

@@ -1,6 +1,6 @@
 import { firstLine, oneLine } from '../../base/lines.ts';
-import { fenceFor, toCodeBlock } from '../../forge/text/code-block.ts';
 import { formatSection, type VerdictSection } from '../../forge/text/description.ts';
+import { fenceFor, toCodeBlock } from '../../forge/text/markdown/code-block.ts';
 import { withWarningOf } from '../../forge/text/warning.ts';
 import type { ExcludedChanges } from '../../git/commit/workflows.ts';
 import { holdCauseOfVerdict, type Verdict } from '../../project/judge/verdict.ts';

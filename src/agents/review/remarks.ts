@@ -1,5 +1,5 @@
 import { clip } from '../../base/lines.ts';
-import { toCodeBlock } from '../../forge/text/code-block.ts';
+import { toCodeBlock } from '../../forge/text/markdown/code-block.ts';
 import type { CommitId } from '../../protocol/values/ids.ts';
 import { defaultSpecialist, type Specialist } from '../specialists/specialist.ts';
 

@@ -2,7 +2,7 @@
 import { limitList } from '../../base/console-text.ts';
 import { inlineCode } from '../../base/lines.ts';
 import { createCommand } from '../../ecosystems/ecosystem.ts';
-import { toCodeBlock } from '../../forge/text/code-block.ts';
+import { toCodeBlock } from '../../forge/text/markdown/code-block.ts';
 import type { Base } from '../../git/mirror.ts';
 import { listNewCommits } from '../../git/workspace/trial-merge.ts';
 import { createVerdict, type Verdict } from '../../project/judge/verdict.ts';

@@ -1,6 +1,6 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { toCodeBlock } from '../../forge/text/code-block.ts';
+import { toCodeBlock } from '../../forge/text/markdown/code-block.ts';
 import { formatWithFolder } from '../../project/pipeline.ts';
 import type { SetupStep } from '../../project/run/setup/installer.ts';
 import type { LendResult } from '../../project/run/setup/lend.ts';

@@ -1,7 +1,7 @@
 import { pluralize } from '../../base/console-text.ts';
 import { inlineCode } from '../../base/lines.ts';
 import { mayBeDatabase } from '../../base/service-address.ts';
-import { toCodeBlock } from '../../forge/text/code-block.ts';
+import { toCodeBlock } from '../../forge/text/markdown/code-block.ts';
 import { formatWarning } from '../../forge/text/warning.ts';
 import type { Base } from '../../git/mirror.ts';
 import { describeEnvironment } from '../../project/judge/environment.ts';

@@ -1,6 +1,6 @@
 import { clipMiddle } from '../../base/lines.ts';
 import type { Check } from '../../daemon/checks/finding.ts';
-import { toCodeBlock } from '../../forge/text/code-block.ts';
+import { toCodeBlock } from '../../forge/text/markdown/code-block.ts';
 import type { Verdict } from '../../project/judge/verdict.ts';
 import { checksFile } from '../../protocol/checks.ts';
 

@@ -20,7 +20,7 @@ import {
   proofText,
 } from '../../view/text/checks/check-text.ts';
 import { verdictText } from '../../view/text/checks/verdict-text.ts';
-import { rowOf } from '../../view/text/merge-table.ts';
+import { rowOf } from '../../view/text/merge/merge-table.ts';
 import { priorityText } from '../../view/text/queue-text.ts';
 import { rowLabel, stateTexts } from '../../view/text/status-label.ts';
 import { type DetailRow, taskDetails } from '../../view/text/task-details.ts';

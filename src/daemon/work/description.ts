@@ -3,7 +3,7 @@ import { readOutput } from '../../agents/description/output.ts';
 import { maxTextLength } from '../../agents/description/section.ts';
 import { withNotices } from '../../agents/description/update-text.ts';
 import { clip } from '../../base/lines.ts';
-import { toTarget } from '../../forge/text/rewrite.ts';
+import { toTarget } from '../../forge/text/markdown/rewrite.ts';
 import { restoreFolder } from '../../git/bundle.ts';
 import { type BundlePack, importPack } from '../../git/local/bundle-pack.ts';
 import type { RouteReply } from '../../peer/control/routes.ts';

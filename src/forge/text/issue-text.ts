@@ -2,7 +2,7 @@ import { stripInvisible } from '../../base/invisible.ts';
 import { oneLine, truncateUtf8 } from '../../base/lines.ts';
 import { Limits } from '../../protocol/values/limits.ts';
 import { toImagePlaceholder } from './images.ts';
-import { type RewriteRules, rewriteMarkdown } from './rewrite.ts';
+import { type RewriteRules, rewriteMarkdown } from './markdown/rewrite.ts';
 import { cutMiddle, shortenLogs } from './shorten-logs.ts';
 
 /**

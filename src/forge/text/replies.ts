@@ -4,8 +4,8 @@ import type { Draft } from '../../protocol/task/draft.ts';
 import type { TaskSource } from '../../protocol/task/source.ts';
 import type { CommitId } from '../../protocol/values/ids.ts';
 import { Limits } from '../../protocol/values/limits.ts';
+import { findLinks } from './markdown/rewrite.ts';
 import { eventMarkerPrefix } from './marker.ts';
-import { findLinks } from './rewrite.ts';
 import { sanitizeSummary } from './summary.ts';
 
 type PullSource = Extract<TaskSource, { type: 'pull' }>;

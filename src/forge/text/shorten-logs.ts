@@ -1,6 +1,6 @@
 /** Makes room in a long issue by cutting its logs, so that the author's sentences around them stay. */
 import { truncateUtf8 } from '../../base/lines.ts';
-import { findBlocks } from './blocks.ts';
+import { findBlocks } from './markdown/blocks.ts';
 
 /** What a cut leaves at least. A paragraph may be a log that was pasted without a code block, but also prose. */
 const minCodeBytes = 400;

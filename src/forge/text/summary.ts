@@ -2,10 +2,10 @@ import { stripInvisible } from '../../base/invisible.ts';
 import { clip, oneLine } from '../../base/lines.ts';
 import { neutralizeClosingWords, sanitizeForForge } from '../../base/sanitize-for-forge.ts';
 import { secrets } from '../../base/secrets/secrets.ts';
-import { parseAgentMarkdown } from './agent-markdown.ts';
-import { toCodeBlock } from './code-block.ts';
 import { visibleText } from './issue-text.ts';
-import { normalizeLink, parseLiterally, type RewriteRules, rewriteMarkdown } from './rewrite.ts';
+import { parseAgentMarkdown } from './markdown/agent-markdown.ts';
+import { toCodeBlock } from './markdown/code-block.ts';
+import { normalizeLink, parseLiterally, type RewriteRules, rewriteMarkdown } from './markdown/rewrite.ts';
 
 const defaultMaxLength = 20_000;
 

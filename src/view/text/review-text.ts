@@ -5,8 +5,8 @@ import type { MergeReasonType } from '../merge-reason.ts';
 import type { ChangeSize, PullJson } from '../task-json.ts';
 import { findMergeReason, findOpeningStep, type Head, isBad, type Work } from '../work.ts';
 import { findingText } from './checks/verdict-text.ts';
-import { rowOf } from './merge-table.ts';
-import { polledReasonOf } from './merge-text.ts';
+import { rowOf } from './merge/merge-table.ts';
+import { polledReasonOf } from './merge/merge-text.ts';
 import type { StatusLabel } from './tone.ts';
 
 type Fact = StatusLabel | false | null | undefined;

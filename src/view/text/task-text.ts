@@ -15,7 +15,7 @@ import { type Attempt, hasMovedWork, isAboutBusyRefusal, ordinalOf, wasRefusedBe
 import { isInParts } from '../parts.ts';
 import type { PullJson, TaskJson } from '../task-json.ts';
 import { allowHostsText, hasWayOut, testProblemText, wayOutText } from './checks/test-problem-text.ts';
-import { mergeWaitText } from './merge-text.ts';
+import { mergeWaitText } from './merge/merge-text.ts';
 
 export type PeerNameLookup = (peer: string | null) => string;
 

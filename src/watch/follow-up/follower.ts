@@ -13,7 +13,7 @@ import { parseAnsweredRequest } from '../../forge/text/replies.ts';
 import { type TaskId, wallMs } from '../../protocol/values/ids.ts';
 import { isRecheck, pullKeyPrefix } from '../../protocol/values/task-key.ts';
 import type { MergeReasonType } from '../../view/merge-reason.ts';
-import { rowOf } from '../../view/text/merge-table.ts';
+import { rowOf } from '../../view/text/merge/merge-table.ts';
 import { toStopRecord } from '../commands/answers.ts';
 import { formatStop } from '../commands/stop-text.ts';
 import { isMergeCommand } from '../commands/syntax/grammar.ts';

@@ -7,7 +7,7 @@ import { createHash } from 'node:crypto';
 import { z } from 'zod';
 import { clip } from '../../base/lines.ts';
 import { parseJsonAs } from '../../base/parse-json.ts';
-import { fenceFor } from '../../forge/text/code-block.ts';
+import { fenceFor } from '../../forge/text/markdown/code-block.ts';
 import { onceMarker, partsMarkerPrefix } from '../../forge/text/marker.ts';
 import type { Comment } from '../../forge/tracker.ts';
 import { type Part, parseParts } from '../../protocol/parts/sections.ts';

@@ -8,8 +8,8 @@ import { type PullEvent, parsePullKey } from '../../protocol/values/task-key.ts'
 import { countTries, findPendingMove, listMovedChecks } from '../../view/attempts.ts';
 import { isInParts } from '../../view/parts.ts';
 import type { PullJson, TaskJson } from '../../view/task-json.ts';
-import { rowOf } from '../../view/text/merge-table.ts';
-import { mergeWaitText, polledReasonOf } from '../../view/text/merge-text.ts';
+import { rowOf } from '../../view/text/merge/merge-table.ts';
+import { mergeWaitText, polledReasonOf } from '../../view/text/merge/merge-text.ts';
 import { describeProposal } from '../../view/text/parts-text.ts';
 import { isEnded, modelsText, unchangedText } from '../../view/text/task-text.ts';
 import { isBad, removesTests, type Work } from '../../view/work.ts';

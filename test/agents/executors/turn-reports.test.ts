@@ -1,7 +1,7 @@
 /** What executors report about the end of a turn. The events have the shapes of Claude Code 2.1 and Codex 0.177. */
 import { describe, expect, test } from 'vitest';
 import { SessionUpdateTracker } from '../../../src/agents/executors/acp/updates.ts';
-import { ClaudeTranscript } from '../../../src/agents/executors/claude-code/transcript.ts';
+import { ClaudeTranscript } from '../../../src/agents/executors/claude-code/output/transcript.ts';
 import { CodexTranscript } from '../../../src/agents/executors/codex/output/transcript.ts';
 
 describe('Claude Code', () => {

@@ -7,7 +7,7 @@ import { AnthropicExecutor } from '../../../src/agents/executors/anthropic/execu
 import { findScreenshotCommand } from '../../../src/agents/prompt/screenshot.ts';
 import { secrets } from '../../../src/base/secrets/secrets.ts';
 import { ForgeError } from '../../../src/forge/errors.ts';
-import { findLinks } from '../../../src/forge/text/rewrite.ts';
+import { findLinks } from '../../../src/forge/text/markdown/rewrite.ts';
 import { defaultSetup } from '../../../src/project/settings.ts';
 import type { TaskBody } from '../../../src/protocol/record.ts';
 import { resultBranchOf } from '../../../src/protocol/task/branch-names.ts';

@@ -36,9 +36,9 @@ import { buildClaudeCommand, type ClaudeLaunchOptions, formatUserMessage, suppor
 import { describeClaudeLogin, describeClaudePayer, resolveClaudeLogin } from './login.ts';
 import { chooseClaudeModel, findGatewayModelWarning, resolveAlias } from './model.ts';
 import { toClaudeOutcome } from './outcome.ts';
+import { ClaudeTranscript } from './output/transcript.ts';
 import { findClaudeSessionId } from './session.ts';
 import { type ClaudeCodeSettings, type ClaudeLogin, isBilled } from './settings.ts';
-import { ClaudeTranscript } from './transcript.ts';
 
 const anthropicUrl = 'https://api.anthropic.com';
 

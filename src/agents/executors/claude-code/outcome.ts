@@ -4,9 +4,9 @@ import { describeTimeout, formatLastOutput, type TimedCommandExit } from '../../
 import { isOutageStatus, outageOutcome } from '../api-proxy/refusals.ts';
 import type { LaunchOutcome } from '../cli/driver.ts';
 import { failedOutcome, type RunLimits } from '../executor.ts';
-import type { ResultEvent } from './events.ts';
+import type { ResultEvent } from './output/events.ts';
+import type { ClaudeTranscript } from './output/transcript.ts';
 import { type ClaudeLogin, isBilled } from './settings.ts';
-import type { ClaudeTranscript } from './transcript.ts';
 
 /** Everything that is known about one launch of the Claude Code CLI after it has ended. */
 export interface EndedClaudeLaunch {

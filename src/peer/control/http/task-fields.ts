@@ -2,7 +2,7 @@
  * What the OpenAPI document says about the fields of a task. The texts are not on the schema in `view/task-json.ts`,
  * because every command loads that schema, and only this document needs them.
  */
-import { mergeReasonTypes, rowOf } from '../../../view/text/merge-table.ts';
+import { mergeReasonTypes, rowOf } from '../../../view/text/merge/merge-table.ts';
 
 /** OpenAPI descriptions are CommonMark. */
 const withList = (introduction: string, items: readonly string[]): string =>

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { formatInputDetails } from '../../../../src/agents/executors/claude-code/tool-uses.ts';
+import { formatInputDetails } from '../../../../src/agents/executors/claude-code/output/tool-uses.ts';
 import { formatResultLines } from '../../../../src/agents/executors/cli/output.ts';
 
 test('an edit is logged as its changed lines', () => {

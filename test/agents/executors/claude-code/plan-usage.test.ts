@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { PriceList } from '../../../../src/agents/executors/api-proxy/prices.ts';
-import { parseEvent } from '../../../../src/agents/executors/claude-code/events.ts';
-import { PlanUsageCounter } from '../../../../src/agents/executors/claude-code/plan-usage.ts';
+import { parseEvent } from '../../../../src/agents/executors/claude-code/output/events.ts';
+import { PlanUsageCounter } from '../../../../src/agents/executors/claude-code/output/plan-usage.ts';
 import { ofType } from './support.ts';
 
 const model = 'a-model';

@@ -1,7 +1,7 @@
 import { chmodSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { ClaudeTranscript } from '../../../../src/agents/executors/claude-code/transcript.ts';
+import { ClaudeTranscript } from '../../../../src/agents/executors/claude-code/output/transcript.ts';
 import type { ExecutorEvent } from '../../../../src/agents/executors/executor.ts';
 import type { StandInCall, StandInPlan } from '../../../support/agents/stand-in-claude.ts';
 

@@ -1,5 +1,5 @@
 import { describe, expect, test, vi } from 'vitest';
-import { ClaudeTranscript } from '../../../../src/agents/executors/claude-code/transcript.ts';
+import { ClaudeTranscript } from '../../../../src/agents/executors/claude-code/output/transcript.ts';
 import { maxLineLength } from '../../../../src/base/lines.ts';
 import { hear, ofType, recorded } from './support.ts';
 

@@ -11,7 +11,7 @@ import { assign, initialState } from '../../../../src/protocol/state.ts';
 import { wallMs } from '../../../../src/protocol/values/ids.ts';
 import { watchKeyOf } from '../../../../src/protocol/watch.ts';
 import { Statuses } from '../../../../src/view/statuses.ts';
-import { mergeReasonTypes } from '../../../../src/view/text/merge-table.ts';
+import { mergeReasonTypes } from '../../../../src/view/text/merge/merge-table.ts';
 import { beta, draft, endedAs, FakeService, makeView } from '../fake-service.ts';
 import { fitting, type Schema } from './arbitrary.ts';
 import { Served } from './served.ts';

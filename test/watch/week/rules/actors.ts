@@ -1,6 +1,6 @@
 /** Compares what status, page, notification and comments say about who must act on an open pull request. */
 import { newsOf } from '../../../../src/daemon/notify/notice.ts';
-import { mergeWaitText } from '../../../../src/view/text/merge-text.ts';
+import { mergeWaitText } from '../../../../src/view/text/merge/merge-text.ts';
 import { findMergeReason, type Work } from '../../../../src/view/work.ts';
 import { type MemoryForge, meshAccount, type StoredPull } from '../forge.ts';
 import type { Consent } from '../people/consent.ts';

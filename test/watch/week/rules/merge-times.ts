@@ -1,6 +1,6 @@
 import { tasksJson } from '../../../../src/peer/control/json.ts';
 import { isTerminal } from '../../../../src/protocol/state.ts';
-import { mergeWaitText } from '../../../../src/view/text/merge-text.ts';
+import { mergeWaitText } from '../../../../src/view/text/merge/merge-text.ts';
 import { piecesOfWork } from '../../../../src/view/work.ts';
 import { ciOf, type MemoryForge, meshAccount, type StoredPull } from '../forge.ts';
 import type { Mesh } from '../mesh.ts';

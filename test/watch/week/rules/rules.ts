@@ -5,7 +5,7 @@ import type { Comment } from '../../../../src/forge/tracker.ts';
 import type { TaskView } from '../../../../src/peer/core/step/io.ts';
 import { notesWithText } from '../../../../src/protocol/state.ts';
 import { parseIssueKey } from '../../../../src/protocol/values/task-key.ts';
-import { mergeWaitText } from '../../../../src/view/text/merge-text.ts';
+import { mergeWaitText } from '../../../../src/view/text/merge/merge-text.ts';
 import { isRequested, type Work } from '../../../../src/view/work.ts';
 import { wishesIn } from '../agents.ts';
 import type { Decision } from '../decisions.ts';

@@ -1,7 +1,7 @@
 /** Turns the decision of `decideMerge` into a merge, a branch update, or a removal from the merge queue. */
 import { formatPullMarker, markerIdOf, type PullMarker } from '../../../../forge/text/pull-marker.ts';
 import type { MergeReasonType } from '../../../../view/merge-reason.ts';
-import { rowOf } from '../../../../view/text/merge-table.ts';
+import { rowOf } from '../../../../view/text/merge/merge-table.ts';
 import type { PlanInput } from '../input.ts';
 import { type PullAction, unlessPerformed } from '../steps.ts';
 import { approvalOf, listMergeCommands } from './approval.ts';

@@ -1,7 +1,7 @@
 import { truncateUtf8 } from '../../../../base/lines.ts';
 import { baseDigits } from '../../../../protocol/checks.ts';
 import type { MergeReason } from '../../../../view/merge-reason.ts';
-import { rowOf } from '../../../../view/text/merge-table.ts';
+import { rowOf } from '../../../../view/text/merge/merge-table.ts';
 import { findWaitingRequest } from '../context.ts';
 import type { PlanInput } from '../input.ts';
 import type { MergeDecision } from './decide.ts';

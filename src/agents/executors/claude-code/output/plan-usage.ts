@@ -1,9 +1,9 @@
-import { wallMs } from '../../../protocol/values/ids.ts';
-import { toTokenUsage } from '../api-proxy/cli-usage-report.ts';
-import type { PriceList, TokenUsage } from '../api-proxy/prices.ts';
-import { addUsage, mergeUsageByMax, type Usage, zeroUsage } from '../api-proxy/usage.ts';
-import { subscriptionUsageEvent } from '../cli/output.ts';
-import type { ExecutorEvent } from '../executor.ts';
+import { wallMs } from '../../../../protocol/values/ids.ts';
+import { toTokenUsage } from '../../api-proxy/cli-usage-report.ts';
+import type { PriceList, TokenUsage } from '../../api-proxy/prices.ts';
+import { addUsage, mergeUsageByMax, type Usage, zeroUsage } from '../../api-proxy/usage.ts';
+import { subscriptionUsageEvent } from '../../cli/output.ts';
+import type { ExecutorEvent } from '../../executor.ts';
 import type { CallTokens, ClaudeEvent, ModelTokens } from './events.ts';
 
 type EventOf<T extends ClaudeEvent['type']> = Extract<ClaudeEvent, { type: T }>;

@@ -1,5 +1,5 @@
-import { firstLine, oneLine } from '../../../base/lines.ts';
-import { formatEditLines, formatResultLines, shortPath } from '../cli/output.ts';
+import { firstLine, oneLine } from '../../../../base/lines.ts';
+import { formatEditLines, formatResultLines, shortPath } from '../../cli/output.ts';
 
 const maxDetailLength = 200;
 

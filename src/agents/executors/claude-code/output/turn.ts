@@ -1,7 +1,7 @@
 import { z } from 'zod';
-import { setBounded } from '../../../protocol/values/set-bounded.ts';
-import { joinMessages, readLastMessage, withHookReplies } from '../../prompt/last-message.ts';
-import { maxReportedItems, type TurnReport } from '../executor.ts';
+import { setBounded } from '../../../../protocol/values/set-bounded.ts';
+import { joinMessages, readLastMessage, withHookReplies } from '../../../prompt/last-message.ts';
+import { maxReportedItems, type TurnReport } from '../../executor.ts';
 import type { ClaudeEvent } from './events.ts';
 
 /** The results of `Write`, `TaskCreate` and `TaskUpdate`, and of `TodoWrite`, which older versions have instead. */

@@ -2,8 +2,8 @@
  * The one table of reasons why a pull request is not merged. Status, page, notifications, comments and the list in
  * the OpenAPI document all read it.
  */
-import type { MergeWait } from '../../protocol/merging.ts';
-import type { MergeReason, MergeReasonType, NamedCheck } from '../merge-reason.ts';
+import type { MergeWait } from '../../../protocol/merging.ts';
+import type { MergeReason, MergeReasonType, NamedCheck } from '../../merge-reason.ts';
 
 /** Formats untrusted text for a comment. */
 export interface Markdown {

@@ -1,4 +1,4 @@
-import { formatResultLines } from '../cli/output.ts';
+import { formatResultLines } from '../../cli/output.ts';
 import type { ClaudeEvent, ContentBlock } from './events.ts';
 import { describeInput, formatInputDetails } from './tool-uses.ts';
 

@@ -1,10 +1,10 @@
-import { firstLine } from '../../../base/lines.ts';
-import { setBounded } from '../../../protocol/values/set-bounded.ts';
-import type { OutputStream } from '../../../sandbox/processes/supervised.ts';
-import { PriceList } from '../api-proxy/prices.ts';
-import { JsonLineReader } from '../cli/json-lines.ts';
-import { deniedEvent, maxProgressLength, outputEvent, progressEvents } from '../cli/output.ts';
-import type { ExecutorEvent } from '../executor.ts';
+import { firstLine } from '../../../../base/lines.ts';
+import { setBounded } from '../../../../protocol/values/set-bounded.ts';
+import type { OutputStream } from '../../../../sandbox/processes/supervised.ts';
+import { PriceList } from '../../api-proxy/prices.ts';
+import { JsonLineReader } from '../../cli/json-lines.ts';
+import { deniedEvent, maxProgressLength, outputEvent, progressEvents } from '../../cli/output.ts';
+import type { ExecutorEvent } from '../../executor.ts';
 import { type ClaudeEvent, type ContentBlock, parseEvent, type ResultEvent } from './events.ts';
 import { formatClaudeEvent } from './log-lines.ts';
 import { PlanUsageCounter } from './plan-usage.ts';

@@ -1,6 +1,6 @@
 import { z } from 'zod';
-import { cliUsageReportSchema } from '../api-proxy/cli-usage-report.ts';
-import { epochSecondsSchema, tokenCountSchema } from '../number-schemas.ts';
+import { cliUsageReportSchema } from '../../api-proxy/cli-usage-report.ts';
+import { epochSecondsSchema, tokenCountSchema } from '../../number-schemas.ts';
 
 /**
  * A content block of a message. The schemas in this file cover only the parts of Claude Code's `--output-format

@@ -1,4 +1,4 @@
-import { clip } from '../../base/lines.ts';
+import { clip } from '../../../base/lines.ts';
 
 /**
  * Wraps text in a fenced code block, where GitHub ignores mentions. Replaces any fences in the text, so that the text

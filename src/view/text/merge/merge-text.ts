@@ -1,6 +1,6 @@
-import { sanitizeLine } from '../../base/console-text.ts';
-import type { MergeReasonType } from '../merge-reason.ts';
-import type { PullJson } from '../task-json.ts';
+import { sanitizeLine } from '../../../base/console-text.ts';
+import type { MergeReasonType } from '../../merge-reason.ts';
+import type { PullJson } from '../../task-json.ts';
 import { mergeReasonTypes, rowOf } from './merge-table.ts';
 
 /** Says in one sentence, without its subject, who must act and what the merge waits for. */
