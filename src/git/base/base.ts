@@ -110,6 +110,11 @@ export class BaseFolder {
     return parseJsonAs(stateSchema, await readFile(join(this.#dir, 'base.json'), 'utf8').catch(() => ''));
   }
 
+  /** Waits for a save that has started, during which `readState` finds no state. */
+  readSettledState(): Promise<BaseState | null> {
+    return this.#runExclusive(() => this.readState());
+  }
+
   /** Returns the disk space of one copy, the views, and the time of the last use. That is 0 without a valid base. */
   async readUsage(): Promise<{ readonly bytes: number; readonly views: Set<number>; readonly usedAtMs: number }> {
     const state = await this.readState();

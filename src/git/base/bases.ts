@@ -106,7 +106,7 @@ export class Bases {
     return {
       name: `${idOf(key)}-${view}`,
       take: async (root, signal) => {
-        const baseSetup = baseSetupSchema.safeParse(change && (await folder.readState())?.setup).data;
+        const baseSetup = baseSetupSchema.safeParse(change && (await folder.readSettledState())?.setup).data;
         changeFingerprint = hashOf(`${fingerprintAt(root)}\n${baseSetup?.downloadedAtMs ?? 0}`);
         const isOfChange = async ({ fingerprint, commit, copies, hasClone }: BaseState) =>
           fingerprint === changeFingerprint && commit === change && copies === (key.copies ?? '') && hasClone;
@@ -126,7 +126,7 @@ export class Bases {
         taken = saved ?? taken;
         return saved !== undefined;
       },
-      isOutdated: async () => (await folder.readState())?.version !== taken?.version,
+      isOutdated: async () => (await folder.readSettledState())?.version !== taken?.version,
       saveChange: async (root, request) => {
         const saved = await changeFolder.save(view, root, null, { ...request, fingerprint: changeFingerprint });
         if (saved?.hasClone) owner = changeFolder;

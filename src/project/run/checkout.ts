@@ -283,6 +283,7 @@ export class Checkout {
    * runs the same commands again, and returns whether they have succeeded.
    */
   async keepDownloads(action: () => Promise<unknown>, repeat: () => Promise<boolean>): Promise<void> {
+    if (this.hasSaveConflict) return;
     const home = sandboxHomeOf(this.#options.paths);
     const [before, hosts] = [new Set(listCacheEntries(home)), new Set<string>()];
     await this.#withPublicAccess(action, hosts);

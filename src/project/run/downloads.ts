@@ -19,9 +19,9 @@ const maxTries = 3;
 async function downloadIn(checkout: Checkout, job: Job, commit: string, deadline: Deadline) {
   if (!checkout.canBecomeBase) return 'unable';
   await checkout.downloadForInstalls(deadline, job);
+  if (checkout.hasSaveConflict) return 'conflict';
   const runner = await openJob(checkout, job, [], { head: commit, base: commit }, deadline);
   for (const step of checkout.hasSecrets ? [] : listDownloadSteps(job)) {
-    if (checkout.hasSaveConflict) break;
     const run = async () => (await runner.run(step, deadline, false)).type === 'passed';
     await checkout.keepDownloads(run, run);
   }

@@ -36,14 +36,16 @@ afterEach(async () => {
   spawnSync('chmod', ['-R', 'u+rwX', folder.path]);
 });
 
-async function take(changes: Partial<BaseKey> = {}) {
+async function take(changes: Partial<BaseKey> = {}, change: CommitId | null = null) {
   const root = join(folder.path, 'work', crypto.randomUUID());
   const { clone, home } = attemptPaths(root);
-  const lease = bases.lease({ ...key, ...changes });
+  const lease = bases.lease({ ...key, ...changes }, change);
   const state = await lease.take(root, signal);
   for (const path of [clone, home]) mkdirSync(path, { recursive: true });
   return {
     state,
+    lease,
+    root,
     clone,
     home,
     run: (script: string) => runAgent(clone, script),
@@ -99,6 +101,19 @@ describe('a view', () => {
     await first.save();
     for (const view of [first, second]) await view.close();
     expect([(await take()).run(describes), (await take()).run(describes)]).toEqual([newer, newer]);
+  });
+
+  test("of a change drops the change's setup for downloads that are still being saved", async () => {
+    await build();
+    const change = 'b'.repeat(40) as CommitId;
+    const request = { lentFiles: [], hasRunCommands: true, signal };
+    const [downloader, first] = [await take(), await take({}, change)];
+    await first.lease.saveChange(first.root, { ...request, commit: change, setup: 'of the change' });
+    await first.close();
+    const setup = { downloadedAtMs: 1 };
+    const saving = downloader.lease.save(downloader.root, { ...request, commit: key.tip, setup });
+    const [{ state }] = await Promise.all([take({}, change), saving]);
+    expect(state?.setup).toEqual(setup);
   });
 
   test('for an attempt that began before the branch moved does not cost the newer base', async () => {
