@@ -7,7 +7,7 @@ const quotePattern = /^ {0,3}>/;
 
 /** Outlook does not quote. It appends the original message below a rule or a block of headers. */
 const originalMessagePattern =
-  /^(?:-{3,} ?(?:original message|ursprüngliche nachricht|message d'origine|mensaje original) ?-{3,}|(?:_{8,}\n+)?\*{0,2}(?:from|von|de) ?:.*\n\*{0,2}(?:sent|date|gesendet|envoyé|enviado(?: el)?) ?:.*\n\*{0,2}(?:to|an|à|para) ?:)/gim;
+  /^(?:-{3,} ?(?:original message|ursprüngliche nachricht|message d'origine|mensaje original) ?-{3,}|(?:_{8,}\n+)?\*{0,2}(?:from|von|de) ?:.*\n\*{0,2}(?:sent|date|gesendet|envoyé|enviado(?: el)?) ?:.*\n\*{0,2}(?:to|an|à|para) ?:)/im;
 const fencePattern = /^ {0,3}(?:```|~~~)/gm;
 
 /** As in `On Monday, Anna wrote:` or `Am 3. Mai schrieb Anna:`. */
@@ -25,8 +25,9 @@ const namePattern = /^\p{Lu}[\p{Ll}.'-]*(?: \p{Lu}[\p{L}.'-]*){0,2}$/u;
 /** Removes an original message that a mail program has appended without quoting it. */
 export function withoutOriginalMessage(comment: string): string {
   const text = comment.replaceAll('\r\n', '\n');
-  const [header] = text.matchAll(originalMessagePattern);
-  const ownText = text.slice(0, header?.index);
+  const headerIndex = text.search(originalMessagePattern);
+  if (headerIndex < 0) return text;
+  const ownText = text.slice(0, headerIndex);
   // A person who pastes a mail or a patch into a code block may go on below it.
   const isInCodeBlock = (ownText.match(fencePattern)?.length ?? 0) % 2 === 1;
   return isInCodeBlock ? text : ownText;
