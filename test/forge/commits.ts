@@ -7,13 +7,17 @@ export const taskOf = (digit: string): TaskId => digit.repeat(64) as TaskId;
 /** The bare repository of a peer that commits are pushed from. */
 export class Publisher {
   readonly gitDir: string;
-  readonly #base: string;
+  #baseCommit: string | undefined;
   #count = 0;
 
   constructor(origin: string, folder: string) {
     this.gitDir = join(folder, 'publish.git');
-    git(folder, 'clone', '--quiet', '--bare', origin, this.gitDir);
-    this.#base = git(this.gitDir, 'rev-parse', 'HEAD');
+    git(folder, 'clone', '--quiet', '--bare', '--template=', origin, this.gitDir);
+  }
+
+  get #base(): string {
+    this.#baseCommit ??= git(this.gitDir, 'rev-parse', 'HEAD');
+    return this.#baseCommit;
   }
 
   /** A new commit on the base; `trailers` end its message. */

@@ -72,6 +72,9 @@ export class Description {
       customizeAjv: (ajv) => addFormats.default(ajv).addFormat('repo.nwo', /^[^/]+\/[^/]+$/),
     });
     await api.init();
+    // The router would flatten the whole description several times for each request.
+    const operations = api.router.getOperations();
+    api.router.getOperations = () => operations;
     const { schemas } = definition.components as { readonly schemas: Readonly<Record<string, Schema>> };
     return new Description(api, schemas);
   }

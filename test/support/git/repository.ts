@@ -57,21 +57,20 @@ export function commitFiles(
   files: Readonly<Record<string, string | null>>,
   parents: readonly string[] = [branch],
 ): string {
-  git(bare, 'read-tree', parents[0] ?? branch);
-  for (const [path, input] of Object.entries(files)) {
-    const run = (text: string, ...args: readonly string[]) =>
-      execFileSync('git', args, { cwd: bare, env: isolated, input: text, encoding: 'utf8' }).trim();
-    const entry = input === null ? `0 ${'0'.repeat(40)}` : `100644 ${run(input, 'hash-object', '-w', '--stdin')}`;
-    run(`${entry}\t${path}\n`, 'update-index', '--index-info');
-  }
-  const commit = git(
-    bare,
-    'commit-tree',
-    git(bare, 'write-tree'),
-    ...parents.flatMap((one) => ['-p', one]),
-    '-m',
-    'Edit',
-  );
-  git(bare, 'update-ref', `refs/heads/${branch}`, commit);
-  return commit;
+  const data = (text: string): string => `data ${Buffer.byteLength(text)}\n${text}`;
+  const commands = [
+    `commit refs/heads/${branch}`,
+    'mark :1',
+    `committer ${isolated.GIT_COMMITTER_NAME} <${isolated.GIT_COMMITTER_EMAIL}> now`,
+    data('Edit\n'),
+    ...parents.map((parent, index) => `${index === 0 ? 'from' : 'merge'} ${parent}^0`),
+    ...Object.entries(files).map(([path, text]) =>
+      text === null ? `D ${path}` : `M 100644 inline ${path}\n${data(text)}`,
+    ),
+    '',
+    'get-mark :1\n',
+  ];
+  // One command does the work of six, and tests make hundreds of commits.
+  const args = ['fast-import', '--quiet', '--force', '--date-format=now'];
+  return execFileSync('git', args, { cwd: bare, env: isolated, input: commands.join('\n'), encoding: 'utf8' }).trim();
 }
