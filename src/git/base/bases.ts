@@ -71,6 +71,8 @@ export class Bases {
   readonly #readFreeBytes: FreeSpaceReader;
   readonly #sandboxRemapsClones: boolean;
   readonly #folders = new Map<string, BaseFolder>();
+  /** The base and change that each folder was last leased for. */
+  readonly #changes = new Map<BaseFolder, string>();
   readonly #abortController = new AbortController();
 
   constructor(stateDir: string, readFreeBytes: FreeSpaceReader, sandboxRemapsClones: boolean) {
@@ -89,15 +91,12 @@ export class Bases {
     return state?.copies === (key.copies ?? '') && !hasExpired ? state.commit : null;
   }
 
-  /**
-   * Leases the first view that is free. `change` is the agent's commit that it will check. Each view keeps the setup of
-   * one change in a folder of its own, until it checks another.
-   */
+  /** Leases the first view that is free. `change` is the agent's commit that it will check. */
   lease(key: BaseKey, change: CommitId | null = null): BaseLease {
     const view = this.#findFreeView(key);
     const folder = this.#folderFor(key, view);
-    const changeFolder = this.#folderOf(`${idOf(key)}-${view}-change`);
-    for (const one of [folder, changeFolder]) one.leasedViews.add(view);
+    const changeFolder = change && this.#changeFolderFor(key, view, change);
+    for (const one of [folder, changeFolder]) one?.leasedViews.add(view);
     let owner = folder;
     const fingerprintAt = (root: string) => hashOf(`${key.fingerprint}\n${this.#sandboxRemapsClones || root}`);
     let isReleased = false;
@@ -110,8 +109,8 @@ export class Bases {
         changeFingerprint = hashOf(`${fingerprintAt(root)}\n${baseSetup?.downloadedAtMs ?? 0}`);
         const isOfChange = async ({ fingerprint, commit, copies, hasClone }: BaseState) =>
           fingerprint === changeFingerprint && commit === change && copies === (key.copies ?? '') && hasClone;
-        const ofChange = change && (await changeFolder.take(view, root, isOfChange, signal));
-        if (ofChange) {
+        const ofChange = changeFolder && (await changeFolder.take(view, root, isOfChange, signal));
+        if (changeFolder && ofChange) {
           owner = changeFolder;
           return ofChange;
         }
@@ -128,6 +127,7 @@ export class Bases {
       },
       isOutdated: async () => (await folder.readSettledState())?.version !== taken?.version,
       saveChange: async (root, request) => {
+        if (changeFolder === null) return false;
         const saved = await changeFolder.save(view, root, null, { ...request, fingerprint: changeFingerprint });
         if (saved?.hasClone) owner = changeFolder;
         return saved !== undefined;
@@ -137,7 +137,7 @@ export class Bases {
       release: () => {
         if (isReleased) return;
         isReleased = true;
-        for (const one of [folder, changeFolder]) one.leasedViews.delete(view);
+        for (const one of [folder, changeFolder]) one?.leasedViews.delete(view);
         this.prepare(key, view);
       },
     };
@@ -220,6 +220,18 @@ export class Bases {
   /** Installed and built files contain the clone's path. Unless all views have one path, each needs its own base. */
   #folderFor(key: BaseKey, view: number): BaseFolder {
     return this.#folderOf(this.#sandboxRemapsClones ? idOf(key) : `${idOf(key)}-${view}`);
+  }
+
+  /** A change's setup stays in its folder until another change needs the folder. Jobs that run side by side share it. */
+  #changeFolderFor(key: BaseKey, view: number, change: CommitId): BaseFolder {
+    const folderAt = (number: number) => this.#folderOf(`${idOf(key)}-${number}-change`);
+    if (!this.#sandboxRemapsClones) return folderAt(view);
+    const changeKey = `${idOf(key)} ${change}`;
+    for (const [folder, known] of this.#changes) if (known === changeKey) return folder;
+    let number = view;
+    while (folderAt(number).leasedViews.size > 0) number += 1;
+    this.#changes.set(folderAt(number), changeKey);
+    return folderAt(number);
   }
 
   #folderOf(id: string): BaseFolder {

@@ -103,6 +103,23 @@ describe('a view', () => {
     expect([(await take()).run(describes), (await take()).run(describes)]).toEqual([newer, newer]);
   });
 
+  test('of a change gets the setup of a job that is still running, and no other change does', async () => {
+    const clean = await build();
+    const [change, otherChange] = ['b'.repeat(40) as CommitId, 'c'.repeat(40) as CommitId];
+    const request = { setup: null, lentFiles: [], hasRunCommands: true, signal };
+    const first = await take({}, change);
+    const installed = first.run(`echo new > node_modules/added; ${describes}`);
+    await first.lease.saveChange(first.root, { ...request, commit: change });
+    first.run('echo spoiled > node_modules/added');
+    const second = await take({}, change);
+    expect(second.run(describes)).toBe(installed);
+    await first.close();
+    expect((await take({}, otherChange)).run(describes)).toBe(clean);
+    second.run('echo spoiled > node_modules/added');
+    await second.close();
+    expect((await take({}, change)).run(describes)).toBe(installed);
+  });
+
   test("of a change drops the change's setup for downloads that are still being saved", async () => {
     await build();
     const change = 'b'.repeat(40) as CommitId;
