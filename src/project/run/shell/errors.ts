@@ -22,7 +22,9 @@ const errorPatterns = [
 
 /** Rust and CMake print the message of an error on the line after its location. pnpm and npm give each version a line. */
 const locationLinePattern =
-  / panicked at \S+:$|^CMake Error at .*:$|^Expected version: |^npm (?:error|ERR!) notsup Required: /;
+  / panicked at \S+:$|^CMake Error at .*:$|^Expected version: |^npm (?:error|ERR!) notsup Required: |^error: [|>]-?$/;
+/** TAP puts a message of several lines into a YAML block scalar. */
+const blockIndicatorPattern = / [|>]-?$/;
 /** unittest says this before the traceback that has the cause. */
 const wrapperPattern = /^ImportError: Failed to import test module/;
 
@@ -52,7 +54,7 @@ export class ErrorCollector {
   push(line: string, isFailure: boolean): void {
     this.#hasFailure ||= isFailure && !logRecordPattern.test(line);
     const text = this.#locationLine + this.#readNpmLine(line);
-    this.#locationLine = locationLinePattern.test(line) ? `${line} ` : '';
+    this.#locationLine = locationLinePattern.test(line) ? `${line.replace(blockIndicatorPattern, '')} ` : '';
     if (this.#locationLine !== '' || wrapperPattern.test(line)) return;
     for (const { pattern, before, after } of this.#found) {
       const [errors, error] = [this.#hasFailure ? after : before, pattern.exec(text)?.[0]];

@@ -39,6 +39,11 @@ test('an excerpt of many failures has the first and the last, in 8 KB', () => {
   expect(excerpt.length).toBeLessThanOrEqual(8 * 1024);
 });
 
+test("an error in TAP's YAML block has its message", () => {
+  const lines = ['not ok 2 - data', '  ---', '  error: |-', "    Cannot find module './data'", '    Require stack:'];
+  expect(read(lines).summary.errors).toEqual(["error: Cannot find module './data'"]);
+});
+
 test('short output stays as it is', () => {
   const lines = ['FAIL cart.test.js', ...failure('adds'), '', total];
   expect(read(lines).excerpt).toBe(lines.join('\n'));
