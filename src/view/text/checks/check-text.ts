@@ -126,7 +126,7 @@ export const passText = (checks: readonly Pick<CheckRow, 'result'>[] = []): stri
 
 export const oldTestsTexts: Readonly<Record<OldTestResult, string>> = {
   pass: 'The old tests pass on the new code too.',
-  fail: 'The old tests fail on the new code, so the edited ones expect something else.',
+  fail: 'The old tests fail on the new code, so this change alters what the tests expect.',
   unknown: 'This change may weaken the tests: it is not known whether the old ones still run and pass.',
 };
 
