@@ -41,6 +41,8 @@ export interface AgentWorld {
   readonly tell: (line: string) => void;
   /** Returns the plan with parts that the task's agent proposes, if any. */
   readonly propose: (task: Task) => string | null;
+  /** Replaces the dice for an agent's turn. */
+  readonly takeTurn?: (job: Job, notes: Notes, report: (report: AgentReport) => void) => Promise<Fate>;
 }
 
 export const wishesIn = (text: string): readonly string[] => text.match(/wish\d+/g) ?? [];
@@ -113,6 +115,20 @@ export class Attempt {
     return toRecheckResult(task, head.id, forge.check(head, tip));
   }
 
+  async #takeTurn(): Promise<Fate> {
+    const random = this.#random;
+    this.notes.open([]);
+    this.#read(formatTaskText(this.#job.task) + (await this.notes.takePromptText()).pendingText);
+    await sleep(random.whole(5_000, 100_000));
+    this.#abort.signal.throwIfAborted();
+    if (this.notes.hasPending) this.#read((await this.notes.takePromptText()).pendingText);
+    this.notes.close();
+    // What people say from now on comes too late for this agent.
+    await sleep(random.whole(0, 20_000));
+    this.#abort.signal.throwIfAborted();
+    return this.#world.fates.shift() ?? drawFate(random);
+  }
+
   async #work(): Promise<AttemptResult> {
     const [{ forge }, random] = [this.#world, this.#random];
     const { task, attempt } = this.#job;
@@ -130,16 +146,7 @@ export class Attempt {
     }
     const start = target && forge.branches.get(target.branch);
     if (start === undefined) return failedResult('the branch is gone', null, true);
-    this.notes.open([]);
-    this.#read(formatTaskText(task) + this.notes.takePromptText().pendingText);
-    await sleep(random.whole(5_000, 100_000));
-    this.#abort.signal.throwIfAborted();
-    if (this.notes.hasPending) this.#read(this.notes.takePromptText().pendingText);
-    this.notes.close();
-    // What people say from now on comes too late for this agent.
-    await sleep(random.whole(0, 20_000));
-    this.#abort.signal.throwIfAborted();
-    const fate = this.#world.fates.shift() ?? drawFate(random);
+    const fate = await (this.#world.takeTurn?.(this.#job, this.notes, this.#report) ?? this.#takeTurn());
     if (fate === 'crashes' || fate === 'quits') return failedResult(`the agent ${fate}`, null, fate === 'quits');
     // Each text is new, so that a text which appears twice is the mesh's doing.
     const words = `Thought ${hash('sha1', this.#name).slice(0, 6)}.`;
