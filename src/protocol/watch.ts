@@ -185,6 +185,10 @@ export const pullStatusSchema = extensible({
   merge: z.enum(MergeWaits).optional().catch(undefined),
   /** The exact cause behind `merge`: a type of `MergeReason`. An older PC sends none. */
   reason: z.string().max(32).optional().catch(undefined),
+  /** The place in its base branch's line, from 1. Set only if the pull request will be merged without a person. */
+  place: z.int().positive().optional().catch(undefined),
+  /** While a conflict waits for its repair: since when, and since when `base` is the tip. The next poller continues the wait. */
+  wait: z.tuple([wallMsSchema, wallMsSchema]).readonly().optional().catch(undefined),
   /** Whether a person has asked for a change, and no task works on it yet. */
   hasRequest: z.boolean().optional().catch(undefined),
   /**

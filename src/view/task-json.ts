@@ -61,6 +61,8 @@ const attemptJsonSchema = z.object({
   extraUsage: z.literal(true).optional(),
   /** Present if the agent has ended with a question or a message, and has changed no file. */
   unchanged: z.literal(true).optional(),
+  /** Present if the peer has resolved a conflict by itself, and no agent has run. */
+  noAgent: z.literal(true).optional(),
   /** The reviewing agent's share of `costUsd`. `peer` is absent if the review ran on the worker's PC. */
   review: z.object({ agent: z.string(), peer: peerIdSchema.optional(), costUsd: z.number().nonnegative() }).optional(),
   /** The attempt's saved progress. `finished` is true if the agent was done and the checkpoint was ready to publish. */
@@ -112,6 +114,8 @@ const pullJsonSchema = z.object({
   merge: z.enum(MergeWaits).exactOptional(),
   /** The exact cause behind `merge`. The OpenAPI document lists the values, and later versions may add more. */
   mergeReason: z.string().exactOptional(),
+  /** Set if the pull request will be merged without a person. 1 is the next to be merged into its base branch. */
+  placeInLine: z.int().exactOptional(),
   /** Set if a person has asked for a change, and no task works on it yet. */
   requestWaiting: z.literal(true).exactOptional(),
   /** Set if a person has stopped the follow-ups. */

@@ -486,7 +486,7 @@ function pullJson(
   const seenAt = poll?.at ?? endedAt;
   // A poll from before the push is about another commit.
   const isBeforePush = poll?.head !== undefined && poll.head !== commit && poll.at < (endedAt ?? 0);
-  const { checks = null, head, base, merge, reason, hasRequest, size } = (!isBeforePush && poll) || {};
+  const { checks = null, head, base, merge, reason, place, hasRequest, size } = (!isBeforePush && poll) || {};
   return {
     number,
     url,
@@ -502,6 +502,7 @@ function pullJson(
     ...(size && { size: sizeJson(size) }),
     ...(merge !== undefined && { merge }),
     ...(reason !== undefined && { mergeReason: reason }),
+    ...(place !== undefined && { placeInLine: place }),
     ...(hasRequest && { requestWaiting: true }),
     ...(poll?.isStopped && { stopped: true }),
     ...(isPartial && { partial: true }),

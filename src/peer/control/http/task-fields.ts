@@ -70,6 +70,8 @@ export const taskFieldDescriptions: Readonly<Record<string, string>> = {
   'result.incomplete':
     "Set if the agent left work in a stash, a branch or a worktree. The merge then needs a person's approval.",
   'result.pullRequest.waitsFor': 'What a person must do before the merge, as text.',
+  'result.pullRequest.placeInLine':
+    'Set if the pull request will be merged without a person. 1 is the next to be merged into its base branch.',
   'result.pullRequest.merge':
     'What the merge waits for. Each value groups several values of `mergeReason`, whose description lists them.',
   'result.pullRequest.mergeReason': withList(

@@ -19,6 +19,8 @@ export const attemptDetailsShape = {
   extraUsage: z.literal(true).optional(),
   /** Set if the agent has ended with a question or a message, and has changed no file. */
   unchanged: z.literal(true).optional(),
+  /** Set if the peer has resolved a conflict by itself, and no agent has run. */
+  noAgent: z.literal(true).optional(),
 };
 export type AttemptDetails = z.infer<z.ZodObject<typeof attemptDetailsShape>>;
 
@@ -29,10 +31,12 @@ export const pickAttemptDetails = ({
   lostSession,
   extraUsage,
   unchanged,
+  noAgent,
 }: AttemptDetails): AttemptDetails => ({
   ...(model !== undefined && { model }),
   ...(review !== undefined && { review }),
   ...(lostSession !== undefined && { lostSession }),
   ...(extraUsage !== undefined && { extraUsage }),
   ...(unchanged !== undefined && { unchanged }),
+  ...(noAgent !== undefined && { noAgent }),
 });
