@@ -158,6 +158,8 @@ export class Mesh {
         this.#attempts.set(run, attempt);
         return void attempt.run().catch(this.#onBug);
       }
+      case 'replicate':
+        return this.#put({ type: 'replicated', run: effect.run, blob: effect.blob, holders: effect.to, isLast: true });
       case 'publish':
         return this.#attempts.get(effect.run)?.grants.deliver(effect.step, effect.validMs);
       case 'tell-agent':
