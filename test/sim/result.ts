@@ -20,6 +20,7 @@ export const OtherVersions = [
   'eighth-release',
   'ninth-release',
   'tenth-release',
+  'eleventh-release',
   'later',
 ] as const;
 export type OtherVersion = (typeof OtherVersions)[number];

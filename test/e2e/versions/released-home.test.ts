@@ -1,7 +1,7 @@
 // @module-tag promise (what people have stored opens)
 // @module-tag longest
 
-import { readdirSync, readFileSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { whyNoSandbox } from '../../sandbox/support.ts';
@@ -122,6 +122,40 @@ it.skipIf(whyNotReleased !== null)(
     scene.github.label(8, 'peer', 'ann');
     await waitFor("ann's issue has a pull request", () => scene.pullsFor(8) === 1);
     expect((await alpha.status()).tasks).toHaveLength(2);
+  },
+);
+
+it.skipIf(whyNotReleased !== null)(
+  whyNotReleased ?? "the eleventh release's saved progress and discarded costs remain after an update",
+  async () => {
+    const edit = turn([uses('bash', { command: 'echo run >> runs.txt' })], { usage: { input: 100_000 } });
+    await using api = await new MessagesApi(conversation([edit, turn([says('Added a line.')])])).start();
+    const env = { ANTHROPIC_BASE_URL: api.url, ANTHROPIC_API_KEY: 'sk-ant-released' };
+    const starts = ['alpha', 'beta', 'gamma'].map((name) => ({ name, env, program: releasedProgram('eleventh') }));
+    await using scene = await Scene.start(starts, ['--executor', 'anthropic', '--sandbox', 'off']);
+    const [alpha, beta, gamma] = [scene.peer('alpha'), scene.peer('beta'), scene.peer('gamma')];
+    for (const peer of [beta, gamma]) await peer.json(['pause']);
+    const [checking, updated] = [join(scene.mesh.folder, 'checking'), join(scene.mesh.folder, 'updated')];
+    const verify = `if [ -e runs.txt ] && [ ! -e ${updated} ]; then touch ${checking}; sleep 600; fi`;
+    const { id } = await alpha.json<{ id: string }>(['submit', '7', '--repo', slug, '--verify', verify]);
+    await waitFor('the checks run', () => existsSync(checking));
+    await beta.taskWhere(id, 'the turn is saved', ({ attempts }) => attempts.some((one) => one.checkpoints.length > 0));
+    const requestCount = api.requests.length;
+
+    // Without a majority, no leader records the attempt's end. So alpha keeps the cost in the task's history.
+    await Promise.all([beta.end('SIGKILL'), gamma.end('SIGKILL')]);
+    await alpha.end('SIGTERM');
+    writeFileSync(updated, '');
+    await Promise.all([alpha.update(), beta.update()]);
+
+    const task = await alpha.done(id);
+    expect(task).toMatchObject({ summary: 'Added a line.', result: { verified: true } });
+    expect(api.requests).toHaveLength(requestCount);
+    expect(task.history.map(({ event }) => event)).toContain('discarded');
+    const { costs } = await remembered(alpha, id);
+    // The 100,000 tokens count once.
+    expect(task.costUsd).toBeCloseTo(0.2);
+    expect(costs.reduce((sum, { costUsd }) => sum + costUsd, 0)).toBeCloseTo(0.2);
   },
 );
 

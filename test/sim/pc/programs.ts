@@ -54,6 +54,7 @@ export const releaseOf = {
   'eighth-release': 'eighth',
   'ninth-release': 'ninth',
   'tenth-release': 'tenth',
+  'eleventh-release': 'eleventh',
 } as const;
 
 const loaded = new Map<OtherVersion, Program>();
@@ -80,6 +81,7 @@ const lacking: Readonly<Record<Release, readonly string[]>> = {
   eighth: [],
   ninth: [],
   tenth: [],
+  eleventh: [],
 };
 
 const addedInTenth = ['prioritize', 'tested'];

@@ -1,0 +1,24 @@
+// @module-tag slow
+// @module-tag promise (PCs with different versions share their work)
+
+import { join } from 'node:path';
+import { pathToFileURL } from 'node:url';
+import { expect, it } from 'vitest';
+import { holder, name, startServer, summary, task } from '../daemon/claims/support.ts';
+import { isBefore, releasedFolder, releases, whyNotReleased } from '../support/programs/other-programs.ts';
+
+it.skipIf(whyNotReleased !== null).each(releases.filter((release) => !isBefore(release, 'eleventh')))(
+  whyNotReleased ?? "the %s release and this version read, respect and replace each other's claims",
+  async (release) => {
+    const { connect, stored } = await startServer();
+    const { href } = pathToFileURL(join(releasedFolder(release), 'src/daemon/claims/claim-client.ts'));
+    const [released, current] = [connect({}, undefined, (await import(href)).ClaimClient), connect()];
+    const refs = [{ name, content: { claim: { holder, ends: [{ task, summary }] } } }];
+
+    await released.write(null);
+    expect(await current.read()).toMatchObject(refs);
+    expect(await current.write(null)).toEqual({ type: 'conflict' });
+    expect(await current.write(stored()[0])).toMatchObject({ type: 'written' });
+    expect(await released.read()).toMatchObject(refs);
+  },
+);
