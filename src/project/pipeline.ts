@@ -45,6 +45,8 @@ export interface Pipeline {
   readonly deploymentFiles: readonly { readonly path: string; readonly stepIds: readonly string[] }[];
   /** The other repositories that CI's jobs check out. Only those that `--with` allows are put there. */
   readonly otherCheckouts?: readonly OtherCheckout[];
+  /** Set if the tests may read files in Git LFS, of which a view has only the pointers. */
+  readonly lacksLfsFiles?: true;
   /** Why no result can verify a change: the file has a mistake, or needs a sandbox. */
   readonly problem: Cause | null;
 }

@@ -1,9 +1,17 @@
 /** What happened when the jobs of a pipeline ran on one commit, as plain data. `run/` makes it, and `judge/` reads it. */
 import type { Obstacle } from '../protocol/causes.ts';
-import type { BrowserRequest, Cause, Service, Step, ToolRequest } from './pipeline.ts';
+import type { BrowserRequest, Cause, Pipeline, Service, Step, ToolRequest } from './pipeline.ts';
 
 /** By the id of their job. */
 export type Results = Readonly<Record<string, JobResult>>;
+
+/** The same jobs on two commits. */
+export interface Comparison {
+  readonly pipeline: Pick<Pipeline, 'sources' | 'suites' | 'browsers'>;
+  readonly change: Results;
+  /** As far as they have run. A step that has not is taken to pass. */
+  readonly start: Results;
+}
 
 export interface JobResult {
   readonly tools: readonly ProvidedTool[];
@@ -15,6 +23,8 @@ export interface JobResult {
   readonly steps: readonly StepResult[];
   /** Why its last steps have not run. */
   readonly cause: Cause | null;
+  /** The hosts that the sandbox has blocked during commands that have passed all the same. */
+  readonly toleratedHosts?: readonly string[];
   readonly unlockedInstalls?: InstallTimes;
   readonly partialInstalls?: readonly PartialInstall[];
 }

@@ -6,9 +6,19 @@ import { OutputReader } from '../../src/project/run/shell/output-reader.ts';
 /** A text is the output of a step that has passed. The output mentions a `blocked` host, and not an `unnamed` one. */
 export type Ending =
   | string
-  | { readonly exit: number | null; readonly output: string; readonly blocked?: string; readonly unnamed?: string };
+  | {
+      readonly exit: number | null;
+      readonly output: string;
+      readonly blocked?: string;
+      readonly unnamed?: string;
+      /** The install that has ended so, before the step could start. */
+      readonly install?: string;
+    };
 /** By the name of each step that has run. */
 export type Endings = Readonly<Record<string, Ending>>;
+
+const listBlockedHosts = (ending: Ending): readonly string[] =>
+  typeof ending === 'string' ? [] : [ending.blocked ?? [], ending.unnamed ?? []].flat();
 
 function toStepResult({ id, name, folder, role }: Step, ending: Ending): StepResult {
   const { exit, output, blocked } = typeof ending === 'string' ? { exit: 0, output: ending, blocked: '' } : ending;
@@ -20,12 +30,13 @@ function toStepResult({ id, name, folder, role }: Step, ending: Ending): StepRes
   const failure: CommandFailure = {
     stage: role,
     command: name,
+    ...(typeof ending === 'object' && ending.install !== undefined && { stage: 'install', command: ending.install }),
     exitDescription: `ended with exit code ${exit}`,
     exitCode: exit,
     tail: output.trim(),
     summary,
     obstacle: blocked ? { code: 'blocked-host', subject: blocked } : null,
-    blockedHosts: typeof ending === 'object' && ending.unnamed ? [ending.unnamed] : [],
+    blockedHosts: listBlockedHosts(ending),
     missingRoute: null,
   };
   return { ...step, type: 'failed', failure };
@@ -39,6 +50,9 @@ export const toJobResult = ({ steps, services }: Job, endings: Endings): JobResu
       : { service, type: 'unknown' },
   ),
   variables: [],
+  toleratedHosts: steps
+    .map(({ name }) => endings[name])
+    .flatMap((ending) => (typeof ending === 'object' && ending.exit === 0 ? listBlockedHosts(ending) : [])),
   steps: steps.flatMap((step) => (step.name in endings ? toStepResult(step, endings[step.name] ?? '') : [])),
   cause: null,
 });

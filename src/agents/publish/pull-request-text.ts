@@ -5,6 +5,7 @@ import { withWarningOf } from '../../forge/text/warning.ts';
 import type { ExcludedChanges } from '../../git/commit/workflows.ts';
 import { holdCauseOfVerdict, type Verdict } from '../../project/judge/verdict.ts';
 import type { Task } from '../../protocol/record.ts';
+import { existingBranchOf } from '../../protocol/task/source.ts';
 import { type CommitId, shortTaskId } from '../../protocol/values/ids.ts';
 import { formatUsd } from '../../protocol/values/money.ts';
 import { formatIssueLine, takePartOf } from '../description/issue-line.ts';
@@ -125,7 +126,8 @@ function shortenToFit(parts: readonly string[], room: number): readonly string[]
 export function toVerdictSection({ body }: Task, commit: CommitId, description: WorkDescription): VerdictSection {
   const { verdict, rebasedOntoBranch, mergedBaseBranch, lacksSignature, lacksSignOff } = description;
   const paragraphs = [
-    formatVerdictSection(verdict, commit, body.repository) ?? 'Not verified.',
+    formatVerdictSection(verdict, commit, body.repository, { hasEarlierResults: existingBranchOf(body) !== null }) ??
+      'Not verified.',
     rebasedOntoBranch && formatRebaseNotice(rebasedOntoBranch),
     mergedBaseBranch && formatMergeNotice(mergedBaseBranch),
     lacksSignature && missingSignatureText,

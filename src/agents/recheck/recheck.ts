@@ -99,12 +99,11 @@ export function toRecheckResult(task: Task, commit: CommitId, verdict: Verdict):
 
 /** Shortens the output until the text fits. A cut through the text would leave a code block open. */
 function formatSummary({ body }: Task, commit: CommitId, verdict: Verdict): string | undefined {
+  const facts = { mustPass: body.verify !== null, hasEarlierResults: true };
   return [8_000, 2_000, 300]
     .map((maxLength) =>
       verdict.failures.map((failure) => ({ ...failure, output: clipMiddle(failure.output, maxLength) })),
     )
-    .flatMap(
-      (failures) => formatVerdictSection({ ...verdict, failures }, commit, body.repository, body.verify !== null) ?? [],
-    )
+    .flatMap((failures) => formatVerdictSection({ ...verdict, failures }, commit, body.repository, facts) ?? [])
     .find((text) => text.length <= Limits.plan);
 }

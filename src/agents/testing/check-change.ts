@@ -1,4 +1,4 @@
-import { createVerdict, type Verdict } from '../../project/judge/verdict.ts';
+import { createVerdict, skipsOldTests, type Verdict } from '../../project/judge/verdict.ts';
 import { addOtherRepositories } from '../../project/read/needed-repositories.ts';
 import type { Deadline } from '../../project/run/shell/shell.ts';
 import type { CommitId } from '../../protocol/values/ids.ts';
@@ -39,5 +39,7 @@ export async function checkChange(
     url: workspace.remoteUrl,
     others,
   });
-  return { verdict, history: { ...history, failedSuiteIds: [...failedSuiteIds] } };
+  const next = { ...history, failedSuiteIds: [...failedSuiteIds] };
+  if (history.hasAskedAboutSkips || !skipsOldTests(verdict)) return { verdict, history: next };
+  return { verdict: { ...verdict, asksAboutSkips: true }, history: { ...next, hasAskedAboutSkips: true } };
 }

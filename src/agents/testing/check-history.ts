@@ -7,6 +7,7 @@ export const checkHistorySchema = z.object({
   /** A change must not remove a test of these suites. */
   failedSuiteIds: texts,
   hasHookFailed: z.boolean(),
+  hasAskedAboutSkips: z.literal(true).optional(),
   /** See `agent-setup/foreign-lines.ts`. */
   foreignLines: z.array(z.object({ path: z.string(), lines: texts })).readonly(),
 });

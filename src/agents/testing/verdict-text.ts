@@ -10,6 +10,7 @@ import {
   type FailureReport,
   isChangeAtFault,
   oldFailuresOf,
+  type Tally,
   toVerifiedFlag,
   type Verdict,
 } from '../../project/judge/verdict.ts';
@@ -36,11 +37,19 @@ const describeFailure = (one: FailureReport): string => `${label(one.command, on
 
 export const describeBase = ({ branch, commit }: Base): string => `${inlineCode(branch)} at ${commit.slice(0, 10)}`;
 
+const describeTally = ({ passed, skipped }: Tally): string =>
+  `${passed} passing${skipped > 0 ? ` and ${skipped} skipped` : ''}`;
+
+const describeTestCounts = ({ before, after }: NonNullable<Verdict['testCounts']>): string =>
+  `${describeTally(after)}, instead of ${describeTally(before)}`;
+
 /** Returns why the change is not verified, or null if the reason is unknown. */
 export function unverifiedReasonOf(
-  { type, problem, failures, reason, missingProgram, untestedPaths }: Verdict,
+  { type, problem, failures, reason, missingProgram, untestedPaths, testCounts }: Verdict,
   pcDescription?: string,
 ): string | null {
+  if (problem?.code === 'removed' && testCounts)
+    return `${testProblemText(problem)}: ${describeTestCounts(testCounts)}`;
   if (problem !== null) return testProblemText(problem, pcDescription, missingProgram);
   if (type !== 'failed') return untestedPaths ? `the tests pass, but ${reason}` : reason;
   const [first, ...others] = failures;
@@ -74,9 +83,11 @@ const describeOthers = ({ others = [] }: Verdict): readonly string[] =>
 const maxListedHosts = 8;
 
 /** Tests delete what they find in a database, so the peer never advises to open one. */
-export function listHostsToAllow({ checks, blockedHosts = [] }: Verdict): readonly string[] {
+export function listHostsToAllow({ checks, blockedHosts = [], incidentalHosts = [] }: Verdict): readonly string[] {
   const named = checks.flatMap(({ cause }) => (cause?.code === 'blocked-host' ? cause.subject : []));
-  return [...new Set([...named, ...blockedHosts])].filter((host) => !mayBeDatabase(host)).slice(0, maxListedHosts);
+  return [...new Set([...named, ...blockedHosts])]
+    .filter((host) => !mayBeDatabase(host) && !incidentalHosts.includes(host))
+    .slice(0, maxListedHosts);
 }
 
 export function describeBlockedHosts(verdict: Verdict): string | null {
@@ -140,8 +151,13 @@ const listGaps = ({
   unrunPaths,
   untestedPaths = [],
   missingBrowsers = [],
+  incidentalHosts,
+  problem,
+  testCounts,
 }: Verdict): readonly string[] => [
+  ...(testCounts && problem?.code !== 'removed' ? [`Tests: ${describeTestCounts(testCounts)}.`] : []),
   ...missingBrowsers.map((text) => `The checks ran without ${text}.`),
+  ...namePaths('The sandbox also blocked', incidentalHosts),
   ...namePaths('No test covers', untestedPaths.length > 1 ? untestedPaths : []),
   ...namePaths('Only CI runs the tests of', testsLeftToCi),
   ...namePaths('The checks did not run', unrunPaths),
@@ -172,8 +188,8 @@ export const listLogLines = (verdict: Verdict, repository: Repository): readonly
   describeVerdict(verdict),
 ];
 
-export const nameCheck = ({ name, step, folder }: Pick<CheckReport, 'name' | 'step' | 'folder'>): string =>
-  formatWithFolder(step === undefined ? name : `${name}: ${step}`, folder);
+export const nameCheck = ({ name, step, setupCommand, folder }: Omit<CheckReport, 'result'>): string =>
+  formatWithFolder(setupCommand ?? (step === undefined ? name : `${name}: ${step}`), folder);
 
 const toCheckRow = ({ result, cause, passedCount = 0, skippedCount = 0, ...names }: CheckReport): CheckRow => ({
   command: nameCheck(names),
@@ -189,17 +205,24 @@ const acceptFailuresText =
   'This change adds no failure. To merge it anyway, comment `/peer merge` if the mesh watches this repository, or merge it yourself.';
 
 const acceptRemovalText =
-  'The remaining tests pass. To accept the removal of tests, comment `/peer merge` if the mesh watches this repository, or merge the change yourself.';
+  'The tests that still run pass. To accept the loss of the others, comment `/peer merge` if the mesh watches this repository, or merge the change yourself.';
+
+interface MergeFacts {
+  /** Set for a task with `--verify`, whose failing tests nobody can accept. */
+  readonly mustPass?: boolean;
+  /** Set if the branch may have had failing tests before this task. Nobody can then accept a loss of tests. */
+  readonly hasEarlierResults?: boolean;
+}
 
 /**
  * Formats the verdict for a pull request. Command output goes into a code block, so that it cannot mention users or
- * close issues. With `mustPass`, as for a task with `--verify`, nobody can accept failing tests.
+ * close issues.
  */
 export function formatVerdictSection(
   verdict: Verdict,
   commit: string,
   repository: Repository,
-  mustPass = false,
+  { mustPass, hasEarlierResults }: MergeFacts = {},
 ): string | null {
   const { type, base, proof, whyNoProof, oldTests, environment = [], hasEmptyDatabase } = verdict;
   const reason = type === 'passed' ? '' : unverifiedReasonOf(verdict);
@@ -233,7 +256,7 @@ export function formatVerdictSection(
     formatCheckTable(rows, 0, extras),
     ...(output.length === 0 ? [] : ['<details><summary>Output</summary>', ...output, '</details>']),
     !mustPass && addsNoFailure(findings) && acceptFailuresText,
-    verdict.removedTests && acceptRemovalText,
+    verdict.removedTests && !hasEarlierResults && acceptRemovalText,
     ...describeWayOut(verdict, repository),
   ];
   return parts.filter(Boolean).join('\n\n');
@@ -256,8 +279,18 @@ function formatFailures(failures: readonly FailureReport[]): readonly string[] {
   });
 }
 
-/** Builds the prompt that asks the agent to fix all failures. Output is untrusted, so the prompt marks it as data. */
-export const buildFixTestsPrompt = ({ failures }: Verdict): string =>
+export const buildFixTestsPrompt = ({ asksAboutSkips, testCounts, failures }: Verdict): string =>
+  asksAboutSkips && testCounts ? buildSkipsPrompt(testCounts) : buildFailuresPrompt(failures);
+
+const buildSkipsPrompt = (counts: NonNullable<Verdict['testCounts']>): string =>
+  [
+    `With your change, more tests are skipped: ${describeTestCounts(counts)}.`,
+    'Make these tests run and pass again. If the task requires skipping them, change nothing, and say why in your last message.',
+    '',
+  ].join('\n\n');
+
+/** Asks the agent to fix all failures. Output is untrusted, so the prompt marks it as data. */
+const buildFailuresPrompt = (failures: readonly FailureReport[]): string =>
   [
     `Your change is not ready: ${failures.map(describeFailure).join('; ')}.`,
     'Find out why, and fix your change so that these failures are gone. Do not weaken or remove checks to get there.',

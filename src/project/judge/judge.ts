@@ -3,38 +3,42 @@ import { pluralize } from '../../base/console-text.ts';
 import { inlineCode } from '../../base/lines.ts';
 import { type CheckReason, CheckResults } from '../../protocol/checks.ts';
 import { isChecking, isProse, type Job, jobsOf, stepIdsOf, type ToolRequest } from '../pipeline.ts';
-import {
-  blockedHostsOf,
-  findStep,
-  hasPassed,
-  listSteps,
-  type PartialInstall,
-  type Results,
-  type StepResult,
-} from '../results.ts';
+import { findStep, hasPassed, listSteps, type PartialInstall, type Results, type StepResult } from '../results.ts';
+import { collectBlockedHosts } from './blocked-hosts.ts';
 import { listDownloadRows, withBrowserLacks } from './browsers.ts';
 import { listEnvironment } from './environment.ts';
 import { findUncountedTestFiles } from './new-tests.ts';
 import { collectOldFailures } from './old-failures.ts';
 import { type Judgement, judgeStep } from './step.ts';
-import { isLeftToCi, isOrdinaryCheck, judgeSuite, type SuiteInput, type SuiteJudgement, sumCounts } from './suite.ts';
-import { type CheckReport, createVerdict, toProblemSubject, type Verdict } from './verdict.ts';
+import {
+  compareCounts,
+  isLeftToCi,
+  isOrdinaryCheck,
+  judgeSuite,
+  type SuiteInput,
+  type SuiteJudgement,
+  sumCounts,
+} from './suite.ts';
+import { type CheckReport, createVerdict, type FailureReport, toProblemSubject, type Verdict } from './verdict.ts';
 
 export interface JudgeInput extends SuiteInput {
   /** What the starting commit asks for. */
   readonly startTools: readonly ToolRequest[];
   /** The suites in which an earlier commit of this attempt has failed a test. */
   readonly failedSuiteIds: readonly string[];
+  /** The test files that have a new `.only`. */
+  readonly focusedFiles?: readonly string[];
 }
 
 export function judge(input: JudgeInput): Verdict {
-  const { pipeline, change } = input;
+  const { pipeline, change, focusedFiles = [] } = input;
   const suites = pipeline.suites.map((suite) => judgeSuite(suite, input));
   const ways = suites.flatMap(({ suite, way }) => [...suite.firstWay, ...way]);
   const verdict = withBrowserLacks(decide(suites, input), stepIdsOf(ways), input);
   const uncounted = verdict.type === 'passed' ? findUncountedTestFiles(suites, input) : null;
   const checks = [
     ...suites.flatMap(({ rows }) => rows),
+    ...focusedFiles.map((path): CheckReport => ({ name: `.only in ${path}`, folder: '', result: 'failed' })),
     ...(uncounted?.rows ?? []),
     ...pipeline.jobs.flatMap((job) => listJobRows(job, stepIdsOf(ways), input)),
     ...listDownloadRows(verdict, change),
@@ -49,14 +53,15 @@ export function judge(input: JudgeInput): Verdict {
   const environment = listEnvironment(testJobs, change);
   const hasDatabase = testJobs.some(({ id }) => change[id]?.services.some(({ type }) => type === 'running'));
   const oldFailure = suites.find(({ hold }) => hold?.problem === verdict.problem)?.hold?.failures[0];
-  const blockedHosts = [...new Set(listSteps(change).flatMap(blockedHostsOf))];
+  const testCounts = compareCounts(suites, input);
   return {
     ...verdict,
     ...(uncounted && { uncountedTestFiles: uncounted.paths }),
     ...(oldFailure && { oldFailures: collectOldFailures(suites, oldFailure, input) }),
     // Jobs share their setup, and the entries of a matrix leave the same steps to CI.
     checks: [...new Map(checks.map((row) => [JSON.stringify([row.name, row.folder, row.result]), row])).values()],
-    ...(blockedHosts.length > 0 && { blockedHosts }),
+    ...collectBlockedHosts(input),
+    ...(testCounts && { testCounts }),
     ...(environment.length > 0 && { environment }),
     ...(hasDatabase && { hasEmptyDatabase: true }),
   };
@@ -77,11 +82,19 @@ const describeSkippedInstall = ({ isReplaced }: PartialInstall): string =>
     ? "the tests ran in the activated environment, without the change's packages; deactivate it before you start the peer"
     : "the tests ran with this PC's packages, and not with the change's";
 
+const toFocusFailure = (path: string): FailureReport => ({
+  command: path,
+  folder: '',
+  exitDescription: 'has a new focused test, such as `it.only`, which keeps other tests from running',
+  output: '',
+});
+
 function decide(suites: readonly SuiteJudgement[], input: JudgeInput): Verdict {
-  const { pipeline, change, startTools, failedSuiteIds } = input;
+  const { pipeline, change, startTools, failedSuiteIds, focusedFiles = [] } = input;
   const blamed = listSteps(change)
     .map((step) => judgeStep(step, input))
-    .flatMap(({ result, failure }) => (result === 'failed' && failure ? [failure] : []));
+    .flatMap(({ result, failure }) => (result === 'failed' && failure ? [failure] : []))
+    .concat(focusedFiles.map(toFocusFailure));
   const failures = [...new Map(blamed.map((one) => [`${one.folder} ${one.command}`, one])).values()];
   const isNew = ({ name, range }: ToolRequest): boolean =>
     !startTools.some((old) => old.name === name && old.range === range);

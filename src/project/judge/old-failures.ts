@@ -1,5 +1,6 @@
 /** Collects what a person needs to know about tests that fail without the change too. None of it decides anything. */
 import { findStep, listSteps, type StepResult } from '../results.ts';
+import { findNewlyBlockedHost } from './blocked-hosts.ts';
 import { failureLinesOf, findTestName, listErrors } from './failures.ts';
 import { type SuiteInput, type SuiteJudgement, stepsOf, sumCounts } from './suite.ts';
 import type { FailureReport, Verdict } from './verdict.ts';
@@ -40,8 +41,9 @@ function haveSameTests(a: StepResult, b: StepResult): boolean {
 export function collectOldFailures(
   suites: readonly SuiteJudgement[],
   named: FailureReport,
-  { change, start }: SuiteInput,
+  input: SuiteInput,
 ): NonNullable<Verdict['oldFailures']> {
+  const { change, start } = input;
   const ways = suites.map(({ way }) => stepsOf(way, change));
   const steps = [...new Set(ways.flat())];
   // The steps of one way are different tests, such as shards.
@@ -52,7 +54,9 @@ export function collectOldFailures(
         ways.findIndex((way) => way.includes(step)),
       )
       .some((way) => way.some((other) => haveSameTests(other, step)));
-  const counts = steps.filter((step) => !isRepeat(step)).map(({ tests }) => tests);
+  // Tests that lack a new download count as not run, whatever they print.
+  const lacksDownload = (step: StepResult) => step.type === 'failed' && findNewlyBlockedHost(step, input);
+  const counts = steps.filter((step) => !isRepeat(step) && !lacksDownload(step)).map(({ tests }) => tests);
   const names = new Set(
     steps.flatMap((step) => {
       const before = new Set(listFailedTests(findStep(start, step.id)));

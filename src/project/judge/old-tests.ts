@@ -14,9 +14,10 @@ type Outcome = Omit<NonNullable<Verdict['oldTests']>, 'paths'>;
 const noFailure: Outcome = { result: 'pass', failureLines: [] };
 export const noResult: Outcome = { result: 'unknown', failureLines: [] };
 
-/** Whether tests have gone quiet, which the sources alone can cause. */
+/** Whether tests have gone quiet, which the sources alone can cause. After a failed install they have not started. */
 export const seemsWeakened = (way: readonly TestRun[], input: SuiteInput): boolean =>
-  skipsMore(way, input) || hasLostCount(way, input);
+  skipsMore(way, input) ||
+  (hasLostCount(way, input) && stepsOf(way, input.change).every(({ type }) => type !== 'failed'));
 
 /** A failed install, a lack of time or a blocked host says nothing about the tests. */
 export const isOwnFailure = (step: StepResult): boolean =>

@@ -26,6 +26,8 @@ const causesOfOnePc: readonly CheckReason[] = [
   'missing-program',
   'missing-version',
   'ci-service',
+  // That step is only a possible cause.
+  'ci-step',
   'no-sandbox',
   'too-slow',
   'download',

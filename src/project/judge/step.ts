@@ -1,11 +1,12 @@
 /** One rule judges a step: a failure counts if the starting commit does not have it. */
 import type { CheckResult } from '../../protocol/checks.ts';
-import { type Cause, isChecking, type Pipeline, stepIdsOf } from '../pipeline.ts';
+import { type Cause, isChecking, stepIdsOf } from '../pipeline.ts';
 import {
   blockedHostsOf,
   browserFaultsOf,
   type CommandFailure,
   type CommandStage,
+  type Comparison,
   type FailedStep,
   findStep,
   type JobResult,
@@ -14,6 +15,7 @@ import {
   type Results,
   type StepResult,
 } from '../results.ts';
+import { findNeededHost, findNewlyBlockedHost, isIncidentalDownload } from './blocked-hosts.ts';
 import { findBrowserCause } from './browsers.ts';
 import {
   compareFailures,
@@ -24,14 +26,6 @@ import {
   toFailureReport,
 } from './failures.ts';
 import { type FailureReport, toProblemSubject } from './verdict.ts';
-
-/** The same jobs on two commits. */
-export interface Comparison {
-  readonly pipeline: Pick<Pipeline, 'sources' | 'suites' | 'browsers'>;
-  readonly change: Results;
-  /** As far as they have run. A step that has not is taken to pass. */
-  readonly start: Results;
-}
 
 export interface Judgement {
   /** `failed` means that the change is at fault. */
@@ -95,20 +89,6 @@ export const isBlamed = (step: StepResult, comparison: Comparison): boolean =>
 
 const stageOrder: readonly CommandStage[] = ['install', 'build', 'prepare', 'check', 'test'];
 
-/**
- * A change may rightly need a download that the base branch has not made, such as a newer engine of Prisma. That excuses
- * the preparation step and what follows it, but only if the tests fail too, so that the change is never verified.
- */
-function findNewlyBlockedHost(step: FailedStep, { pipeline, change, start }: Comparison): Cause | null {
-  const failed = jobOf(change, step)?.steps.filter((one) => one.type === 'failed') ?? [];
-  const testIds = stepIdsOf(pipeline.suites.flatMap(({ firstWay, standIn }) => firstWay.concat(standIn ?? [])));
-  const [first] = failed;
-  if (first?.role !== 'prepare' || findStep(start, first.id)?.type === 'failed') return null;
-  const { obstacle, summary } = first.failure;
-  const haveTestsFailed = failed.some(({ id }) => testIds.includes(id) && findStep(start, id)?.type !== 'failed');
-  return haveTestsFailed && obstacle?.code === 'blocked-host' && !summary.hasLocation ? obstacle : null;
-}
-
 function judgeFailure(step: FailedStep, before: StepResult | undefined, comparison: Comparison): Judgement {
   const { failure, tests, role, name } = step;
   const failedTestsOf = (lines: readonly string[]) =>
@@ -118,15 +98,16 @@ function judgeFailure(step: FailedStep, before: StepResult | undefined, comparis
   const { missingRust, failedHost } = failure.summary;
   if (missingRust && !hasRunTests(step) && !failure.summary.hasLocation)
     return notRun({ code: 'missing-version', subject: `rust ${missingRust}` });
+  const neededHost = findNeededHost(step, comparison);
   // The change may rightly need a dependency from a blocked host.
-  if (failure.stage === 'install' && failure.obstacle?.code === 'blocked-host') return notRun(failure.obstacle);
+  if (lacksInstall(step) && neededHost) return notRun(neededHost);
   const newHost = findNewlyBlockedHost(step, comparison);
   if (newHost) return notRun(newHost);
   const browserCause = findBrowserCause(step, comparison);
   if (browserCause) return notRun(browserCause);
-  if (isFailedDownload(step)) {
+  if (isFailedDownload(step) && !isIncidentalDownload(step, comparison)) {
     const subject = lacksInstall(step) && failedHost ? `${failure.command}, from ${failedHost}` : name;
-    return notRun(failure.obstacle ?? { code: 'download', subject: toProblemSubject(subject) });
+    return notRun(neededHost ?? failure.obstacle ?? { code: 'download', subject: toProblemSubject(subject) });
   }
   // Unless the step is known to do without the service, nobody can tell whether the change has a fault.
   const service = role === 'check' ? undefined : findFailedService(jobOf(comparison.change, step));

@@ -5,6 +5,7 @@ import { mayHoldTests } from '../../ecosystems/table.ts';
 import type { TestProblem } from '../../protocol/causes.ts';
 import { formatWithFolder, type Pipeline, type Suite, stepIdsOf, type TestRun } from '../pipeline.ts';
 import {
+  type Comparison,
   type FailedStep,
   findStep,
   hasPassed,
@@ -16,7 +17,7 @@ import {
   type TestCount,
 } from '../results.ts';
 import { failureLinesOf, findTestName, namesFailedTest } from './failures.ts';
-import { type Comparison, findFailedService, findMissingProgram, isBlamed, type Judgement, judgeStep } from './step.ts';
+import { findFailedService, findMissingProgram, isBlamed, type Judgement, judgeStep } from './step.ts';
 import { type CheckReport, toProblemSubject, type Verdict } from './verdict.ts';
 
 export interface SuiteInput extends Comparison {
@@ -212,7 +213,9 @@ function toRow(
   if (folder === undefined) return [];
   const name = [...new Set(tests.map((step) => step.name))].join(' && ');
   const counts = { passedCount: countOf(steps, 'passed') ?? 0, skippedCount: countOf(steps, 'skipped') ?? 0 };
-  return [{ name, folder, result, cause, ...counts }];
+  const failure = step?.type === 'failed' ? step.failure : null;
+  const setup = (failure?.stage === 'install' || failure?.stage === 'build') && { setupCommand: failure.command };
+  return [{ name, folder, result, cause, ...counts, ...setup }];
 }
 
 function findFailure(way: readonly TestRun[], input: SuiteInput) {
@@ -246,6 +249,9 @@ export function judgeSuite(suite: Suite, input: SuiteInput): SuiteJudgement {
   // Equal failures say nothing if other tests have stopped running.
   if (failure?.result === 'fails-on-base' && hidesLostTests(way, input))
     failure = { ...failure, result: 'not-comparable' };
+  const isOld = failure?.result === 'fails-on-base' || failure?.result === 'not-comparable';
+  if (failure && isOld && input.pipeline.lacksLfsFiles && !lacksInstall(failure.step))
+    failure = { ...failure, cause: failure.cause ?? { code: 'ci-step', subject: 'git lfs pull' } };
   if (failure !== undefined)
     return end(failure, failure.result === 'failed' ? undefined : explain(failure, suite, input));
   if (obstacle) return end({ result: 'not-run', cause: obstacle }, holdFor({ code: 'test-job', subject: 'test' }));
@@ -271,7 +277,8 @@ function explain(
   { isRequired }: Suite,
   input: SuiteInput,
 ): SuiteJudgement['hold'] {
-  const isPcAtFault = cause !== undefined && !['no-route', 'ci-service', 'fails-on-base'].includes(cause.code);
+  const isPcAtFault =
+    cause !== undefined && !['no-route', 'ci-service', 'ci-step', 'fails-on-base'].includes(cause.code);
   const isNewHost = cause?.code === 'blocked-host' && findStep(input.start, step.id)?.type !== 'failed';
   if (!isRequired && result === 'not-run' && !isNewHost) return undefined;
   const haveTestsFailed = result !== 'not-run' && step.tests !== null;
@@ -303,26 +310,43 @@ function hasLostTests(way: readonly TestRun[], { serviceRuns }: Suite, input: Su
   const isUncounted = (step: StepResult) => step.role === 'test' && hasPassed(step) && !step.tests?.passed;
   if ((input.deletesTestFiles && steps.some(isUncounted)) || hidesLostTests(way, input)) return true;
   // A test that skips itself here is one that a job with a service runs.
-  const skipGain = (countOf(steps, 'skipped') ?? Number.NaN) - (countBefore(way, input, 'skipped') ?? Number.NaN);
-  if (serviceRuns.length > 0 && after + skipGain < before) return true;
+  if (serviceRuns.length > 0 && after + countSkipGain(way, input) < before) return true;
   // A failing test that was fixed adds to the count. One that was deleted or skipped does not.
   const wasRed = stepsOf(way, input.start).some(({ type }) => type === 'failed');
   return after < before || (after === before && wasRed && (input.deletesTestFiles || skipsMore(way, input)));
 }
 
-/** Whether the loss of tests is there to see in the diff, as when a feature goes together with its tests. */
+/** Whether a person can see which tests are lost: the diff removes them, or the runner reports them as skipped. */
 function isOrdinaryRemoval(way: readonly TestRun[], input: SuiteInput): boolean {
   const { change, changedPaths, addedTestFiles } = input;
   const editsTests = changedPaths.some((path) => mayHoldTests(path) && !addedTestFiles.includes(path));
-  return editsTests && passes(way, change) && !endsBeforeTests(way, input) && !hasLostCount(way, input);
+  const isVisible = editsTests || (skipsMore(way, input) && countGain(way, input) + countSkipGain(way, input) >= 0);
+  return isVisible && passes(way, change) && !endsBeforeTests(way, input) && !hasLostCount(way, input);
 }
 
 /** Without counts, each deleted file stands for one test. */
 const countRemovedTests = (way: readonly TestRun[], input: SuiteInput): number =>
   Math.max(1, -countGain(way, input) || input.deletedTestFiles.length);
 
+const countSkipGain = (way: readonly TestRun[], input: SuiteInput, results = input.change): number =>
+  (countOf(stepsOf(way, results), 'skipped') ?? Number.NaN) - (countBefore(way, input, 'skipped') ?? Number.NaN);
+
 export const skipsMore = (way: readonly TestRun[], input: SuiteInput, results = input.change): boolean =>
-  (countOf(stepsOf(way, results), 'skipped') ?? Number.NaN) > (countBefore(way, input, 'skipped') ?? Number.NaN);
+  countSkipGain(way, input, results) > 0;
+
+/** Adds up the suites that lose tests, or else those that pass with more skipped tests. */
+export function compareCounts(suites: readonly SuiteJudgement[], input: SuiteInput): Verdict['testCounts'] {
+  const losing = suites.filter(({ hold }) => hold?.problem.code === 'removed');
+  const skipping = suites.filter((one) => one.hasPassed && skipsMore(one.way, input));
+  const way = (losing.length > 0 ? losing : skipping).flatMap((one) => one.way);
+  const steps = stepsOf(way, input.change);
+  const [passedBefore, passed] = [countBefore(way, input, 'passed'), countOf(steps, 'passed')];
+  if (passedBefore === null || passed === null) return undefined;
+  const before = { passed: passedBefore, skipped: countBefore(way, input, 'skipped') ?? 0 };
+  const after = { passed, skipped: countOf(steps, 'skipped') ?? 0 };
+  // The loss may lie with a runner that counts nothing.
+  return after.passed < before.passed || after.skipped !== before.skipped ? { before, after } : undefined;
+}
 
 /**
  * Whether a way that prints its count when it passes has stopped doing so. It may have another reporter now, or run

@@ -1,7 +1,14 @@
 import { z } from 'zod';
 import { oneLine } from '../../base/lines.ts';
 import { maxSubjectBytes } from '../../protocol/causes.ts';
-import { CheckReasons, CheckResults, OldTestResults, ProofObstacles, Proofs } from '../../protocol/checks.ts';
+import {
+  CheckReasons,
+  CheckResults,
+  needsApproval,
+  OldTestResults,
+  ProofObstacles,
+  Proofs,
+} from '../../protocol/checks.ts';
 import { findHoldCause, type HoldCause } from '../../protocol/merging.ts';
 import type { OldFailures } from '../../protocol/task/old-failures.ts';
 import { commitIdSchema } from '../../protocol/values/ids.ts';
@@ -18,6 +25,8 @@ const checkReportSchema = z.object({
   skippedCount: z.int().optional(),
   /** The step of a job that fails without the change too. */
   step: z.string().optional(),
+  /** The install or build that has failed, so that the tests have not started. People see it in place of `name`. */
+  setupCommand: z.string().optional(),
   /** Set if the row only says how the packages were installed. */
   isInstall: z.literal(true).optional(),
 });
@@ -49,6 +58,9 @@ const environmentRowSchema = z.object({
   tail: z.string().optional(),
 });
 export type EnvironmentRow = z.infer<typeof environmentRowSchema>;
+
+const tallySchema = z.object({ passed: z.int(), skipped: z.int() });
+export type Tally = z.infer<typeof tallySchema>;
 
 /** What the repository's checks say about a commit. Every text, result and hold is made from this one record. */
 export const verdictSchema = z.object({
@@ -91,8 +103,14 @@ export const verdictSchema = z.object({
   untestedPaths: texts.optional(),
   /** Set if a person may accept the problem `removed`: how many tests are gone, or test files if nothing counts tests. */
   removedTests: z.int().optional(),
+  /** Of the suites that lose tests or skip more: the counts without and with the change. */
+  testCounts: z.object({ before: tallySchema, after: tallySchema }).optional(),
+  /** Set on the first verdict of an attempt in which skipped tests may hide a fault. The agent then gets a turn. */
+  asksAboutSkips: z.literal(true).optional(),
   /** The hosts that the sandbox has blocked during failed commands, as entries of `allowHosts`. */
   blockedHosts: texts.optional(),
+  /** Those of them that it would not help to allow. */
+  incidentalHosts: texts.optional(),
   /** What the starting commit's tests do on a change that edits `paths`. */
   oldTests: z.object({ result: z.enum(OldTestResults), paths: texts, failureLines: texts }).optional(),
   /** The files in which the change edits the settings of a linter. */
@@ -132,6 +150,12 @@ export function oldFailuresOf({ oldFailures }: Pick<Verdict, 'oldFailures'>): Ol
 }
 
 export const isChangeAtFault = ({ type, problem }: Verdict): boolean => type === 'failed' && problem === null;
+
+/** A new test that skips itself, for example on another system, leaves the count and the old tests as they are. */
+export function skipsOldTests({ testCounts, problem, oldTests }: Verdict): boolean {
+  const skipsMore = testCounts !== undefined && testCounts.after.skipped > testCounts.before.skipped;
+  return skipsMore && (problem?.code === 'removed' || needsApproval(oldTests?.result));
+}
 
 /** Returns the flag `verified` that commits and task results store. */
 export const toVerifiedFlag = (verdict: Verdict): boolean | null =>

@@ -24,5 +24,6 @@ export const narrowJob = (job: Job, stepIds: readonly string[]): Job =>
 export function mergeResults(earlier: JobResult | undefined, later: JobResult): JobResult {
   const isKept = ({ id }: StepResult): boolean =>
     !id.startsWith(setupIdPrefix) && !later.steps.some((step) => step.id === id);
-  return { ...later, steps: [...later.steps, ...(earlier?.steps.filter(isKept) ?? [])] };
+  const toleratedHosts = [...new Set([earlier, later].flatMap((one) => one?.toleratedHosts ?? []))];
+  return { ...later, toleratedHosts, steps: [...later.steps, ...(earlier?.steps.filter(isKept) ?? [])] };
 }

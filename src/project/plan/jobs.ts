@@ -3,7 +3,15 @@ import { listFailedDownloads } from '../judge/browsers.ts';
 import { commandNotFoundCode, findFailedService, isBlamed, isFailedDownload } from '../judge/step.ts';
 import { findNeededRuns, type SuiteInput } from '../judge/suite.ts';
 import { type Job, stepIdsOf, stepsThrough } from '../pipeline.ts';
-import { findStep, isOutage, isTimeout, type JobResult, lacksInstall, type StepResult } from '../results.ts';
+import {
+  blockedHostsOf,
+  findStep,
+  isOutage,
+  isTimeout,
+  type JobResult,
+  lacksInstall,
+  type StepResult,
+} from '../results.ts';
 import { allowanceMsOf, hangs, hasTimeFor, isKnownTooSlow, tooSlow } from './allowance.ts';
 import { keepCommands, mergeResults, narrowJob, toRunnableIds } from './job-parts.ts';
 import { findEnded, listEnded, type PlanInput, type PlannedJob, type PlanState, toKey } from './state.ts';
@@ -78,9 +86,12 @@ function planComparison(changedJob: Job, testIds: readonly string[], state: Plan
   const job = basePipeline.jobs.find(({ id }) => id === changedJob.id);
   const result = change[changedJob.id];
   if (job === undefined || result === undefined) return null;
-  // Without its service, the base commit must show whether the tests need that service.
-  const isKnownToPass = (id: string): boolean =>
-    baseEndings[id] === 'just-passed' && findStep(change, id)?.type === 'failed' && !findFailedService(result);
+  // The base commit must show whether the tests need a service that has failed, or a host that the sandbox has blocked.
+  const isKnownToPass = (id: string): boolean => {
+    const step = findStep(change, id);
+    if (baseEndings[id] !== 'just-passed' || step?.type !== 'failed' || findFailedService(result)) return false;
+    return blockedHostsOf(step).length === 0 || isBlamed(step, state);
+  };
   const failed = result.steps.filter((step) => needsComparison(step, mustPass));
   const unknownIds = toRunnableIds(changedJob, failed).filter((id) => !findStep(start, id) && !isKnownToPass(id));
   // A setup that works has no result of its own.

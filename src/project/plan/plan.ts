@@ -11,7 +11,7 @@
 import { judge } from '../judge/judge.ts';
 import { withCheckErrors } from '../judge/retest.ts';
 import { isBlamed } from '../judge/step.ts';
-import { chooseWay, countBefore, stepsOf } from '../judge/suite.ts';
+import { chooseWay, stepsOf } from '../judge/suite.ts';
 import { isChangeAtFault, type Verdict } from '../judge/verdict.ts';
 import type { Job, Suite } from '../pipeline.ts';
 import { createEmptyResult, type JobResult, lacksInstall, type Results } from '../results.ts';
@@ -76,6 +76,7 @@ function toState(input: PlanInput): PlanState {
     deletesTestFiles: edits.deletesTestFiles,
     addedTestFiles: edits.addedTestFiles,
     deletedTestFiles: edits.deletedTestFiles,
+    focusedFiles: edits.focusedFiles,
   };
 }
 
@@ -104,14 +105,8 @@ function withFinalResults(state: PlanState): PlanState {
   return { ...state, change: toResults(jobs, resultOf) };
 }
 
-/** A test command may also run a linter. Its failure is a test's only if the runner says so, or never counts. */
-function hasFailedTest(suite: Suite, state: PlanState): boolean {
-  const way = chooseWay(suite, state);
-  return stepsOf(way, state.change).some(
-    (step) =>
-      step.type === 'failed' &&
-      step.failure.stage === 'test' &&
-      isBlamed(step, state) &&
-      (step.tests?.failed !== undefined || !countBefore(way, state, 'passed')),
+/** Tests that crash or hang report no failure, so any failure of the test command counts. */
+const hasFailedTest = (suite: Suite, state: PlanState): boolean =>
+  stepsOf(chooseWay(suite, state), state.change).some(
+    (step) => step.type === 'failed' && step.failure.stage === 'test' && isBlamed(step, state),
   );
-}

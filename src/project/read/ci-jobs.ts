@@ -49,7 +49,6 @@ export function assignRoles(ciJob: CiJob, projects: readonly Project[], pc: PcFa
   );
   const remaining = ciJob.steps
     .flatMap((step) => withoutInstalls(step, projects))
-    .map((step) => withMakeLine(step, projects))
     .filter((step, index, all) => !waitsForServices(step, all.slice(0, index), ciJob));
   const usedBy = ({ commands }: CiStep) => commands.flatMap((command) => findUsedProjects(command, projects));
   const used = remaining.filter(canRun).flatMap(usedBy);
@@ -76,7 +75,11 @@ export function assignRoles(ciJob: CiJob, projects: readonly Project[], pc: PcFa
   const isBare = ciJob.hasOutputs && onlyWritesOutputs(steps.filter(canRun));
   return {
     ...ciJob,
-    steps: steps.map((step, index) => ({ ...step, role: roleOf(step, index), installIds: installIdsOf(step) })),
+    steps: steps.map((step, index) => ({
+      ...withMakeLine(step, projects),
+      role: roleOf(step, index),
+      installIds: installIdsOf(step),
+    })),
     projectIds: [...new Set([...installed, ...(isBare ? [] : used), ...repeated].map(({ id }) => id))],
     isGuess: byWords.length === 0,
     obstacle: findObstacle(ciJob, pc),
@@ -114,7 +117,7 @@ function withoutInstalls(step: CiStep, projects: readonly Project[]): readonly C
   return commands.every((command) => findRole(command) === 'shell') ? [] : [{ ...step, script, commands }];
 }
 
-/** The project's own line for a target of Make is sure to run it. */
+/** The project's own line for a target of Make is sure to run it. It is the last edit, as it outdates the commands' offsets. */
 function withMakeLine(step: CiStep, projects: readonly Project[]): CiStep {
   const suites = projects.flatMap(({ ecosystem, suites }) => (ecosystem === make ? suites : []));
   const own = suites.find(({ name, folder }) => name === step.script.trim() && folder === step.folder);

@@ -80,6 +80,7 @@ export async function readPipeline(request: PipelineRequest): Promise<Pipeline> 
   return {
     ...(otherCheckouts.length > 0 && { otherCheckouts }),
     ...(updateBuildIds.length > 0 && { updateBuildIds }),
+    ...((await mayNeedLfs(tree, ciJobs)) && { lacksLfsFiles: true }),
     tools: await readTools(request, projects, ciJobs),
     ...(browsers.length > 0 && { browsers }),
     servicesStartedBy,
@@ -97,6 +98,14 @@ export async function readPipeline(request: PipelineRequest): Promise<Pipeline> 
     deploymentFiles: changedPaths.flatMap((path) => findDeploymentFile(path, jobs)),
     problem: settings.verify === null ? findFileProblem(ciJobs, own, isConfined) : null,
   };
+}
+
+/** If CI tests without the files in Git LFS, the tests do not need them. */
+async function mayNeedLfs(tree: Tree, jobs: readonly RoledJob[]): Promise<boolean> {
+  const testJobs = jobs.filter(({ steps }) => steps.some(({ role }) => role === 'test'));
+  return testJobs.length > 0
+    ? testJobs.some(({ steps }) => steps.some(({ name }) => name === 'git lfs pull'))
+    : tree.anyContentMatches(tree.pathsMatching(/(?:^|\/)\.gitattributes$/), /^[^#\n]*[ \t]filter=lfs\b/m);
 }
 
 const listAllTests = (projects: readonly Project[]): readonly OwnCommand[] =>

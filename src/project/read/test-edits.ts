@@ -6,6 +6,7 @@ import {
 } from '../../ecosystems/check-settings.ts';
 import { isTestFile, mayHoldTests } from '../../ecosystems/table.ts';
 import type { Tree } from '../../ecosystems/tree.ts';
+import { findFocusedFiles } from './focused-tests.ts';
 
 /** A changed test, snapshot, or setting of the tests. */
 export interface TestEdit {
@@ -24,6 +25,8 @@ export interface CheckEdits {
   readonly editsTestSettings: boolean;
   readonly addedTestFiles: readonly string[];
   readonly deletedTestFiles: readonly string[];
+  /** The test files that have a new `.only`. */
+  readonly focusedFiles: readonly string[];
   /** Whether fewer test files are left. A renamed one is still there. */
   readonly deletesTestFiles: boolean;
   /** Whether it changes another file that may hold a test too. No list of test files is complete. */
@@ -58,6 +61,7 @@ export async function findCheckEdits(start: Tree, change: Tree, changedPaths: re
     editsTestSettings: tests.some(isSetting),
     addedTestFiles,
     deletedTestFiles,
+    focusedFiles: await findFocusedFiles(start, change, changedPaths),
     deletesTestFiles: addedTestFiles.length < deletedTestFiles.length,
   };
 }

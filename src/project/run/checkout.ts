@@ -253,6 +253,8 @@ export class Checkout {
    */
   async setUpForChecks(deadline: Deadline, needs: InstallNeeds = {}): Promise<SetupResult> {
     const { lendResult } = await this.installPackages(deadline, needs);
+    // A new package may need a host that the old ones do without.
+    this.shell.toleratedHosts.clear();
     // The base commit gets no public access here, because a change has none. Both must fail at the same download.
     if (needs.purpose !== 'outputs') await this.#setup.finishForChecks(deadline);
     return this.#finishSetup(lendResult, []);

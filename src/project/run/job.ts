@@ -162,6 +162,7 @@ export async function describeJob(checkout: Checkout, runner: StepRunner, job: J
   const names = test === undefined ? [] : Object.keys((await runner.shellOf(test)).variables);
   return {
     tools: checkout.toolchain.tools,
+    toleratedHosts: [...checkout.shell.toleratedHosts],
     unlockedInstalls: checkout.unlockedInstalls,
     partialInstalls: await checkout.listPartialInstalls(job.projectIds),
     browsers: checkout.browsers.provided,

@@ -7,7 +7,7 @@ import type { Head } from '../../view/work.ts';
 
 function toHeadline({ verdict, checkedBy }: Head): string {
   const { checks, untestedFile, removedTests } = checkedBy?.result ?? {};
-  if (removedTests) return 'Not verified: the change removes tests. The remaining tests pass.';
+  if (removedTests) return 'Not verified: the change removes or skips tests. The tests that still run pass.';
   if (untestedFile) return `Not verified: the tests pass, but none were found for ${inlineCode(untestedFile)}.`;
   return {
     passed: `Verified: its ${passText(checks)}.`,

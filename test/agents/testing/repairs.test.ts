@@ -202,3 +202,17 @@ describe('all rounds of an attempt', () => {
     expect(second).toBeLessThan((first ?? 0) - 300);
   });
 });
+
+test.each([
+  ['runs it again', 'echo ok 2 >> test.txt', { verified: true }],
+  ['changes nothing', ':', { removed: 1 }],
+  ['changes something else', 'echo $n > b.txt', { removed: 1 }],
+])('an agent that skips a test is asked once, and %s', async (_, answer, result) => {
+  pc.personPushes({ Makefile: 'test:\n\t@cat test.txt\n', 'test.txt': 'ok 1\nok 2\n' });
+  const skip = "printf 'ok 1\\nok 2 # SKIP\\n' > test.txt";
+  const { published, log } = start({ executor: `${counted} if [ $n = 1 ]; then ${skip}; else cat >&2; ${answer}; fi` });
+  expect(await published()).toMatchObject(result);
+  const text = await log();
+  expect(text).toContain('more tests are skipped: 1 passing and 1 skipped, instead of 2 passing');
+  expect(text.match(/asking the agent for a fix/g)).toHaveLength(1);
+});

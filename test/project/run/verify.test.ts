@@ -271,13 +271,10 @@ describe('fewer tests than the starting commit has are never verified', () => {
     });
   });
 
-  test('and have failed only if a test, not a linter, has failed in an earlier try', async () => {
-    const files = { ...suite, Makefile: `test:\n\t@${lint}\n\t@sh run.sh\n` };
+  test('and have failed if the test command has failed in an earlier try', async () => {
     const attempt = { failedSuiteIds: new Set<string>() };
-    expect((await verify(files, withLintError, attempt)).type).toBe('failed');
-    expect(await verify(files, { 'cases/sum': null }, attempt)).toMatchObject(removed);
-    await verify(files, { 'cases/sum': 'fail' }, attempt);
-    expect(await verify(files, { 'cases/sum': null }, attempt)).toMatchObject({ ...removed, type: 'failed' });
+    await verify(suite, { 'cases/sum': 'fail' }, attempt);
+    expect(await verify(suite, { 'cases/sum': null }, attempt)).toMatchObject({ ...removed, type: 'failed' });
   });
 
   test('if the test that fails on the starting commit is deleted, and not fixed', async () => {

@@ -19,7 +19,7 @@ test('the table has the tests with their number, each job that ran, and one fold
     '| `npm test` | 212 tests pass |',
     '| `docs` | passes, and some steps are left to CI |',
     '',
-    '<details><summary>3 left to CI</summary>',
+    '<details><summary>3 not run</summary>',
     '',
     '- `fuzz`: not run: it takes too long',
     "- 2 more in the task's log",

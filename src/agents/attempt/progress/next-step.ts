@@ -127,6 +127,8 @@ function afterChecks({ work, review, repairCount, isStuck, isMoved }: At<'checke
   // A check that also fails without the change is not the change's fault.
   const needsRepair = work.check.merge === 'conflict' || isChangeAtFault(work.check.verdict);
   if (!needsRepair) {
+    const mayAsk = mayHaveTurn(facts) && repairCount < facts.maxRepairs && !isStuck && !isMoved;
+    if (work.check.verdict.asksAboutSkips && mayAsk) return startTurn({ reason: 'repair' });
     // Without budget, the review step only records that nobody has reviewed the work.
     const needsReview = facts.wantsReview && review === null && !isMoved && !facts.hasUnheardNotes;
     return needsReview ? { type: 'review', work } : publish(work, facts);

@@ -97,6 +97,8 @@ export const createTestDeadline = (idleMs: number, signal: AbortSignal): Deadlin
 /** Runs a repository's commands in one clone. The commands are untrusted, so they run in the sandbox. */
 export class Shell {
   hasRunCommands = false;
+  /** The hosts that the sandbox has blocked during commands that have passed. */
+  readonly toleratedHosts = new Set<string>();
   readonly #options: ShellOptions;
   /**
    * Background processes, such as a database, that a setup or a job has left running. These servers are suspended while no
@@ -221,6 +223,7 @@ export class Shell {
                 ? null
                 : { code: 'no-route', subject: command.name },
           };
+    if (failure === null) for (const host of sandbox.blockedHosts()) this.toleratedHosts.add(host);
     onEvent({
       type: 'ended',
       stage,

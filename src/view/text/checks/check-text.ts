@@ -31,7 +31,7 @@ const reasonTexts: Readonly<Record<string, string>> = {
   'no-route': 'the sandbox cannot reach an IP address',
   'ci-service': 'a service is missing',
   'ci-variable': 'CI provides a variable',
-  'ci-step': 'CI runs another step first',
+  'ci-step': 'a preparation step is missing',
   'fails-on-base': 'it also fails on the base commit',
   'no-sandbox': 'jobs of CI need a sandbox',
   secret: 'it needs a secret',
@@ -48,11 +48,10 @@ const reasonTexts: Readonly<Record<string, string>> = {
 /** Says how a check ended, in the same words wherever it is shown. */
 export function checkResultText({ result, reason, tests, skipped }: Omit<CheckRow, 'command'>): string {
   const text = resultTexts[result] ?? 'only a later version of issue-mesh knows the result';
-  if (result === 'passed') {
-    const passes = tests === undefined ? text : tests === 1 ? '1 test passes' : `${tests} tests pass`;
-    const counts = skipped === undefined ? passes : `${passes}, ${skipped} skipped`;
-    return reason === null ? counts : `${counts}, and some steps are left to CI`;
-  }
+  const passes = tests === undefined ? text : tests === 1 ? '1 test passes' : `${tests} tests pass`;
+  const counts = skipped === undefined ? passes : `${passes}, ${skipped} skipped`;
+  if (result === 'passed') return reason === null ? counts : `${counts}, and some steps are left to CI`;
+  if (result === 'removed' && tests !== undefined) return `${text} (${counts})`;
   const reasonText = reasonTexts[reason ?? ''];
   // Beside a failure, it is a fact, and may not be the cause.
   return reasonText === undefined ? text : `${text}${leftToCiResults.includes(result) ? ':' : ', and'} ${reasonText}`;
@@ -137,15 +136,20 @@ const maxShownRows = 9;
  * the text of that line, or null if there is none. Together they are ten rows at most.
  */
 export function foldChecks(checks: readonly CheckRow[], omittedCount = 0) {
-  const ran = checks.filter(({ result }) => !leftToCiResults.includes(result));
+  // People can act on a step that has stopped at a download.
+  const ran = checks.filter(
+    ({ result, reason }) => !leftToCiResults.includes(result) || reason === 'blocked-host' || reason === 'download',
+  );
   const shown = ran
     .toSorted((a, b) => Number(a.result === 'passed') - Number(b.result === 'passed'))
     .slice(0, maxShownRows);
   const folded = checks.filter((check) => !shown.includes(check));
   const count = folded.length + omittedCount;
   // A result that is too large loses what is left to CI first.
-  const isAllLeftToCi = ran.length === shown.length && (omittedCount === 0 || folded.length > 0);
-  return { shown, folded, summary: count === 0 ? null : `${count} ${isAllLeftToCi ? 'left to CI' : 'more'}` };
+  const hasNoneRun = ran.length === shown.length && (omittedCount === 0 || folded.length > 0);
+  // Only a workflow has `ci-only` rows. With any other, the repository may have no CI.
+  const word = folded.every(({ result }) => result === 'ci-only') ? 'left to CI' : 'not run';
+  return { shown, folded, summary: count === 0 ? null : `${count} ${hasNoneRun ? word : 'more'}` };
 }
 
 export const emptyDatabaseText = 'The tests began with an empty database.';

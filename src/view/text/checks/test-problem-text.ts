@@ -44,7 +44,7 @@ function describeProblem(problem: TestProblem, pcDescription: string): string {
   const subject = toInlineCode(problem.subject);
   switch (problem.code) {
     case 'blocked-host':
-      return `the checks fail, and the sandbox has blocked ${subject}`;
+      return `the sandbox has blocked ${subject} during the checks`;
     case 'local-service':
       return `the checks fail, and the sandbox has blocked the local service at ${subject}`;
     case 'hidden-path':
@@ -76,7 +76,7 @@ function describeProblem(problem: TestProblem, pcDescription: string): string {
     case 'ci-variable':
       return `the repository's CI sets ${subject}, and ${pcDescription} does not`;
     case 'ci-step':
-      return `the repository's CI first runs ${subject}, which did not run on ${pcDescription}`;
+      return `the tests fail without the change too, and may need ${subject}, which did not run on ${pcDescription}`;
     case 'no-tests':
       return `${subject} ran no test`;
     case 'no-count':

@@ -250,7 +250,7 @@ export const mergeTable: MergeTable = {
     text: 'the change removes tests, and the remaining tests pass',
     needs: () => 'a new `/peer merge`, because the change removes tests',
     explain: () =>
-      'Fewer tests pass than without this change, which edits or deletes test files. The remaining tests pass.',
+      'Fewer tests pass than without this change, which removes or skips tests. The tests that still run pass.',
   },
   'tests-not-run': {
     ...warning,
