@@ -33,9 +33,9 @@ import { minFreeBytes as minFreeMemoryBytes } from '../../src/sandbox/limits/lim
 import { attentionPeriodMs, pullTrackingMs } from '../../src/view/groups.ts';
 import { maxCommandAgeMs } from '../../src/watch/commands/horizon.ts';
 import { rebaseTimeoutMs } from '../../src/watch/follow-up/plan/bot-updates.ts';
+import { maxFollowUps } from '../../src/watch/follow-up/plan/line/repairs.ts';
 import { runningCheckTimeoutMs } from '../../src/watch/follow-up/plan/merge/ci.ts';
 import { missingCheckTimeoutMs } from '../../src/watch/follow-up/plan/merge/requirements.ts';
-import { maxFollowUps } from '../../src/watch/follow-up/plan/plan.ts';
 import { lineCommentDebounceMs, maxCheckFixes, maxRepliesPerThread } from '../../src/watch/follow-up/pull-to-task.ts';
 import { activePollIntervalMs, pollIntervalMs } from '../../src/watch/intake/watcher.ts';
 import { maxSchedules } from '../../src/watch/schedule/schedule-poller.ts';

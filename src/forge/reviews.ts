@@ -210,7 +210,7 @@ export interface PullFingerprint {
 /** `removed`: the queue itself has removed the pull request, in the event with this id. `withdrawn`: a login has. */
 export type QueueState =
   | { readonly type: 'none' }
-  | { readonly type: 'queued'; readonly by: string }
+  | { readonly type: 'queued'; readonly by: string; readonly at: WallMs }
   | { readonly type: 'removed' | 'withdrawn'; readonly eventId: number; readonly at: WallMs };
 
 /** What the base branch's rules say about a pull request, apart from `isBehind`. */

@@ -45,6 +45,8 @@ type OtherReason =
       | 'request-waiting'
       | 'draft'
       | 'conflict'
+      | 'repair-waits'
+      | 'conflict-returns'
       | 'bot-rebases'
       | 'update-unverified'
       | 'update-not-compared'

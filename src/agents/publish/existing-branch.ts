@@ -168,16 +168,22 @@ export class ExistingBranchPublisher implements Publisher {
     ];
     const hasMoreToSay = omissions.length > 0 || isSummaryUnused(agentText, requestIds);
     const isExplained = replies.length > 0 && followUp?.why === 'reviews' && !hasMoreToSay;
-    const explanation = isExplained
-      ? []
-      : [buildExplanation(job.task.body, agentText.summary, event, changes, omissions)];
+    const hasResolved = followUp?.why === 'conflict' && hasVerdict;
+    // The description or the comment with the test result records the repair. A fork's pull request has neither.
+    const isRoutine =
+      hasResolved && !isRequested && !followUp.fork && omissions.length === 0 && findHoldReason(description) === null;
+    const explanation =
+      isExplained || isRoutine ? [] : [buildExplanation(job.task.body, agentText.summary, event, changes, omissions)];
     const isReady = verified === true && !isAdopted && findHoldReason(description) === null;
     const send = async (): Promise<void> => {
       // What only describes a pushed commit is true even if this attempt has lost the task.
       if (replies.length > 0 || isReady) await acquireGrant(this.#deps, 'open', commit, commit);
       await forge.postReplies?.(pull.number, [...replies, ...explanation]);
       if (hasVerdict && !isAdopted)
-        await forge.describe?.(pull.number, toVerdictSection(job.task, commit, description));
+        await forge.describe?.(pull.number, {
+          ...toVerdictSection(job.task, commit, description),
+          ...(hasResolved && { resolutions: [commit] }),
+        });
       if (isReady) await forge.markReady?.(pull.number, commit);
     };
     await withRetries(send, backoffMs, signal);

@@ -64,7 +64,7 @@ async function fetchQueueState(client: RepositoryClient, pull: number): Promise<
   const last = events.findLast(({ event }) => event.endsWith('_merge_queue'));
   if (last === undefined) return { type: 'none' };
   const by = loginOf(last.actor);
-  if (last.event === 'added_to_merge_queue') return { type: 'queued', by };
+  if (last.event === 'added_to_merge_queue') return { type: 'queued', by, at: last.created_at };
   return { type: by === 'github-merge-queue[bot]' ? 'removed' : 'withdrawn', eventId: last.id, at: last.created_at };
 }
 

@@ -16,6 +16,10 @@ export interface VerdictSection {
   readonly recheck?: string | undefined;
   /** The cost of the whole work, for the description's last line. */
   readonly costUsd?: number | null;
+  /** Commits with which the mesh has resolved a conflict. A description also keeps those that it lists already. */
+  readonly resolutions?: readonly string[];
+  /** One line that says what the repair of the current conflict waits for. */
+  readonly conflictNote?: string | undefined;
 }
 
 const startOf = ({ commit, verdict, cause, recheck }: Omit<VerdictSection, 'text'>): string =>
@@ -47,7 +51,7 @@ export const formatSection = (section: VerdictSection): string =>
 /** Formats the same verdict as a comment, for a pull request that the mesh has not opened. */
 export function formatResultComment(section: VerdictSection): string {
   const heading = `${resultMarker}\n**issue-mesh** tests this pull request together with its base branch.`;
-  return [heading, indentMarkers(section.text), ...listFooter(section)].join('\n\n');
+  return [heading, indentMarkers(section.text), ...listFooter(section), ...listConflictLines(section)].join('\n\n');
 }
 
 /**
@@ -55,7 +59,30 @@ export function formatResultComment(section: VerdictSection): string {
  * checks wrote it, with their logs. A description from which a person has removed the section stays as it is.
  */
 export const withSection = (body: string, section: VerdictSection): string =>
-  withCost(withVerdict(body, section), section.costUsd);
+  withCost(withConflictLines(withVerdict(body, section), section, body), section.costUsd);
+
+const maxListedResolutions = 10;
+const resolutionsPattern = /<!-- issue-mesh:conflict ([\da-f ]+) -->/;
+const conflictLinePattern = /^.*<!-- issue-mesh:conflict [\da-f ]*-->\s*/gm;
+
+function listConflictLines({ resolutions = [], conflictNote }: VerdictSection, earlier: readonly string[] = []) {
+  const ids = [...new Set([...earlier, ...resolutions.map((id) => id.slice(0, 7))])].slice(-maxListedResolutions);
+  const record = `issue-mesh resolved ${ids.length > 1 ? 'conflicts' : 'a conflict'} with the base branch in ${ids.join(', ')}.`;
+  return [
+    ...(ids.length > 0 ? [`${record} <!-- issue-mesh:conflict ${ids.join(' ')} -->`] : []),
+    ...(conflictNote ? [`${conflictNote} <!-- issue-mesh:conflict -->`] : []),
+  ];
+}
+
+/** These lines end the section. Unlike the verdict, they can change while the commit stays the same. */
+function withConflictLines(body: string, section: VerdictSection, oldBody: string): string {
+  const lines = listConflictLines(section, resolutionsPattern.exec(oldBody)?.[1]?.split(' '));
+  return body.replace(sectionPattern, (current) => {
+    const present = current.match(conflictLinePattern)?.map((line) => line.trim()) ?? [];
+    if (present.join() === lines.join()) return current;
+    return current.replace(conflictLinePattern, '').slice(0, -end.length) + [...lines, end].join('\n\n');
+  });
+}
 
 const footerPattern = /(?<=\n)(?<made>Made by issue-mesh\b.*?\.)(?: It cost (?<cost>\$[\d.]+\d)[ a-z]*\.)?(?=\s*$)/;
 

@@ -97,6 +97,8 @@ export const knownSourceSchema = z.discriminatedUnion('type', [
      * An older peer declines a reason that it does not know, so it never starts an agent for a recheck.
      */
     why: openEnum(FollowUpReasons),
+    /** Set if the agent that answers the reviews must also resolve a conflict. */
+    hasConflict: z.literal(true).optional(),
     threads: z.array(z.int().positive()).max(Limits.reviewThreads),
     /** Ids of the reviews whose summary text needs a reply in the pull request's conversation. */
     reviews: z.array(z.int().positive()).max(Limits.reviewThreads).optional(),
@@ -151,8 +153,9 @@ export interface ExistingBranch extends Pick<ContinuedBranch, 'branch' | 'pull'>
  */
 export function existingBranchOf({ source }: { readonly source: TaskSource }): ExistingBranch | null {
   if (source.type === 'pull') {
-    const { branch, number, url, adopted = false, why } = source;
-    return { branch, pull: { number, url }, isAdopted: adopted, mergesTarget: why !== 'reviews', followUp: source };
+    const { branch, number, url, adopted = false, why, hasConflict = false } = source;
+    const mergesTarget = why !== 'reviews' || hasConflict;
+    return { branch, pull: { number, url }, isAdopted: adopted, mergesTarget, followUp: source };
   }
   if (source.continues === undefined) return null;
   const { branch, pull, adopted = false } = source.continues;

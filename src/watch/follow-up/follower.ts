@@ -17,11 +17,12 @@ import { rowOf } from '../../view/text/merge/merge-table.ts';
 import { toStopRecord } from '../commands/answers.ts';
 import { formatStop } from '../commands/stop-text.ts';
 import { isMergeCommand } from '../commands/syntax/grammar.ts';
+import { Lines } from './lines.ts';
 import type { OpenPull } from './open-pull.ts';
 import { describeDroppedRequests } from './plan/dropped-requests.ts';
 import type { PullSnapshot } from './plan/input.ts';
+import { isConflictRepair } from './plan/line/repairs.ts';
 import { schedulerOf } from './plan/merge/actions.ts';
-import { keepsTurn, takesTurn } from './plan/merge/pacing.ts';
 import { toStatus } from './plan/merge/status.ts';
 import { findOpenRecheck, recheckStateOf } from './plan/recheck.ts';
 import type { ActionResult, PullAction } from './plan/steps.ts';
@@ -47,11 +48,10 @@ interface FollowState {
   readonly planner: PullPlanner;
   /** The error message of the last poll. Null if that poll succeeded. */
   lastError: string | null;
+  /** Whether this PC has read the pull request, or has tried to. */
+  wasRead?: true;
   base?: string;
   reason?: MergeReasonType | undefined;
-  /** Whether this pull request is next in line. The mesh merges one pull request at a time into each base branch. */
-  hasTurn: boolean;
-  tookTurnAt?: number;
   /** The head that the mesh has merged, or has added to the merge queue. */
   mergedHead?: string;
   isByBot?: boolean;
@@ -64,7 +64,10 @@ export class Follower {
   readonly #comments: MeshComments;
   readonly #states = new Map<number, FollowState>();
   readonly #reader: PullReader;
+  readonly #lines = new Lines();
   #ignoredChecks = '';
+  /** Whether the current poll has failed on a pull request that the poll before had no problem with. */
+  #hasNewError = false;
   /** Why auto-merge is unavailable in the repository although the user enabled it. */
   autoMergeProblem: string | null = null;
   /** When a followed pull request was last opened, commented on or reviewed. Polling is faster after such activity. */
@@ -96,8 +99,27 @@ export class Follower {
     const unclaimed = pulls.filter(
       ({ number, issue }) => mesh.otherSide.findWorker(repository, [number, issue?.number]) === null,
     );
-    for (const [number, state] of this.#states) state.hasTurn &&= unclaimed.some((pull) => pull.number === number);
-    await this.#poller.poll(unclaimed, (tracked) => this.#handlerOf(repository, tracked), repository.autoMerge);
+    this.#lines.keepOnly(new Set(unclaimed.map(({ number }) => number)));
+    this.#hasNewError = false;
+    await this.#poller.poll(unclaimed, (tracked) => this.#handlerOf(repository, tracked), repository.autoMerge, {
+      onFingerprint: (number, { baseTip }) => this.#lines.noteBaseTip(number, baseTip, this.#deps.now()),
+      listNextReads: () => this.#advanceLines(repository, unclaimed),
+      completeStatus: (status) => this.#lines.completeStatus(status),
+    });
+  }
+
+  /** Returns the pull requests that the lines need to have read. */
+  #advanceLines(repository: FollowedRepository, pulls: readonly TrackedPull[]): readonly number[] {
+    const { mesh, now } = this.#deps;
+    // The pull request that could not be read may have the turn.
+    if (this.#hasNewError) return [];
+    // A new poller skips a repaired pull request that waits for a person, although that one may be first in line.
+    const mayBeFirst = ({ number, lastStatus }: TrackedPull): boolean =>
+      lastStatus?.state === 'open' &&
+      !this.#states.get(number)?.wasRead &&
+      mesh.listFollowUps(pullKeyPrefix(repository, number)).some(isConflictRepair);
+    const unread = this.#lines.hasUnapprovedConflict ? pulls.filter(mayBeFirst) : [];
+    return unread.length > 0 ? unread.map(({ number }) => number) : this.#lines.arrange(now());
   }
 
   /** Clears the cached checks when `--ignore-check` changes, so that the mesh stops waiting for an ignored check. */
@@ -143,7 +165,7 @@ export class Follower {
 
   #handlerOf(repository: FollowedRepository, tracked: TrackedPull): PullHandler {
     const { mesh, commands, now } = this.#deps;
-    const state = this.#states.get(tracked.number) ?? { planner: new PullPlanner(), lastError: null, hasTurn: false };
+    const state = this.#states.get(tracked.number) ?? { planner: new PullPlanner(), lastError: null };
     this.#states.set(tracked.number, state);
     const { lastError } = state;
     state.lastError = null;
@@ -166,17 +188,20 @@ export class Follower {
         state.base = pull.base;
         state.isByBot = bot !== null;
         const perform = (action: PullAction) => this.#perform(repository, reading.snapshot, state, action);
-        const { isIdle, input, decision } = await state.planner.run(reading, now(), perform);
-        const isNext = takesTurn(input, decision);
+        const { isIdle, input, decision, entry } = await state.planner.run(reading, now(), perform);
         state.reason = decision.reason?.type;
-        if (isNext) state.tookTurnAt = now();
-        state.hasTurn = isNext || (state.hasTurn && keepsTurn(input, decision, state.tookTurnAt ?? 0));
+        state.wasRead = true;
+        if (entry === null) this.#lines.leave(pull.number);
+        else this.#lines.enter(pull.base, entry, tracked.lastStatus);
+        this.#lines.noteBaseTip(pull.number, fingerprint?.baseTip ?? input.baseTip, now());
         // A merge counts as activity, so that the next pull request in line is polled soon.
         if (decision.reason === null) this.activeAt = Math.max(this.activeAt, now());
-        return { pull, isIdle: isIdle && !state.hasTurn, ...toStatus(input, decision) };
+        const { hasTurn, repair } = input.clearance;
+        return { pull, isIdle: isIdle && !hasTurn && repair !== 'now', ...toStatus(input, decision) };
       },
       onEnded: async (end, read) => {
-        state.hasTurn = false;
+        state.wasRead = true;
+        this.#lines.leave(tracked.number);
         // Clear the cached facts that can change. This pull request may be reopened. And if another pull request
         // targets this one's branch, its rules must notice that this one has ended.
         const stacked = [...this.#states.values()].filter(({ base }) => read !== undefined && base === read.branch);
@@ -196,7 +221,9 @@ export class Follower {
         state.lastError = lastError;
         if (isTransient(error) && error instanceof ForgeError && (error.status === null || error.waitMs > 0))
           throw error;
-        if (lastError !== null) state.hasTurn = false;
+        state.wasRead = true;
+        if (lastError === null) this.#hasNewError = true;
+        else this.#lines.leave(tracked.number);
         state.lastError = messageOf(error);
         if (state.lastError !== lastError) mesh.warnFollowUpProblem(repository, tracked.number, state.lastError);
         return true;
@@ -210,20 +237,19 @@ export class Follower {
     return repository.anyBranch ? 'any-branch' : 'with-rules';
   }
 
-  #isAnotherPullNext(pull: number, base: string | undefined): boolean {
-    return [...this.#states].some(([number, state]) => state.hasTurn && state.base === base && number !== pull);
-  }
-
   /**
    * Returns a value that changes when the poller must read an unchanged pull request again, for example because that
    * pull request is now the next one to merge.
    */
-  #wakeUpStateOf({ number, lastStatus }: TrackedPull, { reason, base, hasTurn }: FollowState): unknown {
+  #wakeUpStateOf({ number, lastStatus }: TrackedPull, { reason }: FollowState): unknown {
+    const inLine = this.#lines.wakeUpStateOf(number);
+    if (inLine) return inLine;
     if ((reason ?? lastStatus?.reason) === 'unknown-task') return this.#deps.mesh.otherSide.exists();
     const waits = [reason && rowOf(reason).wire, lastStatus?.merge];
     if (waits.includes('unprotected') || reason === 'bot-rebases')
       return Math.floor(this.#deps.now() / (2 * rulesTtlMs));
-    return hasTurn || (waits.includes('turn') && !this.#isAnotherPullNext(number, base));
+    // The digest of an older poller does not show that the pull request waits in line.
+    return reason === undefined && waits.includes('turn');
   }
 
   /** Reads the state of a pull request. A caller that must not merge omits `repository`, which turns `mayMerge` off. */
@@ -260,7 +286,7 @@ export class Follower {
       updatedAt: mesh.updatedAt,
       mayMerge: repository !== undefined && !trackedPull.needsPerson && read.fork === null,
       autoMerge: this.#autoMergeOf(trackedPull, repository),
-      isAnotherPullNext: this.#isAnotherPullNext(pull.number, pull.base),
+      clearance: this.#lines.clearanceOf(pull.number, pull.base),
     };
     return { snapshot, loaders: this.#reader.loadersFor(snapshot, repository?.base) };
   }

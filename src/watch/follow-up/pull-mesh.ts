@@ -58,6 +58,8 @@ export interface FollowUpTask {
   readonly endedAt?: WallMs | null;
   /** Whether the agent has stopped to ask a question. */
   readonly hasAsked?: boolean;
+  /** Whether the peer has resolved the task's conflict by itself. */
+  readonly hadNoAgent?: boolean;
 }
 
 export interface FollowUpDraft {

@@ -2,6 +2,7 @@ import type { WallMs } from '../../protocol/values/ids.ts';
 import { FactDriver, type Poll } from './facts/driver.ts';
 import type { FactLoaders } from './facts/fact.ts';
 import { emptyMemory, type PlanInput, type PullSnapshot, type Refusal, recordPoll, withThreads } from './plan/input.ts';
+import { findLineEntry } from './plan/line/entry.ts';
 import { decideMerge, type MergeDecision } from './plan/merge/decide.ts';
 import { planPullStep } from './plan/plan.ts';
 import type { ActionResult, PullAction } from './plan/steps.ts';
@@ -41,7 +42,11 @@ export class PullPlanner {
     // early. The status is then `forge-pending` until the next poll.
     const input = this.facts.runFromCache(withThreads(readInput()), poll) ?? { ...readInput(), threads: null };
     const pending: MergeDecision = { reason: { type: 'forge-pending' }, requirements: [] };
-    return { isIdle, input, decision: this.facts.runFromCache(decideMerge(input), poll) ?? pending };
+    const decision = this.facts.runFromCache(decideMerge(input), poll) ?? pending;
+    const pendingSince = decision.reason?.type === 'forge-pending' ? (this.memory.pendingSince ?? now) : undefined;
+    this.memory = { ...this.memory, pendingSince };
+    const entry = await this.facts.run(findLineEntry({ ...input, pendingSince }, decision), poll);
+    return { isIdle, input, decision, entry };
   }
 
   /**
@@ -75,7 +80,7 @@ export class PullPlanner {
 
   #beginPoll({ snapshot, loaders }: PullReading, now: WallMs): Poll {
     if (snapshot.pull.base !== this.memory.lastSeen?.base) this.facts.forgetAll();
-    this.memory = recordPoll(this.memory, snapshot.pull, now);
+    this.memory = recordPoll(this.memory, snapshot, now);
     this.#pollCount += 1;
     const source = { ...snapshot, ...loaders, headAgeMs: now - this.memory.headSeenAt };
     return { number: this.#pollCount, source, now };

@@ -27,6 +27,18 @@ export interface PullHandler {
   onError(error: unknown): boolean;
 }
 
+/** Decides what depends on all pull requests together. */
+export interface PollCoordinator {
+  /** Called for each pull request, even if the poller does not read it. */
+  onFingerprint(number: number, fingerprint: PullFingerprint): void;
+  /** Called once the changed pull requests are read. Returns those to read next in the same poll. */
+  listNextReads(): readonly number[];
+  completeStatus(status: PullRequestStatus): PullRequestStatus;
+}
+
+/** Each round of reading may give another pull request its turn. What is left after the last one waits for the next poll. */
+const maxExtraRounds = 3;
+
 /**
  * How often to reread a closed pull request, which may be reopened. Also, when the request that detects changes starts
  * to fail, idle pull requests are skipped for this long, because reading them all could take thousands of requests.
@@ -61,6 +73,7 @@ export class PullPoller {
     trackedPulls: readonly TrackedPull[],
     handlerOf: (pull: TrackedPull) => PullHandler,
     isMerging = false,
+    coordinator?: PollCoordinator,
   ): Promise<void> {
     const pulls = trackedPulls.map((tracked) => {
       const state = this.#states.get(tracked.number) ?? { lastReadAt: 0, lastBroadcast: null, broadcastAt: 0 };
@@ -72,22 +85,41 @@ export class PullPoller {
     const fingerprints = await nullOn(['network'], this.#forge.reviews.fetchFingerprints(unmerged, isMerging));
     this.#fingerprintsFailSince = fingerprints === null ? (this.#fingerprintsFailSince ?? this.#now()) : null;
     const skipsIdle = this.#now() - (this.#fingerprintsFailSince ?? Number.NEGATIVE_INFINITY) < rereadIntervalMs;
-    const updates = new Map<PollState, PullRequestStatus>();
+    for (const [number, fingerprint] of fingerprints ?? []) coordinator?.onFingerprint(number, fingerprint);
+    const statuses = new Map<PollState, PullRequestStatus>();
     try {
-      for (const { tracked, state, last } of pulls) {
-        if (skipsIdle && last?.digest !== undefined) continue;
-        const handler = handlerOf(tracked);
-        try {
-          const status = await this.#pollPull(tracked.number, state, last, handler, fingerprints?.get(tracked.number));
-          if (status !== undefined && this.#isNews(status, state)) updates.set(state, status);
-        } catch (error) {
-          if (!handler.onError(error)) break;
+      let due = pulls.filter(({ last }) => !skipsIdle || last?.digest === undefined);
+      for (let round = 0; round <= maxExtraRounds; round += 1) {
+        for (const { tracked, state, last } of due) {
+          const handler = handlerOf(tracked);
+          try {
+            const status = await this.#pollPull(
+              tracked.number,
+              state,
+              last,
+              handler,
+              fingerprints?.get(tracked.number),
+            );
+            if (status !== undefined) statuses.set(state, status);
+          } catch (error) {
+            if (!handler.onError(error)) return;
+          }
         }
+        const numbers = coordinator?.listNextReads() ?? [];
+        if (numbers.length === 0) return;
+        due = pulls
+          .filter(({ tracked }) => numbers.includes(tracked.number))
+          .map((pull) => ({ ...pull, last: pull.last && { ...pull.last, digest: undefined } }));
       }
     } finally {
-      if (updates.size > 0) await this.#mesh.broadcastPulls([...updates.values()]);
-      for (const [state, status] of updates) Object.assign(state, { lastBroadcast: status, broadcastAt: this.#now() });
+      await this.#broadcast([...statuses].map(([state, one]) => [state, coordinator?.completeStatus(one) ?? one]));
     }
+  }
+
+  async #broadcast(statuses: readonly (readonly [PollState, PullRequestStatus])[]): Promise<void> {
+    const updates = statuses.filter(([state, status]) => this.#isNews(status, state));
+    if (updates.length > 0) await this.#mesh.broadcastPulls(updates.map(([, status]) => status));
+    for (const [state, status] of updates) Object.assign(state, { lastBroadcast: status, broadcastAt: this.#now() });
   }
 
   #isNews(status: PullRequestStatus, { lastBroadcast, broadcastAt }: PollState): boolean {

@@ -9,12 +9,13 @@ import { eventMarkerPrefix, onceMarkerPrefix } from '../../forge/text/marker.ts'
 import { parsePullMarker } from '../../forge/text/pull-marker.ts';
 import { UpdateHistory } from '../../forge/updates/history.ts';
 import type { CommitId, WallMs } from '../../protocol/values/ids.ts';
-import { isRecheck, parsePullKey } from '../../protocol/values/task-key.ts';
+import { isRecheck } from '../../protocol/values/task-key.ts';
 import type { Work } from '../../view/work.ts';
 import { hasInstructions, isOnlyAboutMerging, parsePeerCommand } from '../commands/syntax/grammar.ts';
 import type { FactLoaders } from './facts/fact.ts';
 import { type OpenPull, readOpenPull } from './open-pull.ts';
 import type { Notice, PullSnapshot } from './plan/input.ts';
+import { isConflictRepair } from './plan/line/repairs.ts';
 import { listAnswers } from './plan/posts.ts';
 import { endOf, hasFoundConflict, isVerdictCurrent } from './plan/recheck.ts';
 import type { PullWish } from './plan/wish.ts';
@@ -165,9 +166,11 @@ function withoutBareCommands(pull: OpenPull, { answeredIds, expiredIds }: PullWi
   };
 }
 
-/** If an agent has just resolved a conflict or merged the base branch, returns the time of its push. Otherwise 0. */
+/** If a follow-up has pushed a commit that merges with the current tip of the base branch, returns when. Otherwise 0. */
 function resolutionTimeOf(work: Work | null, baseTip: CommitId | null): number {
   const step = work?.head?.checkedBy;
   if (!step?.continues || isRecheck(step)) return 0;
-  return parsePullKey(step.key)?.event.kind === 'conflict' || isVerdictCurrent(work, baseTip) ? endOf(step) : 0;
+  // The result of an older PC does not say which tip it has merged.
+  const mayHaveTip = step.result?.base === undefined && isConflictRepair(step);
+  return mayHaveTip || isVerdictCurrent(work, baseTip) ? endOf(step) : 0;
 }

@@ -78,6 +78,7 @@ export const toFollowUpTask = ({ task: { body }, state }: KnownTask): FollowUpTa
   createdAt: body.createdAt,
   startedAt: state.attempts.at(-1)?.startedAt,
   hasAsked: state.phase.name === 'failed' && state.phase.question !== undefined,
+  hadNoAgent: state.attempts.at(-1)?.noAgent === true,
   endedAt: endTimeOf(body, state),
   ...(body.source.type === 'pull' && {
     threadIds: body.source.threads,

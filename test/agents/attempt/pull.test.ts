@@ -177,7 +177,7 @@ describe('more work on a pull request', () => {
     const base = pc.personPushes({ 'a.txt': 'theirs\n', '.github/workflows/ci.yml': 'on: push\n' });
     const resolve = 'grep -q "<<<<<<<" a.txt && printf "ours\\ntheirs\\n" > a.txt && git add a.txt';
     await pushed(pc.start(`${resolve} && ${commit} && echo I kept both.`, jobFor(pullTask({ why: 'conflict' }))));
-    expect(pc.forge.replies).toMatchObject([{ body: expect.stringMatching(/resolve the conflicts.*I kept both/s) }]);
+    expect(pc.forge.replies).toEqual([]);
     expect(parentsOf(branch)).toEqual([tip, base]);
     expect(person(pc.origin, 'show', `${branch}:a.txt`)).toBe('ours\ntheirs');
     expect(filesAt(branch)).toContain('.github/workflows/ci.yml');

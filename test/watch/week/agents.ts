@@ -7,6 +7,7 @@ import { Grants } from '../../../src/agents/publish/grants.ts';
 import { NewBranchPublisher } from '../../../src/agents/publish/new-branch.ts';
 import type { Publisher, PublishRequest } from '../../../src/agents/publish/publisher.ts';
 import { toRecheckResult } from '../../../src/agents/recheck/recheck.ts';
+import { createConflictVerdict } from '../../../src/agents/testing/base-branch.ts';
 import { withVerdict } from '../../../src/agents/testing/with-verdict.ts';
 import { ForgeError } from '../../../src/forge/errors.ts';
 import { PullRequestForge } from '../../../src/forge/pull-request-forge.ts';
@@ -112,6 +113,8 @@ export class Attempt {
     this.#abort.signal.throwIfAborted();
     if (head === undefined || head.id !== recheckedHeadOf(task.body)) return failedResult('another head', null, true);
     if (random.chance(0.05)) return failedResult('the PC has a problem', null);
+    if (forge.overlap && head.buildsOn !== tip.id)
+      return toRecheckResult(task, head.id, createConflictVerdict({ branch: 'main', commit: tip.id }, ['a.ts']));
     return toRecheckResult(task, head.id, forge.check(head, tip));
   }
 
@@ -126,7 +129,7 @@ export class Attempt {
     // What people say from now on comes too late for this agent.
     await sleep(random.whole(0, 20_000));
     this.#abort.signal.throwIfAborted();
-    return this.#world.fates.shift() ?? drawFate(random);
+    return this.#world.fates.shift() ?? (this.#world.forge.overlap ? 'passed' : drawFate(random));
   }
 
   async #work(): Promise<AttemptResult> {
@@ -146,6 +149,9 @@ export class Attempt {
     }
     const start = target && forge.branches.get(target.branch);
     if (start === undefined) return failedResult('the branch is gone', null, true);
+    const tipAtStart = this.#baseTip();
+    if (forge.overlap === 'change-log' && target?.followUp?.why === 'conflict')
+      this.#report({ type: 'details', details: { noAgent: true } });
     const fate = await (this.#world.takeTurn?.(this.#job, this.notes, this.#report) ?? this.#takeTurn());
     if (fate === 'crashes' || fate === 'quits') return failedResult(`the agent ${fate}`, null, fate === 'quits');
     // Each text is new, so that a text which appears twice is the mesh's doing.
@@ -161,7 +167,8 @@ export class Attempt {
     }
     const commit = forge.commit(start, fate === 'removes' ? 'not-run' : fate, { task: task.id, attempt, event });
     if (fate === 'removes') commit.removedTests = (commit.removedTests ?? 0) + 1;
-    const verdict = forge.check(commit, this.#baseTip());
+    commit.buildsOn = tipAtStart.id;
+    const verdict = forge.check(commit, forge.overlap ? tipAtStart : this.#baseTip());
     const outcome = await publisher.publish({
       commit: commit.id,
       workspace: { publishDir: '', tipAtStart: start?.id } as PublishRequest['workspace'],

@@ -53,6 +53,8 @@ export interface Commit {
   removedTests?: number | undefined;
   /** Set for a merge of main that changes nothing else. */
   readonly isCleanMerge?: true;
+  /** The tip of main when its agent began. */
+  buildsOn?: CommitId;
 }
 
 export interface Tip {
@@ -174,6 +176,9 @@ export class MemoryForge {
   readonly hasWorkflow: boolean;
   readonly workflow: Workflow;
   readonly skewMs: number;
+  readonly overlap: Settings['overlap'];
+  /** How often the mesh has run the checks. */
+  testRunCount = 0;
   readonly decide: Decide;
   /** From then on, every check reports. */
   isCalm = false;
@@ -192,6 +197,7 @@ export class MemoryForge {
     this.hasWorkflow = settings.hasWorkflow;
     this.workflow = new Workflow(this.now, tell);
     this.skewMs = settings.skewMs;
+    this.overlap = settings.overlap;
   }
 
   streamOf = (name: string): Random => this.#random.fork(name);
@@ -371,7 +377,7 @@ export class MemoryForge {
   commit(parent: Commit | null, quality: Commit['quality'], trailers: Commit['trailers'] = null): Commit {
     const id = commitIdOf(trailers === null ? `${this.nextId()}` : `${trailers.event} ${trailers.attempt}`);
     const random = this.streamOf(`commit ${id}`);
-    const [calls, renames] = [random.chance(0.6) ? this.main.version : null, random.chance(0.5)];
+    const [calls, renames] = [random.chance(0.6) && !this.overlap ? this.main.version : null, random.chance(0.5)];
     const commit: Commit = {
       id,
       parent,
@@ -397,13 +403,15 @@ export class MemoryForge {
       if (lag.chance(0.2)) this.#lag(pull, lag.whole(1_000, 60_000));
       pull.head = commit;
       pull.pushes.push({ commit: commit.id, at: this.now() });
-      pull.hasConflict &&= streamOf('conflict').chance(0.2);
+      pull.hasConflict = this.overlap
+        ? commit.buildsOn !== this.main.id
+        : pull.hasConflict && streamOf('conflict').chance(0.2);
       this.noteActivity(null);
     }
     const [ci, lint] = [streamOf('ci'), streamOf('lint')];
     setTimeout(
       () => {
-        commit.ci = ci.chance(0.75) ? 'passed' : 'failed';
+        commit.ci = ci.chance(0.75) || this.overlap ? 'passed' : 'failed';
         this.#tell(`CI has ${commit.ci} on ${commit.id.slice(0, 7)}`);
         this.noteActivity(null);
       },
@@ -431,6 +439,7 @@ export class MemoryForge {
   moveMain(changes: Partial<Tip>): void {
     this.main = { ...this.main, ...changes, id: commitIdOf(this.main.id) };
     this.#tell(`main is at ${this.main.id.slice(0, 7)}${this.main.isBroken ? ', and broken' : ''}`);
+    if (this.overlap) for (const pull of this.openPulls()) pull.hasConflict = true;
   }
 
   /** What the checks say on the merge of a head with a tip of main. */
@@ -448,6 +457,7 @@ export class MemoryForge {
 
   /** The mesh runs the checks. */
   check(head: Commit, tip: Tip = this.main): Verdict {
+    this.testRunCount += 1;
     const verdict = this.judge(head, tip);
     head.verdict = verdict.type === 'not-run' ? 'unverified' : verdict.type;
     if (verdict.type !== 'failed') this.checkedPairs.add(`${head.id} ${tip.id}`);

@@ -16,6 +16,7 @@ const slotMs = 10_000;
  */
 export class Network {
   hasFaults: boolean;
+  requestCount = 0;
   readonly #random: Random;
   readonly #tell: (line: string) => void;
 
@@ -31,6 +32,7 @@ export class Network {
   }
 
   wire: Wire = async (name, request) => {
+    this.requestCount += 1;
     if (!this.hasFaults) return request();
     const random = this.#streamOf(name);
     const dice = random.next();

@@ -88,6 +88,7 @@ const hasChanged = (a: PullRequestStatus, b: PullRequestStatus | undefined): boo
   a.size?.join() !== b.size?.join() ||
   a.parts?.join() !== b.parts?.join() ||
   a.reason !== b.reason ||
+  a.place !== b.place ||
   (
     ['state', 'checks', 'review', 'isStopped', 'waitsFor', 'endedAt', 'head', 'base', 'merge', 'hasRequest'] as const
   ).some((field) => a[field] !== b[field]);

@@ -209,7 +209,7 @@ export const mergeTable: MergeTable = {
   'other-pull-first': {
     ...wait,
     wire: 'turn',
-    label: 'Next to merge',
+    label: 'In line',
     text: 'another pull request will be merged first',
   },
   updating: {
@@ -334,6 +334,21 @@ export const mergeTable: MergeTable = {
     wire: 'conflict',
     label: 'Conflict',
     text: 'resolve the merge conflict, unless an agent resolves it first',
+  },
+  'repair-waits': {
+    ...wait,
+    wire: 'conflict',
+    label: 'Conflict',
+    text: 'the conflict will be resolved after other merges and repairs, or now if you comment `/peer`',
+    brief: 'conflict waits in line',
+    inRow: 'first',
+  },
+  'conflict-returns': {
+    ...repairable,
+    wire: 'conflict',
+    label: 'Conflict',
+    text: 'there is a new conflict after two repairs, so comment `/peer` to have it resolved',
+    brief: 'conflict needs a `/peer`',
   },
   'bot-rebases': {
     ...wait,

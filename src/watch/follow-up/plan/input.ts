@@ -10,6 +10,7 @@ import type { Rule } from '../facts/fact.ts';
 import { facts } from '../facts/table.ts';
 import type { OpenPull } from '../open-pull.ts';
 import type { FollowUpTask, TrackedPull } from '../pull-mesh.ts';
+import type { Clearance } from './line/arrange.ts';
 import type { PullWish } from './wish.ts';
 
 /** A comment that the mesh has posted with `commentOnce`. */
@@ -54,8 +55,7 @@ export interface PullSnapshot extends PullWish {
   readonly autoMerge: 'off' | 'with-rules' | 'any-branch';
   /** Whether the mesh, and not a person, seems to have turned on the forge's auto-merge or used the merge queue. */
   readonly isMergeScheduledByMesh: boolean;
-  /** Whether another pull request is about to be merged into the base branch, so that a recheck now would be wasted. */
-  readonly isAnotherPullNext: boolean;
+  readonly clearance: Clearance;
 }
 
 /** The forge has refused to merge or update this head commit. `since` is the first refusal, and `at` is the latest. */
@@ -71,7 +71,9 @@ export interface Refusal {
 export interface PollMemory {
   readonly lastSeen?: Pick<OpenPull, 'head' | 'base'>;
   readonly headSeenAt: WallMs;
-  /** When this PC first saw that the head commit has a conflict. */
+  /** Since when the merge has been waiting for an answer of the forge. */
+  readonly pendingSince?: WallMs | undefined;
+  /** When a poller first saw that the head commit has a conflict. */
   readonly conflictSeenAt?: WallMs | undefined;
   readonly refusal?: Refusal;
   readonly performedActions: readonly { readonly id: string; readonly at: WallMs; readonly outcome: string }[];
@@ -79,14 +81,17 @@ export interface PollMemory {
 
 export const emptyMemory: PollMemory = { headSeenAt: wallMs(0), performedActions: [] };
 
-export function recordPoll(memory: PollMemory, { head, base, isMergeable }: OpenPull, now: WallMs): PollMemory {
+export function recordPoll(memory: PollMemory, { pull, trackedPull }: PullSnapshot, now: WallMs): PollMemory {
+  const { head, base, isMergeable } = pull;
+  const { lastStatus } = trackedPull;
   const isSameHead = memory.lastSeen?.head === head;
-  const knownConflictAt = isSameHead && isMergeable !== true ? memory.conflictSeenAt : undefined;
+  const toldConflictAt = lastStatus?.head === head ? lastStatus.wait?.[0] : undefined;
+  const knownConflictAt = toldConflictAt ?? (isSameHead ? memory.conflictSeenAt : undefined);
   return {
     ...memory,
     lastSeen: { head, base },
     headSeenAt: isSameHead ? memory.headSeenAt : now,
-    conflictSeenAt: knownConflictAt ?? (isMergeable === false ? now : undefined),
+    conflictSeenAt: isMergeable ? undefined : (knownConflictAt ?? (isMergeable === false ? now : undefined)),
   };
 }
 

@@ -18,17 +18,15 @@ import { findQueueNeed, planQueueRemovalComment, triageFailedChecks } from './ch
 import { planColleagueComment } from './colleagues.ts';
 import { buildFollowUpContext, findWaitingRequest, isHeadTrusted, withoutHandledComments } from './context.ts';
 import { hasOpenTask, type PlanInput, type PollInput, withThreads } from './input.ts';
+import { hasReachedFollowUpLimit, maxFollowUps } from './line/repairs.ts';
 import { planMerge, planUnschedule } from './merge/actions.ts';
 import { planNoAgentComment, planReasonComment, planRequirementComment } from './merge/comments.ts';
-import { decideMerge, findLongLivedHead, type MergeDecision } from './merge/decide.ts';
+import { decideMerge, findLongLivedHead, findRepairDelay, type MergeDecision } from './merge/decide.ts';
 import { mustKeepReading, takesTurn } from './merge/pacing.ts';
 import { hasDeletedRequest, hasEditedRequest, listRemarks } from './posts.ts';
 import { findOpenRecheck, findRecheckNeed, planRecheck } from './recheck.ts';
 import { commentOnce, formatCodeSpans, type PullAction, type PullStep, unlessPerformed, waitStep } from './steps.ts';
 import { planVerdict } from './verdict.ts';
-
-/** The limit per pull request. Without it, a bot that reviews every commit would cause an endless, costly loop. */
-export const maxFollowUps = 20;
 
 export function* planPullStep(input: PollInput): Rule<PullStep> {
   const step = planStopRecord(input) ?? (yield* planVerdict(input)) ?? (yield* planNextStep(yield* withThreads(input)));
@@ -43,7 +41,8 @@ function* planNextStep(input: PlanInput): Rule<PullStep> {
     planUnschedule(input, decision) ??
     (input.isStopped ? (planCancel(input) ?? planStopComment(input)) : yield* planWork(input, decision));
   if (step !== null && step.type !== 'wait') return step;
-  const isIdle = step === null && findOpenRecheck(input.work) === undefined;
+  const isIdle =
+    step === null && findOpenRecheck(input.work) === undefined && (yield* findRepairDelay(input)) !== 'repair-waits';
   return (
     planReasonComment(input, decision, isIdle) ??
     step ??
@@ -173,6 +172,8 @@ function* planStepForNeed(input: PlanInput, need: FollowUpNeed): Rule<PullStep |
   if (input.queueState.type === 'queued') return null;
   if (isEmpty || (yield* isLeftToBot(input))) return null;
   if (yield* areRepairsPaused(input)) return planPausedRepairsComment(input);
+  // A repair of checks merges the base branch too, so it would resolve the conflict out of turn.
+  if ((yield* findRepairDelay(input)) !== null) return null;
   if (need.kind === 'conflict' || need.recheckReport !== undefined) return yield* planSubmit(input, need);
   const triage = yield* triageFailedChecks(input, need);
   return triage?.type === 'fixable' ? yield* planSubmit(input, triage.need, triage.failures) : triage;
@@ -189,11 +190,11 @@ function* planSubmit(
   need: FollowUpNeed,
   failures: readonly FailedCheck[] = [],
 ): Rule<PullStep | null> {
-  const { pull, trackedPull, tasks } = input;
+  const { pull, trackedPull } = input;
   const { key } = need;
   const longLivedHead = yield* findLongLivedHead(input);
   if (longLivedHead !== null) return planNoAgentComment(input, key, longLivedHead);
-  if (new Set(tasks.map((task) => task.key)).size >= maxFollowUps) {
+  if (hasReachedFollowUpLimit(input)) {
     const problem = `has reached the limit of ${maxFollowUps} follow-ups by agents. Make any further changes yourself`;
     const comment = commentOnce(input, { type: 'follow-up-limit' }, `This pull request ${problem}.`);
     return comment ?? { type: 'warn', id: key, problem: `it ${problem}` };
@@ -201,6 +202,7 @@ function* planSubmit(
   const question = findQuestion(input);
   const source = {
     ...toPullSource(pull, need),
+    ...(need.kind === 'reviews' && input.conflictSeenAt !== undefined && { hasConflict: true as const }),
     ...(trackedPull.task === null && { adopted: true as const }),
     ...(need.kind === 'reviews' && !question && input.lastReply && { origin: formatLastMessage(input.lastReply) }),
   };

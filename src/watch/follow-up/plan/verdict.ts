@@ -9,6 +9,9 @@ import { hasRunChecks, holdCauseOf } from '../../../view/work.ts';
 import { describeHead } from '../../report/head-text.ts';
 import type { Rule } from '../facts/fact.ts';
 import { hasOpenTask, type PollInput, withThreads } from './input.ts';
+import { quietBaseMs } from './line/arrange.ts';
+import { isConflictRepair, maxUnattendedRepairs } from './line/repairs.ts';
+import { findRepairDelay, findSufficientApproval } from './merge/decide.ts';
 import { isHeld } from './merge/holds.ts';
 import { findMissingChecks } from './merge/requirements.ts';
 import { isHoldAccepted, mayAcceptHold } from './merge/result-warnings.ts';
@@ -17,8 +20,34 @@ import { formatCodeSpans, type PullAction, unlessPerformed } from './steps.ts';
 
 /** Updates the draft state and the shown test result, if a crash, a recheck or a push has left them outdated. */
 export function* planVerdict(input: PollInput): Rule<PullAction | null> {
-  if (input.trackedPull.task === null) return planHold(input) ?? planResultComment(input);
-  return planHold(input) ?? planDescription(input) ?? (yield* planReady(input));
+  const hold = planHold(input);
+  if (hold !== null) return hold;
+  const section = yield* withConflictNote(toSection(input), input);
+  if (input.trackedPull.task === null) return section && planResultComment(input, section);
+  return (section && planDescription(input, section)) ?? (yield* planReady(input));
+}
+
+const conflictNotes = {
+  'repair-waits': `issue-mesh resolves one conflict at a time, once the base branch has not changed for ${quietBaseMs / 60_000} minutes.`,
+  'conflict-returns': `Agents have already resolved ${maxUnattendedRepairs} conflicts here, so issue-mesh waits for your comment or review.`,
+};
+
+/** Tells the person whom the pull request needs why its conflict stays. Returns null until the line has decided that. */
+function* withConflictNote(section: VerdictSection | null, polled: PollInput): Rule<VerdictSection | null> {
+  if (section === null || polled.conflictSeenAt === undefined) return section;
+  const input = yield* withThreads(polled);
+  const delay = yield* findRepairDelay(input);
+  if (delay === null || (yield* findSufficientApproval(input))) return section;
+  if (delay === 'repair-waits' && input.clearance.repair === undefined) return null;
+  const conflictNote = `**This pull request has a conflict.** ${conflictNotes[delay]} To have the conflict resolved now, comment \`/peer\`.`;
+  return { ...section, conflictNote };
+}
+
+/** A note can come and go on one commit, so only the last action of the type counts as performed. */
+function unlessShown(input: PollInput, type: 'describe' | 'show-result', section: VerdictSection): PullAction | null {
+  const { commit, costUsd, conflictNote } = section;
+  const id = [type, commit, input.work?.head?.checkedBy?.id, costUsd, conflictNote].join(' ');
+  return input.performedActions.findLast((one) => one.id.startsWith(type))?.id === id ? null : { type, id, section };
 }
 
 /** Makes a failing pull request a draft and turns off auto-merge. Acts once per commit, so a person can undo both. */
@@ -58,30 +87,24 @@ function toSection({ pull, work }: PollInput): VerdictSection | null {
   };
 }
 
-function planDescription(input: PollInput): PullAction | null {
+function planDescription(input: PollInput, section: VerdictSection): PullAction | null {
   const { pull, work, trackedPull } = input;
-  const section = toSection(input);
-  if (section === null) return null;
   const checkedBy = work?.head?.checkedBy;
   // Older versions of issue-mesh put the test result in the description without a marked section. If the head's result
   // still comes from the task that opened the pull request, keep that text: it is up to date and includes logs.
   const hasCurrentOldResult = checkedBy?.id === trackedPull.task && !hasSection(pull.body);
   if (hasCurrentOldResult || withSection(pull.body, section) === pull.body) return null;
-  const id = `describe ${pull.head} ${checkedBy?.id}${section.costUsd ? ` ${section.costUsd}` : ''}`;
-  return unlessPerformed(input, { type: 'describe', id, section });
+  return unlessShown(input, 'describe', section);
 }
 
 /** The mesh does not edit the description of somebody else's pull request. It keeps the test result in one comment. */
-function planResultComment(input: PollInput): PullAction | null {
+function planResultComment(input: PollInput, section: VerdictSection): PullAction | null {
   const { pull, work } = input;
-  const section = toSection(input);
   const hasComment = pull.conversation.some(({ body }) => body.startsWith(resultMarker));
-  if (section === null || pull.fork !== null || (section.verdict === 'unchecked' && !hasComment)) return null;
-  return unlessPerformed(input, {
-    type: 'show-result',
-    id: `result ${pull.head} ${work?.head?.checkedBy?.id}`,
-    section,
-  });
+  if (pull.fork !== null || (section.verdict === 'unchecked' && !hasComment)) return null;
+  const repairs = work?.steps.filter((step) => isConflictRepair(step) && hasRunChecks(step)) ?? [];
+  const resolutions = repairs.flatMap(({ result }) => result?.commit ?? []);
+  return unlessShown(input, 'show-result', { ...section, resolutions });
 }
 
 /**

@@ -151,7 +151,7 @@ export class PullWorld {
       isMeshFull: false,
       mayMerge: true,
       autoMerge: this.#mayMerge ? 'any-branch' : 'off',
-      isAnotherPullNext: false,
+      clearance: { hasTurn: true, repair: 'now' },
     } as const;
     this.isResting = false;
     try {

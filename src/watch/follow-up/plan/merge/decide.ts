@@ -11,6 +11,8 @@ import { facts } from '../../facts/table.ts';
 import { isLeftToBot } from '../bot-updates.ts';
 import { findWaitingRequest } from '../context.ts';
 import { hasOpenTask, type PlanInput } from '../input.ts';
+import type { NeededRepair } from '../line/arrange.ts';
+import { isRepairUpToLine, judgeUnattendedRepair } from '../line/repairs.ts';
 import { canRecheck, endOf, findOpenRecheck, isBaseTooBusy, isVerdictCurrent } from '../recheck.ts';
 import { groupWarnings, type KeyedWarning } from './acceptance.ts';
 import {
@@ -44,8 +46,10 @@ interface MergeInput extends PlanInput, Pick<MergeDecision, 'requirements'> {
 /** What one rule has against the merge. Null if the rule has no objection. */
 type Finding = MergeReason | { readonly type: 'warnings'; readonly warnings: readonly KeyedWarning[] } | null;
 
+type MergeRule = (input: MergeInput) => Finding | Rule<Finding>;
+
 /** The first rule with a finding decides. If no rule has a finding, the mesh merges. */
-const mergeRules: readonly ((input: MergeInput) => Finding | Rule<Finding>)[] = [
+const mergeRules: readonly MergeRule[] = [
   ({ isStopped }) => (isStopped ? { type: 'stopped' } : null),
   (input) => (isAgentWorking(input) ? { type: 'agent-working' } : null),
   (input) => (findWaitingRequest(input) ? { type: 'request-waiting' } : null),
@@ -54,7 +58,7 @@ const mergeRules: readonly ((input: MergeInput) => Finding | Rule<Finding>)[] = 
   // Report an empty pull request before its failed tests, because it should be closed and not fixed.
   ({ pull }) => (pull.isEmpty ? { type: 'no-changes', base: pull.base } : null),
   (input) => (haveTestsFailed(input) ? { type: 'tests-failed' } : null),
-  (input) => (listDecisions(input, 'changes-requested').length > 0 ? { type: 'changes-requested' } : null),
+  findRequestedChanges,
   findChecksFileEdit,
   findUnknownTask,
   findCancellationOrHoldLabel,
@@ -72,6 +76,18 @@ const mergeRules: readonly ((input: MergeInput) => Finding | Rule<Finding>)[] = 
   findOwnStep,
 ];
 
+/** The rules that need a person even after a conflict is resolved. CI says nothing yet, as it may not run on a conflict. */
+const rulesAfterRepair: readonly MergeRule[] = [
+  findRequestedChanges,
+  findChecksFileEdit,
+  findCancellationOrHoldLabel,
+  findEndedBase,
+  findResultWarnings,
+  ({ requirements }) => requirements.find(({ type }) => type === 'open-conversations') ?? null,
+  findMissingApproval,
+  findRequiredReview,
+];
+
 /** A new commit on the pull request's branch is the usual remedy for these reasons. */
 export const reasonsForPush: readonly MergeReasonType[] = [
   'conflict',
@@ -86,7 +102,7 @@ export const retryDelayMs = { min: 2_000, max: 10 * 60_000 };
 /** How long the forge may take to get ready for a merge, or to update a branch, before the mesh reports a problem. */
 export const forgePatienceMs = 2 * 60_000;
 
-export function* decideMerge(input: PlanInput): Rule<MergeDecision> {
+export function* decideMerge(input: PlanInput, rules = mergeRules): Rule<MergeDecision> {
   const requirements = yield* listRequirements(input);
   let approval: ApprovalState | undefined;
   const mergeInput: MergeInput = {
@@ -97,7 +113,7 @@ export function* decideMerge(input: PlanInput): Rule<MergeDecision> {
       return approval;
     },
   };
-  for (const rule of mergeRules) {
+  for (const rule of rules) {
     const result = rule(mergeInput);
     const finding = result !== null && 'next' in result ? yield* result : result;
     if (finding === null) continue;
@@ -109,6 +125,29 @@ export function* decideMerge(input: PlanInput): Rule<MergeDecision> {
     return { reason: longLivedHead ?? finding, requirements, approval };
   }
   return { reason: null, requirements, approval };
+}
+
+/** Returns the approval if the merge needs nothing more from a person, or if the forge cannot tell yet. */
+export function* findSufficientApproval(input: PlanInput): Rule<ApprovalState | null> {
+  if (input.pull.isDraft) return null;
+  const { reason, approval = null } = yield* decideMerge(input, rulesAfterRepair);
+  return reason === null || (reason.type === 'forge-pending' && approval?.type === 'unknown') ? approval : null;
+}
+
+/** Returns the conflict repair that the line must allow first. Null if there is none, or if a person has asked for it. */
+export function* findNeededRepair(input: PlanInput): Rule<NeededRepair | 'limit-reached' | null> {
+  if (!(yield* isRepairUpToLine(input))) return null;
+  const since = input.conflictSeenAt ?? input.now;
+  return (yield* findSufficientApproval(input))
+    ? { stage: 'needed', since }
+    : yield* judgeUnattendedRepair(input, since);
+}
+
+/** Says why the line does not let the mesh repair the pull request's conflict now. */
+export function* findRepairDelay(input: PlanInput): Rule<'repair-waits' | 'conflict-returns' | null> {
+  const repair = yield* findNeededRepair(input);
+  if (repair === 'limit-reached') return 'conflict-returns';
+  return repair === null || input.clearance.repair === 'now' ? null : 'repair-waits';
 }
 
 /** The mesh never updates or repairs a long-lived branch such as `develop`. See `forge/pulls/long-lived.ts`. */
@@ -133,8 +172,14 @@ function* findDraft(input: MergeInput): Rule<Finding> {
 }
 
 function* findConflict(input: PlanInput): Rule<Finding> {
+  const delay = yield* findRepairDelay(input);
+  if (delay !== null) return { type: delay };
   if (input.pull.isMergeable !== false) return null;
   return { type: (yield* isLeftToBot(input)) ? 'bot-rebases' : 'conflict' };
+}
+
+function findRequestedChanges(input: PlanInput): Finding {
+  return listDecisions(input, 'changes-requested').length > 0 ? { type: 'changes-requested' } : null;
 }
 
 /** Only a person may merge a change of `.peer/checks.yml`. Otherwise a pull request could choose its own checks. */
@@ -240,10 +285,11 @@ function* findRefusal(input: MergeInput): Rule<Finding> {
 /** Returns what the mesh itself must still do: merge another pull request, update the branch, or run a recheck. */
 function findOwnStep(input: PlanInput): Finding {
   const { pull, work, baseTip, isMergeOnly } = input;
-  if (input.isAnotherPullNext) return { type: 'other-pull-first' };
+  const isTested = isVerdictCurrent(work, baseTip) && findOpenRecheck(work) === undefined;
+  const canUseTurn = pull.isBehind || isTested || canRecheck(input);
+  if (canUseTurn && !input.clearance.hasTurn) return { type: 'other-pull-first' };
   if (pull.isBehind) return { type: 'updating' };
-  if (isVerdictCurrent(work, baseTip) && findOpenRecheck(work) === undefined)
-    return pull.isMergeable === null ? { type: 'forge-pending' } : null;
+  if (isTested) return pull.isMergeable === null ? { type: 'forge-pending' } : null;
   if (canRecheck(input) || input.isMeshFull) return { type: isBaseTooBusy(input) ? 'base-too-busy' : 'rechecking' };
   return findOpenRecheck(work) === undefined ? { type: 'recheck-failed', isMergeOnly } : { type: 'no-pc-for-recheck' };
 }

@@ -1,4 +1,4 @@
-/** Which pull request is merged next, and which pull requests the poller must keep reading. */
+/** Which pull requests the poller must keep reading. */
 import { countBlockingThreads } from '../../../../forge/reviews.ts';
 import type { MergeReasonType } from '../../../../view/merge-reason.ts';
 import type { Rule } from '../../facts/fact.ts';
@@ -6,27 +6,21 @@ import { hasOpenTask, type PlanInput } from '../input.ts';
 import { canRecheck } from '../recheck.ts';
 import { approvalOf } from './approval.ts';
 import { isCiOverdue } from './ci.ts';
-import { type MergeDecision, retryDelayMs } from './decide.ts';
+import type { MergeDecision } from './decide.ts';
 import { findMissingChecks, isHeadNew } from './requirements.ts';
 
-/** Whether this pull request is next to merge: it lacks at most a branch update or a recheck. Others wait for it. */
+/** Whether the pull request uses its turn now: for a branch update, a recheck or the merge. */
 export function takesTurn(input: PlanInput, { reason, approval }: MergeDecision): boolean {
   if (approval?.type !== 'given') return false;
   if (reason === null || reason.type === 'updating') return true;
   return (reason.type === 'rechecking' || reason.type === 'base-too-busy') && canRecheck(input);
 }
 
-/** A pull request stays next in line while its CI runs. Otherwise every branch would be updated after every merge. */
-export function keepsTurn(input: PlanInput, { reason }: MergeDecision, tookTurnAt: number): boolean {
-  if (reason?.type === 'forge-pending') return input.now - tookTurnAt < retryDelayMs.max;
-  if (reason?.type !== 'checks-running' && reason?.type !== 'check-failed') return false;
-  const states = input.pull.checks.map(({ state }) => state);
-  return states.includes('running') || (isHeadNew(input) && !states.includes('failed'));
-}
-
 /** Whether to read the pull request at every poll, because the poller's quick test for changes could miss a change. */
 export function* mustKeepReading(input: PlanInput, decision: MergeDecision): Rule<boolean> {
   const { checks, isMergeable } = input.pull;
+  // The line says when the wait has ended.
+  if (decision.reason?.type === 'other-pull-first' || decision.reason?.type === 'repair-waits') return false;
   if (isMergeable === null || input.queueState.type === 'queued') return true;
   if (countBlockingThreads(input.threads, input.mergeRules) > 0) return true;
   // Keep reading while a task is open: if someone deletes the comment that started it, the task must be cancelled, and
@@ -36,7 +30,7 @@ export function* mustKeepReading(input: PlanInput, decision: MergeDecision): Rul
   if (isHeadNew(input) && findMissingChecks(checks, input).length > 0) return true;
   if (!input.areChecksInFingerprint && (isHeadNew(input) || checks.some(({ state }) => state !== 'passed')))
     return true;
-  return takesTurn(input, decision) || (yield* mustPollReason(input, decision));
+  return yield* mustPollReason(input, decision);
 }
 
 /**
