@@ -38,6 +38,7 @@ import { confirmReadAccess, openReadAccess, withoutForbiddenWork } from './read-
 import { AttemptReporter } from './reporting/attempt-reporter.ts';
 import { Delivery } from './steps/delivery.ts';
 import type { OpenAttempt } from './steps/open-attempt.ts';
+import { commitRoutineMerge } from './steps/routine-merge.ts';
 import { Steps } from './steps/steps.ts';
 
 /**
@@ -211,8 +212,11 @@ export class Attempt {
     const { job, executor } = attempt;
     const { workspace, meshSecret, planReservePercent } = attempt.context;
     const { usage } = this.#reporter;
-    this.#steps = new Steps(attempt, await restoreProgress({ job, workspace, meshSecret }, this.#signal));
+    const routineMerge = await commitRoutineMerge(attempt);
+    const first = routineMerge ?? (await restoreProgress({ job, workspace, meshSecret }, this.#signal));
+    this.#steps = new Steps(attempt, first);
     const result = await this.#steps.run();
+    if (routineMerge !== null && !this.#steps.hasStartedTurn) usage.reportDetails({ noAgent: true });
     if (this.#steps.hasStartedTurn && planReservePercent > 0 && executor.isPrepaid === true && !usage.hasPlanUsage)
       this.#reporter.log(
         `${executor.name} has not said how much of its plan is left, so planReservePercent had no effect`,

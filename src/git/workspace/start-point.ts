@@ -1,4 +1,4 @@
-import { rm, writeFile } from 'node:fs/promises';
+import { mkdir, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Task } from '../../protocol/record.ts';
 import { resultBranchOf } from '../../protocol/task/branch-names.ts';
@@ -15,6 +15,7 @@ import { WorkspaceError } from '../errors.ts';
 import { type GitOptions, git } from '../git.ts';
 import { fetchById, gitList, gitOutput, gitSucceeds, hasCommit, isAncestor } from '../git-queries.ts';
 import { type Base, findForcePushedTip, type Mirror } from '../mirror.ts';
+import { noMerge, resolveRoutineConflicts, type StartingMerge } from './routine-merge.ts';
 
 /**
  * Where an attempt starts, and what its commits build on. It is decided once, when the workspace opens:
@@ -158,14 +159,14 @@ export const mergeMessageOf = (commit: CommitId): string => `Merge commit '${com
 const mergeStateFiles = ['MERGE_HEAD', 'MERGE_MSG', 'MERGE_MODE', 'AUTO_MERGE', 'CHERRY_PICK_HEAD'];
 
 /**
- * Brings a fresh clone of `point.base` to the start point, and returns the files that conflict. No agent has touched the
+ * Brings a fresh clone of `point.base` to the start point, and describes the merge in its files. No agent has touched the
  * clone, so git may run in it.
  */
 export async function checkOutStartPoint(
   clone: string,
   { base, start, saved, merged, conflicting }: StartPoint,
-  { task, savedWorkDir, signal }: StartRequest,
-): Promise<readonly string[]> {
+  { task, savedWorkDir, scratch, signal }: StartRequest,
+): Promise<StartingMerge> {
   const options = cloneGitOptions(clone, signal);
   // git reports conflicts with exit code 1. The peer creates the commit, so git's own merge state goes.
   const applyWithConflicts = async (args: readonly string[]): Promise<readonly string[]> => {
@@ -176,7 +177,8 @@ export async function checkOutStartPoint(
   if (conflicting !== null) {
     await fetchById(savedWorkDir, conflicting.commit, options);
     const args = ['commit-tree', `${conflicting.commit}^{tree}`, '-p', conflicting.base, '-m', 'saved work'];
-    return applyWithConflicts(['cherry-pick', '--no-commit', commitIdSchema.parse(await gitOutput(args, options))]);
+    const change = commitIdSchema.parse(await gitOutput(args, options));
+    return { conflicts: await applyWithConflicts(['cherry-pick', '--no-commit', change]), isRoutine: false };
   }
   if (saved !== base) {
     await fetchById(savedWorkDir, saved, options);
@@ -188,5 +190,7 @@ export async function checkOutStartPoint(
   if (needsMerge) await writeFile(join(clone, '.git', 'MERGE_MSG'), `${mergeMessageOf(merged)}\n`);
   // Unlike `git reset --soft`, this also works while files have conflicts.
   if (start !== saved) await git(['update-ref', 'HEAD', start], options);
-  return conflicts;
+  if (!needsMerge) return noMerge;
+  await mkdir(scratch, { recursive: true });
+  return resolveRoutineConflicts({ ours: saved, theirs: merged, conflicts }, { ...options, scratch });
 }

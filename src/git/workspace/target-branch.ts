@@ -37,6 +37,10 @@ export class TargetBranch {
     this.#deps = deps;
   }
 
+  get isResolvedByPeer(): boolean {
+    return this.#context.isResolvedByPeer;
+  }
+
   /** Returns the name of the branch that the work aims at. */
   async findName(signal: AbortSignal): Promise<string> {
     const { task, point, remote } = this.#context;
@@ -73,8 +77,10 @@ export class TargetBranch {
     const { commit } = await this.getBaseline(signal);
     const branch = await this.findName(signal);
     const options = { gitDir: this.#context.mirror.dir, signal };
-    const isPinned = earlierTip !== undefined && (earlierTip === commit || (await hasCommit(earlierTip, options)));
-    const tip = isPinned ? earlierTip : await readBranchTip(this.#context.mirror, branch, signal);
+    // A conflict with a newer tip would go to an agent, whereas the next task may resolve it for nothing.
+    const pin = earlierTip ?? (this.isResolvedByPeer ? this.#context.point.merged : null);
+    const isPinned = pin !== null && (pin === commit || (await hasCommit(pin, options)));
+    const tip = isPinned ? pin : await readBranchTip(this.#context.mirror, branch, signal);
     if (tip === null || tip === commit || !(await isAncestor(commit, tip, options))) return { branch, commit };
     this.#baseline = { commit: tip, files: await listTreeFiles(tip, options) };
     return { branch, commit: tip };

@@ -67,6 +67,8 @@ export interface WorkspaceContext extends TitledAttempt {
   readonly point: StartPoint;
   /** The files that have conflicts when the agent starts. */
   readonly conflicts: readonly string[];
+  /** Whether the task's only job was a conflict, which `routine-merge.ts` has resolved. */
+  readonly isResolvedByPeer: boolean;
   /** The files of the base commit. */
   readonly files: readonly GitFileEntry[];
   /** The clone, as the agent gets it. */

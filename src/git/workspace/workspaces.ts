@@ -7,6 +7,7 @@ import { exists } from '../../base/files/inspect.ts';
 import { cleanUp } from '../../base/files/remove.ts';
 import type { RetentionStatus } from '../../protocol/agent.ts';
 import { resultBranchOf, startBranchOf } from '../../protocol/task/branch-names.ts';
+import { onlyResolvesConflict } from '../../protocol/task/conflict.ts';
 import { type CommitId, shortTaskId, type TaskId } from '../../protocol/values/ids.ts';
 import { type BaseKey, type BaseLease, Bases, withAccess } from '../base/bases.ts';
 import { openView } from '../base/view.ts';
@@ -27,6 +28,7 @@ import { readArtifacts, readAttemptRecord } from './attempt-record.ts';
 import { type Baseline, withPristineClone } from './baseline.ts';
 import { packRetainedWork } from './pack-retained.ts';
 import { listRetainedWorkspaces, pruneRetainedWorkspaces, retainWorkspace } from './retained.ts';
+import { noMerge } from './routine-merge.ts';
 import { checkOutStartPoint, findStartPoint, hasMerge, type StartPoint } from './start-point.ts';
 import { hasUnsavedWork } from './unsaved.ts';
 import { createVisibleFolder, findVisibleFolder, removeVisibleFolderIfEmpty } from './visible-folder.ts';
@@ -315,9 +317,9 @@ export class Workspaces {
     await cleanUp(retainedScratch);
     const files = base === mirror.base.commit ? tipFiles : await listTreeFiles(base, { gitDir: mirror.dir, signal });
     const hasLfs = files.some(isAttributesFile) && (await usesLfs(mirror.dir, base, signal));
-    let conflicts: readonly string[] = [];
+    let merge = noMerge;
     const apply = async (): Promise<void> => {
-      conflicts = await checkOutStartPoint(clone, point, startRequest);
+      merge = await checkOutStartPoint(clone, point, startRequest);
     };
     const work = { hasMerge: hasMerge(point), apply };
     const view = await openView({
@@ -355,9 +357,10 @@ export class Workspaces {
       if (request.basePolicy?.canBuildBesideAgent)
         prepared = this.#catchUpBase(trusted, withView, request).catch(() => {});
     };
+    const isResolvedByPeer = merge.isRoutine && savedWork === null && onlyResolvesConflict(task.body);
     return new Workspace({
       ...request,
-      coAuthor,
+      coAuthor: isResolvedByPeer ? null : coAuthor,
       root,
       closeFolder: (fate) => prepared.then(() => folder.close(fate)),
       mirror,
@@ -367,7 +370,8 @@ export class Workspaces {
       title,
       commitConventions,
       filesChangedSinceSession,
-      conflicts,
+      conflicts: merge.conflicts,
+      isResolvedByPeer,
       point,
       files,
       view,

@@ -94,7 +94,9 @@ describe.skipIf(lacksGitea)(onGitea('a mesh on the real Gitea'), () => {
     await runner.end(await runner.take(), 'SUCCESS');
     expect(await repository.pull(number)).toMatchObject({ merged: false });
 
-    await until('each commit is explained', async () => (await repository.comments(number)).length === 3);
+    await until('the repair is recorded', async () =>
+      (await repository.pull(number)).body.includes('resolved a conflict'),
+    );
     await repository.review(number, { event: 'APPROVED' });
     await until('the merge', async () => (await repository.pull(number)).merged);
     await until('the mesh knows of the merge', async () =>
@@ -109,7 +111,7 @@ describe.skipIf(lacksGitea)(onGitea('a mesh on the real Gitea'), () => {
     const [request, ...replies] = await repository.lineComments(number);
     expect(replies).toMatchObject([{ position: 1, body: expect.stringContaining(`About ${request?.id}.`) }]);
     expect(await repository.comments(number)).toMatchObject(
-      ['About [this review]', 'fix the failed checks', 'resolve the conflicts'].map((text) => ({
+      ['About [this review]', 'fix the failed checks'].map((text) => ({
         body: expect.stringContaining(text),
       })),
     );

@@ -212,7 +212,9 @@ it('its pull request is looked after until it is merged, though each of three PC
   expect(scene.fileAt(tip(), 'greeting.txt')).toBe('hello\nhola\n');
   expect(scene.filesAt(tip())).toEqual(['by-hand.txt', 'greeting.txt', 'more.txt']);
 
-  await story.until('the merge is explained', () => conversation().length === 4);
+  await story.until('the merge is recorded', () =>
+    scene.github.pulls().some(({ body }) => body?.includes('resolved a conflict')),
+  );
   scene.github.mergePull(pull.number);
   await story.tell(examples['pull_request closed']);
   await waitFor('every PC knows that it is merged', async () => {
@@ -227,7 +229,6 @@ it('its pull request is looked after until it is merged, though each of three PC
     expect.stringContaining('is meant to fix the failed checks'),
     expect.stringContaining(`\n\nAbout ${review}, run 3.\n\n`),
     expect.stringContaining('answers the review.\n\nworking'),
-    expect.stringContaining('is meant to resolve the conflicts'),
   ]);
   expect(scene.pullsFor(firstIssue)).toBe(1);
   const first = (await tasksFor(living[0]?.name ?? '', firstIssue)).find(({ state }) => state === 'done');

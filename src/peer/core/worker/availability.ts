@@ -5,6 +5,7 @@ import { type Cause, maxSuggestedFixes } from '../../../protocol/causes.ts';
 import type { Decline } from '../../../protocol/coordination/bids.ts';
 import type { Advert } from '../../../protocol/mesh/hello.ts';
 import type { Task } from '../../../protocol/record.ts';
+import { onlyResolvesConflict } from '../../../protocol/task/conflict.ts';
 import { formatRepository } from '../../../protocol/task/repository.ts';
 import { type PeerId, type TaskId, type WallMs, wallMs } from '../../../protocol/values/ids.ts';
 import { isRecheck } from '../../../protocol/values/task-key.ts';
@@ -143,7 +144,14 @@ export class Availability {
 type TaskAndState = Pick<CatalogueEntry, 'task' | 'state'>;
 
 /** Checking and publishing need no quota, unless a PC without quota has found that the work needs an agent after all. */
-export const needsAgent = (entry: TaskAndState): boolean => !isOnlyTested(entry) && !awaitsChecks(entry);
+export const needsAgent = (entry: TaskAndState): boolean =>
+  !isOnlyTested(entry) && !awaitsChecks(entry) && !mayBeRoutine(entry);
+
+/** Only the merge itself shows whether a conflict needs an agent. */
+const mayBeRoutine = ({ task, state }: TaskAndState): boolean =>
+  onlyResolvesConflict(task.body) &&
+  state.checkpoint === null &&
+  !state.attempts.some(({ outcome }) => outcome?.type === 'quota');
 
 /** Moved work has rules of its own (W3). */
 function awaitsChecks({ task, state }: TaskAndState): boolean {

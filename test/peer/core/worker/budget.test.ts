@@ -199,6 +199,18 @@ describe('the daily budget of a peer', () => {
     expect(violations(world)).toEqual([]);
   });
 
+  it.each<[string, AgentReport, string[]]>([
+    ['lets a routine conflict be resolved', readyToPush, ['done']],
+    ['tries any other conflict only once', { type: 'refused', why: leftUnfunded }, ['quota']],
+  ])('that is spent %s', (_, unfunded, expected) => {
+    const { world, tasks } = onAlpha(1, ({ isUnfunded }) => (isUnfunded ? [[100, unfunded]] : []));
+    says(world, tasks[0], costs(1));
+    const source = { type: 'pull' as const, number: 12, url: 'u', branch: 'b', why: 'conflict' as const, threads: [] };
+    const repair = submitted(world, world.submit('alpha', { source }));
+    world.runFor(90_000);
+    expect(outcomes(stateAt(world, 'alpha', repair))).toEqual(expected);
+  });
+
   it('includes the increase of each reported total, and nothing twice', () => {
     const { world, tasks } = onAlpha(2);
     const [one, two] = tasks;

@@ -1,0 +1,90 @@
+/**
+ * Resolves the two kinds of conflict that need no judgement: new entries in a change log, and a file that the base branch
+ * marks with `merge=union`, which GitHub ignores. In other files, people often do not want both sides.
+ */
+import { isUtf8 } from 'node:buffer';
+import { writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import type { CommitId } from '../../protocol/values/ids.ts';
+import { addToIndex, blobIdOf, diffTrees, filterByAttribute } from '../commit/staging/index-files.ts';
+import { type GitOptions, git } from '../git.ts';
+import { findMergeBase, gitBytes, gitOutput } from '../git-queries.ts';
+import { isChangeLog, keepsEntries, mergeChangeLog, type Versions } from './change-log.ts';
+
+/** The merge that a clone's files hold at the start of an attempt. */
+export interface StartingMerge {
+  readonly conflicts: readonly string[];
+  /** Whether the merge is complete, and can be published without a look by an agent. */
+  readonly isRoutine: boolean;
+}
+
+export const noMerge: StartingMerge = { conflicts: [], isRoutine: false };
+
+const maxFileBytes = 8 * 1024 ** 2;
+
+type Options = GitOptions & { readonly scratch: string };
+
+/** Completes git's merge of `theirs` into `ours` as far as possible, in a clone that no agent has touched. */
+export async function resolveRoutineConflicts(
+  {
+    ours,
+    theirs,
+    conflicts,
+  }: { readonly ours: CommitId; readonly theirs: CommitId } & Pick<StartingMerge, 'conflicts'>,
+  options: Options,
+): Promise<StartingMerge> {
+  const ancestor = await findMergeBase(ours, theirs, options);
+  if (ancestor === null) return { conflicts, isRoutine: false };
+  const theirFiles = new Map((await diffTrees(ancestor, theirs, options)).map(({ path, after }) => [path, after]));
+  const shared = (await diffTrees(ancestor, ours, options)).filter(({ path }) => theirFiles.has(path));
+  const paths = shared.map(({ path }) => path);
+  const unions = new Set(await filterByAttribute(theirs, ['merge', 'union'], paths, options));
+  // git has merged with the attributes of the pull request, which must not choose how its conflicts are resolved.
+  const ownUnions = await filterByAttribute(ours, ['merge', 'union'], paths, options);
+  const doubtful = new Set(ownUnions.filter((path) => !unions.has(path)));
+  const unresolved = new Set(conflicts);
+  for (const { path, before, after } of shared) {
+    if (!isChangeLog(path) && !(unions.has(path) && unresolved.has(path))) continue;
+    const versions = await readVersions([before, after, theirFiles.get(path) ?? null], options);
+    const text = versions && (await mergeText(path, versions, unions.has(path) || !unresolved.has(path), options));
+    if (text === null) doubtful.add(path);
+    else {
+      const id = await gitOutput(['hash-object', '-w', '--no-filters', '--stdin'], { ...options, input: text });
+      await addToIndex([{ path, modeAndId: `${modeOf(after)} ${id}` }], options);
+      await git(['checkout-index', '--force', '--index', '--', path], options);
+      unresolved.delete(path);
+    }
+  }
+  return { conflicts: [...unresolved], isRoutine: unresolved.size + doubtful.size === 0 };
+}
+
+const modeOf = (modeAndId: string | null | undefined): string | undefined => modeAndId?.split(' ')[0];
+
+/** Returns null unless all three are text files with the same mode. */
+async function readVersions(entries: readonly (string | null)[], options: Options): Promise<Versions | null> {
+  const texts: string[] = [];
+  for (const entry of entries) {
+    if (!entry?.startsWith('100') || modeOf(entry) !== modeOf(entries[0])) return null;
+    const bytes = await gitBytes(['cat-file', 'blob', blobIdOf(entry)], options, maxFileBytes);
+    if (bytes.length >= maxFileBytes || bytes.includes(0) || !isUtf8(bytes)) return null;
+    texts.push(bytes.toString());
+  }
+  const [ancestor = '', ours = '', theirs = ''] = texts;
+  return { ancestor, ours, theirs };
+}
+
+/** Returns null if the file needs judgement. */
+async function mergeText(
+  path: string,
+  versions: Versions,
+  mayUnite: boolean,
+  options: Options,
+): Promise<string | null> {
+  const changeLog = isChangeLog(path) ? mergeChangeLog(versions) : null;
+  if (changeLog !== null || !mayUnite) return changeLog;
+  const sides = ['ours', 'ancestor', 'theirs'] as const;
+  for (const side of sides) await writeFile(join(options.scratch, side), versions[side]);
+  const files = sides.map((side) => join(options.scratch, side));
+  const united = (await gitBytes(['merge-file', '--union', '--stdout', ...files], options)).toString();
+  return !isChangeLog(path) || keepsEntries(versions, united) ? united : null;
+}

@@ -1,0 +1,79 @@
+import fc from 'fast-check';
+import { expect, test } from 'vitest';
+import { isChangeLog, keepsEntries, mergeChangeLog } from '../../../src/git/workspace/change-log.ts';
+
+/** In these tests, `|` ends a line. */
+const toText = (lines: string): string => lines.replaceAll('|', '\n');
+const versionsOf = (ancestor: string, ours: string, theirs: string, save = toText) => ({
+  ancestor: save(ancestor),
+  ours: save(ours),
+  theirs: save(theirs),
+});
+
+test('a change log is known by its name', () => {
+  const names = ['CHANGELOG.md', 'packages/ui/Changelog.md', 'CHANGES.rst', 'NEWS', 'docs/release-notes.md'];
+  expect([...names, 'src/changelog.ts', 'changelog.yml', 'README.md', 'exchanges.md'].filter(isChangeLog)).toEqual(
+    names,
+  );
+});
+
+test.each([
+  ['at the top', '# L||- o|', '# L||- a|- o|', '# L||- b|- o|', '# L||- a|- b|- o|'],
+  ['at the end', '* o||# 1.0|', '* o|* a||# 1.0|', '* o|* b||# 1.0|', '* o|* b|* a||# 1.0|'],
+  ['in an empty section', '# U||# 1.0|', '# U||- a||# 1.0|', '# U||- b||# 1.0|', '# U||- b|- a||# 1.0|'],
+  ['in a list with blank lines', '- o|', '- a||- o|', '- b||- o|', '- a||- b||- o|'],
+  ['that end in the same line', '- o|', '- a|  - x|- o|', '- b|  - x|- o|', '- a|  - x|- b|  - x|- o|'],
+  ['with paragraphs', '- o|', '- a||  x|- o|', '- b|- o|', '- a||  x|- b|- o|'],
+  ['of which both have one', '- o|', '- a|- s|- o|', '- b|- s|- o|', '- a|- b|- s|- o|'],
+  ['that repeat an old one', '# U|# 1.0|- o|', '# U|- o|# 1.0|- o|', '# U|- b|# 1.0|- o|', '# U|- b|- o|# 1.0|- o|'],
+  ['without a last line break', '# L|- o', '# L|- o|- a', '# L|- o|- b', '# L|- o|- b|- a'],
+])('merges new entries %s, also as Windows saves them', (_, ancestor, ours, theirs, merged) => {
+  for (const save of [toText, (lines: string) => `\uFEFF${lines.replaceAll('|', '\r\n')}`])
+    expect(mergeChangeLog(versionsOf(ancestor, ours, theirs, save))).toBe(save(merged));
+});
+
+test.each([
+  ['adds a heading', '# U|## 1.1|- o|- p|'],
+  ['adds an underlined heading', '# U|1.1|---|- o|- p|'],
+  ['adds a version as a list item', '# U|- **v1.1**|- o|- p|'],
+  ['renames a heading', '# 1.1|- o|- p|'],
+  ['edits an entry', '# U|- O|- p|'],
+  ['continues an entry', '# U|- o|  more|- p|'],
+  ['removes an entry', '# U|- p|'],
+  ['adds the same entry elsewhere', '# U|- a|- o|- p|'],
+])('does not merge if one side %s', (_, side) => {
+  const [ancestor, other] = ['# U|- o|- p|', '# U|- o|- p|- a|'];
+  expect(mergeChangeLog(versionsOf(ancestor, other, side))).toBeNull();
+  expect(mergeChangeLog(versionsOf(ancestor, side, other))).toBeNull();
+});
+
+test.each([
+  ['keeps it', '# U|- a|# 1.1|- o|', true],
+  ['moves it into the release', '# U|# 1.1|- o|- a|', false],
+  ['loses it', '# U|# 1.1|- o|', false],
+  ['doubles an old one', '# U|- o|- a|# 1.1|- o|', false],
+])('judges a merge of a new entry with a release that %s', (_, merged, isKept) => {
+  expect(keepsEntries(versionsOf('# U|- o|', '# U|- o|- a|', '# U|# 1.1|- o|'), toText(merged))).toBe(isKept);
+});
+
+test('after any series of merges, each entry is there once, between the same old lines', () => {
+  const old = ['# Unreleased\n', '- x\n', '## Fixed\n', '# 1.0\n', '- y\n  more\n'];
+  const entry = fc.tuple(fc.nat(old.length - 1), fc.constantFrom('', '  more\n', '  - more\n'));
+  const pulls = fc.array(fc.array(entry, { maxLength: 3 }), { maxLength: 8 });
+  fc.assert(
+    fc.property(pulls, (places) => {
+      const sides = places.map((one, pull) =>
+        one.map(([at, rest], index) => ({ at, text: `- e${pull}${index}\n${rest}` })),
+      );
+      const withEntries = (entries: (typeof sides)[number]): string =>
+        old.flatMap((line, index) => [line, ...entries.flatMap(({ at, text }) => (at === index ? text : []))]).join('');
+      const ancestor = withEntries([]);
+      const merged = sides.reduce(
+        (theirs, side) => mergeChangeLog({ ancestor, ours: withEntries(side), theirs }) ?? '',
+        ancestor,
+      );
+      const inOrder = sides.flat().sort((a, b) => merged.indexOf(a.text) - merged.indexOf(b.text));
+      expect(merged).toBe(withEntries(inOrder));
+    }),
+  );
+});
