@@ -98,6 +98,7 @@ const stateFolder: Readonly<Record<Exclude<keyof Home, 'folder'>, string>> = {
   pauseMarker: internal,
   sandboxMarker: internal,
   sentNotifications: internal,
+  knownPulls: internal,
   legacyPulls: internal,
   idlePulls: internal,
   scratch: internal,

@@ -303,6 +303,8 @@ export interface Reviews {
   fetchFingerprints(pulls: readonly number[], isMerging: boolean): Promise<ReadonlyMap<number, PullFingerprint>>;
   /** Makes the next fingerprint cover this commit's latest checks, on a forge where it may lag. */
   invalidateChecks?(commit: string): void;
+  /** Makes the next requests ask again for the features that the repository lacked, such as rulesets. */
+  forgetAbsences?(): void;
   /** Throws `invalid` if the same branches have an open pull request. `git/refusal.ts` classifies other refusals. */
   createPull(pull: NewPull): Promise<Pull>;
   markDraft(pull: number): Promise<void>;

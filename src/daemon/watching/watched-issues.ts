@@ -13,6 +13,7 @@ import type { Log } from '../../peer/driver.ts';
 import type { PeerService } from '../../peer/service.ts';
 import { draftOf as draftOfTask } from '../../protocol/record.ts';
 import { isTerminal, priorityOf } from '../../protocol/state.ts';
+import { noAgentBudgetUsd, onlyResolvesConflict } from '../../protocol/task/conflict.ts';
 import { type Draft, draftSchema } from '../../protocol/task/draft.ts';
 import { existingBranchOf } from '../../protocol/task/source.ts';
 import type { Note } from '../../protocol/values/attempt/notes.ts';
@@ -56,6 +57,7 @@ import { listNotesFor, listTasksToTell } from '../../watch/tasks/notes.ts';
 import { findTaskToPrioritize } from '../../watch/tasks/priority.ts';
 import { buildDraft, contentFromIssue, contentFromPrompt, type SubmissionContext } from '../requests/draft.ts';
 import { ClaimedWork } from './claimed-work.ts';
+import type { KnownPulls } from './known-pulls.ts';
 import { PartsTasks } from './parts-tasks.ts';
 import { alsoUnderFormerNames, type TaskLookup, underCurrentNames } from './renamed-view.ts';
 
@@ -67,6 +69,7 @@ export class WatchedIssues implements WatcherMesh {
   readonly #requestOrigin: SubmissionContext;
   readonly #service: PeerService;
   readonly #log: Log;
+  readonly #knownPulls: KnownPulls | undefined;
   readonly #specialists: ReadonlyMap<string, unknown>;
 
   constructor(
@@ -75,7 +78,9 @@ export class WatchedIssues implements WatcherMesh {
     { specialists }: SpecialistCatalogue,
     log: Log,
     updatedAt = 0,
+    knownPulls?: KnownPulls,
   ) {
+    this.#knownPulls = knownPulls;
     this.updatedAt = updatedAt;
     this.#log = log;
     // Discard per-issue warnings: a background submission has no terminal to print them to.
@@ -208,6 +213,11 @@ export class WatchedIssues implements WatcherMesh {
     ]);
   }
 
+  listPullStatuses(repository: RepositoryName): readonly PullRequestStatus[] {
+    const key = watchKeyOf(repository);
+    return this.#knownPulls?.list().filter((status) => status.repository === key) ?? [];
+  }
+
   listExpiredPulls(repository: RepositoryName): readonly ExpiredPull[] {
     return listExpiredPulls(this.#lookup(), repository, Date.now());
   }
@@ -274,7 +284,8 @@ export class WatchedIssues implements WatcherMesh {
       const { specialist: _, ...requires } = baseDraft.requires;
       return { ...baseDraft, ...draft, requires, answers: [], limits: { ...baseDraft.limits, budgetUsd: null } };
     }
-    const budgetUsd = findUnspentBudget(this.#lookup(), originalTask, draft.key, baseDraft.limits.budgetUsd);
+    const unspentUsd = findUnspentBudget(this.#lookup(), originalTask, draft.key, baseDraft.limits.budgetUsd);
+    const budgetUsd = unspentUsd === 0 && onlyResolvesConflict(draft) ? noAgentBudgetUsd : unspentUsd;
     const limits = { ...baseDraft.limits, budgetUsd };
     if (originalTask === null) return { ...baseDraft, ...draft, limits };
     // The earlier answers are history now, which an agent with its conversation does not need again.

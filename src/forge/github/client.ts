@@ -3,6 +3,7 @@ import { oneLine } from '../../base/lines.ts';
 import { ForgeError } from '../errors.ts';
 import type { Answer, ApiRequest, Query } from '../http/api.ts';
 import type { RepositoryName } from '../names.ts';
+import { Absences } from './api/absences.ts';
 import { type GitHubApi, type GitHubSettings, graphqlPath } from './api/api.ts';
 import type { GraphqlQuery } from './queries.ts';
 
@@ -19,6 +20,7 @@ export class RepositoryClient {
   readonly now: () => number;
   /** What every `path` follows. */
   readonly root: string;
+  readonly absences: Absences;
   /** By path, the ETag of the first page that `listRecent` has read last. */
   readonly etags = new Map<string, string | null>();
 
@@ -28,6 +30,7 @@ export class RepositoryClient {
     this.repository = repository;
     this.now = api.now;
     this.root = `/repos/${encodeURIComponent(repository.owner)}/${encodeURIComponent(repository.name)}`;
+    this.absences = new Absences(api.settings.login, this.root, api.now);
   }
 
   read(path: string, request: Pick<ApiRequest, 'query' | 'headers' | 'isFile'> = {}): Promise<Answer> {

@@ -47,7 +47,9 @@ export function createCodeHost(client: RepositoryClient): CodeHost {
     findEntryType: (path, ref) =>
       nullIfNotFound(client.get(entryTypeSchema, `/contents/${encodeURIComponent(path)}`, ref === null ? {} : { ref })),
     findBlobId: (path, ref) =>
-      nullIfNotFound(client.get(blobIdSchema, `/contents/${encodeURIComponent(path)}`, { ref })),
+      client.absences.readUnlessAbsent(`${ref}:${path}`, () =>
+        nullIfNotFound(client.get(blobIdSchema, `/contents/${encodeURIComponent(path)}`, { ref })),
+      ),
     listFolder: (folder, ref) =>
       listFolder(folder, {
         getContent: (schema, path) => client.get(schema, `/contents/${encodeURIComponent(path)}`, { ref }),

@@ -11,6 +11,8 @@ const maxAgeMs = 5 * 60_000;
 /** The first page of this list changes with every review, comment and push. */
 export const pullListQuery = { state: 'all', sort: 'updated', direction: 'desc', per_page: 10 } as const;
 
+const mergeable = { hasConflict: false, isBehind: false };
+
 type Overview = ReadonlyMap<number, PullFingerprint>;
 
 /**
@@ -21,6 +23,8 @@ type Overview = ReadonlyMap<number, PullFingerprint>;
 export class Fingerprints {
   readonly #client: RepositoryClient;
   #known: { readonly question: string; readonly overview: Overview; readonly readAt: number } | null = null;
+  /** Stands in while GitHub looks for conflicts. Otherwise each merge would seem to change all that have one. */
+  #lastMerging = new Map<string, typeof mergeable>();
   #listVersion: string | null = null;
   #changedAt = 0;
 
@@ -56,6 +60,7 @@ export class Fingerprints {
 
   async #query(numbers: readonly number[], isMerging: boolean): Promise<Overview> {
     const fingerprints = new Map<number, PullFingerprint>();
+    const knownMerging = new Map<string, typeof mergeable>();
     for (let offset = 0; offset < numbers.length; offset += pullsPerQuery) {
       const query = fingerprintsQuery(numbers.slice(offset, offset + pullsPerQuery));
       const response = await nullOn(
@@ -63,9 +68,16 @@ export class Fingerprints {
         nullIfRefused(this.#client.query(query, { isMerging })),
       );
       if (response === null) break;
-      for (const [alias, fingerprint] of Object.entries(response.repository))
-        if (fingerprint) fingerprints.set(Number(alias.slice(1)), fingerprint);
+      for (const [alias, pull] of Object.entries(response.repository)) {
+        if (pull === null) continue;
+        const { merging, value, ...fingerprint } = pull;
+        const number = Number(alias.slice(1));
+        const key = `${number} ${pull.head}`;
+        knownMerging.set(key, merging ?? this.#lastMerging.get(key) ?? mergeable);
+        fingerprints.set(number, { ...fingerprint, value: { ...value, ...knownMerging.get(key) } });
+      }
     }
+    this.#lastMerging = knownMerging;
     return fingerprints;
   }
 }

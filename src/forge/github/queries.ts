@@ -1,7 +1,6 @@
 /** What the REST API cannot do. Unlike a conditional REST request, every query counts against a rate limit. */
 import { z } from 'zod';
 import { commitIdSchema } from '../../protocol/values/ids.ts';
-import type { PullFingerprint } from '../reviews.ts';
 import { loginSchema, timeSchema } from './schemas.ts';
 
 export interface GraphqlQuery<T> {
@@ -180,17 +179,18 @@ const fingerprintSchema = z
     mergeStateStatus: z.string().optional(),
     commits: nodes(z.object({ commit: z.object({ statusCheckRollup: z.object({ state: z.string() }).nullable() }) })),
   })
-  .transform(({ state, commits, mergeable, mergeStateStatus, baseRef, ...fields }): PullFingerprint => {
+  .transform(({ state, commits, mergeable, mergeStateStatus, baseRef, ...fields }) => {
     // Null if there are no checks, or if the token may not see them.
     const checks = commits[0]?.commit.statusCheckRollup?.state ?? null;
-    // Both fields are `UNKNOWN` for a while after each push to the base. As booleans, they rarely change for that.
+    // Both fields are `UNKNOWN` for a while after each push to the base.
     const merging = { hasConflict: mergeable === 'CONFLICTING', isBehind: mergeStateStatus === 'BEHIND' };
     return {
       state,
       head: fields.headRefOid,
       baseTip: baseRef?.target?.oid ?? null,
       coversChecks: checks !== null,
-      value: { ...fields, state, checks, ...merging },
+      value: { ...fields, state, checks },
+      merging: mergeable === 'UNKNOWN' ? null : merging,
     };
   });
 

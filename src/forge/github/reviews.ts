@@ -83,6 +83,7 @@ export function createReviews(client: RepositoryClient): Reviews {
     fetchMergeRules: (base) => fetchMergeRules(client, base),
     fetchFingerprints: (pulls, isMerging) => fingerprints.fetch(pulls, isMerging),
     invalidateChecks: () => fingerprints.invalidate(),
+    forgetAbsences: () => client.absences.forgetAll(),
     createPull: ({ branch: head, isDraft: draft, ...pull }) =>
       client.post(pullSchema, '/pulls', { ...pull, head, draft }),
     markDraft: (pull) => mutate(pull, markDraftMutation),

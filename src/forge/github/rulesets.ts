@@ -12,8 +12,10 @@ import { type BranchRule, branchSchema, repositorySchema, ruleSchema } from './s
  * enough. Returns an empty list on older servers, and for private repositories whose plan has no rulesets.
  */
 const fetchBranchRules = async (client: RepositoryClient, branch: string): Promise<readonly BranchRule[]> =>
-  (await nullIfInaccessible(
-    client.get(z.array(ruleSchema), `/rules/branches/${encodeURIComponent(branch)}`, { per_page: pageSize }),
+  (await client.absences.readUnlessAbsent('rulesets', () =>
+    nullIfInaccessible(
+      client.get(z.array(ruleSchema), `/rules/branches/${encodeURIComponent(branch)}`, { per_page: pageSize }),
+    ),
   )) ?? [];
 
 const parseRuleParameters = <T>(rules: readonly BranchRule[], type: string, schema: z.ZodType<T>): readonly T[] =>

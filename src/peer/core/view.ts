@@ -12,7 +12,7 @@ import { dayOf } from '../../protocol/values/days.ts';
 import type { BlobId, Now, PeerId, TaskId, TaskKey } from '../../protocol/values/ids.ts';
 import { addUsd } from '../../protocol/values/money.ts';
 import { isRecheck } from '../../protocol/values/task-key.ts';
-import type { WatchKey } from '../../protocol/watch.ts';
+import type { PullRequestStatus, WatchKey } from '../../protocol/watch.ts';
 import type { ClaimFault } from './claims/claim-cache.ts';
 import type { Machines } from './machines.ts';
 import type {
@@ -157,6 +157,10 @@ export class CoreView {
     return pollers
       .views()
       .map((view) => (view.watch.maxOpen ? { ...view, queued: pulls.get(queueRefOf(view.key))?.queued ?? 0 } : view));
+  }
+
+  pulls(): readonly PullRequestStatus[] {
+    return this.#machines.pulls.all();
   }
 
   /** Returns the keys of the watches that `peer` added or last edited. */

@@ -31,6 +31,8 @@ export interface Home {
   readonly apiToken: string;
   readonly signInSalt: string;
   readonly sentNotifications: string;
+  /** A cache of the pull requests' statuses. */
+  readonly knownPulls: string;
   /** The cost history of agents, kept for a year. */
   readonly costs: string;
   /** Written only by older releases: the pull requests that users have merged, closed, deleted or dismissed. */
@@ -115,6 +117,7 @@ export function locateHome(env: Environment): Home {
     signInSalt: join(folder, 'sign-in-salt'),
     sentNotifications: join(folder, 'notifications.json'),
     costs: join(folder, 'costs'),
+    knownPulls: join(folder, 'pull-statuses.json'),
     legacyPulls: join(folder, 'pulls.json'),
     idlePulls: join(folder, 'resting-pulls.json'),
     store: join(folder, 'store'),

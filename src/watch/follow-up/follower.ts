@@ -91,7 +91,10 @@ export class Follower {
     const problem = needsSetting && !(await forge.host.fetchInfo()).allowsAutoMerge ? oldAutoMergeText : null;
     if (problem !== null && problem !== this.autoMergeProblem) mesh.warnAutoMergeProblem(repository, problem);
     this.autoMergeProblem = problem;
-    const pulls = [...mesh.listMeshPulls(repository), ...listAdoptedPulls()].sort((a, b) => a.number - b.number);
+    const statuses = new Map(mesh.listPullStatuses?.(repository).map((status) => [status.number, status]));
+    const pulls = [...mesh.listMeshPulls(repository), ...listAdoptedPulls()]
+      .map((pull) => ({ ...pull, lastStatus: pull.lastStatus ?? statuses.get(pull.number) ?? null }))
+      .sort((a, b) => a.number - b.number);
     this.#reader.forgetTips();
     this.#forgetChecksIfSelectionChanged();
     for (const number of this.#states.keys())
@@ -399,6 +402,7 @@ export class Follower {
     const { forge, mesh, now, mayStillMerge } = this.#deps;
     const { number } = tracked;
     const tasks = mesh.listFollowUps(pullKeyPrefix(repository, number));
+    forge.reviews.forgetAbsences?.();
     const read = await forge.reviews.fetchPull(number);
     if (read.state !== 'open') return;
     const isLongLived = (await findLongLivedCause(forge, read.branch, repository.base)) !== null;

@@ -80,6 +80,8 @@ export interface FollowUpMesh {
   readonly updatedAt?: number;
   /** Returns the pull requests that the mesh opened in a repository and that may still be open. */
   listMeshPulls(repository: RepositoryName): readonly TrackedPull[];
+  /** Returns the last known statuses, also of other people's pull requests, and from before this peer's start. */
+  listPullStatuses?(repository: RepositoryName): readonly PullRequestStatus[];
   /** Whether the mesh has reached its limit of open tasks. */
   isFull(): boolean;
   /** Lists a pull request's tasks, except for rechecks. `prefix` is the start that their task keys share. */

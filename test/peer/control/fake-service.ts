@@ -152,6 +152,10 @@ export class FakeService implements PeerService, View {
   /** The watched repositories that the test wants it to know. */
   watched: readonly WatchView[] = [];
 
+  pulls(): ReturnType<View['pulls']> {
+    return [...this.views.values()].flatMap(({ pull }) => pull ?? []);
+  }
+
   watches(): readonly WatchView[] {
     return this.watched;
   }
