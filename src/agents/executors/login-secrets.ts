@@ -1,7 +1,8 @@
 import { realpath } from 'node:fs/promises';
 import { join } from 'node:path';
-import { readRegularFile } from '../../base/files/regular-file.ts';
+import { readRegularBytes } from '../../base/files/regular-file.ts';
 import { registerSettings } from '../../base/secrets/private-text.ts';
+import { decodeAnyText } from '../../base/user-input/text-file.ts';
 import type { LoginNeeds } from '../../sandbox/sandbox.ts';
 
 const maxLoginFileBytes = 1024 * 1024;
@@ -15,7 +16,7 @@ export async function registerLoginSecrets(
 ): Promise<void> {
   if (login === undefined || login.folder === null) return;
   const file = join(login.folder, login.credentialsFileName);
-  const text = await readRegularFile(await realpath(file).catch(() => file), maxLoginFileBytes);
+  const bytes = await readRegularBytes(await realpath(file).catch(() => file), maxLoginFileBytes);
   // The file's ids are no secrets: a session may name its account.
-  if (text !== null) registerSettings(login.credentialsFileName, text);
+  if (bytes !== null) registerSettings(login.credentialsFileName, decodeAnyText(bytes));
 }

@@ -6,7 +6,7 @@ import { z } from 'zod';
 import { parseJson } from '../../base/parse-json.ts';
 import type { Environment } from '../../base/process-context.ts';
 import { registerFileSecrets, registerTokens } from '../../base/secrets/private-text.ts';
-import { readText } from '../../base/user-input/text-file.ts';
+import { decodeAnyText, readText } from '../../base/user-input/text-file.ts';
 import { readToml } from '../../base/user-input/toml.ts';
 import { isSecretFileName } from '../../git/local/changes.ts';
 import { findCommandLinePaths } from '../../sandbox/files/tools.ts';
@@ -144,8 +144,10 @@ async function registerSecretsIn(path: string, depth = 0): Promise<void> {
   if (stats === null || depth > 8 || publicNamePattern.test(basename(path))) return;
   for (const name of stats.isDirectory() ? await readdir(path).catch(() => []) : [])
     await registerSecretsIn(join(path, name), depth + 1);
-  const text = stats.isFile() && stats.size <= 256 * 1024 ? await readFile(path, 'utf8').catch(() => '') : '';
-  if (isSecretFileName(path)) registerFileSecrets(basename(path), text);
+  const bytes = stats.isFile() && stats.size <= 256 * 1024 ? await readFile(path).catch(() => null) : null;
+  if (bytes === null) return;
+  const text = decodeAnyText(bytes);
+  if (isSecretFileName(path)) registerFileSecrets(basename(path), bytes);
   // Prose and code have short words that look random, and many words after `key` that are no secrets. A pinned
   // commit, as in `actions/checkout@…`, is public.
   else if (!text.includes('\0')) registerTokens(basename(path), text.replaceAll(/@[\da-f]{40}\b/g, ''), 16);

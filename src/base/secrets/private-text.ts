@@ -1,4 +1,5 @@
 import { parseEnv } from 'node:util';
+import { decodeAnyText } from '../user-input/text-file.ts';
 import { secrets } from './secrets.ts';
 import { minSecretLength, secretNamePattern, secretsInVariable, splitSecret } from './values.ts';
 
@@ -10,11 +11,17 @@ const alphabets = '0123456789abcdefghijklmnopqrstuvwxyz'.repeat(2);
 /** A quoted string, a URL, or a word between the punctuation of any settings file. */
 const wordPattern = /"((?:[^"\\]|\\.)*)"|'([^']*)'|\b[a-z][\w+]{1,20}:\/\/[^\s"'<>]+|[^\s"'<>=,;:]+/g;
 
-/** Registers the secrets of a file that the user has named as private, in whatever syntax. */
-export function registerFileSecrets(fileName: string, text: string): void {
-  registerSettings(fileName, text);
-  registerTokens(fileName, text, minSecretLength);
+/** Registers the secrets of a file that the user has named as private, in whatever syntax and encoding. */
+export function registerFileSecrets(fileName: string, content: string | Buffer): void {
+  for (const text of typeof content === 'string' ? [content] : listReadings(content)) {
+    registerSettings(fileName, text);
+    registerTokens(fileName, text, minSecretLength);
+  }
 }
+
+/** No single encoding fits a binary file, or a UTF-8 file to which Windows PowerShell's `>>` has appended UTF-16. */
+const listReadings = (bytes: Buffer): ReadonlySet<string> =>
+  new Set([decodeAnyText(bytes), bytes.toString().replaceAll('\0', ''), bytes.toString()]);
 
 /** Registers the values that need not look random, because a word such as `password` stands before them. */
 export function registerSettings(fileName: string, text: string): void {

@@ -75,13 +75,17 @@ const dropShortAndDuplicateParts = (parts: readonly string[]): readonly string[]
   ...new Set(parts.filter((part) => part.length >= minSecretLength)),
 ];
 
-/** Returns the text and its common encodings: JSON, URL, XML, and base64 at each of the three byte alignments. */
+/** Returns one character for each byte. Without its last byte, Western text matches in both byte orders. */
+export const toUtf16Bytes = (text: string): string => Buffer.from(text, 'utf16le').toString('latin1').slice(0, -1);
+
+/** Returns the text and its common encodings: UTF-16, JSON, URL, XML, and base64 at each of the three byte alignments. */
 export function encodingsOf(text: string): readonly string[] {
   const encoded = encodeURIComponent(text);
   const variants = [
     text,
     // Git objects are searched as bytes.
     Buffer.from(text).toString('latin1'),
+    toUtf16Bytes(text),
     JSON.stringify(text).slice(1, -1),
     encoded,
     encoded.replaceAll(/%../g, (code) => code.toLowerCase()),

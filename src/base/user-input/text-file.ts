@@ -1,5 +1,5 @@
 import { isUtf8 } from 'node:buffer';
-import { constants, createReadStream } from 'node:fs';
+import { constants, createReadStream, readFileSync } from 'node:fs';
 import { lstat, open, readlink, stat } from 'node:fs/promises';
 
 /**
@@ -50,11 +50,28 @@ export function decodeText(bytes: Uint8Array, maxBytes: number): DecodedText {
   const encoding = detectEncoding(bytes);
   const isGuessed = encoding === 'windows-1252';
   if (isGuessed) assertWesternText(bytes);
-  const text = new TextDecoder(encoding).decode(bytes).replaceAll(/\r\n?/g, '\n');
+  const text = decodeAnyText(bytes, encoding);
   if (text.includes('\0')) throw new TextError('not a text file (it contains NUL characters): save it as UTF-8');
   if (Buffer.byteLength(text) > maxBytes) throw tooLargeError(maxBytes);
   return { text, warning: isGuessed ? guessedEncodingWarning : null };
 }
+
+/** Like `decodeText`, but never refuses. It is for the files of other programs, whose mistakes are not ours to report. */
+export const decodeAnyText = (bytes: Uint8Array, encoding = detectEncoding(bytes)): string =>
+  new TextDecoder(encoding).decode(bytes).replaceAll(/\r\n?/g, '\n');
+
+/** Reads a file with `decodeAnyText`. Returns an empty string if the file cannot be read. */
+export function readTextOrEmpty(path: string): string {
+  try {
+    return decodeAnyText(readFileSync(path));
+  } catch {
+    return '';
+  }
+}
+
+/** A binary file may begin like UTF-16 too, but it has NUL characters then. */
+export const isUtf16 = (bytes: Uint8Array): boolean =>
+  detectEncoding(bytes).startsWith('utf-16') && !decodeAnyText(bytes).includes('\0');
 
 function detectEncoding(bytes: Uint8Array): string {
   const [first, second] = bytes;

@@ -1,12 +1,12 @@
 import { lstat, realpath } from 'node:fs/promises';
 import { basename, join } from 'node:path';
-import { readRegularFile } from '../../base/files/regular-file.ts';
+import { readRegularBytes } from '../../base/files/regular-file.ts';
 import { registerFileSecrets } from '../../base/secrets/private-text.ts';
 import type { CommitId } from '../../protocol/values/ids.ts';
 import { isExampleFile } from '../commit/checks/leaks.ts';
 import { defaultExcludes } from '../commit/staging/default-excludes.ts';
 import { git } from '../git.ts';
-import { gitList, gitOutput, resolveCommit } from '../git-queries.ts';
+import { gitBytes, gitList, gitOutput, resolveCommit } from '../git-queries.ts';
 import type { LocalClone } from './clone.ts';
 
 /** The uncommitted changes in a user's clone. */
@@ -74,12 +74,12 @@ export async function registerCloneSecrets(
   // A folder may have such a name too.
   for (const [, id = '', path = ''] of stdout.matchAll(/^(\w+) (.+)$/gm))
     if (isSecretFileName(path))
-      registerFileSecrets(path, await gitOutput(['cat-file', 'blob', id], options).catch(() => ''));
+      registerFileSecrets(path, await gitBytes(['cat-file', 'blob', id], options).catch(() => ''));
 }
 
 /** Registers the secrets of a file, which may be a link, or missing. */
 export async function registerSecretsOf(name: string, file: string): Promise<void> {
-  registerFileSecrets(name, (await readRegularFile(await realpath(file).catch(() => file), 1024 ** 2)) ?? '');
+  registerFileSecrets(name, (await readRegularBytes(await realpath(file).catch(() => file), 1024 ** 2)) ?? '');
 }
 
 /** Counts the commits of `HEAD` that are on no branch of the remote. */

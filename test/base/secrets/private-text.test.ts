@@ -77,3 +77,19 @@ test.each([
   registerFileSecrets('.env', text);
   expect(secrets.redactRegistered(text)).toBe(text);
 });
+
+test.each<[string, string, (line: string) => Buffer]>([
+  ['UTF-16', 'süß-und-4711', (line) => Buffer.from(`\ufeff${line}`, 'utf16le')],
+  ['big-endian UTF-16 without a mark', 'big-end-4711', (line) => Buffer.from(line, 'utf16le').swap16()],
+  ['Windows-1252', 'grün-und-4711', (line) => Buffer.from(line, 'latin1')],
+  [
+    'UTF-8 that goes on in UTF-16',
+    'mixed-up-4711',
+    (line) => Buffer.concat([Buffer.from('A=1\n'), Buffer.from(line, 'utf16le')]),
+  ],
+])('finds a password in %s', (_, password, encode) => {
+  const bytes = encode(`DB_PASSWORD=${password}\r\n`);
+  registerFileSecrets('.env', bytes);
+  expect(secrets.redact(`with ${password}.`)).toBe('with ***.');
+  expect(secrets.findInFileChunk(bytes.toString('latin1'))).toMatchObject([{ name: 'DB_PASSWORD' }]);
+});

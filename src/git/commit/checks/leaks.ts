@@ -2,7 +2,8 @@ import { findSecretTokens } from '../../../base/secrets/formats.ts';
 import { isTokenLike } from '../../../base/secrets/private-text.ts';
 import { SecretMatcher } from '../../../base/secrets/secret-matcher.ts';
 import { secrets } from '../../../base/secrets/secrets.ts';
-import { minSecretLength } from '../../../base/secrets/values.ts';
+import { minSecretLength, toUtf16Bytes } from '../../../base/secrets/values.ts';
+import { decodeAnyText, isUtf16 } from '../../../base/user-input/text-file.ts';
 import type { CommitId } from '../../../protocol/values/ids.ts';
 import { GitError, type GitOptions, git } from '../../git.ts';
 import { gitBytes } from '../../git-queries.ts';
@@ -69,7 +70,9 @@ export async function findLeaks({
   const reader = new ObjectReader(({ id, type }, chunk) => {
     const path = pathByObjectId.get(id) ?? '';
     const tokens = isUsersWork ? findSecretTokens(chunk).map((text) => ({ name: 'a token or a key', text })) : [];
-    for (const { name, text } of [...secrets.findInFileChunk(chunk), ...tokens]) {
+    for (const { name, text: found } of [...secrets.findInFileChunk(chunk), ...tokens]) {
+      // `git grep` refuses the NUL characters of UTF-16.
+      const text = found.replaceAll('\0', '');
       matches.set(`${id} ${text}`, { text, secretName: name, location: describeLocation(type, path) });
       if (isUsersWork && isExampleFile(path) && !isTokenLike(text)) placeholders.add(text);
     }
@@ -106,18 +109,18 @@ export const isExampleFile = (path: string): boolean => /(?:example|sample|templ
 
 /** Returns the lines of a file as Latin-1, like `ObjectReader`. A session holds them as JSON strings. */
 function splitLines({ readContent }: LentFile) {
-  const lines = new Set(
-    readContent()
-      .toString('latin1')
-      .match(/[!-\xff](?:[^\r\n\0]*[!-\xff])?/g),
-  );
-  return [...lines]
-    .filter((line) => line.length >= minSecretLength)
-    .map((line) => ({
-      text: line,
-      variants: [line, JSON.stringify(line).slice(1, -1)].map((text) => ({ name: line, text })),
-    }));
+  const bytes = readContent();
+  const lines = findLines(isUtf16(bytes) ? Buffer.from(decodeAnyText(bytes)) : bytes);
+  return [...new Set(lines)].map((line) => ({
+    text: line,
+    variants: [line, JSON.stringify(line).slice(1, -1), toUtf16Bytes(line)].map((text) => ({ name: line, text })),
+  }));
 }
+
+const findLines = (bytes: Buffer): readonly string[] =>
+  (bytes.toString('latin1').match(/[!-\xff](?:[^\r\n\0]*[!-\xff])?/g) ?? []).filter(
+    (line) => line.length >= minSecretLength,
+  );
 
 /** Less text than this, such as `NODE_ENV=development`, is also written without having been copied. */
 const minCopiedLength = 24;

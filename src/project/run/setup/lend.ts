@@ -46,7 +46,7 @@ async function lendFile(clone: string, path: string, source: string, files: Lent
   if (!(await isInsideClone(clone, dirname(target)))) return 'the repository has a link in the place of its folder';
   const content = await readFile(source).catch(() => null);
   if (content === null) return `${source} cannot be read`;
-  registerFileSecrets(path, content.toString());
+  registerFileSecrets(path, content);
   try {
     await mkdir(dirname(target), { recursive: true });
     await writeFile(target, content, { flag: 'wx', mode: 0o400 });

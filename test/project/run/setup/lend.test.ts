@@ -63,6 +63,19 @@ describe('a file that a person lends', () => {
     expect(await log()).toContain('NODE_ENV=production');
   });
 
+  test.each([
+    ['a value', 'tr -d "\\000" < .env | grep -a SHOP_PASS > b.txt', 'SHOP_PASSWORD in `b.txt`'],
+    ['a longer copy', '{ cat .env; echo more; } > b.txt', 'most or all of the lent `.env` in `b.txt`'],
+  ])('in UTF-16 goes back to the agent if its work contains %s', async (_, leak, where) => {
+    writeFileSync(from(), '\ufeffPORT=3000\r\nSHOP_PASSWORD=from5power6shell7\r\n', 'utf16le');
+    const executor = `${counted} if [ $n = 1 ]; then ${leak}; else rm b.txt; echo c > c.txt; fi; cat .env`;
+    const { job, published, log } = start({ ...lends(), executor });
+    await published();
+    expect(pc.filesOf(job.task)).toEqual(['a.txt', 'c.txt']);
+    expect(await log()).toContain(where);
+    expect((await log()).replaceAll(/\W/g, '')).not.toContain('from5power6shell7');
+  });
+
   test('is in no checkpoint, and not in work that is kept on this PC', async () => {
     const first = start({ ...lends(), executor: 'echo b > b.txt; echo ready; sleep 60' });
     await first.said('ready');
