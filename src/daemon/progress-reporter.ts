@@ -7,7 +7,7 @@ import type { TaskView } from '../peer/core/step/io.ts';
 import { noRoundLinks } from '../peer/core/tasks/rounds.ts';
 import type { PeerService } from '../peer/service.ts';
 import { terminalPhaseOf } from '../protocol/state.ts';
-import { type WallMs, wallMs } from '../protocol/values/ids.ts';
+import { wallMs } from '../protocol/values/ids.ts';
 import { pollIntervalMs } from '../watch/intake/watcher.ts';
 import { ProgressComments } from '../watch/report/progress-comments.ts';
 import type { ReportedTask } from '../watch/report/progress-text.ts';
@@ -38,19 +38,19 @@ const jobName = 'updating comments';
  * Keeps the progress comments on issues up to date, in the repositories that this PC polls. Returns a function that
  * stops reporting.
  *
- * `requestsAllowedAt` returns the time at which the forge rate limit allows requests again.
+ * `hasQuota` says whether the forge's rate limit allows requests.
  */
 export function startProgressReporter(
   { env }: ProcessContext,
   service: PeerService,
-  requestsAllowedAt: () => WallMs,
+  hasQuota: (now: number) => boolean,
 ): () => void {
   const server = openForge(env);
   const comments = new ProgressComments(
     server,
     supervisedClock(jobName),
     wallMs(service.startedAt.getTime()),
-    requestsAllowedAt,
+    hasQuota,
   );
   const otherSide = new ClaimedWork(service, server.id);
   const reportAll = (): void => {
@@ -90,7 +90,7 @@ export function startProgressReporter(
     }, debounceMs);
   });
   const stopTimer = every(jobName, checkIntervalMs, () => {
-    if (Date.now() >= invalidateCacheAt && requestsAllowedAt() <= Date.now()) {
+    if (Date.now() >= invalidateCacheAt && hasQuota(Date.now())) {
       invalidateCacheAt = Number.POSITIVE_INFINITY;
       comments.invalidateCache();
     }

@@ -2,7 +2,6 @@ import { join } from 'node:path';
 import { usageError } from '../base/exit.ts';
 import { DisposeStack } from '../base/files/dispose-stack.ts';
 import type { ProcessContext } from '../base/process-context.ts';
-import { skipIdleCollections } from '../base/processes/garbage-collector.ts';
 import { secrets } from '../base/secrets/secrets.ts';
 import { every } from '../base/supervisor.ts';
 import { openForge } from '../forge/open.ts';
@@ -95,7 +94,6 @@ export async function runPeer(context: ProcessContext, flags: StartFlags, host: 
   if (webhooks !== null) log('info', 'webhook', { reason: `listening on ${webhooks.url}${webhookPath}` });
   host.onReady(crash);
   announceStart(peer, apiInfo, isNewMesh);
-  skipIdleCollections();
 
   const shouldRestart = await stopped;
   await resources[Symbol.asyncDispose]();
@@ -193,7 +191,7 @@ async function startForgeJobs(peer: RunningPeer): Promise<RunningWatcher> {
   await importLegacyEndedPulls(service, home.legacyPulls);
   const watcher = startWatching(context, service, offer.catalogue, log, peer.updatedAt);
   resources.defer(() => watcher.close());
-  resources.defer(startProgressReporter(context, service, watcher.nextRequestAt));
+  resources.defer(startProgressReporter(context, service, watcher.hasQuota));
   return watcher;
 }
 

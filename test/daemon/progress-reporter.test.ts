@@ -39,7 +39,7 @@ test('only the PC that polls a repository comments on an issue, and it keeps the
     },
   );
   const peer = new WatchingPeer(view);
-  const stop = startProgressReporter({ env: setup.env() } as Context, peer, () => wallMs(0));
+  const stop = startProgressReporter({ env: setup.env() } as Context, peer, () => true);
   const texts = (): readonly string[] => setup.github.comments(7).map(({ body }) => body);
   /** A second passes at each look. */
   const says = (text: string) => (): boolean | undefined => {
@@ -118,7 +118,7 @@ test('the comment says what failed on the open pull request', async () => {
   );
   const peer = new WatchingPeer(opener, conflict);
   peer.isOurs = true;
-  const stop = startProgressReporter({ env: setup.env() } as Context, peer, () => wallMs(0));
+  const stop = startProgressReporter({ env: setup.env() } as Context, peer, () => true);
   const text = (): string => setup.github.comments(7)[0]?.body ?? '';
   try {
     peer.emit({ type: 'watches' });
@@ -140,7 +140,7 @@ test('the comment follows a task that began under the repository’s former name
   const peer = new WatchingPeer(view);
   peer.isOurs = true;
   peer.formerly = watchKeyOf(repository);
-  onTestFinished(startProgressReporter({ env: setup.env() } as Context, peer, () => wallMs(0)));
+  onTestFinished(startProgressReporter({ env: setup.env() } as Context, peer, () => true));
   const phase = { name: 'assigned', attempt: 1, worker: 'w' as PeerId } as const;
   peer.change({ ...view, state: { ...view.state, phase, attemptsStarted: 1, attempts: [startedNow] } });
   await waitFor('the comment', () => setup.github.comments(7)[0]?.body.includes('has been working'));
@@ -155,7 +155,7 @@ test('a round lists the tasks once, however many pull requests are open', async 
   );
   const peer = new WatchingPeer(...opened);
   peer.isOurs = true;
-  onTestFinished(startProgressReporter({ env: setup.env() } as Context, peer, () => wallMs(0)));
+  onTestFinished(startProgressReporter({ env: setup.env() } as Context, peer, () => true));
   const listing = vi.spyOn(peer, 'tasks');
   peer.emit({ type: 'watches' });
   expect(listing).toHaveBeenCalledTimes(1);

@@ -12,7 +12,7 @@ import type { Reply } from '../../peer/core/step/io.ts';
 import type { Log } from '../../peer/driver.ts';
 import type { PeerService } from '../../peer/service.ts';
 import { endTimeOf } from '../../protocol/state.ts';
-import { type WallMs, wallMs } from '../../protocol/values/ids.ts';
+import { wallMs } from '../../protocol/values/ids.ts';
 import { excessBytesOf, serverHashOf, type Watch, type WatchKey, watchKeyOf } from '../../protocol/watch.ts';
 import { toIsoTime } from '../../view/text/cause-text.ts';
 import type { Clock } from '../../watch/clock.ts';
@@ -56,8 +56,8 @@ export interface RunningWatcher extends WatchService {
   /** Handles a webhook delivery. Must not throw, because no caller awaits it. */
   readonly handleWebhook: (delivery: WebhookDelivery) => void;
   readonly close: () => void;
-  /** Returns the earliest time for the next forge request: now, or when the forge resets this PC's rate limit. */
-  readonly nextRequestAt: () => WallMs;
+  /** Whether this PC's rate limit at the forge allows requests at that time. */
+  readonly hasQuota: (now: number) => boolean;
 }
 
 /** Starts watching repositories, and starts the related periodic jobs. They run until `close` is called. */
@@ -126,7 +126,7 @@ export function startWatching(
       for (const stop of stopFunctions) stop();
       watcher?.close();
     },
-    nextRequestAt: () => server.quota?.nextPollAt(clock.now()) ?? clock.now(),
+    hasQuota: (now) => (server.quota?.nextPollAt(now) ?? now) <= now,
     localStatus: (key) => toLocalStatusJson(watcher?.status(key) ?? null),
     listSchedules: async (watch) => (watcher === null ? {} : schedules.list(watch)),
     nameOthers: async (watch) => {

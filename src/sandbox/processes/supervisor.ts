@@ -7,7 +7,6 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { closeSync, constants, fstatSync, openSync, rmSync, writeSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Writable } from 'node:stream';
-import { skipIdleCollections } from '../../base/processes/garbage-collector.ts';
 import { LimitMonitor } from '../limits/limit-monitor.ts';
 import { hardThreadLimit, limitNewThreads, type ProcessLimits } from '../limits/limits.ts';
 import { parseCgroup, readOomCounters } from '../limits/usage.ts';
@@ -187,7 +186,6 @@ function shutDown(): void {
   current.end();
 }
 
-skipIdleCollections();
 process.on('message', (request: SupervisorRequest) => (request.type === 'start' ? start(request) : current?.end()));
 process.once('disconnect', shutDown);
 for (const signal of ['SIGTERM', 'SIGINT', 'SIGHUP'] as const) process.on(signal, shutDown);

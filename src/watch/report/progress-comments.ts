@@ -49,19 +49,18 @@ const versionOf = (comment: WantedComment, info: RepositoryInfo): string =>
 export class ProgressComments {
   readonly #server: ForgeServer;
   readonly #clock: Clock;
-  readonly #quotaAvailableAt: () => WallMs;
+  readonly #hasQuota: (now: number) => boolean;
   readonly #startedAt: WallMs;
   readonly #repositories = new Map<string, RepositoryState>();
   #isClosed = false;
 
   /**
-   * `startedAt` is this peer's start time. `quotaAvailableAt` returns the time at which the mesh may use the API
-   * quota again. Until that time, the remaining quota is reserved for the user.
+   * `startedAt` is this peer's start time. While `hasQuota` is false, the rest of the API quota is reserved for the user.
    */
-  constructor(server: ForgeServer, clock: Clock, startedAt: WallMs, quotaAvailableAt: () => WallMs) {
+  constructor(server: ForgeServer, clock: Clock, startedAt: WallMs, hasQuota: (now: number) => boolean) {
     this.#server = server;
     this.#clock = clock;
-    this.#quotaAvailableAt = quotaAvailableAt;
+    this.#hasQuota = hasQuota;
     this.#startedAt = startedAt;
   }
 
@@ -81,7 +80,7 @@ export class ProgressComments {
       ({ work: { current } }) =>
         !(isCatchingUp && Date.parse(current.createdAt) < this.#startedAt) &&
         // A result is a single write, and a person waits for it.
-        (isEnded(current) || this.#quotaAvailableAt() <= now),
+        (isEnded(current) || this.#hasQuota(now)),
     );
     return this.#enqueueUpdate(state);
   }

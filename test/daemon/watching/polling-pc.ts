@@ -95,7 +95,7 @@ export async function watchedMesh(
       clock.now,
       () => {},
     );
-    const comments = new ProgressComments(openForge(env), clock, wallMs(0), clock.now);
+    const comments = new ProgressComments(openForge(env), clock, wallMs(0), () => true);
     return async (): Promise<void> => {
       await watcher.poll();
       await comments.report(

@@ -122,7 +122,7 @@ export class PartsWorld implements AsyncDisposable {
       now,
       () => {},
     );
-    const comments = new ProgressComments(openForge(env), { now, after: () => () => {} }, wallMs(0), now);
+    const comments = new ProgressComments(openForge(env), { now, after: () => () => {} }, wallMs(0), () => true);
     this.#poll = async () => {
       await watcher.poll();
       const tasks = this.service.view().tasks();

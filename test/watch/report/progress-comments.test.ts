@@ -75,7 +75,7 @@ async function start(repository = {}) {
   const clock = new TestClock();
   const quota = { nextRequestAt: wallMs(0) };
   const poller = (token?: string, startedAt = wallMs(0)) =>
-    new ProgressComments(setup.api(token), clock, startedAt, () => quota.nextRequestAt);
+    new ProgressComments(setup.api(token), clock, startedAt, (now) => quota.nextRequestAt <= now);
   const isNotice = ({ body }: { body: string }): boolean => body.startsWith('<!-- issue-mesh: notice ');
   const notices = (number = 7) =>
     setup.github
@@ -159,6 +159,17 @@ test('while the remaining API quota is reserved for the user, only results are w
   expect(texts()).toEqual(['failed: no']);
   await comments.report(name, [reported({ name: 'open' }, { round: 2 })], nameOf);
   expect(texts()).toEqual(['is looking for a PC.']);
+});
+
+test('a running task gets its comment although time passes between two readings of the clock', async () => {
+  const { setup, clock, texts } = await start();
+  await using _ = setup;
+  let time: number = clock.now();
+  const ticking = { now: () => wallMs(time++), after: clock.after.bind(clock) };
+  const server = setup.api();
+  const comments = new ProgressComments(server, ticking, wallMs(0), (now) => server.quota?.nextPollAt(now) === now);
+  await comments.report(name, [working], nameOf);
+  expect(texts()).toEqual(['has been working since 1970-01-01 00:16 UTC.']);
 });
 
 test('the names of PCs appear only in private repositories', async () => {

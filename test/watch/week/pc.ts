@@ -77,7 +77,7 @@ export async function startPc({ name, pollMs, wire, onNotice, onBug, tell, ...op
   };
   const stops = [
     () => watcher.close(),
-    startProgressReporter(context, service, clock.now),
+    startProgressReporter(context, service, () => true),
     ...(onNotice ? [await startNotifier(service, { path: name, channels: { desktop: null, custom }, log })] : []),
   ];
   return {
