@@ -106,6 +106,8 @@ function parseLogRecord(line: string) {
 const forceWithLeaseOption = (ref: string, expectedTip: CommitId | null): string =>
   `--force-with-lease=${ref}:${expectedTip ?? ''}`;
 
+const noPushOptions = [['push.pushOption', '']] as const;
+
 const basePushArgs = [
   ...['push', '--quiet', '--porcelain', '--no-verify', '--no-signed', '--no-follow-tags'],
   '--recurse-submodules=no',
@@ -120,6 +122,8 @@ export const pushBranch = (remote: GitRemote, { branch, ...request }: PushReques
   swapRef(remote, { ...request, ref: branchRef(branch) });
 
 interface RefSwap extends Pick<PushRequest, 'gitDir' | 'expectedTip'> {
+  /** Ignores the user's `push.pushOption`, such as `merge_request.create`. */
+  readonly omitsPushOptions?: true;
   readonly ref: string;
   /** Null deletes the ref. */
   readonly commit: CommitId | null;
@@ -127,16 +131,17 @@ interface RefSwap extends Pick<PushRequest, 'gitDir' | 'expectedTip'> {
 }
 
 /** Like `pushBranch`, for any ref. */
-export async function swapRef(
-  remote: GitRemote,
-  { gitDir, commit, ref, expectedTip, signal }: RefSwap,
-): Promise<PushResult> {
+export async function swapRef(remote: GitRemote, swap: RefSwap): Promise<PushResult> {
+  const { gitDir, commit, ref, expectedTip, signal, omitsPushOptions } = swap;
   try {
     const args = [...basePushArgs, forceWithLeaseOption(ref, expectedTip), '--', remote.url, `${commit ?? ''}:${ref}`];
-    await git(args, { gitDir, remote, signal });
+    await git(args, { gitDir, remote, signal, settings: omitsPushOptions && noPushOptions });
     return { type: 'pushed' };
   } catch (error) {
     if (!(error instanceof GitError) || !ambiguousPushErrors.has(error.code)) throw error;
+    // The user's global options may be meant for another server.
+    if (!omitsPushOptions && error.stderr.includes('does not support push options'))
+      return swapRef(remote, { ...swap, omitsPushOptions: true });
     // Each server reports a moved ref differently, so read the ref to see whether it has moved.
     const tip = await readRef(remote, ref, signal);
     if (tip === commit) return { type: 'pushed' };
@@ -177,6 +182,7 @@ export async function removeBranch(
       {
         gitDir,
         remote,
+        settings: noPushOptions,
       },
     );
     return true;

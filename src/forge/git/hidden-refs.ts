@@ -24,8 +24,6 @@ export interface HiddenRefsOptions {
 
 /** A worker or a poll waits for the answer. */
 const timeoutMs = 20_000;
-/** Git's first protocol lists all refs in one request. Version 2 needs two requests, but lists only a prefix. */
-const maxRefsInFullListing = 1_000;
 /** The mirror is made anew after this many fetches, which drops the replaced commits. */
 const maxFetchesPerMirror = 10_000;
 
@@ -43,7 +41,7 @@ export class HiddenRefs {
   /** Shows whether the repository uses SHA-1 or SHA-256. */
   #sampleCommit: CommitId | null = null;
   /** Keeps the fetched commits, so that a fetch without news is a single listing. */
-  #mirror: { readonly gitDir: string; readonly protocol: string; fetches: number } | null = null;
+  #mirror: { readonly gitDir: string; fetches: number } | null = null;
 
   constructor(options: HiddenRefsOptions) {
     this.#options = options;
@@ -74,7 +72,7 @@ export class HiddenRefs {
     } catch (error) {
       if (!(error instanceof GitError) || access.signal.aborted) throw error;
       // The repository may use the other hash, or the server may have locked the ref for a competing push.
-      await this.#countRemoteRefs(access);
+      await this.#readSampleCommit(access);
       return this.#push(name, expected, text, access);
     }
   }
@@ -85,7 +83,14 @@ export class HiddenRefs {
     const gitDir = folder.path;
     await initBare(gitDir, expectedTip ?? this.#sampleCommit);
     const commit = text === null ? null : await writeCommit(gitDir, `${subject}\n\n${text}\n`);
-    const { type } = await swapRef(remote, { gitDir, commit, ref: `${prefix}${name}`, expectedTip, signal });
+    const { type } = await swapRef(remote, {
+      gitDir,
+      commit,
+      ref: `${prefix}${name}`,
+      expectedTip,
+      signal,
+      omitsPushOptions: true,
+    });
     return type === 'moved' ? type : commit;
   }
 
@@ -95,10 +100,11 @@ export class HiddenRefs {
     if ((this.#mirror?.fetches ?? 0) >= maxFetchesPerMirror) await this.#dropMirror();
     try {
       const mirror = this.#mirror ?? (await this.#createMirror(access));
-      const { gitDir, protocol } = mirror;
+      const { gitDir } = mirror;
       mirror.fetches += 1;
       const args = [...quietFetchArgs, '--prune', '--', access.remote.url, `+${this.#options.prefix}*:refs/hidden/*`];
-      await git(args, { ...access, gitDir, settings: [['protocol.version', protocol]] });
+      // Only version 2 lets the server leave out all other refs, such as one for each pull request.
+      await git(args, { ...access, gitDir, settings: [['protocol.version', '2']] });
       return gitDir;
     } catch (error) {
       // A killed fetch leaves lock files behind.
@@ -108,9 +114,9 @@ export class HiddenRefs {
   }
 
   async #createMirror(access: Access) {
-    const protocol = (await this.#countRemoteRefs(access)) <= maxRefsInFullListing ? '0' : '2';
+    await this.#readSampleCommit(access);
     const { path: gitDir } = await createTempFolder('refs-', this.#options.scratchDir);
-    this.#mirror = { gitDir, protocol, fetches: 0 };
+    this.#mirror = { gitDir, fetches: 0 };
     await initBare(gitDir, this.#sampleCommit);
     return this.#mirror;
   }
@@ -121,10 +127,9 @@ export class HiddenRefs {
     if (gitDir !== undefined) await cleanUp(gitDir);
   }
 
-  async #countRemoteRefs(access: Access): Promise<number> {
-    const { stdout } = await git(['ls-remote', '--refs', '--', access.remote.url], access);
+  async #readSampleCommit(access: Access): Promise<void> {
+    const { stdout } = await git(['ls-remote', '--heads', '--', access.remote.url], access);
     this.#sampleCommit = commitIdSchema.safeParse(stdout.slice(0, stdout.indexOf('\t'))).data ?? null;
-    return stdout.split('\n').length;
   }
 }
 

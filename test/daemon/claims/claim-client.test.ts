@@ -1,9 +1,13 @@
 import { execFileSync } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { subscribe, unsubscribe } from 'node:diagnostics_channel';
+import { writeFileSync } from 'node:fs';
 import type { IncomingMessage } from 'node:http';
+import type { Socket } from 'node:net';
 import { join } from 'node:path';
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
+import { swapRef } from '../../../src/forge/git/branches.ts';
+import type { CommitId } from '../../../src/protocol/values/ids.ts';
 import { Limits } from '../../../src/protocol/values/limits.ts';
 import { body } from '../../protocol/samples.ts';
 import { git } from '../../support/git/repository.ts';
@@ -63,17 +67,35 @@ test('a plain git server with SHA-256 stores claims', async () => {
   expect(await connect({}, { type: 'git', url }).read()).toMatchObject([{ content: { claim: { holder } } }]);
 });
 
-test('a read without news is one HTTP request', async () => {
-  const { connect, github, stored } = await startServer();
+test('a read without news does not grow with the refs of pull requests', async () => {
+  const { bare, connect, github, stored } = await startServer();
+  const input = Array.from({ length: 900 }, (_, number) => `create refs/pull/${number}/head HEAD\n`).join('');
+  execFileSync('git', ['update-ref', '--stdin'], { cwd: bare, input });
   const pc = connect();
   await pc.write(null);
   await pc.read();
-  const urls: string[] = [];
+  const sockets: Socket[] = [];
   const onRequest = (message: unknown): void => {
-    const { headers, url = '' } = (message as { request: IncomingMessage }).request;
-    if ([github.serverUrl, github.apiUrl].some((one) => new URL(one).host === headers.host)) urls.push(url);
+    const { headers, socket } = (message as { request: IncomingMessage }).request;
+    if ([github.serverUrl, github.apiUrl].some((one) => new URL(one).host === headers.host)) sockets.push(socket);
   };
   subscribe('http.server.request.start', onRequest);
   await pc.read([stored()[0]]).finally(() => unsubscribe('http.server.request.start', onRequest));
-  expect(urls).toEqual(['/acme/widgets.git/info/refs?service=git-upload-pack']);
+  expect([...new Set(sockets)].reduce((sum, { bytesWritten }) => sum + bytesWritten, 0)).toBeLessThan(2_000);
+  expect(sockets).toHaveLength(2);
+});
+
+test("a claim and a branch are pushed although the server does not support the user's push options", async () => {
+  const { folder, bare, connect } = await startServer();
+  writeFileSync(join(folder, 'gitconfig'), '[push]\npushOption = ci.skip\n');
+  vi.stubEnv('GIT_CONFIG_GLOBAL', join(folder, 'gitconfig'));
+  onTestFinished(() => void vi.unstubAllEnvs());
+  expect(await connect({}, { type: 'git', url: bare }).write(null)).toMatchObject({ type: 'written' });
+  const swap = {
+    gitDir: bare,
+    commit: git(bare, 'rev-parse', 'HEAD') as CommitId,
+    ref: 'refs/heads/b',
+    expectedTip: null,
+  };
+  expect(await swapRef({ url: bare, authorization: null }, swap)).toEqual({ type: 'pushed' });
 });
