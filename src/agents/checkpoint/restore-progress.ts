@@ -1,7 +1,9 @@
 /** Reads the progress that came with a workspace's checkpoint. */
+
 import type { WorkSnapshot } from '../../git/commit/snapshot.ts';
 import { describeWorkProblem, workProblemPrompt } from '../../git/commit/work-problem.ts';
 import { readCommitField } from '../../git/git-queries.ts';
+import { readBranchTip } from '../../git/mirror.ts';
 import { copiesKeyOf } from '../../git/other-repositories.ts';
 import type { CommitId } from '../../protocol/values/ids.ts';
 import type { Files, Progress } from '../attempt/progress/progress.ts';
@@ -24,14 +26,24 @@ export async function restoreProgress(place: CheckpointPlace, signal: AbortSigna
   }
   // Somebody has pushed to the branch meanwhile, and the agent must look at its work on top of those commits.
   if (!isAsSaved) return restarted(saved.progress);
+  const cause = findCause(saved, place);
   const progress = resume(saved.progress, {
-    cause: findCause(saved, place),
+    cause,
     files: changeOf(saved.progress) && (await commitFiles()),
-    isVerdictOutdated: saved.others !== copiesKeyOf(workspace.others),
+    isVerdictOutdated:
+      saved.others !== copiesKeyOf(workspace.others) ||
+      (cause !== 'move' && (await hasPassedOnOldBase(saved.progress, place, signal))),
   });
   // A checkpoint that is too large leaves out the commit of the last checked work.
   const lacksWork = progress.work !== null && !(await workspace.commits.has(progress.work.change.commit, signal));
   return lacksWork ? withoutWork(progress) : progress;
+}
+
+/** Any other verdict promises nothing, and stays: this PC may be unable to see the failure that another PC has found. */
+async function hasPassedOnOldBase({ work }: Progress, { workspace }: CheckpointPlace, signal: AbortSignal) {
+  if (work?.check.verdict.type !== 'passed') return false;
+  const { branch, commit } = work.check.base;
+  return commit !== ((await readBranchTip(workspace.mirror, branch, signal)) ?? commit);
 }
 
 /** Returns what the checkpoint knows about a pushed commit. `verdict` is null unless it is about the same files. */

@@ -29,7 +29,8 @@ test.each<[string, string, Partial<Job>]>([
 ])('the checked work is published with its verdict if a twice interrupted repair %s', async (_, agent, changes) => {
   const job = await interrupt(repairsForEver, await interruptRepair());
   const checks = readFileSync(checksFile(), 'utf8');
-  pc.personPushes({ 'other.txt': 'new\n' });
+  // A finished repair would be checked against the new base.
+  if (agent !== 'rm half.txt') pc.personPushes({ 'other.txt': 'new\n' });
   const last = pc.start(agent, { ...job, ...changes });
   expect(await last.answered()).toMatchObject({ verified: false });
   expect(last.reports.of('done')).toMatchObject([{ summary: 'Adds b.' }]);

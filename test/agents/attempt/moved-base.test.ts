@@ -196,3 +196,24 @@ test('a pull request says at its top that the old test command fails with the ch
   expect(done).toMatchObject({ verified: null, reruns: 1 });
   expect(done.body).toMatch(/^<!--.*-->\n\n> \[!WARNING\]\n> The old tests fail on the new code.*`Makefile`/);
 });
+
+describe('if the base branch moves between two attempts, a failure that only the new merge has', () => {
+  async function resumeAfterPush(first: ReturnType<typeof pc.start>, agent: string) {
+    const { task } = first.job;
+    const saved = savedWork(task, await first.handedOver());
+    pc.personPushes(renamesAdd);
+    return pc.start(agent, { ...jobFor(task, 2), saved }).published();
+  }
+
+  test('is found after an interrupted repair', async () => {
+    const first = pc.start(`if [ -e test/twice.sh ]; then echo repairing; sleep 60; else ${callsAdd('typo')}; fi`);
+    await first.said('repairing');
+    expect(await resumeAfterPush(first, callsAdd('add'))).toMatchObject({ verified: false });
+  });
+
+  test('is found in work that had passed', async () => {
+    const first = pc.start(callsAdd('add'));
+    await first.reports.wait('ready');
+    expect(await resumeAfterPush(first, ':')).toMatchObject({ verified: false });
+  });
+});

@@ -59,7 +59,7 @@ export interface Resumption {
   readonly cause: 'interruption' | 'move' | 'retry' | 'reply';
   /** The restored files, committed anew with this attempt's number. Null unless `changeOf` the progress exists. */
   readonly files: Files | null;
-  /** Whether one of the other repositories that the checks could read has moved. */
+  /** Whether the base branch, or another repository that the checks could read, has moved since the verdict. */
   readonly isVerdictOutdated: boolean;
 }
 

@@ -15,6 +15,7 @@ import type { Workbench } from './workbench.ts';
 export class Checker {
   /** The last verdict that this PC has made. */
   ownVerdict: Verdict | null = null;
+  #baseCommit: CommitId | undefined;
   readonly #bench: Workbench;
   readonly #checkpointer: Checkpointer;
 
@@ -34,8 +35,9 @@ export class Checker {
     if (project.checkout.pipeline.jobs.length > 0) await saveFirst();
     const commit = await this.#excludeWorkflows(progress, change);
 
-    // Chasing a busy branch could starve the task, so all repairs use the tip that the first checks have used.
-    const base = await workspace.target.advanceBaseline(await bench.fetch(), signal, earlier?.base.commit);
+    // Chasing a busy branch could starve the task, so one attempt's repairs keep the tip of its first checks.
+    const base = await workspace.target.advanceBaseline(await bench.fetch(), signal, this.#baseCommit);
+    this.#baseCommit = base.commit;
     const merge = await workspace.target.mergeWithBaseline(commit, signal);
     if (merge.type === 'conflict') {
       const verdict = createConflictVerdict(base, merge.paths);
