@@ -25,9 +25,9 @@ export interface ExitReport {
 const setupErrors = [HomeError, StoreError, NetworkError, ForgeError, TextError] as const;
 
 /** Maps any error to a message and an exit code. `command` is the name of the failed command. */
-export function toExitReport(thrown: unknown, command: string): ExitReport {
+export function toExitReport(thrown: unknown, command: string, args: readonly string[] = []): ExitReport {
   const error = unwrapSuppressedError(thrown);
-  if (error instanceof CommanderError) return commanderExitReport(error, command);
+  if (error instanceof CommanderError) return commanderExitReport(error, command, args);
   if (error instanceof CliError) return { exitCode: error.exitCode, message: joinLines(error.message) };
   if (error instanceof ControlError)
     return { exitCode: controlErrorExitCodes[error.code], message: joinLines(error.message) };
@@ -70,20 +70,22 @@ const controlErrorExitCodes: Readonly<Record<ControlErrorCode, ExitCode>> = {
  * Maps an error of the Commander argument parser. Commander also throws after printing `--help` or `--version`, with
  * exit code 0.
  */
-function commanderExitReport(error: CommanderError, command: string): ExitReport {
+function commanderExitReport(error: CommanderError, command: string, args: readonly string[]): ExitReport {
   if (error.exitCode === 0) return { exitCode: ExitCodes.done, message: null };
   // `peer service` without a subcommand has already printed its help.
   if (error.code === 'commander.help') return { exitCode: ExitCodes.usage, message: null };
-  return { exitCode: ExitCodes.usage, message: joinLines(formatUsageError(error, command)) };
+  return { exitCode: ExitCodes.usage, message: joinLines(formatUsageError(error, command, args)) };
 }
 
 const joinLines = (text: string): string => text.trim().replaceAll(/\s*\n\s*/g, ' ');
 
 /** Formats a commander error as a one-line usage message. Pure. */
-function formatUsageError({ code, message }: CommanderError, command: string): string {
+function formatUsageError({ code, message }: CommanderError, command: string, args: readonly string[]): string {
   const help = `see \`${`peer ${command}`.trim()} --help\``;
   const text = message.replace(/^error: /, '');
   const groups = patternsByErrorCode[code]?.exec(text)?.groups ?? null;
+  const listHint = code === 'commander.excessArguments' ? suggestCommas(args) : null;
+  if (listHint !== null) return listHint;
   if (groups === null) return `${text.trim().replace(/\.$/, '')}: ${help}`;
   const { flags = '', name = '', value = '', expected = '' } = groups;
   // `-c, --capacity <n>` → `--capacity`
@@ -103,6 +105,15 @@ function formatUsageError({ code, message }: CommanderError, command: string): s
         return `give the duration with --for: \`peer pause --for ${clip(value, 60)}\``;
       return `too many arguments (${clip(sanitizeLine(value), 60)}), expected ${expected === '0' ? 'none' : expected}: ${help}`;
   }
+}
+
+/** Recognizes a list with spaces, such as `--specialties backend frontend`. */
+function suggestCommas(args: readonly string[]): string | null {
+  const [, flag, list] =
+    /(--specialties|--requires|--executor)[ =](\w[\w,-]*(?: \w[\w,-]*)+)(?: |$)/.exec(args.join(' ')) ?? [];
+  return list === undefined
+    ? null
+    : `separate the values with commas: \`${flag} ${clip(list.replaceAll(/[, ]+/g, ','), 200)}\``;
 }
 
 const patternsByErrorCode: Readonly<Record<string, RegExp>> = {

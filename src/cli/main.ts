@@ -123,7 +123,7 @@ export async function run(rawArgs: readonly string[], io: ProcessIo): Promise<Ex
     await program.parseAsync(args, { from: 'user' });
     return code;
   } catch (error) {
-    const exitReport = toExitReport(error, isCommand(firstArg) ? firstArg : '');
+    const exitReport = toExitReport(error, isCommand(firstArg) ? firstArg : '', args);
     const isPeerOff = exitReport.exitCode === ExitCodes.noPeer;
     const fullDisk = isPeerOff ? await (await import('./full-disk.ts')).describeFullDisk(context.env) : null;
     if (exitReport.message !== null) context.err(`peer: ${fullDisk ?? exitReport.message}`);

@@ -171,6 +171,9 @@ it('an issue needs a repository on the GitHub server in use, which the error nam
   ]);
   expect(await submit('7 --repo https://gitea.test/acme/widgets', { GITHUB_SERVER_URL: 'https://github.com' })).toBe(2);
   expect(world.stderr.at(-1)).toContain('set GITEA_SERVER_URL');
+  git(world.folder, 'init', '--quiet', 'app');
+  expect(await submit(`7 --repo ${world.folder}/app`)).toBe(2);
+  expect(world.stderr.at(-1)).toContain('/app is a local folder: give --repo OWNER/NAME');
 });
 
 it.each(['t', ''])('an issue that others block is submitted with a note, also without a login (%j)', async (token) => {

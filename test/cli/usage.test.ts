@@ -37,6 +37,11 @@ describe('a usage error is one line with the fix, and exit code 2', () => {
     ['--foo', /unknown option '--foo'/],
     ['status --foo', /unknown option '--foo': see `peer status --help`/],
     ['status extra', /^peer: too many arguments \(extra\), expected none: see `peer status --help`$/],
+    [
+      'start --specialties backend frontend',
+      /^peer: separate the values with commas: `--specialties backend,frontend`$/,
+    ],
+    ['watch --requires=gpu, rust --json', /with commas: `--requires gpu,rust`$/],
     ['task ab cd', /^peer: too many arguments \(ab, cd\), expected 1: see `peer task --help`$/],
     ['start --capacity -1', /^peer: --capacity '-1' is not valid: expected a whole number from 0 to 1000$/],
     ['start --capacity 1.5', /a whole number/],

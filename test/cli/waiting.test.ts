@@ -45,6 +45,12 @@ it('a waiting task shows what each PC lacks, and the command by which one PC can
   );
 });
 
+it('a waiting task suggests the specialty that was probably meant', () => {
+  const line = lineOf(waiting([{ name: 'desktop', specialties: ['frontend'] }], ['frontnd']));
+  expect(line).toContain('desktop does not offer frontnd. Did you mean `--requires frontend`?');
+  expect(line).not.toContain('peer start');
+});
+
 it('a waiting task shows a fix only for the PC that offers its specialties', () => {
   const why = { code: 'login-rejected', login: 'api-key', said: '401 invalid x-api-key' } as const;
   const peers = [{ name: 'desktop', specialties: ['backend'] }, { name: 'laptop' }];

@@ -1,10 +1,13 @@
-import { isCollection, isNode, isPair, isScalar, LineCounter, parseDocument, visit, type YAMLError } from 'yaml';
+import { isCollection, isNode, isPair, isScalar, Lexer, LineCounter, parseDocument, visit, type YAMLError } from 'yaml';
 
 /**
  * Enough YAML aliases for hand-written files, but too few to expand into millions of values (a "billion laughs"
  * attack).
  */
 const maxAliasCount = 20;
+
+/** The parser needs seconds to give up on 100,000 open brackets, and then blames one of them. */
+const maxBracketDepth = 100;
 
 /** A parse error and its 1-based line number. */
 export interface ParseProblem {
@@ -26,6 +29,11 @@ export interface ParsedYaml {
  * which the YAML begins.
  */
 export function parseYaml(yaml: string, firstLine = 1): ParsedYaml {
+  const deepLine = findTooDeepLine(yaml, firstLine);
+  if (deepLine !== null) {
+    const problems = [{ line: deepLine, message: `nested more than ${maxBracketDepth} levels deep` }];
+    return { value: undefined, lineOf: () => null, problems, firstUnreliableLine: firstLine };
+  }
   const lineCounter = new LineCounter();
   const lineAt = (offset: number): number => lineCounter.linePos(offset).line + firstLine - 1;
   // Disable the parser's duplicate key check, which takes quadratic time. `findInvalidKeys` replaces it.
@@ -60,6 +68,17 @@ export function parseYaml(yaml: string, firstLine = 1): ParsedYaml {
       firstUnreliableLine: firstLine,
     };
   }
+}
+
+function findTooDeepLine(yaml: string, firstLine: number): number | null {
+  let [line, depth] = [firstLine, 0];
+  for (const token of new Lexer().lex(yaml)) {
+    if (token === '{' || token === '[') depth += 1;
+    else if (token === '}' || token === ']') depth = Math.max(0, depth - 1);
+    else line += token.split('\n').length - 1;
+    if (depth > maxBracketDepth) return line;
+  }
+  return null;
 }
 
 /** Finds duplicate keys, and JSON keys without a value: `{"usd": 5,50}` would otherwise parse as 5 plus a key `50`. */

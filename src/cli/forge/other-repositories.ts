@@ -1,11 +1,12 @@
 /** Turns the values of `--with` into the ids that tasks and watches store. */
+
 import { usageError } from '../../base/exit.ts';
 import { resolveRepository } from '../../daemon/requests/draft.ts';
 import { forgeAddress } from '../../forge/http/address.ts';
 import { type RepositoryName, slugOf } from '../../forge/names.ts';
 import { type ControlClient, ControlError } from '../../peer/control/client.ts';
 import type { WatchJson } from '../../peer/control/watch-schemas.ts';
-import { formatRepository, type Repository } from '../../protocol/task/repository.ts';
+import { describeOffForge, type Repository } from '../../protocol/task/repository.ts';
 import type { Context } from '../context.ts';
 import { isWatched } from './is-watched.ts';
 import { fetchPeerLogin } from './peer-queries.ts';
@@ -17,9 +18,7 @@ export function parseOtherRepositories(context: Context, texts: readonly string[
       const other = await resolveRepository(context, { repo }, {});
       if (other.type === 'github') return { owner: other.owner, name: other.name };
       const { url } = forgeAddress(context.env);
-      throw usageError(
-        `--with needs a repository on ${url}, and ${formatRepository(other)} is not there: give OWNER/NAME`,
-      );
+      throw usageError(`--with needs a repository on ${url}, and ${describeOffForge(other)}: give OWNER/NAME`);
     }),
   );
 }
@@ -28,7 +27,7 @@ export function parseOtherRepositories(context: Context, texts: readonly string[
 export function requireOnForge({ env }: Context, repository: Repository): RepositoryName {
   if (repository.type === 'github') return { owner: repository.owner, name: repository.name };
   const problem = `--with works only for a repository on ${forgeAddress(env).url}`;
-  throw usageError(`${problem}, and ${formatRepository(repository)} is not there: give --repo OWNER/NAME`);
+  throw usageError(`${problem}, and ${describeOffForge(repository)}: give --repo OWNER/NAME`);
 }
 
 export async function findWatchJson(client: ControlClient, name: RepositoryName): Promise<WatchJson | undefined> {

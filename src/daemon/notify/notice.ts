@@ -7,6 +7,7 @@ import { verdictText } from '../../view/text/checks/verdict-text.ts';
 import { rowOf } from '../../view/text/merge/merge-table.ts';
 import { polledReasonOf } from '../../view/text/merge/merge-text.ts';
 import { findEndedPart } from '../../view/text/parts-text.ts';
+import { adviseOnSpecialties } from '../../view/text/specialty-hint.ts';
 import { formatWaitReason } from '../../view/text/wait-reason.ts';
 import { findMergeReason, holdCauseOf, isBad, isRequested, type Work } from '../../view/work.ts';
 
@@ -130,9 +131,7 @@ function formatAnswerHint({ id, plan }: TaskJson): string {
 
 /** If even the first group of declining PCs lacks a specialty, no PC offers all that the task requires. */
 const formatSpecialtyHint = ({ id, requires }: TaskJson, firstCause: string | undefined): string =>
-  firstCause === 'requires'
-    ? `. Start a peer with \`peer start --specialties ${requires.join(',')}\`, or cancel the task with \`peer cancel ${id.slice(0, 8)}\`.`
-    : '';
+  firstCause === 'requires' ? `. ${adviseOnSpecialties(id, requires, requires)}` : '';
 
 /** A follow-up's commit may have cancelled an approval, which only the next poll shows. */
 function awaitsPoll({ pull }: Work, step: TaskJson): boolean {

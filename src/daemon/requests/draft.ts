@@ -18,7 +18,7 @@ import { isSameRepository, slugOf } from '../../forge/names.ts';
 import { ControlError } from '../../peer/control/errors.ts';
 import { locateHome } from '../../peer/home/home.ts';
 import type { Draft } from '../../protocol/task/draft.ts';
-import { formatRepository, type Repository } from '../../protocol/task/repository.ts';
+import { describeOffForge, type Repository } from '../../protocol/task/repository.ts';
 import { withPlan } from '../../protocol/task/source.ts';
 import type { HostId } from '../../protocol/values/ids.ts';
 import { Limits } from '../../protocol/values/limits.ts';
@@ -129,7 +129,7 @@ export async function createIssueRequest(
     throw new RepositoryError(
       'not-an-issue',
       (formatOption) =>
-        `${problemText}, and ${formatRepository(repository)} is not there: give ${formatOption('repo')} OWNER/NAME, or ${formatOption('prompt')} instead of the issue${formatOtherForgeHint(context.env)}${promptHint}`,
+        `${problemText}, and ${describeOffForge(repository)}: give ${formatOption('repo')} OWNER/NAME, or ${formatOption('prompt')} instead of the issue${formatOtherForgeHint(context.env)}${promptHint}`,
     );
   if (issueRepository !== null && !isSameRepository(issueRepository, repository)) {
     const mismatch = `the issue is in ${slugOf(issueRepository)}`;

@@ -5,6 +5,7 @@ import { ControlError } from '../../peer/control/errors.ts';
 import type { PeerService } from '../../peer/service.ts';
 import { predatesClaims } from '../../protocol/mesh/hello.ts';
 import { pollsByOlderRules, type Watch } from '../../protocol/watch.ts';
+import { correctSpecialties } from '../../view/text/specialty-hint.ts';
 
 const updateOrRemove =
   'update issue-mesh there and start the peer, or remove a PC that you no longer use with `peer remove NAME`';
@@ -62,9 +63,16 @@ export function requireNoOlderWorker(service: PeerService): void {
 
 /** Returns a note if no running PC has the specialties, as after a typing error. */
 export function warnOfUnmetRequirement(service: PeerService, { requires = [] }: Watch): readonly string[] {
-  const isMet = service
+  const adverts = service
     .view()
     .peers()
-    .some(({ advert }) => findMissingSpecialties(requires, advert) === null);
-  return isMet ? [] : [`tasks will wait until a PC runs with \`peer start --specialties ${requires.join(',')}\``];
+    .map(({ advert }) => advert);
+  if (adverts.some((advert) => findMissingSpecialties(requires, advert) === null)) return [];
+  const corrected = correctSpecialties(
+    requires,
+    adverts.flatMap(({ specialties }) => specialties),
+  );
+  return corrected === null
+    ? [`tasks will wait until a PC runs with \`peer start --specialties ${requires.join(',')}\``]
+    : [`tasks will wait, because no PC offers ${requires.join(',')}: did you mean \`--requires ${corrected}\`?`];
 }

@@ -93,7 +93,11 @@ export class GiteaApi extends ForgeApi {
     return answer;
   }
 
-  protected advise(code: 'unauthorized' | 'forbidden' | 'not-found'): string {
+  protected advise(code: 'unauthorized' | 'forbidden' | 'not-found', { data }: Answer): string {
+    // The API explains its own 404 in JSON. Below a repository's URL, Gitea's website answers instead.
+    const { origin } = new URL(this.url);
+    if (code === 'not-found' && data === undefined && this.url !== origin)
+      return `no API answers at ${this.url}; set GITEA_SERVER_URL to Gitea's home page, such as ${origin}, without a repository`;
     return {
       unauthorized: tokenFix,
       forbidden: 'check the account’s permissions, and the scopes of GITEA_TOKEN',

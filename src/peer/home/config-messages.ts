@@ -16,8 +16,25 @@ export function formatConfigIssue(issue: SchemaIssue, rawConfig: unknown): strin
 const formatUnknownSetting = (key: string): string =>
   `${toTruncatedJson(key)} is not a known setting (did you mean ${JSON.stringify(findClosestWord(key, settingNames))}?)`;
 
-export const formatIgnoredSettings = (path: string, names: readonly string[]): string =>
-  `${path}: this version does not know ${names.map(toTruncatedJson).join(', ')}, and ignores it; update issue-mesh, or remove the line`;
+const budgetNamePattern = /budget|usd|cost|spend/i;
+const budgetAdvice =
+  'sets no budget, and is ignored; use "dailyBudgetUsd" to limit a day on this PC, or --budget-usd with `peer submit` or `peer watch` to limit each task';
+
+/** Returns the warnings about settings that this version does not have. */
+export function describeIgnoredSettings(path: string, names: readonly string[]): readonly string[] {
+  const budgets = names
+    .filter((name) => budgetNamePattern.test(name))
+    .map(toTruncatedJson)
+    .join(', ');
+  const others = names
+    .filter((name) => !budgetNamePattern.test(name))
+    .map(toTruncatedJson)
+    .join(', ');
+  return [
+    budgets && `${path}: ${budgets} ${budgetAdvice}`,
+    others && `${path}: this version does not know ${others}, and ignores it; update issue-mesh, or remove the line`,
+  ].filter(Boolean);
+}
 
 /** Formats the path of a setting. Omits list indexes, because the message shows the item's value. */
 const formatPath = (path: SchemaIssue['path']): string =>

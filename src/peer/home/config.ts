@@ -1,7 +1,7 @@
 import { z } from 'zod';
 import { findClosestWord } from '../../base/closest-word.ts';
 import { formatFileLocation } from '../../base/user-input/text-file.ts';
-import { formatConfigIssue, formatIgnoredSettings } from './config-messages.ts';
+import { describeIgnoredSettings, formatConfigIssue } from './config-messages.ts';
 import { readDecodedIfExists } from './files.ts';
 import type { Home } from './home.ts';
 import { findLineNumber, type JsonFileSpec, parseJsonFile, type SchemaIssue } from './json-file.ts';
@@ -75,7 +75,7 @@ export async function loadConfig(home: Home, warn: (reason: string) => void = ()
   if (content.warning !== null) warn(`${home.config} is ${content.warning}`);
   const entries = Object.entries(await parseJsonFile(home.config, content.text, configFileSpec));
   const ignoredNames = entries.map(([name]) => name).filter(isUnknownSetting);
-  if (ignoredNames.length > 0) warn(formatIgnoredSettings(home.config, ignoredNames));
+  for (const warning of describeIgnoredSettings(home.config, ignoredNames)) warn(warning);
   return Object.fromEntries(entries.filter(([name]) => !isUnknownSetting(name)));
 }
 

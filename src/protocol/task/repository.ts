@@ -47,3 +47,7 @@ export function formatRepository(repository: Repository): string {
       return repository.path;
   }
 }
+
+/** Says why a repository does not count as one on the forge. */
+export const describeOffForge = (repository: Repository): string =>
+  `${formatRepository(repository)} is ${repository.type === 'path' ? 'a local folder' : 'not there'}`;

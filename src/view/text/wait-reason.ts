@@ -2,6 +2,7 @@ import { formatLocalTime, sanitizeLine, sanitizeName } from '../../base/console-
 import type { Cause } from '../../protocol/causes.ts';
 import type { TaskJson } from '../task-json.ts';
 import { joinWords, type StallInfo, stallText } from './cause-text.ts';
+import { adviseOnSpecialties } from './specialty-hint.ts';
 
 /**
  * Describes why a task waits: unreachable electors, or each PC's reason for declining. With `isShort`, PCs that share a
@@ -55,8 +56,5 @@ export function explainWait({ id, requires, waiting, electors }: TaskJson): stri
   // group lacks a specialty, no PC offers all that the task requires.
   const why = waiting.declined[0]?.why;
   if (why?.code !== 'requires') return reason;
-  // The task's watch may require further specialties.
-  const specialties = [...new Set([...requires, ...why.missing])];
-  const specialtiesHint = `Start a peer with \`peer start --specialties ${specialties.join(',')}\``;
-  return `${reason}. ${specialtiesHint}, or cancel the task with \`peer cancel ${shortId}\`.`;
+  return `${reason}. ${adviseOnSpecialties(id, requires, why.missing)}`;
 }

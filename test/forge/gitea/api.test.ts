@@ -96,3 +96,9 @@ test('a comment never holds the token, and GitHub’s token is never sent', asyn
     .tracker.deleteComment(1);
   expect(logins).toEqual([`token ${token}`, undefined]);
 });
+
+test("a repository's URL in GITEA_SERVER_URL is not blamed on the token", async () => {
+  const { url, env } = await serve((_, response) => response.writeHead(404).end('Not found.\n'));
+  const forge = openForge({ ...env, GITEA_SERVER_URL: `${url}/acme/widgets` });
+  await expect(forge.fetchLoginName()).rejects.toThrow(`set GITEA_SERVER_URL to Gitea's home page, such as ${url},`);
+});

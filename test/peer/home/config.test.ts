@@ -179,6 +179,22 @@ describe('config.json', () => {
     ]);
   });
 
+  test.each(['budgetUsd', 'budget', 'maxCostUsd'])('with "%s" says how to set a budget', async (name) => {
+    await writeFile(temporary.home.config, JSON.stringify({ [name]: 5 }));
+    const warnings: string[] = [];
+    expect(await loadConfig(temporary.home, (reason) => warnings.push(reason))).toEqual({});
+    expect(warnings).toEqual([expect.stringMatching(/sets no budget.*"dailyBudgetUsd".*--budget-usd/)]);
+  });
+
+  test.each([
+    ['{"a":', '}'],
+    ['[', ']'],
+    ['{"a":', ''],
+  ])('is refused for its depth if it nests 100,000 of %s%s', async (open, close) => {
+    const text = `{\n"verify": ${open.repeat(100_000)}1${close.repeat(100_000)}}`;
+    await expect(load(text)).rejects.toThrow('config.json:2 is not JSON (nested more than 100 levels deep)');
+  });
+
   test('may name thousands of repositories, also with a comment, and has at most 1 MiB', async () => {
     const verify = Object.fromEntries(Array.from({ length: 10_000 }, (_, index) => [`acme/repo-${index}`, 'make']));
     expect(await load(`// all of them\n${JSON.stringify({ verify })}`)).toEqual({ verify });

@@ -1,0 +1,23 @@
+import { findClosestWord } from '../../base/closest-word.ts';
+
+/** Repositories and PCs may define more. */
+const builtInSpecialties = ['backend', 'devops', 'frontend', 'general', 'testing'];
+
+/** Returns the specialties with their probable typing errors corrected, or null if there is none. */
+export function correctSpecialties(names: readonly string[], offered: readonly string[]): string | null {
+  const corrected = names.map((name) => findClosestWord(name, [...offered, ...builtInSpecialties]) ?? name).join(',');
+  return corrected === names.join(',') ? null : corrected;
+}
+
+/** Says what to do about a task that no PC has the specialties for. Its watch may require more than `requires`. */
+export function adviseOnSpecialties(id: string, requires: readonly string[], missing: readonly string[]): string {
+  const specialties = [...new Set([...requires, ...missing])];
+  const cancel = `cancel the task with \`peer cancel ${id.slice(0, 8)}\``;
+  const corrected = correctSpecialties(
+    specialties,
+    requires.filter((name) => !missing.includes(name)),
+  );
+  return corrected === null
+    ? `Start a peer with \`peer start --specialties ${specialties.join(',')}\`, or ${cancel}.`
+    : `Did you mean \`--requires ${corrected}\`? If so, ${cancel}, and submit it again.`;
+}
