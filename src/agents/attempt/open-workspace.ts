@@ -149,10 +149,10 @@ async function openFrom(
   const attempt = { task: job.task, attempt: job.attempt, eventId, identity, coAuthor, sessionFormat, trustsCommits };
   const request = { ...attempt, remote, savedWork, retainedTaskId, publishedWork, basePolicy, others, signal };
   const model = job.task.body.model ?? deps.model ?? null;
-  const isCredited: OpenWorkspaceRequest['isCredited'] = async (readFile) =>
+  const readAttribution: OpenWorkspaceRequest['readAttribution'] = async (readFile) =>
     executor.isCoAuthorsModel?.(model) !== false &&
     (identity.creditsAgent ?? (await executor.readAttribution?.(readFile)) ?? true);
-  const callbacks = { formatSubject: deps.createDefaultSubject, isCredited, onNotice: deps.reportProgress };
+  const callbacks = { formatSubject: deps.createDefaultSubject, readAttribution, onNotice: deps.reportProgress };
   let alreadyPublished: PublishedWork | null = null;
   const onFetched = async (mirror: Mirror): Promise<void> => {
     alreadyPublished = await deps.publisher.inspectBranch(mirror);

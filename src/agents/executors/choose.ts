@@ -48,6 +48,8 @@ export interface ChosenExecutor {
   readonly description?: string;
   /** Who pays for the agent's calls, for display. */
   readonly paidBy?: string;
+  /** A setup that works, but probably not as the user intends. */
+  readonly warning?: string;
   /** Why this executor was chosen, for display. */
   readonly choiceReason: string;
 }

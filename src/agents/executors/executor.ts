@@ -191,7 +191,7 @@ export interface UnusableReason {
 /** Whether an executor can run. `description` gives the agent's version and login, for display. */
 export type Usability =
   /** `paidBy` says who pays for the agent's calls, such as `your Claude subscription`. Absent if unknown or free. */
-  | { readonly isUsable: true; readonly description?: string; readonly paidBy?: string }
+  | { readonly isUsable: true; readonly description?: string; readonly paidBy?: string; readonly warning?: string }
   | ({ readonly isUsable: false } & UnusableReason);
 
 /** Runs an agent on a task. The result is whatever the agent leaves in its clone, committed or not. */
@@ -203,8 +203,10 @@ export interface Executor {
   readonly coAuthor?: GitIdentity;
   /** False if a request for `model` is answered by a model that `coAuthor` does not stand for, such as a local one. */
   readonly isCoAuthorsModel?: ((model: string | null) => boolean) | undefined;
-  /** Whether the agent's own settings want a co-author. `readFile` reads a file of the repository. */
-  readonly readAttribution?: ((readFile: (path: string) => Promise<string | null>) => Promise<boolean>) | undefined;
+  /** Whether the agent's own settings want a co-author, or other trailers. `readFile` reads a file of the repository. */
+  readonly readAttribution?:
+    | ((readFile: (path: string) => Promise<string | null>) => Promise<boolean | readonly string[]>)
+    | undefined;
   /** The server of a model that the user hosts, if the agent calls one. */
   readonly selfHostedModel?: SelfHostedModel | null | undefined;
   /** True if runs incur no extra cost, as with a subscription plan. */

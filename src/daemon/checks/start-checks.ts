@@ -210,7 +210,11 @@ async function checkAgents(
     const agentFindings = agentChoice.agents.map((agent) =>
       goodFinding(`${formatExecutor(agent)} (${agent.choiceReason})${agent.paidBy ? `, paid by ${agent.paidBy}` : ''}`),
     );
-    return [[...agentFindings, ...agentChoice.unavailable.map(({ reason }) => warningFinding(reason))], agentChoice];
+    const warnings = [
+      ...agentChoice.agents.flatMap(({ warning }) => warning ?? []),
+      ...agentChoice.unavailable.map(({ reason }) => reason),
+    ];
+    return [[...agentFindings, ...warnings.map((text) => warningFinding(text))], agentChoice];
   }
   if (isAlone) return [[badFinding(`this PC has no agent to run: ${agentChoice.fixes.join(', or ')}`)], agentChoice];
   return [[warningFinding(`this PC takes no work: ${agentChoice.reason}`)], agentChoice];

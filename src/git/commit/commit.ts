@@ -24,6 +24,14 @@ export interface GitIdentity {
   readonly creditsAgent?: boolean | undefined;
 }
 
+/** An agent to credit. `trailers`, such as `Assisted-by: Claude`, take the place of `Co-authored-by`. */
+export type CoAuthor = GitIdentity & { readonly trailers?: readonly string[] };
+
+export function withAttribution(agent: CoAuthor | null, attribution: boolean | readonly string[]): CoAuthor | null {
+  if (agent === null || attribution === false) return null;
+  return attribution === true ? agent : { ...agent, trailers: attribution };
+}
+
 /** The fallback author, used if the user has no name and email in git. */
 export const meshIdentity: GitIdentity = { name: 'issue-mesh', email: 'issue-mesh@localhost' };
 
@@ -58,7 +66,7 @@ export interface CommitMetadata {
   /** The author and committer. Overrides those of the agent's own commits. */
   readonly identity: GitIdentity;
   /** The agent to credit as co-author, if any. */
-  readonly coAuthor: GitIdentity | null;
+  readonly coAuthor: CoAuthor | null;
 }
 
 export interface NewCommit {
@@ -105,7 +113,9 @@ function addTrailers(message: string, trailers: readonly string[]): string {
     .at(-1)
     ?.split(/\n(?![ \t])/)
     .every((line) => /^[a-z\d-]+: /i.test(line));
-  return `${message}${endsInTrailers ? '\n' : '\n\n'}${trailers.join('\n')}`.trimEnd();
+  const present = endsInTrailers ? paragraphs.at(-1)?.split('\n') : [];
+  const missing = trailers.filter((trailer) => !present?.includes(trailer));
+  return `${message}${endsInTrailers ? '\n' : '\n\n'}${missing.join('\n')}`.trimEnd();
 }
 
 /**
@@ -122,8 +132,10 @@ export function buildCommitMessage(title: string, agentMessages: readonly string
  * Returns the `Co-authored-by` trailer, or an empty list if there is no co-author. Every commit of a branch gets this
  * trailer, whereas only the last commit gets the `Mesh-*` trailers.
  */
-export const coAuthorTrailers = (coAuthor: GitIdentity | null): readonly string[] =>
-  coAuthor === null ? [] : [formatCoAuthor(coAuthor)];
+export const coAuthorTrailers = (coAuthor: CoAuthor | null): readonly string[] =>
+  coAuthor === null
+    ? []
+    : (coAuthor.trailers?.flatMap((line) => stripMeshTrailers(line) || []) ?? [formatCoAuthor(coAuthor)]);
 
 /** Returns the metadata for rewriting a commit that a peer has made. Another PC's agent may have done that work. */
 export function keepCoAuthor(metadata: CommitMetadata, message: string): CommitMetadata {

@@ -3,7 +3,7 @@ import { resultBranchOf } from '../../protocol/task/branch-names.ts';
 import type { CommitId } from '../../protocol/values/ids.ts';
 import type { View } from '../base/view.ts';
 import type { PackedCheckpoint } from '../bundle.ts';
-import type { CommitChecks, GitIdentity } from '../commit/commit.ts';
+import type { CoAuthor, CommitChecks, GitIdentity } from '../commit/commit.ts';
 import type { CommitConventions } from '../commit/sign-off.ts';
 import type { GitFileEntry } from '../commit/staging/index-files.ts';
 import type { CommittedWork } from '../commit/work.ts';
@@ -24,7 +24,7 @@ export interface Attempt {
    */
   readonly eventId: string;
   readonly identity: GitIdentity;
-  readonly coAuthor: GitIdentity | null;
+  readonly coAuthor: CoAuthor | null;
   /** The format in which the executor saves the agent's conversation (its session). Null if the executor saves none. */
   readonly sessionFormat: string | null;
   /** As in `SnapshotRequest`. */

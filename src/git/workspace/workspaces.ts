@@ -14,7 +14,7 @@ import { openView } from '../base/view.ts';
 import { readSavedProgress, type SavedCheckpoint, unpackCheckpoint } from '../bundle.ts';
 import { cloneFolderName, resolveTaskFolder } from '../clone.ts';
 import { isAttributesFile, usesLfs } from '../commit/checks/lfs.ts';
-import { readCheckTrailers } from '../commit/commit.ts';
+import { readCheckTrailers, withAttribution } from '../commit/commit.ts';
 import { rethrowAsBadResult } from '../commit/import.ts';
 import { readCommitConventions } from '../commit/sign-off.ts';
 import { changedPaths, type GitFileEntry, listTreeFiles } from '../commit/staging/index-files.ts';
@@ -70,8 +70,10 @@ export interface OpenWorkspaceRequest extends Attempt {
   readonly publishedWork: SavedCheckpoint | null;
   /** Returns the default commit subject, in the style of the repository's recent commit subjects. */
   readonly formatSubject: (subjects: readonly string[]) => string;
-  /** Whether `coAuthor` is credited. `readFile` reads the branch that the attempt starts from. */
-  readonly isCredited?: (readFile: (path: string) => Promise<string | null>) => Promise<boolean>;
+  /** Whether `coAuthor` is credited, or with which trailers. `readFile` reads the branch that the attempt starts from. */
+  readonly readAttribution?: (
+    readFile: (path: string) => Promise<string | null>,
+  ) => Promise<boolean | readonly string[]>;
   /** Without it, the workspace gets a fresh clone. */
   readonly basePolicy?: BasePolicy;
   /** Called after the fetch and before the clone. Throw to skip the clone. */
@@ -301,7 +303,7 @@ export class Workspaces {
       tipFiles.some((file) => file.path === path)
         ? readCommitFile(mirror.base.commit, path, { gitDir: mirror.dir, signal })
         : null;
-    const coAuthor = (await request.isCredited?.(readFile)) === false ? null : request.coAuthor;
+    const coAuthor = withAttribution(request.coAuthor, (await request.readAttribution?.(readFile)) ?? true);
     const retainedScratch = join(root, 'kept');
     const savedWork = await this.#findEarlierWork(retainedScratch, mirror, title, { ...request, coAuthor });
     if (savedWork !== null) await fetchCommit(mirror.dir, remote, savedWork.base, signal);

@@ -6,14 +6,34 @@ import { CodexTranscript } from '../../../src/agents/executors/codex/output/tran
 
 describe('Claude Code', () => {
   const says = (text: string) => ({ type: 'assistant', message: { content: [{ type: 'text', text }] } });
+  const stops = (stop_reason: string) => ({
+    type: 'stream_event',
+    event: { type: 'message_delta', delta: { stop_reason } },
+  });
+  const ends = (text: string) => [says(text), stops('end_turn')];
   const hook = { type: 'user', message: { content: [{ type: 'text', text: 'Stop hook feedback:\nChangelog?' }] } };
   const toolResult = (result: object) => ({ type: 'user', message: { content: [] }, tool_use_result: result });
-  function reportOf(events: readonly object[], result: string) {
+  const usesTool = [
+    { type: 'assistant', message: { content: [{ type: 'tool_use' }] } },
+    stops('tool_use'),
+    toolResult({}),
+  ];
+  const success = (result: string, more = {}) => ({
+    type: 'result',
+    subtype: 'success',
+    is_error: false,
+    result,
+    ...more,
+  });
+  function turnOf(events: readonly (object | 'note')[]) {
     const transcript = new ClaudeTranscript('/clone');
-    for (const event of [...events, says(result), { type: 'result', subtype: 'success', is_error: false, result }])
-      transcript.push(JSON.stringify(event), 'stdout');
-    return transcript.turn.report;
+    for (const event of events)
+      if (event === 'note') transcript.turn.startAnswer();
+      else transcript.push(JSON.stringify(event), 'stdout');
+    return transcript.turn;
   }
+  const reportOf = (events: readonly (object | 'note')[], last: string) =>
+    turnOf([...events, ...ends(last), success(last)]).report;
 
   test.each([
     ['QUESTION: Cents?', 'No entry yet.', 'QUESTION: Cents?'],
@@ -23,21 +43,35 @@ describe('Claude Code', () => {
     ['Adds b.', 'QUESTION: Which version?', 'Adds b.\n\nQUESTION: Which version?'],
     ['REPLY 5\nRenamed.', 'Added an entry.', 'Added an entry.\n\nREPLY 5\nRenamed.'],
   ])('joins %j and, after a Stop hook, %j', (first, reply, summary) => {
-    expect(reportOf([says('Let me look.'), toolResult({}), says(first), hook], reply)).toEqual({ summary });
+    // A hook may block, give advice without an event, or wake the agent after the result.
+    for (const between of [[hook], [], [success(first)], [success(first), { ...hook, isReplay: true }]])
+      expect(reportOf([says('Let me look.'), ...usesTool, ...ends(first), ...between], reply)).toEqual({ summary });
+  });
+
+  const halt = [...usesTool, success('', { terminal_reason: 'hook_stopped', stop_reason: 'tool_use' })];
+  test.each([
+    ['after a tool call', true, halt],
+    ['before the first message', true, [success('Operation stopped by hook', { num_turns: 0 })]],
+    ['in the work for another hook', true, [...ends('Adds b.'), hook, ...halt]],
+    ['after a question', false, [...ends('QUESTION: Cents?'), hook, ...halt]],
+    ['at its end', false, [...ends('Adds b.'), success('Adds b.', { terminal_reason: 'stop_hook_prevented' })]],
+  ])('a turn that a hook stops %s is unfinished: %s', (_, isHalted, events) => {
+    expect(turnOf(events).isHalted).toBe(isHalted);
   });
 
   test('does not let NOTHING TO DO discard work for a Stop hook', () => {
-    const { summary } = reportOf([says('NOTHING TO DO: It exists.'), hook, toolResult({})], 'Fixed a test.');
+    const { summary } = reportOf([...ends('NOTHING TO DO: It exists.'), hook, ...usesTool], 'Fixed a test.');
     expect(summary).toBe('Fixed a test.\n\nNOTHING TO DO: It exists.');
   });
 
   test('does not repeat a question that a note has answered', () => {
-    const note = { type: 'user', message: { content: 'A.' }, isReplay: true };
-    expect(reportOf([says('QUESTION: A or B?'), hook, note], 'Done with A.').summary).toBe('A or B?\n\nDone with A.');
+    expect(reportOf([...ends('QUESTION: A or B?'), hook, 'note'], 'Done with A.').summary).toBe(
+      'A or B?\n\nDone with A.',
+    );
   });
 
   test("ignores a subagent's Stop hook", () => {
-    const events = [says('QUESTION: Cents?'), hook].map((event) => ({ ...event, parent_tool_use_id: 'call' }));
+    const events = [...ends('QUESTION: Cents?'), hook].map((event) => ({ ...event, parent_tool_use_id: 'call' }));
     expect(reportOf(events, 'Adds b.')).toEqual({ summary: 'Adds b.' });
   });
 
@@ -72,6 +106,15 @@ test('Codex reports running commands, unfinished steps, created files and a miss
     openSteps: ['Test it'],
     createdPaths: ['/clone/new.js'],
   });
+});
+
+test('what Codex says after it has ended with a question does not replace that question', () => {
+  const transcript = new CodexTranscript('/clone');
+  for (const text of ['QUESTION: Cents?', 'No entry yet.']) {
+    const item = { id: text, type: 'agent_message', text, phase: 'final_answer' };
+    transcript.push(JSON.stringify({ type: 'item.completed', item }), 'stdout');
+  }
+  expect(transcript.report).toEqual({ summary: 'QUESTION: Cents?' });
 });
 
 test('an ACP agent reports its plan and the files that it edits, but not those that it reads', () => {

@@ -49,3 +49,14 @@ test.each([
     expect(pc.trailerOf(task, 'Co-authored-by')).toBe(expected);
   },
 );
+
+test.each([
+  ['has written it', "touch b.txt; git add .; git commit -qm Add -m 'Assisted-by: Claude Code'"],
+  ['has not committed', 'touch b.txt'],
+])("the user's own trailer replaces the co-author, once, if the agent %s", async (_, agent) => {
+  writeFiles(pc.folder, { '.claude/settings.json': '{"attribution": {"commit": "Assisted-by: Claude Code"}}' });
+  const { readAttribution } = new ClaudeCodeExecutor(readClaudeCodeSettings({ HOME: pc.folder }));
+  const task = pc.task({ verify: 'true' });
+  await pc.start(Object.assign(asModel(agent), { readAttribution }), jobFor(task)).published();
+  expect([pc.trailerOf(task, 'Assisted-by'), pc.trailerOf(task, 'Co-authored-by')]).toEqual(['Claude Code', '']);
+});

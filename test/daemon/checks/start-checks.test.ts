@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { describe, expect, it, vi } from 'vitest';
 import type { Check } from '../../../src/daemon/checks/finding.ts';
 import { stderrWriter } from '../../../src/daemon/log/stderr-writer.ts';
+import { standIn } from '../../agents/executors/claude-code/support.ts';
 import { World } from '../../cli/world.ts';
 
 const files: Readonly<Record<string, Readonly<Record<string, string>>>> = {
@@ -47,6 +48,18 @@ it('a start first warns of a specialty that may be mistyped, however many warnin
   write.mockRestore();
   expect(lines.filter((line) => line.includes('more warnings'))).toHaveLength(2);
   expect(lines[0]).toContain('none for backnd (did you mean backend?)');
+});
+
+it("warns if an API key takes the place of a subscription's token", async () => {
+  using world = new World();
+  mkdirSync(world.home, { recursive: true });
+  const env = {
+    CLAUDE_CODE_PATH: standIn(world.home),
+    ANTHROPIC_API_KEY: 'sk-ant-billed',
+    CLAUDE_CODE_OAUTH_TOKEN: 'sk-ant-oat01-unused',
+  };
+  await world.run(['doctor'], env);
+  expect(world.stdout.join('\n')).toMatch(/^! .*CLAUDE_CODE_OAUTH_TOKEN is not used.*remove ANTHROPIC_API_KEY/m);
 });
 
 describe('`peer doctor`, `peer start --check` and `peer start` find the same', () => {

@@ -1,6 +1,6 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { type ApiCall, forwardCall, sendProxyError, type UpstreamResponseListener } from './api-call.ts';
-import { estimateCall } from './estimate.ts';
+import { estimateCall, webSearchEstimate } from './estimate.ts';
 import { hasSessionToken, upstreamRequestHeaders } from './headers.ts';
 import type { Meter } from './meter.ts';
 import { PriceList } from './prices.ts';
@@ -27,6 +27,8 @@ export interface ApiDialect {
    * The only paths that the proxy forwards. A call is free if the first capture group matches, as for `/count_tokens`.
    */
   readonly allowedPaths: RegExp;
+  /** The one among them that searches the web. Such a call reports no usage, and has a fixed price. */
+  readonly webSearchPath?: string;
   /**
    * The request headers that the proxy forwards. With other headers, an agent could provoke a login error from the API.
    * The peer would then consider its login broken and stop taking work.
@@ -102,7 +104,8 @@ class MeteringHandler implements ProxyHandler {
     const problem = validateRequest?.(body) ?? null;
     if (problem !== null) return sendProxyError(response, 400, 'invalid_request_error', problem);
     const authHeaders = await buildAuthHeaders(login);
-    const estimate = estimateCall(body, this.#prices);
+    const isSearch = path === this.#dialect.webSearchPath;
+    const estimate = isSearch ? webSearchEstimate : estimateCall(body, this.#prices);
     const meteredCall = isFree ? null : await meter.startCall(estimate.worstCase.costUsd);
     // While the call waited for budget, the agent may have disconnected or the proxy may have closed.
     const isDisconnected = request.socket.destroyed;
@@ -116,7 +119,8 @@ class MeteringHandler implements ProxyHandler {
       createObserver: this.#dialect.createObserver,
       body,
       dispatcher: this.calls.dispatcher,
-      onResponse,
+      // The agent goes on after a refused search, so that must not count as a rejected key.
+      onResponse: isSearch ? undefined : onResponse,
       metering: meteredCall && { meterEntry: meteredCall, estimate },
       idleTimeoutMs,
       signal: this.calls.signal,

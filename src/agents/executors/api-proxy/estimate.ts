@@ -1,8 +1,8 @@
 import { z } from 'zod';
 import { parseJsonAs } from '../../../base/parse-json.ts';
 import { type ApiUsage, modelSchema, priceApiUsage } from './api-usage.ts';
-import type { PriceList } from './prices.ts';
-import type { Usage } from './usage.ts';
+import { type PriceList, webSearchUsd } from './prices.ts';
+import { type Usage, zeroUsage } from './usage.ts';
 
 /** Estimates a call's usage from its request, because not every response reports usage. */
 export interface CallEstimate {
@@ -13,6 +13,16 @@ export interface CallEstimate {
   estimateUsage(outputTokens: number): Usage;
   priceUsage(model: string, reported: ApiUsage): Usage;
 }
+
+const webSearchUsage: Usage = { ...zeroUsage, costUsd: webSearchUsd };
+
+/** The results of a search are billed as input of the next model call. */
+export const webSearchEstimate: CallEstimate = {
+  worstCase: webSearchUsage,
+  maxTokensWithin: () => 0,
+  estimateUsage: () => webSearchUsage,
+  priceUsage: () => webSearchUsage,
+};
 
 /** Maximum size of a request body that is parsed. A larger request is estimated from its size alone. */
 const maxParsedBytes = 16 * 1024 * 1024;

@@ -19,6 +19,7 @@ import { findRepositoryRoot } from '../guidance.ts';
 import { type ClaudeModelAccess, setUpProxyAccess, setUpSubscriptionAccess } from './access.ts';
 import type { CliCapabilities } from './capabilities.ts';
 import { modelAliasEnv } from './model.ts';
+import { readPreferences } from './preferences.ts';
 import { prepareSession, repairToolResultPaths } from './session.ts';
 import type { ClaudeCodeSettings } from './settings.ts';
 
@@ -115,15 +116,18 @@ export async function buildClaudeCommand(
     ...defaultTools,
     ...mcpServerNames.map((name) => `mcp__${name.replaceAll(/[^\w-]/g, '_')}`),
   ];
+  // With tool search, a request has only the names of MCP tools. The few built-in tools are not worth a search.
+  const hasToolSearch = mcpServerNames.length > 0 && settings.toolSearch !== 'false';
   const args = buildClaudeArgs(launch, {
     supports,
     model: cli.model,
-    tools,
+    tools: hasToolSearch ? [...tools, 'ToolSearch'] : tools,
     disallowedTools: specialist.disallowedTools,
     systemPromptFile: specialist.prompt.trim() === '' ? null : systemPromptFile,
     maxTurns: limits.turns,
     maxCostUsd: isFree ? null : proxy === null ? limits.costUsd : costLimitOf(limits),
     settings: {
+      ...(await readPreferences(root, settings.userCli.configDir)),
       ...buildCliSettings(isConfined && !context.isInPlace && proxy === null ? innerShellPath : null),
       hooks: buildApprovalHooks(tools, isConfined ? null : root),
     },
@@ -136,6 +140,7 @@ export async function buildClaudeCommand(
   const env = {
     ...buildClaudeEnv({ tmp: context.tmpDir, access, retries: settings.retries, limits }),
     ...modelAliasEnv(settings),
+    ...(hasToolSearch && { ENABLE_TOOL_SEARCH: settings.toolSearch }),
     // Tell the CLI the self-hosted model's context window. By default, the CLI compacts its conversation only at
     // 200,000 tokens.
     ...(contextTokens !== null && { CLAUDE_CODE_MAX_CONTEXT_TOKENS: String(contextTokens) }),

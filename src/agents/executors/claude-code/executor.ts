@@ -1,6 +1,5 @@
 import { randomUUID } from 'node:crypto';
 import { join } from 'node:path';
-import { readFileOrEmpty } from '../../../base/files/inspect.ts';
 import { claudeIdentity } from '../../../git/commit/commit.ts';
 import { wallMs } from '../../../protocol/values/ids.ts';
 import { formatUsd } from '../../../protocol/values/money.ts';
@@ -30,17 +29,15 @@ import {
 } from '../executor.ts';
 import { minContextTokens } from '../model-server.ts';
 import { findSystemMessageError, formatSelfHostedModel, isFreeModel, mayBeClaude } from '../self-hosted-model.ts';
-import { wantsCoAuthor } from './attribution.ts';
 import { ClaudeCapabilityProbe, type CliCapabilities, claudeCode, parseUnknownOption } from './capabilities.ts';
 import { buildClaudeCommand, type ClaudeLaunchOptions, formatUserMessage, supportsStreamingInput } from './command.ts';
-import { describeClaudeLogin, describeClaudePayer, resolveClaudeLogin } from './login.ts';
+import { describeClaudeLogin, describeClaudePayer, findUnusedTokenWarning, resolveClaudeLogin } from './login.ts';
 import { chooseClaudeModel, findGatewayModelWarning, resolveAlias } from './model.ts';
 import { toClaudeOutcome } from './outcome.ts';
 import { ClaudeTranscript } from './output/transcript.ts';
+import { attributionOf, repositorySettingsPath, withUserPreferences } from './preferences.ts';
 import { findClaudeSessionId } from './session.ts';
-import { type ClaudeCodeSettings, type ClaudeLogin, isBilled } from './settings.ts';
-
-const anthropicUrl = 'https://api.anthropic.com';
+import { anthropicUrl, type ClaudeCodeSettings, type ClaudeLogin, isBilled } from './settings.ts';
 
 type OnEvent = (event: ExecutorEvent) => void;
 
@@ -85,10 +82,7 @@ export class ClaudeCodeExecutor implements Executor {
     mayBeClaude(resolveAlias(chooseClaudeModel({ model }, this.#settings), this.#settings));
 
   readonly readAttribution: Executor['readAttribution'] = async (readFile) =>
-    wantsCoAuthor([
-      await readFile('.claude/settings.json'),
-      readFileOrEmpty(join(this.#settings.userCli.configDir, 'settings.json')),
-    ]);
+    attributionOf(withUserPreferences(await readFile(repositorySettingsPath), this.#settings.userCli.configDir));
 
   get selfHostedModel() {
     return this.#settings.selfHostedModel;
@@ -104,8 +98,10 @@ export class ClaudeCodeExecutor implements Executor {
     const { selfHostedModel } = this.#settings;
     const loginDescription =
       selfHostedModel === null ? describeClaudeLogin(cli.login) : `with ${formatSelfHostedModel(selfHostedModel)}`;
+    const warning = selfHostedModel === null && findUnusedTokenWarning(cli.login, this.#settings.userCli);
     return {
       isUsable: true,
+      ...(warning && { warning }),
       description: `Claude Code ${cli.capabilities.version}, ${loginDescription}`,
       ...(selfHostedModel === null && { paidBy: await describeClaudePayer(cli.login, this.#settings.userCli) }),
     };
@@ -214,7 +210,8 @@ export class ClaudeCodeExecutor implements Executor {
         if (stream === 'stderr') stderrTail.push(line);
         if (transcript.isLoginRejected) loginAbort.abort();
         if (transcript.planUsage?.isAboutToExceed(budgetUsd)) budgetAbort.abort();
-        if (transcript.acknowledgedId !== null) stdinPipe?.acknowledge(transcript.acknowledgedId);
+        if (transcript.acknowledgedId !== null && stdinPipe?.acknowledge(transcript.acknowledgedId))
+          transcript.turn.startAnswer();
         if (transcript.result !== null) stdinPipe?.end();
       },
       () => transcript.madeProgress,
@@ -265,9 +262,11 @@ async function openStreamingInput({ folder, noteChannel }: ExecutorContext, prom
   };
   return {
     path: pipe.path,
-    acknowledge: (uuid: string): void => {
+    /** Returns false unless the echoed message is a note. */
+    acknowledge: (uuid: string): boolean => {
       const key = noteKeysByUuid.get(uuid);
       if (key !== undefined) noteChannel?.acknowledge(key);
+      return key !== undefined;
     },
     end,
     close: (): void => {

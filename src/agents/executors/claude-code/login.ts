@@ -118,5 +118,11 @@ export async function describeClaudePayer(login: ClaudeLogin, userCli: UserClaud
   return `${originOf(login)}, for each API call${hasSubscription ? ', and not by your Claude subscription' : ''}`;
 }
 
+/** Nobody sets the subscription's token in order to pay for each call. */
+export const findUnusedTokenWarning = (login: ClaudeLogin, { env }: UserClaudeCli): string | null =>
+  isBilled(login) && env.CLAUDE_CODE_OAUTH_TOKEN
+    ? `CLAUDE_CODE_OAUTH_TOKEN is not used, and each call is billed to ${originOf(login)}: to use your subscription, remove ${originOf(login)}`
+    : null;
+
 const originOf = ({ origin, type }: { readonly origin?: string; readonly type: string }): string =>
   origin ?? (type === 'api-key' ? 'ANTHROPIC_API_KEY' : 'ANTHROPIC_AUTH_TOKEN');

@@ -35,13 +35,20 @@ export function toClaudeOutcome(launch: EndedClaudeLaunch): LaunchOutcome {
   if (exit.type === 'not-started') return failedOutcome(`Claude Code could not run: ${exit.reason}`);
   // A CLI that reported its result and then hung has no exit code, but still counts as finished.
   const isExitAcceptable = exit.type !== 'exited' || exit.code === 0;
-  if (result !== null && !result.is_error && isExitAcceptable) return { type: 'finished', ...transcript.turn.report };
+  if (result !== null && !result.is_error && isExitAcceptable)
+    return transcript.turn.isHalted ? haltedOutcome(result) : { type: 'finished', ...transcript.turn.report };
   if (exit.type !== 'exited') return failedOutcome(`the agent ${describeTimeout(exit.type, limits)}`);
   if (result?.is_error === true) return outcomeOfError(result, launch);
   const noResultSuffix = result === null ? ' without a result' : '';
   return failedOutcome(
     `Claude Code ended with ${exit.signal ?? `exit code ${exit.code}`}${noResultSuffix}${formatLastOutput(launch.stderrTail)}`,
   );
+}
+
+/** The same hook would stop the next attempt too. */
+function haltedOutcome({ result = '' }: ResultEvent): LaunchOutcome {
+  const detail = oneLine(result, 300) || 'check the hooks in .claude/settings.json';
+  return { type: 'failed', reason: `a hook stopped Claude Code before it had finished: ${detail}`, isFinal: true };
 }
 
 function outcomeOfError(result: ResultEvent, launch: EndedClaudeLaunch): LaunchOutcome {

@@ -1,10 +1,10 @@
 import { homedir, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { z } from 'zod';
-import { readFileOrEmpty } from '../../../base/files/inspect.ts';
 import { parseJsonAs } from '../../../base/parse-json.ts';
 import type { Environment } from '../../../base/process-context.ts';
 import { secrets } from '../../../base/secrets/secrets.ts';
+import { readTextOrEmpty } from '../../../base/user-input/text-file.ts';
 import { buildAgentEnvironment } from '../../../sandbox/processes/environment.ts';
 import type { BilledLogin } from '../api-proxy/api-proxy.ts';
 import { customHeadersFromEnv } from '../api-proxy/headers.ts';
@@ -37,6 +37,8 @@ export interface UserClaudeCli {
   readonly isDefaultConfigDir: boolean;
   readonly env: Readonly<Record<string, string>>;
 }
+
+export const anthropicUrl = 'https://api.anthropic.com';
 
 /** Variables that the CLI reads itself. The peer only passes them through. */
 const passthroughVariables = [
@@ -92,6 +94,11 @@ export function readClaudeCodeSettings(shellEnv: Environment) {
     /** The URL of the API. Null means Anthropic's own API. */
     baseUrl: env.ANTHROPIC_BASE_URL || null,
     selfHostedModel: selfHostedModelFromEnv(env),
+    /** The value for ENABLE_TOOL_SEARCH. As in a terminal, it is off by default for a gateway, which may not support it. */
+    toolSearch:
+      settingsEnv.ENABLE_TOOL_SEARCH ||
+      env.ENABLE_TOOL_SEARCH ||
+      String(URL.parse(env.ANTHROPIC_BASE_URL || anthropicUrl)?.origin === anthropicUrl),
     modelNames: pickVariables(env, modelNameVariables),
     /** The model that `claude` uses in a terminal, if the user has chosen one. */
     terminalModel: env.ANTHROPIC_MODEL || model,
@@ -105,7 +112,7 @@ export function readClaudeCodeSettings(shellEnv: Environment) {
 
 function readUserSettings({ CLAUDE_CONFIG_DIR: customConfigDir, HOME: home }: Environment) {
   const folder = customConfigDir || (home && join(home, '.claude'));
-  return folder ? parseJsonAs(userSettingsSchema, readFileOrEmpty(join(folder, 'settings.json'))) : null;
+  return folder ? parseJsonAs(userSettingsSchema, readTextOrEmpty(join(folder, 'settings.json'))) : null;
 }
 
 const pickVariables = (env: Environment, names: readonly string[]): Readonly<Record<string, string>> =>

@@ -22,7 +22,10 @@ const sessionTokenVariable = 'ISSUE_MESH_PASS';
 const providerName = 'issue-mesh';
 
 /** Routes the CLI through the API proxy. The CLI gets the proxy's session token instead of the real key. */
-export const codexProxyAccess = ({ url, sessionToken }: Pick<ApiProxy, 'url' | 'sessionToken'>): CodexModelAccess => ({
+export const codexProxyAccess = (
+  { url, sessionToken }: Pick<ApiProxy, 'url' | 'sessionToken'>,
+  hasWebSearch = false,
+): CodexModelAccess => ({
   env: { [sessionTokenVariable]: sessionToken },
   config: {
     model_provider: providerName,
@@ -33,6 +36,7 @@ export const codexProxyAccess = ({ url, sessionToken }: Pick<ApiProxy, 'url' | '
         wire_api: 'responses',
         env_key: sessionTokenVariable,
         supports_websockets: false,
+        supports_standalone_web_search: hasWebSearch,
       },
     },
   },

@@ -34,7 +34,7 @@ import { CodexTranscript } from './output/transcript.ts';
 import { ResponsesApi } from './responses-api.ts';
 import { findCodexSession } from './session.ts';
 import { SessionLog } from './session-log.ts';
-import { type CodexLogin, type CodexSettings, describeCodexLogin } from './settings.ts';
+import { type CodexLogin, type CodexSettings, canSearchWeb, describeCodexLogin } from './settings.ts';
 
 type OnEvent = (event: ExecutorEvent) => void;
 
@@ -190,10 +190,11 @@ export class CodexExecutor implements Executor {
     const { limits, signal, confine, sandboxCwd, sessionDir } = context;
     const resumedSession = launch.resumedId === null ? null : findCodexSession(sessionDir, launch.resumedId);
     let sessionLog = resumedSession === null ? null : SessionLog.resume(resumedSession.file);
+    const hasWebSearch = login.type === 'api-key' && canSearchWeb(login, this.#settings);
     const setUpAccess = (folder: string) =>
       metering === null
         ? setUpUserLoginAccess(this.#settings, context, folder)
-        : Promise.resolve(codexProxyAccess(metering.proxy));
+        : Promise.resolve(codexProxyAccess(metering.proxy, hasWebSearch));
     const { command, sandboxNeeds } = await buildCodexCommand(
       context,
       {

@@ -23,6 +23,7 @@ const providerSchema = z.looseObject({
   experimental_bearer_token: z.string().optional(),
   http_headers: stringMapSchema,
   env_http_headers: stringMapSchema,
+  supports_standalone_web_search: z.boolean().optional(),
 });
 const profileSchema = ownModelSchema.extend({ model_provider: z.string().optional() });
 const configSchema = profileSchema.extend({
@@ -125,5 +126,13 @@ function resolveProviderLogin(
   const headerEntries = [...Object.entries(provider.http_headers), ...envHeaders].filter(([, value]) => value !== '');
   const headers = Object.fromEntries(headerEntries.map(([header, value]) => [header.toLowerCase(), value]));
   const origin = `the provider ${providerName} at ${new URL(baseUrl).host}`;
-  return { type: 'api-key', key, origin, baseUrl, headers, ...(model !== undefined && { model }) };
+  return {
+    type: 'api-key',
+    key,
+    origin,
+    baseUrl,
+    headers,
+    ...(model !== undefined && { model }),
+    ...(provider.supports_standalone_web_search && { hasWebSearch: true }),
+  };
 }

@@ -62,7 +62,8 @@ const transientErrorStatuses: ReadonlyMap<string, number> = new Map([
  * has its own instance.
  */
 export class ResponsesApi implements ApiDialect {
-  readonly allowedPaths = /^\/responses$/;
+  readonly allowedPaths = /^\/(?:responses|alpha\/search)$/;
+  readonly webSearchPath = '/alpha/search';
   readonly allowedHeaders =
     /^(?:accept|content-type|user-agent|originator|version|session-id|thread-id|openai-beta|x-c[\w-]*)$/;
   /** The last API error since the last successful response, or null. */

@@ -14,6 +14,8 @@ export interface OpenAiKey {
   readonly headers?: Readonly<Record<string, string>>;
   /** The model of a custom provider, which may not offer Codex's default models. */
   readonly model?: string;
+  /** Set if a custom provider offers OpenAI's endpoint for web searches. */
+  readonly hasWebSearch?: true;
 }
 
 export type CodexLogin =
@@ -69,3 +71,7 @@ function userCliFromEnv(env: Environment): UserCodexCli {
 /** Describes the login for display to the user. */
 export const describeCodexLogin = (login: CodexLogin): string =>
   login.type === 'api-key' ? `with ${login.origin}` : 'with the login of `codex`';
+
+/** A gateway or a local server would answer each search with 404. */
+export const canSearchWeb = ({ baseUrl, hasWebSearch }: OpenAiKey, settings: CodexSettings): boolean =>
+  hasWebSearch ?? (baseUrl ?? settings.baseUrl).replace(/\/$/, '') === openAiUrl;

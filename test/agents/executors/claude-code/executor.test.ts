@@ -10,6 +10,7 @@ import type { StandInPlan } from '../../../support/agents/stand-in-claude.ts';
 import { badKey, forbidden, noCredit, says, turn, usageLimit } from '../../../support/messages-api/script.ts';
 import { MessagesApi } from '../../../support/messages-api/server.ts';
 import { waitFor } from '../../../support/wait.ts';
+import { writeFiles } from '../../specialists/files.ts';
 import { alive, useFolder } from '../../support.ts';
 import { callsOf, ofType, standIn } from './support.ts';
 
@@ -304,4 +305,33 @@ describe('Claude Code is usable', () => {
     const executor = executorOf({}, { ...key, CLAUDE_CODE_PATH: '/nowhere/claude' });
     expect(await executor.checkUsability()).toMatchObject({ problem: expect.stringContaining('/nowhere/claude') });
   });
+});
+
+const optionOf = (name: string): string => {
+  const { args = [] } = calls().at(-1) ?? {};
+  return args[args.indexOf(name) + 1] ?? '';
+};
+
+test("the CLI gets the user's attribution and cache lifetime, unless the repository has its own", async () => {
+  const own = { promptCacheTtl: '1h', attribution: { commit: 'Assisted-by: Claude', pr: 'mine' } };
+  writeFiles(folder.path, { '.claude/settings.json': `\ufeff${JSON.stringify({ ...own, statusLine: 'date' })}` });
+  await bench.run(executorOf());
+  expect(JSON.parse(optionOf('--settings'))).toMatchObject(own);
+  expect(optionOf('--settings')).not.toContain('statusLine');
+  writeFiles(bench.cwd, { '.claude/settings.json': '{"promptCacheTtl": "5m", "attribution": {"pr": ""}}' });
+  await bench.run(executorOf());
+  expect(JSON.parse(optionOf('--settings'))).toMatchObject({
+    promptCacheTtl: '5m',
+    attribution: { commit: 'Assisted-by: Claude', pr: '' },
+  });
+});
+
+test('MCP tools are loaded on demand, except through a gateway that may not support that', async () => {
+  expect(readClaudeCodeSettings(key).toolSearch).toBe('true');
+  writeFiles(bench.cwd, { '.mcp.json': '{"mcpServers": {"tracker": {}}}' });
+  await bench.run(executorOf());
+  expect(optionOf('--tools')).not.toContain('ToolSearch');
+  await bench.run(executorOf({}, { ...key, ENABLE_TOOL_SEARCH: 'true' }));
+  expect(optionOf('--tools')).toContain('ToolSearch');
+  expect(calls().at(-1)?.env.ENABLE_TOOL_SEARCH).toBe('true');
 });

@@ -1,3 +1,6 @@
+import { once } from 'node:events';
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { startApiProxy } from '../../../../src/agents/executors/api-proxy/api-proxy.ts';
 import { Meter } from '../../../../src/agents/executors/api-proxy/meter.ts';
@@ -183,3 +186,19 @@ test('no call is made after the last turn', async () => {
   await open({ turns: 1 });
   expect([await statusOf(), await statusOf()]).toEqual([200, 400]);
 });
+
+test.each([
+  [200, [{ type: 'usage', costUsd: 0.01 }]],
+  [403, []],
+])(
+  'a web search with the status %i is forwarded, costs a cent if it works, and never blames the key',
+  async (status, usage) => {
+    await using server = createServer(({ url }, response) => response.writeHead(status).end(JSON.stringify({ url })));
+    await once(server.listen(0, '127.0.0.1'), 'listening');
+    await gate.close();
+    await open({ baseUrl: `http://127.0.0.1:${(server.address() as AddressInfo).port}/v1` });
+    expect(await (await call('/alpha/search')).json()).toEqual({ url: '/v1/alpha/search' });
+    expect(events).toMatchObject(usage);
+    expect(dialect.lastError).toBeNull();
+  },
+);

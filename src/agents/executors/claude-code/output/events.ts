@@ -25,7 +25,8 @@ const assistantSchema = z.object({
   type: z.literal('assistant'),
   /** Set for the messages of a subagent. */
   parent_tool_use_id: z.string().nullish(),
-  message: z.object({ content: contentBlocksSchema }),
+  /** A streamed message has its `stop_reason` in a later `stream_event`. */
+  message: z.object({ content: contentBlocksSchema, stop_reason: z.string().nullish() }),
   /** The error type, if the API call failed permanently. The message text then comes from the CLI, not the model. */
   error: z.string().nullish(),
 });
@@ -79,6 +80,7 @@ export type ModelTokens = z.infer<typeof modelTokensSchema>;
 
 const streamSchema = z.object({
   type: z.literal('stream_event'),
+  parent_tool_use_id: z.string().nullish(),
   event: z.object({
     type: z.string(),
     message: z
@@ -126,6 +128,8 @@ const resultSchema = z.object({
   errors: z.array(z.string()).max(1_000).default([]),
   api_error_status: z.int().nullish(),
   terminal_reason: z.string().nullish(),
+  stop_reason: z.string().nullish(),
+  num_turns: z.int().nullish(),
   modelUsage: cliUsageReportSchema.catch({}),
   /** The usage of this run alone, without the earlier runs of a resumed session. */
   model_usage_since_last_result: z.record(z.string(), modelTokensSchema).optional().catch(undefined),

@@ -2,7 +2,7 @@ import { z } from 'zod';
 import { setBounded } from '../../../../protocol/values/set-bounded.ts';
 import { joinMessages, readLastMessage, withHookReplies } from '../../../prompt/last-message.ts';
 import { maxReportedItems, type TurnReport } from '../../executor.ts';
-import type { ClaudeEvent } from './events.ts';
+import type { ClaudeEvent, ResultEvent } from './events.ts';
 
 /** The results of `Write`, `TaskCreate` and `TaskUpdate`, and of `TodoWrite`, which older versions have instead. */
 const toolResultSchema = z.union([
@@ -14,15 +14,28 @@ const toolResultSchema = z.union([
 
 const isOpen = (status: string): boolean => status === 'pending' || status === 'in_progress';
 
-/** Collects what the CLI's `result` leaves out. The CLI runs without background tasks, so no command stays open. */
+/** The CLI also reports a success if a hook has stopped it after a tool call, or before the model's first message. */
+const isHalt = ({ terminal_reason, stop_reason, num_turns }: ResultEvent): boolean =>
+  terminal_reason === 'hook_stopped' || stop_reason === 'tool_use' || num_turns === 0;
+
+/**
+ * Collects what the CLI's `result` leaves out. Hooks can make the agent go on after it has ended its turn, with or without
+ * an event, and also after a `result`. So an answer is all that the agent ends with, up to the peer's next message.
+ *
+ * The CLI runs without background tasks, so no command stays open.
+ */
 export class ClaudeTurn {
-  /** The main agent's text since its last tool call. */
+  /** The text of the main agent's current message. */
   #text: string[] = [];
-  /** The messages after which a Stop hook has made the agent go on. */
-  #beforeHooks: string[] = [];
-  #hasUsedToolsSinceHook = false;
-  /** The answer to the prompt, and to each note that came after the agent had ended. */
-  #summary: string | null = null;
+  #isCallingTool = false;
+  /** The messages with which the agent has ended its turn since the peer's last message. */
+  #endings: string[] = [];
+  /** Whether the agent's latest message is among `#endings`. */
+  #hasEnded = false;
+  #hasUsedToolsSinceEnding = false;
+  #isHalted = false;
+  /** The answers to the peer's earlier messages. */
+  #earlierAnswers: string | null = null;
   readonly #createdPaths: string[] = [];
   #steps: Map<string, { readonly subject: string; readonly status: string }> | null = null;
 
@@ -35,33 +48,69 @@ export class ClaudeTurn {
     };
   }
 
-  handle(event: ClaudeEvent): void {
-    if (event.type === 'result' && !event.is_error) this.#endAnswer(event.result?.trim() ?? '');
-    if (event.type !== 'assistant' && event.type !== 'user') return;
-    if (event.type === 'user') this.#onToolResult(event.tool_use_result);
-    if (event.parent_tool_use_id != null) return;
-    const { content } = event.message;
-    const texts = typeof content === 'string' ? [content] : content.flatMap(({ text }) => text ?? []);
-    if (event.type === 'assistant') {
-      this.#text.push(...texts);
-      return;
-    }
-    if (texts[0]?.startsWith('Stop hook feedback:')) this.#beforeHooks.push(this.#text.join('\n\n').trim());
-    // What follows a person's note is no reply to a hook.
-    else if (event.isReplay) this.#endAnswer('');
-    else this.#hasUsedToolsSinceHook = this.#beforeHooks.length > 0;
-    this.#text = [];
+  /** Whether the CLI has stopped the agent in the middle of its work. A question from before that still stands. */
+  get isHalted(): boolean {
+    return this.#isHalted && readLastMessage(this.#answer).question === null;
   }
 
-  #endAnswer(lastMessage: string): void {
-    const [first = '', ...replies] = [...this.#beforeHooks, lastMessage];
-    const answer = withHookReplies(first || null, replies.filter(Boolean), this.#hasUsedToolsSinceHook);
-    // The note may have answered an earlier question, so only the last answer can ask.
-    if (answer && this.#summary && readLastMessage(answer).question !== null) this.#summary += `\n\n${answer}`;
-    else if (answer) this.#summary = joinMessages(this.#summary, answer);
-    this.#hasUsedToolsSinceHook = false;
-    this.#beforeHooks = [];
+  get #answer(): string | null {
+    const [first = null, ...replies] = this.#endings;
+    return withHookReplies(first, replies, this.#hasUsedToolsSinceEnding);
+  }
+
+  get #summary(): string | null {
+    const [earlier, answer] = [this.#earlierAnswers, this.#answer];
+    if (earlier === null || answer === null) return earlier ?? answer;
+    // A note may have answered an earlier question, so only the last answer can ask.
+    return readLastMessage(answer).question === null ? joinMessages(earlier, answer) : `${earlier}\n\n${answer}`;
+  }
+
+  /** Call this when the agent has received a note. */
+  startAnswer(): void {
+    this.#earlierAnswers = this.#summary;
+    this.#endings = [];
+    this.#hasEnded = false;
+    this.#hasUsedToolsSinceEnding = false;
+  }
+
+  handle(event: ClaudeEvent): void {
+    if (event.type === 'user') this.#onToolResult(event.tool_use_result);
+    if ('parent_tool_use_id' in event && event.parent_tool_use_id != null) return;
+    switch (event.type) {
+      case 'assistant':
+        this.#hasEnded = false;
+        this.#text.push(...event.message.content.flatMap(({ text }) => text ?? []));
+        this.#isCallingTool ||= event.message.content.some(({ type }) => type === 'tool_use');
+        this.#hasUsedToolsSinceEnding ||= this.#isCallingTool && this.#endings.length > 0;
+        this.#onStopReason(event.message.stop_reason);
+        break;
+      case 'stream_event':
+        if (event.event.type === 'message_start') this.#clearMessage();
+        this.#onStopReason(event.event.delta?.stop_reason);
+        break;
+      case 'result':
+        this.#isHalted = isHalt(event);
+        if (!event.is_error && !this.#isHalted && !this.#hasEnded) this.#addEnding(event.result ?? '');
+        break;
+    }
+  }
+
+  #onStopReason(reason: string | null | undefined): void {
+    if (reason == null) return;
+    // Some local servers say `end_turn` after a tool call too.
+    if (reason === 'end_turn' && !this.#isCallingTool) this.#addEnding(this.#text.join('\n\n'));
+    this.#clearMessage();
+  }
+
+  #addEnding(message: string): void {
+    if (message.trim() === '') return;
+    this.#endings.push(message.trim());
+    this.#hasEnded = true;
+  }
+
+  #clearMessage(): void {
     this.#text = [];
+    this.#isCallingTool = false;
   }
 
   #onToolResult(json: unknown): void {

@@ -24,6 +24,7 @@ export class CodexTranscript {
   readonly #cwd: string;
   #lastMessage: string | null = null;
   #isOnlyCommentary = false;
+  #hasAsked = false;
   #openSteps: readonly string[] | undefined;
   /** By the item's id. The CLI reports no end for a command that outlives the turn. */
   readonly #runningCommands = new Map<string, string>();
@@ -88,15 +89,22 @@ export class CodexTranscript {
     for (const { path, kind } of item.changes ?? [])
       if (kind === 'add' && this.#createdPaths.length < maxReportedItems) this.#createdPaths.push(path);
     if (item.type === 'agent_message') {
-      this.#isOnlyCommentary = item.phase === 'commentary';
-      const { text = null } = item;
-      // A question may refer to options that the model has sent with a tool. Only the log has those.
-      this.#lastMessage = readLastMessage(text).question === null ? text : [...this.#sentToUser, text].join('\n\n');
-      if (item.phase === 'final_answer' && text !== null) this.#sentToUser.push(text);
+      this.#onMessage(item);
       return firstLineAsProgress(item.text ?? '');
     }
     if (item.status !== 'declined') return [];
     return [deniedEvent(item.type, describeItem(item, this.#cwd))];
+  }
+
+  #onMessage({ text, phase }: CodexItem): void {
+    const isQuestion = readLastMessage(text ?? null).question !== null;
+    // Nobody can answer during a launch. So a question stands, even if a hook or a subagent makes the agent go on.
+    if (this.#hasAsked && !isQuestion) return;
+    this.#isOnlyCommentary = phase === 'commentary';
+    this.#hasAsked ||= isQuestion && !this.#isOnlyCommentary;
+    // A question may refer to options that the model has sent with a tool. Only the log has those.
+    this.#lastMessage = isQuestion ? [...this.#sentToUser, text].join('\n\n') : (text ?? null);
+    if (phase === 'final_answer' && text != null) this.#sentToUser.push(text);
   }
 }
 
