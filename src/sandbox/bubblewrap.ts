@@ -75,6 +75,12 @@ const isolationFlags = [
 /** If the peer runs as root, creating a nested sandbox requires this capability. */
 const nestingFlags = process.getuid?.() === 0 ? ['--cap-add', 'CAP_SETFCAP'] : [];
 
+/**
+ * An attempt's writable folders are also mounted here. A conversation names their files, and a resumed agent finds them
+ * without a change of its old messages, which would lose the prompt cache.
+ */
+const fixedRoot = '/run/issue-mesh';
+
 /** Launch through a shell, so that a missing executable gives the usual exit code 127 instead of bubblewrap's 1. */
 const shellLauncher = ['/bin/sh', '-c', 'exec "$@"', 'sh'];
 
@@ -118,6 +124,9 @@ export class Bubblewrap implements Sandbox {
       ![paths.clone, ...paths.writableDirs].some((folder) => isWithin(path, folder));
     const fileMounts: readonly Mount[] = [
       ...setup.mounts,
+      ...paths.writableDirs.map(
+        (dir): Mount => ({ type: 'writable', path: this.toSandboxPath(dir, paths), source: dir }),
+      ),
       ...(await visibleFileMounts({
         userHome,
         sandboxHome: sandboxHomeOf(paths),
@@ -163,10 +172,12 @@ export class Bubblewrap implements Sandbox {
     };
   }
 
-  toSandboxPath(path: string, { clone, repositoryName, others = [] }: AttemptPaths): string {
+  toSandboxPath(path: string, { clone, repositoryName, writableDirs, others = [] }: AttemptPaths): string {
     const other = others.find(({ dir }) => isWithin(path, dir));
     if (other !== undefined) return join('/code', relative(dirname(other.dir), path));
-    return isWithin(path, clone) ? join('/code', repositoryName, relative(clone, path)) : path;
+    if (isWithin(path, clone)) return join('/code', repositoryName, relative(clone, path));
+    const folder = writableDirs.find((dir) => isWithin(path, dir));
+    return folder === undefined ? path : join(fixedRoot, relative(dirname(folder), path));
   }
 
   blockedHosts(): readonly string[] {

@@ -17,7 +17,7 @@ export interface AttemptPaths {
   readonly clone: string;
   /** The repository's name, as a single path segment. In a sandbox, the clone is at `/code/<name>`. */
   readonly repositoryName: string;
-  /** Folders that commands may write to besides the clone: the executor's folder and its session folder. */
+  /** Folders that commands may write to besides the clone, such as the session's. Their names must differ. */
   readonly writableDirs: readonly string[];
   /** Folders that commands may only read, such as the git mirror from which the clone borrows objects. */
   readonly readableDirs: readonly string[];

@@ -117,6 +117,7 @@ export function useBench(): Bench {
     isInPlace,
     cwd: cwd ?? path('clone'),
     sandboxCwd: cwd ?? path('clone'),
+    toSandboxPath: (hostPath) => hostPath,
     folder: path('agent'),
     tmpDir: confine === undefined ? shortTmpDir : path('agent'),
     sessionDir: path('session'),

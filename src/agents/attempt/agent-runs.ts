@@ -32,7 +32,15 @@ export interface AgentRunsDeps extends Pick<StepDeps, 'sandbox' | 'processTagPre
 export interface AgentRunOptions
   extends Pick<
     ExecutorContext,
-    'specialist' | 'prompt' | 'followUp' | 'noteChannel' | 'cwd' | 'folder' | 'sessionDir' | 'outputDir'
+    | 'specialist'
+    | 'standingRules'
+    | 'prompt'
+    | 'followUp'
+    | 'noteChannel'
+    | 'cwd'
+    | 'folder'
+    | 'sessionDir'
+    | 'outputDir'
   > {
   readonly attemptPaths: AttemptPaths;
   /** Defaults to the attempt's sandbox. */
@@ -68,12 +76,16 @@ export class AgentRuns {
   ): Promise<ExecutorOutcome> {
     const { job, signal } = this.#deps;
     const isConfined = sandbox.name !== noSandbox.name;
+    const toSandboxPath = (path: string): string => sandbox.toSandboxPath(path, attemptPaths);
     let loginNeeds: LoginNeeds | undefined;
     let loginLinks: LoginLinks | undefined;
     const confine: ExecutorContext['confine'] = async (command, sandboxNeeds) => {
       loginNeeds = sandboxNeeds.login ?? loginNeeds;
       await registerLoginSecrets(loginNeeds);
-      const env = { ...command.env, ...(runOptions.outputDir && { PEER_OUTPUT_DIR: runOptions.outputDir }) };
+      const env = {
+        ...command.env,
+        ...(runOptions.outputDir && { PEER_OUTPUT_DIR: toSandboxPath(runOptions.outputDir) }),
+      };
       const confined = await sandbox.confine({ ...command, env }, sandboxNeeds, attemptPaths);
       const { clone, stateDir, writableDirs } = attemptPaths;
       if (isConfined && sandbox.isInPlace !== true && loginNeeds !== undefined)
@@ -88,8 +100,9 @@ export class AgentRuns {
       signal,
       confine,
       limits: this.#limitsForExecutor(executor, timeoutMs, isReview),
-      sandboxCwd: sandbox.toSandboxPath(runOptions.cwd, attemptPaths),
-      otherDirs: (attemptPaths.others ?? []).map(({ dir }) => sandbox.toSandboxPath(dir, attemptPaths)),
+      sandboxCwd: toSandboxPath(runOptions.cwd),
+      toSandboxPath,
+      otherDirs: (attemptPaths.others ?? []).map(({ dir }) => toSandboxPath(dir)),
       tmpDir: tmpDir.path,
       isConfined,
       isInPlace: sandbox.isInPlace === true,

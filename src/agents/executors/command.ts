@@ -76,10 +76,13 @@ export class CommandExecutor implements Executor {
  * `command`, its sandboxed form `confined`, and the `readable` paths that the command line refers to.
  */
 export async function prepareShellCommand(commandLine: string, context: ExecutorContext, stdinFile: string) {
-  const { folder, tmpDir, sessionDir, cwd, processTag, confine } = context;
+  const { folder, tmpDir, sessionDir, cwd, processTag, confine, toSandboxPath } = context;
   const taskFile = join(folder, 'task.json');
   await writeFreshFile(taskFile, JSON.stringify(buildTaskFile(context), null, 2));
-  const env = { ...buildAgentEnvironment(tmpDir), ...taskVariables(taskFile, sessionDir) };
+  const env = {
+    ...buildAgentEnvironment(tmpDir),
+    ...taskVariables(toSandboxPath(taskFile), toSandboxPath(sessionDir)),
+  };
   const command = { file: '/bin/sh', args: ['-c', commandLine], cwd, env, processTag, stdin: stdinFile };
   const readable = await findCommandLinePaths(commandLine, homedir());
   return {

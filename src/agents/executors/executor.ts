@@ -53,6 +53,8 @@ export interface ExecutorContext {
    * `specialist.prompt`.
    */
   readonly personal?: PersonalConfig;
+  /** For the system prompt of an agent that replaces old messages with a summary. A reviewer has none. */
+  readonly standingRules?: string;
   /** The first message of a new session. `followUp` is appended to it, if set. */
   readonly prompt: string;
   /**
@@ -70,6 +72,8 @@ export interface ExecutorContext {
   /** The agent's working directory: the root of its clone, or the subfolder that the task names. */
   readonly cwd: string;
   readonly sandboxCwd: string;
+  /** Returns the path by which the agent should know a file. Under bubblewrap, it is the same in every attempt. */
+  readonly toSandboxPath: (path: string) => string;
   /**
    * An existing scratch folder for the executor's own files, outside the clone. The folder is deleted when the attempt
    * ends.

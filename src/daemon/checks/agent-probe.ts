@@ -66,6 +66,7 @@ async function probeCli(
     isInPlace: sandbox.isInPlace === true,
     cwd,
     sandboxCwd: sandbox.toSandboxPath(cwd, paths),
+    toSandboxPath: (path) => sandbox.toSandboxPath(path, paths),
     folder,
     tmpDir: tmpDir.path,
     sessionDir,

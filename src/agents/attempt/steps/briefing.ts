@@ -40,7 +40,7 @@ export async function prepareBriefing(attempt: OpenAttempt, bench: Workbench, re
   const setup = await bench.getAgentSetup();
   const promptContext = {
     isConfined: sandbox.name !== noSandbox.name,
-    outputDir: workspace.outputDir,
+    outputDir: sandbox.toSandboxPath(workspace.outputDir, workspace.sandboxPaths),
     textDuty: await prepareTextDuty(attempt),
     screenshotCommand: await findScreenshotCommand(sandbox),
     merge: await workspace.target.describeMerge(signal),

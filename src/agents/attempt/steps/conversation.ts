@@ -13,6 +13,7 @@ import {
   type Resumption,
 } from '../../prompt/prompt.ts';
 import { planInstruction } from '../../prompt/rules.ts';
+import { standingRules } from '../../prompt/standing-rules.ts';
 import { buildRemarksPrompt } from '../../review/remarks.ts';
 import { withModelAfterFailure } from '../../specialists/model.ts';
 import { bringInBaseBranch } from '../../testing/base-branch.ts';
@@ -95,6 +96,7 @@ export class Conversation {
     const run = (): Promise<ExecutorOutcome> =>
       runs.run(executor, {
         ...prompts,
+        standingRules,
         sandbox,
         specialist: progress.repairCount > 0 ? withModelAfterFailure(specialist) : specialist,
         noteChannel: {

@@ -133,6 +133,7 @@ export class AnthropicExecutor implements Executor {
 
   #buildRequest(context: ExecutorContext, { url, sessionToken }: ApiProxy): AgentRequest {
     const { specialist, prompt, followUp, limits, sandboxCwd, sessionDir } = context;
+    const ownDirs = [join(context.folder, attachmentsFolderName), context.outputDir ?? []].flat();
     return {
       baseUrl: url,
       pass: sessionToken,
@@ -144,7 +145,7 @@ export class AnthropicExecutor implements Executor {
       prompt,
       followUp,
       cwd: sandboxCwd,
-      extraDirs: [join(context.folder, attachmentsFolderName), context.outputDir ?? [], context.otherDirs ?? []].flat(),
+      extraDirs: [...new Set([...ownDirs, ...ownDirs.map(context.toSandboxPath)]), ...(context.otherDirs ?? [])],
       sessionDir,
       turns: limits.turns,
       commandMs: Math.floor(limits.idleMs * commandTimeoutFraction),

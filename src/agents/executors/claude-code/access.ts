@@ -14,11 +14,13 @@ export interface ClaudeModelAccess {
   readonly cliOptions: readonly (readonly [name: string, ...values: string[]])[];
   /** The hosts and the login that the sandbox must give the CLI access to. */
   readonly sandboxNeeds: Pick<SandboxNeeds, 'hosts' | 'login'>;
+  /** Another path at which the CLI finds the session's whole `projects` folder. */
+  readonly projectsAlias: string | null;
   /** Removes anything that the launch created outside the attempt's folders. */
   readonly cleanup: () => Promise<void>;
 }
 
-interface LaunchPaths extends Pick<ExecutorContext, 'cwd' | 'isConfined'> {
+interface LaunchPaths extends Pick<ExecutorContext, 'cwd' | 'isConfined' | 'isInPlace' | 'toSandboxPath'> {
   /** A fresh folder for this launch. */
   readonly folder: string;
   /** The CLI's `projects` folder, which holds its conversations. It is part of the attempt's saved session. */
@@ -26,6 +28,12 @@ interface LaunchPaths extends Pick<ExecutorContext, 'cwd' | 'isConfined'> {
 }
 
 const noop = async (): Promise<void> => {};
+
+/** Makes the launch's folder the CLI's config folder, and returns its path in the sandbox. */
+async function linkProjects({ folder, projectsDir, toSandboxPath }: LaunchPaths): Promise<string> {
+  await symlink(toSandboxPath(projectsDir), join(folder, 'projects'));
+  return toSandboxPath(folder);
+}
 
 /**
  * Routes the CLI through the API proxy. The CLI gets the proxy's session token instead of the real key. The token goes
@@ -35,11 +43,12 @@ export async function setUpProxyAccess(
   { url, sessionToken }: Pick<ApiProxy, 'url' | 'sessionToken'>,
   paths: LaunchPaths,
 ): Promise<ClaudeModelAccess> {
-  await symlink(paths.projectsDir, join(paths.folder, 'projects'));
+  const configDir = await linkProjects(paths);
   return {
-    env: { CLAUDE_CONFIG_DIR: paths.folder, ANTHROPIC_BASE_URL: url, ANTHROPIC_API_KEY: sessionToken },
+    env: { CLAUDE_CONFIG_DIR: configDir, ANTHROPIC_BASE_URL: url, ANTHROPIC_API_KEY: sessionToken },
     cliOptions: [],
     sandboxNeeds: { hosts: [new URL(url).host] },
+    projectsAlias: join(configDir, 'projects'),
     cleanup: noop,
   };
 }
@@ -74,11 +83,12 @@ export async function setUpSubscriptionAccess(
 ): Promise<ClaudeModelAccess> {
   const hosts = [...anthropicHosts, ...(baseUrl === null ? [] : [new URL(baseUrl).host])];
   if (loginType === 'oauth-token') {
-    await symlink(paths.projectsDir, join(paths.folder, 'projects'));
+    const configDir = await linkProjects(paths);
     return {
-      env: { ...userCli.env, CLAUDE_CONFIG_DIR: paths.folder },
+      env: { ...userCli.env, CLAUDE_CONFIG_DIR: configDir },
       cliOptions: [['--disallowedTools', ...procDenyRules]],
       sandboxNeeds: { hosts, login: { ...sandboxLogin, folder: null, mountOverrides: {} } },
+      projectsAlias: join(configDir, 'projects'),
       cleanup: noop,
     };
   }
@@ -101,6 +111,7 @@ export async function setUpSubscriptionAccess(
       hosts,
       login: { ...sandboxLogin, folder: configDir, mountOverrides: { projects: paths.projectsDir } },
     },
+    projectsAlias: paths.isConfined && !paths.isInPlace ? join(configDir, 'projects') : null,
     cleanup: paths.isConfined ? noop : await linkConversations(configDir, paths.cwd, paths.projectsDir),
   };
 }

@@ -1,4 +1,4 @@
-import { mkdtemp, writeFile } from 'node:fs/promises';
+import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { z } from 'zod';
 import { readRegularFile } from '../../../base/files/regular-file.ts';
@@ -8,6 +8,7 @@ import { buildAgentEnvironment } from '../../../sandbox/processes/environment.ts
 import type { SupervisedCommand } from '../../../sandbox/processes/supervised.ts';
 import { copySkills, emptyPersonalConfig } from '../../specialists/personal.ts';
 import type { ApiProxy } from '../api-proxy/server.ts';
+import { createLaunchFolder } from '../cli/launch-folder.ts';
 import {
   commandTimeoutFraction,
   costLimitOf,
@@ -97,19 +98,27 @@ export async function buildClaudeCommand(
   cli: ClaudeCli,
   launch: ClaudeLaunchOptions,
 ): Promise<ClaudeCommand> {
-  const { cwd, processTag, sessionDir, specialist, limits, isConfined } = context;
+  const { cwd, processTag, sessionDir, specialist, standingRules = '', limits, isConfined, toSandboxPath } = context;
   const { settings, proxy, supports, isFree, contextTokens } = cli;
-  const folder = await mkdtemp(join(context.folder, 'claude-'));
+  const folder = await createLaunchFolder(context.folder, 'claude');
   const promptFile = join(folder, 'prompt.txt');
   const systemPromptFile = join(folder, 'system.txt');
   await writeFile(promptFile, launch.text);
-  await writeFile(systemPromptFile, specialist.prompt);
-  const paths = { folder, cwd, isConfined, projectsDir: await prepareSession(sessionDir, launch.id) };
-  if (launch.isResumed) await repairToolResultPaths(context, launch.id);
+  const systemPrompt = `${specialist.prompt}\n\n${standingRules}`.trim();
+  await writeFile(systemPromptFile, systemPrompt);
+  const paths = {
+    folder,
+    cwd,
+    isConfined,
+    isInPlace: context.isInPlace === true,
+    toSandboxPath,
+    projectsDir: await prepareSession(sessionDir, launch.id),
+  };
   const access =
     proxy !== null
       ? await setUpProxyAccess(proxy, paths)
       : await setUpSubscriptionAccess(settings.login.type === 'plan' ? 'plan' : 'oauth-token', settings, paths);
+  if (launch.isResumed) await repairToolResultPaths(context, launch.id, access.projectsAlias);
   const root = await findRepositoryRoot(cwd);
   const mcpServerNames = [...(await readMcpServerNames(root, cwd)), ...Object.keys(context.personal?.mcpServers ?? {})];
   const tools = specialist.tools ?? [
@@ -123,7 +132,7 @@ export async function buildClaudeCommand(
     model: cli.model,
     tools: hasToolSearch ? [...tools, 'ToolSearch'] : tools,
     disallowedTools: specialist.disallowedTools,
-    systemPromptFile: specialist.prompt.trim() === '' ? null : systemPromptFile,
+    systemPromptFile: systemPrompt === '' ? null : systemPromptFile,
     maxTurns: limits.turns,
     maxCostUsd: isFree ? null : proxy === null ? limits.costUsd : costLimitOf(limits),
     settings: {
@@ -138,7 +147,7 @@ export async function buildClaudeCommand(
     ],
   });
   const env = {
-    ...buildClaudeEnv({ tmp: context.tmpDir, access, retries: settings.retries, limits }),
+    ...buildClaudeEnv({ tmp: toSandboxPath(context.tmpDir), access, retries: settings.retries, limits }),
     ...modelAliasEnv(settings),
     ...(hasToolSearch && { ENABLE_TOOL_SEARCH: settings.toolSearch }),
     // Tell the CLI the self-hosted model's context window. By default, the CLI compacts its conversation only at
@@ -199,7 +208,7 @@ async function readMcpServerNames(...folders: readonly string[]): Promise<readon
  * Skills use `--add-dir`, which works with every kind of login.
  */
 async function preparePersonalOptions(
-  { personal = emptyPersonalConfig }: LaunchContext,
+  { personal = emptyPersonalConfig, toSandboxPath }: LaunchContext,
   folder: string,
 ): Promise<ClaudeModelAccess['cliOptions']> {
   const extraDir = join(folder, 'personal');
@@ -208,7 +217,7 @@ async function preparePersonalOptions(
   const hasServers = Object.keys(personal.mcpServers).length > 0;
   if (hasServers) await writeFile(mcpFile, JSON.stringify({ mcpServers: personal.mcpServers }), { mode: 0o600 });
   return [
-    ...(personal.skillDirs.length > 0 ? [['--add-dir', extraDir] as const] : []),
+    ...(personal.skillDirs.length > 0 ? [['--add-dir', toSandboxPath(extraDir)] as const] : []),
     ...(hasServers ? [['--mcp-config', mcpFile] as const] : []),
   ];
 }

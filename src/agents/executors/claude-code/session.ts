@@ -1,6 +1,7 @@
 import { lstat, mkdir, readdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { writeFreshFile } from '../../../base/files/fresh-file.ts';
+import { isFolder } from '../../../base/files/inspect.ts';
 import { readRegularFile } from '../../../base/files/regular-file.ts';
 import { readSessionFile, SessionFiles } from '../cli/session-files.ts';
 import type { ExecutorContext } from '../executor.ts';
@@ -29,17 +30,22 @@ async function findTranscript(sessionDir: string, id: string): Promise<string | 
 }
 
 /**
- * Lets a conversation from another PC or attempt find its tool results. Paths that this attempt has made still work, and
- * changing them would invalidate the API's prompt cache.
+ * Lets a conversation find its tool results after a handover, or without the fixed paths of bubblewrap. Paths that still
+ * work stay, because a changed message invalidates the API's prompt cache.
  */
 export async function repairToolResultPaths(
-  { sessionDir, folder }: Pick<ExecutorContext, 'sessionDir' | 'folder'>,
+  { sessionDir, toSandboxPath }: Pick<ExecutorContext, 'sessionDir' | 'toSandboxPath'>,
   id: string,
+  projectsAlias: string | null,
 ): Promise<void> {
   const file = await findTranscript(sessionDir, id);
   const transcript = file && (await readRegularFile(file, maxTranscriptBytes));
   if (file === null || transcript === null) return;
-  const repaired = relocateToolResults(transcript, toolResultsFolderOf(file), (path) => path.startsWith(`${folder}/`));
+  const projectsDir = projectsDirOf(sessionDir);
+  const roots = [toSandboxPath(projectsDir), projectsAlias ?? []].flat();
+  const works = (path: string): boolean =>
+    roots.some((root) => path.startsWith(`${root}/`) && isFolder(join(projectsDir, path.slice(root.length))));
+  const repaired = relocateToolResults(transcript, toSandboxPath(toolResultsFolderOf(file)), works);
   if (repaired !== transcript) await writeFreshFile(file, repaired);
 }
 

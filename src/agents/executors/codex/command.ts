@@ -1,10 +1,11 @@
-import { mkdir, mkdtemp, realpath, symlink, writeFile } from 'node:fs/promises';
+import { mkdir, realpath, symlink, writeFile } from 'node:fs/promises';
 import { join, relative } from 'node:path';
 import type { TomlValue } from 'smol-toml';
 import { buildAgentEnvironment } from '../../../sandbox/processes/environment.ts';
 import type { SupervisedCommand } from '../../../sandbox/processes/supervised.ts';
 import { copySkills, emptyPersonalConfig, type McpServer } from '../../specialists/personal.ts';
 import type { LaunchOptions } from '../cli/driver.ts';
+import { createLaunchFolder } from '../cli/launch-folder.ts';
 import type { LaunchContext } from '../executor.ts';
 import { findRepositoryRoot, readRepositoryGuidance } from '../guidance.ts';
 import type { CodexModelAccess } from './access.ts';
@@ -29,13 +30,13 @@ export async function buildCodexCommand(
   cli: CodexCli,
   { resumedId, text }: LaunchOptions,
 ): Promise<{ readonly command: SupervisedCommand; readonly sandboxNeeds: CodexModelAccess['sandboxNeeds'] }> {
-  const { cwd, tmpDir, processTag, sessionDir, isConfined } = context;
-  const folder = await mkdtemp(join(context.folder, 'codex-'));
+  const { cwd, tmpDir, processTag, sessionDir, isConfined, toSandboxPath } = context;
+  const folder = await createLaunchFolder(context.folder, 'codex');
   const codexHome = join(folder, 'home');
   const stdin = join(folder, 'prompt.txt');
   await mkdir(codexHome);
   await writeFile(stdin, text);
-  await symlink(await prepareSession(sessionDir, resumedId !== null), join(codexHome, 'sessions'));
+  await symlink(toSandboxPath(await prepareSession(sessionDir, resumedId !== null)), join(codexHome, 'sessions'));
   const access = await cli.setUpAccess(codexHome);
   const sandboxConfig = isConfined || !cli.hasBuiltInSandbox ? noSandboxConfig : await builtInSandboxConfig(context);
   await copySkills(context.personal ?? emptyPersonalConfig, join(codexHome, 'skills'));
@@ -57,7 +58,7 @@ export async function buildCodexCommand(
         ...buildAgentEnvironment(tmpDir),
         ...cacheEnv(tmpDir, sandboxConfig !== noSandboxConfig),
         ...access.env,
-        CODEX_HOME: codexHome,
+        CODEX_HOME: toSandboxPath(codexHome),
       },
       processTag,
       stdin,
@@ -85,7 +86,7 @@ export const buildCodexArgs = (cwd: string, sandboxMode: string, resumedId: stri
  * The CLI ignores AGENTS.md in an untrusted repository, so this function adds that file to the instructions.
  */
 async function buildConfig(
-  { specialist, cwd, sandboxCwd, personal = emptyPersonalConfig }: LaunchContext,
+  { specialist, standingRules = '', cwd, sandboxCwd, personal = emptyPersonalConfig }: LaunchContext,
   { modelConfig }: CodexCli,
   isRepositoryTrusted: boolean,
 ): Promise<Readonly<Record<string, TomlValue>>> {
@@ -93,7 +94,9 @@ async function buildConfig(
     ? []
     : await readRepositoryGuidance(cwd, ['AGENTS.override.md', 'AGENTS.md', 'CLAUDE.md']);
   const guidanceSections = guidance.map(({ path, text }) => `## The repository's own guidance (${path})\n\n${text}`);
-  const instructions = [specialist.prompt.trim(), ...guidanceSections].filter((part) => part !== '').join('\n\n');
+  const instructions = [specialist.prompt.trim(), standingRules, ...guidanceSections]
+    .filter((part) => part !== '')
+    .join('\n\n');
   const rootInSandbox = join(sandboxCwd, relative(await realpath(cwd), await findRepositoryRoot(cwd)));
   const trust = { trust_level: isRepositoryTrusted ? 'trusted' : 'untrusted' };
   return {

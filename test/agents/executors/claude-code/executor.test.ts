@@ -46,7 +46,7 @@ describe('a run', () => {
     expect(call?.args).toEqual(
       expect.arrayContaining(['--model', 'haiku', '--max-turns', '50', '--max-budget-usd', '5']),
     );
-    expect(call?.env.CLAUDE_CONFIG_DIR?.startsWith(join(bench.cwd, '..', 'agent', 'claude-'))).toBe(true);
+    expect(call?.env.CLAUDE_CONFIG_DIR).toBe(join(bench.cwd, '..', 'agent', 'claude'));
     expect(alive(bench.mark)).toBe(0);
   });
 

@@ -1,7 +1,11 @@
 import { existsSync, lstatSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { findClaudeSessionId, prepareSession } from '../../../../src/agents/executors/claude-code/session.ts';
+import {
+  findClaudeSessionId,
+  prepareSession,
+  repairToolResultPaths,
+} from '../../../../src/agents/executors/claude-code/session.ts';
 import { readConversationModel } from '../../../../src/agents/executors/cli/session-files.ts';
 import { taskFor, useFolder } from '../../support.ts';
 
@@ -59,4 +63,19 @@ test('a handed-over conversation keeps its model, unless the task names one', as
   writeFileSync(join(folder.path, 'model'), 'claude-opus-5-6\n');
   const kept = (body = {}) => readConversationModel({ sessionDir: folder.path, task: taskFor('/r', body) });
   expect([await kept(), await kept({ model: 'haiku' })]).toEqual(['claude-opus-5-6', null]);
+});
+
+test.each([
+  ['the session in the sandbox', '/fixed/projects/-code-app', true],
+  ["the CLI's config folder", '/home/ann/.claude/projects/-code-app', true],
+  ["the user's own project", '/home/ann/.claude/projects/-home-ann-app', false],
+  ['an earlier attempt', '/work/a-1/agent/claude-x1/projects/-code-app', false],
+])('a long tool result in %s is moved only if its path no longer works', async (_, project, works) => {
+  const saved = join(folder.path, 'projects', '-code-app', id);
+  const messageFor = (path: string) => JSON.stringify(`Saved to: ${path}/${id}/tool-results/a.txt`);
+  mkdirSync(join(saved, 'tool-results'), { recursive: true });
+  writeFileSync(`${saved}.jsonl`, messageFor(project));
+  const toSandboxPath = (path: string) => path.replace(folder.path, '/fixed');
+  await repairToolResultPaths({ sessionDir: folder.path, toSandboxPath }, id, '/home/ann/.claude/projects');
+  expect(readFileSync(`${saved}.jsonl`, 'utf8')).toBe(messageFor(works ? project : '/fixed/projects/-code-app'));
 });
