@@ -18,6 +18,7 @@ import {
   turnEnded,
   turnFailed,
   turnStarted,
+  withUnfinishedPaths,
 } from './progress/transitions.ts';
 
 type Quota = Extract<ExecutorOutcome, { type: 'quota' }>;
@@ -48,6 +49,8 @@ export interface AttemptPorts {
     saveFirst: SaveFirst,
   ): Promise<{ check: Check | null; checkHistory: CheckHistory }>;
   review(work: Work): Promise<Review>;
+  /** Accepts no further note, saves the clone's edits since `work` for a retry, and returns their paths. */
+  setAside(work: Work): Promise<readonly string[]>;
   /** Accepts no further note, and returns the commit with the trailers for its verdict and review. */
   seal(work: Work, review: Review | null, notice?: string): Promise<Change>;
   publish(progress: At<'ready'>): Promise<AttemptResult | { readonly type: 'rejected'; readonly rejection: string }>;
@@ -91,8 +94,9 @@ export async function drive(first: Progress, ports: AttemptPorts): Promise<Attem
         await save();
         return reviewed(progress, step.work, await ports.review(step.work));
       case 'publish': {
-        const change = await ports.seal(step.work, progress.review, step.notice);
-        progress = ready(progress, { ...step.work, change });
+        const work = step.isFallback ? withUnfinishedPaths(step.work, await ports.setAside(step.work)) : step.work;
+        const change = await ports.seal(work, progress.review, step.notice);
+        progress = ready(progress, { ...work, change });
         await save();
         const result = await ports.publish(progress);
         return result.type === 'rejected' ? { ...restarted(progress), rejection: result.rejection } : result;

@@ -10,6 +10,8 @@ export const omissionsSchema = z.object({
   openItems: z.array(z.string()).readonly(),
   /** New source files that git ignores. They may be private, so only their names are shown. */
   ignoredPaths: z.array(z.string()).readonly(),
+  /** The files that a failed turn has edited after the work was checked. */
+  unfinishedPaths: z.array(z.string()).readonly().optional(),
 });
 export type Omissions = z.infer<typeof omissionsSchema>;
 
@@ -21,7 +23,10 @@ export const isIncomplete = ({ strandedWork, openItems }: Omissions = noOmission
 
 const reviewAdvice = 'The change may be incomplete, so review it before you approve a merge.';
 
-export const describeOmissions = ({ strandedWork, openItems, ignoredPaths }: Omissions, task: TaskId): string[] => [
+export const describeOmissions = (
+  { strandedWork, openItems, ignoredPaths, unfinishedPaths = [] }: Omissions,
+  task: TaskId,
+): string[] => [
   ...toSection(
     '**Not included:** work that the agent left in a stash, a branch, a worktree or a submodule.',
     strandedWork.map((place) => describeStrandedWork(place).replaceAll('`', '')),
@@ -36,6 +41,11 @@ export const describeOmissions = ({ strandedWork, openItems, ignoredPaths }: Omi
     '**Not included:** new files of the agent that git ignores.',
     ignoredPaths,
     'If the change needs one of these files, ask the agent to add it.',
+  ),
+  ...toSection(
+    '**Not included:** the last edits to these files, because the agent did not finish them.',
+    unfinishedPaths,
+    `The next agent on this branch gets the edits. To see them as a patch, run \`peer logs ${shortTaskId(task)}\`.`,
   ),
 ];
 

@@ -145,7 +145,7 @@ async function compareSubmodules({ request, work }: Comparison): Promise<readonl
   return found;
 }
 
-async function readPatchOf(change: Change, paths: readonly string[], options: GitOptions): Promise<string> {
+export async function readPatchOf(change: Change, paths: readonly string[], options: GitOptions): Promise<string> {
   const diffArgs = ['--literal-pathspecs', 'diff-tree', '-r', '-p', '--binary', '--no-ext-diff', '--no-textconv'];
   return String(
     await gitBytes([...diffArgs, ...change, '--', ...paths.slice(0, maxPatchFiles)], options, maxPatchBytes),

@@ -2,6 +2,7 @@ import { mkdtemp, rename } from 'node:fs/promises';
 import { join } from 'node:path';
 import { removeFolder } from '../../base/files/remove.ts';
 import type { CommitId } from '../../protocol/values/ids.ts';
+import { type LaterChanges, readLaterChanges } from '../commit/later-changes.ts';
 import { type MergeContext, rebaseWork } from '../commit/merge.ts';
 import {
   copyCommit,
@@ -88,6 +89,12 @@ export class WorkCommits {
     this.#parents = work.parents;
     this.#excludedLeftovers = work.excludedPaths;
     return work.commit as SnapshotCommit;
+  }
+
+  readChangesSince(snapshot: CommitId, signal: AbortSignal): Promise<LaterChanges> {
+    return withTempDir(this.#context.root, 'snapshot-', (scratch) =>
+      readLaterChanges(this.#tree.snapshotRequest(scratch, signal), snapshot, this.gitDirOf(snapshot)),
+    );
   }
 
   isOfThisAttempt(commit: CommitId): boolean {

@@ -1,10 +1,12 @@
 // @module-tag slow
 
-/** The commits that a repair falls back to, in real checkpoints. `progress/` has the decisions. */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
+import { secrets } from '../../../src/base/secrets/secrets.ts';
 import type { Job } from '../../../src/protocol/agent.ts';
+/** The commits that a repair falls back to, in real checkpoints. `progress/` has the decisions. */
+import { resultBranchOf } from '../../../src/protocol/task/branch-names.ts';
 import { usePc } from '../pc.ts';
 import { jobFor, savedWork } from '../support.ts';
 
@@ -33,7 +35,9 @@ test.each<[string, string, Partial<Job>]>([
   if (agent !== 'rm half.txt') pc.personPushes({ 'other.txt': 'new\n' });
   const last = pc.start(agent, { ...job, ...changes });
   expect(await last.answered()).toMatchObject({ verified: false });
-  expect(last.reports.of('done')).toMatchObject([{ summary: 'Adds b.' }]);
+  expect(last.reports.of('done')).toMatchObject([
+    { summary: expect.stringMatching(agent === 'rm half.txt' ? /^Adds b\.$/ : /half\.txt.*Adds b\.$/s) },
+  ]);
   expect([pc.filesOf(job.task), pc.trailerOf(job.task, 'Mesh-Attempt')]).toEqual([['a.txt', 'b.txt'], '3']);
   expect(readFileSync(checksFile(), 'utf8')).toBe(checks);
 });
@@ -84,4 +88,39 @@ test.each([
     jobFor(pc.task()),
   );
   expect((await pc.start(':', job).answered()).incomplete).toBe(incomplete);
+});
+
+test('the edits of a failed repair are named and not published, and the next agent on the branch gets them', async () => {
+  pc.opensPullRequests();
+  const task = failingTask();
+  const first = pc.start('if test -f b.txt; then mv b.txt c.txt; exit 1; else echo b > b.txt; fi', jobFor(task));
+  expect(await first.published()).toMatchObject({ verified: false });
+  expect(pc.filesOf(task)).toEqual(['a.txt', 'b.txt']);
+  expect(pc.forge.pulls.at(-1)?.body).toMatch(/did not finish them.*b\.txt\nc\.txt/s);
+
+  const retry = pc.task({
+    source: {
+      type: 'pull',
+      number: 12,
+      url: 'https://forge.example/12',
+      branch: resultBranchOf(task),
+      why: 'checks',
+      threads: [],
+    },
+    savedSession: savedWork(task, first.reports.lastCheckpoint) ?? undefined,
+  });
+  await pc.start('grep -q unfinished.patch && git apply "$PEER_OUTPUT_DIR/unfinished.patch"', jobFor(retry)).answered();
+  expect(pc.filesOf(task)).toEqual(['a.txt', 'c.txt']);
+});
+
+test('a failed repair with a secret is not saved, not even as a binary patch', async () => {
+  secrets.register('a key', 'r3pair'.repeat(5));
+  const leaks = `printf '\\0${'r3pair'.repeat(5)}' > c.bin; exit 1`;
+  const { published, log } = pc.start(
+    `if test -f b.txt; then ${leaks}; else echo b > b.txt; fi`,
+    jobFor(failingTask()),
+  );
+  await published();
+  expect(await log()).toContain('dropped, because they contain a secret: c.bin');
+  expect(await log()).not.toContain('GIT binary patch');
 });

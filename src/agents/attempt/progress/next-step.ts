@@ -28,8 +28,11 @@ export type NextStep =
   | { readonly type: 'commit'; readonly from: At<'turn-ended'> }
   | { readonly type: 'check'; readonly change: Change }
   | { readonly type: 'review'; readonly work: Work }
-  /** Work whose checks fail becomes a draft. `notice` tells the log why it stays unrepaired. */
-  | { readonly type: 'publish'; readonly work: Work; readonly notice?: string | undefined }
+  /**
+   * Work whose checks fail becomes a draft. `notice` tells the log why it stays unrepaired.
+   * `isFallback` is set if a later turn has failed, and may have left edits in the clone.
+   */
+  | { readonly type: 'publish'; readonly work: Work; readonly notice?: string | undefined; readonly isFallback?: true }
   | { readonly type: 'end'; readonly ending: Ending };
 
 /** How an attempt ends without publishing a commit. */
@@ -158,7 +161,8 @@ function publish(work: Work, facts: Facts, notice?: string): NextStep {
 /** Falls back to the last checked work. Returns null if there is none, or if the agent has received a note since. */
 function publishEarlierWork({ work }: Progress, facts: Facts, reason: string): NextStep | null {
   if (work === null || hasHeardMore(facts, work)) return null;
-  return publish(work, facts, `the agent did not fix the problem: ${reason}`);
+  const step = publish(work, facts, `the agent did not fix the problem: ${reason}`);
+  return step.type === 'publish' ? { ...step, isFallback: true } : step;
 }
 
 const startTurn = (request: TurnRequest): NextStep => ({ type: 'start-turn', request });

@@ -132,6 +132,11 @@ export const reviewed = (memory: Memory, work: Work, review: Review): At<'review
   review: review.remarks ? { ...review, isAnswered: false } : review,
 });
 
+export const withUnfinishedPaths = (work: Work, unfinishedPaths: readonly string[]): Work => ({
+  ...work,
+  omissions: { ...work.omissions, unfinishedPaths },
+});
+
 /** → ready. After a failed repair, the texts go back to those of the earlier work too. */
 export const ready = (memory: Memory, work: Work): At<'ready'> => ({
   ...memory,

@@ -16,6 +16,7 @@ import { chooseSpecialist } from '../../specialists/catalogue.ts';
 import { hasFailedBefore } from '../../specialists/model.ts';
 import type { Specialist } from '../../specialists/specialist.ts';
 import { downloadAttachments } from '../attachments.ts';
+import { describeSavedPatch } from './failed-turn.ts';
 import type { OpenAttempt } from './open-attempt.ts';
 import type { Workbench } from './workbench.ts';
 
@@ -50,6 +51,7 @@ export async function prepareBriefing(attempt: OpenAttempt, bench: Workbench, re
       ...describeOthers(context),
       ...workspace.agentHints,
       ...setup.hints,
+      ...(await describeSavedPatch(workspace.outputDir)),
       ...preflight.promptNotes,
       ...(rejection === undefined ? [] : [rejection]),
     ],

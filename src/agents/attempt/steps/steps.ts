@@ -15,6 +15,7 @@ import { Checker } from './checker.ts';
 import { commitTurn } from './commit.ts';
 import { Conversation, joinLines } from './conversation.ts';
 import { Delivery } from './delivery.ts';
+import { removeOutdatedPatch, setEditsAside } from './failed-turn.ts';
 import type { OpenAttempt } from './open-attempt.ts';
 import { Workbench } from './workbench.ts';
 
@@ -86,6 +87,7 @@ export class Steps {
       commit: (progress, save) => commitTurn(this.bench, this.#attempt, progress, this.#readFacts(), save),
       check: (progress, change, saveFirst) => this.#checker.check(progress, change, saveFirst),
       review: (work) => this.#review(work),
+      setAside: (work) => this.#setAside(work),
       seal: (work, review, notice) => this.#seal(work, review, notice),
       publish: (progress) => this.#publish(progress),
       end: (ending) => this.#end(ending),
@@ -146,11 +148,18 @@ export class Steps {
     return review;
   }
 
+  async #setAside(work: Work): Promise<readonly string[]> {
+    this.#attempt.notes.close();
+    await this.bench.closeAgentSandbox();
+    return setEditsAside(this.#attempt.context, work);
+  }
+
   async #seal(work: Work, review: Review | null, notice?: string): Promise<Change> {
     this.#attempt.notes.close();
     if (notice !== undefined) this.#attempt.context.reportProgress(notice);
     await this.bench.closeAgentSandbox();
     this.bench.startFetch();
+    await removeOutdatedPatch(this.#attempt.context.workspace.outputDir, work);
     return this.#delivery.addTrailers(work, review);
   }
 

@@ -292,6 +292,10 @@ export class World {
       this.#receiveNote('review');
       return { by: 'codex', remarks: this.#scenario.remarks ?? 0, details: change.tree };
     },
+    setAside: async ({ change }) => {
+      this.#use(change);
+      return this.#disk.tree === change.tree ? [] : [this.#disk.tree];
+    },
     seal: async ({ change }) => {
       this.#pass('sealing');
       this.#use(change);
