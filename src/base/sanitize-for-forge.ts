@@ -21,9 +21,12 @@ const closingPrefixPattern = new RegExp(`${closingWord}${gap}(?=${numberPrefix}|
 /** `[skip ci]`, `[ci skip]`, `[no ci]`, `[skip netlify]` or `***NO_CI***`, but not `#[serde(skip)]` or `[--skip-tests]`. */
 const directivePattern =
   /((?<!\[)\[+|(?<!\*)\*{3,})( ?(?:skip(?:[ -]\w{1,20}){1,2}|(?:\w{1,20}[ -]){1,2}skip|no[ _-]ci) ?)(\]+|\*{3,}|$)/gi;
-/** The keys of trailers that speak for a person or for the mesh, or that steer CI or a release. */
+/**
+ * The keys of trailers that speak for a person or for the mesh, or that steer CI or a release. `Assisted-by` and
+ * `Generated-by` only credit a tool.
+ */
 const trailerPattern =
-  /^[ \t]*(?:(?!(?:group|order|sort|filter)-by)[a-z-]+-by|on-behalf-of|mesh-[a-z-]+|(?:skip|request)-checks|release-as)(?=[ \t]*:)/gim;
+  /^[ \t]*(?:(?!(?:group|order|sort|filter|(?:ai-)?(?:assisted|generated))-by)[a-z-]+-by|on-behalf-of|mesh-[a-z-]+|(?:skip|request)-checks|release-as)(?=[ \t]*:)/gim;
 
 /**
  * Changes only phrases that close or reopen an issue, so that code can still be copied. A code block does not

@@ -29,7 +29,9 @@ export type CoAuthor = GitIdentity & { readonly trailers?: readonly string[] };
 
 export function withAttribution(agent: CoAuthor | null, attribution: boolean | readonly string[]): CoAuthor | null {
   if (agent === null || attribution === false) return null;
-  return attribution === true ? agent : { ...agent, trailers: attribution };
+  // A settings file must not speak for a person, as with `Signed-off-by`.
+  const trailers = attribution === true ? [] : attribution.filter((line) => sanitizeCommitText(line) === line);
+  return trailers.length === 0 ? agent : { ...agent, trailers };
 }
 
 /** The fallback author, used if the user has no name and email in git. */
@@ -133,9 +135,7 @@ export function buildCommitMessage(title: string, agentMessages: readonly string
  * trailer, whereas only the last commit gets the `Mesh-*` trailers.
  */
 export const coAuthorTrailers = (coAuthor: CoAuthor | null): readonly string[] =>
-  coAuthor === null
-    ? []
-    : (coAuthor.trailers?.flatMap((line) => stripMeshTrailers(line) || []) ?? [formatCoAuthor(coAuthor)]);
+  coAuthor === null ? [] : (coAuthor.trailers ?? [formatCoAuthor(coAuthor)]);
 
 /** Returns the metadata for rewriting a commit that a peer has made. Another PC's agent may have done that work. */
 export function keepCoAuthor(metadata: CommitMetadata, message: string): CommitMetadata {

@@ -21,6 +21,7 @@ test.each<[string, { coAuthor?: boolean; user?: object; repository?: object; mod
   ['its older setting is off', { user: { includeCoAuthoredBy: false } }, ''],
   ["the repository's attribution is off", { repository: off }, ''],
   ['coAuthor overrides the attribution', { coAuthor: true, user: off }, claude],
+  ['the attribution speaks for a person', { repository: { attribution: { commit: 'Reviewed-by: Ann' } } }, claude],
   ['another model does the work', { coAuthor: true, model: 'qwen3' }, ''],
 ])('the co-author if %s', async (_, { coAuthor, user = {}, repository = {}, model }, expected) => {
   writeFiles(pc.folder, { '.claude/settings.json': JSON.stringify(user) });
