@@ -21,9 +21,11 @@ const pure = testsIn(
   'support/messages-api',
 );
 
-/** `.ci/run` sets ONLY_PROMISES, which narrows the suites `slow` and `e2e`. */
+/** `.ci/run` sets ONLY_PROMISES, which narrows the suites `slow` and `e2e` to the tags `promise` and `ci`. */
 const selectFrom = (files: string[]): string[] =>
-  process.env.ONLY_PROMISES === undefined ? files : withTag('promise', files);
+  process.env.ONLY_PROMISES === undefined
+    ? files
+    : [...new Set([...withTag('promise', files), ...withTag('ci', files)])];
 
 /** These modules spawn our own programs. Tests use the built ones, which start two to three times as fast. */
 const spawners = ['sandbox/processes/supervised.ts', 'sandbox/bubblewrap.ts', 'agents/executors/anthropic/executor.ts'];

@@ -1,3 +1,6 @@
+// @module-tag slow
+// @module-tag ci
+
 import { spawnSync } from 'node:child_process';
 import { existsSync, mkdirSync, readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';

@@ -1,3 +1,6 @@
+// @module-tag slow
+// @module-tag ci
+
 import { execFile } from 'node:child_process';
 import { chmodSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { homedir, tmpdir } from 'node:os';

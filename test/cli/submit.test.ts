@@ -1,3 +1,6 @@
+// @module-tag slow
+// @module-tag ci
+
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { createIssueRequest, createPromptRequest } from '../../src/daemon/requests/draft.ts';

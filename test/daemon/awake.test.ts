@@ -1,3 +1,6 @@
+// @module-tag slow
+// @module-tag ci
+
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';

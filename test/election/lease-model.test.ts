@@ -1,3 +1,6 @@
+// @module-tag slow
+// @module-tag ci
+
 import { describe, expect, it } from 'vitest';
 import { defaultTiming } from '../../src/protocol/timing.ts';
 import { LeaseModel, type ModelOptions } from './lease-model.ts';

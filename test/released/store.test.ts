@@ -1,3 +1,6 @@
+// @module-tag slow
+// @module-tag ci
+
 import { cp, mkdtemp, readdir, readFile, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';

@@ -1,3 +1,6 @@
+// @module-tag slow
+// @module-tag ci
+
 import { expect, it } from 'vitest';
 import type { Effect } from '../../src/peer/core/step/io.ts';
 import { MemberRateLimiter } from '../../src/peer/rate-limiter.ts';

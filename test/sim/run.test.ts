@@ -1,3 +1,6 @@
+// @module-tag slow
+// @module-tag ci
+
 import { describe, expect, it } from 'vitest';
 import type { RunOptions } from './result.ts';
 import { run } from './run.ts';

@@ -1,3 +1,6 @@
+// @module-tag slow
+// @module-tag ci
+
 import { expect, it } from 'vitest';
 import { mixedReleases, whyNotReleased } from '../support/programs/other-programs.ts';
 import { load, releaseOf } from './pc/programs.ts';

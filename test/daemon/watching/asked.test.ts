@@ -1,3 +1,6 @@
+// @module-tag slow
+// @module-tag ci
+
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { noSpecialists } from '../../../src/agents/specialists/specialist.ts';
 import { WatchedIssues } from '../../../src/daemon/watching/watched-issues.ts';

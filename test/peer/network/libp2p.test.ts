@@ -1,3 +1,6 @@
+// @module-tag slow
+// @module-tag ci
+
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import type { AddressInfo } from 'node:net';

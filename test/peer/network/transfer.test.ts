@@ -1,3 +1,6 @@
+// @module-tag slow
+// @module-tag ci
+
 import { noise } from '@chainsafe/libp2p-noise';
 import { generateKeyPair } from '@libp2p/crypto/keys';
 import type { Stream } from '@libp2p/interface';

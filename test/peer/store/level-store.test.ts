@@ -1,3 +1,6 @@
+// @module-tag slow
+// @module-tag ci
+
 import { fork } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';

@@ -1,3 +1,6 @@
+// @module-tag slow
+// @module-tag ci
+
 import { fileURLToPath } from 'node:url';
 import { expect, it } from 'vitest';
 import { run as start } from '../../../src/base/processes/run.ts';

@@ -1,3 +1,6 @@
+// @module-tag slow
+// @module-tag ci
+
 import { expect, it } from 'vitest';
 import { encodeCbor } from '../../../src/protocol/values/cbor.ts';
 import { Limits } from '../../../src/protocol/values/limits.ts';

@@ -1,3 +1,6 @@
+// @module-tag slow
+// @module-tag ci
+
 import { expect, test } from 'vitest';
 import { Followed, minute } from './followed.ts';
 

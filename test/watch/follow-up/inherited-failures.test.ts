@@ -1,3 +1,6 @@
+// @module-tag slow
+// @module-tag ci
+
 import { expect, test } from 'vitest';
 import { wallMs } from '../../../src/protocol/values/ids.ts';
 import { Followed, minute } from './followed.ts';

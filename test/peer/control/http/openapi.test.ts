@@ -1,3 +1,6 @@
+// @module-tag slow
+// @module-tag ci
+
 import { Ajv2020, type ValidateFunction } from 'ajv/dist/2020.js';
 import addFormats from 'ajv-formats';
 import fc from 'fast-check';

@@ -1,3 +1,6 @@
+// @module-tag slow
+// @module-tag ci
+
 import { describe, expect, it } from 'vitest';
 import type { AgentReport } from '../../../../src/protocol/agent.ts';
 import { isTerminal } from '../../../../src/protocol/state.ts';

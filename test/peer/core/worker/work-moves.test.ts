@@ -1,3 +1,6 @@
+// @module-tag slow
+// @module-tag ci
+
 import { describe, expect, it } from 'vitest';
 import { isTerminal } from '../../../../src/protocol/state.ts';
 import type { Draft } from '../../../../src/protocol/task/draft.ts';

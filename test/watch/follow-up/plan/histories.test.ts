@@ -1,3 +1,6 @@
+// @module-tag slow
+// @module-tag ci
+
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { PullWorld } from './world.ts';

@@ -1,3 +1,6 @@
+// @module-tag slow
+// @module-tag ci
+
 import { describe, expect, test } from 'vitest';
 import { describeReason } from '../../../../src/view/text/reason-text.ts';
 import { type StoredPull, updater } from '../forge.ts';

@@ -1,3 +1,6 @@
+// @module-tag slow
+// @module-tag ci
+
 /** Faults in how the mesh treats branches and people's rights. They show that the rules about both can fail. */
 import { afterEach, expect, test, vi } from 'vitest';
 import * as longLived from '../../../../src/forge/pulls/long-lived.ts';

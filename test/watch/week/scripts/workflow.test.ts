@@ -1,3 +1,6 @@
+// @module-tag slow
+// @module-tag ci
+
 /** Faults in how the mesh reads workflow runs. They show that the rules for the time of a merge can fail. */
 import { afterEach, expect, test, vi } from 'vitest';
 import * as workflowRuns from '../../../../src/forge/github/workflow-runs.ts';

@@ -1,3 +1,6 @@
+// @module-tag slow
+// @module-tag ci
+
 import { describe, expect, test } from 'vitest';
 import { anna, bert, mallory, type StoredPull, updater } from '../forge.ts';
 import { Steady } from '../scripts/script.ts';
