@@ -46,6 +46,8 @@ export interface InstallCommand extends ProjectCommand {
   readonly mayGenerate?: true;
   /** Whether these words, as a command in the same folder, would change nothing after it. */
   readonly isRepeatedBy?: (words: readonly string[]) => boolean;
+  /** Whether these commands together are known to install all that it does. */
+  readonly isCoveredBy?: (commands: readonly (readonly string[])[]) => boolean;
   /** The folders of the clone that the install copies among the packages. */
   readonly copiedFolders?: readonly string[];
 }
@@ -65,14 +67,6 @@ export interface TestSuite extends ProjectCommand {
   readonly noTestsCheck?: string;
   /** Set if only the test files suggest this command. A job of CI that runs them knows better. */
   readonly isImplied?: true;
-}
-
-/** What replaces a workspace's own install scripts and its build, where the tests need only some members. */
-export interface PartialBuild extends Pick<InstallCommand, 'ownScripts'> {
-  /** Those of the members, relative to the clone. */
-  readonly folders: readonly string[];
-  /** Null if they have nothing to build. Absent if the usual build stays. */
-  readonly build?: ProjectCommand | null;
 }
 
 /** All that the peer knows about one kind of project. Patterns match paths relative to the project. */
@@ -140,6 +134,8 @@ export interface Ecosystem {
   readonly testsAllProjects?: true;
   /** Where an install puts third-party packages, relative to the project. `**` stands for any folder. Checks keep them. */
   readonly installed?: readonly string[];
+  /** Set if its install runs only third-party code. What that writes to any cache folder belongs to the packages. */
+  readonly installsOnlyPackages?: true;
   /** Matches the files among those that the package manager writes anew whenever it runs. */
   readonly managerFiles?: RegExp;
   /** Globs for what third-party packages generate from the repository's code, relative to an `installed` folder. */
@@ -151,8 +147,6 @@ export interface Ecosystem {
   readonly findInstallCommand: (project: Tree) => Promise<InstallCommand | null>;
   /** By their path in the clone, the inputs of which only a part decides about the packages, each with that part. */
   readonly readInstallParts?: (root: Tree, install: InstallCommand) => Promise<Readonly<Record<string, unknown>>>;
-  /** `changedPaths` are relative to the clone. Returns null if everything must be built. */
-  readonly findPartialBuild?: (project: Tree, changedPaths: readonly string[]) => Promise<PartialBuild | null>;
   /** Returns the command that repeats the part of the install that depends on the sources. Reads the installed files. */
   readonly findRefreshCommand?: (project: Tree) => Promise<ProjectCommand | null>;
   /** Returns what the repository's own packages depend on, as the installed files say. */

@@ -4,19 +4,16 @@ import {
   createCommand,
   type Ecosystem,
   type InstallCommand,
-  type PartialBuild,
   type ProjectCommand,
   type TestSuite,
 } from './ecosystem.ts';
 import { lacksBuildOutput, needsBuild, testFilePattern } from './node-build.ts';
 import { findInstallScripts, findOwnInstallParts, inPackage, readInstallParts } from './node-install.ts';
-import { findNeededMembers } from './node-members.ts';
 import {
   dependenciesOf,
   findAffectedMembers,
   findMemberFolders,
   inDependencyOrder,
-  inListedOrder,
   type NodePackage,
   readPackage,
 } from './node-package.ts';
@@ -78,6 +75,7 @@ export const javascript: Ecosystem = {
     /^Tests:? (?<failed>\d+) failed/,
   ],
   installed: ['**/node_modules', '.yarn', '.pnp.cjs', '.pnp.loader.mjs', ...Object.values(lockFiles).flat()],
+  installsOnlyPackages: true,
   managerFiles: /\/?node_modules\/\.[^/]+$/,
   ownInstalledFiles: ['.prisma', '.{pnpm,bun}/@prisma+client*/node_modules/.prisma'],
   isSeparateProject: async (inner, outer) => {
@@ -93,7 +91,6 @@ export const javascript: Ecosystem = {
   findUntestedFolders: async (project) => findUntestedMembers(await readPackage(project)),
   findInstallCommand: async (project) => findInstallCommand(await readPackage(project)),
   readInstallParts,
-  findPartialBuild: async (project, changedPaths) => findPartialBuild(await readPackage(project), changedPaths),
   findSuites: async (project, changedPaths, unbuiltPaths) => {
     const fromRoot = (paths?: readonly string[] | null) =>
       paths?.map((path) => posix.join(project.folder, path)) ?? null;
@@ -268,26 +265,6 @@ const buildsOnlyMembers = ({ manifest: { scripts } }: NodePackage): boolean =>
     /^(?:npm run build (?:--workspaces|-ws)(?: --if-present)?|pnpm (?:-r|--recursive)(?: run)? build)$/.test(
       scripts.build,
     ));
-
-async function findPartialBuild(root: NodePackage, changedPaths: readonly string[]): Promise<PartialBuild | null> {
-  const [manager, members] = [detectPackageManager(root), await readMembers(root)];
-  const fullBuild = await findBuildCommand(root, manager, members);
-  const canSaveTime = fullBuild
-    ? buildsOnlyMembers(root)
-    : members.some(({ manifest }) => findInstallScripts(manifest).length > 0);
-  const needed = canSaveTime ? await findNeededMembers(root, members, changedPaths) : null;
-  if (needed === null) return null;
-  const isModernYarn = manager === 'yarn' && !(await isYarnClassic(root));
-  const skipped = members.filter((member) => !needed.includes(member));
-  const { ownScripts } = await findOwnInstallParts({ root, members, manager, isModernYarn }, skipped);
-  // A build that fails in npm's order must fail here too.
-  const ordered = manager === 'pnpm' || manager === 'bun' ? inDependencyOrder(needed) : inListedOrder(root, needed);
-  return {
-    folders: needed.map(({ tree }) => tree.folder),
-    ...(ownScripts && { ownScripts }),
-    ...(fullBuild && { build: createMembersBuild(root, manager, ordered) }),
-  };
-}
 
 function createMembersBuild(root: NodePackage, manager: PackageManager, members: readonly NodePackage[]) {
   const built = members.filter(({ manifest }) => manifest.scripts.build !== undefined);

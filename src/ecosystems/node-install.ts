@@ -25,7 +25,6 @@ export const inPackage = (root: NodePackage, { tree }: NodePackage, line: string
 
 export async function findOwnInstallParts(
   workspace: Workspace,
-  skipped: readonly NodePackage[] = [],
 ): Promise<Pick<InstallCommand, 'ownScripts' | 'mayGenerate' | 'copiedFolders'>> {
   const { root, members, manager } = workspace;
   const isSet = (name: string) => root.tree.anyContentMatches(['.npmrc'], new RegExp(`^${name}\\s*=\\s*true`, 'm'));
@@ -34,7 +33,7 @@ export async function findOwnInstallParts(
   const areLinked = manager === 'npm' && !(await isSet('install-links'));
   const isListed = ({ tree }: NodePackage) => [root, ...members].some((one) => one.tree.folder === tree.folder);
   const linked = areLinked ? local.filter((one) => !isListed(one)) : [];
-  const packages = [...inDependencyOrder([...linked, ...members]), root].filter((one) => !skipped.includes(one));
+  const packages = [...inDependencyOrder([...linked, ...members]), root];
   const copiedFolders = [
     ...(areLinked ? [] : await findNamedFolders([root, ...members])),
     ...((await injectsMembers(workspace)) ? members.map(({ tree }) => tree.folder) : []),

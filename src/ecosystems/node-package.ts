@@ -1,4 +1,3 @@
-import { posix } from 'node:path';
 import { z } from 'zod';
 import { parseJsonAs } from '../base/parse-json.ts';
 import { folderOf, isInFolder, type Tree } from './tree.ts';
@@ -103,15 +102,6 @@ export function inDependencyOrder(members: readonly NodePackage[]): readonly Nod
     return [...members.filter(({ manifest }) => manifest.name in dependencies).flatMap(visit), member];
   };
   return members.flatMap(visit);
-}
-
-/** Sorts workspace members as npm runs their scripts: by their entry in `workspaces`, and then by their folder. */
-export function inListedOrder(root: NodePackage, members: readonly NodePackage[]): readonly NodePackage[] {
-  const indexOf = ({ tree }: NodePackage): number =>
-    root.manifest.workspaces.findIndex((glob) =>
-      globToRegExp(glob).test(posix.relative(root.tree.folder, tree.folder)),
-    );
-  return members.toSorted((a, b) => indexOf(a) - indexOf(b) || a.tree.folder.localeCompare(b.tree.folder, 'en'));
 }
 
 export const dependenciesOf = ({ dependencies, devDependencies, peerDependencies }: PackageJson) => ({

@@ -385,7 +385,7 @@ export const ecosystems: readonly Ecosystem[] = [
   make,
 ];
 
-/** The folders below the home in which any program may keep a cache. The warm checkout has all of them. */
+/** The folders below the home in which any program may keep a cache. Checks keep only the `sharedCaches` there. */
 export const sharedCacheFolders: readonly string[] = ['.cache', 'Library/Caches'];
 
 /** Whether the file decides which packages are installed. The sources of an extension do not: each check compiles them. */

@@ -55,11 +55,6 @@ export class Tree {
     return [...this.#files.keys()];
   }
 
-  /** Whether it has a symlink or a submodule, whose content lies elsewhere. */
-  get hasLinks(): boolean {
-    return [...this.#files.values()].some((modeAndId) => /^1[26]0000 /.test(modeAndId));
-  }
-
   subtree(folder: string): Tree {
     if (folder === '') return this;
     const files = new Map<string, string>();

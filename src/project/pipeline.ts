@@ -2,7 +2,7 @@
  * What checks a commit, as plain data. `read/` makes it before anything runs, and does all guessing by words. `plan/`
  * and `judge/` never look at the words of a command, and do not know where a job came from.
  */
-import type { PartialBuild, TestSuite } from '../ecosystems/ecosystem.ts';
+import type { TestSuite } from '../ecosystems/ecosystem.ts';
 import type { CheckReason } from '../protocol/checks.ts';
 import type { BrowserInstall } from './browser-kinds.ts';
 
@@ -101,7 +101,7 @@ export interface Suite {
   readonly doubt?: Doubt | undefined;
   /** Empty if the project has no command of its own. */
   readonly firstWay: readonly TestRun[];
-  /** A step of CI that is the command of the first way with more arguments, and may run in its place. */
+  /** A step of CI that is the command of the first way with coverage or reporters, and may run in its place. */
   readonly standIn?: TestRun;
   /** It decides only if the first way fails on both commits. */
   readonly secondWay: readonly TestRun[];
@@ -137,11 +137,12 @@ export interface Job {
   readonly checkoutPath: string;
   /** The projects that must be installed. */
   readonly projectIds: readonly string[];
-  /** By project id, for the workspaces of which it needs only some members. */
-  readonly partialBuilds?: Readonly<Record<string, PartialBuild>>;
   readonly steps: readonly Step[];
-  /** Set if it runs nothing but `tests`, or only computes `outputs` for other jobs. */
-  readonly purpose?: 'tests' | 'outputs' | undefined;
+  /**
+   * Set if it runs nothing but `tests`, or only computes `outputs` for other jobs. With `dependencies`, it repeats a test job
+   * with only the packages that CI installs.
+   */
+  readonly purpose?: 'tests' | 'outputs' | 'dependencies' | undefined;
   /** What only CI can run: some of its steps, or all of it. */
   readonly leftOut: readonly { readonly name: string; readonly cause: Cause }[];
 }
@@ -257,6 +258,15 @@ export const stepsThrough = ({ steps }: Job, stepIds: readonly string[]): readon
 
 export const jobsOf = ({ jobs }: Pipeline, way: readonly TestRun[]): readonly Job[] =>
   jobs.filter(({ id }) => way.some(({ jobId }) => jobId === id));
+
+export const dependencyJobsOf = ({ jobs }: Pipeline): readonly Job[] =>
+  jobs.filter(({ purpose }) => purpose === 'dependencies');
+
+/** Only a change's pipeline has these jobs. The base commit needs them for the comparison. */
+export const withDependencyJobs = (base: Pipeline, change: Pipeline): Pipeline => ({
+  ...base,
+  jobs: [...base.jobs, ...dependencyJobsOf(change)],
+});
 
 /** The way that a suite is tested in unless it fails. */
 export const usualWayOf = ({ firstWay, secondWay }: Suite): readonly TestRun[] =>

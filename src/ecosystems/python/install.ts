@@ -17,7 +17,7 @@ import {
   readPyproject,
   selectTestGroups,
 } from './manifests.ts';
-import { repeatsPipInstall, repeatsUvSync } from './repeats.ts';
+import { coversPipInstall, repeatsPipInstall, repeatsUvSync } from './repeats.ts';
 
 /**
  * Shell check that succeeds if a virtual environment can be created. Debian's Python cannot create one by default: it
@@ -120,6 +120,7 @@ async function createUvInstall(project: Tree, uvProjects: readonly Tree[]): Prom
       createApplicationCommand('uv sync --frozen', '--frozen'),
     ],
     isRepeatedBy: (words) => repeatsUvSync(words, selection),
+    isCoveredBy: (commands) => commands.some((words) => repeatsUvSync(words, selection)),
   };
 }
 
@@ -192,6 +193,9 @@ async function findPipInstall(
     "this PC's own Python packages",
     needsPytest ? 'pytest --version' : 'python3 --version',
   );
+  const contents = { files, tools, groups, extras: target === null ? null : extras };
+  const includes = new Map<string, readonly string[]>();
+  for (const path of files) includes.set(path, (await project.read(path)).match(/(?<=^-r )\S+|^\w[\w.-]*/gm) ?? []);
   return install === undefined
     ? null
     : {
@@ -204,8 +208,8 @@ async function findPipInstall(
           ...(target === null ? [] : createCommands(dependencies).map(withoutProject)),
           { ...ofPc, omits: 'everything' },
         ],
-        isRepeatedBy: (words) =>
-          repeatsPipInstall(words, { files, tools, groups, extras: target === null ? null : extras }),
+        isRepeatedBy: (words) => repeatsPipInstall(words, contents),
+        isCoveredBy: (commands) => coversPipInstall(commands, contents, includes),
       };
 }
 

@@ -49,7 +49,7 @@ export const python: Ecosystem = {
     '.pdm-build',
   ],
   homeCaches: ['.local/share/uv/python'],
-  sharedCaches: ['pip', 'uv', 'pypoetry', 'pdm', 'pre-commit'],
+  sharedCaches: ['pip', 'uv', 'pypoetry', 'pdm', 'pre-commit', 'prek'],
   // uv keys the wheel of a local package by its manifest.
   findOwnHomeFiles: (cwd) => globSync('{.cache,Library/Caches}/uv/sdists-*/{path,editable}', { cwd }),
   summaryLines: [

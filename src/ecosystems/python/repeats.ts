@@ -38,3 +38,15 @@ export function repeatsUvSync(words: readonly string[], selection: ReadonlySet<s
       .join();
   return text !== undefined && normalize(text.match(/ (?:--(?:extra|group) )?\S+/g) ?? []) === normalize(selection);
 }
+
+/** Whether the commands name all that the peer installs. `includes` has the packages and files that each file lists. */
+export function coversPipInstall(
+  commands: readonly (readonly string[])[],
+  { files, tools, groups, extras }: PipInstall,
+  includes: ReadonlyMap<string, readonly string[]>,
+): boolean {
+  const args = commands.filter((words) => repeatsPipInstall(words, { files, tools, groups, extras })).flat();
+  const named = args.flatMap((arg) => [arg, ...(includes.get(arg) ?? [])]);
+  const own = extras === null ? [] : [extras.length === 0 ? '.' : `.[${extras.join(',')}]`];
+  return [...files, ...tools, ...own].every((one) => named.includes(one));
+}

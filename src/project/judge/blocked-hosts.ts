@@ -43,12 +43,20 @@ export function isIncidentalDownload(step: FailedStep, comparison: Comparison): 
     : findNeededHost(step, comparison) === null;
 }
 
+/** A custom setup has public hosts only on the base commit. If it stops at one on the change, no step proves anything. */
+export function findBlockedSetup(comparison: Comparison): Cause | null {
+  const setup = listSteps(comparison.change).find((step) => step.type === 'failed' && step.failure.isCustomSetup);
+  return setup?.type === 'failed' && isNewFailure(setup, comparison) ? findNeededHost(setup, comparison) : null;
+}
+
 /**
  * A change may rightly need a download that the base branch has not made, such as a newer engine of Prisma. That excuses
  * the preparation step and what follows it, but only if the tests fail too, so that the change is never verified.
  */
 export function findNewlyBlockedHost(step: FailedStep, comparison: Comparison): Cause | null {
   const { pipeline, change } = comparison;
+  const ofSetup = findBlockedSetup(comparison);
+  if (ofSetup !== null) return ofSetup;
   const job = Object.values(change).find(({ steps }) => steps.includes(step));
   const first = job?.steps.find((one) => one.type === 'failed');
   if (first?.role !== 'prepare' || !isNewFailure(first, comparison) || first.failure.summary.hasLocation) return null;

@@ -4,7 +4,7 @@ import { inlineCode } from '../../base/lines.ts';
 import { type CheckReason, CheckResults } from '../../protocol/checks.ts';
 import { isChecking, isProse, type Job, jobsOf, stepIdsOf, type ToolRequest } from '../pipeline.ts';
 import { findStep, hasPassed, listSteps, type PartialInstall, type Results, type StepResult } from '../results.ts';
-import { collectBlockedHosts } from './blocked-hosts.ts';
+import { collectBlockedHosts, findBlockedSetup } from './blocked-hosts.ts';
 import { listDownloadRows, withBrowserLacks } from './browsers.ts';
 import { listEnvironment } from './environment.ts';
 import { findUncountedTestFiles } from './new-tests.ts';
@@ -120,6 +120,8 @@ function decide(suites: readonly SuiteJudgement[], input: JudgeInput): Verdict {
     const total = holds.reduce((sum, one) => sum + (one.removedTests ?? 0), 0);
     return createVerdict(hold.type, { ...hold, removedTests: isAcceptable ? total : undefined });
   }
+  const setupHost = findBlockedSetup(input);
+  if (setupHost !== null) return createVerdict('not-run', { problem: setupHost });
   const passedIds = suites.filter((one) => one.hasPassed).map(({ suite }) => suite.id);
   if (passedIds.length === 0) {
     const isBuilt = pipeline.updateBuildIds?.every((id) => hasPassed(findStep(change, id)));
@@ -194,6 +196,8 @@ function listJobRows(job: Job, testIds: readonly string[], input: JudgeInput): r
   const ran = judged.filter(({ step }) => isOwn(step) && step.type !== 'skipped');
   const [worst] = ran.toSorted((a, b) => rank(a) - rank(b));
   const row = { name: job.name, folder: '' };
+  // If CI's own install does not work on either commit, the result with the peer's packages stands.
+  if (job.purpose === 'dependencies' && worst?.result !== 'failed' && worst?.result !== 'passed') return [];
   if (ended.cause !== null && worst?.result !== 'failed')
     return [
       ...stepRows,

@@ -2,7 +2,7 @@
 import { listFailedDownloads } from '../judge/browsers.ts';
 import { commandNotFoundCode, findFailedService, isBlamed, isFailedDownload } from '../judge/step.ts';
 import { findNeededRuns, type SuiteInput } from '../judge/suite.ts';
-import { type Job, stepIdsOf, stepsThrough } from '../pipeline.ts';
+import { dependencyJobsOf, type Job, stepIdsOf, stepsThrough } from '../pipeline.ts';
 import {
   blockedHostsOf,
   findStep,
@@ -17,8 +17,12 @@ import { keepCommands, mergeResults, narrowJob, toRunnableIds } from './job-part
 import { findEnded, listEnded, type PlanInput, type PlannedJob, type PlanState, toKey } from './state.ts';
 
 /** The steps that decide, as far as the results so far tell. */
-export const listTestIds = (input: SuiteInput): readonly string[] =>
-  stepIdsOf(input.pipeline.suites.flatMap((suite) => findNeededRuns(suite, input)));
+export const listTestIds = (input: SuiteInput): readonly string[] => [
+  ...stepIdsOf(input.pipeline.suites.flatMap((suite) => findNeededRuns(suite, input))),
+  ...dependencyJobsOf(input.pipeline).flatMap(({ steps }) =>
+    steps.filter(({ role }) => role === 'test').map(({ id }) => id),
+  ),
+];
 
 export const hasAnyStep = ({ steps }: Job, ids: readonly string[]): boolean => steps.some(({ id }) => ids.includes(id));
 

@@ -186,7 +186,7 @@ export function toScriptStep({
 
 /** A runner of tasks may start a linter by such a name, as in `tox -e typing` or `npm run test:types`. */
 export const checkNamePattern =
-  /lint|mypy|pyright|ruff|flake|style|format|pre-commit|\b(?:typ(?:es?|ing|echeck)|tsc|docs?)\b/i;
+  /lint|mypy|pyright|ruff|flake|style|format|pre-commit|\b(?:typ(?:es?|ing|echeck)|tsc|prek|docs?)\b/i;
 
 function findPurpose(steps: readonly RoledStep[], hasOutputs = false): Job['purpose'] {
   if (hasOutputs && onlyWritesOutputs(steps)) return 'outputs';

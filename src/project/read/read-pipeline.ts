@@ -12,8 +12,8 @@ import { isBuildCheck, listUpdateBuildIds } from './build-checks.ts';
 import { assignRoles, canRun, isFileTestJob, type PcFacts, type RoledJob, type RoledStep } from './ci-jobs.ts';
 import { ecosystemOf } from './commands/commands.ts';
 import { findOwnCommands, type OwnCommand, type OwnCommands, withRemovedCommands } from './own-commands.ts';
-import { addPartialBuilds } from './partial-builds.ts';
 import { findProjects, findProjectsForFolder, type Project } from './projects.ts';
+import { listDependencyJobs } from './python/dependency-jobs.ts';
 import { addHookDownloads } from './python/pre-commit.ts';
 import { addToxLinters } from './python/tox.ts';
 import { addStandIns } from './stand-ins.ts';
@@ -59,7 +59,7 @@ export async function readPipeline(request: PipelineRequest): Promise<Pipeline> 
   let ways = settings.verify === false ? { suites: [], jobs: [] } : choose(own.tests);
   const browserTests = settings.verify === null ? await findBrowserCommands(browserOnly, ways.suites, own) : [];
   if (browserTests.length > 0) ways = choose([...own.tests, ...browserTests]);
-  ways = await addStandIns(ways, own.tests, ciJobs, { start, tree, changedPaths });
+  ways = await addStandIns(ways, own.tests, ciJobs, { start, tree });
   const started = request.changedPaths === null || ciJobs.length === 0 ? ciJobs : await readWorkflows(source);
   const runs = ways.suites.flatMap((suite) => [...suite.firstWay, ...suite.secondWay, ...suite.serviceRuns]);
   const isWanted = ({ id, steps, leftOut }: Job): boolean =>
@@ -69,11 +69,11 @@ export async function readPipeline(request: PipelineRequest): Promise<Pipeline> 
   // A step of CI that only builds gives no result of its own.
   const lints = own.lints.filter((lint) => !runsCi || (ways.suites.length === 0 && isBuildCheck(lint)));
   const updateBuildIds = listUpdateBuildIds(lints, projects, changedPaths);
-  const wanted = await Promise.all(
-    ways.jobs.filter(isWanted).map((job) => addPartialBuilds(job, projects, changedPaths)),
-  );
-  const withLinters = await addToxLinters(wanted, start, tree);
-  const jobs = [...(await addHookDownloads(withLinters, start)), ...lints.map(toLintJob)];
+  const withLinters = await addToxLinters(ways.jobs.filter(isWanted), start, tree);
+  const startedJobs = ciJobs.filter(({ id }) => started.some((one) => one.id === id));
+  const isDetected = settings.verify === null && settings.setup === null;
+  const dependencyJobs = isDetected ? await listDependencyJobs(startedJobs, projects, start, tree) : [];
+  const jobs = [...(await addHookDownloads(withLinters, start)), ...dependencyJobs, ...lints.map(toLintJob)];
   const otherCheckouts = ciJobs
     .filter(({ steps }) => isConfined && steps.some(isChecking))
     .flatMap((job) => job.otherCheckouts ?? []);

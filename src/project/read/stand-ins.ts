@@ -1,9 +1,8 @@
-/** Finds the step of CI that is a project's own test command with more arguments. `plan/stand-ins.ts` decides on it. */
+/** Finds the step of CI that is a project's own test command with coverage or reporters. `plan/stand-ins.ts` decides on it. */
 import { posix } from 'node:path';
 import { readPackage } from '../../ecosystems/node-package.ts';
-import { mayHoldTests } from '../../ecosystems/table.ts';
-import { isInFolder, type Tree } from '../../ecosystems/tree.ts';
-import { isProse, stepIdsOf, type TestRun } from '../pipeline.ts';
+import type { Tree } from '../../ecosystems/tree.ts';
+import { stepIdsOf, type TestRun } from '../pipeline.ts';
 import type { RoledJob } from './ci-jobs.ts';
 import { findRole, normalizeCommand } from './commands/commands.ts';
 import { listCommands } from './commands/script.ts';
@@ -16,25 +15,23 @@ type Words = readonly string[];
 interface Commits {
   readonly start: Tree;
   readonly tree: Tree;
-  readonly changedPaths: readonly string[];
 }
 
 /**
- * Options that only report, measure, use more cores or are stricter. Any other may filter tests, retry them or update
- * snapshots, which equal counts on the base commit would not show.
+ * Options that only report or measure. Any other argument may change what passes, as a path, a time limit or the number of
+ * workers does. Equal counts on the base commit would not show that.
  */
 const harmlessFlagPatterns = [
-  /^-(?:v+|q+|[sxl]|r[aAfEsxXpPN]+|n(?:\d+|auto)|Werror|json|race|cover|failfast)$/,
-  /^--(?:verbose|quiet|silent|showlocals|no-?(?:capture|header|input|cache)|(?:no-)?colou?rs?(?:=\w+)?)$/,
-  /^--(?:ci|run|watch(?:All)?=false|runInBand|detectOpenHandles|logHeapUsage|locked|frozen|batch-mode)$/,
-  /^--(?:bail|exitfirst|(?:no-)?fail-?fast|strict[\w-]*|check-leaks|forbid-\w+)$/,
-  /^--(?:(?:no-|experimental-test-)?coverage|collectCoverage|no-cov|cov-(?:branch|append))$/,
+  /^-(?:v+|q+|r[aAfEsxXpPN]+|json|cover)$/,
+  /^--(?:verbose|quiet|silent|showlocals|no-header|(?:no-)?colou?rs?(?:=\w+)?)$/,
+  /^--(?:(?:experimental-test-)?coverage|collectCoverage|cov-(?:branch|append))$/,
+  // `CI=true` has the same effect on the own command.
+  /^--(?:ci|run|watch(?:All)?=false)$/,
 ];
 /** The same for options that take a value. */
 const harmlessOptionPatterns = [
   /^--?(?:cov|cov-[\w-]+|cover[\w.-]+|test-coverage-\w+)(?:=|$)/,
-  /^--(?:(?:test-)?reporters?(?:-\w+)?|outputFile[\w.]*|junit[\w-]*|log-[\w-]+|html|format|durations|tb|verbosity)(?:=|$)/,
-  /^--?(?:maxfail|count|shuffle|timeout|max-?[wW]orkers|numprocesses|parallel|dist|test-concurrency)(?:=|$)/,
+  /^--(?:(?:test-)?reporters?(?:-\w+)?|outputFile[\w.]*|junit[\w-]*|html|format|durations|tb|verbosity)(?:=|$)/,
 ];
 
 /** What measures the coverage of the command after it, or only finds its program. */
@@ -74,9 +71,8 @@ function resolve(written: Words, scripts: Readonly<Record<string, string>>, dept
   ];
 }
 
-/** Returns the paths that `longer` adds to `own`. Null if it lacks a word, or adds more than paths and harmless options. */
-function findAddedPaths(own: Words, longer: Words, folder: Tree): Words | null {
-  const paths: string[] = [];
+/** Whether `longer` has all words of `own`, and otherwise only harmless options. */
+function addsOnlyReports(own: Words, longer: Words, folder: Tree): boolean {
   let matchedCount = 0;
   let takesValue = false;
   for (const [index, word] of longer.entries()) {
@@ -84,21 +80,19 @@ function findAddedPaths(own: Words, longer: Words, folder: Tree): Words | null {
     const path = posix.join(word, '.');
     takesValue = false;
     if (word === own[matchedCount]) matchedCount += 1;
-    else if (matchedCount === 0) return null;
+    else if (matchedCount === 0) return false;
     else if (harmlessFlagPatterns.some((pattern) => pattern.test(word))) continue;
     else if (harmlessOptionPatterns.some((pattern) => pattern.test(word))) takesValue = !word.includes('=');
-    // For pytest it is the number of workers, and for minitest a filter.
-    else if (word === '-n' && /^(?:\d+|auto)$/.test(longer[index + 1] ?? '')) takesValue = true;
     // This value names the sources. After any other option, a path may select the tests.
     else if (isValue && longer[index - 1] === '--cov') continue;
-    else if (folder.has(path) || folder.subtree(path).paths.length > 0) paths.push(posix.join(folder.folder, path));
+    else if (folder.has(path) || folder.subtree(path).paths.length > 0) return false;
     // With `CI=true`, Vitest runs once anyway.
-    else if (!isValue && !(word === 'run' && own[matchedCount - 1] === 'vitest')) return null;
+    else if (!isValue && !(word === 'run' && own[matchedCount - 1] === 'vitest')) return false;
   }
-  return matchedCount === own.length ? paths : null;
+  return matchedCount === own.length;
 }
 
-async function addsOnlyArguments({ command }: TestStep, own: OwnCommand, { start, tree, changedPaths }: Commits) {
+async function runsOwnCommand({ command }: TestStep, own: OwnCommand, { start, tree }: Commits) {
   const resolveBoth = async (root: Tree) => {
     const { scripts } = (await readPackage(root.subtree(command.folder))).manifest;
     return [own.command.promptLine ?? own.command.name, command.words.join(' ')].map((line) =>
@@ -109,15 +103,7 @@ async function addsOnlyArguments({ command }: TestStep, own: OwnCommand, { start
   const [ofOwn = [], ofCi = []] = after;
   // The counts of the base commit say nothing about an edited script.
   if (ofOwn.length !== ofCi.length || JSON.stringify(before) !== JSON.stringify(after)) return false;
-  // A runner's settings may find tests under any name, so every new file counts.
-  const mayBeTest = (path: string): boolean =>
-    mayHoldTests(path) || (tree.has(path) && !start.has(path) && !isProse(path));
-  const testPaths = changedPaths.filter((path) => mayBeTest(path) && isInFolder(path, command.folder));
-  return ofOwn.every((words, index) => {
-    const paths = findAddedPaths(words, ofCi[index] ?? [], tree.subtree(command.folder));
-    if (paths === null) return false;
-    return paths.length === 0 || testPaths.every((test) => paths.some((path) => isInFolder(`${test}/`, path)));
-  });
+  return ofOwn.every((words, index) => addsOnlyReports(words, ofCi[index] ?? [], tree.subtree(command.folder)));
 }
 
 /** Whether the step's result and count are those of its one test command. */
@@ -141,7 +127,7 @@ async function findStandIn(own: OwnCommand, jobs: readonly RoledJob[], commits: 
     const hasSameEnvironment = chosen && describeRun(one) === describeRun(chosen) && names.length + steps.length === 0;
     const lacksBuild = own.command.build !== undefined && !job.steps.some(({ seemsToBuild }) => seemsToBuild);
     if (!hasSameEnvironment || lacksBuild || command.folder !== own.command.folder) continue;
-    if (await addsOnlyArguments(one, own, commits)) return { jobId: job.id, stepIds: [step.id], obstacle: null };
+    if (await runsOwnCommand(one, own, commits)) return { jobId: job.id, stepIds: [step.id], obstacle: null };
   }
   return undefined;
 }

@@ -19,7 +19,7 @@ import {
   type Variables,
 } from '../pipeline.ts';
 import { canRun, isFileTestJob, type RoledJob, type RoledStep, toJob, toScriptStep } from './ci-jobs.ts';
-import { findRole, isSameCommand } from './commands/commands.ts';
+import { changesScheduling, findRole, isSameCommand } from './commands/commands.ts';
 import { commandIdOf, type OwnCommand } from './own-commands.ts';
 import type { Project } from './projects.ts';
 import {
@@ -167,7 +167,7 @@ export function readWays(jobs: readonly RoledJob[], tests: readonly OwnCommand[]
     const chosen = findTestStep(jobs, toSubject(own));
     if (!chosen?.isOwn || rules.isOnlyWay) return { own, testSteps, chosen, isAsWritten: false };
     const { names, steps } = findDifferences(chosen, testSteps);
-    const works = usesStepsOf(chosen, rules) && failsWithCommand(chosen);
+    const works = usesStepsOf(chosen, rules) && failsWithCommand(chosen) && !changesScheduling(chosen.command);
     return { own, testSteps, chosen, isAsWritten: works && names.length + steps.length === 0 };
   });
   const ownJobs = Map.groupBy(

@@ -15,7 +15,6 @@ import type { Programs } from './programs.ts';
 import { Services } from './services/services.ts';
 import { Browsers, toBrowserVariables } from './setup/browsers.ts';
 import { isWrapper } from './setup/builder.ts';
-import { findDownloads, listCacheEntries } from './setup/download-probe.ts';
 import { type FindInstallCommand, type SetupStep, WarmSetupError } from './setup/installer.ts';
 import { type LendResult, lendFiles, removeLentFiles } from './setup/lend.ts';
 import { listCheckoutCommands } from './setup/other-checkouts.ts';
@@ -273,31 +272,18 @@ export class Checkout {
   async downloadForInstalls(deadline: Deadline, needs: InstallNeeds): Promise<void> {
     this.#options.programs.failedInstalls.clear();
     await this.installPackages(deadline, needs);
-    const finish = async (): Promise<void> => {
+    await this.keepDownloads(async () => {
       await this.#setup.finishForChecks(deadline);
       for (const id of needs.projectIds ?? []) await this.ensureInstalled(id, deadline);
-    };
-    await this.keepDownloads(finish, () => this.#setup.rerunOwnScripts(deadline));
+    });
   }
 
-  /**
-   * Runs `action` with the setup's network, and keeps for later checks what it downloads into cache folders. `repeat`
-   * runs the same commands again, and returns whether they have succeeded.
-   */
-  async keepDownloads(action: () => Promise<unknown>, repeat: () => Promise<boolean>): Promise<void> {
+  /** Runs `action` with the setup's network. Later checks get what it downloads into the caches of known tools. */
+  async keepDownloads(action: () => Promise<unknown>): Promise<void> {
     if (this.hasSaveConflict) return;
-    const home = sandboxHomeOf(this.#options.paths);
-    const [before, hosts] = [new Set(listCacheEntries(home)), new Set<string>()];
+    const hosts = new Set<string>();
     await this.#withPublicAccess(action, hosts);
-    if (hosts.size === 0) return;
-    const added = listCacheEntries(home).filter((path) => !before.has(path));
-    if (added.length > 0)
-      this.#options.onNotice('repeating the command without downloads, to see what it builds itself');
-    const downloads = added.length > 0 ? await findDownloads(home, added, repeat) : [];
-    await this.#warm.add([], {
-      downloads: [...new Set([...this.#warm.record.downloads, ...downloads])],
-      downloadedAtMs: Date.now(),
-    });
+    if (hosts.size > 0) await this.#warm.add([], { downloadedAtMs: Date.now() });
   }
 
   async #install(deadline: Deadline): Promise<void> {
@@ -402,8 +388,7 @@ export class Checkout {
       if (project === undefined || installFailure !== null) return installFailure;
       const suite = project.suites.find((one) => one.folder === folder);
       if (suite?.build === undefined || isWrapper(project, this.#projects)) continue;
-      const { build = suite.build } = this.#setup.needs.partialBuilds?.[projectId] ?? {};
-      const failure = build && (await this.#buildOnce(build, activate, deadline));
+      const failure = await this.#buildOnce(suite.build, activate, deadline);
       if (failure !== null && !suite.runsAfterFailedBuild) return failure;
     }
     return null;

@@ -2,8 +2,8 @@
  * What the base branch has downloaded serves its changes, and a change gets no new network.
  *
  * No check has the setup's network, on either commit, so that both fail at the same download. If a job fails at a blocked
- * host, its preparation runs on the trusted branch with that network. The warm checkout keeps the downloads, and the job
- * runs again.
+ * host, its preparation runs on the trusted branch with that network. The warm checkout keeps the caches of known tools,
+ * and the job runs again.
  */
 
 import type { Job } from '../pipeline.ts';
@@ -21,10 +21,8 @@ async function downloadIn(checkout: Checkout, job: Job, commit: string, deadline
   await checkout.downloadForInstalls(deadline, job);
   if (checkout.hasSaveConflict) return 'conflict';
   const runner = await openJob(checkout, job, [], { head: commit, base: commit }, deadline);
-  for (const step of checkout.hasSecrets ? [] : listDownloadSteps(job)) {
-    const run = async () => (await runner.run(step, deadline, false)).type === 'passed';
-    await checkout.keepDownloads(run, run);
-  }
+  for (const step of checkout.hasSecrets ? [] : listDownloadSteps(job))
+    await checkout.keepDownloads(() => runner.run(step, deadline, false));
   return checkout.hasSaveConflict ? 'conflict' : 'done';
 }
 

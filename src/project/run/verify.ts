@@ -1,6 +1,7 @@
 /** Performs the runs that `plan/plan.ts` asks for. */
 import { isTestFile, mayHoldTests } from '../../ecosystems/table.ts';
 import type { Verdict } from '../judge/verdict.ts';
+import { withDependencyJobs } from '../pipeline.ts';
 import { learnDuration } from '../plan/allowance.ts';
 import { hasAnyStep, needsComparison } from '../plan/jobs.ts';
 import { conclude, planRuns } from '../plan/plan.ts';
@@ -31,9 +32,10 @@ export interface VerifyRequest extends Pick<PlanInput, 'mustPass'> {
 }
 
 export async function verifyChange(request: VerifyRequest): Promise<Verdict> {
-  const { edits, withoutEdits } = request;
+  const { before, change, edits, withoutEdits } = request;
   const oldTests = edits.tests.length === 0 ? null : await withoutEdits(edits.tests).catch(() => null);
-  return new Verification(request, oldTests).run();
+  const pipeline = withDependencyJobs(before.pipeline, change.pipeline);
+  return new Verification({ ...request, before: { ...before, pipeline } }, oldTests).run();
 }
 
 const isOnBase = ({ type }: Run): boolean => type === 'compare' || type === 'count';

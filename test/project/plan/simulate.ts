@@ -1,6 +1,6 @@
 /** Answers the planner's runs from a case file, without a process or a clock. */
 import { mayHoldTests } from '../../../src/ecosystems/table.ts';
-import { type Job, jobsOf, stepIdsOf, stepsThrough } from '../../../src/project/pipeline.ts';
+import { type Job, jobsOf, stepIdsOf, stepsThrough, withDependencyJobs } from '../../../src/project/pipeline.ts';
 import { tooSlow } from '../../../src/project/plan/allowance.ts';
 import { mergeResults, narrowJob } from '../../../src/project/plan/job-parts.ts';
 import { planRuns } from '../../../src/project/plan/plan.ts';
@@ -28,7 +28,7 @@ export interface PlanCase extends RepositoryCase {
 export async function readPlanInput(planCase: PlanCase): Promise<PlanInput> {
   const { pipeline, start, tree } = await readCase(planCase);
   const changedPaths = tree.changedSince(start);
-  const basePipeline = await pipelineOf(start, { changedPaths });
+  const basePipeline = withDependencyJobs(await pipelineOf(start, { changedPaths }), pipeline);
   const input: PlanInput = {
     pipeline,
     basePipeline,

@@ -127,3 +127,27 @@ describe("a job's own install", () => {
     });
   });
 });
+
+test.each([
+  [true, 'pip install -r requirements.txt pytest', 'requirements-dev.txt'],
+  [true, 'make install', 'requirements.txt'],
+  [false, 'pip install -r requirements-dev.txt', 'requirements.txt'],
+  [false, 'pip install -r requirements.txt pytest', 'shop.py'],
+])('it is %s that `%s` runs in an empty environment after a change of %s', async (expected, install, path) => {
+  const files: Texts = {
+    ...tests,
+    ...workflow({ ci: job([install, 'pytest']) }),
+    'requirements.txt': 'cents\n',
+    'requirements-dev.txt': '-r requirements.txt\r\npytest==8\r\n',
+  };
+  const { jobs } = await pipelineOf(treeOf({ ...files, [path]: `${files[path] ?? ''}tax` }), { start: treeOf(files) });
+  expect(jobs.some(({ purpose }) => purpose === 'dependencies')).toBe(expected);
+});
+
+test.each([
+  ['uv python install', 'uv python find'],
+  ['uv python install --default 3.12 $NEXT', 'uv python find "3.12" && uv python find "$NEXT"'],
+])('`%s` leaves an installed Python alone', async (line, search) => {
+  const { jobs } = await pipelineOf(treeOf(workflow({ ci: job([`${line}\nruff check`]) })));
+  expect(jobs[0]?.steps).toMatchObject([{ script: `{ ${search} || ${line}; }\nruff check` }]);
+});

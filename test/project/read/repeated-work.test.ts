@@ -1,46 +1,6 @@
 import { expect, test } from 'vitest';
-import { type RepositoryCase, readCase } from '../cases.ts';
+import { readCase } from '../cases.ts';
 import { $, job } from '../support.ts';
-
-const member = (name: string, dependency?: string) => ({
-  [`packages/${name}/package.json`]: {
-    name: `@shop/${name}`,
-    scripts: { prepare: 'tsc', test: 'node --test' },
-    dependencies: dependency ? { [`@shop/${dependency}`]: '*' } : {},
-  },
-});
-const root = { workspaces: ['packages/*'] };
-const workspace = {
-  'package.json': root,
-  ...member('core'),
-  ...member('cart', 'core'),
-  ...member('web', 'cart'),
-  ...member('mail', 'core'),
-};
-
-async function readBuiltFolders(files: RepositoryCase['files']) {
-  const { pipeline } = await readCase({ files: { ...workspace, ...files }, change: { 'packages/cart/a.ts': '' } });
-  const [build] = Object.values(pipeline.jobs[0]?.partialBuilds ?? {});
-  return build?.ownScripts?.command.line.match(/(?<=packages\/)\w+/g) ?? 'all';
-}
-
-test('a workspace builds the changed member, its dependents, and what these need', async () => {
-  const files = { 'tsconfig.json': {}, 'packages/mail/tsconfig.json': { extends: '../../tsconfig.json' } };
-  expect(await readBuiltFolders(files)).toEqual(['core', 'cart', 'web']);
-});
-
-test.each<[string, RepositoryCase['files']]>([
-  ['another member imports it without declaring that', { 'packages/mail/a.ts': "import '@shop/cart';" }],
-  ['another member reads its folder', { 'packages/mail/lib/a.ts': "join(dir, '..', '..', 'cart')" }],
-  ['another member lists all members', { 'packages/mail/build.js': "readdirSync('..')" }],
-  ['it reads the output of another member', { 'packages/web/a.ts': "import '../mail/dist/a.js';" }],
-  ['a member uses code outside the members', { 'packages/mail/a.ts': "import '../../all.js';", 'all.ts': '' }],
-  ['members have aliases', { 'tsconfig.json': { compilerOptions: { paths: {} } } }],
-  ['the root has tests', { 'package.json': { ...root, scripts: { test: 'vitest' } } }],
-  ['the root has an install script', { 'package.json': { ...root, scripts: { prepare: 'node bundle.js' } } }],
-])('a workspace builds everything if %s', async (_, files) => {
-  expect(await readBuiltFolders(files)).toBe('all');
-});
 
 test.each([
   [1, ['Node.js 20.x', 'Node.js 22.x']],
@@ -74,6 +34,12 @@ test.each([
   ['uv run pre-commit run -a -c hooks.yaml', 'uv run pre-commit install-hooks -c hooks.yaml'],
   ['pip install pre-commit\nmypy .\npre-commit run', 'pip install pre-commit\npre-commit install-hooks'],
   ['tox -e style', 'pre-commit install-hooks || uv tool run pre-commit install-hooks'],
+  ['uvx prek run --all-files', 'uvx prek install-hooks'],
+  ['pip install prek\nprek -a', 'pip install prek\nprek install-hooks'],
+  [
+    { uses: 'pre-commit/action@v3.0.1', with: { extra_args: '-a -c hooks.yaml' } },
+    'which pre-commit > /dev/null || python -m pip install pre-commit\npre-commit install-hooks -c hooks.yaml',
+  ],
   ['mypy .', undefined],
 ])('the download for %j is %j', async (line, script) => {
   const files = { '.pre-commit-config.yaml': '', 'tox.ini': 'commands = pre-commit run -a' };

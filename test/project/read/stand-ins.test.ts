@@ -12,7 +12,9 @@ test.each([
   [true, 'node --test', 'node --experimental-test-coverage --test'],
   [true, 'mocha test/', 'nyc --exclude examples --reporter=text npm test'],
   [true, 'mocha test/', 'c8 mocha --reporter dot test/'],
-  [true, 'eslint . && jest', 'npm test -- --ci --coverage --maxWorkers 2'],
+  [true, 'eslint . && jest', 'npm test -- --ci --coverage'],
+  [false, 'jest', 'jest --coverage --maxWorkers 2'],
+  [false, 'mocha', 'mocha --timeout 60000'],
   [true, 'TZ=UTC vitest', 'TZ=UTC vitest run --coverage.provider=v8'],
   [false, 'eslint . && jest', 'jest --coverage'],
   [false, 'eslint . && jest', 'eslint .; jest --coverage'],
@@ -38,16 +40,23 @@ test('a script that the change edits does not stand in', async () => {
 });
 
 test.each([
-  [true, 'pytest --cov shop tests', 'tests/test_b.py'],
+  [true, 'pytest --cov shop', 'tests/test_b.py'],
   [true, 'coverage run -m pytest\ncoverage report', 'shop/test_b.py'],
   [false, 'pytest --cov shop tests', 'shop/test_b.py'],
   [false, 'pytest -m "not slow"', 'a.py'],
-  [false, 'pytest -x $OPTIONS', 'a.py'],
-  [false, 'pytest -x | tee log', 'a.py'],
-  [false, 'pytest -x &', 'a.py'],
-  [false, './update-snapshots\npytest -x', 'a.py'],
-  [false, { run: 'pytest -x', 'continue-on-error': true }, 'a.py'],
+  [false, 'pytest --cov shop $OPTIONS', 'a.py'],
+  [false, 'pytest --cov shop | tee log', 'a.py'],
+  [false, 'pytest --cov shop &', 'a.py'],
+  [false, './update-snapshots\npytest --cov shop', 'a.py'],
+  [false, { run: 'pytest --cov shop', 'continue-on-error': true }, 'a.py'],
 ])('it is %s that %j may stand in for pytest after a change of %s', async (expected, step, path) => {
   const files = { 'pytest.ini': '', 'shop/cart.py': '', 'tests/test_a.py': '' };
   expect(await hasStandIn(files, step, { [path]: '' })).toBe(expected);
+});
+
+test('the own command runs too if CI uses more workers', async () => {
+  const ci = { ci: { steps: ['pytest -n auto'] } };
+  const { pipeline } = await readCase({ files: { 'pytest.ini': '' }, ci, change: { 'a.py': '' } });
+  expect(pipeline.jobs.flatMap(({ steps }) => steps.map(({ name }) => name))).toEqual(['pytest', 'pytest -n auto']);
+  expect(pipeline.suites[0]?.standIn).toBeUndefined();
 });

@@ -47,7 +47,7 @@ const testWordPattern =
 const preparingWordPattern =
   /(?:^|[:_-])(?:migrat|seed|prepare|pre_|setup|init|create|generate|compile|build[:_-]|db:|ecto\.|loaddata|no-run|DskipTests)/;
 const lintWordPattern =
-  /lint|^(?:ruff|flake8|mypy|pyright|black|isort|bandit|prettier|biome|rubocop|brakeman|phpstan|pint|clippy|vet|(?:go)?fmt|staticcheck|pre-commit|audit|--noEmit|--check|type-?check|(?:check|format)(?:[:-].*)?)$/;
+  /lint|^(?:ruff|flake8|mypy|pyright|black|isort|bandit|prettier|biome|rubocop|brakeman|phpstan|pint|clippy|vet|(?:go)?fmt|staticcheck|pre-commit|prek|audit|--noEmit|--check|type-?check|(?:check|format)(?:[:-].*)?)$/;
 
 export function findRole({ words, text }: ScriptCommand): Role {
   const [program = ''] = words;
@@ -122,6 +122,10 @@ export const normalizeCommand = (line: string): string =>
 /** Options that select no tests. With any other, a command is not the project's own, and both run. */
 const neutralOptionPattern =
   / (?:(?:-n|--parallel|--numprocesses)(?:[ =]?(?:auto|\d+))?|--?(?:colou?r|cov|junit|durations|tb|count=)\S*|--?|-r[aA]|-B|-race|-json|--(?:no-?input|no-fail-fast|locked|frozen|ci|runInBand|batch-mode))(?= |$)/g;
+
+/** Tests that depend on each other may pass with one number of workers, and fail with another. */
+export const changesScheduling = ({ words }: ScriptCommand): boolean =>
+  words.some((word) => /^(?:-n|--parallel|--numprocesses|--runInBand)/.test(word));
 
 type OwnCommand = Pick<ProjectCommand, 'name' | 'folder'>;
 

@@ -7,7 +7,7 @@ import { listCommands, replaceCommands, type ScriptCommand, withoutCommands } fr
 import type { Project } from '../projects.ts';
 import type { CiJob, CiStep } from '../workflows/workflow.ts';
 
-const environmentOf = ({ install, tree }: Project): string => install?.environmentFolder ?? tree.folder;
+export const environmentOf = ({ install, tree }: Project): string => install?.environmentFolder ?? tree.folder;
 
 const findRepeated = ({ words, folder, assignments }: ScriptCommand, projects: readonly Project[]) =>
   projects.find(
@@ -21,8 +21,13 @@ const mayChangePackages = ({ text, words }: ScriptCommand): boolean =>
     words.join(' '),
   );
 
-/** uv refuses to make a `.venv` that exists, and the Python of the system is read-only. */
+/** uv refuses to make a `.venv` that exists. It also writes to a Python that is installed, and those are read-only. */
 function adaptUv({ text, words }: ScriptCommand): string {
+  if (words.slice(0, 3).join(' ') === 'uv python install') {
+    const versions = words.slice(3).flatMap((word) => (word.startsWith('-') ? [] : ` "${word}"`));
+    const searches = (versions.length > 0 ? versions : ['']).map((version) => `uv python find${version}`);
+    return `{ ${searches.join(' && ')} || ${text}; }`;
+  }
   if (words[0] === 'uv' && words[1] === 'venv' && !/ (?:-c|--(?:no-)?clear|--allow-existing)\b/.test(text))
     return text.replace(/\buv\s+venv\b/, 'uv venv --allow-existing');
   return /\buv pip /.test(text) ? text.replaceAll(/(\buv pip .*?) --system(?=\s|$)/g, '$1') : text;

@@ -20,6 +20,7 @@ import {
   unknown,
   type Values,
 } from './expression.ts';
+import { withoutHookAction } from './hook-actions.ts';
 import { enter, isTrue, resolveInputs, type Scope, spend, toLocalPath } from './scope.ts';
 import { actionSchema, type JobSyntax, type Step } from './syntax.ts';
 import { type CiStep, ciOnly, type SetupAction } from './workflow.ts';
@@ -146,7 +147,7 @@ async function readSteps(steps: readonly Step[], outer: StepScope): Promise<Valu
     const env = { ...outer.env, ...resolveTexts(step.env, toContexts(outer.env)) };
     const contexts = toContexts(env);
     spend(outer, 1 + Object.keys(contexts.env).length);
-    const outcome = await readStep(step, {
+    const outcome = await readStep(withoutHookAction(step), {
       ...outer,
       contexts,
       env,

@@ -82,9 +82,10 @@ export const listUnknownCaches = (home: string): readonly string[] =>
     .flatMap((folder) => listEntries(join(home, folder)).map(({ name }) => `${folder}/${name}`))
     .filter((path) => path !== browsersFolder && !knownCaches.includes(path));
 
-/** Leaves downloads, and the build caches of Go and ccache. `home` belongs to a sandbox, and is never the user's. */
-export async function cleanHome(home: string, { downloads }: SetupRecord): Promise<void> {
-  await removePaths(home, listUnknownCaches(home), downloads);
+/** Leaves the caches of known tools, and the installs' own parts. `home` belongs to a sandbox, and is never the user's. */
+export async function cleanHome(home: string, { installs }: SetupRecord): Promise<void> {
+  const keptPaths = Object.values(installs).flatMap(({ homePaths }) => homePaths);
+  await removePaths(home, listUnknownCaches(home), keptPaths);
   await removePaths(
     home,
     ecosystems.flatMap(({ findOwnHomeFiles }) => findOwnHomeFiles?.(home) ?? []),

@@ -9,7 +9,7 @@ import { removePaths } from '../../../git/base/clean.ts';
 import type { Project } from '../../read/projects.ts';
 import { type CommandFailure, isOutage, type PartialInstall } from '../../results.ts';
 import type { Deadline, Shell } from '../shell/shell.ts';
-import { removeGeneratedFiles } from './clean.ts';
+import { listUnknownCaches, removeGeneratedFiles } from './clean.ts';
 import { withInertManifests } from './inert-manifests.ts';
 import { guardLockFiles, toLockFailure } from './lock-guard.ts';
 import { listBuildCaches, listPackagePaths, recordOutputs } from './outputs.ts';
@@ -36,6 +36,8 @@ export type FindInstallCommand = (projectId: string, deadline: Deadline) => Prom
 
 export interface InstallerOptions {
   readonly shell: Shell;
+  /** The sandbox's home. Without a sandbox it is empty, because commands use the user's own. */
+  readonly home: string;
   /** A folder beside the clone that commands cannot write to. */
   readonly scratchDir: string;
   readonly submodulePaths: readonly string[];
@@ -59,11 +61,10 @@ const toolCachePattern = /(?:^|\/)\.(?:nx|turbo|npm|pnpm-store|[\w-]*cache)$/;
 const failedScriptPattern =
   /npm (?:error|ERR!) command failed|(?:pre|post| )install: Failed|node_modules\S*: Command failed|YN0009|script from ".+" exited/;
 
-/** Such a script often hides which download has failed. The repository's own scripts do not run in this command. */
-function withLikelyObstacle(failure: CommandFailure): CommandFailure {
+/** An install often hides which download has failed. */
+export function withLikelyObstacle(failure: CommandFailure): CommandFailure {
   const [subject] = failure.blockedHosts ?? [];
-  const isLikely =
-    subject !== undefined && failure.obstacle?.code !== 'blocked-host' && failedScriptPattern.test(failure.tail);
+  const isLikely = subject !== undefined && failure.obstacle?.code !== 'blocked-host';
   return isLikely ? { ...failure, obstacle: { code: 'blocked-host', subject } } : failure;
 }
 
@@ -135,6 +136,8 @@ export class Installer {
     const stampSubmodules = () =>
       this.#options.submodulePaths.map((path) => lstatOrNull(join(clone, path))?.mtimeMs).join();
     const submodulesBefore = stampSubmodules();
+    const listCaches = () => (project.ecosystem.installsOnlyPackages ? listUnknownCaches(this.#options.home) : []);
+    const cachesBefore = listCaches();
     const manifests = command.ownScripts?.inertManifests ?? {};
     const { result, outputs } = await recordOutputs(root, () =>
       withInertManifests({ clone, scratchDir: this.#options.scratchDir }, manifests, () =>
@@ -145,7 +148,8 @@ export class Installer {
     const packagePaths = listPackagePaths(project);
     if (failure !== null) {
       await removePaths(clone, outputs, [...packagePaths, ...listBuildCaches([project])]);
-      return { step: { type: 'failed', command, failure: withLikelyObstacle(failure) } };
+      const isFromScript = failedScriptPattern.test(failure.tail);
+      return { step: { type: 'failed', command, failure: isFromScript ? withLikelyObstacle(failure) : failure } };
     }
     await removeGeneratedFiles(project, packagePaths);
     const isPackaged = (path: string): boolean => packagePaths.some((one) => isInFolder(`${path}/`, one));
@@ -159,6 +163,7 @@ export class Installer {
       key,
       outdatedLocks,
       packagePaths,
+      homePaths: listCaches().filter((path) => !cachesBefore.includes(path)),
       ownPaths: [],
       hasEditedPackages: false,
       isRefreshed: false,

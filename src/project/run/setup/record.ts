@@ -15,6 +15,8 @@ const installSchema = z.object({
   outdatedLocks: pathsSchema,
   /** The files and folders that hold its third-party packages. */
   packagePaths: pathsSchema,
+  /** What the packages' install scripts have added to the cache folders, relative to the home. */
+  homePaths: pathsSchema,
   /** What the repository's own scripts and builds have added inside `packagePaths`. */
   ownPaths: pathsSchema,
   /** Whether they have also changed a file of a package. Only a new install undoes that. */
@@ -32,8 +34,6 @@ export const setupRecordSchema = baseSetupSchema.extend({
   installs: z.record(z.string(), installSchema),
   /** What the user's own setup command has made. */
   customPaths: pathsSchema,
-  /** What installs and preparation steps have downloaded to the shared cache folders of the home. */
-  downloads: pathsSchema,
   /** The ids of the projects that are built. */
   built: pathsSchema,
   /** What the build steps of CI have made, by the folder and script of the step. */
@@ -45,7 +45,7 @@ export type Installs = SetupRecord['installs'];
 /** A fresh clone gets the newest releases that its manifests allow, so an install without a lock file expires. */
 export const maxUnlockedAgeMs = 24 * 60 * 60_000;
 
-export const emptyRecord: SetupRecord = { installs: {}, customPaths: [], downloads: [], built: [], prepared: {} };
+export const emptyRecord: SetupRecord = { installs: {}, customPaths: [], built: [], prepared: {} };
 
 /** Part of a warm checkout's fingerprint. The warm checkout of an older format is made again. */
-export const recordFormat = 5;
+export const recordFormat = 6;

@@ -18,7 +18,7 @@ import { findProjectsForFolder, type Project } from '../../read/projects.ts';
 import { type InstallTimes, isOutage, type PartialInstall } from '../../results.ts';
 import type { Deadline } from '../shell/shell.ts';
 import { buildForAgent, isWrapper } from './builder.ts';
-import { cleanHome, cleanView, listUnknownCaches, removeInstalls, survivesCleaning } from './clean.ts';
+import { cleanHome, cleanView, removeInstalls, survivesCleaning } from './clean.ts';
 import {
   type FailedSetupStep,
   hasInstallOutput,
@@ -26,6 +26,7 @@ import {
   type InstallerOptions,
   type SetupStep,
   WarmSetupError,
+  withLikelyObstacle,
 } from './installer.ts';
 import { listBuildCaches, recordOutputs } from './outputs.ts';
 import { watchPackages } from './package-watch.ts';
@@ -37,8 +38,6 @@ export interface SetupOptions extends InstallerOptions {
   /** The files that the warm checkout was made from. Null in a fresh clone. */
   readonly baseTree: Tree | null;
   readonly baseRecord: SetupRecord;
-  /** The sandbox's home. Without a sandbox it is empty, because commands use the user's own. */
-  readonly home: string;
   readonly projects: readonly Project[];
   /** The subfolder that the task is about. */
   readonly folder: string;
@@ -55,7 +54,7 @@ export interface SetupOptions extends InstallerOptions {
 }
 
 /** What a job asks of the installs. */
-export interface InstallNeeds extends Partial<Pick<Job, 'projectIds' | 'partialBuilds' | 'purpose'>> {
+export interface InstallNeeds extends Partial<Pick<Job, 'projectIds' | 'purpose'>> {
   /** An install without a lock file that is older than this runs again. */
   readonly renewedSince?: InstallTimes | undefined;
 }
@@ -68,7 +67,6 @@ interface Progress extends Pick<ProjectState, 'stage' | 'origin'> {
 export class Setup {
   /** What the view has now. */
   record: SetupRecord;
-  needs: InstallNeeds = {};
   /** When the installs without a lock file have run, or failed. */
   readonly unlockedInstalls: Record<string, number> = {};
   readonly #options: SetupOptions;
@@ -79,6 +77,7 @@ export class Setup {
   /** The members of a workspace share their packages, and so the command that refreshes those. */
   readonly #refreshCommands = new Set<string>();
   #purpose: ViewFacts['purpose'] = 'checks';
+  #needs: InstallNeeds = {};
   #customStep: SetupStep | null = null;
   /** Whether the view has nothing that was made from another commit. Only then would a failure come back. */
   #isClean: boolean;
@@ -118,7 +117,7 @@ export class Setup {
   get projects(): readonly Project[] {
     const { projects, folder } = this.#options;
     const ofFolder = findProjectsForFolder(projects, folder);
-    const ids = [...(this.needs.projectIds ?? []), ...Object.keys(this.#options.baseRecord.installs)];
+    const ids = [...(this.#needs.projectIds ?? []), ...Object.keys(this.#options.baseRecord.installs)];
     return projects.filter((project) => ofFolder.includes(project) || ids.includes(project.id));
   }
 
@@ -126,8 +125,7 @@ export class Setup {
   async clean(purpose: ViewFacts['purpose'], needs: InstallNeeds = {}): Promise<void> {
     const { view, tree, baseTree, projects, home, isCustomByUser } = this.#options;
     this.#purpose = purpose;
-    this.needs = needs;
-    if (purpose === 'checks') await cleanHome(home, this.record);
+    this.#needs = needs;
     for (const [id, install] of Object.entries(this.record.installs))
       this.#baseInstalls[id] = await this.#inspect(id, install);
     const { cleans, droppedIds } = planCleaning({
@@ -139,6 +137,8 @@ export class Setup {
     });
     const dropped = droppedIds.flatMap((id) => this.record.installs[id] ?? []);
     this.record = await removeInstalls(tree, this.projects, this.record, dropped);
+    // A new install must show which cache folders it makes.
+    if (purpose === 'checks' || dropped.length > 0) await cleanHome(home, this.record);
     if (!cleans) return;
     const customPaths = isCustomByUser ? this.record.customPaths : [];
     const caches = purpose === 'agent' ? listBuildCaches(this.projects) : [];
@@ -149,19 +149,16 @@ export class Setup {
   /** The install of a project that is gone is outdated: the projects below its folder would still find its packages. */
   async #inspect(id: string, install: Install) {
     const project = this.#options.projects.find((one) => one.id === id && one.install !== null);
-    if (!project || !(await this.#installer.isCurrent(project, install, this.needs.renewedSince?.[id])))
+    if (!project || !(await this.#installer.isCurrent(project, install, this.#needs.renewedSince?.[id])))
       return 'outdated';
     return survivesCleaning(install, this.#options.tree) ? 'current' : 'edited';
   }
 
   /** Runs the user's setup command, or installs the third-party packages that the view lacks. */
   async installPackages(deadline: Deadline): Promise<void> {
-    const { customCommand, home } = this.#options;
-    const caches = listUnknownCaches(home);
+    const { customCommand } = this.#options;
     if (customCommand) this.#customStep = await this.#runCustom(customCommand, deadline);
     if (customCommand === null) await this.#advance(this.projects, 'installed', deadline);
-    const downloads = listUnknownCaches(home).filter((path) => !caches.includes(path));
-    this.record = { ...this.record, downloads: [...new Set([...this.record.downloads, ...downloads])] };
   }
 
   /** It runs in every view, because it may have side effects such as starting a server. */
@@ -173,22 +170,13 @@ export class Setup {
     if (failure === null) return { type: 'ran', command };
     // It may fail on top of its own earlier result, as `mkdir build` does.
     if (baseTree !== null && failure.exitCode !== null && failure.obstacle === null) throw new WarmSetupError();
-    return { type: 'failed', command, failure };
+    const explained = failure.summary.hasLocation ? failure : withLikelyObstacle(failure);
+    return { type: 'failed', command, failure: { ...explained, isCustomSetup: true } };
   }
 
   async rerunCustom(deadline: Deadline): Promise<void> {
     const { customCommand, shell } = this.#options;
     if (customCommand) await shell.run('install', customCommand, deadline, true);
-  }
-
-  /** Runs the repository's own install scripts again, and records nothing. Returns whether all have succeeded. */
-  async rerunOwnScripts(deadline: Deadline): Promise<boolean> {
-    for (const { id, install } of this.projects) {
-      const { ownScripts } = this.needs.partialBuilds?.[id] ?? install ?? {};
-      if (!ownScripts || this.#progress.get(id)?.stage !== 'ready') continue;
-      if ((await this.#options.shell.run('install', ownScripts.command, deadline)) !== null) return false;
-    }
-    return true;
   }
 
   #stateOf({ id, install }: Project): ProjectState {
@@ -242,13 +230,10 @@ export class Setup {
 
   /** Runs a part of the install that depends on the sources. Returns the step if it has failed. */
   async #runOwnPart(type: 'refresh' | 'own-scripts', project: Project, deadline: Deadline) {
-    const { id, install, ecosystem, tree } = project;
+    const { install, ecosystem, tree } = project;
     const run = (command: ProjectCommand) =>
       this.#runOnce(project, () => this.#installer.refresh(project, command, deadline));
-    if (type === 'own-scripts') {
-      const { ownScripts } = this.needs.partialBuilds?.[id] ?? install ?? {};
-      return ownScripts ? run(ownScripts.command) : null;
-    }
+    if (type === 'own-scripts') return install?.ownScripts ? run(install.ownScripts.command) : null;
     const command = install?.isCompiling ? install : await ecosystem.findRefreshCommand?.(tree);
     if (!command || this.#refreshCommands.has(command.folder + command.line)) return null;
     const failed = await run(command);

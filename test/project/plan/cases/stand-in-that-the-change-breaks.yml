@@ -1,11 +1,11 @@
 # The own command could not save the change.
 files: { pytest.ini: '', tests/test_a.py: '' }
 ci:
-  coverage: { steps: [pytest -x --cov=shop] }
+  coverage: { steps: [pytest --cov shop] }
 change: { a.py: '' }
 onStart: &base
   pytest: 5 passed in 0.1s
-  pytest -x --cov=shop: 5 passed in 0.1s
+  pytest --cov shop: 5 passed in 0.1s
 remembered: *base
 onChange:
-  pytest -x --cov=shop: { exit: 1, output: "FAILED tests/test_a.py::test_a\n1 failed, 4 passed in 0.1s" }
+  pytest --cov shop: { exit: 1, output: "FAILED tests/test_a.py::test_a\n1 failed, 4 passed in 0.1s" }

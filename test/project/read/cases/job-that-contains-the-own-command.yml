@@ -2,5 +2,5 @@
 files: { pytest.ini: '', uv.lock: '' }
 ci:
   unit:
-    steps: [uv sync, mkdir data, uv run pytest -n auto]
+    steps: [uv sync, mkdir data, uv run pytest --cov=shop]
 change: { a.py: '' }

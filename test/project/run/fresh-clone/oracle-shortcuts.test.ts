@@ -6,18 +6,23 @@ import { join } from 'node:path';
 import fc from 'fast-check';
 import { test } from 'vitest';
 import { whyNoSandbox } from '../../../sandbox/support.ts';
-import { isLongRun } from '../../../support/vitest/long-run.ts';
+import { isLongRun, needsToolchain } from '../../../support/vitest/long-run.ts';
 import { job, type Texts, workflow } from '../../support.ts';
 import { npmFiles, packPackage, testOf } from '../setup/packages.ts';
-import { timeout, useOracle } from './oracle.ts';
+import { usePublicHosts } from '../setup/public-hosts.ts';
+import { writeWheels } from './managers.ts';
+import { isInstalled, timeout, useOracle } from './oracle.ts';
 
 const reason = await whyNoSandbox();
 const { pc, compare } = useOracle();
+usePublicHosts(({ url = '' }) => url.slice(-1));
 
 interface Shortcut {
   readonly files: Texts;
   readonly byHand: string;
-  readonly harmless: Texts;
+  readonly wheels?: readonly string[];
+  /** Absent if nothing is verified without `allowHosts`. */
+  readonly harmless?: Texts;
   readonly harmful: Readonly<Record<string, Texts>>;
 }
 
@@ -26,7 +31,7 @@ const failing = testOf('1', 2);
 
 const withCoverage = (more: object = {}) => ({
   'package.json': json({
-    scripts: { test: 'node --test', 'test:ci': 'node --test --experimental-test-coverage a.test.js', ...more },
+    scripts: { test: 'node --test', 'test:ci': 'node --test --experimental-test-coverage', ...more },
   }),
 });
 
@@ -47,7 +52,7 @@ const workspace = (script: string): Shortcut => ({
     ...member('basket', script, 'exports.value = exports.price = 1;'),
     ...member('cart', script, "exports.value = require('basket').price;", { basket: '*' }),
     ...member('mail', script, 'exports.value = 1; exports.send = () => 1;'),
-    ...member('news', script, "exports.value = require('mail').send();"),
+    ...member('news', script, "exports.value = require('ma' + 'il').send();"),
   },
   byHand: `npm install --ignore-scripts && npm run ${script} --workspaces && npm test --workspaces`,
   harmless: { 'packages/cart/index.js': "exports.value = require('basket').value;" },
@@ -63,6 +68,22 @@ const withScripts = (scripts: object) => ({
 const generating = { postinstall: 'npm run generate', generate: 'echo 1 > node_modules/rate/own.json' };
 const patching = { postinstall: 'echo 1 > node_modules/rate/value.json' };
 
+const withPreparation = (script: string): Pick<Shortcut, 'files' | 'byHand'> => ({
+  files: {
+    ...workflow({ ci: job(['sh prepare.sh', 'npm test']) }),
+    'package.json': json({ scripts: { test: 'node --test' } }),
+    'prepare.sh': script,
+    'schema.json': '1',
+    'a.test.js': testOf("require('./client.json')", 1),
+  },
+  byHand: 'sh prepare.sh && npm test',
+});
+
+const downloadOnce = (release: number): string =>
+  `file=~/.cache/shop/rate; [ -f $file ] || curl -sf --create-dirs -o $file http://data.example.test/${release}; cp $file client.json`;
+
+const requirements = '--no-index\n--find-links wheels\nprice\n';
+
 const shortcuts: Readonly<Record<string, Shortcut>> = {
   "CI's command in place of the project's": {
     files: {
@@ -75,13 +96,47 @@ const shortcuts: Readonly<Record<string, Shortcut>> = {
     harmless: { 'value.json': '1.0' },
     harmful: {
       'a broken source': { 'value.json': '2' },
-      "a failing test outside CI's paths": { 'b.test.js': failing, 'a.test.js': testOf('1', 1).repeat(2) },
       'a failing test with a name that only the runner knows': { 'b-test.js': failing },
       'a failing hook of the own script': withCoverage({ posttest: 'false' }),
     },
   },
-  "a part of a workspace's build": workspace('build'),
-  "a part of a workspace's install scripts": workspace('prepare'),
+  "as many other tests in CI's command": {
+    files: {
+      ...withCoverage({ 'test:ci': 'node --test smoke.js' }),
+      ...workflow({ ci: job(['npm run test:ci']) }),
+      'value.json': '1',
+      'smoke.js': testOf('1', 1),
+      'a.test.js': testOf("require('./value.json')", 1),
+    },
+    byHand: 'npm test && npm run test:ci',
+    harmless: { 'value.json': '1.0' },
+    harmful: { 'a broken source': { 'value.json': '2' } },
+  },
+  'a download into an unknown cache': {
+    ...withPreparation(downloadOnce(1)),
+    harmful: { 'another release under the same name': { 'prepare.sh': downloadOnce(2) } },
+  },
+  'a warning about a telemetry host': {
+    ...withPreparation(
+      'curl -sf http://stats.example.test || echo cannot reach stats.example.test; grep -q 1 schema.json && cp schema.json client.json',
+    ),
+    harmless: { 'schema.json': '1.0' },
+    harmful: { 'a broken schema': { 'schema.json': '2' } },
+  },
+  'more Python packages than CI installs': {
+    files: {
+      ...workflow({ ci: job(['uv venv', 'uv pip install -r requirements.txt', 'python3 -m unittest']) }),
+      'requirements.txt': requirements,
+      'shop.py': 'import price',
+      'test_shop.py': 'import unittest, shop\nclass Shop(unittest.TestCase):\n    def test_loads(self): pass',
+    },
+    wheels: ['price-1', 'tax-1'],
+    byHand: 'uv venv && uv pip install -r requirements.txt && .venv/bin/python -m unittest',
+    harmless: { 'shop.py': 'import tax', 'requirements.txt': `${requirements}tax`, 'requirements-dev.txt': 'price' },
+    harmful: { 'a package in the wrong list': { 'shop.py': 'import tax', 'requirements-dev.txt': 'tax' } },
+  },
+  "a workspace's build": workspace('build'),
+  "a workspace's install scripts": workspace('prepare'),
   'the packages after an edit of scripts': {
     files: { ...withScripts(generating), 'a.test.js': testOf("require('rate/own.json')", 1) },
     byHand: 'npm install && npm test',
@@ -109,11 +164,13 @@ test.for(Object.entries(shortcuts))(
   { timeout },
   async ([, shortcut], { skip }) => {
     skip(reason !== null, `it needs a sandbox: ${reason}`);
-    const { files, byHand, harmless, harmful } = shortcut;
+    const { files, byHand, wheels, harmless, harmful } = shortcut;
+    skip(wheels !== undefined && !['python3', 'uv'].every(isInstalled), needsToolchain('python3', 'uv'));
+    if (wheels) writeWheels(join(pc.folder, 'checkout/wheels'), wheels);
     const before = { ...npmFiles, ...files };
     packPackage(join(pc.folder, 'checkout'), { name: 'rate' }, { 'value.json': '0' });
     pc.personPushes(before);
-    const all = Object.entries({ ...harmful, 'a harmless change': harmless });
+    const all = Object.entries({ ...harmful, ...(harmless && { 'a harmless change': harmless }) });
     for (const [change, edits] of isLongRun ? all : fc.sample(fc.constantFrom(...Object.entries(harmful)), 1))
       await compare({ change, isComplete: edits === harmless, isBare: true }, before, { ...before, ...edits }, byHand);
   },

@@ -59,12 +59,12 @@ function toEditScript(before: Files, after: Files): string {
   return [...removals, ...writes].join('\n');
 }
 
-/** Whether the PC's memory of the repository has a run of each job. */
+/** Whether the PC's memory of the repository has a run of each job. Only a change has the jobs for dependencies. */
 function areJobsKnown({ pc }: Scene): boolean {
   const jobs = globSync(join(pc.home, 'checks/*.json')).flatMap((file) =>
-    Object.values<JobMemory>(JSON.parse(readFileSync(file, 'utf8')).byJob),
+    Object.entries<JobMemory>(JSON.parse(readFileSync(file, 'utf8')).byJob),
   );
-  return jobs.length > 0 && jobs.every(({ isGreen }) => isGreen !== undefined);
+  return jobs.length > 0 && jobs.every(([id, { isGreen }]) => isGreen !== undefined || id.startsWith('dependencies '));
 }
 
 /** Runs a task whose agent starts to work once the baseline run, if there is one, has filled the caches. */
@@ -104,8 +104,8 @@ async function passesInFreshClone({ pc }: Scene, byHand: string, branch: string)
   const HOME = mkdtempSync(join(pc.folder, 'fresh-'));
   person(HOME, 'clone', '--quiet', '--branch', branch, pc.origin, 'clone');
   // Version managers keep their toolchains in the real home.
-  const { PATH, RUSTUP_HOME = join(homedir(), '.rustup') } = process.env;
-  const options = { cwd: join(HOME, 'clone'), env: { PATH, HOME, RUSTUP_HOME } };
+  const { PATH, http_proxy, RUSTUP_HOME = join(homedir(), '.rustup') } = process.env;
+  const options = { cwd: join(HOME, 'clone'), env: { PATH, HOME, RUSTUP_HOME, http_proxy } };
   return promisify(execFile)('sh', ['-c', byHand], options).then(
     () => true,
     () => false,

@@ -186,7 +186,7 @@ test('an install that has failed runs once for each commit, and no detected comm
 
 test("a sandbox's home keeps downloads, and the build caches of Go and ccache", async () => {
   const kept = [
-    '.cache/browser/x',
+    '.cache/prisma/x',
     '.cache/ccache/x',
     '.cache/go-build/x',
     '.cache/uv/sdists-v9/pypi/x',
@@ -202,7 +202,7 @@ test("a sandbox's home keeps downloads, and the build caches of Go and ccache", 
   ];
   const home = join(pc.folder, 'sandbox-home');
   writeTree(home, Object.fromEntries([...kept, ...removed].map((path) => [path, ''])));
-  await cleanHome(home, { ...emptyRecord, downloads: ['.cache/browser'] });
+  await cleanHome(home, emptyRecord);
   expect([...kept, ...removed].filter((path) => existsSync(join(home, path)))).toEqual(kept);
 });
 

@@ -1,10 +1,6 @@
 // @module-tag slow
 
-/** The PC's proxy stands in for all public hosts. It answers every request itself, and forwards nothing. */
-import { once } from 'node:events';
 import { globSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
-import { createServer } from 'node:http';
-import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { beforeEach, describe, expect, test, vi } from 'vitest';
 import { defaultSetup, type SetupSettings } from '../../../../src/project/settings.ts';
@@ -13,6 +9,7 @@ import { World } from '../../../cli/world.ts';
 import { sandboxesFor, whyNoSandbox } from '../../../sandbox/support.ts';
 import { job, workflow, writeTree } from '../../support.ts';
 import { npmFiles, packPackage, testOf } from './packages.ts';
+import { usePublicHosts } from './public-hosts.ts';
 import { useSetup } from './support.ts';
 
 const reason = await whyNoSandbox();
@@ -20,7 +17,7 @@ if (reason !== null) console.log(`downloads in a sandbox are not tested: ${reaso
 
 /** Downloads its engine on first use, and says nothing if that fails. */
 const generator = `#!/bin/sh
-engine=$HOME/.cache/orm/\${ENGINE:-one}
+engine=$HOME/.cache/\${CACHE:-prisma}/\${ENGINE:-one}
 [ -s $engine ] || curl -sf --create-dirs -o $engine http://engines.example.test/\${ENGINE:-one} || exit 1
 [ "$1" != generate ] || cp schema.json client.json`;
 
@@ -30,25 +27,14 @@ describe.skipIf(reason !== null)('downloads from public hosts', () => {
   let requests: string[] = [];
   let onRequest: (() => void) | null = null;
 
-  beforeEach(async () => {
+  beforeEach(() => {
     requests = [];
     onRequest = null;
-    const server = createServer((request, response) => {
-      requests.push(`${request.headers.host}${request.url}`);
-      onRequest?.();
-      response.end('1');
-    });
-    server.on('connect', (_, socket) => {
-      socket.on('error', () => {}).write('HTTP/1.1 200 OK\r\n\r\n');
-      server.emit('connection', socket);
-    });
-    await once(server.listen(0, '127.0.0.1'), 'listening');
-    for (const name of ['http_proxy', 'https_proxy'])
-      vi.stubEnv(name, `http://127.0.0.1:${(server.address() as AddressInfo).port}`);
-    return () => {
-      vi.unstubAllEnvs();
-      server.close();
-    };
+  });
+  usePublicHosts(({ headers, url }) => {
+    requests.push(`${headers.host}${url}`);
+    onRequest?.();
+    return '1';
   });
 
   function push({ steps = ['npx orm generate'], ownScripts = {}, ormScripts = {} } = {}): void {
@@ -94,14 +80,39 @@ describe.skipIf(reason !== null)('downloads from public hosts', () => {
 
   test.each([
     ['a step builds beside them', { steps: [buildOnce('~/.cache/shop/client')] }],
-    ['a step builds among them', { steps: [buildOnce('~/.cache/orm/client')] }],
-    ['a later step builds', { steps: ['npx orm', `export ENGINE=two; ${buildOnce('~/.cache/orm/client')}`] }],
     ['an install script builds', { steps: [], ownScripts: { postinstall: buildOnce('~/.cache/shop/client') } }],
   ])('are kept without what %s', async (_, repository) => {
     push(repository);
     const first = await work('npm pkg set description=shop');
     expect(first.verified, first.log).toBe(true);
     expect((await work('echo 2 > schema.json')).verified).toBe(false);
+  });
+
+  test('into an unknown folder need `allowHosts`', async () => {
+    push({ steps: ['CACHE=orm npx orm generate'] });
+    const { verified, log } = await work(':');
+    expect([verified, log]).toEqual([false, expect.stringContaining(advice)]);
+    const sandboxes = await sandboxesFor(pc.home, { allowHosts: ['engines.example.test'] });
+    const allowed = await scene.work(':', { sandboxes });
+    expect(allowed.verified, allowed.log).toBe(true);
+  });
+
+  test.each([
+    ['fail', 'CACHE=orm npx orm generate'],
+    ['pass', 'cp schema.json client.json && CACHE=orm npx orm'],
+  ])(
+    "into an unknown folder by the user's setup are not kept, and tests that then %s prove nothing",
+    async (_, line) => {
+      push({ steps: [] });
+      const { verified, log } = await work(':', { commands: { [pc.origin]: `npm install && ${line}` } });
+      expect([verified, log]).toEqual([undefined, expect.stringContaining(advice)]);
+    },
+  );
+
+  test("into an unknown folder by a dependency's install script last as long as that install", async () => {
+    push({ steps: ['cp ~/.cache/orm/one client.json'], ormScripts: { postinstall: 'CACHE=orm sh orm.sh' } });
+    expect((await work(':')).verified).toBe(true);
+    expect((await work('npm pkg delete dependencies.orm')).verified).toBe(false);
   });
 
   test.each(['a lent file', 'a passed secret', 'the allow-list alone'])(
