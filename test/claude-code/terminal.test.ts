@@ -1,6 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, inject, test } from 'vitest';
+import { standingRules } from '../../src/agents/prompt/standing-rules.ts';
 import { readPersonalConfig } from '../../src/agents/specialists/personal.ts';
 import { run } from '../../src/base/processes/run.ts';
 import { writeFiles } from '../agents/specialists/files.ts';
@@ -93,6 +94,39 @@ describe.each(Object.entries(inject('claudePaths')))('Claude Code %s', (_, path)
     const last = textOf(talk(api).at(-1));
     for (const text of ['The text of mine.', 'seen by notes with a token']) expect(last).toContain(text);
     expect(last).not.toContain('mcp__mail');
+  });
+
+  const advice = { hookSpecificOutput: { hookEventName: 'Stop', additionalContext: 'Changelog?' } };
+  const asks = { type: 'finished', summary: 'QUESTION: Cents?' };
+  const halts = { type: 'failed', reason: expect.stringContaining('a hook stopped'), isFinal: true };
+  test.each([
+    ['Stop', advice, asks],
+    ['Stop', { decision: 'block', reason: 'Changelog?' }, asks],
+    ['PostToolUse', { continue: false }, halts],
+    ['UserPromptSubmit', { continue: false }, halts],
+  ])('does not count as done after a %s hook that prints %j', async (event, output, outcome) => {
+    const command = `[ -e ran ] || { touch ran; echo '${JSON.stringify(output)}'; }`;
+    const hooks = { [event]: [{ hooks: [{ type: 'command', command }] }] };
+    writeFiles(bench.cwd, { '.claude/settings.json': JSON.stringify({ hooks }) });
+    const turns = [turn([claudeTools.bash('touch a')]), turn([says('QUESTION: Cents?')]), done];
+    await using api = await new MessagesApi(conversation(turns)).start();
+    expect(await bench.run(realExecutor(api.url, key, path))).toEqual(outcome);
+    expect(bench.read('ran')).toBe('');
+  });
+
+  test('uses the user’s lifetime of the prompt cache', async () => {
+    writeFiles(home.path, { '.claude/settings.json': '{"promptCacheTtl": "1h"}' });
+    await using api = await new MessagesApi(conversation([done])).start();
+    await bench.run(realExecutor(api.url, { ...key, HOME: home.path }, path));
+    expect(textOf(talk(api)[0])).toContain('"ttl":"1h"');
+  });
+
+  test('has the standing rules after a compaction', async () => {
+    await using api = await new MessagesApi(() => done).start();
+    for (const followUp of [null, '/compact', 'Go on.'])
+      await bench.run(realExecutor(api.url, key, path), { followUp, standingRules });
+    expect(textOf(talk(api).at(-1))).not.toContain('Please add b.txt.');
+    expect(textOf(talk(api).at(-1))).toContain('`QUESTION:`');
   });
 
   test('says how much of a plan is used', async () => {

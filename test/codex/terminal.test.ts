@@ -1,13 +1,16 @@
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
+import { readCodexSettings } from '../../src/agents/executors/codex/settings.ts';
+import { standingRules } from '../../src/agents/prompt/standing-rules.ts';
 import { readPersonalConfig } from '../../src/agents/specialists/personal.ts';
 import { run } from '../../src/base/processes/run.ts';
 import { writeFiles } from '../agents/specialists/files.ts';
 import { useFolder } from '../agents/support.ts';
 import { useBench } from '../contracts/executor.ts';
-import { conversation, says, turn } from '../support/messages-api/script.ts';
-import { responsesApi } from '../support/responses-api/server.ts';
-import { keyOf, realCodex, versions } from './support.ts';
+import { codexTools } from '../support/agents/codex-tools.ts';
+import { conversation, says, turn, uses } from '../support/messages-api/script.ts';
+import { ResponsesApi, responsesApi } from '../support/responses-api/server.ts';
+import { environment, keyOf, realCodex, versions } from './support.ts';
 
 const bench = useBench();
 const home = useFolder();
@@ -43,3 +46,28 @@ test.each(versions)(
     expect(['docs.txt', 'notes.txt', 'mail.txt'].map(bench.read)).toEqual(['', '', null]);
   },
 );
+
+const [newest = ''] = versions;
+
+test('Codex searches the web through the peer, and goes on if the search fails', async () => {
+  const search = uses('web__run', { search_query: [{ q: 'rounding' }] });
+  await using api = await new ResponsesApi(conversation([turn([search]), turn([says('all done')])])).start();
+  const provider = `name = "own"\nbase_url = "${api.url}"\nexperimental_bearer_token = "a key"\nsupports_standalone_web_search = true`;
+  writeFiles(home.path, { '.codex/config.toml': `model_provider = "own"\n[model_providers.own]\n${provider}\n` });
+  const { userCli } = readCodexSettings({ ...environment, HOME: home.path });
+  expect(await bench.run(realCodex(newest, { userCli }))).toMatchObject({ type: 'finished' });
+  expect(api.requests).toContainEqual(expect.objectContaining({ path: '/alpha/search', key: 'a key' }));
+});
+
+test('Codex has the standing rules after a compaction', async () => {
+  const turns = [turn([codexTools.bash('echo forgotten')], { usage: { input: 1_000_000 } })];
+  await using api = await responsesApi.start(() => turns.shift() ?? turn([says('all done')]));
+  await bench.run(realCodex(newest, { key: keyOf('a key'), baseUrl: api.url }), {
+    standingRules,
+    limits: { costUsd: 100 },
+  });
+  const request = JSON.stringify(api.calls.at(-1)?.body);
+  expect(api.calls.length).toBeGreaterThan(2);
+  expect(request).not.toContain('echo forgotten');
+  expect(request).toContain('`QUESTION:`');
+});

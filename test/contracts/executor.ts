@@ -62,6 +62,7 @@ export interface Bench {
 
 export interface Changes {
   readonly prompt?: string;
+  readonly standingRules?: string;
   readonly followUp?: string | null;
   readonly limits?: Partial<RunLimits>;
   readonly specialist?: Partial<Specialist>;
@@ -103,7 +104,9 @@ export function useBench(): Bench {
     source,
     words,
     personal,
+    standingRules,
   }: Changes): ExecutorContext => ({
+    ...(standingRules && { standingRules }),
     ...(words && { noteChannel: words }),
     ...(personal && { personal }),
     task: taskFor('/r', source && { source }),
