@@ -37,7 +37,7 @@ export interface ForgeOptions {
   /** Aborts every request. */
   readonly signal?: AbortSignal | undefined;
   readonly now?: () => number;
-  /** Set for a client that lives long and repeats its reads. It may cache, and must leave some quota to the user. */
+  /** Set for a client that lives long and repeats its reads. It caches more, and must leave some quota to the user. */
   readonly isPolling?: boolean;
 }
 

@@ -46,12 +46,12 @@ const uploadsUrlOf = (apiUrl: string): string =>
 /** Sends requests to GitHub, within its rate limits. */
 export class GitHubApi extends ForgeApi<GitHubRequest> {
   readonly settings: GitHubSettings;
-  readonly #cache: EtagCache | null;
+  readonly #cache: EtagCache;
 
   constructor(settings: GitHubSettings, options: ForgeOptions = {}) {
     super({ name: 'GitHub', apiUrl: settings.apiUrl, fetch: settings.fetch, timeoutMs: 15_000, addressFix }, options);
     this.settings = settings;
-    this.#cache = options.isPolling ? new EtagCache() : null;
+    this.#cache = new EtagCache(options.isPolling ? 'poller' : 'other');
   }
 
   override async send(request: GitHubRequest): Promise<Answer> {
@@ -69,7 +69,7 @@ export class GitHubApi extends ForgeApi<GitHubRequest> {
   protected async attempt(request: GitHubRequest): Promise<Answer> {
     const { apiUrl, login } = this.settings;
     const token = await login.token(request.about ?? null);
-    const cached = this.#cache?.find(request);
+    const cached = this.#cache.find(request);
     const headers = {
       'x-github-api-version': '2022-11-28',
       ...(token !== null && { authorization: `Bearer ${token}` }),
@@ -88,7 +88,7 @@ export class GitHubApi extends ForgeApi<GitHubRequest> {
       throw error;
     }
     if (answer.status < 400 || answer.status === 401) recordAuthResult(login, answer.status !== 401);
-    return this.#cache?.update(answer, cached) ?? answer;
+    return this.#cache.update(answer, cached);
   }
 
   protected advise(code: 'unauthorized' | 'forbidden' | 'not-found', { request, headers }: Answer): string {

@@ -6,14 +6,19 @@ interface CacheEntry {
   readonly answer: Answer;
 }
 
-/** Enough for 300 open pull requests with six answers each. A cache that is too small would miss on every poll. */
-const maxCacheEntries = 2_000;
+/** The poller's is enough for 300 open pull requests with six answers each. A smaller one would miss on every poll. */
+const maxEntriesByClient = { poller: 2_000, other: 100 };
 
 const keyOf = ({ method, path, query, headers }: ApiRequest): string => JSON.stringify([method, path, query, headers]);
 
 /** Keeps the answers to reads. If nothing has changed, GitHub answers 304, which does not count against the rate limit. */
 export class EtagCache {
   readonly #entries = new Map<string, CacheEntry>();
+  readonly #maxEntries: number;
+
+  constructor(client: keyof typeof maxEntriesByClient) {
+    this.#maxEntries = maxEntriesByClient[client];
+  }
 
   find(request: ApiRequest): CacheEntry | undefined {
     return this.#entries.get(keyOf(request));
@@ -23,13 +28,15 @@ export class EtagCache {
   update(answer: Answer, cached: CacheEntry | undefined): Answer {
     const { request, status, headers } = answer;
     if (status === 304 && cached !== undefined) {
-      setBounded(this.#entries, keyOf(request), cached, maxCacheEntries);
-      return { ...cached.answer, isCached: true };
+      setBounded(this.#entries, keyOf(request), cached, this.#maxEntries);
+      // The date and the token's scopes are not part of what the ETag covers.
+      const current = new Headers(Object.fromEntries([...cached.answer.headers, ...headers]));
+      return { ...cached.answer, headers: current, isCached: true };
     }
     const etag = headers.get('etag');
     // A log can have many megabytes.
     if (etag !== null && status === 200 && request.method === 'GET' && !request.isFile)
-      setBounded(this.#entries, keyOf(request), { etag, answer }, maxCacheEntries);
+      setBounded(this.#entries, keyOf(request), { etag, answer }, this.#maxEntries);
     return answer;
   }
 }
