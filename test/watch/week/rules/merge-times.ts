@@ -51,7 +51,7 @@ export class MergeTimes {
       const { number, head, author } = pull;
       const yes = this.#consent.findYes(pull);
       const isGreen = ciOf(head) === 'passed' && this.#forge.workflow.hasPassed(head.id);
-      if (author !== null || yes === undefined || !isGreen) continue;
+      if (author !== null || yes === undefined || !isGreen || pulls.some((other) => this.#keepsTurn(other))) continue;
       const key = `${number} ${head.id} ${yes.id}`;
       // The first count comes less than a minute after the wait has begun.
       const minutes = (before.get(key) ?? -1) + 1;
@@ -59,6 +59,14 @@ export class MergeTimes {
       if (minutes === maxWaitMinutes && !this.#isExplained(pull, yes))
         this.late.push(`#${number} is approved and green, and ${minutes} minutes later neither merged nor explained`);
     }
+  }
+
+  /** An approved pull request keeps its turn while CI runs on its repair. */
+  #keepsTurn(pull: StoredPull): boolean {
+    const { head, pushes } = pull;
+    const isRecent = this.#forge.now() - (pushes.at(-1)?.at ?? 0) < 3_600_000;
+    const isRepair = head.trailers?.event.includes(':conflict:') === true;
+    return isRepair && isRecent && [head.ci, head.lint?.state].includes('running') && !!this.#consent.findYes(pull);
   }
 
   /** A `/peer merge` needs an answer on the pull request. For other approvals, the line in `peer status` is enough. */

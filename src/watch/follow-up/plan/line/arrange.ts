@@ -66,7 +66,8 @@ export function arrangeLine(unordered: Line): ReadonlyMap<number, Position> {
   const line = { ...unordered, entries: unordered.entries.toSorted(inLineOrder) };
   const holder = findTurnHolder(line);
   const repaired = holder?.repair?.stage === 'needed' ? holder : findUnapprovedRepair(line, holder);
-  const rankOf = (entry: LineEntry): number => (entry.merge?.stage === 'in-queue' ? 0 : entry === holder ? 1 : 2);
+  const rankOf = (entry: LineEntry): number =>
+    [entry.merge?.stage === 'in-queue', entry === holder, !hasStalled(entry, line), true].indexOf(true);
   const merging = line.entries.filter(({ merge }) => merge).sort((a, b) => rankOf(a) - rankOf(b));
   const positionOf = (entry: LineEntry): Position => ({
     hasTurn: entry === holder,

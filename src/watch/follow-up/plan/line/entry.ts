@@ -9,6 +9,7 @@ import type { Rule } from '../../facts/fact.ts';
 import { facts } from '../../facts/table.ts';
 import type { PlanInput } from '../input.ts';
 import { type Approval, approvalOf, findMergeCommand, isAutomatic, listDecisions } from '../merge/approval.ts';
+import { isCiOverdue } from '../merge/ci.ts';
 import {
   findNeededRepair,
   findSufficientApproval,
@@ -88,25 +89,32 @@ function* findMergeProgress(
     repair?.stage === 'needed' ||
     findFreshAction(input) !== undefined ||
     // An agent repairs a failed check once the other checks have ended.
-    (type === 'check-failed' && isCiRunning);
+    (type === 'check-failed' && isCiRunning && !(yield* isCiOverdue(input)));
   if (!goesOn) return null;
   const waitsForTurn = type === 'other-pull-first' || type === 'forge-pending' || repair?.stage === 'needed';
   const stage =
     (repair?.stage === 'started' ? 'repaired' : yield* findBegunStage(input, approvedAt)) ??
     (waitsForTurn || takesTurn(input, decision) ? 'ready' : null);
   if (stage === null) return { stage: 'preparing' };
+  // A conflict can hide why an earlier turn has ended without a merge, so all others go before a second try.
+  const isFirst = input.clearance.hasTurn || input.trackedPull.lastStatus?.place === 1;
+  if (stage === 'repaired' && repair?.stage === 'needed' && !isFirst) return { stage: 'ready', stallsAt: 0 };
+  const isAboutToAct = waitsForTurn || findFreshAction(input) !== undefined || takesTurn(input, decision);
+  return { stage, stallsAt: yield* findStallTime(input, stage !== 'ready', isAboutToAct || isCiRunning) };
+}
 
+/** Returns from when others may pass the pull request, unless something happens before. */
+function* findStallTime(input: PlanInput, hasBegun: boolean, isActive: boolean): Rule<number | undefined> {
   const open = input.work?.steps.findLast((step) => !isEnded(step));
   if (open !== undefined) {
     const patienceMs = isConflictRepair(open) ? repairStartMs : maxLineWaitMs;
-    return open.state === 'open' ? { stage, stallsAt: endOf(open) + patienceMs } : { stage };
+    return open.state === 'open' ? endOf(open) + patienceMs : undefined;
   }
-  if (input.pendingSince !== undefined)
-    return { stage, stallsAt: input.pendingSince + (stage === 'ready' ? forgePatienceMs : retryDelayMs.max) };
-  if (waitsForTurn || isCiRunning || findFreshAction(input) || takesTurn(input, decision)) return { stage };
+  if (input.pendingSince !== undefined) return input.pendingSince + (hasBegun ? retryDelayMs.max : forgePatienceMs);
+  if (isActive) return undefined;
   const checkTimes = input.pull.checks.map(({ heardAt = 0 }) => heardAt);
   const busyUntil = Math.max(endOf(input.work?.steps.at(-1)), yield* findLastPushTime(input), ...checkTimes);
-  return { stage, stallsAt: busyUntil + maxLineWaitMs };
+  return busyUntil + maxLineWaitMs;
 }
 
 /** Says what the mesh has already done for this merge, and would have to repeat after another merge. */

@@ -8,8 +8,9 @@ import { isEnded } from '../../../../view/text/task-text.ts';
 import { hasRunChecks } from '../../../../view/work.ts';
 import type { Rule } from '../../facts/fact.ts';
 import { facts } from '../../facts/table.ts';
+import { findMergeChecksNeed } from '../../pull-to-task.ts';
 import { isLeftToBot } from '../bot-updates.ts';
-import { findWaitingRequest } from '../context.ts';
+import { buildFollowUpContext, findWaitingRequest } from '../context.ts';
 import { hasOpenTask, type PlanInput } from '../input.ts';
 import type { NeededRepair } from '../line/arrange.ts';
 import { isRepairUpToLine, judgeUnattendedRepair } from '../line/repairs.ts';
@@ -76,16 +77,18 @@ const mergeRules: readonly MergeRule[] = [
   findOwnStep,
 ];
 
-/** The rules that need a person even after a conflict is resolved. CI says nothing yet, as it may not run on a conflict. */
+/** The rules that would still need a person once a conflict is resolved. */
 const rulesAfterRepair: readonly MergeRule[] = [
   findRequestedChanges,
   findChecksFileEdit,
   findCancellationOrHoldLabel,
   findEndedBase,
   findResultWarnings,
-  ({ requirements }) => requirements.find(({ type }) => type === 'open-conversations') ?? null,
+  ({ requirements }) =>
+    requirements.find(({ type }) => type === 'open-conversations' || type === 'required-check-waits') ?? null,
   findMissingApproval,
   findRequiredReview,
+  findFailureBesideConflict,
 ];
 
 /** A new commit on the pull request's branch is the usual remedy for these reasons. */
@@ -255,6 +258,17 @@ function* findCiReason(input: MergeInput): Rule<Finding> {
   // Test an untested pull request before listing its warnings, because the test result may add more warnings.
   const isTestDue = !input.work?.head?.checkedBy && !input.pull.isBehind && canRecheck(input);
   return (isTestDue && findOwnStep(input)) || { type: 'warnings', warnings };
+}
+
+/** Returns a problem with the checks that the agents will not fix. CI may not start at all on a commit with a conflict. */
+function* findFailureBesideConflict(input: MergeInput): Rule<Finding> {
+  const { pull, conflictSeenAt } = input;
+  if (conflictSeenAt === undefined || hasOpenTask(input)) return null;
+  if (isHeld(input) && !mayAcceptHold(input)) return { type: 'tests-failed' };
+  if (pull.checks.every(({ state }) => state === 'passed')) return null;
+  const { blocker, warnings } = yield* judgeCi(input, yield* input.approval());
+  if (blocker?.type === 'check-failed' && findMergeChecksNeed(pull, [], buildFollowUpContext(input))) return null;
+  return blocker ?? (warnings.length > 0 ? { type: 'warnings', warnings } : null);
 }
 
 function* findUnmetProtection(input: PlanInput): Rule<Finding> {
