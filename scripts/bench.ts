@@ -12,6 +12,7 @@ import { commandTimes, installedSize } from './bench/commands.ts';
 import { commentToAgent } from './bench/comment.ts';
 import { baseline, type Figure, failover, idleTraffic, latencies, throughput } from './bench/figures.ts';
 import { peersIdle, screenIdle } from './bench/idle.ts';
+import { mergeMany } from './bench/many-pulls.ts';
 import { taskWithOtherRepository } from './bench/other-repository.ts';
 import { partsAtOnce } from './bench/parts.ts';
 import { measureQueue, whyNotMeasured } from './bench/queues/measure.ts';
@@ -54,6 +55,8 @@ const parts: readonly (readonly [string, () => Promise<readonly Figure[]>])[] = 
   ['a comment on Gitea', () => commentToAgent(quick ? 3 : 10)],
   ['another repository, on Gitea', () => taskWithOtherRepository(quick ? 3 : 9)],
   ['an issue in parts, on Gitea', () => partsAtOnce(quick ? 20 : 60)],
+  ['many pull requests: a change log', () => mergeMany(quick ? 5 : 15, 'CHANGELOG.md')],
+  ['many pull requests: code', () => mergeMany(quick ? 5 : 15, 'routes.txt')],
   ...queues.map((name) => [`the same tasks given to ${name}`, () => measured(name)] as const),
   ['a worker killed', () => failover('SIGKILL', quick ? 2 : 30)],
   ['one of two killed', () => failover('SIGKILL', quick ? 1 : 5, 2)],

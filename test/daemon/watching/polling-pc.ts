@@ -1,5 +1,6 @@
 import { noSpecialists } from '../../../src/agents/specialists/specialist.ts';
 import { toReportedTask } from '../../../src/daemon/progress-reporter.ts';
+import type { KnownPulls } from '../../../src/daemon/watching/known-pulls.ts';
 import { WatchedIssues } from '../../../src/daemon/watching/watched-issues.ts';
 import { openForge } from '../../../src/forge/open.ts';
 import type { Command, Reply } from '../../../src/peer/core/step/io.ts';
@@ -85,9 +86,9 @@ export async function watchedMesh(
   };
 
   /** A peer that has just started on the PC of this name, after an update at `updatedAt`. Returns its poll, which takes 30 seconds. */
-  const start = (pc: string, updatedAt = 0) => {
+  const start = (pc: string, updatedAt = 0, knownPulls?: KnownPulls) => {
     const env = setup.env();
-    const mesh = new WatchedIssues(world.context(env), service, noSpecialists, () => {}, updatedAt);
+    const mesh = new WatchedIssues(world.context(env), service, noSpecialists, () => {}, updatedAt, knownPulls);
     const watcher = new RepositoryWatcher(
       watch,
       pollingForge(env, clock.now).repository(watch),

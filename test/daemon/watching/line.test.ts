@@ -1,0 +1,50 @@
+// @module-tag slow
+
+import { expect, test } from 'vitest';
+import { remainingUsd } from '../../../src/protocol/values/money.ts';
+import { startWithPull } from './open-pull.ts';
+import { watchedMesh } from './polling-pc.ts';
+
+test('rulesets that GitHub has refused to show are read again before a merge', async () => {
+  await using mesh = await startWithPull({}, false);
+  mesh.github.plan('repos/get-branch-rules', { type: 'answer', status: 403, message: 'Upgrade to GitHub Pro' });
+  await mesh.settle();
+  const countReads = () =>
+    mesh.github.requests.filter(({ operation }) => operation === 'repos/get-branch-rules').length;
+  await mesh.clock.pass(10 * 60_000);
+  await mesh.say('/peer merge');
+  expect(await mesh.settle()).not.toBe('merged');
+  expect(countReads()).toBe(1);
+  mesh.passCi();
+  expect(await mesh.settle()).toBe('merged');
+  expect(countReads()).toBeGreaterThan(1);
+});
+
+test('a conflict gets a task with nothing to spend if the budget is used up', async () => {
+  await using mesh = await startWithPull({}, false);
+  const view = mesh.service.tasks()[0] ?? expect.unreachable();
+  const body = { ...view.task.body, limits: { ...view.task.body.limits, budgetUsd: 1 } };
+  mesh.service.change({ ...view, task: { ...view.task, body }, state: { ...view.state, spentUsd: 1 } });
+  mesh.github.lagPull(mesh.number, { isMergeable: false });
+  await mesh.settle();
+  expect([mesh.submitted(), mesh.notices()]).toMatchObject([[{ why: 'conflict' }], []]);
+  expect(remainingUsd(mesh.openStep()?.limits.budgetUsd ?? 1, 0)).toBe(0);
+});
+
+test('a repair waits an hour for a pull request in the merge queue', async () => {
+  const issues = [1, 2].map((number) => ({ number, title: 'Work' }));
+  await using mesh = await watchedMesh(issues, undefined, false, { hasMergeQueue: true, requiredChecks: [] });
+  const [first = 0, second = 0] = issues.map(({ number }) => mesh.publish(number, '', true));
+  mesh.github.lagPull(second, { isMergeable: false });
+  await mesh.clock.pass(2_000);
+  for (const pull of [first, second]) mesh.github.comment(pull, 'anna', '/peer merge');
+  const poll = mesh.start('alpha');
+  for (let count = 0; count < 3; count += 1) await poll();
+  expect(mesh.service.pulls()).toMatchObject([
+    { reason: 'in-queue', place: 1 },
+    { reason: 'repair-waits', place: 2 },
+  ]);
+  await mesh.clock.pass(3_600_000);
+  await poll();
+  expect(mesh.submitted()).toMatchObject([{ number: second, why: 'conflict' }]);
+});
