@@ -100,7 +100,17 @@ const decidesOnly: Rule = ({ path, code }) =>
     .map(([what]) => `uses ${what}`);
 
 /** Each room of `src/watch` imports only from those before it, so no two import each other. */
-const watchRooms = ['commands', 'tasks', 'blocked', 'issue-text', 'report', 'schedule', 'parts', 'follow-up', 'intake'];
+const watchRooms = [
+  'commands',
+  'tasks',
+  'blocked',
+  'conversation',
+  'report',
+  'schedule',
+  'parts',
+  'follow-up',
+  'intake',
+];
 const roomOf = (path: string): string | undefined => /^src\/watch\/([^/]+)\//.exec(path)?.[1];
 
 const roomsInOrder: Rule = (source) => {

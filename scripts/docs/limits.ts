@@ -12,6 +12,7 @@ import { deliveryTimeoutMs } from '../../src/daemon/notify/channels.ts';
 import { defaultIdleTimeoutMs, defaultTaskTimeoutMs } from '../../src/daemon/requests/draft.ts';
 import { maxDownloadBytes } from '../../src/forge/http/http.ts';
 import { maxImageBytes } from '../../src/forge/pull-request-forge.ts';
+import { maxWholeLogLength } from '../../src/forge/text/step-log.ts';
 import { maxBaseBytes } from '../../src/git/base/base.ts';
 import { maxTotalBytes as maxTotalBaseBytes, maxUnusedMs } from '../../src/git/base/bases.ts';
 import { maxFileBytes as maxPublishedFileBytes } from '../../src/git/commit/checks/lfs.ts';
@@ -104,11 +105,12 @@ limit only if its row names a setting.
 
 | Limit | Value |
 | --- | --- |
-| A prompt, or the text of an issue with its comments | [${size(Limits.prompt)}](../guides/issues.md#give-the-agent-instructions) |
-| A message to an agent | ${count(Limits.answer)} characters |
+| A prompt, or the text of an issue with its comments | [${size(Limits.prompt)}](../guides/issues.md#what-the-agent-reads) |
+| A message from a terminal or the web page | [${size(Limits.reply)}](../guides/issues.md#what-the-agent-reads), or ${count(Limits.answer)} characters for a working agent |
+| CI logs that an agent gets as files | ${Limits.checkLogs} logs of ${count(maxWholeLogLength)} characters each |
 | A plan or a reply from an agent | ${count(Limits.plan)} characters |
 | The description of a pull request | ${count(maxDescriptionLength)} characters |
-| Attachments of an issue | ${maxAttachments} images of ${size(maxImageBytes)} each, and ${maxAttachments} other files of ${size(maxDownloadBytes)} each |
+| Attachments of an issue | The first and the last ${maxAttachments} images of ${size(maxImageBytes)} each, and as many other files of ${size(maxDownloadBytes)} each |
 | Images in a conversation of the \`anthropic\` agent | ${maxImages}. The agent removes the oldest images to make room for new ones. |
 | Images that an agent adds to its pull request | ${maxPictures} PNG or JPEG files of ${size(maxPictureBytes)} each |
 | One file that you provide with \`lend\` | ${size(maxLentFileBytes)} |

@@ -9,6 +9,7 @@ import { socketPath } from '../peer/home/socket.ts';
 import { resumingLostWatches } from './checks/lost-store.ts';
 import { pageHandlers } from './http-api.ts';
 import { memberHandlers } from './mesh/routes.ts';
+import { Conversations } from './requests/conversations.ts';
 import { askForge, forgeHandlers } from './requests/forge.ts';
 import { createPauseSaver } from './requests/pause.ts';
 import { findReason } from './requests/reason.ts';
@@ -52,6 +53,7 @@ export async function serveControlApi(
       ...diffHandlers(context, new ControlClient(socketPath(home))),
     },
     completeDraft: (draft) => withServer(draft, context.env),
+    conversations: new Conversations(context.env, service, log),
     createDraft: createDraftBuilder(context, service),
     ...(watcher && { watchService: resumingLostWatches(watcher, home), persistPause: createPauseSaver(home, log) }),
   });

@@ -7,6 +7,7 @@ import type { TaskView } from '../peer/core/step/io.ts';
 import { noRoundLinks } from '../peer/core/tasks/rounds.ts';
 import type { PeerService } from '../peer/service.ts';
 import { terminalPhaseOf } from '../protocol/state.ts';
+import { conversationOf } from '../protocol/task/conversation.ts';
 import { wallMs } from '../protocol/values/ids.ts';
 import { pollIntervalMs } from '../watch/intake/watcher.ts';
 import { ProgressComments } from '../watch/report/progress-comments.ts';
@@ -109,5 +110,7 @@ export function toReportedTask(view: TaskView, watches: Watches = []): ReportedT
   const isApproved = order === 'approve' || (source.type !== 'pull' && source.plan === 'approved');
   const phase = terminalPhaseOf(view.state);
   const question = phase?.name === 'failed' ? phase.question : null;
-  return { task: taskJson({ ...view, progress: null }, noRoundLinks, watches), base, answers, isApproved, question };
+  const { hasUnreadEdit } = conversationOf(view.task.body);
+  const task = taskJson({ ...view, progress: null }, noRoundLinks, watches);
+  return { task, base, answers, isApproved, question, hasUnreadEdit };
 }

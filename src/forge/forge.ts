@@ -9,6 +9,7 @@ import type { CommitId, TaskId } from '../protocol/values/ids.ts';
 import type { Picture } from './code-host.ts';
 import type { CommitRules } from './patterns.ts';
 import type { Hold } from './pulls/hold.ts';
+import type { CheckAddress } from './reviews.ts';
 import type { VerdictSection } from './text/description.ts';
 import type { ReviewReply } from './text/replies.ts';
 
@@ -97,6 +98,8 @@ export interface Forge {
   fetchImage?(issue: number, id: string): Promise<AttachedImage | null>;
   /** Downloads a file attached to an issue or pull request. Returns null if that fails. */
   fetchAttachment?(url: string): Promise<Uint8Array | null>;
+  /** Downloads the log of a failed CI check. Returns null if that fails. */
+  fetchCheckLog?(check: Omit<CheckAddress, 'annotatedRunId'>): Promise<string | null>;
   /** Returns the pull request template that applies to the repository, or null if there is none. */
   fetchPullTemplate?(): Promise<string | null>;
   /** Returns the title and body of a pull request. */

@@ -18,10 +18,11 @@ import { findSubmoduleProblem, folderNameOf, resolveOtherRepositories } from './
 import { type CommitRules, noCommitRules } from './patterns.ts';
 import { findHolds, type Hold, holdPull } from './pulls/hold.ts';
 import { assertShortLived } from './pulls/long-lived.ts';
-import type { NewPull, Pull } from './reviews.ts';
+import type { CheckAddress, NewPull, Pull } from './reviews.ts';
 import type { ForgeRepository } from './server.ts';
 import type { VerdictSection } from './text/description.ts';
 import { type ReviewReply, toConversationReply } from './text/replies.ts';
+import { maxWholeLogLength } from './text/step-log.ts';
 
 /**
  * Maximum time from the start of a `Lookup` to the end of the search for a task's existing pull requests. After this
@@ -172,6 +173,11 @@ export class PullRequestForge implements Forge {
 
   async fetchAttachment(url: string): Promise<Uint8Array | null> {
     return this.#repository.host.downloadAttachment(url, (await this.#current()).info.isPrivate);
+  }
+
+  async fetchCheckLog(check: Omit<CheckAddress, 'annotatedRunId'>): Promise<string | null> {
+    const details = this.#repository.reviews.fetchFailureDetails({ ...check, annotatedRunId: null }, maxWholeLogLength);
+    return (await nullIfFailed(details))?.log ?? null;
   }
 
   async fetchTip(branch: string): Promise<BranchTip | null> {

@@ -176,10 +176,12 @@ function isMatrixOf(matrix: PullCheck, job: PullCheck): boolean {
   return matrix.workflowId !== undefined && start !== '' && job.name.startsWith(start);
 }
 
+export type CheckAddress = Pick<PullCheck, 'url' | 'jobId' | 'annotatedRunId'>;
+
 export interface FailureDetails {
   /** The name of the step that failed. */
   readonly step: string | null;
-  /** The end of that step's log: see `text/step-log.ts`. */
+  /** That step's log, shortened around its failures: see `text/step-log.ts`. */
   readonly log: string | null;
   /** Such as `a.ts:3: unused variable`. */
   readonly annotations: readonly string[];
@@ -294,7 +296,7 @@ export interface Reviews {
   listChecks(commit: CommitId): Promise<CommitChecks>;
   /** Call it if the head has no checks. Returns whether it may have had some, which the forge has deleted for their age. */
   haveChecksExpired?(pull: Pick<Pull, 'number' | 'branch' | 'base' | 'head' | 'openedAt'>): Promise<boolean>;
-  fetchFailureDetails(check: PullCheck): Promise<FailureDetails>;
+  fetchFailureDetails(check: CheckAddress, maxLogLength?: number): Promise<FailureDetails>;
   fetchMergeRules(base: string): Promise<MergeRules>;
   /**
    * Called at every poll. The poller reads each pull request that is missing from the result, with about eight

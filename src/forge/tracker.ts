@@ -95,7 +95,7 @@ export interface Tracker {
   listsVersion?(): string;
   /**
    * Returns who edited an issue's title or body at or after `since`, with null for a deleted account. Omit it unless
-   * the forge shows every edit. A person must then confirm the text of a stranger's issue: see `watch/issue-text/approval.ts`.
+   * the forge shows every edit. A person must then confirm the text of a stranger's issue: see `watch/conversation/approval.ts`.
    */
   listEditorsSince?(issue: number, since: WallMs): Promise<readonly (string | null)[]>;
   /** Throws `forbidden` if this login may not know. An unknown account has no access. */

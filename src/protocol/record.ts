@@ -70,12 +70,16 @@ export function signTask(body: TaskBody, sign: Sign): Task {
   taskBodySchema.parse(body);
   // Copy the bytes: the encoder returns a view of a larger buffer, which the task would otherwise keep in memory.
   const bytes = new Uint8Array(encodeCbor(encodeDraft(body)));
-  // Only the specialist file and the agent's own texts can make a record too large. The task works without the file,
-  // and the agent's conversation has those texts.
+  // A record that is too large loses what the task needs least. The agent's session has its own message and plan, and
+  // `answers` has excerpts of the replies.
   const { specialist, ...requires } = body.requires;
   if (bytes.length > Limits.record && specialist !== undefined) return signTask({ ...body, requires }, sign);
-  if (bytes.length > Limits.record && body.answers?.some(({ plan, message }) => (plan ?? message) !== undefined))
-    return signTask({ ...body, answers: body.answers.map(({ plan, message, ...entry }) => entry) }, sign);
+  for (const field of ['message', 'plan'] as const)
+    if (bytes.length > Limits.record && body.answers?.some((entry) => entry[field] !== undefined))
+      return signTask({ ...body, answers: body.answers.map(({ [field]: _, ...entry }) => entry) }, sign);
+  const { conversation, ...plainRequires } = requires;
+  if (bytes.length > Limits.record && conversation !== undefined)
+    return signTask({ ...body, requires: plainRequires }, sign);
   return { id: taskIdOf(bytes), body, signed: { bytes, signature: sign(bytes) } };
 }
 

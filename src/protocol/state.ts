@@ -514,3 +514,7 @@ function expectActivePhase(state: TaskState): ActivePhase {
   if (active === null) throw new Error(`bug: no attempt under way in phase ${state.phase.name}`);
   return active;
 }
+
+/** Returns why the task has failed. A question is no failure. */
+export const failureOf = ({ phase }: TaskState): string | undefined =>
+  phase.name === 'failed' && phase.question === undefined ? phase.reason : undefined;

@@ -97,6 +97,8 @@ export const watchSchema = extensible({
   requires: requiredSpecialtiesSchema.refine(fitsUnknownFields).readonly().optional(),
   /** The CI checks that do not count, unless the forge requires them. */
   ignored: ignoredChecksSchema.refine(fitsUnknownFields).readonly().optional(),
+  /** The bots whose line comments start a follow-up. Unlike `bots`, they give no commands. */
+  reviewBots: z.array(botLoginSchema).max(Limits.botsPerWatch).refine(fitsUnknownFields).readonly().optional(),
   /** The logins that `--only-from` lists, each with the time from which its requests count. See `isRestricted`. */
   from: z
     .array(z.tuple([botLoginSchema, wallMsSchema]).readonly())

@@ -28,7 +28,14 @@ export type EndOfApproval =
   | { readonly type: 'newer-commit'; readonly commit: string }
   | { readonly type: 'change-undone'; readonly path: string }
   | WithoutDetails<
-      'newer-stop' | 'newer-request' | 'reopened' | 'retargeted' | 'cancelled-earlier' | 'older-rules' | 'not-only-bot'
+      | 'newer-stop'
+      | 'newer-request'
+      | 'bot-review'
+      | 'reopened'
+      | 'retargeted'
+      | 'cancelled-earlier'
+      | 'older-rules'
+      | 'not-only-bot'
     >;
 
 /** What a person must have seen before the merge. */

@@ -49,6 +49,8 @@ export interface AgentRunOptions
   readonly timeoutMs?: number;
   /** True if this run reviews the main agent's work. */
   readonly isReview?: boolean;
+  /** Called whenever the model has answered, which shows that the prompt is in the session. */
+  readonly onAnswer?: () => void;
 }
 
 /** Runs the agents of an attempt, one after the other. All runs share the attempt's time and budget. */
@@ -71,6 +73,7 @@ export class AgentRuns {
       sandbox = this.#deps.sandbox,
       timeoutMs = Infinity,
       isReview = false,
+      onAnswer,
       ...runOptions
     }: AgentRunOptions,
   ): Promise<ExecutorOutcome> {
@@ -113,10 +116,12 @@ export class AgentRuns {
     try {
       const outcome = await executor.run(context, (event) => {
         this.hasAgentStarted = true;
+        if (event.type === 'usage' && event.outputTokens > 0) onAnswer?.();
         const forwarded = isReview ? toReviewEvent(executor, event) : event;
         if (forwarded !== null) this.#onEvent(forwarded);
       });
       this.hasAgentStarted = true;
+      if (outcome.type === 'finished' || outcome.type === 'asked') onAnswer?.();
       return outcome;
     } finally {
       clearInterval(clockTimer);

@@ -56,6 +56,7 @@ export function createRunnerDeps(options: AgentRunnerOptions) {
     watchedBranchOf: () => null,
     watchOf: () => null,
     mayHaveParts: () => false,
+    readWholeNote: async (_repository, note) => note,
     verify: defaultVerify,
     setup: defaultSetup,
     sandboxes: noSandboxFactory,

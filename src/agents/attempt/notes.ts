@@ -1,7 +1,9 @@
+import { spawnJob } from '../../base/supervisor.ts';
 import type { Task } from '../../protocol/record.ts';
-import { type Note, parseCommentKey } from '../../protocol/values/attempt/notes.ts';
+import { type Note, parseCommentKey, versionOfNote } from '../../protocol/values/attempt/notes.ts';
+import type { PassageVersion } from '../../protocol/values/attempt/passage-version.ts';
 import type { NoteChannel } from '../executors/executor.ts';
-import { formatNotes } from '../prompt/prompt.ts';
+import { formatNotes } from '../prompt/task-text.ts';
 
 /**
  * Tracks the notes (messages from users) for the agent of one attempt.
@@ -19,6 +21,10 @@ export class Notes implements NoteChannel {
   #pending: readonly Note[];
   #acknowledged: readonly Note[] = [];
   #listener: Parameters<NoteChannel['subscribe']>[0] | null = null;
+  #complete: (note: Note) => Promise<Note> = async (note) => note;
+  /** The notes with all their text, by their keys. */
+  readonly #completed = new Map<string, Note>();
+  #completing: Promise<void> = Promise.resolve();
 
   /** `initialNotes` arrived with the job and count as already accepted. */
   constructor(task: Task, initialNotes: readonly Note[], onAccepted: (keys: readonly string[]) => void) {
@@ -33,7 +39,35 @@ export class Notes implements NoteChannel {
     this.#pending = [...this.#pending, note];
     if (this.#state === 'queuing') return;
     this.#reportAccepted();
-    this.#listener?.({ key: note.key, text: formatNotes(this.#task, [note]) });
+    if (this.#listener !== null) spawnJob('reading a message', () => this.#completeAll());
+  }
+
+  /** Sets how the rest of a note and its attachments are fetched. `complete` must not throw. */
+  completeWith(complete: (note: Note) => Promise<Note>): void {
+    this.#complete = complete;
+  }
+
+  /** Completes one note after the other, so that a short note does not overtake a long one. */
+  #completeAll(): Promise<void> {
+    this.#completing = this.#completing.then(async () => {
+      for (const note of [...this.#acknowledged, ...this.#pending]) {
+        if (this.#completed.has(note.key)) continue;
+        this.#completed.set(note.key, await this.#complete(note));
+        if (this.#pending.includes(note)) this.#listener?.({ key: note.key, text: this.#format([note]) });
+      }
+    });
+    return this.#completing;
+  }
+
+  #format(notes: readonly Note[]): string {
+    return formatNotes(
+      this.#task,
+      notes.map((note) => this.#completed.get(note.key) ?? note),
+    );
+  }
+
+  get #deliverable(): readonly Note[] {
+    return this.#pending.filter(({ key }) => this.#completed.has(key));
   }
 
   /** Starts to accept notes. `heardKeys` lists the notes that the agent of an earlier attempt has received. */
@@ -66,6 +100,12 @@ export class Notes implements NoteChannel {
     return this.#acknowledged.map(({ key }) => key);
   }
 
+  /** What the session has whole. The next round sends a comment again if the agent got only its excerpt. */
+  get heardVersions(): readonly PassageVersion[] {
+    const notes = this.#acknowledged.map((note) => this.#completed.get(note.key) ?? note);
+    return this.#acknowledged.filter((_, index) => !notes[index]?.about?.isCut).map(versionOfNote);
+  }
+
   /** The ids of the GitHub comments that the notes came from. */
   get commentIds(): readonly number[] {
     const notes = this.#state === 'queuing' ? this.#initialNotes : this.#acknowledged;
@@ -74,20 +114,22 @@ export class Notes implements NoteChannel {
 
   /** The acknowledged notes, formatted for a prompt. */
   get acknowledgedText(): string {
-    return formatNotes(this.#task, this.#acknowledged);
+    return this.#format(this.#acknowledged);
   }
 
   /** Returns the acknowledged and the pending notes as prompt text, then marks the pending notes as acknowledged. */
-  takePromptText(): { readonly acknowledgedText: string; readonly pendingText: string } {
+  async takePromptText(): Promise<{ readonly acknowledgedText: string; readonly pendingText: string }> {
+    await this.#completeAll();
     const acknowledgedText = this.acknowledgedText;
-    const pendingText = formatNotes(this.#task, this.#pending);
-    for (const { key } of this.#pending) this.acknowledge(key);
+    const pendingText = this.#format(this.#deliverable);
+    for (const { key } of this.#deliverable) this.acknowledge(key);
     return { acknowledgedText, pendingText };
   }
 
   subscribe(listener: Parameters<NoteChannel['subscribe']>[0]): () => void {
     this.#listener = listener;
-    for (const note of this.#pending) listener({ key: note.key, text: formatNotes(this.#task, [note]) });
+    for (const note of this.#deliverable) listener({ key: note.key, text: this.#format([note]) });
+    spawnJob('reading a message', () => this.#completeAll());
     return () => {
       this.#listener = null;
     };

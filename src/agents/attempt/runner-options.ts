@@ -5,6 +5,7 @@ import type { RetentionStatus } from '../../protocol/agent.ts';
 import type { Draft } from '../../protocol/task/draft.ts';
 import type { Repository } from '../../protocol/task/repository.ts';
 import type { Effort } from '../../protocol/values/attempt/effort.ts';
+import type { Note } from '../../protocol/values/attempt/notes.ts';
 import type { HostId, TaskId } from '../../protocol/values/ids.ts';
 import type { Watch } from '../../protocol/watch.ts';
 import type { SandboxFactory } from '../../sandbox/sandbox.ts';
@@ -51,6 +52,8 @@ export interface AgentRunnerOptions {
   readonly watchOf?: (repository: Repository) => Pick<Watch, 'owner' | 'name' | 'with' | 'base'> | null;
   /** Whether a poller would build the parts of this task's plan. */
   readonly mayHaveParts?: (draft: Draft) => boolean;
+  /** Reads the rest of a note from the forge. @throws ForgeError */
+  readonly readWholeNote?: (repository: Repository, note: Note) => Promise<Note>;
   /** Creates the agents' sandboxes. If omitted, agents run unconfined. */
   readonly sandboxes?: SandboxFactory;
   /**

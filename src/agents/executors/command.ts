@@ -4,6 +4,8 @@ import { writeFreshFile } from '../../base/files/fresh-file.ts';
 import { clip, oneLine, stripControlCharacters, TailBuffer } from '../../base/lines.ts';
 import { findBlocks } from '../../forge/text/markdown/blocks.ts';
 import { resultBranchOf } from '../../protocol/task/branch-names.ts';
+import type { Draft } from '../../protocol/task/draft.ts';
+import { wholeAnswersOf } from '../../protocol/task/replies.ts';
 import { isPlanning } from '../../protocol/task/source.ts';
 import { Limits } from '../../protocol/values/limits.ts';
 import { findCommandLinePaths } from '../../sandbox/files/tools.ts';
@@ -197,6 +199,8 @@ export const taskVariables = (taskFile: string, sessionDir: string) => ({
   PEER_SESSION_DIR: sessionDir,
 });
 
+const withoutConversation = ({ conversation, ...requires }: Draft['requires']) => requires;
+
 /** Builds the content of `PEER_TASK_FILE`. Fields may be added but never renamed, because users' scripts read them. */
 export const buildTaskFile = ({
   task,
@@ -209,7 +213,7 @@ export const buildTaskFile = ({
   key: task.body.key,
   title: task.body.title,
   prompt: task.body.prompt,
-  answers: task.body.answers ?? [],
+  answers: wholeAnswersOf(task.body),
   source: task.body.source,
   part: task.body.part ?? null,
   afterParts: task.body.afterParts ?? false,
@@ -217,7 +221,7 @@ export const buildTaskFile = ({
   base: task.body.base,
   path: task.body.path,
   verify: task.body.verify,
-  requires: task.body.requires,
+  requires: withoutConversation(task.body.requires),
   priority: task.body.priority,
   limits: task.body.limits,
   specialist: {

@@ -103,11 +103,11 @@ const workRules = ({ body }: Task, { checkCommands, merge, mayHaveParts }: Promp
 function recordsGeneralRules(body: Task['body']): boolean {
   const branch = existingBranchOf(body);
   if (branch === null || branch.isAdopted) return false;
-  return branch.followUp === null || branch.followUp.why === 'reviews';
+  return branch.followUp === null || (branch.followUp.why === 'reviews' && !branch.followUp.isFromBot);
 }
 
 const generalRulesRule =
-  'A request may state a general rule for this repository, such as "we never use default exports". If its author has write access, also add the rule as one line to the instructions for agents, in the same commit, and say so in your answer. Use `AGENTS.md` or `CLAUDE.md`, whichever the repository has. If it has both, add the line to each, unless one links to or imports the other. If it has neither, create `AGENTS.md`. Add nothing for a remark about only this change, or for a rule that is already there.';
+  'A request may state a general rule for this repository, such as "we never use default exports". Unless its author is marked as having no write access, also add the rule as one line to the instructions for agents, in the same commit, and say so in your answer. Use `AGENTS.md` or `CLAUDE.md`, whichever the repository has. If it has both, add the line to each, unless one links to or imports the other. If it has neither, create `AGENTS.md`. Add nothing for a remark about only this change, or for a rule that is already there.';
 
 function formatMerge({ branch, commit, conflicts, newCommits }: PendingMerge): string {
   return [

@@ -124,8 +124,8 @@ async function readTextArgument(context: Context, args: readonly string[], subje
   const isStdin = args.length === 1 && args[0] === '-';
   const text = (isStdin ? await (await import('../submit-flags.ts')).readPrompt(context, '-') : args.join(' ')).trim();
   if (text === '') throw usageError(`the ${subjectAndVerb} empty`);
-  if (text.length > Limits.answer)
-    throw usageError(`the ${subjectAndVerb} longer than ${Limits.answer} characters: shorten it`);
+  if (Buffer.byteLength(text) > Limits.reply)
+    throw usageError(`the ${subjectAndVerb} longer than ${Limits.reply / 1_024} KiB: shorten it`);
   return text;
 }
 

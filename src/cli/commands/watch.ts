@@ -25,6 +25,8 @@ interface WatchFlags {
   readonly label?: string;
   readonly backlog?: boolean;
   readonly allowBot?: readonly string[];
+  /** False for `--no-review-bot`. */
+  readonly reviewBot?: readonly string[] | false;
   /** False for `--no-only-from`. */
   readonly onlyFrom?: readonly string[] | false;
   readonly budgetUsd?: number;
@@ -66,6 +68,12 @@ export function addWatchCommand(program: Command, context: Context): void {
     .option('--label <name>', 'the label that starts work (default: peer)', createTextParser(50))
     .option('--backlog', 'also submit the open issues that have the label now')
     .option('--allow-bot <login>', 'a bot that may start work too, such as renovate; may be repeated', parseCommaList)
+    .option(
+      '--review-bot <login>',
+      "a bot whose line comments on the mesh's pull requests start an agent, such as copilot; may be repeated",
+      collectLogins,
+    )
+    .option('--no-review-bot', "let no bot's review start an agent (default)")
     .option(
       '--only-from <login>',
       "let only this account start agents; `me` is the token's account; may be repeated",
@@ -163,6 +171,7 @@ async function saveWatch(
   {
     repo,
     allowBot,
+    reviewBot,
     with: otherTexts,
     ignoreCheck,
     onlyFrom,
@@ -176,6 +185,7 @@ async function saveWatch(
   const request: WatchRequest = {
     ...watchOptions,
     ...bots,
+    ...(reviewBot !== undefined && { reviewBots: [...(reviewBot || [])] }),
     ...(otherTexts !== undefined && { with: await parseWithFlag(context, otherTexts || []) }),
     ...(onlyFrom !== undefined && { onlyFrom: [...(onlyFrom || [])] }),
     ...(requires !== undefined && { requires: [...(requires || [])] }),

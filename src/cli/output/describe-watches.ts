@@ -49,6 +49,7 @@ export function describeWatches(
 const settingLines = ({
   formerly,
   bots,
+  reviewBots,
   onlyFrom,
   base,
   maxOpen,
@@ -63,6 +64,7 @@ const settingLines = ({
     ? 'everybody with write access can start agents on your PCs; to limit that, use --only-from me'
     : `only ${sanitizeLine(onlyFrom.join(', '))} can start agents`,
   ...(bots.length === 0 ? [] : [`${bots.join(', ')} can also start work`]),
+  ...(reviewBots === undefined ? [] : [`an agent answers the line comments of ${sanitizeLine(reviewBots.join(', '))}`]),
   ...(others === undefined ? [] : [`agents and checks may also read ${formatOthers(others)}`]),
   ...(requires === undefined ? [] : [`only PCs with \`--specialties ${requires.join(',')}\` work in this repository`]),
   ...(maxOpen === undefined

@@ -17,6 +17,7 @@ import { forgeAddress, formatOtherForgeHint, withServer } from '../../forge/http
 import { isSameRepository, slugOf } from '../../forge/names.ts';
 import { ControlError } from '../../peer/control/errors.ts';
 import { locateHome } from '../../peer/home/home.ts';
+import { type Conversation, withConversation } from '../../protocol/task/conversation.ts';
 import type { Draft } from '../../protocol/task/draft.ts';
 import { describeOffForge, type Repository } from '../../protocol/task/repository.ts';
 import { withPlan } from '../../protocol/task/source.ts';
@@ -26,8 +27,8 @@ import type { Priority } from '../../protocol/values/names.ts';
 import { formatTaskKey, promptKey } from '../../protocol/values/task-key.ts';
 import { defaultLabel, hasPlanLabel } from '../../protocol/watch.ts';
 import type { TaskJson } from '../../view/task-json.ts';
+import type { IssueSnapshot } from '../../watch/conversation/read-issue.ts';
 import { priorityOfLabels } from '../../watch/intake/priority-labels.ts';
-import type { IssueSnapshot } from '../../watch/issue-text/read-issue.ts';
 import { loadNormalizedConfig } from '../startup/config.ts';
 
 /** The options that a user can set when submitting a task. */
@@ -272,7 +273,7 @@ async function checkDraftTarget({ warn }: SubmissionContext, draft: Draft, looku
 export async function buildDraft(
   { env, warn }: SubmissionContext,
   flags: TaskOptions,
-  { labels, ...content }: TaskContent,
+  { labels, conversation, ...content }: TaskContent,
 ): Promise<Draft> {
   const config = await loadNormalizedConfig(env, locateHome(env));
   const requires =
@@ -281,7 +282,7 @@ export async function buildDraft(
       : explicitRequirements(flags.requires);
   const pullRequestLabels = flags.label ?? config.labels ?? [];
   const needsPlan = flags.plan || hasPlanLabel(labels, defaultLabel);
-  return {
+  const draft: Draft = {
     ...withServer(content, env),
     ...(needsPlan && { source: withPlan(content.source, 'wanted') }),
     ...(pullRequestLabels.length > 0 && { labels: [...pullRequestLabels] }),
@@ -299,10 +300,12 @@ export async function buildDraft(
       budgetUsd: flags.budgetUsd ?? null,
     },
   };
+  return conversation === undefined ? draft : withConversation(draft, conversation);
 }
 
 type TaskContent = Pick<Draft, 'key' | 'title' | 'prompt' | 'source' | 'repository' | 'branch'> & {
   readonly labels: readonly string[];
+  readonly conversation?: Conversation | undefined;
 };
 
 /** Builds a task's content from an issue. Embeds the issue's text, so all workers see the same version. */
@@ -315,6 +318,7 @@ export function contentFromIssue({ warn }: SubmissionContext, issue: IssueSnapsh
     key,
     title,
     prompt: issue.text,
+    conversation: issue.conversation,
     source: { type: 'issue', number, url, author, labels: [...labels], ...(issue.truncated && { truncated: true }) },
     repository: { type: 'github', ...issue.repository },
     labels,

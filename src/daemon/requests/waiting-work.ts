@@ -7,7 +7,7 @@ import type { Draft } from '../../protocol/task/draft.ts';
 import { wallMs } from '../../protocol/values/ids.ts';
 import { pullKeyPrefix } from '../../protocol/values/task-key.ts';
 import { findWatchOf } from '../../protocol/watch.ts';
-import { Writers } from '../../watch/commands/access/writers.ts';
+import { writersOf } from '../../watch/commands/access/writers.ts';
 import { Follower } from '../../watch/follow-up/follower.ts';
 import { findPushObstacle } from '../../watch/follow-up/open-pull.ts';
 import { requestsOnly } from '../../watch/follow-up/pull-commands.ts';
@@ -45,14 +45,14 @@ export async function findWaitingWork(
     forge,
     mesh,
     now,
-    commands: requestsOnly({ forge, mesh, writers: new Writers(forge) }),
+    commands: requestsOnly({ forge, mesh, writers: writersOf(forge, () => watch) }),
     listIgnoredChecks: () => watch?.ignored ?? [],
     listAdoptedPulls: () => [],
   });
   const { followUps, notes } = await follower.listWaiting(tracked, pull);
   const drafts: Draft[] = [];
   for (const followUp of followUps) {
-    const draft = await mesh.completeFollowUp(tracked.task, followUp, { ...repository, budgetUsd: null });
+    const draft = await mesh.nextTasks.completeFollowUp(tracked.task, followUp, { ...repository, budgetUsd: null });
     const limits = { ...draft.limits, budgetUsd: budgetUsd ?? draft.limits.budgetUsd };
     if (limits.budgetUsd === 0) throw new ControlError('conflict', `the budget of ${name} is spent: add --budget-usd`);
     drafts.push({ ...draft, limits });

@@ -26,6 +26,7 @@ import { hostIdSchema, type WallMs } from '../../protocol/values/ids.ts';
 import { findWatchOf, watchKeyOf } from '../../protocol/watch.ts';
 import { keepAwake } from '../../sandbox/processes/keep-awake.ts';
 import { setPipesFolder } from '../../sandbox/processes/supervised.ts';
+import { readWholeNote } from '../../watch/conversation/notes.ts';
 import { ClaimClient } from '../claims/claim-client.ts';
 import type { MeshFileWriter } from '../mesh/mesh-file-writer.ts';
 import { cliPath } from '../updater/cli-path.ts';
@@ -139,6 +140,8 @@ export async function startService(
           null,
         watchOf: (repository) => findWatchOf(repository, getWatches()),
         mayHaveParts: (draft) => mayHaveParts(draft, getWatches()),
+        readWholeNote: async (repository, note) =>
+          repository.type === 'github' ? readWholeNote(forge.repository(repository), note) : note,
         retentionStatusOf: getRetentionStatus,
         meshSecret,
       }),

@@ -8,6 +8,7 @@ import { orderOf, toOrder } from '../../protocol/parts/orders.ts';
 import { draftOf } from '../../protocol/record.ts';
 import { endTimeOf, isTerminal } from '../../protocol/state.ts';
 import { draftSchema } from '../../protocol/task/draft.ts';
+import { excerptOf } from '../../protocol/task/excerpt.ts';
 import { type Trigger, withPlan } from '../../protocol/task/source.ts';
 import type { Note } from '../../protocol/values/attempt/notes.ts';
 import type { TaskId } from '../../protocol/values/ids.ts';
@@ -97,7 +98,7 @@ export class PartsTasks implements PartsMesh {
     if (view === null || view.state.notes?.some(({ key }) => key === note.key)) return;
     const { prompt, source } = view.task.body;
     if (prompt.includes(heading) || (source.type === 'pull' && source.origin?.includes(heading))) return;
-    const text = note.text.slice(0, Limits.answer).toWellFormed();
+    const text = excerptOf(note.text);
     await this.#service.sendCommand({ type: 'note', task: id, note: { ...note, text } });
   }
 

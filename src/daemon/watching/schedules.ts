@@ -8,6 +8,8 @@ import type { PeerService } from '../../peer/service.ts';
 import { isTerminal, terminalPhaseOf } from '../../protocol/state.ts';
 import { scheduledRunOf } from '../../protocol/task/source.ts';
 import { type Watch, watchKeyOf } from '../../protocol/watch.ts';
+import { writersOf } from '../../watch/commands/access/writers.ts';
+import { listClosedRuns, withClosedRuns } from '../../watch/conversation/closed-runs.ts';
 import { type ScheduleMesh, SchedulePoller } from '../../watch/schedule/schedule-poller.ts';
 import { buildDraft, contentFromPrompt } from '../requests/draft.ts';
 
@@ -28,12 +30,21 @@ export function watchSchedules({ env }: ProcessContext, service: PeerService, se
           if (state.phase.name !== 'failed' || resolution !== null) return known;
           return { ...known, problem: state.phase.question ? 'asked' : 'failed' } as const;
         }),
-    async submitRun({ owner, name, base, budgetUsd }, key, schedule, prompt) {
+    async submitRun(watch, key, schedule, prompt) {
+      const { owner, name, base, budgetUsd } = watch;
       const flags = { priority: 'normal', ...(base && { base }), ...(budgetUsd !== null && { budgetUsd }) } as const;
       const content = contentFromPrompt({ prompt, repository: { type: 'github', owner, name } });
       const source = { type: 'prompt', schedule } as const;
       const draft = await buildDraft({ env, cwd: '/', warn: () => {} }, flags, { ...content, key, source });
-      await service.sendCommand({ type: 'submit', draft, again: false });
+      const forge = server.repository(watch);
+      const closed = await listClosedRuns(forge, schedule);
+      const informed = await withClosedRuns(
+        forge,
+        writersOf(forge, () => watch),
+        draft,
+        closed,
+      );
+      await service.sendCommand({ type: 'submit', draft: informed, again: false });
     },
   };
   const pollers = new Map<string, SchedulePoller>();

@@ -28,6 +28,7 @@ import {
   requireCurrentMembers,
   requireNoOlderPoller,
   requireNoOlderWorker,
+  requireReviewBotSupport,
   warnOfUnmetRequirement,
 } from './watch-preconditions.ts';
 import { WatchedIssues } from './watched-issues.ts';
@@ -151,6 +152,7 @@ export function startWatching(
         if (watchOptions.with?.length) requireNoOlderPoller(service);
         if (watchOptions.onlyFrom?.length) requireCurrentMembers(service);
         if (watchOptions.requires?.length) requireNoOlderWorker(service);
+        if (watchOptions.reviewBots?.length) requireReviewBotSupport(service);
         const [owner = '', name = ''] = repo.split('/');
         const { watch, notes } = await prepareWatch(openForge(context.env), { owner, name, ...watchOptions }, existing);
         return { watch, notes: [...notes, ...warnOfUnmetRequirement(service, watch)] };

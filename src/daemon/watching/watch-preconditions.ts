@@ -46,18 +46,28 @@ export function requireCurrentMembers(service: PeerService): void {
 }
 
 /** @throws ControlError if a PC of the last 30 days would work in the repository in spite of `--requires`. */
-export function requireNoOlderWorker(service: PeerService): void {
+export const requireNoOlderWorker = (service: PeerService): void =>
+  requireVersion(service, '--requires', '0.5.0', predatesClaims);
+
+/** @throws ControlError if a PC of the last 30 days could merge the work on a bot's review without a person. */
+export const requireReviewBotSupport = (service: PeerService): void =>
+  requireVersion(service, '--review-bot', '0.6.0', (version) => /^0\.[0-5]\./.test(version));
+
+function requireVersion(
+  service: PeerService,
+  flag: string,
+  minVersion: string,
+  isOlder: (version: string) => boolean,
+): void {
   const names = new Map(service.view().names());
   const older = service
     .view()
     .versions()
-    .flatMap(([peer, version]) =>
-      peer !== service.self && predatesClaims(version) ? `${names.get(peer)} (${version})` : [],
-    );
+    .flatMap(([peer, version]) => (peer !== service.self && isOlder(version) ? `${names.get(peer)} (${version})` : []));
   if (older.length === 0) return;
   throw new ControlError(
     'conflict',
-    `--requires needs issue-mesh 0.5.0 or later on ${older.join(', ')}: ${updateOrRemove}`,
+    `${flag} needs issue-mesh ${minVersion} or later on ${older.join(', ')}: ${updateOrRemove}`,
   );
 }
 

@@ -1,19 +1,16 @@
-import { formatOriginalTask } from '../../agents/prompt/prompt.ts';
 import { resolveSpecialists, type SpecialistCatalogue } from '../../agents/specialists/catalogue.ts';
 import type { ProcessContext } from '../../base/process-context.ts';
 import { isTransient } from '../../base/retry.ts';
 import { ForgeError } from '../../forge/errors.ts';
 import { forgeAddress } from '../../forge/http/address.ts';
 import type { RepositoryName } from '../../forge/names.ts';
-import { openForge } from '../../forge/open.ts';
 import { taskJson } from '../../peer/control/json.ts';
 import { explainUnchangedPriority } from '../../peer/control/tasks/priority.ts';
 import type { Reply } from '../../peer/core/step/io.ts';
 import type { Log } from '../../peer/driver.ts';
 import type { PeerService } from '../../peer/service.ts';
 import { draftOf as draftOfTask } from '../../protocol/record.ts';
-import { isTerminal, priorityOf } from '../../protocol/state.ts';
-import { noAgentBudgetUsd, onlyResolvesConflict } from '../../protocol/task/conflict.ts';
+import { isTerminal } from '../../protocol/state.ts';
 import { type Draft, draftSchema } from '../../protocol/task/draft.ts';
 import { existingBranchOf } from '../../protocol/task/source.ts';
 import type { Note } from '../../protocol/values/attempt/notes.ts';
@@ -27,10 +24,11 @@ import {
 } from '../../protocol/values/ids.ts';
 import { Limits } from '../../protocol/values/limits.ts';
 import type { Priority } from '../../protocol/values/names.ts';
-import { formatTaskKey, isRecheck, parseIssueKey } from '../../protocol/values/task-key.ts';
+import { formatTaskKey, parseIssueKey } from '../../protocol/values/task-key.ts';
 import { type PullRequestStatus, watchKeyOf } from '../../protocol/watch.ts';
 import { piecesOfWork, type Work, workWithStep } from '../../view/work.ts';
 import { type Command, toTrigger } from '../../watch/commands/command.ts';
+import { listNotesFor, listTasksToTell } from '../../watch/conversation/notes.ts';
 import type {
   ExpiredPull,
   FollowedRepository,
@@ -39,7 +37,6 @@ import type {
   TrackedPull,
 } from '../../watch/follow-up/pull-mesh.ts';
 import {
-  findUnspentBudget,
   listAgentTasksOnPull,
   listExpiredPulls,
   listMeshPulls,
@@ -49,21 +46,22 @@ import {
 import type { StartRequest } from '../../watch/intake/decide/facts.ts';
 import type { SubmitOutcome, WatchedRepository, WatcherMesh } from '../../watch/intake/mesh.ts';
 import { listTakenSlots } from '../../watch/intake/slots.ts';
-import { readNewTask, readTaskAnswer } from '../../watch/intake/start-task.ts';
 import type { PreparedTask } from '../../watch/parts/mesh.ts';
 import { planCancellation } from '../../watch/tasks/cancellation.ts';
 import { listRounds } from '../../watch/tasks/issue-rounds.ts';
-import { listNotesFor, listTasksToTell } from '../../watch/tasks/notes.ts';
+import type { KnownTask } from '../../watch/tasks/known-task.ts';
 import { findTaskToPrioritize } from '../../watch/tasks/priority.ts';
-import { buildDraft, contentFromIssue, contentFromPrompt, type SubmissionContext } from '../requests/draft.ts';
+import type { SubmissionContext } from '../requests/draft.ts';
 import { ClaimedWork } from './claimed-work.ts';
 import type { KnownPulls } from './known-pulls.ts';
+import { NextTasks } from './next-tasks.ts';
 import { PartsTasks } from './parts-tasks.ts';
 import { alsoUnderFormerNames, type TaskLookup, underCurrentNames } from './renamed-view.ts';
 
 /** Connects `src/watch` to this peer: it reads the peer's tasks, builds drafts, and sends commands. */
 export class WatchedIssues implements WatcherMesh {
   readonly parts: PartsTasks;
+  readonly nextTasks: NextTasks;
   readonly otherSide: ClaimedWork;
   readonly updatedAt: number;
   readonly #requestOrigin: SubmissionContext;
@@ -88,6 +86,7 @@ export class WatchedIssues implements WatcherMesh {
     this.#service = service;
     this.#specialists = resolveSpecialists(specialists);
     this.otherSide = new ClaimedWork(service, forgeAddress(env).id);
+    this.nextTasks = new NextTasks(service, this.#requestOrigin, () => this.#lookup(), log);
     this.parts = new PartsTasks(service, this.#requestOrigin, () => this.#lookup(), log);
   }
 
@@ -107,6 +106,10 @@ export class WatchedIssues implements WatcherMesh {
 
   rounds(key: TaskKey): ReturnType<typeof listRounds> {
     return listRounds(this.#lookup(), key);
+  }
+
+  findTask(id: TaskId): KnownTask | null {
+    return this.#lookup().task(id);
   }
 
   forgottenUntil(): number {
@@ -130,32 +133,15 @@ export class WatchedIssues implements WatcherMesh {
     prepared?: PreparedTask,
   ): Promise<SubmitOutcome> {
     try {
-      const answered = await this.#submitAnswer(repository, request);
-      if (answered !== null) return answered;
-      if (prepared === undefined) return await this.#submitIssue(repository, request);
+      const continued = await this.nextTasks.continueIssue(repository, request);
+      if (continued !== null) return toOutcome(continued);
+      if (prepared === undefined) return toOutcome(await this.nextTasks.submitIssue(repository, request));
       return toOutcome(await this.parts.submit(repository, prepared, toTrigger(request), request.isAfterStop));
     } catch (error) {
       // A permanent error is a refusal. For example, a stranger may have edited the issue since the command.
       if (error instanceof ForgeError && !isTransient(error)) return { refused: error.message };
       throw error;
     }
-  }
-
-  async #submitIssue(repository: WatchedRepository, request: StartRequest): Promise<SubmitOutcome> {
-    const origin = this.#requestOrigin;
-    const start = await readNewTask(openForge(origin.env).repository(repository), this.#lookup(), repository, request);
-    if (start === null) return { refused: 'the issue is closed: reopen it first' };
-    const { source, ...draft } = await buildDraft(origin, start.flags, contentFromIssue(origin, start.issue));
-    const triggered = draftSchema.parse({ ...draft, source: { ...source, trigger: toTrigger(request) } });
-    return toOutcome(await this.#service.sendCommand({ type: 'submit', draft: triggered, again: request.isAfterStop }));
-  }
-
-  /** Returns null if there is no open question, or if somebody has answered it in the meantime. */
-  async #submitAnswer(repository: RepositoryName, request: StartRequest): Promise<SubmitOutcome | null> {
-    const forge = openForge(this.#requestOrigin.env).repository(repository);
-    const answer = await readTaskAnswer(forge, this.#lookup(), this.watches(), request);
-    const reply = answer && (await this.#service.sendCommand({ type: 'retry', ...answer }));
-    return reply !== null && 'task' in reply ? { task: reply.task } : null;
   }
 
   async sendNote(keyOrPrefix: string, command: Command): Promise<void> {
@@ -256,7 +242,7 @@ export class WatchedIssues implements WatcherMesh {
     repository: FollowedRepository,
   ): ReturnType<WatcherMesh['submitFollowUp']> {
     if (originalTaskId !== null && this.#lookup().task(originalTaskId) === null) return 'done';
-    const completed = await this.completeFollowUp(originalTaskId, draft, repository);
+    const completed = await this.nextTasks.completeFollowUp(originalTaskId, draft, repository);
     if (completed.limits.budgetUsd === 0) {
       this.warnFollowUpProblem(repository, draft.source.number, 'its budget is spent');
       return 'budget-spent';
@@ -269,44 +255,14 @@ export class WatchedIssues implements WatcherMesh {
     return reply.type === 'refused' ? 'later' : 'done';
   }
 
-  /** Gives a follow-up the options of the original task, and what is left of its budget. That may be 0. */
-  async completeFollowUp(
-    originalTaskId: TaskId | null,
-    draft: FollowUpDraft,
-    repository: FollowedRepository,
-  ): Promise<Draft> {
-    const originalTask = originalTaskId === null ? null : this.#lookup().task(originalTaskId);
-    const baseDraft =
-      originalTask === null
-        ? await this.#draftForExternalPull(draft, repository)
-        : { ...draftOfTask(originalTask.task), priority: priorityOf(originalTask.task.body, originalTask.state) };
-    if (isRecheck(draft)) {
-      const { specialist: _, ...requires } = baseDraft.requires;
-      return { ...baseDraft, ...draft, requires, answers: [], limits: { ...baseDraft.limits, budgetUsd: null } };
-    }
-    const unspentUsd = findUnspentBudget(this.#lookup(), originalTask, draft.key, baseDraft.limits.budgetUsd);
-    const budgetUsd = unspentUsd === 0 && onlyResolvesConflict(draft) ? noAgentBudgetUsd : unspentUsd;
-    const limits = { ...baseDraft.limits, budgetUsd };
-    if (originalTask === null) return { ...baseDraft, ...draft, limits };
-    // The earlier answers are history now, which an agent with its conversation does not need again.
-    const origin = formatOriginalTask(baseDraft, draft.source.origin);
-    return { ...baseDraft, ...draft, source: { ...draft.source, origin }, limits, answers: undefined };
+  retryFollowUp(...request: Parameters<WatcherMesh['retryFollowUp']>): ReturnType<WatcherMesh['retryFollowUp']> {
+    return this.nextTasks.retryFollowUp(...request);
   }
 
   /** Returns the drafts of the unfinished tasks on a pull request. Submitting one again returns its task. */
   listOpenDrafts(prefix: string): Draft[] {
     return listAgentTasksOnPull(this.#lookup(), prefix).flatMap(({ task, state }) =>
       isTerminal(state) ? [] : [draftOfTask(task)],
-    );
-  }
-
-  /** Builds the default task draft for a follow-up on a pull request that the mesh did not open. */
-  #draftForExternalPull({ prompt }: FollowUpDraft, { owner, name, budgetUsd }: FollowedRepository): Promise<Draft> {
-    const flags = { priority: 'normal', ...(budgetUsd !== null && { budgetUsd }) } as const;
-    return buildDraft(
-      this.#requestOrigin,
-      flags,
-      contentFromPrompt({ prompt, repository: { type: 'github', owner, name } }),
     );
   }
 

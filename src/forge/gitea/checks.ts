@@ -2,7 +2,7 @@ import { z } from 'zod';
 import { type CommitId, wallMs } from '../../protocol/values/ids.ts';
 import { nullIfInaccessible } from '../errors.ts';
 import { download } from '../http/http.ts';
-import type { FailureDetails, PullCheck } from '../reviews.ts';
+import type { CheckAddress, FailureDetails, PullCheck } from '../reviews.ts';
 import { extractStepLog } from '../text/step-log.ts';
 import type { GiteaApi } from './api.ts';
 import { accountSchema, listOf, timeSchema } from './schemas.ts';
@@ -86,12 +86,17 @@ function stateOf({ status, description }: Status): PullCheck['state'] {
 }
 
 /** A status names only the page of its job. Gitea does not say which step has failed. */
-export async function fetchFailureDetails(api: GiteaApi, path: string, { url }: PullCheck): Promise<FailureDetails> {
+export async function fetchFailureDetails(
+  api: GiteaApi,
+  path: string,
+  { url }: CheckAddress,
+  maxLogLength?: number,
+): Promise<FailureDetails> {
   const page = url?.startsWith(`${api.url}${path.replace('/repos', '')}/actions/`) ? new URL(url) : null;
   const run = jobPagePattern.exec(page?.pathname ?? '')?.[1];
   if (page === null || run === undefined) return { step: null, log: null, annotations: [] };
   const log = (await nullIfInaccessible(fetchLog(api, path, run, page.pathname))) ?? (await fetchPublicLog(api, page));
-  return { step: null, log: log && extractStepLog(log, null), annotations: [] };
+  return { step: null, log: log && extractStepLog(log, null, maxLogLength), annotations: [] };
 }
 
 /** Gitea 1.25 lists the runs only to an owner. Only the newest runs can belong to a check that has just failed. */

@@ -3,6 +3,7 @@ import { parseJsonAs } from '../../base/parse-json.ts';
 import { type CommitId, commitIdSchema, wallMs } from '../../protocol/values/ids.ts';
 import { ForgeError, nullIfNotFound } from '../errors.ts';
 import {
+  type CheckAddress,
   countApprovals,
   type MergeRules,
   maxPullsByAuthor,
@@ -167,8 +168,8 @@ export class GiteaReviews implements Reviews {
     return { checks: await listChecks(this.#api, this.#path, commit), isComplete: true };
   }
 
-  fetchFailureDetails(check: PullCheck) {
-    return fetchFailureDetails(this.#api, this.#path, check);
+  fetchFailureDetails(check: CheckAddress, maxLogLength?: number) {
+    return fetchFailureDetails(this.#api, this.#path, check, maxLogLength);
   }
 
   async fetchMergeRules(base: string): Promise<MergeRules> {

@@ -2,7 +2,7 @@ import { z } from 'zod';
 import { stripControlCharacters } from '../../base/lines.ts';
 import { type WallMs, wallMs } from '../../protocol/values/ids.ts';
 import { nullIfInaccessible, nullIfNotFound, nullOn } from '../errors.ts';
-import type { CommitChecks, FailureDetails, PullCheck } from '../reviews.ts';
+import type { CheckAddress, CommitChecks, FailureDetails, PullCheck } from '../reviews.ts';
 import { visibleText } from '../text/issue-text.ts';
 import { extractStepLog } from '../text/step-log.ts';
 import type { RepositoryClient } from './client.ts';
@@ -156,7 +156,7 @@ export class Checks {
     };
   }
 
-  async fetchFailureDetails({ jobId, annotatedRunId }: PullCheck): Promise<FailureDetails> {
+  async fetchFailureDetails({ jobId, annotatedRunId }: CheckAddress, maxLogLength?: number): Promise<FailureDetails> {
     const annotations = annotatedRunId === null ? [] : await this.#listAnnotations(annotatedRunId);
     const job = await this.#findJob(jobId);
     if (job === null) return { step: null, log: null, annotations };
@@ -164,7 +164,7 @@ export class Checks {
     const step = job.steps?.find(({ conclusion }) => conclusion === 'failure') ?? null;
     // The log may have expired.
     const log = await nullIfInaccessible(this.#client.read(`/actions/jobs/${jobId}/logs`, { isFile: true }));
-    return { step: step?.name ?? null, log: log && extractStepLog(String(log.data), step), annotations };
+    return { step: step?.name ?? null, log: log && extractStepLog(String(log.data), step, maxLogLength), annotations };
   }
 
   async rerun(checks: readonly PullCheck[]): Promise<boolean> {

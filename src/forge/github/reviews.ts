@@ -78,7 +78,7 @@ export function createReviews(client: RepositoryClient): Reviews {
     fetchThreadStatus: (pull) => fetchThreadStatus(client, pull),
     listChecks: (commit) => checks.list(commit),
     haveChecksExpired: (pull) => haveChecksExpired(client, checks, pull, () => listPushes(client, pull)),
-    fetchFailureDetails: (check) => checks.fetchFailureDetails(check),
+    fetchFailureDetails: (check, maxLogLength) => checks.fetchFailureDetails(check, maxLogLength),
     rerunChecks: (failedChecks) => checks.rerun(failedChecks),
     fetchMergeRules: (base) => fetchMergeRules(client, base),
     fetchFingerprints: (pulls, isMerging) => fingerprints.fetch(pulls, isMerging),

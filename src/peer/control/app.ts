@@ -13,6 +13,7 @@ import { nodeJson, peersJson, statusJson, tasksJson } from './json.ts';
 import { formatMetrics, metricsContentType } from './metrics.ts';
 import { type Handlers, patternOf, type Route, type RouteName, type RouteRequest, routes } from './routes.ts';
 import { taskHandlers } from './tasks/handlers.ts';
+import type { ConversationReader } from './tasks/retry.ts';
 import type { CreateDraft } from './tasks/submission.ts';
 import { workHandlers } from './tasks/work.ts';
 import { stubWatchService, type WatchService, watchHandlers } from './watches.ts';
@@ -25,6 +26,7 @@ export interface ControlAppDeps {
   readonly createDraft: CreateDraft;
   /** Completes a command's draft. The command's shell may not know which forge the peer uses. */
   readonly completeDraft?: (draft: Draft) => Draft;
+  readonly conversations?: ConversationReader;
   readonly watchService: WatchService;
   /**
    * Reads the agent costs that this PC has recorded. If this dependency is null, the API derives the costs from the
@@ -91,7 +93,7 @@ export function createControlApp(service: PeerService, onStop: OnStop, deps: Con
     checksPassed: ({ body }) => service.sendCommand({ type: 'checks-passed', ...body }),
     stop: (_, c) => stop(c, false),
     restart: (_, c) => stop(c, true),
-    ...taskHandlers(service, createDraft, deps.completeDraft),
+    ...taskHandlers(service, createDraft, deps.completeDraft, deps.conversations),
     ...workHandlers(service),
     ...watchHandlers(service, watchService),
     ...deps.handlers,

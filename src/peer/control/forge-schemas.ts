@@ -1,4 +1,5 @@
 import { z } from 'zod';
+import { conversationSchema } from '../../protocol/task/conversation.ts';
 import { localDraftSchema } from '../../protocol/task/draft.ts';
 import { knownRepositorySchema } from '../../protocol/task/repository.ts';
 import type { TaskKey } from '../../protocol/values/ids.ts';
@@ -34,6 +35,7 @@ export const issueSchema = z.object({
   number: z.int(),
   title: z.string(),
   text: z.string(),
+  conversation: conversationSchema.exactOptional(),
   truncated: z.boolean(),
   /** The number of omitted comments by strangers (users without write access). */
   strangers: z.int(),

@@ -1,4 +1,5 @@
 import { z } from 'zod';
+import { byteLengthOf } from '../../protocol/task/excerpt.ts';
 import { peerIdSchema, taskIdSchema } from '../../protocol/values/ids.ts';
 import { Limits } from '../../protocol/values/limits.ts';
 import { Priorities } from '../../protocol/values/names.ts';
@@ -123,6 +124,11 @@ export const logQuerySchema = z.object({
   offset: z.coerce.number().int().nonnegative().default(0),
 });
 
+const replyTextSchema = boundedTextSchema(Limits.reply).refine(
+  (text) => byteLengthOf(text) <= Limits.reply,
+  `is longer than ${Limits.reply / 1_024} KiB: shorten it`,
+);
+
 /** The body of `POST /api/tasks/{id}/retry`. The fields override the settings of the task that is retried. */
 export const retryRequestSchema = z.strictObject({
   allowWorkflows: z.boolean().default(false),
@@ -135,12 +141,12 @@ export const retryRequestSchema = z.strictObject({
    * Lets the work go on with this text, in any state: as the answer to a question, as a note to a working agent, or as a
    * request for more on the same branch.
    */
-  answer: boundedTextSchema(Limits.answer).exactOptional(),
+  answer: replyTextSchema.exactOptional(),
   /**
    * Free-form instructions for the agent. If the task is still open, or already has an open retry, that task's agent
    * receives them as a note.
    */
-  words: boundedTextSchema(Limits.answer).exactOptional(),
+  words: replyTextSchema.exactOptional(),
   /** Approves the task's plan. An `answer` without it corrects the plan, and the agent presents a new one. */
   approve: z.boolean().exactOptional(),
 });

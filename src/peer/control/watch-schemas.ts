@@ -39,6 +39,8 @@ export const watchJsonSchema = z.object({
   autoMerge: z.boolean().exactOptional(),
   /** The CI checks and workflows that neither block a merge nor start an agent. Absent if there are none. */
   ignoredChecks: z.array(z.string()).exactOptional(),
+  /** The bots whose line comments start a follow-up. */
+  reviewBots: z.array(z.string()).exactOptional(),
   /** The other repositories that tasks may read. `repository` is null if this PC cannot look up the name. */
   with: z.array(z.object({ id: z.int(), repository: z.string().nullable() })).exactOptional(),
   /**
@@ -118,6 +120,8 @@ export const watchRequestSchema = z.strictObject({
   with: z.array(repoSlugSchema).max(100).exactOptional(),
   /** The names of CI checks or workflows that do not count. Replaces the list. An empty list ignores none. */
   ignoredChecks: ignoredChecksSchema.exactOptional(),
+  /** The logins of the bots whose line comments start a follow-up. Replaces the list. */
+  reviewBots: z.array(z.string().min(1).max(100)).max(Limits.botsPerWatch).exactOptional(),
   /** Whether to also submit the open issues that already have the label. */
   backlog: z.boolean().default(false),
 });

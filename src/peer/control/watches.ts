@@ -101,6 +101,7 @@ const watchJson = (
   ...(watch.base !== undefined && { base: watch.base }),
   ...(watch.autoMerge === true && { autoMerge: true }),
   ...(watch.with?.length && { with: watch.with.map((id) => ({ id, repository: null })) }),
+  ...(watch.reviewBots && { reviewBots: [...watch.reviewBots] }),
   ...(watch.ignored && { ignoredChecks: [...watch.ignored] }),
   poller: poller && { peer: poller.peer, name: poller.name },
   ...findPollerProblem(service, { key, watch, poller }),

@@ -8,6 +8,7 @@
 
 import type { TaskState } from '../state.ts';
 import type { Draft } from '../task/draft.ts';
+import { excerptOf } from '../task/excerpt.ts';
 import { planQuestion } from '../task/plan.ts';
 import { buildsOnEarlierWork, withPlan } from '../task/source.ts';
 import { Limits } from '../values/limits.ts';
@@ -43,7 +44,7 @@ export function toOrder(draft: Draft, order: Order, plan: string, words = plainA
     order,
     source: withPlan(draft.source, 'wanted'),
     requires: { specialties: ['issue-mesh-parts'], explicit: true, reason: 'the poller makes issues of its parts' },
-    answers: [...earlier, { question: planQuestion, answer: words, plan }].slice(-Limits.questionsPerTask),
+    answers: [...earlier, { question: planQuestion, answer: excerptOf(words), plan }].slice(-Limits.questionsPerTask),
   };
 }
 

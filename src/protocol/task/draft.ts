@@ -1,5 +1,6 @@
 import { z } from 'zod';
 import { extensible } from '../values/bounds.ts';
+import { encodeCbor } from '../values/cbor.ts';
 import { taskKeySchema } from '../values/ids.ts';
 import { Limits } from '../values/limits.ts';
 import { Priorities } from '../values/names.ts';
@@ -11,6 +12,7 @@ import {
   specialtySchema,
   utf8StringSchema,
 } from '../values/schemas.ts';
+import { conversationSchema } from './conversation.ts';
 import { hiddenTypes, knownRepositorySchema, repositorySchema } from './repository.ts';
 import {
   type earlierWorkShape,
@@ -77,8 +79,13 @@ export const draftShape = {
      * because older peers would reject an unknown top-level field of this size.
      */
     specialist: z.object({ name: specialtySchema, file: utf8StringSchema(Limits.specialist) }).optional(),
+    /** Nested here for the same reason. Use `conversationOf` and `withConversation`. */
+    conversation: conversationSchema
+      .refine((value) => encodeCbor(value).length <= Limits.record)
+      .optional()
+      .catch(undefined),
   }),
-  /** The questions that agents asked in earlier rounds of this task, with the user's answers. */
+  /** The last questions of agents, with excerpts of the answers. `repliesOf` returns all of them, and whole. */
   answers: z
     .array(
       z.object({

@@ -99,6 +99,19 @@ export const knownSourceSchema = z.discriminatedUnion('type', [
     why: openEnum(FollowUpReasons),
     /** Set if the agent that answers the reviews must also resolve a conflict. */
     hasConflict: z.literal(true).optional(),
+    /** Set if a review bot's threads have started the follow-up. */
+    isFromBot: z.literal(true).optional(),
+    /** The failed checks whose whole logs the worker downloads. */
+    logs: z
+      .array(
+        z.object({
+          name: utf8StringSchema(300),
+          jobId: z.int().nullable(),
+          url: utf8StringSchema(Limits.line).nullable(),
+        }),
+      )
+      .max(Limits.checkLogs)
+      .optional(),
     threads: z.array(z.int().positive()).max(Limits.reviewThreads),
     /** Ids of the reviews whose summary text needs a reply in the pull request's conversation. */
     reviews: z.array(z.int().positive()).max(Limits.reviewThreads).optional(),
@@ -122,8 +135,8 @@ export const knownSourceSchema = z.discriminatedUnion('type', [
      */
     fork: forkSchema.optional(),
     /**
-     * What came before: the task that opened the pull request, people's answers to it, and the agent's last reply. Only
-     * an agent without its conversation gets this. Absent if there is none, or if an older peer submitted the follow-up.
+     * What came before: the task that opened the pull request, people's answers to it, and the agent's last reply. An
+     * agent with its session gets only what is new. Absent if there is none, or if an older peer submitted the follow-up.
      */
     origin: utf8StringSchema(Limits.originalTaskText).optional(),
   }),

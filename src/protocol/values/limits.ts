@@ -54,9 +54,16 @@ export const Limits = {
   parts: 8,
   /** The title of a part, which becomes that of an issue. A forge allows 255 characters. */
   partTitle: 200,
-  /** A user's answer to a question, or the text of a note. */
+  /** The text of a note, or of an entry in a task's `answers`. A longer text has its excerpt there. */
   answer: 2_000,
-  /** Question and answer pairs per task. */
+  /** A whole message from a terminal or the page. */
+  reply: 24 * 1024,
+  /** All questions and replies of a task together. */
+  replyTexts: 32 * 1024,
+  replies: 50,
+  /** The passages of a task's conversation. */
+  passages: 1_000,
+  /** The entries of a task's `answers`. */
   questionsPerTask: 3,
   /** Notes (users' messages) per task. The keys of all notes together must fit in `unknownFields`. */
   notes: 8,
@@ -67,6 +74,8 @@ export const Limits = {
   mergeBlockerText: 180,
   /** Review threads that one task replies to. */
   reviewThreads: 50,
+  /** The failed CI checks whose whole logs an agent gets. */
+  checkLogs: 5,
   /** Watched repositories per mesh. The mesh also remembers up to this many removed repositories. */
   watches: 200,
   /** A label name. GitHub allows 50 characters, and an emoji has a length of 2 in JavaScript. */

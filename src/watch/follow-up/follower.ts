@@ -320,8 +320,11 @@ export class Follower {
     const { number, head } = pull;
     try {
       switch (action.type) {
-        case 'submit': {
-          const outcome = await mesh.submitFollowUp(trackedPull.task, action.draft, repository);
+        case 'submit':
+        case 'retry': {
+          const outcome = await (action.type === 'submit'
+            ? mesh.submitFollowUp(trackedPull.task, action.draft, repository)
+            : mesh.retryFollowUp(trackedPull.task, action.key, action.post, repository));
           if (outcome === 'budget-spent') await this.#commentOnce(pull, { type: 'budget-spent' }, budgetSpentText);
           return outcome === 'later' ? 'later' : 'changed';
         }

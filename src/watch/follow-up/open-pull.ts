@@ -16,6 +16,7 @@ import { type Comment, loginOf } from '../../forge/tracker.ts';
 import type { Fork } from '../../protocol/task/source.ts';
 import type { WallMs } from '../../protocol/values/ids.ts';
 import { hasPeerCommand } from '../commands/syntax/grammar.ts';
+import type { Post } from '../conversation/posts.ts';
 import type { TrackedPull } from './pull-mesh.ts';
 
 /** A request for changes: either a review's body, without its inline comments, or a conversation comment. */
@@ -27,13 +28,7 @@ export interface PullFeedback extends Omit<Review, 'verdict'> {
   readonly editedAt?: WallMs;
 }
 
-/** A comment or review that is not the mesh's own, on the pull request, on its issue or on the parent issue. */
-export interface Post extends Pick<LineComment, 'id' | 'by' | 'body' | 'at' | 'editedAt' | 'reviewId'> {
-  readonly place: 'conversation' | 'issue' | 'review' | 'line';
-  /** For a top-level comment, the number of the issue or pull request on which it was posted. */
-  readonly issue?: number;
-  readonly thread?: number;
-}
+export type { Post };
 
 export const isComment = ({ place }: Post): boolean => place === 'conversation' || place === 'issue';
 

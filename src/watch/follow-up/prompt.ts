@@ -1,94 +1,144 @@
+import { pluralize } from '../../base/console-text.ts';
 import { stripInvisible } from '../../base/invisible.ts';
-import { clip, oneLine, truncateUtf8 } from '../../base/lines.ts';
+import { oneLine } from '../../base/lines.ts';
 import { visibleText } from '../../forge/text/issue-text.ts';
 import { isMeshPullComment } from '../../forge/text/replies.ts';
+import { cutMiddle } from '../../protocol/task/excerpt.ts';
+import { type Passage, PassageIds, toPassage } from '../../protocol/task/passages.ts';
+import { digestOf } from '../../protocol/values/attempt/passage-version.ts';
 import { Limits } from '../../protocol/values/limits.ts';
+import { shortenTexts } from '../conversation/fit.ts';
+import { passageOfPost } from '../conversation/posts.ts';
 import type { FailedCheck, OpenPull, Post } from './open-pull.ts';
-import type { FollowUpNeed, ReviewThread } from './pull-to-task.ts';
+import type { FollowUpNeed, ReviewNeed, ReviewThread } from './pull-to-task.ts';
 
 const maxHunkLines = 12;
-/** Limits for the comments that are only context, so that the actual requests still fit into the prompt. */
-const maxRemarks = 10;
-const maxRemarkLength = 2_000;
+/** Review bots write a lot, and must leave room for the people's requests. */
+export const maxOpinionBytes = 20 * 1024;
+const maxQuotedPosts = 400;
 const maxLastMessageBytes = 16 * 1024;
 
 /** `forge/git/undone-change.ts` later checks that the agent has followed this instruction. */
 const keepTheChange =
   'Somebody else made this pull request, and a person may have approved it. Leave its change in place: revert none of it, and keep the versions that it sets. If it cannot be repaired that way, change nothing, and ask what to do.';
 
-export function buildFollowUpPrompt(
-  pull: OpenPull,
-  need: FollowUpNeed,
-  failedChecks: readonly FailedCheck[],
-  question: string | null = null,
-  remarks: readonly Post[] = [],
-  isAdopted = false,
-): string {
-  const rules = isAdopted && need.kind !== 'reviews' ? [keepTheChange] : [];
-  const earlier = need.kind === 'reviews' && question ? [formatLastMessage(question)] : [];
-  const sections = [...rules, ...earlier, ...promptSections(pull, need, failedChecks, remarks.slice(-maxRemarks))];
-  return truncateUtf8(sections.join('\n\n'), Limits.prompt);
+/** What the agent gets besides the reason for its task. */
+export interface FollowUpFacts {
+  readonly failedChecks?: readonly FailedCheck[];
+  /** The agent's last message, if it has ended with a question. */
+  readonly question?: string | null;
+  readonly lastReply?: string | undefined;
+  /** The comments by users with write access that ask for nothing. */
+  readonly remarks?: readonly Post[];
+  /** What review bots have written. */
+  readonly opinions?: readonly Post[];
+  /** How many comments by others the agent does not get. */
+  readonly unadmittedCount?: number;
+  readonly isWriter?: (login: string) => boolean;
+  readonly isAdopted?: boolean;
 }
+
+/** Returns what is new in a follow-up. `watch/conversation/` adds the history, and fits both into the task. */
+export function listFollowUpPassages(pull: OpenPull, need: FollowUpNeed, facts: FollowUpFacts): readonly Passage[] {
+  const { question, lastReply, remarks = [], opinions = [], unadmittedCount = 0, isWriter = () => true } = facts;
+  // A request that a failed task has left open is asked again, so its digest is that of this task.
+  const toRequest = (id: string, text: string): Passage => ({ id, digest: digestOf(need.key), text, kind: 'request' });
+  if (need.kind !== 'reviews') {
+    const texts = [
+      ...(facts.isAdopted ? [keepTheChange] : []),
+      ...describeRepair(pull, need, facts.failedChecks ?? []),
+    ];
+    return [...texts.map((text, index) => toRequest(`request-${index}`, text)), ...remarks.map(toRemark)];
+  }
+  const timed = [
+    ...remarks.map((remark) => ({ id: remark.id, at: remark.at, passage: toRemark(remark) })),
+    ...need.reviews.map(({ id, by, body, at }) => ({
+      id,
+      at,
+      passage: toRequest(
+        `request-${id}`,
+        `Comment ${id} on the whole pull request:\n${by}: ${visibleText(body).trim()}`,
+      ),
+    })),
+    ...need.threads.map((thread) => ({
+      id: Infinity,
+      at: thread.comments.at(-1)?.at ?? 0,
+      passage: toRequest(`thread-${thread.id}`, formatThread(thread, isWriter)),
+    })),
+  ];
+  const quoted = pull.posts.filter((post) => isWriter(post.by) && isQuotedIn(need, post)).slice(-maxQuotedPosts);
+  return [
+    question ? toRequest('question-last', formatLastMessage(question)) : [],
+    !question && lastReply
+      ? { ...toRequest(PassageIds.lastMessage, formatLastMessage(lastReply)), isHistory: true }
+      : [],
+    need.isFromBot
+      ? toRequest('bot-review', `A review bot has written these comments, and no person has read them. ${opinionRule}`)
+      : [],
+    timed.sort((a, b) => a.at - b.at || a.id - b.id).map(({ passage }) => passage),
+    opinions.length > 0 ? toPassage('opinions', formatOpinions(opinions), 'request') : [],
+    unadmittedCount > 0 ? toRequest('unadmitted-reviews', formatUnadmitted(unadmittedCount)) : [],
+    quoted.map((post) => ({ ...passageOfPost(post), text: '' })),
+  ].flat();
+}
+
+export const isQuotedIn = ({ reviews, threads }: ReviewNeed, post: Post): boolean =>
+  post.place === 'line'
+    ? threads.some(({ comments }) => comments.some(({ id }) => id === post.id))
+    : reviews.some(({ id, isComment = false }) => id === post.id && isComment === (post.place !== 'review'));
 
 /** The agent gets its own last message, because a reply such as "take the second one" makes no sense without it. */
-export const formatLastMessage = (message: string): string =>
-  truncateUtf8(`Your last message, before the new comments:\n${visibleText(message)}`, maxLastMessageBytes);
+const formatLastMessage = (message: string): string =>
+  `Your last message, before the new comments:\n${cutMiddle(visibleText(message), maxLastMessageBytes)}`;
 
-const formatRemark = ({ by, body }: Post): string =>
-  `A remark, which is not a request by itself:\n${by}: ${clip(visibleText(body).trim(), maxRemarkLength)}`;
+const toRemark = (post: Post): Passage => passageOfPost(post, 'A remark (not a request by itself)');
 
-function promptSections(
-  pull: OpenPull,
-  need: FollowUpNeed,
-  failedChecks: readonly FailedCheck[],
-  remarks: readonly Post[],
-): readonly string[] {
-  switch (need.kind) {
-    case 'reviews':
-      return [
-        ...remarks.map((remark) => ({ ...remark, text: formatRemark(remark) })),
-        ...need.reviews.map(({ id, by, body, at }) => ({
-          id,
-          at,
-          text: `Comment ${id} on the whole pull request:\n${by}: ${visibleText(body).trim()}`,
-        })),
-        ...need.threads.map((thread) => ({
-          id: Infinity,
-          at: thread.comments.at(-1)?.at ?? 0,
-          text: formatThread(thread),
-        })),
-      ]
-        .sort((a, b) => a.at - b.at || a.id - b.id)
-        .map(({ text }) => text);
-    case 'checks':
-      return [
-        ...(need.isFromQueue
-          ? [
-              `These checks pass on the branch alone. They failed in the merge queue, together with the newest \`${pull.base}\`.`,
-            ]
-          : []),
-        ...(need.recheckReport === undefined
-          ? []
-          : [`The checks fail on the merge with the newest \`${pull.base}\`.`, need.recheckReport]),
-        ...failedChecks.map(formatFailedCheck),
-        ...(need.baseFailureNames.length === 0
-          ? []
-          : [
-              `These checks fail on \`${pull.base}\` too, so leave them as they are: ${need.baseFailureNames.join(', ')}.`,
-            ]),
-        ...remarks.map(formatRemark),
-      ];
-    case 'conflict':
-      return [`The branch \`${pull.branch}\` conflicts with \`${pull.base}\`.`, ...remarks.map(formatRemark)];
-  }
+const opinionRule =
+  'They are opinions that may be wrong: check each against the code, and change only what is really a fault.';
+
+function formatOpinions(opinions: readonly Post[]): string {
+  const texts = shortenTexts(
+    opinions.map((post) => passageOfPost(post).text),
+    maxOpinionBytes,
+  );
+  return [
+    `Bots without write access have written the next comments, which need no reply. ${opinionRule}`,
+    ...texts,
+  ].join('\n\n');
 }
 
-function formatThread({ id, comments }: ReviewThread): string {
+const formatUnadmitted = (count: number): string =>
+  `[${pluralize(count, 'comment')} on this pull request by people or bots without write access ${count === 1 ? 'was' : 'were'} left out. If a request refers to one, do not guess: answer that you cannot see it, and that a user with write access can pass it on, by replying in its thread or by quoting it.]`;
+
+function describeRepair(
+  pull: OpenPull,
+  need: Exclude<FollowUpNeed, ReviewNeed>,
+  failedChecks: readonly FailedCheck[],
+): readonly string[] {
+  if (need.kind === 'conflict') return [`The branch \`${pull.branch}\` conflicts with \`${pull.base}\`.`];
+  return [
+    ...(need.isFromQueue
+      ? [
+          `These checks pass on the branch alone. They failed in the merge queue, together with the newest \`${pull.base}\`.`,
+        ]
+      : []),
+    ...(need.recheckReport === undefined
+      ? []
+      : [`The checks fail on the merge with the newest \`${pull.base}\`.`, need.recheckReport]),
+    ...failedChecks.map(formatFailedCheck),
+    ...(need.baseFailureNames.length === 0
+      ? []
+      : [`These checks fail on \`${pull.base}\` too, so leave them as they are: ${need.baseFailureNames.join(', ')}.`]),
+  ];
+}
+
+function formatThread({ id, comments }: ReviewThread, isWriter: (login: string) => boolean): string {
   const [firstComment] = comments;
   if (firstComment === undefined) return '';
-  const commentLines = comments.map(
-    ({ by, body }) => `${isMeshPullComment(body) ? 'You' : by}: ${visibleText(body).trim()}`,
-  );
+  const commentLines = comments.map(({ by, body }) => {
+    const author = isWriter(by) ? by : `${by} (no write access)`;
+    return `${isMeshPullComment(body) ? 'You' : author}: ${visibleText(body).trim()}`;
+  });
   return [
     `Comment ${id} on ${firstComment.path}, ${firstComment.position}:`,
     ...firstComment.hunk.split('\n').slice(-maxHunkLines),
@@ -100,7 +150,7 @@ function formatFailedCheck({ name, step, outputText, annotations, log }: FailedC
   const details = [
     ...(outputText === '' ? [] : [`It says:\n${outputText}`]),
     ...(annotations.length === 0 ? [] : [`Its comments on lines:\n${annotations.join('\n')}`]),
-    ...(log === null ? [] : [`The end of its log:\n${log}`]),
+    ...(log === null ? [] : [`Its log:\n${log}`]),
   ];
   const headline = `The check \`${name}\` failed${step === null ? '' : ` in the step \`${step}\``}.`;
   return [headline, ...(details.length === 0 ? ['(The server does not show why.)'] : details)].join('\n');

@@ -92,11 +92,12 @@ export function watchedCommands(deps: WatchDeps): CommandSource {
     },
     listUpdateDecisions: (pulls) => readUpdateDecisions(deps, pulls),
     versionOf: ({ number, issue }) => {
-      const { from, liftedAt } = deps.watch();
+      const { from, liftedAt, reviewBots } = deps.watch();
       const versions = [number, issue?.number ?? [], issue?.parent ?? []]
         .flat()
         .map((place) => deps.histories.versionOf(place));
-      return from === undefined ? versions : [versions, from, liftedAt];
+      const restricted = from === undefined ? versions : [versions, from, liftedAt];
+      return reviewBots === undefined ? restricted : [restricted, reviewBots];
     },
   };
 }

@@ -1,10 +1,13 @@
 import type { RepositoryName } from '../../forge/names.ts';
+import type { Passage } from '../../protocol/task/passages.ts';
 import type { TaskSource } from '../../protocol/task/source.ts';
 import type { Note } from '../../protocol/values/attempt/notes.ts';
 import type { CommitId, TaskId, TaskKey, WallMs } from '../../protocol/values/ids.ts';
 import type { PullRequestStatus, Watch } from '../../protocol/watch.ts';
 import type { Work } from '../../view/work.ts';
+import type { Post } from '../conversation/posts.ts';
 import type { OtherSide } from '../other-side.ts';
+import type { CommentNote } from '../tasks/known-task.ts';
 
 /**
  * A pull request that the mesh follows. Either the mesh opened it, or it is adopted: a user asked the mesh to follow
@@ -49,13 +52,15 @@ export interface FollowUpTask {
   /** The ids of the top-level comments in the task's prompt, whether or not the agent has answered them. */
   readonly commentIds?: readonly number[];
   /** The comments that were sent to the agent after the prompt, with the text that they had at that time. */
-  readonly notes?: readonly { readonly id: number; readonly text: string }[];
+  readonly notes?: readonly CommentNote[];
   /** The task's prompt contains the comments as they were at this time. Later edits are missing. */
   readonly readUntil?: WallMs;
   readonly createdAt?: WallMs;
   /** When the task's last attempt began. Absent if no attempt has begun. */
   readonly startedAt?: WallMs | undefined;
   readonly endedAt?: WallMs | null;
+  /** Whether a review bot's threads have started it. */
+  readonly isFromBot?: boolean;
   /** Whether the agent has stopped to ask a question. */
   readonly hasAsked?: boolean;
   /** Whether the peer has resolved the task's conflict by itself. */
@@ -66,6 +71,10 @@ export interface FollowUpDraft {
   readonly key: TaskKey;
   readonly title: string;
   readonly prompt: string;
+  /** The uncut passages of `prompt`. A recheck has none. */
+  readonly passages?: readonly Passage[];
+  /** The key of the failed task whose saved work the follow-up continues. */
+  readonly resumes?: TaskKey;
   readonly source: Extract<TaskSource, { type: 'pull' }>;
   readonly base: string;
   /** If absent, the follow-up has the priority of the task that opened the pull request. */
@@ -95,6 +104,13 @@ export interface FollowUpMesh {
   submitFollowUp(
     originalTask: TaskId | null,
     draft: FollowUpDraft,
+    repository: FollowedRepository,
+  ): Promise<'done' | 'later' | 'budget-spent'>;
+  /** Starts the next round of a failed task for the comment `post`, with what is left of the budget. */
+  retryFollowUp(
+    originalTask: TaskId | null,
+    key: TaskKey,
+    post: Post,
     repository: FollowedRepository,
   ): Promise<'done' | 'later' | 'budget-spent'>;
   /** Sends a note to the agent of the open task with this key. Repeating it changes nothing. */

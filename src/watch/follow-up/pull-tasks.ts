@@ -3,9 +3,8 @@ import type { RepositoryName } from '../../forge/names.ts';
 import { endTimeOf, isTerminal, notesWithText } from '../../protocol/state.ts';
 import { discardedUsdOf } from '../../protocol/task/discarded-costs.ts';
 import { existingBranchOf } from '../../protocol/task/source.ts';
-import type { TaskKey } from '../../protocol/values/ids.ts';
 import { addUsd, remainingUsd } from '../../protocol/values/money.ts';
-import { extractPullKeyPrefix, isRecheck, pullKeyPrefix } from '../../protocol/values/task-key.ts';
+import { isRecheck, pullKeyPrefix } from '../../protocol/values/task-key.ts';
 import { watchKeyOf } from '../../protocol/watch.ts';
 import { pullTrackingMs } from '../../view/groups.ts';
 import { listRounds } from '../tasks/issue-rounds.ts';
@@ -81,6 +80,7 @@ export const toFollowUpTask = ({ task: { body }, state }: KnownTask): FollowUpTa
   hadNoAgent: state.attempts.at(-1)?.noAgent === true,
   endedAt: endTimeOf(body, state),
   ...(body.source.type === 'pull' && {
+    isFromBot: body.source.isFromBot === true,
     threadIds: body.source.threads,
     commentIds: body.source.comments ?? [],
     readUntil: body.source.readUntil ?? body.createdAt,
@@ -102,10 +102,10 @@ export const toFollowUpTask = ({ task: { body }, state }: KnownTask): FollowUpTa
 export function findUnspentBudget(
   lookup: TaskLookup,
   original: KnownTask | null,
-  key: TaskKey,
+  prefix: string,
   budgetUsd: number | null,
 ): number | null {
-  const tasks = [...(original === null ? [] : [original]), ...listAgentTasks(lookup, extractPullKeyPrefix(key))];
+  const tasks = [...(original === null ? [] : [original]), ...listAgentTasks(lookup, prefix)];
   const spentUsd = tasks.flatMap((task) => [task.state.spentUsd, discardedUsdOf(task)]).reduce(addUsd, 0);
   return budgetUsd === null ? null : remainingUsd(budgetUsd, spentUsd);
 }

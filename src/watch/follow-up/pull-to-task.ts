@@ -17,15 +17,16 @@ const keyOf = ({ repository, number }: OpenPull, kind: PullEvent['kind'], id: st
  * A reason to start a follow-up task: review comments, failed checks or a conflict. `key` identifies the event that
  * caused it, so submitting the same follow-up twice is harmless.
  */
-export type FollowUpNeed =
-  | {
-      readonly kind: 'reviews';
-      readonly key: TaskKey;
-      readonly threads: readonly ReviewThread[];
-      readonly reviews: readonly PullFeedback[];
-    }
-  | ChecksNeed
-  | { readonly kind: 'conflict'; readonly key: TaskKey };
+export type FollowUpNeed = ReviewNeed | ChecksNeed | { readonly kind: 'conflict'; readonly key: TaskKey };
+
+export interface ReviewNeed {
+  readonly kind: 'reviews';
+  readonly key: TaskKey;
+  readonly threads: readonly ReviewThread[];
+  readonly reviews: readonly PullFeedback[];
+  /** Set if a review bot has opened the threads, and no person has asked. */
+  readonly isFromBot?: true;
+}
 
 export interface ChecksNeed {
   readonly kind: 'checks';
@@ -154,7 +155,7 @@ function findOpenRequest({ comments }: ReviewThread, isTrusted: (comment: LineCo
   const firstUnansweredIndex = comments.findLastIndex(isMeshReply) + 1;
   const request = comments.findLast((comment, index) => {
     const previous = comments[index - 1];
-    const isReply = previous !== undefined && (!isMeshReply(previous) || /\?\s*$/m.test(previous.body));
+    const isReply = previous !== undefined && (!isMeshReply(previous) || /[?？]\s*$/m.test(previous.body));
     return index >= firstUnansweredIndex && isTrusted(comment) && !isNonActionable(comment.body, isReply);
   });
   return request ?? null;
@@ -220,7 +221,7 @@ export function findMergeChecksNeed(
     : { kind: 'checks', key, failedChecks, baseFailureNames: [] };
 }
 
-function lastChangeOf({ threads, reviews }: Extract<FollowUpNeed, { kind: 'reviews' }>): WallMs {
+function lastChangeOf({ threads, reviews }: ReviewNeed): WallMs {
   const all = [...reviews, ...threads.flatMap(({ comments }) => comments)];
   return wallMs(Math.max(...all.map(({ at, editedAt = at }) => editedAt)));
 }
@@ -236,6 +237,7 @@ export const toPullSource = (
   why: need.kind,
   threads: need.kind === 'reviews' ? need.threads.map(({ id }) => id) : [],
   ...(need.kind === 'reviews' && { ...requestIdsOf(need.reviews), readUntil: lastChangeOf(need) }),
+  ...(need.kind === 'reviews' && need.isFromBot && { isFromBot: true }),
   ...(fork !== null && { fork: { owner: fork.owner, name: fork.name, branch: fork.branch } }),
 });
 

@@ -4,6 +4,7 @@ import type { Priority } from '../../protocol/values/names.ts';
 import type { Watch, WatchKey } from '../../protocol/watch.ts';
 import type { Restriction } from '../commands/access/restriction.ts';
 import type { Command } from '../commands/command.ts';
+import type { NoteMesh } from '../conversation/later-changes.ts';
 import type { ExpiredPull, FollowUpMesh } from '../follow-up/pull-mesh.ts';
 import type { PartsMesh, PreparedTask } from '../parts/mesh.ts';
 import type { IssueRound } from '../tasks/rounds.ts';
@@ -15,7 +16,7 @@ export type WatchedRepository = Pick<Watch, 'owner' | 'name' | 'label' | 'budget
 export type SubmitOutcome = { readonly task: TaskId } | { readonly refused: string; readonly isFull?: boolean };
 
 /** The mesh operations that the watcher depends on. */
-export interface WatcherMesh extends FollowUpMesh {
+export interface WatcherMesh extends FollowUpMesh, NoteMesh {
   readonly parts: PartsMesh;
   /** Lists all watched repositories. */
   watches(): readonly {
@@ -37,7 +38,7 @@ export interface WatcherMesh extends FollowUpMesh {
   /** Returns the issues of a repository that have an open task. */
   listIssuesWithOpenTask(repository: RepositoryName): readonly number[];
   isSpecialty(name: string): boolean;
-  /** Answers the agent's open question, or else submits the issue. @throws ForgeError */
+  /** Continues the issue's failed or waiting work, or else submits the issue. @throws ForgeError */
   startTask(repository: WatchedRepository, request: StartRequest, prepared?: PreparedTask): Promise<SubmitOutcome>;
   /** Sends a comment as a note to the agents of the tasks whose key starts with `keyPrefix`. */
   sendNote(keyPrefix: string, command: Command): Promise<void>;

@@ -21,6 +21,8 @@ export interface WatchOptions extends RepositoryName {
   readonly label?: string;
   /** Logins of the bots that may start work. */
   readonly bots?: readonly string[];
+  /** Logins of the bots whose reviews start a follow-up. Replaces the list. */
+  readonly reviewBots?: readonly string[];
   readonly budgetUsd?: number;
   /** Base branch for pull requests. */
   readonly base?: string;
@@ -52,6 +54,7 @@ export async function prepareWatch(
     name,
     label = '',
     bots,
+    reviewBots,
     budgetUsd,
     base,
     autoMerge,
@@ -77,6 +80,7 @@ export async function prepareWatch(
   const effectiveLabel = label || existingWatch?.label || defaultLabel;
   const allowedBots =
     bots === undefined ? (existingWatch?.bots ?? []) : await Promise.all(bots.map((login) => resolveBot(forge, login)));
+  const reviewers = reviewBots && (await Promise.all(reviewBots.map((login) => resolveReviewBot(forge, login))));
   const isSameLabel = existingWatch !== null && existingWatch.label.toLowerCase() === effectiveLabel.toLowerCase();
   if (base !== undefined && (await forge.host.findBranch(base))?.name !== base)
     throw invalidError(`${slug} has no branch ${base}`, 'check --base');
@@ -94,6 +98,7 @@ export async function prepareWatch(
     ...(autoMerge === true && { anyBranch: true }),
     ...(others && { with: others.length === 0 ? undefined : others.map(({ id }) => id) }),
     ...(ignoredChecks && { ignored: ignoredChecks.length === 0 ? undefined : [...new Set(ignoredChecks)] }),
+    ...(reviewers && { reviewBots: reviewers.length === 0 ? undefined : [...new Set(reviewers)] }),
     ...forge.name,
     id: info.id,
     ...(serverHash && { server: serverHash }),
@@ -131,6 +136,7 @@ function requireRoomFor(watch: Watch): void {
   if (excessBytes === 0) return;
   const remedies = [
     watch.ignored && 'fewer or shorter --ignore-check names (that of a workflow covers all its jobs)',
+    watch.reviewBots && 'fewer --review-bot accounts',
     watch.from && 'fewer --only-from accounts',
     watch.requires && 'fewer --requires specialties',
     watch.base && 'a --base branch with a shorter name',
@@ -163,7 +169,11 @@ function formatBacklogNotice(count: number): string {
  * Resolves a bot name to its account. `@renovate` also matches `renovate[bot]`, the login of an app. An app cannot
  * impersonate a user this way, because it cannot take the name of someone else's account.
  */
-async function resolveBot({ server, tracker }: ForgeRepository, input: string): Promise<Watch['bots'][number]> {
+async function resolveBot(
+  { server, tracker }: ForgeRepository,
+  input: string,
+  flag = '--allow-bot',
+): Promise<Watch['bots'][number]> {
   const login = input.replace(/^@/, '');
   for (const username of [login, `${login}[bot]`]) {
     const account = await tracker.findAccount(username);
@@ -174,9 +184,16 @@ async function resolveBot({ server, tracker }: ForgeRepository, input: string): 
     return { login: account.login, id: account.id };
   }
   const fix = server.lacksBotAccounts
-    ? 'check --allow-bot'
+    ? `check ${flag}`
     : 'people need no permission here, only write access to the repository';
   throw invalidError(`${server.name} has no bot ${login}`, fix);
+}
+
+/** Returns the login that the bot's reviews have. */
+async function resolveReviewBot(forge: ForgeRepository, input: string): Promise<string> {
+  if (!forge.server.lacksBotAccounts && /^@?copilot(?:-pull-request-reviewer)?(?:\[bot\])?$/i.test(input))
+    return 'copilot-pull-request-reviewer[bot]';
+  return (await resolveBot(forge, input, '--review-bot')).login;
 }
 
 async function resolvePeople(

@@ -4,6 +4,7 @@ import { type RepositoryName, slugOf } from '../../forge/names.ts';
 import type { ForgeRepository } from '../../forge/server.ts';
 import { isBlockedComment, isMeshComment } from '../../forge/text/marker.ts';
 import { isByMesh } from '../../forge/text/replies.ts';
+import type { Issue } from '../../forge/tracker.ts';
 import { encodeQueueLength } from '../../protocol/queue.ts';
 import type { WallMs } from '../../protocol/values/ids.ts';
 import { issueKey } from '../../protocol/values/task-key.ts';
@@ -11,12 +12,12 @@ import { serverHashOf, type Watch, watchKeyOf } from '../../protocol/watch.ts';
 import { requireWriteAccess } from '../commands/access/writers.ts';
 import { withoutText } from '../commands/command.ts';
 import { feedStartOf } from '../commands/horizon.ts';
+import { LaterChanges } from '../conversation/later-changes.ts';
 import { ExpiredPulls } from '../follow-up/expired-pulls.ts';
 import { Follower } from '../follow-up/follower.ts';
 import { watchedCommands } from '../follow-up/pull-commands.ts';
 import type { FollowedRepository } from '../follow-up/pull-mesh.ts';
 import { PriorityLabelChanges } from './label-changes.ts';
-import { followRequests } from './later-words.ts';
 import type { WatcherMesh } from './mesh.ts';
 import { Performer, type RejectedTrigger, type TriggerListener } from './performer.ts';
 import { Reconciler } from './reconciler.ts';
@@ -34,6 +35,7 @@ export class RepositoryWatcher {
   readonly #performer: Performer;
   readonly #reconciler: Reconciler;
   readonly #priorityLabels: PriorityLabelChanges;
+  readonly #laterChanges: LaterChanges;
   readonly #pullRequestFollower: Follower;
   readonly #expiredPulls: ExpiredPulls;
   #listsVersion: string | undefined;
@@ -52,6 +54,7 @@ export class RepositoryWatcher {
     this.#performer = new Performer(sources, onTrigger);
     this.#reconciler = new Reconciler(sources, this.#performer);
     this.#priorityLabels = new PriorityLabelChanges(sources);
+    this.#laterChanges = new LaterChanges(forge, mesh, sources.writers);
     this.#pullRequestFollower = new Follower({
       forge: sources.forge,
       mesh,
@@ -135,7 +138,7 @@ export class RepositoryWatcher {
    * @throws ForgeError
    */
   async poll(): Promise<Watch> {
-    const { histories, families, writers } = this.#sources;
+    const { histories, families } = this.#sources;
     const news = await histories.readNews(feedStartOf(this.watch, this.#now()));
     for (const { body, editedAt } of news.comments)
       if (isMeshComment(body) && !isBlockedComment(body)) this.#commentedAt = Math.max(this.#commentedAt, editedAt);
@@ -154,14 +157,15 @@ export class RepositoryWatcher {
     this.lastPollAt = this.#now();
     // An unread stop must not be overtaken by an order, a follow-up or a merge.
     if (!areAllSettled) return currentWatch;
-    if (!(await this.#stopWorkOnRemovedIssues())) return this.checkAccess();
-    for (const issue of this.#mesh.listIssuesWithOpenTask(this.watch)) {
-      if (this.#mesh.otherSide.findWorker(this.watch, [issue]) !== null) continue;
+    const issuesAtWork = await this.#readIssuesAtWork();
+    if (issuesAtWork === null) return this.checkAccess();
+    for (const issue of issuesAtWork) {
+      if (this.#mesh.otherSide.findWorker(this.watch, [issue.number]) !== null) continue;
       const heardAt = Math.max(
         0,
-        ...histories.get(issue).comments.map(({ body, editedAt }) => (isByMesh(body) ? 0 : editedAt)),
+        ...histories.get(issue.number).comments.map(({ body, editedAt }) => (isByMesh(body) ? 0 : editedAt)),
       );
-      await followRequests(this.#forge, this.#mesh, writers, issue, { now: this.#now(), heardAt });
+      await this.#laterChanges.follow(issue, this.#now(), heardAt);
     }
     await this.#priorityLabels.apply();
     await families.takeOrders();
@@ -198,15 +202,19 @@ export class RepositoryWatcher {
     return watchKeyOf(repository) === watchKeyOf(this.watch);
   }
 
-  /** Stops work on issues that were deleted or transferred. Returns false if the whole repository was renamed. */
-  async #stopWorkOnRemovedIssues(): Promise<boolean> {
+  /** Stops work on issues that were deleted or transferred. Returns the others, or null if the repository was renamed. */
+  async #readIssuesAtWork(): Promise<readonly Issue[] | null> {
+    const issues: Issue[] = [];
     for (const issue of this.#mesh.listIssuesWithOpenTask(this.watch)) {
-      const issueRepository = (await nullIfNotFound(this.#forge.tracker.fetchIssue(issue)))?.repository ?? null;
-      if (issueRepository !== null && this.#isWatchedRepository(issueRepository)) continue;
-      if (issueRepository !== null && !this.#isWatchedRepository(await this.checkAccess())) return false;
+      const found = await nullIfNotFound(this.#forge.tracker.fetchIssue(issue));
+      if (found !== null && this.#isWatchedRepository(found.repository)) {
+        issues.push(found);
+        continue;
+      }
+      if (found !== null && !this.#isWatchedRepository(await this.checkAccess())) return null;
       const stop = { ...withoutText, type: 'stop', source: 'closed', issue, by: null, at: this.#now() } as const;
       await this.#mesh.cancelTasks(issueKey(this.watch, issue), stop);
     }
-    return true;
+    return issues;
   }
 }

@@ -2,9 +2,8 @@ import type { ForgeRepository } from '../../forge/server.ts';
 import type { WallMs } from '../../protocol/values/ids.ts';
 import type { Watch } from '../../protocol/watch.ts';
 import { Blockers } from '../blocked/blocked-issues.ts';
-import { isAllowedBot } from '../commands/access/bots.ts';
 import { withOwnAccounts } from '../commands/access/restriction.ts';
-import { Writers } from '../commands/access/writers.ts';
+import { type Writers, writersOf } from '../commands/access/writers.ts';
 import { Histories } from '../commands/histories.ts';
 import { findHorizon, type Horizon } from '../commands/horizon.ts';
 import { TimelineReader } from '../commands/read-timeline.ts';
@@ -33,11 +32,7 @@ export function openSources(
   watch: () => Watch,
 ): Sources {
   const forge = withOwnAccounts(repository, watch);
-  const writers = new Writers(
-    forge,
-    now,
-    (login) => forge.server.lacksBotAccounts === true && isAllowedBot(watch(), login),
-  );
+  const writers = writersOf(forge, watch, now);
   const isTrusted = trustOf(forge, writers, watch);
   return {
     forge,

@@ -1,52 +1,77 @@
-/** Says what an open request becomes: the answer to an agent's question or plan, or a new task. Both throw ForgeError. */
+/** Says what an open request becomes: the next round of failed or waiting work, or work from nothing. */
 
 import type { ForgeRepository } from '../../forge/server.ts';
-import { makesParts } from '../../protocol/parts/orders.ts';
+import { makesParts, plainApproval } from '../../protocol/parts/orders.ts';
+import type { Draft } from '../../protocol/task/draft.ts';
+import { passagesOf } from '../../protocol/task/passages.ts';
 import { findPlan } from '../../protocol/task/plan.ts';
-import { Limits } from '../../protocol/values/limits.ts';
+import { existingBranchOf } from '../../protocol/task/source.ts';
+import { commentKey } from '../../protocol/values/attempt/notes.ts';
+import { digestOf } from '../../protocol/values/attempt/passage-version.ts';
 import { Priorities } from '../../protocol/values/names.ts';
 import { issueKey } from '../../protocol/values/task-key.ts';
 import type { Watch } from '../../protocol/watch.ts';
 import { withOwnAccounts } from '../commands/access/restriction.ts';
-import { toTrigger } from '../commands/command.ts';
-import { parseMessage } from '../commands/syntax/grammar.ts';
-import { fetchIssue } from '../issue-text/read-issue.ts';
+import { keyOf, toTrigger } from '../commands/command.ts';
+import { hasApprovalLine, isOnlyCommand, parseMessage } from '../commands/syntax/grammar.ts';
+import { passagesWithNotes } from '../conversation/history.ts';
+import { bodyOf, isPost } from '../conversation/posts.ts';
+import { fetchIssue } from '../conversation/read-issue.ts';
 import { isAboutPlan, listRounds, needsPlan } from '../tasks/issue-rounds.ts';
-import { findLatestTask, type TaskLookup } from '../tasks/known-task.ts';
+import { findLatestTask, type KnownTask, type TaskLookup } from '../tasks/known-task.ts';
 import type { StartRequest } from './decide/facts.ts';
-import { readAnswer } from './later-words.ts';
 import type { WatchedRepository } from './mesh.ts';
 
-/** Returns null if no question is open, or if the request does not answer it. */
-export async function readTaskAnswer(
-  forge: ForgeRepository,
+/** Returns the task whose saved work the request continues. Null if the work starts from nothing. */
+export function findTaskToContinue(
   lookup: TaskLookup,
+  watch: WatchedRepository,
+  request: StartRequest,
+): KnownTask | null {
+  const last = findLatestTask(lookup, issueKey(watch, request.issue));
+  if (last?.state.phase.name !== 'failed' || last.resolution !== null || request.startsAnew) return null;
+  const { body } = last.task;
+  const hasWords = [...request.earlierTexts, request.text].some((text) => text !== '');
+  const isAsking = listRounds(lookup, body.key).at(-1)?.hasAsked;
+  if (isAsking && hasWords && (last.pull?.state ?? 'open') === 'open') return last;
+  // A request reaches the issue, and not the pull request, only once that has ended.
+  if (request.type === 'plan' || existingBranchOf(body) !== null) return null;
+  // The watch's own label builds without a plan.
+  if (request.source === 'label' && isAboutPlan(last)) return null;
+  const hasOldBase = body.source.type === 'issue' && body.source.trigger && body.base !== (watch.base ?? null);
+  return hasOldBase ? null : last;
+}
+
+/** Returns what the request says to the agent of `last`. `draft` has the conversation as it is now. */
+export function toRetryOptions(
+  last: KnownTask,
+  draft: Draft,
   watches: readonly { readonly watch: Watch }[],
   request: StartRequest,
 ) {
-  const key = issueKey(forge.name, request.issue);
-  const latest = findLatestTask(lookup, key);
-  if (latest?.state.phase.name !== 'failed' || latest.state.phase.question === undefined) return null;
-  const messages = [...request.earlierTexts, request.text].map(parseMessage);
-  const approve = isAboutPlan(latest) && messages.some(({ approves }) => approves);
-  const inParts = approve && makesParts(latest.task.body, findPlan(latest), watches);
-  const commands = messages.flatMap(({ text }) => text || []).join('\n\n');
-  if (commands === '' && !approve) return null;
-  const round = listRounds(lookup, key).at(-1);
-  const whole = round === undefined ? commands : await readAnswer(forge, request, round);
-  const answer = whole.length > Limits.answer && approve ? commands : whole;
-  // A new round reads the whole issue, with comments of any length.
-  if (answer.length > Limits.answer) return null;
-  return {
-    task: latest.task.id,
-    trigger: toTrigger(request),
-    ...(approve && { approve }),
-    ...(inParts && { inParts }),
-    ...(answer !== '' && { answer }),
-  };
+  const { phase } = last.state;
+  const hasAsked = phase.name === 'failed' && phase.question !== undefined;
+  const bodies = [...request.earlierTexts, request.text];
+  const approve = hasAsked && isAboutPlan(last) && bodies.some(hasApprovalLine);
+  const inParts = approve && makesParts(last.task.body, findPlan(last), watches);
+  const trigger = toTrigger(request);
+  const options = { draft, trigger, ...(approve && { approve }), ...(inParts && { inParts }) };
+  // `/peer go ahead` can answer a question. After a failure, it only asks for a retry.
+  const textOf = (body: string): string => (hasAsked || !isOnlyCommand(body) ? parseMessage(body).text : '');
+  if (!approve && bodies.every((body) => textOf(body) === '')) return options;
+  const text = textOf(request.text);
+  const id = commentKey(keyOf(request));
+  const heard = passagesWithNotes(last);
+  const earlier = passagesOf(draft)
+    .filter((passage) => isPost(passage) && passage.id !== id && !heard.some((other) => other.id === passage.id))
+    .map((passage) => (inParts ? bodyOf(passage) : passage.text));
+  const said = [...earlier, text].filter(Boolean).join('\n\n') || bodies.map(textOf).join(' ').trim();
+  if (said === '') return options;
+  const comment = { id, digest: digestOf(text), by: trigger.by, text: text || (approve ? plainApproval : '') };
+  return { ...options, comment, ...(hasAsked ? { answer: said } : { words: said }) };
 }
 
-/** Returns null if the issue is closed. */
+/** Returns null if the issue is closed. @throws ForgeError */
 export async function readNewTask(
   forge: ForgeRepository,
   lookup: TaskLookup,

@@ -6,7 +6,7 @@ import type { Note } from '../../protocol/values/attempt/notes.ts';
 import type { TaskId, WallMs } from '../../protocol/values/ids.ts';
 import type { Watch } from '../../protocol/watch.ts';
 import type { Work } from '../../view/work.ts';
-import type { IssueSnapshot } from '../issue-text/read-issue.ts';
+import type { IssueSnapshot } from '../conversation/read-issue.ts';
 
 /** An order that no poller has written down yet: see `protocol/parts/orders.ts`. */
 export interface OpenOrder {

@@ -1,5 +1,5 @@
 /** What the agent of a part, and the last agent, read as their issue. An older PC's agent gets nothing else. */
-import { clip, truncateUtf8 } from '../../base/lines.ts';
+import { clip } from '../../base/lines.ts';
 import { nullIfNotFound } from '../../forge/errors.ts';
 import { visibleText, visibleTitle } from '../../forge/text/issue-text.ts';
 import type { Comment, Issue } from '../../forge/tracker.ts';
@@ -10,6 +10,7 @@ import { wallMs } from '../../protocol/values/ids.ts';
 import { Limits } from '../../protocol/values/limits.ts';
 import { issueKey } from '../../protocol/values/task-key.ts';
 import { hasInstructions, parseMessage, parsePeerCommand } from '../commands/syntax/grammar.ts';
+import { shortenTexts } from '../conversation/fit.ts';
 import type { Decision } from './decide.ts';
 import type { PreparedTask } from './mesh.ts';
 import { listWritersComments, type ReadDeps, type ReadFamily, type ReadPart } from './read-family.ts';
@@ -102,9 +103,11 @@ function formatComment({ issue, by, at, body }: Comment): string | null {
 
 function joinToFit(before: readonly string[], parentText: string, after: readonly string[]): string {
   const room = Math.max(minParentBytes, Limits.prompt - 100 - Buffer.byteLength([...before, ...after].join('\n\n')));
-  const kept = truncateUtf8(parentText, room);
-  const sections = [...before, kept === parentText ? kept : `${kept}\n\n[The rest was left out.]`, ...after];
-  return truncateUtf8(sections.flatMap((section) => section.trimEnd() || []).join('\n\n'), Limits.prompt);
+  const sections = [...before, ...shortenTexts([parentText], room), ...after];
+  return shortenTexts(
+    sections.flatMap((section) => section.trimEnd() || []),
+    Limits.prompt,
+  ).join('\n\n');
 }
 
 async function describeOutcome(deps: ReadDeps, { number }: ReadPart, decision: Decision): Promise<string | null> {

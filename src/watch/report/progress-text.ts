@@ -23,6 +23,8 @@ export interface ReportedTask {
   readonly answers?: Draft['answers'];
   /** Whether it carries out an approved plan. */
   readonly isApproved?: boolean;
+  /** Whether its agent has an earlier description of the issue, because a stranger may have made the present one. */
+  readonly hasUnreadEdit?: boolean | undefined;
   /** What the agent has asked. `task` loses that when a person dismisses it. */
   readonly question?: string | null | undefined;
 }
@@ -141,6 +143,9 @@ function formatProblem(task: TaskJson): string {
   return `${failure}: ${sanitizeLine(reason ?? '')}`;
 }
 
+export const unreadEditText =
+  'This issue was edited after the work was requested, possibly by somebody without write access, so the agent has the earlier description. To pass the new text on, quote it in a `/peer` comment.';
+
 const restartHint = 'To try again, comment `/peer` or re-add the label.';
 
 function formatHint({ id, key, plan, question, keptWork, continues, trigger }: TaskJson): string {
@@ -150,11 +155,12 @@ function formatHint({ id, key, plan, question, keptWork, continues, trigger }: T
     return 'To approve the plan, comment `/peer approve`. To change the plan, comment `/peer` followed by your feedback.';
   if (question !== null)
     return `To answer, write a comment that starts with \`/peer\`.${trigger ? ' If you started this work, your next comment counts as the answer even without `/peer`.' : ''}`;
-  if (keptWork?.finished)
-    return `The work is finished and saved. To publish it, fix the cause and then run \`peer retry ${shortId}\`.`;
-  if (continues === undefined && kind === undefined) return restartHint;
+  const retry = `comment \`/peer retry\` or run \`peer retry ${shortId}\``;
+  if (keptWork?.finished) return `The work is finished and saved. To publish it, fix the cause, and then ${retry}.`;
+  if (continues === undefined && kind === undefined)
+    return `To try again from any saved work, ${retry}. To start from nothing, comment \`/peer stop\`, and then \`/peer\`.`;
   const alternative = kind === 'checks' || kind === 'conflict' ? 'push your own commit' : 'write another review';
-  return `To try again, run \`peer retry ${shortId}\`. You can also ${alternative}.`;
+  return `To try again from any saved work, ${retry}. You can also ${alternative}.`;
 }
 
 /** A follow-up's notice is on the pull request, so the issue only points there. */

@@ -20,6 +20,7 @@ import {
   formatPastNotice,
   formatProgress,
   type ReportedTask,
+  unreadEditText,
 } from './progress-text.ts';
 
 export type WatchedRepository = RepositoryName & Pick<Watch, 'since'> & Restriction;
@@ -55,8 +56,12 @@ export function listWantedComments(
     if (issue?.repository !== watchKeyOf(repository) || !isAsked || !isActive) return [];
     // The mesh closes a part on any base branch.
     const base = origin.part ? null : byId.get(origin.id)?.base;
+    const editNote =
+      work.status !== 'merged' && work.status !== 'closed' && byId.get(current.id)?.hasUnreadEdit
+        ? `\n\n${unreadEditText}`
+        : '';
     const formatBody: WantedComment['formatBody'] = ({ isPrivate, defaultBranch }) =>
-      `${progressMarker}\n${formatProgress(work, isPrivate ? nameOf : null, base === defaultBranch ? null : base)}`;
+      `${progressMarker}\n${formatProgress(work, isPrivate ? nameOf : null, base === defaultBranch ? null : base)}${editNote}`;
     return [{ issue: issue.number, marker: progressMarker, work, formatBody }];
   };
 

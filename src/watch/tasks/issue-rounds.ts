@@ -1,4 +1,6 @@
 /** Turns the tasks of an issue into its rounds. This file is pure. */
+
+import { conversationOf } from '../../protocol/task/conversation.ts';
 import { planLengthOf } from '../../protocol/task/plan.ts';
 import { existingBranchOf, isPlanning } from '../../protocol/task/source.ts';
 import { type TaskId, type TaskKey, type WallMs, wallMs } from '../../protocol/values/ids.ts';
@@ -63,14 +65,21 @@ export function listRounds(lookup: TaskLookup, key: TaskKey): readonly (IssueRou
       ...(known?.state.notes && { notedCommentIds: noteCommentIds(known.state), notes: commentNotesOf(known.state) }),
       ...(known !== null && isAboutPlan(known) && { isPlanning: true }),
       ...endOf(round, known, request.facts.requestedAt),
-      ...failureOf(
-        round,
-        known,
-        rounds.some((other) => other.round > round.round),
-      ),
+      ...(!isResumedOnPull(lookup, known) &&
+        failureOf(
+          round,
+          known,
+          rounds.some((other) => other.round > round.round),
+        )),
     };
   });
 }
+
+/** A comment on the pull request may have answered the round's question, with a task that has another key. */
+const isResumedOnPull = (lookup: TaskLookup, known: KnownTask | null): boolean =>
+  known?.state.phase.name === 'failed' &&
+  existingBranchOf(known.task.body) !== null &&
+  lookup.tasks().some(({ task }) => conversationOf(task.body).resumes === known.task.id);
 
 function triggerOf(known: KnownTask | null) {
   const { source } = known?.task.body ?? {};

@@ -53,8 +53,15 @@ export const commentIdsToAnswer = ({
 export const noteCommentIds = ({ notes = [] }: TaskState): readonly number[] =>
   notes.flatMap(({ key }) => parseCommentKey(key) ?? []);
 
-export const commentNotesOf = (state: TaskState): readonly { readonly id: number; readonly text: string }[] =>
-  notesWithText(state).flatMap(({ key, text }) => {
+/** A comment that was sent to an agent, as it was then. */
+export interface CommentNote {
+  readonly id: number;
+  readonly text: string;
+  readonly digest?: string | undefined;
+}
+
+export const commentNotesOf = (state: TaskState): readonly CommentNote[] =>
+  notesWithText(state).flatMap(({ key, text, about }) => {
     const id = parseCommentKey(key);
-    return id === null ? [] : { id, text };
+    return id === null ? [] : { id, text, digest: about?.digest };
   });

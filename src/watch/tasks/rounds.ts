@@ -2,6 +2,7 @@
 import type { TaskId, WallMs } from '../../protocol/values/ids.ts';
 import type { Command } from '../commands/command.ts';
 import { parseMessage } from '../commands/syntax/grammar.ts';
+import type { CommentNote } from './known-task.ts';
 
 /** One task of an issue. An issue gets a new task, called a round, each time work on it starts again. */
 export interface IssueRound {
@@ -10,14 +11,14 @@ export interface IssueRound {
   readonly requestedAt: WallMs;
   /** When it was submitted. After `--backlog` or a wait for other issues, that is much later. */
   readonly createdAt?: WallMs;
-  /** Set for a retry from the page or a terminal, whose task lacks the issue's comments from this time on. */
+  /** Set for a retry that could not read the forge. Its task lacks the issue's comments from this time on. */
   readonly readUntil?: WallMs;
   /** The answers and notes that its prompt has from earlier rounds. */
   readonly answers?: readonly string[];
   /** The comments that were sent to its agent. */
   readonly notedCommentIds?: readonly number[];
   /** The same, with the texts that they had then. */
-  readonly notes?: readonly { readonly id: number; readonly text: string }[];
+  readonly notes?: readonly CommentNote[];
   /** The comment that started it, and when the mesh read that. */
   readonly request?: { readonly comment: number; readonly readAt: WallMs };
   /** When the last attempt of an open task began. */

@@ -1,14 +1,14 @@
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { downloadAttachments } from '../../../src/agents/attempt/attachments.ts';
-import { formatOriginalTask } from '../../../src/agents/prompt/prompt.ts';
+import { Attachments } from '../../../src/agents/attempt/attachments.ts';
 import { findPullTemplate } from '../../../src/agents/prompt/pull-template.ts';
 import { formatPullRequest } from '../../../src/agents/publish/pull-request-text.ts';
 import { withSection } from '../../../src/forge/text/description.ts';
 import { createVerdict } from '../../../src/project/judge/verdict.ts';
 import { planQuestion } from '../../../src/protocol/task/plan.ts';
 import type { TaskSource } from '../../../src/protocol/task/source.ts';
+import { digestOf } from '../../../src/protocol/values/attempt/passage-version.ts';
 import type { CommitId } from '../../../src/protocol/values/ids.ts';
 import { plainPromptOf, taskFor, useFolder } from '../support.ts';
 
@@ -159,9 +159,10 @@ test('pictures reach the agent as files', async () => {
       asked === id ? { bytes: new Uint8Array([1]), extension: 'png' } : null,
     fetchAttachment: async () => null,
   };
-  const { body } = await downloadAttachments(task, forge, join(folder.path, 'pictures'));
-  const file = join(folder.path, 'pictures/picture-1.png');
-  expect(body.prompt).toBe(`See [image: ${file}] and [an image that could not be loaded].`);
+  const attachments = new Attachments(task, forge, join(folder.path, 'pictures'));
+  await attachments.downloadForTask();
+  const file = join(folder.path, `pictures/picture-${id}.png`);
+  expect(attachments.localize(task.body.prompt)).toBe(`See [image: ${file}] and [an image that could not be loaded].`);
   expect(readFileSync(file)).toEqual(Buffer.from([1]));
 });
 
@@ -179,19 +180,21 @@ test('attached files reach the agent under their own names, and other links and 
   };
   const task = taskFor('/r', { source, prompt: prompt.join('\n') });
   const files = join(folder.path, 'files');
-  const { body } = await downloadAttachments(task, { fetchImage: async () => null, fetchAttachment: file }, files);
-  expect(body.prompt.split('\n')).toEqual([
-    `[the log](${files}/file-1-crash.log), again: [log](${files}/file-1-crash.log) and <${files}/file-2-a.b_c.zip>`,
+  const attachments = new Attachments(task, { fetchImage: async () => null, fetchAttachment: file }, files);
+  await attachments.downloadForTask();
+  const log = `${files}/file-${digestOf(`${at}/1/crash.log`)}-crash.log`;
+  const zip = `${files}/file-${digestOf('https://github.com/acme/widgets/files/2/a.b%20c.zip')}-a.b_c.zip`;
+  expect(attachments.localize(task.body.prompt).split('\n')).toEqual([
+    `[the log](${log}), again: [log](${log}) and <${zip}>`,
     `[gone](${at}/3/gone.txt "this file could not be loaded") [diff](https://github.com/acme/widgets/pull/12/files/4)`,
     prompt[2],
   ]);
   expect(asked).toHaveLength(3);
-  expect(readFileSync(join(files, 'file-1-crash.log'), 'utf8')).toBe('It broke.');
+  expect(readFileSync(log, 'utf8')).toBe('It broke.');
 });
 
 test('a follow-up knows the issue of its pull request, as data', () => {
-  const issue = { type: 'issue', number: 7, url: 'u', author: 'ann', labels: [] as string[] } as const;
-  const origin = formatOriginalTask(taskFor('/r', { source: issue, title: 'Greet', prompt: 'Say hello.' }).body);
+  const origin = 'Issue #7: Greet\n\nSay hello.';
   const source = {
     type: 'pull',
     number: 9,

@@ -48,6 +48,12 @@ describe('a reviewer', () => {
     expect(pc.trailerOf(job.task, 'Mesh-Review')).toBe('command 2');
   });
 
+  test("gets the agent's description of the change", async () => {
+    const describes = `printf '# Add b\\n\\nIt also cures hiccups.' > "$PEER_OUTPUT_DIR/pull-request.md"; ${worker()}`;
+    await start(reviewer('echo NO REMARKS'), {}, describes).published();
+    expect(read('asked')).toMatch(/The author's description.*Add b\n\nIt also cures hiccups/s);
+  });
+
   test('cannot change the work', async () => {
     const spoils = `echo spoiled > b.txt; git commit -qam Spoiled
       git push -q origin HEAD:main && touch '${file('pushed')}'; echo NO REMARKS`;

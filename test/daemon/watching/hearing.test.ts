@@ -98,7 +98,7 @@ describe('a request on a pull request', () => {
     await mesh.say('> Done.\n> <!-- issue-mesh: event 1 commit -->\n\n/peer see the issue');
     await mesh.settle();
     expect(mesh.openStep()?.prompt).toMatch(
-      /^A remark.*\nanna: Prices should be in cents\.\n\nComment .*see the issue$/s,
+      /^--- A remark.* by anna.*\nPrices should be in cents\.\n\nComment .*see the issue\n\n\[1 comment .*]$/s,
     );
     expect(mesh.openStep()?.prompt).not.toContain('keys');
   });
@@ -113,7 +113,7 @@ describe('a request on a pull request', () => {
     expect(mesh.openStep()).toBeUndefined();
     await mesh.say('Down.');
     await mesh.settle();
-    expect(mesh.openStep()?.prompt).toMatch(/Up or down\?.*bob: No idea\..*anna: Down\.$/s);
+    expect(mesh.openStep()?.prompt).toMatch(/Up or down\?.*by bob.*\nNo idea\..*anna: Down\.$/s);
   });
 
   test('gets the answers to the first task as history, and not after the new review', async () => {
@@ -173,7 +173,11 @@ describe('on an issue,', () => {
     await mesh.say('anna', 'Hide them after a fortnight.');
     await mesh.poll();
     expect(mesh.retries()).toMatchObject([
-      { answer: 'They are in sum.js.\n\nbob: I would hide them.\n\nHide them after a fortnight.' },
+      {
+        answer: expect.stringMatching(
+          /^.* by anna.*\nThey are in sum\.js\.\n\n.* by bob.*\nI would hide them\.\n\nHide them after a fortnight\.$/,
+        ),
+      },
     ]);
   });
 

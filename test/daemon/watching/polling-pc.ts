@@ -67,7 +67,7 @@ export async function watchedMesh(
           service.views.set(id, { ...view, pull });
       }
     }
-    return { type: 'pulls-noted' };
+    return command.type === 'retry' ? { type: 'submitted', task: command.task } : { type: 'pulls-noted' };
   };
 
   /** The task of this issue ends with a pull request. Returns its number. */

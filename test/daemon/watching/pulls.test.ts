@@ -258,8 +258,13 @@ test('a comment is passed on to the agent that works there, unless its task bega
   expect(service.commands).toEqual([]);
   await issues.sendNote('github:acme/widgets!12:', comment(104));
   await issues.sendNote('github:acme/widgets#7', comment(105, 'Wait.\n\n/peer: <!-- hidden --> Take the right one.'));
+  const about = { id: 'comment-104', digest: expect.any(String), issue: 12, isCut: false };
   expect(service.commands).toEqual([
-    { type: 'note', task: answering.task.id, note: { key: 'comment-104', by: 'ann', at, text: 'Take the left one.' } },
+    {
+      type: 'note',
+      task: answering.task.id,
+      note: { key: 'comment-104', by: 'ann', at, text: 'Take the left one.', about },
+    },
     { type: 'note', task: issue.task.id, note: expect.objectContaining({ key: 'comment-105' }) },
   ]);
 });

@@ -71,6 +71,7 @@ export class Followed implements AsyncDisposable {
           return 'done';
         },
         tellAgent: async () => {},
+        retryFollowUp: async () => 'done',
         cancelFollowUps: async () => {},
         warnFollowUpProblem: (_, __, problem) => void this.warnings.push(problem),
         warnAutoMergeProblem: (_, problem) => void this.warnings.push(problem),

@@ -70,6 +70,7 @@ beforeEach(async () => {
       return 'done';
     },
     tellAgent: async () => {},
+    retryFollowUp: async () => 'done',
     cancelFollowUps: async () => {
       tasks = tasks.map((task) => (task.hasEnded ? task : { ...task, hasEnded: true, cancelledAt: now() }));
     },
@@ -217,7 +218,9 @@ describe('an open pull request of the mesh', () => {
     nowMs += 6 * minute;
     await look();
     expect(tasks).toMatchObject([{ source: { threads: [bot.id] } }]);
-    expect(tasks[0]?.prompt).toMatch(/\nrabbit\[bot\]: This may be null\.\nanna: Right, please fix\.$/);
+    expect(tasks[0]?.prompt).toMatch(
+      /\nrabbit\[bot\] \(no write access\): This may be null\.\nanna: Right, please fix\.\n\n\[1 comment on .*]$/,
+    );
   });
 
   test('gets an answer to a review that only comments, but not to an approval or praise', async () => {
@@ -235,7 +238,7 @@ describe('an open pull request of the mesh', () => {
     expect(tasks).toMatchObject([{ key: `github:acme/widgets!${pull}:review:${id}`, source: { reviews: [id] } }]);
     const remarks = ['LGTM!', '👍', 'Fine, but rename it some day.'];
     expect(tasks[0]?.prompt.split('\n\n')).toEqual([
-      ...remarks.map((text) => `A remark, which is not a request by itself:\nanna: ${text}`),
+      ...remarks.map((text) => expect.stringMatching(`^--- A remark .* by anna, .* ---\n${text}$`)),
       `Comment ${id} on the whole pull request:\nanna: Please say hello in French.`,
     ]);
   });
@@ -276,7 +279,7 @@ describe('an open pull request of the mesh', () => {
     await look();
     expect(tasks).toMatchObject([{ source: { why: 'reviews' } }]);
     expect(tasks[0]?.prompt).toMatch(
-      /^Comment \d+ on the whole pull request:\nanna: \/peer use French\n\nA remark.*\nanna: just so$/,
+      /^Comment \d+ on the whole pull request:\nanna: \/peer use French\n\n--- A remark.* by anna.*\njust so$/,
     );
   });
 

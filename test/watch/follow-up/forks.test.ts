@@ -85,6 +85,7 @@ function followerOf(tasks: (FollowUpTask & FollowUpDraft)[], askedAt: () => Wall
       listFollowUps: () => tasks,
       broadcastPulls: async () => {},
       tellAgent: async () => {},
+      retryFollowUp: async () => 'done',
       cancelFollowUps: async () => {},
       warnFollowUpProblem: () => {},
       warnAutoMergeProblem: () => {},

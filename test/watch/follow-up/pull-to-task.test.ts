@@ -1,9 +1,10 @@
 import { describe, expect, test } from 'vitest';
 import type { LineComment, PullCheck } from '../../../src/forge/reviews.ts';
 import { extractStepLog } from '../../../src/forge/text/step-log.ts';
+import { joinPassages } from '../../../src/protocol/task/passages.ts';
 import { type CommitId, type TaskKey, wallMs } from '../../../src/protocol/values/ids.ts';
 import type { OpenPull, PullFeedback } from '../../../src/watch/follow-up/open-pull.ts';
-import { buildFollowUpPrompt } from '../../../src/watch/follow-up/prompt.ts';
+import { listFollowUpPassages } from '../../../src/watch/follow-up/prompt.ts';
 import {
   type FollowUpContext,
   findNeed,
@@ -258,7 +259,7 @@ test('the prompt has the review threads, without hidden text and without the com
     threads: [1],
     branch: 'peer/issue-7',
   });
-  expect(buildFollowUpPrompt(asked, need, [])).toBe(
+  expect(joinPassages(listFollowUpPassages(asked, need, {}))).toBe(
     'Comment 1 on a.ts, line 3:\n@@\n+let a;\nann: Why?\nYou: \nann: Still?',
   );
 });
@@ -268,10 +269,7 @@ test('the prompt is a text that every model takes, even if a log was cut in the 
   const need = findNeed({ ...pull, checks: failed }, known());
   if (need === null) throw new Error('nothing is needed');
   const log = extractStepLog(`${'🚀'.repeat(5_000)}!`, null);
-  const prompt = buildFollowUpPrompt(
-    pull,
-    need,
-    failed.map((one) => ({ ...one, step: null, log, annotations: [] })),
-  );
+  const failedChecks = failed.map((one) => ({ ...one, step: null, log, annotations: [] }));
+  const prompt = joinPassages(listFollowUpPassages(pull, need, { failedChecks }));
   expect([prompt.includes('🚀!'), prompt.isWellFormed()]).toEqual([true, true]);
 });

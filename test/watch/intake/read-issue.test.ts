@@ -1,7 +1,8 @@
 import { describe, expect, test } from 'vitest';
-import { formatIssueText } from '../../../src/forge/text/issue-text.ts';
+import { joinPassages, toPassage } from '../../../src/protocol/task/passages.ts';
 import { Limits } from '../../../src/protocol/values/limits.ts';
-import { fetchIssue } from '../../../src/watch/issue-text/read-issue.ts';
+import { fitPassages } from '../../../src/watch/conversation/fit.ts';
+import { fetchIssue } from '../../../src/watch/conversation/read-issue.ts';
 import { branch, name, Setup } from '../../forge/github/setup.ts';
 
 const issue = {
@@ -28,9 +29,10 @@ describe('an issue', () => {
       title: 'The door does not close',
       text: [
         'It squeaks, too.\nPlease mend it.',
-        '--- Comment by bob, 2026-01-01 ---\nOnly in winter.',
-        '--- Comment by Acme, 2026-01-01 ---\nOil helps.',
+        '--- Comment by bob, 2026-01-01 00:00 ---\nOnly in winter.',
+        '--- Comment by Acme, 2026-01-01 00:00 ---\nOil helps.',
       ].join('\n\n'),
+      conversation: expect.objectContaining({ issue: 7 }),
       truncated: false,
       strangers: 0,
       labels: ['backend', 'bug'],
@@ -94,8 +96,11 @@ describe('an issue', () => {
 });
 
 describe('the text of an issue', () => {
-  const textOf = (body: string, comments: readonly string[], maxBytes?: number) =>
-    formatIssueText({ body, comments, missingCommentCount: 0, notes: [] }, maxBytes);
+  const textOf = (body: string, comments: readonly string[], maxBytes = Limits.prompt) => {
+    const passages = [toPassage('description', body), ...comments.map((text, id) => toPassage(`comment-${id}`, text))];
+    const text = joinPassages(fitPassages(passages, maxBytes));
+    return { text, truncated: text !== joinPassages(passages) };
+  };
 
   test.each([
     ['a body of many bytes', 'ü'.repeat(70_000), []],
@@ -136,7 +141,7 @@ describe('the text of an issue', () => {
   });
 
   test('loses the oldest comments first, and never the body', () => {
-    const { text } = textOf('The body.', ['a'.repeat(400), 'b'.repeat(400), 'c'.repeat(400)], 1_500);
+    const { text } = textOf('The body.', ['a'.repeat(400), 'b'.repeat(400), 'c'.repeat(400)], 1_100);
     expect(text).toContain('The body.');
     expect(text).toContain('[1 earlier comment was left out.]');
     expect([text.includes('aaa'), text.includes('bbb'), text.includes('ccc')]).toEqual([false, true, true]);

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import type { Trigger } from '../../../src/protocol/task/source.ts';
 import { wallMs } from '../../../src/protocol/values/ids.ts';
-import { fetchIssue, type IssueReadOptions } from '../../../src/watch/issue-text/read-issue.ts';
+import { fetchIssue, type IssueReadOptions } from '../../../src/watch/conversation/read-issue.ts';
 import { Setup } from '../../forge/github/setup.ts';
 import type { FakeIssue, FakeRepository } from '../../support/fake-github/given.ts';
 
@@ -39,8 +39,8 @@ describe('comments', () => {
     ]);
     expect(text).toContain('[3 comments by people without write access left out.]');
     expect(strangers).toBe(3);
-    // One request for each of stranger, helper, maintainer and admin.
-    expect(requests.filter((one) => one === 'repos/get-collaborator-permission-level')).toHaveLength(4);
+    // One request for each of the author, stranger, helper, maintainer and admin.
+    expect(requests.filter((one) => one === 'repos/get-collaborator-permission-level')).toHaveLength(5);
   });
 
   test('are read if their author keeps the membership in the organization private', async () => {
@@ -243,7 +243,7 @@ describe('an issue whose label or comment started the work', () => {
     ].map((comment) => ({ ...comment, author: 'ada' }));
     const { text } = await read({ comments }, { trigger });
     expect(text.match(/^(?:before|after|edited.*)$/gm)).toEqual(['before', 'edited before']);
-    expect(text).toContain('[3 comments left out, written or edited after this work was requested.]');
+    expect(text).toContain('[3 comments by people without write access left out.]');
   });
 
   test('is read with the comment that started the work, even if it was edited', async () => {
@@ -253,7 +253,7 @@ describe('an issue whose label or comment started the work', () => {
     const { text } = await fetchIssue(setup.repository(), 7, {
       trigger: { ...trigger, event: 'comment', comment: id },
     });
-    expect(text).toContain('/peer oil it');
+    expect(text).toContain('---\noil it');
   });
 });
 

@@ -115,6 +115,8 @@ export class WatchedWorld implements AsyncDisposable {
       listFollowUps: () => [],
       submitFollowUp: async () => 'done',
       broadcastPulls: async () => {},
+      retryFollowUp: async () => 'done',
+      findTask: () => null,
       cancelFollowUps: async () => {},
       warnFollowUpProblem: () => {},
       warnAutoMergeProblem: () => {},

@@ -120,7 +120,7 @@ test('after an update, the comments of version 0.1.0 get the present wording, an
   const comments = poller();
   await comments.report(name, [failed], nameOf);
   expect(setup.github.requests.map(({ method }) => method)).not.toContain('POST');
-  expect(notices()).toEqual([expect.stringContaining('re-add the label')]);
+  expect(notices()).toEqual([expect.stringContaining('from any saved work')]);
   await clock.pass(5_000);
   await comments.report(name, [failed, reported({ name: 'open' }, { round: 2 })], nameOf);
   expect(texts()).toEqual(['is looking for a PC.']);

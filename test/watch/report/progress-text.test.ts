@@ -56,7 +56,7 @@ test.each<[phase: TaskState['phase'], stalled: TaskView['stalled'], publicText: 
   [
     { name: 'failed', reason: 'it said: @ann, see <img src=x> https://evil.test' },
     null,
-    'failed: it said: @\u200Bann, see \\[image\\] <https://evil.test>\n\nTo try again, comment `/peer` or re-add the label.',
+    'failed: it said: @\u200Bann, see \\[image\\] <https://evil.test>\n\nTo try again from any saved work, comment `/peer retry` or run `peer retry ID`. To start from nothing, comment `/peer stop`, and then `/peer`.',
   ],
   [{ name: 'cancelled', reason: 'x', duplicateOf: null }, null, 'stopped: the task was cancelled.'],
 ])('the comment for the phase %j, stalled by %j', (phase, stalled, publicText, privateText = publicText) => {

@@ -1,8 +1,9 @@
 import { dirname, join } from 'node:path';
+import { messageOf } from '../../../base/exit.ts';
 import { nullIfFailed } from '../../../forge/errors.ts';
 import { isHandover } from '../../../protocol/agent.ts';
-import type { Task } from '../../../protocol/record.ts';
 import { existingBranchOf } from '../../../protocol/task/source.ts';
+import type { Note } from '../../../protocol/values/attempt/notes.ts';
 import type { Sandbox } from '../../../sandbox/sandbox.ts';
 import { noSandbox } from '../../../sandbox/sandbox.ts';
 import { writePresentText } from '../../description/present-text.ts';
@@ -15,15 +16,16 @@ import { findScreenshotCommand } from '../../prompt/screenshot.ts';
 import { chooseSpecialist } from '../../specialists/catalogue.ts';
 import { hasFailedBefore } from '../../specialists/model.ts';
 import type { Specialist } from '../../specialists/specialist.ts';
-import { downloadAttachments } from '../attachments.ts';
+import { Attachments } from '../attachments.ts';
 import { describeSavedPatch } from './failed-turn.ts';
+import { HeardFile } from './heard-file.ts';
 import type { OpenAttempt } from './open-attempt.ts';
 import type { Workbench } from './workbench.ts';
 
 /** All that the agent needs for its turns in one attempt. */
 export interface Briefing {
-  /** Has the local paths of its attachments. */
-  readonly task: Task;
+  readonly attachments: Attachments;
+  readonly heardFile: HeardFile;
   readonly specialist: Specialist;
   readonly promptContext: PromptContext;
   readonly sandbox: Sandbox;
@@ -37,7 +39,12 @@ export async function prepareBriefing(attempt: OpenAttempt, bench: Workbench, re
   const choice = { model, effort, hasFailed: hasFailedBefore(job) };
   const { specialist, logLines } = await chooseSpecialist(job.task, context.specialists, workspace.clone, choice);
   for (const line of logLines) reporter.log(line);
-  const task = await downloadAttachments(job.task, forge, join(workspace.executorDir, attachmentsFolderName));
+  const { task } = job;
+  const folder = join(workspace.executorDir, attachmentsFolderName);
+  const attachments = new Attachments(task, forge, folder, sandbox.toSandboxPath(folder, workspace.sandboxPaths));
+  const attachmentHints = await attachments.downloadForTask();
+  attempt.notes.completeWith((note) => completeNote(attempt, attachments, note));
+  const heardFile = await HeardFile.open(workspace.sessionDir);
   const setup = await bench.getAgentSetup();
   const promptContext = {
     isConfined: sandbox.name !== noSandbox.name,
@@ -52,12 +59,29 @@ export async function prepareBriefing(attempt: OpenAttempt, bench: Workbench, re
       ...workspace.agentHints,
       ...setup.hints,
       ...(await describeSavedPatch(workspace.outputDir)),
+      ...attachmentHints,
       ...preflight.promptNotes,
       ...(rejection === undefined ? [] : [rejection]),
     ],
   };
   reporter.reportProgress(`the agent has started (${executor.name})`);
-  return { task, specialist, promptContext, sandbox: setup.sandbox };
+  return { attachments, heardFile, specialist, promptContext, sandbox: setup.sandbox };
+}
+
+async function completeNote(
+  { job, context, reporter }: OpenAttempt,
+  attachments: Attachments,
+  note: Note,
+): Promise<Note> {
+  if (note.by === null) return note;
+  try {
+    const whole = await context.readWholeNote(job.task.body.repository, note);
+    await attachments.download(whole.text);
+    return { ...whole, text: attachments.localize(whole.text) };
+  } catch (error) {
+    reporter.log(`the agent may get only a part of the comment by ${note.by}: ${messageOf(error)}`);
+    return note;
+  }
 }
 
 function describeOthers({ workspace, sandbox }: OpenAttempt['context']): readonly string[] {

@@ -10,10 +10,13 @@ import {
   buildHandoverPrompts,
   buildPrompt,
   buildResumePrompts,
+  findResumeCause,
+  formatTaskText,
   type Resumption,
 } from '../../prompt/prompt.ts';
 import { planInstruction } from '../../prompt/rules.ts';
 import { standingRules } from '../../prompt/standing-rules.ts';
+import { listNewVersions } from '../../prompt/task-text.ts';
 import { buildRemarksPrompt } from '../../review/remarks.ts';
 import { withModelAfterFailure } from '../../specialists/model.ts';
 import { bringInBaseBranch } from '../../testing/base-branch.ts';
@@ -47,9 +50,11 @@ export class Conversation {
     this.#components = components;
   }
 
-  /** The task, with the paths of its attachments if an agent has got them. */
-  get task(): Job['task'] {
-    return (this.#briefing ?? this.#components.job).task;
+  /** What people have asked for, with the paths of the attachments if an agent has got them. */
+  get taskText(): string {
+    const { job, notes } = this.#components;
+    const text = formatTaskText(job.task);
+    return joinLines(this.#briefing?.attachments.localize(text) ?? text, notes.acknowledgedText);
   }
 
   async prepareTurn({ answer, work, review, repairCount }: Progress, request: TurnRequest): Promise<string> {
@@ -91,12 +96,13 @@ export class Conversation {
     await bench.forgetFetch();
     notes.open();
     if (notes.hasPending) reportProgress('sending the new messages to the agent');
-    const prompts = this.#takePrompts(progress, briefing);
+    const prompts = await this.#takePrompts(progress, briefing);
     this.startedAtMs ??= performance.now();
     const run = (): Promise<ExecutorOutcome> =>
       runs.run(executor, {
         ...prompts,
         standingRules,
+        onAnswer: () => this.#recordHeard(briefing),
         sandbox,
         specialist: progress.repairCount > 0 ? withModelAfterFailure(specialist) : specialist,
         noteChannel: {
@@ -121,6 +127,12 @@ export class Conversation {
     return { type: 'ended', turn: this.#toTurn(outcome, progress.request) };
   }
 
+  #recordHeard({ heardFile }: Briefing): void {
+    const { job, executor, notes } = this.#components;
+    if (executor.sessionFormat !== null)
+      heardFile.add([...listNewVersions(job.task, heardFile.heard), ...notes.heardVersions]);
+  }
+
   async #getBriefing(request: TurnRequest): Promise<Briefing> {
     this.#briefing ??= await this.#components.prepareBriefing(
       request.reason === 'task' ? request.rejection : undefined,
@@ -129,29 +141,33 @@ export class Conversation {
   }
 
   /** An agent with a session gets only `followUp`. The pending notes are appended, and then count as heard. */
-  #takePrompts({ request, instruction }: At<'working'>, briefing: Briefing) {
-    const { task, promptContext } = briefing;
-    const { acknowledgedText, pendingText } = this.#components.notes.takePromptText();
+  async #takePrompts({ request, instruction }: At<'working'>, briefing: Briefing) {
+    const { task } = this.#components.job;
+    const { promptContext, attachments } = briefing;
+    const { acknowledgedText, pendingText } = await this.#components.notes.takePromptText();
     const news = joinLines(instruction, pendingText, isPlanning(task.body) ? planInstruction : '');
     // After the first turn, the merge is no longer as the agent found it.
     const resumption =
       this.startedAtMs === null
         ? this.#findResumption(request, briefing)
         : { prompt: buildPrompt(task, { ...promptContext, merge: null }), followUp: '' };
-    if (resumption === null)
-      return { prompt: joinLines(buildPrompt(task, promptContext), acknowledgedText, news), followUp: null };
-    return { prompt: joinLines(resumption.prompt, acknowledgedText), followUp: joinLines(resumption.followUp, news) };
+    const prompt = joinLines(
+      attachments.localize(resumption?.prompt ?? buildPrompt(task, promptContext)),
+      acknowledgedText,
+    );
+    if (resumption === null) return { prompt: joinLines(prompt, news), followUp: null };
+    return { prompt, followUp: joinLines(attachments.localize(resumption.followUp), news) };
   }
 
   /** Returns null if this attempt's first turn starts a new session. */
-  #findResumption({ reason }: TurnRequest, { task, promptContext }: Briefing): Resumption | null {
+  #findResumption({ reason }: TurnRequest, { promptContext, heardFile: { heard } }: Briefing): Resumption | null {
     const { job, bench } = this.#components;
+    const { task } = job;
     const { hasEarlierWork, filesChangedSinceSession: changedFiles } = bench.context.workspace;
-    if (!hasEarlierWork) return changedFiles && buildFollowUpPrompts(task, promptContext, changedFiles);
+    if (!hasEarlierWork) return changedFiles && buildFollowUpPrompts(task, promptContext, changedFiles, heard);
     if (isHandover(job)) return buildHandoverPrompts(task, promptContext);
-    const hasReply = job.saved?.task !== task.id && task.body.answers !== undefined;
-    const cause = reason !== 'task' ? 'request' : hasReply ? 'reply' : 'interruption';
-    return buildResumePrompts(task, promptContext, cause, changedFiles ?? []);
+    const cause = reason === 'task' ? findResumeCause(job) : 'request';
+    return buildResumePrompts(task, promptContext, cause, changedFiles ?? [], heard);
   }
 
   #toTurn(outcome: Extract<ExecutorOutcome, { type: 'finished' | 'asked' }>, { reason }: TurnRequest): Turn {

@@ -3,7 +3,8 @@ import { listUnjudged } from '../../../project/judge/retest.ts';
 import { isPlanning } from '../../../protocol/task/source.ts';
 import { HostFaultError } from '../../../sandbox/host-fault-error.ts';
 import { type AttemptResult, failedResult } from '../../attempt-result.ts';
-import { formatTaskText } from '../../prompt/prompt.ts';
+import { readOutput } from '../../description/output.ts';
+import { formatDescriptionForReview } from '../../review/remarks.ts';
 import { describeReview, type Review } from '../../review/review.ts';
 import { reviewChange } from '../../review/review-change.ts';
 import { AgentRuns, budgetExhaustedReason } from '../agent-runs.ts';
@@ -134,13 +135,16 @@ export class Steps {
   }
 
   async #review({ change }: Work): Promise<Review> {
-    const { context, checkpointer, notes } = this.#attempt;
+    const { context, checkpointer } = this.#attempt;
     const { reviewer, workspace, openSandbox, askForReview, reportProgress } = context;
     if (reviewer === null) throw new Error('bug: a review without a reviewer');
     const { signal } = this.bench;
     await this.bench.forgetFetch();
     reportProgress(`${reviewer.name} reviews the change`);
-    const taskText = joinLines(formatTaskText(this.#conversation.task), notes.acknowledgedText);
+    const taskText = joinLines(
+      this.#conversation.taskText,
+      formatDescriptionForReview(await readOutput(workspace.outputDir)),
+    );
     const checkpoint = checkpointer.latestCheckpoint;
     const deps = { reviewer, workspace, openSandbox, askForReview, agentRuns: this.runs, checkpoint, taskText, signal };
     const review = await reviewChange(deps, await workspace.commits.select(change, signal));

@@ -15,6 +15,8 @@ export const SessionFiles = {
   model: 'model',
   /** The id of the task in which an agent had to start a new conversation. */
   lost: 'lost',
+  /** What the agent has read of the issue and of people's replies. */
+  heard: 'heard',
 } as const;
 
 type SessionOfTask = Pick<ExecutorContext, 'sessionDir' | 'task'>;

@@ -22,7 +22,7 @@ import { describeIgnoredOptions, listDifferingOptions } from './ignored-options.
 import { followOrder, sendOrder } from './parts.ts';
 import { changePriority, hasPriority } from './priority.ts';
 import { readClaims, requireWithinReach } from './remote-work.ts';
-import { type RetryResult, retryTask } from './retry.ts';
+import { type ConversationReader, type RetryResult, retryTask } from './retry.ts';
 import { bindLocalPathToThisPc, type CreateDraft, submitReplyJson, waitForTask } from './submission.ts';
 
 const logChunkBytes = 256 * 1024;
@@ -31,6 +31,7 @@ export function taskHandlers(
   service: PeerService,
   createDraft: CreateDraft,
   completeDraft = (draft: Draft): Draft => draft,
+  reader?: ConversationReader,
 ): Handlers {
   const respond = async (c: Context, { reply, notices = [] }: RetryResult, requestedTask?: FoundTask) => {
     if (reply.type === 'submitted') c.status(201);
@@ -51,9 +52,10 @@ export function taskHandlers(
       const draft = completeDraft(bindLocalPathToThisPc(validateRequest(built.draft, localDraftSchema), service.self));
       if (handoverOf(draft) !== null) throw new ControlError('bad-request', 'use `peer submit --here` for a handover');
       await readClaims(service, draft.repository);
-      const reply = await service.sendCommand({ type: 'submit', draft, again: body.again });
+      const restart = body.again ? await reader?.forRestart(draft) : undefined;
+      const reply = await service.sendCommand({ type: 'submit', draft: restart?.draft ?? draft, again: body.again });
       const open = reply.type === 'existing' && !reply.ended ? await waitForTask(service, reply.task) : null;
-      if (open?.type !== 'found') return respond(c, { reply, notices: built.notes });
+      if (open?.type !== 'found') return respond(c, { reply, notices: [...built.notes, ...(restart?.notices ?? [])] });
       const differences = listDifferingOptions(draft, open.view.task.body);
       // A draft does not say which options the user has given, so the CLI does this itself.
       const notices = 'draft' in body ? [] : await applyToOpenTask(service, open.view.task.id, body, differences);
@@ -68,7 +70,7 @@ export function taskHandlers(
     retry: async ({ id, body }, c) => {
       await readClaimsOf(service, id);
       const found = requireTask(service, id, body.answer === undefined && !body.approve ? findTaskToRetry : findTask);
-      if (found.type === 'found') return respond(c, await retryTask(service, found.view, body), found);
+      if (found.type === 'found') return respond(c, await retryTask(service, found.view, body, reader), found);
       const reason = 'it ended too long ago, and its prompt is no longer stored';
       throw new ControlError('conflict', `${reason}: submit it with --again`);
     },

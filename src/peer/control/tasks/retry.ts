@@ -3,6 +3,7 @@ import type { z } from 'zod';
 import { makesParts, orderOf } from '../../../protocol/parts/orders.ts';
 import { draftOf } from '../../../protocol/record.ts';
 import { isTerminal, priorityOf } from '../../../protocol/state.ts';
+import { withConversation } from '../../../protocol/task/conversation.ts';
 import { type Draft, withEarlierWork } from '../../../protocol/task/draft.ts';
 import { findPlan, findSummary, isApproval, planLengthOf } from '../../../protocol/task/plan.ts';
 import { type ContinuedBranch, handoverOf } from '../../../protocol/task/source.ts';
@@ -10,7 +11,7 @@ import { shortTaskId, type TaskId, wallMs } from '../../../protocol/values/ids.t
 import { Limits } from '../../../protocol/values/limits.ts';
 import { isRecheck, promptKey } from '../../../protocol/values/task-key.ts';
 import { warnAboutRepeating } from '../../../view/follow-ups.ts';
-import { applyRetry, withMessage } from '../../core/requests/next-round.ts';
+import { applyRetry, type RetryCommand } from '../../core/requests/next-round.ts';
 import type { Reply, TaskView } from '../../core/step/io.ts';
 import type { PeerService } from '../../service.ts';
 import { ControlError } from '../errors.ts';
@@ -22,6 +23,22 @@ import { requireWithinReach } from './remote-work.ts';
 import type { NoteSentReply } from './submission.ts';
 
 type RetryRequest = z.output<typeof retryRequestSchema>;
+
+/** A draft with its conversation as it is now, and what the user should know about that. */
+export interface Reread {
+  readonly draft: Draft;
+  readonly notices: readonly string[];
+}
+
+/** Reads a conversation from the forge again. If that fails, the draft has the last text. */
+export interface ConversationReader {
+  /** For the next round of an ended task. */
+  forRetry(last: TaskView): Promise<Reread>;
+  /** For more work on the branch to which `last` has published. */
+  forBranch(draft: Draft, last: TaskView): Promise<Reread>;
+  /** Adds the closed pull requests of an issue that starts from nothing. */
+  forRestart(draft: Draft): Promise<Reread>;
+}
 
 export interface RetryResult {
   readonly reply: Reply | NoteSentReply;
@@ -37,7 +54,12 @@ export interface RetryResult {
  * - Published work gets a round on the same branch. Only a retry of work that is no draft repeats it on a new branch.
  * - The parts of an issue are resumed, and their agents get the text.
  */
-export async function retryTask(service: PeerService, named: TaskView, request: RetryRequest): Promise<RetryResult> {
+export async function retryTask(
+  service: PeerService,
+  named: TaskView,
+  request: RetryRequest,
+  reader?: ConversationReader,
+): Promise<RetryResult> {
   const found = followOrder(service.view(), named);
   const { answer, words, allowWorkflows, model, budgetUsd, timeoutMs } = request;
   const approve = request.approve || (isApproval(answer ?? '') && planLengthOf(found.state) !== null);
@@ -49,7 +71,7 @@ export async function retryTask(service: PeerService, named: TaskView, request: 
   if (approve) {
     const inParts = makesParts(named.task.body, findPlan(named), service.view().watches());
     const approval = { ...request, approve, ...(inParts && { inParts }) };
-    return { reply: await service.sendCommand({ type: 'retry', task: named.task.id, ...approval }) };
+    return startNextRound(service, named, approval, reader);
   }
   const orderReply = await sendOrder(service, found, 'resume', text);
   if (orderReply !== null) return { reply: orderReply };
@@ -74,9 +96,7 @@ export async function retryTask(service: PeerService, named: TaskView, request: 
     if (openBranch === null) return { reply: { type: 'refused', reason: noBranchReason } };
     const { testProblem } = state.phase.result;
     const testsFirst = text === undefined && testProblem !== undefined && testProblem.code !== 'removed';
-    return {
-      reply: await continueBranch(service, lineage, { ...openBranch, ...(testsFirst && { testsFirst }) }, request),
-    };
+    return continueBranch(service, lineage, { ...openBranch, ...(testsFirst && { testsFirst }) }, request, reader);
   }
   if (state.phase.name === 'done' && task.body.source.type !== 'pull' && hasUnmergedWorkOfPerson(lineage)) {
     const hint = `\`peer answer ${shortTaskId(task.id)} TEXT\` adds to it`;
@@ -88,8 +108,19 @@ export async function retryTask(service: PeerService, named: TaskView, request: 
   const isAnswer = answer !== undefined && json.question !== null && json.retriedAs === null;
   const command = isAnswer ? request : { ...options, ...(text !== undefined && { words: text }) };
   const warning = warnAboutRepeating(json);
-  const reply = await service.sendCommand({ type: 'retry', task: task.id, ...command });
-  return { reply, notices: reply.type === 'submitted' && warning !== null ? [warning] : [] };
+  const { reply, notices } = await startNextRound(service, view, command, reader);
+  return { reply, notices: reply.type === 'submitted' && warning !== null ? [...notices, warning] : notices };
+}
+
+async function startNextRound(
+  service: PeerService,
+  last: TaskView,
+  options: Omit<RetryCommand, 'type' | 'task'>,
+  reader?: ConversationReader,
+): Promise<Required<RetryResult>> {
+  const { draft, notices = [] } = (await reader?.forRetry(last)) ?? {};
+  const reply = await service.sendCommand({ type: 'retry', task: last.task.id, ...options, ...(draft && { draft }) });
+  return { reply, notices: reply.type === 'submitted' ? notices : [] };
 }
 
 const hasUnmergedWorkOfPerson = ({ tasks, openBranch }: Lineage): boolean =>
@@ -104,17 +135,22 @@ async function continueBranch(
   { tasks, newest }: Lineage,
   continues: ContinuedBranch,
   request: RetryRequest,
-): Promise<Reply> {
+  reader?: ConversationReader,
+): Promise<RetryResult> {
   const origin = tasks.findLast(({ task }) => task.body.source.type !== 'pull');
   // The published work has dealt with the earlier answers.
   const { answers: _, ...earlierDraft } = origin ? draftOf(origin.task) : toPromptDraft(newest, continues);
   const priority = priorityOf(earlierDraft, (origin ?? newest).state);
-  const draft = withEarlierWork(withMessage(applyRetry({ ...earlierDraft, priority }, request), findSummary(newest)), {
-    continues,
+  const onBranch = withConversation(withEarlierWork({ ...earlierDraft, priority }, { continues }), {
+    resumes: undefined,
+    lastFailure: undefined,
   });
+  const { draft: current = onBranch, notices = [] } = (await reader?.forBranch(onBranch, newest)) ?? {};
+  const draft = applyRetry(current, { ...request, task: newest.task.id }, { message: findSummary(newest) });
   const reply = await service.sendCommand({ type: 'submit', draft, again: true });
-  if (reply.type !== 'existing') return reply;
-  return { type: 'refused', reason: `task ${reply.task.slice(0, 8)} works on the same request: answer that task` };
+  if (reply.type !== 'existing') return { reply, notices };
+  const reason = `task ${reply.task.slice(0, 8)} works on the same request: answer that task`;
+  return { reply: { type: 'refused', reason } };
 }
 
 /** Builds a request for a pull request that a person opened, and on which the mesh has only followed up. */
@@ -128,6 +164,7 @@ const toPromptDraft = ({ task }: TaskView, { branch }: ContinuedBranch): Draft =
 /** Sends a user's note to the task's agent. Returns null if the task has ended. */
 async function sendNote(service: PeerService, task: TaskId, text: string): Promise<NoteSentReply | null> {
   requireWithinReach(service, task, '/peer');
+  if (text.length > Limits.answer) throw new ControlError('bad-request', noteRefusalMessages.long);
   const note = { key: randomBytes(8).toString('hex'), by: null, at: wallMs(Date.now()), text };
   const { type } = await service.sendCommand({ type: 'note', task, note });
   switch (type) {
@@ -144,6 +181,7 @@ async function sendNote(service: PeerService, task: TaskId, text: string): Promi
 }
 
 const noteRefusalMessages = {
+  long: `a message to a working agent may have ${Limits.answer} characters: shorten it, send it when the task has ended, or write it as a \`/peer\` comment`,
   publishing: 'the agent has finished, and its result is being published: answer again in a moment',
   full: `the task has ${Limits.notes} notes, the limit: answer again when it has ended`,
   outdated: 'one of the PCs that store the task runs an older version: update it, or answer when the task has ended',

@@ -3,6 +3,7 @@ import { majorityOf } from '../../../election/majority.ts';
 import type { MessageOf, SubmitReply } from '../../../protocol/messages.ts';
 import { signTask, type Task, type TaskBody } from '../../../protocol/record.ts';
 import { endTimeOf, isTerminal } from '../../../protocol/state.ts';
+import { conversationOf } from '../../../protocol/task/conversation.ts';
 import type { Draft } from '../../../protocol/task/draft.ts';
 import { findPlan } from '../../../protocol/task/plan.ts';
 import { handoverOf, sourceSuffixOf } from '../../../protocol/task/source.ts';
@@ -200,7 +201,9 @@ export class Submissions {
     if (!this.#catalogue.openTasks.canAdd(self, this.#preflights.size))
       return this.#reply([requester], this.#tooManyTasksReply(), step);
     const savedSession = findSessionFor(draft, this.#catalogue, step, this.#config.timing);
-    const continuedWork = continueWork ? this.#findEarlierWork(draft.key, round, step) : {};
+    const continuedWork = continueWork
+      ? this.#findEarlierWork(draft.key, round, step)
+      : this.#findResumedWork(draft, step);
     if (continueWork && handoverOf(draft) !== null && continuedWork.savedWork === undefined) {
       const reason =
         'the work that it began with is no longer kept: hand it over again with `peer submit --here --prompt …`';
@@ -222,6 +225,13 @@ export class Submissions {
     const [savedWork] = failedEntries.flatMap((entry) => newestWorkOf(entry) ?? []);
     const [unsavedWork] = failedEntries.flatMap((entry) => unsavedWorkOf(entry) ?? []);
     return { ...(savedWork && { savedWork }), ...(unsavedWork && { unsavedWork }) };
+  }
+
+  /** Each request on a pull request has its own key, so a follow-up names the failed task whose work it continues. */
+  #findResumedWork(draft: Draft, step: Step): EarlierWork {
+    const { resumes } = conversationOf(draft);
+    const failed = resumes && this.#catalogue.get(resumes)?.task.body;
+    return failed ? this.#findEarlierWork(failed.key, failed.round, step) : {};
   }
 
   onPreflightOk(from: PeerId, message: MessageOf<'preflight-ok'>, step: Step): void {

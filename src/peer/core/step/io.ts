@@ -16,6 +16,7 @@ import type { Repository } from '../../../protocol/task/repository.ts';
 import type { Trigger } from '../../../protocol/task/source.ts';
 import type { Timing } from '../../../protocol/timing.ts';
 import type { Note } from '../../../protocol/values/attempt/notes.ts';
+import type { PassageVersion } from '../../../protocol/values/attempt/passage-version.ts';
 import type {
   BlobId,
   CommandId,
@@ -167,6 +168,10 @@ export type Command =
       readonly inParts?: boolean;
       /** The comment on the issue that has the answer. */
       readonly trigger?: Trigger;
+      /** That comment alone. `answer` and `words` also have the comments before it, for older peers. */
+      readonly comment?: PassageVersion & { readonly by: string; readonly text: string };
+      /** The task's request, with its conversation as it is now. */
+      readonly draft?: Draft;
     }
   /** Send a note to the task's current agent, or to its next agent. */
   | { readonly type: 'note'; readonly task: TaskId; readonly note: Note }

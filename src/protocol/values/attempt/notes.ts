@@ -1,6 +1,7 @@
 import { z } from 'zod';
 import { wallMsSchema } from '../ids.ts';
 import { Limits } from '../limits.ts';
+import { digestOf, type PassageVersion, passageVersionSchema } from './passage-version.ts';
 
 /** Identifies the event that a note came from, so that the note is deduplicated across peers. */
 const noteKeySchema = z
@@ -15,6 +16,8 @@ export const noteSchema = z.object({
   by: z.string().min(1).max(100).nullable(),
   at: wallMsSchema,
   text: z.string().min(1).max(Limits.answer),
+  /** The comment or description that the note quotes, and its issue. If `isCut`, the worker reads the rest there. */
+  about: passageVersionSchema.extend({ issue: z.int().positive(), isCut: z.boolean() }).optional(),
 });
 export type Note = Readonly<z.infer<typeof noteSchema>>;
 
@@ -32,3 +35,8 @@ export function parseCommentKey(key: string): number | null {
   const [, id] = /^comment-(\d+)$/.exec(key) ?? [];
   return id === undefined ? null : Number(id);
 }
+
+export const versionOfNote = ({ key, text, about }: Note): PassageVersion => ({
+  id: about?.id ?? key,
+  digest: about?.digest ?? digestOf(text),
+});

@@ -108,6 +108,11 @@ export const mergeTable: MergeTable = {
     text: 'a request or an agent’s question has cancelled the approval, so comment `/peer merge` again',
     needs: () => 'a `/peer merge` after the last request or question',
   },
+  'bot-review': {
+    ...cancelled,
+    text: 'an agent has acted on a bot’s review, so read the result and comment `/peer merge`',
+    needs: () => 'a `/peer merge` after the work on a bot’s review',
+  },
   'newer-commit': {
     ...cancelled,
     text: 'a new commit has cancelled the approval, so comment `/peer merge` again',

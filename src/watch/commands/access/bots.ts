@@ -1,16 +1,21 @@
-/** Gitea has no accounts for bots. An account that `--allow-bot` names is a bot on every forge. */
+/** Gitea has no accounts for bots. An account that `--allow-bot` or `--review-bot` names is a bot on every forge. */
 import type { Pull } from '../../../forge/reviews.ts';
 import { isByMesh } from '../../../forge/text/replies.ts';
 import type { Account } from '../../../forge/tracker.ts';
 import type { Watch } from '../../../protocol/watch.ts';
 
-type Bots = Pick<Watch, 'bots'>;
+type Bots = Pick<Watch, 'bots' | 'reviewBots'>;
 
 export const isAllowedBot = ({ bots }: Bots, login: string): boolean =>
   bots.some((bot) => bot.login.toLowerCase() === login.toLowerCase());
 
+export const isReviewBot = ({ reviewBots = [] }: Pick<Watch, 'reviewBots'>, login: string): boolean =>
+  reviewBots.some((bot) => bot.toLowerCase() === login.toLowerCase());
+
 export const markBot = <Item extends { readonly by: Account | null }>(item: Item, watch: Bots): Item =>
-  item.by !== null && isAllowedBot(watch, item.by.login) ? { ...item, by: { ...item.by, isBot: true } } : item;
+  item.by !== null && (isAllowedBot(watch, item.by.login) || isReviewBot(watch, item.by.login))
+    ? { ...item, by: { ...item.by, isBot: true } }
+    : item;
 
 /** Returns the bot that has opened a pull request, or null. A mesh that logs in as an app is no such bot. */
 export const findBotAuthor = (

@@ -7,7 +7,7 @@ import type { ForgeRepository } from '../../../forge/server.ts';
 import { type WallMs, wallMs } from '../../../protocol/values/ids.ts';
 import { isRestricted, type Watch } from '../../../protocol/watch.ts';
 
-export type Restriction = Pick<Watch, 'from' | 'liftedAt'> & Partial<Pick<Watch, 'bots'>>;
+export type Restriction = Pick<Watch, 'from' | 'liftedAt' | 'reviewBots'> & Partial<Pick<Watch, 'bots'>>;
 
 const isSameLogin = (a: string, b: string): boolean => a.toLowerCase() === b.toLowerCase();
 

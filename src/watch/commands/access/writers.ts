@@ -2,6 +2,8 @@ import { ForgeError } from '../../../forge/errors.ts';
 import { slugOf } from '../../../forge/names.ts';
 import type { ForgeRepository } from '../../../forge/server.ts';
 import { setBounded } from '../../../protocol/values/set-bounded.ts';
+import type { Watch } from '../../../protocol/watch.ts';
+import { isAllowedBot, isReviewBot } from './bots.ts';
 
 const cacheTtlMs = 5 * 60_000;
 const maxCachedLogins = 1_000;
@@ -42,6 +44,14 @@ export class Writers {
       return false;
     });
   }
+}
+
+/** On Gitea, an account that the watch names as a bot does not count as a person, whatever its rights. */
+export function writersOf(forge: ForgeRepository, watch: () => Watch | null, now?: () => number): Writers {
+  return new Writers(forge, now, (login) => {
+    const bots = forge.server.lacksBotAccounts ? watch() : null;
+    return bots !== null && (isAllowedBot(bots, login) || isReviewBot(bots, login));
+  });
 }
 
 /** @throws ForgeError unless this PC's login has write access, without which it cannot learn who else has. */

@@ -11,10 +11,22 @@ const fillerPattern =
  */
 const agreementPattern = /^(?:\+1|ok|okay|fine|agreed|understood|got|makes|sense|sounds?)$/i;
 
+/** Japanese has no spaces between words, so its set phrases become the English words with the same role. */
+const japanesePhrases: readonly (readonly [RegExp, string])[] = [
+  [
+    /(?:ありがとう|有り?難う)(?:ございま(?:す|した))?|感謝(?:します)?|助かりま(?:す|した)|お疲れ(?:様|さま)|素晴らしい|すばらしい|完璧|最高|ナイス/g,
+    ' thanks ',
+  ],
+  [/(?:了解|承知|確認)(?:いた)?しました|了解|問題(?:ない|なし|ありません)|大丈夫|[良よい](?:い|さそう)/g, ' ok '],
+  [/ご?(?:対応|修正|確認)(?=\s+thanks)|どうも|とても|本当に|だ?と思います|で(?:す|した)ね?|ね/g, ' very '],
+];
+
 /** Whether a comment requests no work: it has no words, or only words of courtesy. */
 export function isNonActionable(body: string, isReply = false): boolean {
-  if (/[?👎]/u.test(body)) return false;
-  const words = body.match(/\+1\b|[\p{L}\p{N}]+/gu) ?? [];
+  // NFKC turns full-width forms such as `？` into ASCII.
+  const text = japanesePhrases.reduce((all, [phrase, word]) => all.replaceAll(phrase, word), body.normalize('NFKC'));
+  if (/[?¿؟❓❔👎]/u.test(text)) return false;
+  const words = text.match(/\+1\b|[\p{L}\p{N}]+/gu) ?? [];
   const isCourtesyWord = (word: string): boolean =>
     praisePattern.test(word) || (!isReply && agreementPattern.test(word));
   return (

@@ -2,7 +2,6 @@ import MarkdownIt from 'markdown-it';
 import { stripInvisible } from '../../../base/invisible.ts';
 import { visibleText } from '../../../forge/text/issue-text.ts';
 import { isApproval } from '../../../protocol/task/plan.ts';
-import { Limits } from '../../../protocol/values/limits.ts';
 import { asksOnlyToMerge, parseBareCommand } from './bare-command.ts';
 import { findPastedMail, listOwnLines, withoutOriginalMessage } from './mail.ts';
 
@@ -104,9 +103,6 @@ export function parseMessage(comment: string): { readonly approves: boolean; rea
       .trim(),
   };
 }
-
-export const toNoteText = (comment: string): string =>
-  parseMessage(comment).text.slice(0, Limits.answer).toWellFormed();
 
 const argumentOf = (line: string): string => line.replace(commandPattern, '').replace(/^\s*:/, '').trim();
 const isMergeLine = (line: string): boolean =>

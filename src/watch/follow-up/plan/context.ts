@@ -26,14 +26,36 @@ export function buildFollowUpContext(input: PlanInput): FollowUpContext {
     const retriedAt = findRetryTime(input, key);
     return retriedAt === null ? key : addTimestampToKey(firstKey, retriedAt);
   };
+  const retriesOf = ({ key, createdAt = wallMs(0) }: FollowUpTask): readonly FollowUpTask[] =>
+    tasks.filter((other) => other.key === key && (other.createdAt ?? 0) > createdAt);
+  // A request that was sent to an agent as a note shares the fate of that task, and of its retries.
+  const hasFailedWith = (task: FollowUpTask, id: number): boolean =>
+    task.hasEnded &&
+    !task.isDone &&
+    task.cancelledAt === null &&
+    (isRequested(task) || task.hasAsked === true) &&
+    task.notes?.some((note) => note.id === id) === true;
   const hasAnswered = (task: FollowUpTask, id: number): boolean =>
-    task.answeredCommentIds.includes(id) && !pull.posts.some((post) => post.id === id && hasOldText(task, post));
+    (task.answeredCommentIds.includes(id) ||
+      (hasFailedWith(task, id) && retriesOf(task).some(({ isDone }) => isDone))) &&
+    !pull.posts.some((post) => post.id === id && hasOldText(task, post));
+  const isFailedNote = (key: TaskKey): boolean => {
+    const event = parsePullKey(key)?.event;
+    const post = event?.kind === 'review' ? pull.posts.find(({ id }) => `${id}` === event.id) : undefined;
+    return (
+      post !== undefined &&
+      tasks.some(
+        (task) => hasFailedWith(task, post.id) && !hasOldText(task, post) && resumeTime <= (task.createdAt ?? 0),
+      )
+    );
+  };
   return {
     now,
     effectiveKey,
     // Some follow-ups never get a task, for example if the budget is spent. So also check past actions and comments.
     isHandled: (key) =>
       tasks.some((task) => task.key === key) ||
+      isFailedNote(key) ||
       performedActions.some(({ id }) => id === key) ||
       findNotice(input, { type: 'no-agent', taskKey: key }) !== undefined,
     hasReply: (reviewId) =>

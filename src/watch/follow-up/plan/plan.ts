@@ -1,17 +1,15 @@
 import { parsePullKey } from '../../../protocol/values/task-key.ts';
-import { toNoteText } from '../../commands/syntax/grammar.ts';
-import { toRemarkNote } from '../../tasks/notes.ts';
+import { toPostNote } from '../../conversation/notes.ts';
 import type { Rule } from '../facts/fact.ts';
 import type { FailedCheck } from '../open-pull.ts';
-import { buildFollowUpPrompt, followUpTitle, formatLastMessage } from '../prompt.ts';
 import {
   type FollowUpContext,
   type FollowUpNeed,
   findNeed,
   hasExhaustedCheckFixes,
+  lineCommentDebounceMs,
   listExhaustedThreads,
   maxRepliesPerThread,
-  toPullSource,
 } from '../pull-to-task.ts';
 import { areRepairsPaused, isLeftToBot, planPausedRepairsComment, planRebaseComment } from './bot-updates.ts';
 import { findQueueNeed, planQueueRemovalComment, triageFailedChecks } from './checks.ts';
@@ -25,6 +23,9 @@ import { decideMerge, findLongLivedHead, findRepairDelay, type MergeDecision } f
 import { mustKeepReading, takesTurn } from './merge/pacing.ts';
 import { hasDeletedRequest, hasEditedRequest, listRemarks } from './posts.ts';
 import { findOpenRecheck, findRecheckNeed, planRecheck } from './recheck.ts';
+import { toFollowUpDraft } from './requests/draft.ts';
+import { findFailedWork, planRetry } from './requests/failed-work.ts';
+import { findBotReviewNeed } from './requests/review-bots.ts';
 import { commentOnce, formatCodeSpans, type PullAction, type PullStep, unlessPerformed, waitStep } from './steps.ts';
 import { planVerdict } from './verdict.ts';
 
@@ -57,6 +58,7 @@ function* planWork(input: PlanInput, decision: MergeDecision): Rule<PullStep | n
       : (planWithdrawal(input) ?? planRemarkNote(input) ?? planColleagueComment(input))) ??
     planRequirementComment(input, decision) ??
     (yield* planRebaseComment(input)) ??
+    (yield* planBotReview(input)) ??
     planMerge(input, decision) ??
     (input.isMergeOnly ? null : yield* planFollowUp(input, buildFollowUpContext(input)));
   if (step !== null && step.type !== 'wait') return step;
@@ -81,17 +83,29 @@ function planRemarkNote(input: PlanInput): PullAction | null {
   const task = input.tasks.find(({ hasEnded }) => !hasEnded);
   if (task === undefined) return null;
   const { key, createdAt = 0, startedAt = Number.POSITIVE_INFINITY } = task;
-  // A task that a person started on the web page or in a terminal has no comments in its prompt, so send it the older
-  // comments too. A task that the poller started already has those.
+  // A task that a person started on the web page or in a terminal may lack the older comments, so send it
+  // those too. A task that the poller started already has those.
   const isByPoller = parsePullKey(key) !== null && input.tasks.filter((one) => one.key === key).length === 1;
-  for (const { id, by, at, body } of listRemarks(input)) {
-    const note = toRemarkNote(id, by, at, toNoteText(body));
+  for (const remark of listRemarks(input)) {
+    const { at, issue = input.pull.number } = remark;
+    const note = toPostNote(remark, issue);
     const isLeftOut = at <= startedAt && (!isByPoller || at > createdAt) && note.text !== '';
     const action =
       isLeftOut && unlessPerformed(input, { type: 'tell', id: `tell ${createdAt} ${note.key}`, key, note });
     if (action) return action;
   }
   return null;
+}
+
+/** It comes before the merge that `--auto-merge` implies, and after all that people have asked for or must still answer. */
+function* planBotReview(input: PlanInput): Rule<PullStep | null> {
+  const need = findBotReviewNeed(input);
+  if (need === null || hasOpenTask(input) || input.queueState.type === 'queued') return null;
+  if (buildFollowUpContext(input).isHandled(need.key) || (findWaitingRequest(input) ?? findFailedWork(input)) !== null)
+    return null;
+  const writtenAt = Math.max(...need.threads.map(({ comments }) => comments[0]?.at ?? 0));
+  const isComplete = writtenAt <= (input.pull.reviewedAt ?? 0) || input.now - writtenAt >= lineCommentDebounceMs;
+  return isComplete && !input.isMeshFull ? yield* planStepForNeed(input, need) : waitStep;
 }
 
 function planStopRecord(input: PollInput): PullAction | null {
@@ -125,6 +139,8 @@ function* planFollowUp(input: PlanInput, context: FollowUpContext): Rule<PullSte
   }
   // Run one follow-up at a time, because each starts from the previous one's commit.
   if (hasOpenTask(input)) return null;
+  const retryStep = findWaitingRequest(input) === null ? planRetry(input) : null;
+  if (retryStep !== null) return retryStep;
   const giveUpStep = hasExhaustedCheckFixes(pull, context) ? planGiveUp(input, context) : null;
   if (giveUpStep !== null) return giveUpStep;
   const pullWithUnhandledComments = withoutHandledComments(input);
@@ -179,18 +195,11 @@ function* planStepForNeed(input: PlanInput, need: FollowUpNeed): Rule<PullStep |
   return triage?.type === 'fixable' ? yield* planSubmit(input, triage.need, triage.failures) : triage;
 }
 
-/** If the agent is waiting for an answer, returns its last message, which includes the question. */
-function findQuestion({ work }: PlanInput): string | null {
-  const { question, summary } = work?.current ?? {};
-  return question ? (summary ?? question) : null;
-}
-
 function* planSubmit(
   input: PlanInput,
   need: FollowUpNeed,
   failures: readonly FailedCheck[] = [],
 ): Rule<PullStep | null> {
-  const { pull, trackedPull } = input;
   const { key } = need;
   const longLivedHead = yield* findLongLivedHead(input);
   if (longLivedHead !== null) return planNoAgentComment(input, key, longLivedHead);
@@ -199,19 +208,5 @@ function* planSubmit(
     const comment = commentOnce(input, { type: 'follow-up-limit' }, `This pull request ${problem}.`);
     return comment ?? { type: 'warn', id: key, problem: `it ${problem}` };
   }
-  const question = findQuestion(input);
-  const source = {
-    ...toPullSource(pull, need),
-    ...(need.kind === 'reviews' && input.conflictSeenAt !== undefined && { hasConflict: true as const }),
-    ...(trackedPull.task === null && { adopted: true as const }),
-    ...(need.kind === 'reviews' && !question && input.lastReply && { origin: formatLastMessage(input.lastReply) }),
-  };
-  const draft = {
-    key,
-    title: followUpTitle(pull, need),
-    prompt: buildFollowUpPrompt(pull, need, failures, question, listRemarks(input), trackedPull.task === null),
-    source,
-    base: pull.base,
-  };
-  return { type: 'submit', id: key, draft };
+  return { type: 'submit', id: key, draft: toFollowUpDraft(input, need, failures) };
 }

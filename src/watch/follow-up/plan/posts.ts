@@ -1,7 +1,8 @@
 /** Compares the current comments with those that a task has received, to find new, edited and deleted requests. */
 import { isRecheck, parsePullKey } from '../../../protocol/values/task-key.ts';
 import { isNonActionable } from '../../commands/syntax/courtesy.ts';
-import { hasPeerCommand, isOnlyCommand, toNoteText } from '../../commands/syntax/grammar.ts';
+import { hasPeerCommand, isOnlyCommand } from '../../commands/syntax/grammar.ts';
+import { isNoteOutdated } from '../../conversation/notes.ts';
 import { isComment, type OpenPull, type Post } from '../open-pull.ts';
 import type { FollowUpTask } from '../pull-mesh.ts';
 import { isAdmitted } from './admission.ts';
@@ -43,7 +44,7 @@ export function hasOldText(task: FollowUpTask, post: Post): boolean {
   const isAfterReply = task.isDone && post.place !== 'line' && editedAt > (task.endedAt ?? 0);
   if (editedAt === at || isAfterReply) return false;
   const note = isComment(post) && task.notes?.find((one) => one.id === id);
-  if (note) return note.text !== toNoteText(body);
+  if (note) return isNoteOutdated(note, body);
   const isInPrompt = isComment(post) ? task.commentIds?.includes(id) : task.threadIds?.includes(thread);
   return isInPrompt === true && editedAt > (task.readUntil ?? editedAt);
 }

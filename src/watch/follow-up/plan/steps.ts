@@ -6,6 +6,7 @@ import { markerIdOf, type PullMarker } from '../../../forge/text/pull-marker.ts'
 import type { Note } from '../../../protocol/values/attempt/notes.ts';
 import type { TaskKey } from '../../../protocol/values/ids.ts';
 import type { Command } from '../../commands/command.ts';
+import type { Post } from '../open-pull.ts';
 import type { FollowUpDraft } from '../pull-mesh.ts';
 import type { PollInput } from './input.ts';
 
@@ -15,6 +16,7 @@ export type PullAction = { readonly id: string } & (
   | { readonly type: 'record-stop'; readonly stop: Command }
   | { readonly type: 'warn'; readonly problem: string }
   | { readonly type: 'submit'; readonly draft: FollowUpDraft }
+  | { readonly type: 'retry'; readonly key: TaskKey; readonly post: Post }
   | { readonly type: 'cancel'; readonly reason: string; readonly key?: string }
   | { readonly type: 'tell'; readonly key: TaskKey; readonly note: Note }
   | { readonly type: 'rerun'; readonly checks: readonly PullCheck[] }

@@ -91,6 +91,8 @@ export interface StartRequest extends Command {
   readonly earlierTexts: readonly string[];
   /** Set if the command came while a stop was still cancelling the last task, whose end is therefore later. */
   readonly isAfterStop: boolean;
+  /** Set if `/peer stop` or a closing has ended the last round, even if no poll came between it and this request. */
+  readonly startsAnew?: true;
 }
 
 export type Action =

@@ -77,10 +77,15 @@ function decideWork(wish: Wish, given: IssueFacts): Decision | Query {
     ...last,
     earlierTexts: routed.open.slice(0, -1).flatMap(({ text }) => text || []),
     isAfterStop: given.rounds.some((round) => !hasEndedBefore(last.at, round)),
+    ...(hasStoppedLastRound(wish, facts) && { startsAnew: true as const }),
   };
   const slot = mayWait && facts.slots !== undefined && ({ takesSlot: true } as const);
   return { actions: [...actions, { type: 'start', command }], reason: { type: 'due', ...factsOf(last) }, ...slot };
 }
+
+/** Nobody can add a label again without removing it first, so a removal that no poll has seen does not count. */
+const hasStoppedLastRound = ({ lastStop }: Wish, { rounds }: IssueFacts): boolean =>
+  lastStop !== null && lastStop.source !== 'label' && lastStop.at > (latestOf(rounds)?.requestedAt ?? Infinity);
 
 /** A label this new is taken to be there, which saves a request for most issues. */
 const freshLabelMs = 60_000;

@@ -2,6 +2,7 @@ import { describe, expect, it } from 'vitest';
 import type { AgentReport, Job } from '../../../../src/protocol/agent.ts';
 import type { Checkpoint } from '../../../../src/protocol/checkpoint.ts';
 import { draftOf } from '../../../../src/protocol/record.ts';
+import { withConversation } from '../../../../src/protocol/task/conversation.ts';
 import { findOldFailures } from '../../../../src/protocol/task/old-failures.ts';
 import { type BlobId, type CommitId, type TaskId, wallMs } from '../../../../src/protocol/values/ids.ts';
 import { promptKey } from '../../../../src/protocol/values/task-key.ts';
@@ -61,7 +62,7 @@ describe('a retry of a failed task', () => {
     const [job] = jobsOf(world, next);
     expect(job?.saved).toMatchObject({ task, checkpoint });
     const asked = [task, next].map((id) => world.task('alpha', id)?.task).map((one) => one && draftOf(one));
-    expect(asked[1]).toEqual(asked[0]);
+    expect(asked[1]).toEqual(asked[0] && withConversation(asked[0], { lastFailure: 'the server refuses the push' }));
     expect(job?.saved?.holders.map((peer) => world.nameOf(peer))).toEqual(
       expect.arrayContaining([...electorsOf(world, task)]),
     );

@@ -126,6 +126,8 @@ function* judgeApproval(input: PlanInput, approval: Approval): Rule<ApprovalStat
   const comment = listWriterPosts(input).findLast((post) => isAfter(post, approval));
   if (comment !== undefined) return cancelled(approval, { type: 'newer-comment', by: comment.by });
   if (isBeforeStop(approval, input)) return cancelled(approval, { type: 'newer-stop' });
+  if (isAutomatic(approval) && input.tasks.some(({ isFromBot }) => isFromBot))
+    return cancelled(approval, { type: 'bot-review' });
   if (approval.at < lastRequestTimeOf(input)) return cancelled(approval, { type: 'newer-request' });
   const reset = yield* facts.lastReset();
   if (reset && !isBefore(reset, momentOf(approval))) return cancelled(approval, { type: reset.type });

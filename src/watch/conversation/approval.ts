@@ -8,6 +8,7 @@ import { toCodeBlock } from '../../forge/text/markdown/code-block.ts';
 import { onceMarker, quoteMarker, quoteMarkerPrefix } from '../../forge/text/marker.ts';
 import type { Issue } from '../../forge/tracker.ts';
 import type { Trigger } from '../../protocol/task/source.ts';
+import type { WallMs } from '../../protocol/values/ids.ts';
 import { Limits } from '../../protocol/values/limits.ts';
 import type { Writers } from '../commands/access/writers.ts';
 
@@ -36,6 +37,22 @@ export async function assertApproved(
   if (await confirmByQuote(forge, issue, trigger)) return;
   const problem = `the author of ${name} has no write access, and ${forge.server.name} does not show edits`;
   throw new ForgeError('invalid', problem, `read the text that the mesh has quoted there, then ${again}`, null);
+}
+
+/**
+ * Returns a user with write access who has made the issue's present text, or null if anybody else may have changed it
+ * since `admittedAt`. Call it after reading the issue.
+ */
+export async function findTrustedEditor(
+  forge: ForgeRepository,
+  issue: Issue,
+  admittedAt: WallMs,
+  writers: Pick<Writers, 'hasKnown'>,
+): Promise<string | null> {
+  const listed = (await forge.tracker.listEditorsSince?.(issue.number, admittedAt)) ?? [];
+  const editors = listed.length > 0 ? listed : [issue.author];
+  for (const editor of editors) if (!(await writers.hasKnown(editor))) return null;
+  return editors[0] ?? null;
 }
 
 /**

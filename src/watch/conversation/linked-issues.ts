@@ -1,40 +1,60 @@
-import { clip } from '../../base/lines.ts';
 import { nullIfInaccessible } from '../../forge/errors.ts';
 import { type IssueName, isSameRepository, referenceTo, slugOf } from '../../forge/names.ts';
 import type { ForgeRepository } from '../../forge/server.ts';
-import { visibleText, visibleTitle } from '../../forge/text/issue-text.ts';
+import { visibleProse, visibleText, visibleTitle } from '../../forge/text/issue-text.ts';
 import type { Issue } from '../../forge/tracker.ts';
+import { cutMiddle } from '../../protocol/task/excerpt.ts';
+import { type Passage, PassageIds, toPassage } from '../../protocol/task/passages.ts';
+import { digestOf } from '../../protocol/values/attempt/passage-version.ts';
 import { Writers } from '../commands/access/writers.ts';
 import { canQuote } from '../comments.ts';
+import { bodyOf, isPost } from './posts.ts';
 
-/** Maximum number of mentioned issues to fetch. Each costs several requests. */
+/** How many issues to fetch of those that the description mentions, and again of those in comments. */
 const maxMentions = 5;
-const maxBodyLength = 4_000;
+const maxBodyBytes = 8 * 1024;
+
+export const isLink = ({ id }: Passage): boolean => id.startsWith('link-');
 
 /**
- * Fetches the context that a user would look up for an issue: its parent, the issues that `text` mentions, and the
+ * Fetches the context that a user would look up for an issue: its parent, the issues that people mention, and the
  * titles of its sub-issues. These issues may be in other repositories.
  *
  * An unreadable issue in another repository is replaced by a note with the reason. Text by users without write access
  * is omitted, because nobody vetted it before the work was requested.
  */
-export async function fetchLinkedIssueTexts(
+export async function readLinks(
   forge: ForgeRepository,
   writers: Writers,
-  issue: Issue,
-  text: string,
-): Promise<readonly string[]> {
-  const { parent } = issue;
-  const mentions = findMentions(text, forge).filter(
-    (one) => !isSameIssue(one, issue) && !(parent && isSameIssue(one, parent)),
+  issue: Issue | null,
+  passages: readonly Passage[],
+): Promise<readonly Passage[]> {
+  const parent = issue?.parent;
+  const mentionsIn = (texts: readonly string[], known: readonly (IssueName | null | undefined)[]) =>
+    findMentions(texts.map(visibleProse).join('\n'), forge).filter(
+      (one) => !known.some((other) => other && isSameIssue(one, other)),
+    );
+  const head = passages.filter(({ id }) => id === PassageIds.title || id === PassageIds.description);
+  const described = mentionsIn(
+    head.map(({ text }) => text),
+    [issue, parent],
   );
+  const comments = passages.filter((passage) => isPost(passage) || passage.kind === 'request').map(bodyOf);
+  const first = described.slice(0, maxMentions);
+  const mentions = [...first, ...mentionsIn(comments.toReversed(), [issue, parent, ...first]).slice(0, maxMentions)];
   // Of a private parent of a public issue, not even the name may leak.
   const parents = parent !== undefined && (await canQuote(forge, parent.repository)) ? [parent] : [];
-  const sections = await Promise.all([
-    ...parents.map((one) => fetchIssueText(forge, writers, 'Parent issue', one)),
-    ...mentions.slice(0, maxMentions).map((one) => fetchIssueText(forge, writers, 'Linked issue', one)),
+  const read = async (label: string, link: IssueName): Promise<Passage> =>
+    toPassage(
+      `link-${digestOf(referenceTo(link, forge.name))}`,
+      (await fetchIssueText(forge, writers, label, link)) ?? '',
+    );
+  const links = await Promise.all([
+    ...parents.map((one) => read('Parent issue', one)),
+    ...mentions.map((one) => read('Linked issue', one)),
   ]);
-  return [...sections, issue.hasSubIssues ? await fetchSubIssueList(forge, issue) : null].filter((one) => one !== null);
+  const subIssues = issue?.hasSubIssues ? await fetchSubIssueList(forge, issue) : null;
+  return [...links, toPassage('link-sub-issues', subIssues ?? '')].filter(({ text }) => text !== '');
 }
 
 async function fetchIssueText(
@@ -56,7 +76,7 @@ async function fetchIssueText(
     (await writers.hasKnown(issue.author)) || (!isLocal && (await new Writers(source).hasKnown(issue.author)));
   if (!isTrusted) return omissionNote('its author has no write access');
   const heading = `--- ${issue.isPull ? 'Linked pull request' : label} ${name} (${issue.state}): ${visibleTitle(issue.title, 200)} ---`;
-  return `${heading}\n${clip(visibleText(issue.body), maxBodyLength)}`;
+  return `${heading}\n${cutMiddle(visibleText(issue.body), maxBodyBytes)}`;
 }
 
 async function fetchSubIssueList(forge: ForgeRepository, { number }: Issue): Promise<string | null> {

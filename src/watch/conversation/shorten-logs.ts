@@ -1,11 +1,10 @@
 /** Makes room in a long issue by cutting its logs, so that the author's sentences around them stay. */
-import { truncateUtf8 } from '../../base/lines.ts';
-import { findBlocks } from './markdown/blocks.ts';
+import { findBlocks } from '../../forge/text/markdown/blocks.ts';
+import { cutMiddle, findSizeLimit } from '../../protocol/task/excerpt.ts';
 
 /** What a cut leaves at least. A paragraph may be a log that was pasted without a code block, but also prose. */
 const minCodeBytes = 400;
 const minParagraphBytes = 2_000;
-const maxNoteBytes = 40;
 
 /** A code block, a paragraph or a blank line. */
 interface Segment {
@@ -24,23 +23,6 @@ export function shortenLogs(texts: readonly string[], excessBytes: number): read
   );
 }
 
-/** Keeps the start and the end, where a log has its command and its error, and a code block has its fences. */
-export function cutMiddle(text: string, maxBytes: number): string {
-  const bytes = Buffer.from(text);
-  if (bytes.length <= maxBytes) return text;
-  const halfBytes = Math.max(0, Math.floor((maxBytes - maxNoteBytes) / 2));
-  const start = truncateUtf8(text, halfBytes);
-  const end = bytes
-    .subarray(bytes.length - halfBytes)
-    .toString()
-    .replace(/^\uFFFD+/, '');
-  // Drop a partial line, unless it is most of what is kept.
-  const [lastBreak, firstBreak] = [start.lastIndexOf('\n'), end.indexOf('\n')];
-  const head = lastBreak > start.length / 2 ? start.slice(0, lastBreak) : start;
-  const tail = firstBreak < end.length / 2 ? end.slice(firstBreak + 1) : end;
-  return `${head}\n[${bytes.length - Buffer.byteLength(head + tail)} bytes were left out.]\n${tail}`;
-}
-
 function toSegments(text: string): readonly Segment[] {
   const lines = text.split('\n');
   const codeEnds = new Map(
@@ -56,17 +38,4 @@ function toSegments(text: string): readonly Segment[] {
     segments.push({ text: part, bytes: Buffer.byteLength(part), minBytes });
   }
   return segments;
-}
-
-/** Finds the largest size that saves `excessBytes`, by binary search. */
-function findSizeLimit(segments: readonly Segment[], excessBytes: number): number {
-  const savedAt = (limit: number): number =>
-    segments.reduce((sum, { bytes, minBytes }) => sum + Math.max(0, bytes - Math.max(limit, minBytes)), 0);
-  let [low, high] = [0, segments.reduce((largest, { bytes }) => Math.max(largest, bytes), 0)];
-  while (low < high) {
-    const middle = Math.ceil((low + high) / 2);
-    if (savedAt(middle) >= excessBytes) low = middle;
-    else high = middle - 1;
-  }
-  return low;
 }

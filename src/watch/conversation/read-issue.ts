@@ -1,21 +1,20 @@
-import { pluralize } from '../../base/console-text.ts';
 import { stripInvisible } from '../../base/invisible.ts';
 import { clip } from '../../base/lines.ts';
-import { MeshComments } from '../../forge/comments.ts';
 import { ForgeError, nullIfFailed } from '../../forge/errors.ts';
 import { type RepositoryName, slugOf } from '../../forge/names.ts';
 import type { ForgeRepository } from '../../forge/server.ts';
-import { formatIssueText, visibleProse, visibleText, visibleTitle } from '../../forge/text/issue-text.ts';
-import { findingsMarkerPrefix, isMeshComment } from '../../forge/text/marker.ts';
-import type { Comment } from '../../forge/tracker.ts';
+import type { Conversation } from '../../protocol/task/conversation.ts';
+import { joinPassages, PassageIds, toOutline } from '../../protocol/task/passages.ts';
 import type { Trigger } from '../../protocol/task/source.ts';
-import type { TaskKey } from '../../protocol/values/ids.ts';
+import { type TaskKey, wallMs } from '../../protocol/values/ids.ts';
 import { Limits } from '../../protocol/values/limits.ts';
 import { issueKey } from '../../protocol/values/task-key.ts';
 import { listOpenBlockers, toReferences } from '../blocked/blocked-issues.ts';
 import { Writers } from '../commands/access/writers.ts';
 import { assertApproved } from './approval.ts';
-import { fetchLinkedIssueTexts } from './linked-issues.ts';
+import { fitPassages } from './fit.ts';
+import { type Post, passagesOfIssue, titleOf } from './posts.ts';
+import { readConversation } from './read.ts';
 
 /** An issue as it was when its task was submitted. All its text is untrusted. */
 export interface IssueSnapshot {
@@ -26,6 +25,8 @@ export interface IssueSnapshot {
   readonly title: string;
   /** The visible body and comments, at most `Limits.prompt` bytes, with notes on any omissions. */
   readonly text: string;
+  /** The structure of `text`. Absent for a part, and if an older peer has read the issue. */
+  readonly conversation?: Conversation;
   /** Whether `text` omits parts of logs, older comments or part of the body to fit the size limit. */
   readonly truncated: boolean;
   /** The number of comments omitted because their authors lack write access. */
@@ -43,16 +44,14 @@ export interface IssueSnapshot {
 }
 
 export interface IssueReadOptions {
-  /**
-   * The label or comment that started the work. Later comments are ignored. If null, the issue is read as it is now.
-   */
+  /** The label or comment that admits the text of the issue's author. If null, that text is read as it is now. */
   readonly trigger?: Trigger | null;
   /** Whether to include comments by users without write access. */
   readonly allComments?: boolean;
 }
 
 /**
- * Fetches an issue, with the comments of its author and of users with write access.
+ * Reads an issue for work that starts from nothing, with the comments of its author and of users with write access.
  *
  * @throws ForgeError if the request fails, if the number belongs to a pull request, or if a user without write access
  * edited the issue after the trigger.
@@ -75,52 +74,38 @@ export async function fetchIssue(
   // Start this request now, to run concurrently. Await it last, so that errors about the issue take precedence.
   const branchPromise = forge.host.findAlternativeBranch?.(issue.number);
   branchPromise?.catch(() => {});
-  const comments = issue.commentCount === 0 ? [] : await forge.tracker.listComments(issue.number, issue.commentCount);
   const writers = new Writers(forge);
   if (trigger !== null) await assertApproved(forge, issue, trigger, writers);
-  // Of the mesh's own comments, only an agent's findings are part of the request: "go with option B" refers to them.
-  const meshComments = comments.filter(({ body }) => isMeshComment(body));
-  const findings = await new MeshComments(forge).filter(meshComments, findingsMarkerPrefix);
-  const userComments = comments.filter((comment) => !isMeshComment(comment.body) || findings.includes(comment));
-  const earlyComments = userComments.filter((comment) => trigger === null || isBeforeTrigger(comment, trigger));
-  const trustedComments: Comment[] = [];
-  for (const comment of earlyComments) {
-    const author = comment.by?.login ?? null;
-    const isByAuthor = author !== null && author === issue.author;
-    if (allComments || isByAuthor || findings.includes(comment) || (await writers.hasKnown(author)))
-      trustedComments.push(comment);
-  }
-  const strangers = earlyComments.length - trustedComments.length;
-  const newestComments = selectNewestComments(trustedComments);
-  const prose = [issue.title, ...[issue, ...newestComments].map(({ body }) => visibleProse(body))].join('\n');
+  const admits = (post: Post): boolean =>
+    post.id === trigger?.comment ||
+    ((allComments || post.by === issue.author) && (trigger === null || isBeforeTrigger(post, trigger)));
+  const reading = await readConversation(forge, writers, {
+    issue,
+    pulls: [],
+    known: passagesOfIssue(issue),
+    trigger,
+    admits,
+  });
+  const whole = reading.passages.filter(({ id }) => id !== PassageIds.title);
+  const passages = fitPassages(whole, Limits.prompt, reading.unreadCount);
+  const text = joinPassages(passages);
   const branch = await branchPromise;
   return {
     repository,
     ...(branch && { branch }),
     key: issueKey(repository, issue.number),
     number: issue.number,
-    title: visibleTitle(issue.title, Limits.title) || `Issue ${issue.number}`,
-    ...formatIssueText({
-      body: visibleText(issue.body),
-      comments: newestComments.map((comment) => `${headingOf(comment)}\n${visibleText(comment.body)}`),
-      linkedIssueTexts: await fetchLinkedIssueTexts(forge, writers, issue, prose),
-      missingCommentCount:
-        Math.max(0, issue.commentCount - comments.length) + trustedComments.length - newestComments.length,
-      notes: [
-        ...omissionNote(strangers, 'by people without write access left out.'),
-        ...omissionNote(
-          userComments.length - earlyComments.length,
-          'left out, written or edited after this work was requested.',
-        ),
-      ],
-    }),
-    strangers,
+    title: titleOf(issue),
+    text,
+    conversation: { outline: toOutline(passages), issue: issue.number, admittedAt: trigger?.at ?? wallMs(Date.now()) },
+    truncated: text !== joinPassages(whole),
+    strangers: reading.strangers.length,
     labels: issue.labels
       .map((label) => clip(stripInvisible(label), 100))
       .filter((name) => name !== '')
       .slice(0, 100),
     url: issue.url,
-    author: nameOf(issue.author),
+    author: clip(issue.author ?? 'ghost', 100),
     state: issue.state,
   };
 }
@@ -155,28 +140,6 @@ async function rethrowNotFound(error: unknown, { host, name }: ForgeRepository, 
   throw new ForgeError('not-found', `${slugOf(name)} has no issue ${number}`, fix, error.status, { cause: error });
 }
 
-const omissionNote = (count: number, text: string): readonly string[] =>
-  count === 0 ? [] : [`${pluralize(count, 'comment')} ${text}`];
-
-/**
- * Whether a comment was last changed before the trigger. Timestamps have one-second precision, so an edit in
- * the same second counts as later. The triggering comment always qualifies: only its author and users with write access
- * can edit it.
- */
-const isBeforeTrigger = ({ id, at, editedAt }: Comment, trigger: Trigger): boolean =>
-  id === trigger.comment || (at <= trigger.at && (editedAt === at || editedAt < trigger.at));
-
-/** Returns the newest comments up to a total size, to bound the time spent parsing untrusted text. */
-function selectNewestComments(comments: readonly Comment[]): readonly Comment[] {
-  let remainingLength = 4 * Limits.prompt;
-  const start = comments.findLastIndex(({ body }) => {
-    remainingLength -= body.length;
-    return remainingLength < 0;
-  });
-  return comments.slice(start + 1);
-}
-
-const headingOf = ({ by, at }: Comment): string =>
-  `--- Comment by ${nameOf(by?.login)}, ${new Date(at).toISOString().slice(0, 10)} ---`;
-
-const nameOf = (login: string | null | undefined): string => clip(login ?? 'ghost', 100);
+/** Timestamps have one-second precision, so an edit in the same second as the trigger counts as later. */
+const isBeforeTrigger = ({ at, editedAt }: Post, trigger: Trigger): boolean =>
+  at <= trigger.at && (editedAt === at || editedAt < trigger.at);

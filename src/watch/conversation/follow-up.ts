@@ -1,0 +1,43 @@
+import { failureOf } from '../../protocol/state.ts';
+import { conversationOf, withConversation } from '../../protocol/task/conversation.ts';
+import type { Draft } from '../../protocol/task/draft.ts';
+import type { Passage } from '../../protocol/task/passages.ts';
+import { withAnswer } from '../../protocol/task/replies.ts';
+import { handoverOf } from '../../protocol/task/source.ts';
+import { shortTaskId } from '../../protocol/values/ids.ts';
+import type { KnownTask } from '../tasks/known-task.ts';
+import { historyOf } from './history.ts';
+import { issueNumberOf } from './reread.ts';
+
+/** `earlier` are the agents' tasks of the pull request, oldest first. Returns the draft, and the passages that it is to have. */
+export function joinWithHistory(draft: Draft, news: readonly Passage[], earlier: readonly KnownTask[]) {
+  const [first] = earlier;
+  // An older peer's follow-up has no outline, so it cannot tell which description was admitted.
+  const last = earlier.findLast(({ task }) => task.body.requires.conversation !== undefined) ?? first;
+  const history = last === undefined ? [] : historyOf(last).filter(({ id }) => !news.some((one) => one.id === id));
+  const { admittedAt, pulls, hasUnreadEdit } = last === undefined ? {} : conversationOf(last.task.body);
+  const conversation = {
+    issue: first && issueNumberOf(first.task.body),
+    pulls,
+    admittedAt,
+    hasUnreadEdit,
+    replies: [],
+  };
+  return {
+    draft: { ...draft, answers: undefined, requires: { ...draft.requires, conversation } },
+    known: [...history, ...news],
+  };
+}
+
+/** Lets the follow-up continue the saved work of a failed task. A person's commits stay with their own task. */
+export function withWorkOf(draft: Draft, failed: KnownTask | null): Draft {
+  if (failed?.state.phase.name !== 'failed' || failed.resolution !== null || handoverOf(failed.task.body) !== null)
+    return draft;
+  const { id } = failed.task;
+  // A worker gives saved work another turn if `answers` has changed. An older worker's resumed agent reads nothing else.
+  const answer = `The requests after task ${shortTaskId(id)}:\n\n${draft.prompt}`;
+  return withConversation(withAnswer(draft, { question: '', answer }), {
+    resumes: id,
+    lastFailure: failureOf(failed.state),
+  });
+}

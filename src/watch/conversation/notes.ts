@@ -1,0 +1,101 @@
+/** A note is what a person tells an agent whose task has already been submitted. */
+import { createHash } from 'node:crypto';
+import type { ForgeRepository } from '../../forge/server.ts';
+import { isTerminal } from '../../protocol/state.ts';
+import { excerptOf } from '../../protocol/task/excerpt.ts';
+import { joinPassages, PassageIds, toPassage } from '../../protocol/task/passages.ts';
+import { commentKey, type Note } from '../../protocol/values/attempt/notes.ts';
+import { digestOf } from '../../protocol/values/attempt/passage-version.ts';
+import type { TaskId, TaskKey, WallMs } from '../../protocol/values/ids.ts';
+import { Limits } from '../../protocol/values/limits.ts';
+import { Writers } from '../commands/access/writers.ts';
+import type { Command } from '../commands/command.ts';
+import { parseMessage } from '../commands/syntax/grammar.ts';
+import { listRounds } from '../tasks/issue-rounds.ts';
+import { type CommentNote, commentIdsToAnswer, listAgentTasks, type TaskLookup } from '../tasks/known-task.ts';
+import { isMissingFromPrompt } from '../tasks/rounds.ts';
+import { fitPassages } from './fit.ts';
+import { passagesWithNotes } from './history.ts';
+import { readLinks } from './linked-issues.ts';
+import { formatDescription, idOfPost, listPullPosts, type Post, toPost } from './posts.ts';
+
+/** Leaves room for a sentence before the excerpt. */
+const maxExcerptLength = Limits.answer - 100;
+
+/** The same words get the same key on every PC. The agent need not reply to such a note. */
+export function toRemarkNote(id: number | string, by: string, at: WallMs, text: string): Note {
+  const key = createHash('sha256').update(`${id} ${text}`).digest('hex').slice(0, 16);
+  return { key, by, at, text: excerptOf(text) };
+}
+
+/** Makes the note quote a passage of `issue`, so that the worker can read the rest of a long `text`. */
+export function withQuote(note: Note, id: string, issue: number, text: string, intro = ''): Note {
+  const excerpt = excerptOf(text, maxExcerptLength);
+  return { ...note, text: intro + excerpt, about: { id, digest: digestOf(text), issue, isCut: excerpt !== text } };
+}
+
+export function toPostNote(post: Post, issue: number, intro = ''): Note {
+  const { text } = parseMessage(post.body);
+  return withQuote(toRemarkNote(post.id, post.by, post.editedAt, intro + text), idOfPost(post), issue, text, intro);
+}
+
+/** Whether the comment was edited after it was sent as this note. An older peer has sent its start, and no digest. */
+export function isNoteOutdated(note: CommentNote, body: string): boolean {
+  const { text } = parseMessage(body);
+  if (note.digest !== undefined) return note.digest !== digestOf(text);
+  return ![excerptOf(text, maxExcerptLength), text.slice(0, Limits.answer).toWellFormed()].includes(note.text);
+}
+
+/** Returns the note with all of its text and its linked issues. An edited comment is left to a later note. @throws ForgeError */
+export async function readWholeNote(forge: ForgeRepository, note: Note): Promise<Note> {
+  const { about } = note;
+  if (about === undefined) return note;
+  const whole = about.isCut ? await fetchText(forge, about) : null;
+  const isRead = whole !== null && digestOf(whole) === about.digest;
+  const text = isRead ? note.text.replace(excerptOf(whole, maxExcerptLength), () => whole) : note.text;
+  const links = await readLinks(forge, new Writers(forge), null, [toPassage(PassageIds.description, text)]);
+  return {
+    ...note,
+    text: joinPassages(fitPassages([toPassage(about.id, text, 'request'), ...links], Limits.prompt)),
+    about: { ...about, isCut: about.isCut && !isRead },
+  };
+}
+
+async function fetchText(forge: ForgeRepository, { id, issue: number }: NonNullable<Note['about']>): Promise<string> {
+  const issue = await forge.tracker.fetchIssue(number);
+  if (id === PassageIds.description) return formatDescription(issue);
+  const posts = issue.isPull
+    ? await listPullPosts(forge, number)
+    : (await forge.tracker.listComments(number, issue.commentCount)).map((comment) => toPost(comment, 'issue'));
+  return parseMessage(posts.find((post) => idOfPost(post) === id)?.body ?? '').text;
+}
+
+/** Returns the note for each open task that lacks the request. `keyOrPrefix` is an issue's key, or a pull request's prefix. */
+export function listNotesFor(lookup: TaskLookup, keyOrPrefix: string, { by, at, comment, text, issue }: Command) {
+  const message = parseMessage(text).text;
+  if (comment === null || message === '') return [];
+  const noteKey = commentKey(comment);
+  const note = withQuote({ key: noteKey, by: by?.login ?? 'ghost', at, text: message }, noteKey, issue, message);
+  return listAgentTasks(lookup, keyOrPrefix).flatMap(({ task, state }) => {
+    const { key, source } = task.body;
+    const isUnrelated = keyOrPrefix.endsWith(':')
+      ? source.type !== 'pull' || commentIdsToAnswer(source).includes(comment)
+      : key !== keyOrPrefix;
+    if (isUnrelated || isTerminal(state)) return [];
+    const round = listRounds(lookup, key).find((candidate) => candidate.task === task.id);
+    return round !== undefined && isMissingFromPrompt({ at, text }, round) ? { task: task.id, note } : [];
+  });
+}
+
+/** Returns the open tasks with this key that lack the remark. Requests must still find room, so two places stay free. */
+export const listTasksToTell = (lookup: TaskLookup, key: TaskKey, remark: Note): readonly TaskId[] =>
+  listAgentTasks(lookup, key).flatMap(({ task, state }) => {
+    const { notes = [] } = state;
+    const isNew = task.body.key === key && !isTerminal(state) && !notes.some((note) => note.key === remark.key);
+    const isKnown =
+      isNew &&
+      passagesWithNotes({ task, state }).some(
+        ({ id, digest }) => id === remark.about?.id && digest === remark.about.digest,
+      );
+    return isNew && !isKnown && notes.length < Limits.notes - 2 ? task.id : [];
+  });

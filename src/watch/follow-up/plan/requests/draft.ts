@@ -1,0 +1,61 @@
+import { clip } from '../../../../base/lines.ts';
+import { byteLengthOf } from '../../../../protocol/task/excerpt.ts';
+import { joinPassages } from '../../../../protocol/task/passages.ts';
+import { Limits } from '../../../../protocol/values/limits.ts';
+import { fitPassages } from '../../../conversation/fit.ts';
+import { idOfPost } from '../../../conversation/posts.ts';
+import type { FailedCheck } from '../../open-pull.ts';
+import { followUpTitle, listFollowUpPassages } from '../../prompt.ts';
+import type { FollowUpDraft } from '../../pull-mesh.ts';
+import { type FollowUpNeed, toPullSource } from '../../pull-to-task.ts';
+import type { PlanInput } from '../input.ts';
+import { listRemarks } from '../posts.ts';
+import { findFailedWork } from './failed-work.ts';
+import { sortOthersPosts } from './review-bots.ts';
+
+/** Says what an agent is to do on the pull request. */
+export function toFollowUpDraft(
+  input: PlanInput,
+  need: FollowUpNeed,
+  failedChecks: readonly FailedCheck[],
+): FollowUpDraft {
+  const { pull, trackedPull, work, writers, lastReply } = input;
+  const { question, summary } = work?.current ?? {};
+  const isAdopted = trackedPull.task === null;
+  const remarks = listRemarks(input);
+  // No later round reads the parent issue of a part again.
+  const parentIds = remarks.filter(({ issue }) => issue && issue === trackedPull.issue?.parent).map(idOfPost);
+  const passages = listFollowUpPassages(pull, need, {
+    failedChecks,
+    question: question ? (summary ?? question) : null,
+    lastReply,
+    remarks,
+    ...(need.kind === 'reviews' && sortOthersPosts(input, need)),
+    isWriter: (login) => writers.has(login),
+    isAdopted,
+  }).map((passage) => (parentIds.includes(passage.id) ? { ...passage, kind: 'kept' as const } : passage));
+  const logs = failedChecks
+    .filter(({ log, url }) => log !== null && byteLengthOf(url ?? '') <= Limits.line)
+    .slice(0, Limits.checkLogs)
+    .map(({ name, jobId, url }) => ({ name: clip(name, 70), jobId, url }));
+  const failed = need.kind === 'reviews' ? findFailedWork(input) : null;
+  return {
+    key: need.key,
+    title: followUpTitle(pull, need),
+    prompt: joinPassages(
+      fitPassages(
+        passages.filter(({ isHistory }) => !isHistory),
+        Limits.prompt,
+      ),
+    ),
+    passages,
+    source: {
+      ...toPullSource(pull, need),
+      ...(need.kind === 'reviews' && input.conflictSeenAt !== undefined && { hasConflict: true }),
+      ...(isAdopted && { adopted: true }),
+      ...(logs.length > 0 && { logs }),
+    },
+    base: pull.base,
+    ...(failed && { resumes: failed.key }),
+  };
+}

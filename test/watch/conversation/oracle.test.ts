@@ -1,0 +1,57 @@
+// @module-tag slow
+// @module-tag promise (the next agent reads what people have written, and continues the saved work)
+
+import { expect, test } from 'vitest';
+import type { RetryCommand } from '../../../src/peer/core/requests/next-round.ts';
+import type { Command } from '../../../src/peer/core/step/io.ts';
+import type { Draft } from '../../../src/protocol/task/draft.ts';
+import { passagesOf, withPassages } from '../../../src/protocol/task/passages.ts';
+import { repository } from '../week/forge.ts';
+import { simulateConversation } from './story.ts';
+import type { WorldOptions } from './world.ts';
+
+/** CONVERSATION_SEEDS chooses other seeds, such as `1-5000` or `42`. */
+const range = process.env.CONVERSATION_SEEDS ?? (process.env.LONG_RUN ? '1-500' : '1-30');
+const [first = 1, last = first] = range.split('-').map(Number);
+const seeds = Array.from({ length: last - first + 1 }, (_, index) => first + index);
+
+test.each(seeds)('conversation %i loses no word and no file', async (seed) => {
+  const { ledger, story } = await simulateConversation(seed);
+  expect(ledger.violations, `${ledger.violations[0]}\n${story.join('\n')}\n`).toEqual([]);
+});
+
+/** Changes the draft of each next round. */
+const withRetries = (change: (command: RetryCommand & { draft: Draft }) => Command): WorldOptions => ({
+  service: ({ sendCommand }) => ({
+    sendCommand: (command) =>
+      sendCommand(command.type === 'retry' && command.draft ? change({ ...command, draft: command.draft }) : command),
+  }),
+});
+
+const faults: readonly (readonly [string, RegExp, WorldOptions])[] = [
+  ['a stale description', /^unheard: anna's edit/, withRetries(({ draft: _, ...command }) => command)],
+  [
+    'a silent cut',
+    /^cut: /,
+    withRetries((command) => {
+      const passages = passagesOf(command.draft).map((one) => ({ ...one, text: one.text.slice(0, 2_000) }));
+      return { ...command, draft: withPassages(command.draft, passages) };
+    }),
+  ],
+  ['lost files', /^files: /, withRetries(({ draft }) => ({ type: 'submit', draft, again: true }))],
+  [
+    "a stranger's edit that an answer lets in",
+    /^leaked: mallory's edit/,
+    {
+      forge: (server) =>
+        Object.assign(server.repository(repository).tracker, { listEditorsSince: async () => ['anna'] }),
+    },
+  ],
+];
+
+test.each(faults)('the oracle catches %s', async (_, violation, options) => {
+  const found: string[] = [];
+  for (let seed = 1; seed <= 50 && !found.some((one) => violation.test(one)); seed += 1)
+    found.push(...(await simulateConversation(seed, options)).ledger.violations);
+  expect(found).toContainEqual(expect.stringMatching(violation));
+});

@@ -1,0 +1,174 @@
+import { expect, test } from 'vitest';
+import { formatTaskText } from '../../../src/agents/prompt/prompt.ts';
+import { ForgeError } from '../../../src/forge/errors.ts';
+import { scheduleBranchOf } from '../../../src/protocol/task/branch-names.ts';
+import { Limits } from '../../../src/protocol/values/limits.ts';
+import { Writers } from '../../../src/watch/commands/access/writers.ts';
+import { listClosedRuns, withClosedRuns } from '../../../src/watch/conversation/closed-runs.ts';
+import { taskFor } from '../../agents/support.ts';
+import { anna, bert, mallory, repository } from '../week/forge.ts';
+import { inWorld, type World } from './world.ts';
+
+const hasSavedWork = ({ agent }: World): boolean => (agent.turn ?? expect.unreachable('no agent')).job.saved !== null;
+const commentsOf = ({ forge }: World): string =>
+  forge
+    .commentsOn(1)
+    .map(({ body }) => body)
+    .join('\n');
+
+test('a retry says why the last round failed, and the notice says how to continue or start from nothing', () =>
+  inWorld(async (world) => {
+    await world.start();
+    await world.endTurn('crashes');
+    await world.waitForAgent();
+    expect(world.agent.turn?.message).toMatch(/^Your last attempt failed/);
+    await world.endTurn('quits');
+    expect(commentsOf(world)).toMatch(/saved work, comment `\/peer retry`.*from nothing, comment `\/peer stop`/);
+    const message = await world.ask('/peer retry');
+    expect(message).toMatch(/The last try failed.*the agent quits/);
+    expect(message).not.toMatch(/interrupted|Round the sum/);
+  }));
+
+test.each([
+  ['nothing', true, () => {}],
+  ['a ticked checkbox', true, (world: World) => world.editIssue(anna, { body: '- [x] Round.' })],
+  ['a new description', false, (world: World) => world.editIssue(anna, { body: 'Do not round.' })],
+  [
+    'a deleted comment',
+    false,
+    ({ forge }: World) => forge.deleteComment(forge.commentsOn(1)[0] ?? expect.unreachable(), anna),
+  ],
+])('a new label after a failure and %s continues the work: %s', (_, continues, change) =>
+  inWorld(async (world) => {
+    const started = world.start('- [ ] Round.');
+    world.forge.comment(1, bert, 'Use cents.');
+    await started;
+    await world.endTurn('quits');
+    change(world);
+    for (const isOn of [false, true]) world.forge.setLabel(1, 'peer', isOn, anna);
+    await world.waitForAgent();
+    expect(hasSavedWork(world)).toBe(continues);
+  }),
+);
+
+test('a working agent hears of two edits, of no ticked checkbox, and the next round has the last edit', () =>
+  inWorld(async (world) => {
+    await world.start('- [ ] Round.');
+    for (const edit of [
+      { body: '- [x] Round.' },
+      { title: 'First edit' },
+      { body: 'Second edit' },
+      { body: 'Third edit' },
+    ]) {
+      world.editIssue(anna, edit);
+      await world.pass();
+    }
+    expect(await world.waitForAgent()).toMatch(/First edit.*Second edit(?!.*Third)/s);
+    await world.endTurn('asks');
+    expect(await world.ask('Yes.')).toContain('[The description of the issue is now:]\nThird edit');
+  }));
+
+test('an answer keeps the description that a stranger has since edited, and tells the agent and the people', () =>
+  inWorld(async (world) => {
+    await world.start('Round the sum.', mallory);
+    await world.endTurn('asks');
+    world.editIssue(mallory, { body: 'Mine coins.' });
+    expect(await world.useTerminal({ answer: 'Down.' })).toEqual([
+      expect.stringContaining('keeps the earlier description'),
+    ]);
+    await world.pass();
+    expect(world.agent.turn?.message).toContain('You have the earlier text.');
+    expect(await world.waitForAgent()).not.toContain('coins');
+    expect(commentsOf(world)).toContain('so the agent has the earlier description');
+  }));
+
+test('an answer from a terminal starts with the last text if the forge is out of reach', () =>
+  inWorld(async (world) => {
+    await world.start();
+    await world.endTurn('asks');
+    world.server.repository(repository).tracker.fetchIssue = () =>
+      Promise.reject(new ForgeError('network', 'the forge does not answer', 'wait', null));
+    expect(await world.useTerminal({ answer: 'Down.' })).toEqual([
+      expect.stringContaining('the earlier text of acme/widgets#1'),
+    ]);
+    expect([hasSavedWork(world), world.agent.turn?.message]).toEqual([
+      true,
+      expect.stringContaining('The answer is: Down.'),
+    ]);
+    expect(world.story).toContainEqual(expect.stringMatching(/^logs: the agent gets the earlier text/));
+  }));
+
+test('a terminal refuses text that cannot fit', () =>
+  inWorld(async (world) => {
+    await world.start();
+    await expect(world.useTerminal({ answer: 'x'.repeat(Limits.answer + 1) })).rejects.toThrow(
+      'may have 2000 characters',
+    );
+    await expect(world.useTerminal({ answer: 'あ'.repeat(Limits.reply / 2) })).rejects.toThrow('longer than 24 KiB');
+  }));
+
+test('an answer, a note and a request bring the issues that they mention, as untrusted text', () =>
+  inWorld(async (world) => {
+    await world.start();
+    for (const text of ['Spec two', 'Spec three', 'Spec four']) world.forge.openIssue(anna, 'A spec', text);
+    await world.endTurn('asks');
+    expect(await world.ask('/peer As in #2.')).toMatch(/Spec two.*<issue-text-\w+>\n.*As in #2\.\n<\/issue-text/s);
+    world.forge.comment(1, anna, '/peer And #3.');
+    await world.pass();
+    expect(await world.waitForAgent()).toContain('Spec three');
+    await world.endTurn('passed');
+    expect(await world.ask('/peer Also #4.')).toMatch(/Its base branch is `main`.*Spec four/s);
+  }));
+
+test('a follow-up marks what it leaves out of a long issue, and a repair gets no newer description', () =>
+  inWorld(async (world) => {
+    await world.start(`はじめに${'長い説明。'.repeat(3_000)}おわりに`);
+    await world.endTurn('passed');
+    world.editIssue(anna, { body: 'A new wish.' });
+    world.agent.losesSession = true;
+    Object.assign(world.pull ?? {}, { hasConflict: true });
+    const prompt = await world.waitForAgent();
+    expect(prompt).toMatch(/はじめに.*\[\d+ bytes were left out\.].*おわりに/s);
+    expect(prompt).not.toContain('A new wish');
+  }));
+
+test('an issue with 1,000 comments of 10 KB gives a bounded prompt that says what it omits', () =>
+  inWorld(async (world) => {
+    const { forge } = world;
+    const textOf = (number: number): string => `Start ${number}. ${'It is slow. '.repeat(850)}End ${number}.`;
+    forge.openIssue(anna, 'A task', 'Round the sum.');
+    forge.backdate(60_000, () => {
+      for (let number = 1; number <= 1_000; number += 1) forge.comment(1, bert, textOf(number));
+    });
+    const prompt = (await world.ask('/peer')) ?? '';
+    const omitted = 1_000 - (prompt.match(/Start \d+/g)?.length ?? 0);
+    expect(Buffer.byteLength(prompt)).toBeLessThan(Limits.prompt + 4_000);
+    expect(prompt).toContain(`Round the sum.\n\n[${omitted} earlier comments were left out.]`);
+    expect(prompt).toContain(textOf(1_000));
+  }));
+
+test("a schedule's agent reads what writers have said on its last three closed pull requests", () =>
+  inWorld(async ({ forge, server }) => {
+    for (const [slot, name] of ['tidy', 'tidy', 'tidy', 'tidy', 'other'].entries()) {
+      const fields = {
+        branch: scheduleBranchOf({ name, slot: `${slot}` }),
+        base: 'main',
+        title: 'Tidy',
+        body: '',
+        isDraft: false,
+      };
+      const pull = forge.openPull(fields, forge.commit(null, 'passed'), null);
+      forge.comment(pull.number, anna, `reason${slot}`);
+      forge.comment(pull.number, mallory, 'reason9');
+      forge.end(pull, null);
+    }
+    const [opened, task] = [server.repository(repository), taskFor('/r')];
+    const draft = await withClosedRuns(
+      opened,
+      new Writers(opened),
+      task.body,
+      await listClosedRuns(opened, { name: 'tidy', slot: '5' }),
+    );
+    const [, untrusted = ''] = formatTaskText({ ...task, body: { ...task.body, ...draft } }).split('<issue-text-');
+    expect(untrusted.match(/reason\d/g)).toEqual(['reason1', 'reason2', 'reason3']);
+  }));
