@@ -29,6 +29,7 @@ export const environmentVariables: Readonly<Record<string, string>> = {
   CLAUDE_CODE_OAUTH_TOKEN: 'The token of a Claude subscription, from `claude setup-token`.',
   CLAUDE_CODE_MAX_CONTEXT_TOKENS:
     'The context window of a [local model](../guides/agents.md#use-a-local-model), for `claude-code`.',
+  ENABLE_TOOL_SEARCH: 'If `true`, `claude-code` loads MCP tools on demand also behind a gateway.',
   'CLAUDE_CODE_PATH, CODEX_PATH': 'The path of the `claude` or `codex` program, if it is not on the `PATH`.',
   'CLAUDE_CONFIG_DIR, CODEX_HOME':
     'The folders in which Claude Code and Codex keep your credentials. Default: `~/.claude` and `~/.codex`.',

@@ -32,6 +32,7 @@ const SavedVariables: readonly string[] = [
   'CLAUDE_CODE_PATH',
   'CLAUDE_CONFIG_DIR',
   'CLAUDE_CODE_MAX_CONTEXT_TOKENS',
+  'ENABLE_TOOL_SEARCH',
   'CODEX_API_KEY',
   'CODEX_PATH',
   'CODEX_HOME',
