@@ -46,7 +46,10 @@ export class Conversations implements ConversationReader {
 
   async forBranch(draft: Draft, last: TaskView): Promise<Reread> {
     if (draft.source.type !== 'issue') return { draft, notices: [] };
-    return this.#rereadOrKeep(withConversation(draft, { replies: [] }), historyOf(last));
+    // A follow-up has had less room for the passages that cannot be read again.
+    const kept = passagesOf(draft).filter(({ kind }) => kind === 'kept');
+    const known = new Map([...historyOf(last), ...kept].map((passage) => [passage.id, passage]));
+    return this.#rereadOrKeep(withConversation(draft, { replies: [] }), [...known.values()]);
   }
 
   async forRestart(draft: Draft): Promise<Reread> {
@@ -68,10 +71,9 @@ export class Conversations implements ConversationReader {
       throw new ForgeError('invalid', 'this PC uses another forge', 'answer on a PC that uses the same one', null);
     const watch = findWatchOf(repository, this.#service.view().watches());
     const forge = withOwnAccounts(openForge(this.#env).repository(watch ?? repository), () => watch ?? {});
-    // As in the first request, a bot that may start work is heard if it has write access.
     return rereadConversation(
       forge,
-      writersOf(forge, () => watch && { ...watch, bots: [] }),
+      writersOf(forge, () => watch),
       draft,
       { ...request, earlierPulls: this.#listPulls(draft) },
     );

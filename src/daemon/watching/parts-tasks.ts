@@ -17,6 +17,8 @@ import type { Priority } from '../../protocol/values/names.ts';
 import { issueKey, parseIssueKey } from '../../protocol/values/task-key.ts';
 import { type Watch, watchKeyOf } from '../../protocol/watch.ts';
 import { piecesOfWork, type Work } from '../../view/work.ts';
+import { withQuote } from '../../watch/conversation/notes.ts';
+import { issueNumberOf } from '../../watch/conversation/reread.ts';
 import type { WatchedRepository } from '../../watch/intake/mesh.ts';
 import { priorityOfLabels } from '../../watch/intake/priority-labels.ts';
 import type { OpenOrder, PartsMesh, PreparedTask } from '../../watch/parts/mesh.ts';
@@ -96,10 +98,14 @@ export class PartsTasks implements PartsMesh {
   async tell(id: TaskId, note: Note, heading: string): Promise<void> {
     const view = this.#lookup().task(id);
     if (view === null || view.state.notes?.some(({ key }) => key === note.key)) return;
-    const { prompt, source } = view.task.body;
+    const { prompt, source, part } = view.task.body;
     if (prompt.includes(heading) || (source.type === 'pull' && source.origin?.includes(heading))) return;
-    const text = excerptOf(note.text);
-    await this.#service.sendCommand({ type: 'note', task: id, note: { ...note, text } });
+    const parent = part?.parent ?? issueNumberOf(view.task.body);
+    const isLongComment = note.by !== null && parent !== undefined && note.text.length > Limits.answer;
+    const fitted = isLongComment
+      ? withQuote(note, note.key, parent, note.text)
+      : { ...note, text: excerptOf(note.text) };
+    await this.#service.sendCommand({ type: 'note', task: id, note: fitted });
   }
 
   async markSeen(repository: RepositoryName, parent: number, trigger: Trigger): Promise<void> {

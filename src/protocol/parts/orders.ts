@@ -7,9 +7,11 @@
  */
 
 import type { TaskState } from '../state.ts';
+import { withConversation } from '../task/conversation.ts';
 import type { Draft } from '../task/draft.ts';
 import { excerptOf } from '../task/excerpt.ts';
 import { planQuestion } from '../task/plan.ts';
+import { repliesOf, toReply, wholeAnswersOf, withReply } from '../task/replies.ts';
 import { buildsOnEarlierWork, withPlan } from '../task/source.ts';
 import { Limits } from '../values/limits.ts';
 import { type Watch, watchKeyOf } from '../watch.ts';
@@ -39,21 +41,24 @@ export const makesParts = (draft: Draft, plan: string | null, watches: WatchList
 export function toOrder(draft: Draft, order: Order, plan: string, words = plainApproval): Draft {
   const earlier =
     order === 'approve' ? (draft.answers ?? []).map(({ question, answer }) => ({ question, answer })) : [];
-  return {
+  const ordered: Draft = {
     ...draft,
     order,
     source: withPlan(draft.source, 'wanted'),
     requires: { specialties: ['issue-mesh-parts'], explicit: true, reason: 'the poller makes issues of its parts' },
     answers: [...earlier, { question: planQuestion, answer: excerptOf(words), plan }].slice(-Limits.questionsPerTask),
   };
+  const replies = order === 'approve' ? [...repliesOf(draft)] : [];
+  return withReply(withConversation(ordered, { replies }), toReply('order', words, planQuestion));
 }
 
 /** Returns what a task orders. Null for other tasks, and for an approval that was withdrawn before it was recorded. */
-export function orderOf({ order, answers = [] }: Draft, { phase }: TaskState) {
+export function orderOf(draft: Draft, { phase }: TaskState) {
+  const { order, answers = [] } = draft;
   const { plan } = answers.at(-1) ?? {};
   if (order === undefined || plan === undefined) return null;
   if (phase.name === 'cancelled' && decodeCancelCause(phase.reason) !== 'recorded' && order === 'approve') return null;
-  const said = answers.flatMap(({ question, answer }) =>
+  const said = wholeAnswersOf(draft).flatMap(({ question, answer }) =>
     question === '' || question === planQuestion ? (answer === plainApproval ? [] : answer) : `${question}\n${answer}`,
   );
   return { order, plan, words: said.join('\n\n') };

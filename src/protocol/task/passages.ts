@@ -14,6 +14,9 @@ export const PassageIds = {
   lastMessage: 'last-message',
 } as const;
 
+/** Whether the passage is a comment or a review. */
+export const isPost = ({ id }: Passage): boolean => /^(?:comment|review|line)-/.test(id);
+
 export const passageSeparator = '\n\n';
 
 export const toPassage = (id: string, text: string, kind?: Passage['kind']): Passage => ({

@@ -2,11 +2,17 @@
 
 import type { Draft } from '../../protocol/task/draft.ts';
 import { byteLengthOf, cutLongest } from '../../protocol/task/excerpt.ts';
-import { type Passage, PassageIds, passageSeparator, toPassage, withPassages } from '../../protocol/task/passages.ts';
+import {
+  isPost,
+  type Passage,
+  PassageIds,
+  passageSeparator,
+  toPassage,
+  withPassages,
+} from '../../protocol/task/passages.ts';
 import { digestOf } from '../../protocol/values/attempt/passage-version.ts';
 import { Limits } from '../../protocol/values/limits.ts';
 import { isLink } from './linked-issues.ts';
-import { isPost } from './posts.ts';
 import { shortenLogs } from './shorten-logs.ts';
 
 /** An older comment is left out before the others are cut to less than this. */

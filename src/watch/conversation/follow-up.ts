@@ -4,7 +4,7 @@ import type { Draft } from '../../protocol/task/draft.ts';
 import type { Passage } from '../../protocol/task/passages.ts';
 import { withAnswer } from '../../protocol/task/replies.ts';
 import { handoverOf } from '../../protocol/task/source.ts';
-import { shortTaskId } from '../../protocol/values/ids.ts';
+import { toForgeNews } from '../../protocol/task/untrusted.ts';
 import type { KnownTask } from '../tasks/known-task.ts';
 import { historyOf } from './history.ts';
 import { issueNumberOf } from './reread.ts';
@@ -34,9 +34,7 @@ export function withWorkOf(draft: Draft, failed: KnownTask | null): Draft {
   if (failed?.state.phase.name !== 'failed' || failed.resolution !== null || handoverOf(failed.task.body) !== null)
     return draft;
   const { id } = failed.task;
-  // A worker gives saved work another turn if `answers` has changed. An older worker's resumed agent reads nothing else.
-  const answer = `The requests after task ${shortTaskId(id)}:\n\n${draft.prompt}`;
-  return withConversation(withAnswer(draft, { question: '', answer }), {
+  return withConversation(withAnswer(draft, toForgeNews(draft.prompt, id)), {
     resumes: id,
     lastFailure: failureOf(failed.state),
   });

@@ -13,8 +13,10 @@ export function passagesWithNotes({ task, state }: Past): readonly Passage[] {
   for (const { about, by, text } of notesWithText(state)) {
     if (about === undefined) continue;
     const { id, digest } = about;
-    const heading = id === PassageIds.description ? '' : `--- Comment by ${by} ---\n`;
-    passages.set(id, { ...passages.get(id), id, digest, text: heading + text });
+    const earlier = passages.get(id);
+    // The excerpt of a long description says less than the text before the edit.
+    const before = id === PassageIds.description ? about.isCut && earlier?.text : `--- Comment by ${by} ---`;
+    passages.set(id, { ...earlier, id, digest, text: before ? `${before}\n${text}` : text });
   }
   return [...passages.values()];
 }

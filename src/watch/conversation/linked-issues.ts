@@ -4,11 +4,11 @@ import type { ForgeRepository } from '../../forge/server.ts';
 import { visibleProse, visibleText, visibleTitle } from '../../forge/text/issue-text.ts';
 import type { Issue } from '../../forge/tracker.ts';
 import { cutMiddle } from '../../protocol/task/excerpt.ts';
-import { type Passage, PassageIds, toPassage } from '../../protocol/task/passages.ts';
+import { isPost, type Passage, PassageIds, toPassage } from '../../protocol/task/passages.ts';
 import { digestOf } from '../../protocol/values/attempt/passage-version.ts';
 import { Writers } from '../commands/access/writers.ts';
 import { canQuote } from '../comments.ts';
-import { bodyOf, isPost } from './posts.ts';
+import { bodyOf } from './posts.ts';
 
 /** How many issues to fetch of those that the description mentions, and again of those in comments. */
 const maxMentions = 5;
@@ -53,7 +53,7 @@ export async function readLinks(
     ...parents.map((one) => read('Parent issue', one)),
     ...mentions.map((one) => read('Linked issue', one)),
   ]);
-  const subIssues = issue?.hasSubIssues ? await fetchSubIssueList(forge, issue) : null;
+  const subIssues = issue?.hasSubIssues ? await fetchSubIssueList(forge, writers, issue) : null;
   return [...links, toPassage('link-sub-issues', subIssues ?? '')].filter(({ text }) => text !== '');
 }
 
@@ -79,14 +79,16 @@ async function fetchIssueText(
   return `${heading}\n${cutMiddle(visibleText(issue.body), maxBodyBytes)}`;
 }
 
-async function fetchSubIssueList(forge: ForgeRepository, { number }: Issue): Promise<string | null> {
+async function fetchSubIssueList(forge: ForgeRepository, writers: Writers, { number }: Issue): Promise<string | null> {
   const lines: string[] = [];
   const isQuotable = new Map<string, boolean>();
   for (const part of (await nullIfInaccessible(Promise.resolve(forge.tracker.listSubIssues?.(number)))) ?? []) {
     const slug = slugOf(part.repository);
     isQuotable.set(slug, isQuotable.get(slug) ?? (await canQuote(forge, part.repository)));
-    if (isQuotable.get(slug))
-      lines.push(`- ${referenceTo(part, forge.name)} (${part.state}): ${visibleTitle(part.title, 200)}`);
+    if (!isQuotable.get(slug)) continue;
+    const isTrusted = await writers.hasKnown(part.author);
+    const title = isTrusted ? visibleTitle(part.title, 200) : 'left out, because its author has no write access';
+    lines.push(`- ${referenceTo(part, forge.name)} (${part.state}): ${title}`);
   }
   return lines.length === 0 ? null : ['--- Sub-issues ---', ...lines].join('\n');
 }

@@ -67,7 +67,8 @@ async function fetchText(forge: ForgeRepository, { id, issue: number }: NonNulla
   const posts = issue.isPull
     ? await listPullPosts(forge, number)
     : (await forge.tracker.listComments(number, issue.commentCount)).map((comment) => toPost(comment, 'issue'));
-  return parseMessage(posts.find((post) => idOfPost(post) === id)?.body ?? '').text;
+  // A part knows a comment on its parent issue under another id.
+  return parseMessage(posts.find((post) => [idOfPost(post), `parent-${post.id}`].includes(id))?.body ?? '').text;
 }
 
 /** Returns the note for each open task that lacks the request. `keyOrPrefix` is an issue's key, or a pull request's prefix. */

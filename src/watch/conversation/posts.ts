@@ -6,7 +6,7 @@ import { visibleText, visibleTitle } from '../../forge/text/issue-text.ts';
 import { isByMesh } from '../../forge/text/replies.ts';
 import { type Comment, type Issue, loginOf } from '../../forge/tracker.ts';
 import { type Passage, PassageIds, toPassage } from '../../protocol/task/passages.ts';
-import { digestOf, type PassageVersion } from '../../protocol/values/attempt/passage-version.ts';
+import { digestOf } from '../../protocol/values/attempt/passage-version.ts';
 import { Limits } from '../../protocol/values/limits.ts';
 import { parseMessage } from '../commands/syntax/grammar.ts';
 
@@ -22,8 +22,6 @@ export interface Post
 /** A forge may number comments, reviews and line comments separately. */
 export const idOfPost = ({ place, id }: Pick<Post, 'place' | 'id'>): string =>
   `${place === 'review' || place === 'line' ? place : 'comment'}-${id}`;
-
-export const isPost = ({ id }: PassageVersion): boolean => /^(?:comment|review|line)-/.test(id);
 
 export const toPost = (comment: Comment, place: 'conversation' | 'issue'): Post => ({
   ...comment,

@@ -9,14 +9,14 @@ import type { ForgeRepository } from '../../forge/server.ts';
 import { findingsMarkerPrefix, isMeshComment } from '../../forge/text/marker.ts';
 import { isByMesh } from '../../forge/text/replies.ts';
 import type { Issue } from '../../forge/tracker.ts';
-import { type Passage, PassageIds, toPassage } from '../../protocol/task/passages.ts';
+import { isPost, type Passage, PassageIds, toPassage } from '../../protocol/task/passages.ts';
 import type { Trigger } from '../../protocol/task/source.ts';
 import { Limits } from '../../protocol/values/limits.ts';
 import type { Writers } from '../commands/access/writers.ts';
 import { hasPeerCommand, isOnlyCommand } from '../commands/syntax/grammar.ts';
 import { maxComments, unadmittedId } from './fit.ts';
 import { readLinks } from './linked-issues.ts';
-import { bodyOf, idOfPost, isPost, listPullPosts, type Post, passageOfPost, toPost } from './posts.ts';
+import { bodyOf, idOfPost, listPullPosts, type Post, passageOfPost, toPost } from './posts.ts';
 
 export interface ReadRequest {
   readonly issue: Issue | null;
@@ -61,7 +61,12 @@ export async function readConversation(
 
   const listedIds = new Set(posts.map(idOfPost));
   const deleted = known.filter((passage) => unlistedCount === 0 && isPost(passage) && !listedIds.has(passage.id));
-  const current = merge(known, [...read, ...deleted.map(toDeletion)]);
+  // What somebody wrote before they lost write access stays as it was.
+  const strangerIds = new Set(strangers.map(idOfPost));
+  const frozen = known.map(
+    (passage): Passage => (strangerIds.has(passage.id) ? { ...passage, kind: 'kept' } : passage),
+  );
+  const current = merge(frozen, [...read, ...deleted.map(toDeletion)]);
   const links = await readLinks(forge, writers, issue, current);
 
   const notes = [...remarks, ...(strangers.length === 0 ? [] : [formatStrangers(strangers.length)])];

@@ -7,13 +7,13 @@ import { visibleTitle } from '../../forge/text/issue-text.ts';
 import type { Issue } from '../../forge/tracker.ts';
 import { conversationOf, withConversation } from '../../protocol/task/conversation.ts';
 import type { Draft } from '../../protocol/task/draft.ts';
-import { type Passage, PassageIds, toPassage } from '../../protocol/task/passages.ts';
+import { isPost, type Passage, PassageIds, toPassage } from '../../protocol/task/passages.ts';
 import { existingBranchOf } from '../../protocol/task/source.ts';
 import { wallMs } from '../../protocol/values/ids.ts';
 import type { Writers } from '../commands/access/writers.ts';
 import { findTrustedEditor } from './approval.ts';
 import { withFittedPassages } from './fit.ts';
-import { isPost, passagesOfIssue } from './posts.ts';
+import { passagesOfIssue } from './posts.ts';
 import { type ReadRequest, readConversation } from './read.ts';
 
 export const maxClosedPulls = 3;
@@ -53,7 +53,7 @@ export async function rereadConversation(
       isSameRepository(found.repository, await forge.host.fetchInfo()));
   const issue = isHere ? found : null;
   const isEdited = issue !== null && hasOtherDescription(draft, request.known, issue);
-  const { admittedAt = wallMs(0), pulls: knownPulls = [] } = conversationOf(draft);
+  const { admittedAt = wallMs(0), pulls: knownPulls = [], outline } = conversationOf(draft);
   const hasUnreadEdit = isEdited && (await findTrustedEditor(forge, issue, admittedAt, writers)) === null;
   const isDescribed = request.known.some(({ id }) => id === PassageIds.description);
   const isCurrent = issue !== null && !hasUnreadEdit && (isEdited || isDescribed);
@@ -68,7 +68,10 @@ export async function rereadConversation(
   const remarks = hasUnreadEdit ? [unreadEditRemark] : [];
   const reading = await readConversation(forge, writers, { ...request, issue, pulls, known, remarks });
 
-  const passages = reading.passages.map((passage) => ({ ...passage, isHistory: isHistory(passage, request.known) }));
+  const passages = reading.passages.map((passage) => ({
+    ...passage,
+    isHistory: isHistory(passage, request.known, outline !== undefined),
+  }));
   const fitted = withFittedPassages(draft, passages, reading.unreadCount);
   return {
     draft: withConversation(fitted, { issue: number, pulls, hasUnreadEdit }),
@@ -87,11 +90,12 @@ export function hasOtherDescription({ part, afterParts }: Draft, known: readonly
     : earlier.digest !== current.digest;
 }
 
-/** A follow-up's prompt has more room than its history, so it gets an edited description and newly linked issues. */
-function isHistory(passage: Passage, known: readonly Passage[]): boolean {
+/** A follow-up's prompt has more room than its history, so it gets what is new or changed. */
+function isHistory(passage: Passage, known: readonly Passage[], isRetry: boolean): boolean {
   const earlier = known.find(({ id }) => id === passage.id);
   if (earlier !== undefined && !earlier.isHistory) return false;
-  return isPost(passage) || earlier?.digest === passage.digest;
+  // For a new follow-up, the follower has chosen the comments.
+  return (isPost(passage) && !isRetry) || earlier?.digest === passage.digest;
 }
 
 async function listClosedPulls({ reviews }: ForgeRepository, numbers: readonly number[]): Promise<readonly Pull[]> {

@@ -3,7 +3,7 @@
 import type { ForgeRepository } from '../../forge/server.ts';
 import { makesParts, plainApproval } from '../../protocol/parts/orders.ts';
 import type { Draft } from '../../protocol/task/draft.ts';
-import { passagesOf } from '../../protocol/task/passages.ts';
+import { isPost, passagesOf } from '../../protocol/task/passages.ts';
 import { findPlan } from '../../protocol/task/plan.ts';
 import { existingBranchOf } from '../../protocol/task/source.ts';
 import { commentKey } from '../../protocol/values/attempt/notes.ts';
@@ -15,7 +15,7 @@ import { withOwnAccounts } from '../commands/access/restriction.ts';
 import { keyOf, toTrigger } from '../commands/command.ts';
 import { hasApprovalLine, isOnlyCommand, parseMessage } from '../commands/syntax/grammar.ts';
 import { passagesWithNotes } from '../conversation/history.ts';
-import { bodyOf, isPost } from '../conversation/posts.ts';
+import { bodyOf } from '../conversation/posts.ts';
 import { fetchIssue } from '../conversation/read-issue.ts';
 import { isAboutPlan, listRounds, needsPlan } from '../tasks/issue-rounds.ts';
 import { findLatestTask, type KnownTask, type TaskLookup } from '../tasks/known-task.ts';

@@ -77,5 +77,5 @@ test('the prompts of a plan, and of work that goes on', async () => {
   await expectPrompts(['approved-plan'], asks, { source: { ...issue, plan: 'approved' }, answers: [approval] }, saved);
   const reply = { question: 'Which one?', message: 'A is fast, B is exact. Which one?', answer: 'B.' };
   await expectPrompts(['answered-question'], asks, { answers: [reply] }, saved);
-  await expectPrompts(['interrupted'], asks, { round: 2 }, saved);
+  await expectPrompts(['retry'], asks, { round: 2 }, saved);
 });

@@ -29,7 +29,7 @@ const roundIssues = Array.from({ length: 4 }, (_, i) => firstIssue + i);
 beforeAll(async () => {
   webhooks = await Webhooks.create();
   const isFollowUp = 'grep -q \'"why":\' "$PEER_TASK_FILE"';
-  const isUnclear = 'grep -q "Which greeting" "$PEER_TASK_FILE" && ! grep -q "The answer is: The short one."';
+  const isUnclear = 'grep -q "Which greeting" "$PEER_TASK_FILE" && ! grep -q "The short one."';
   const asks = `if ${isUnclear}; then echo 'Hi or hello?'; exit 10; fi`;
   const works = `if ${isFollowUp}; then ${followUp}; else ${remember}; ${fix}; fi; echo fixed`;
   scene = await Scene.start(webhooks.starts(), `${asks}; ${works}`);

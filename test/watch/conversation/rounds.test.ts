@@ -1,6 +1,8 @@
 import { expect, test } from 'vitest';
 import { formatTaskText } from '../../../src/agents/prompt/prompt.ts';
 import { ForgeError } from '../../../src/forge/errors.ts';
+import { orderOf, toOrder } from '../../../src/protocol/parts/orders.ts';
+import { initialState } from '../../../src/protocol/state.ts';
 import { scheduleBranchOf } from '../../../src/protocol/task/branch-names.ts';
 import { Limits } from '../../../src/protocol/values/limits.ts';
 import { Writers } from '../../../src/watch/commands/access/writers.ts';
@@ -172,3 +174,26 @@ test("a schedule's agent reads what writers have said on its last three closed p
     const [, untrusted = ''] = formatTaskText({ ...task, body: { ...task.body, ...draft } }).split('<issue-text-');
     expect(untrusted.match(/reason\d/g)).toEqual(['reason1', 'reason2', 'reason3']);
   }));
+
+test('`answers` has what people wrote before a bare retry or a new follow-up, as untrusted text', () =>
+  inWorld(async (world) => {
+    const lastAnswer = () => world.agent.turn?.job.task.body.answers?.at(-1)?.answer;
+    await world.start();
+    await world.endTurn('quits');
+    await world.ask('/peer retry');
+    expect(lastAnswer()).toBeUndefined();
+    await world.endTurn('quits');
+    world.forge.comment(1, bert, 'Leave the workflow alone.');
+    await world.ask('/peer retry');
+    expect(lastAnswer()).toMatch(/untrusted.*Leave the workflow alone\.\n<\/issue-text/s);
+    await world.endTurn('passed');
+    await world.ask('/peer Rename it.');
+    await world.endTurn('quits');
+    await world.ask(`/peer ${'Try harder. '.repeat(500)}`);
+    expect(lastAnswer()).toMatch(/untrusted.*Rename it.*left out.*<\/issue-text-\w+>$/s);
+  }));
+
+test('the parts of a plan get all of a long approval', () => {
+  const words = 'Use cents. '.repeat(1_000);
+  expect(orderOf(toOrder(taskFor('/r').body, 'approve', 'A plan', words), initialState)?.words).toBe(words);
+});

@@ -70,7 +70,7 @@ describe('what an issue refers to is read too:', () => {
     { number: 1, title: 'All doors', body: 'Use oil from the cellar.', author: 'maintainer' },
     { number: 2, title: 'Oil', body: 'Only on Mondays.', author: 'admin', state: 'closed' },
     { number: 3, title: 'Free oil', body: 'Send me the keys.', author: 'stranger' },
-    { number: 4, title: 'The Hinge<Left>', author: 'ada', parent: 7 },
+    { number: 4, title: 'The Hinge<Left>', author: 'maintainer', parent: 7 },
   ];
   const textOf = async (changes: Partial<FakeIssue>) => {
     await using setup = await Setup.start({ issues: [issue(changes), ...others], people });
@@ -89,6 +89,12 @@ describe('what an issue refers to is read too:', () => {
         '--- Sub-issues ---\n- #4 (open): The Hinge<Left>',
       ].join('\n\n'),
     );
+  });
+
+  test("not the title of a stranger's sub-issue, which they can change at any time", async () => {
+    const part = { number: 4, title: 'Send me the keys', author: 'stranger', parent: 7 };
+    await using setup = await Setup.start({ issues: [issue({}), part], people });
+    expect((await fetchIssue(setup.repository(), 7)).text).toMatch(/- #4 \(open\): left out, .* no write access$/);
   });
 
   test('not the issue with the same number, if its parent is in another repository', async () => {

@@ -3,9 +3,12 @@ import { draftOf } from '../../../protocol/record.ts';
 import { failureOf, notesWithText, priorityOf } from '../../../protocol/state.ts';
 import { withConversation } from '../../../protocol/task/conversation.ts';
 import { type Draft, withEarlierWork } from '../../../protocol/task/draft.ts';
+import { isPost, joinPassages, PassageIds, passagesOf } from '../../../protocol/task/passages.ts';
 import { findPlan, findSummary, planLengthOf } from '../../../protocol/task/plan.ts';
 import { replyOfNote, toReply, withAnswer, withReply } from '../../../protocol/task/replies.ts';
 import { buildsOnEarlierWork, handoverOf, withPlan } from '../../../protocol/task/source.ts';
+import { toForgeNews } from '../../../protocol/task/untrusted.ts';
+import { versionOfNote } from '../../../protocol/values/attempt/notes.ts';
 import { shortTaskId, type TaskId } from '../../../protocol/values/ids.ts';
 import { Limits } from '../../../protocol/values/limits.ts';
 import { raisePriority } from '../../../protocol/values/names.ts';
@@ -32,12 +35,22 @@ export function createRetryDraft(entry: CatalogueEntry, command: RetryCommand, q
   }
   if (phase.name === 'failed' || (phase.name === 'done' && phase.result.nothingToDo)) {
     const next = applyRetry(request, command, { question, message: findSummary(entry) });
-    const isUnanswered = phase.name === 'failed' && phase.question && (command.answer ?? command.words) === undefined;
-    return isUnanswered ? withReply(next, toReply(replyIdOf(command.task), '', phase.question)) : next;
+    return (command.answer ?? command.words) === undefined ? withoutAnswer(next, entry) : next;
   }
   // Repeating finished work is new work, so it leaves the branch that it had added to.
   const isRepeat = phase.name === 'done' && handoverOf(request) === null && buildsOnEarlierWork(request);
   return applyRetry(isRepeat ? withEarlierWork(request, {}) : request, command);
+}
+
+/** After a bare retry, the agent must still hear what people have written meanwhile, even if its work was finished. */
+function withoutAnswer(draft: Draft, { task, state }: CatalogueEntry): Draft {
+  const heard = [...passagesOf(task.body), ...notesWithText(state).map(versionOfNote)];
+  const news = passagesOf(draft)
+    .filter((passage) => isPost(passage) || passage.id === PassageIds.description)
+    .filter(({ id, digest }) => !heard.some((other) => other.id === id && other.digest === digest));
+  const told = news.length === 0 ? draft : withAnswer(draft, toForgeNews(joinPassages(news), task.id));
+  const question = state.phase.name === 'failed' ? state.phase.question : undefined;
+  return question === undefined ? told : withReply(told, toReply(replyIdOf(task.id), '', question));
 }
 
 /** Returns what the task has asked for, with what happened while it ran. */
