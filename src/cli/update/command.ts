@@ -22,7 +22,6 @@ export function addUpdateCommand(program: Command, context: Context): void {
       `
 Examples:
   peer update ./issue-mesh-0.6.0.tgz
-  peer update issue-mesh@0.6.0
   peer update --all ./issue-mesh-0.6.0.tgz
 
 The new version is stored in the state folder, and the installed version stays.

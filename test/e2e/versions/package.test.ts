@@ -134,9 +134,9 @@ describe.runIf(isLongRun)(isLongRun ? 'from a git repository, npm' : leftToLongR
     await works(await installInProject(spec, folder, env), env);
   });
 
-  it.for([oldest, newest])("of $name installs the program with the README's line", async ({ program }, { skip }) => {
+  it.for([oldest, newest])("of $name installs the program with the guide's line", async ({ program }, { skip }) => {
     skip(program === null, 'this Node is not on this machine');
-    expect(readFileSync(join(root, 'README.md'), 'utf8')).toContain(installLine);
+    expect(readFileSync(join(root, 'docs/getting-started/installation.md'), 'utf8')).toContain(installLine);
     const at = mkdtempSync(join(folder, 'machine-'));
     const prefix = join(at, 'prefix');
     const env = emptyMachine(at, program ?? '');

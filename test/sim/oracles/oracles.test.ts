@@ -5,5 +5,7 @@ import { found, recorded, task } from './histories.ts';
 it('the judge reports only the first violations', () => {
   const leaders = ['alpha', 'beta'];
   const leads: Observation = { at: 5, peer: 'alpha', type: 'leads', task: task.id, leaders };
-  expect(found(recorded(), ...Array.from({ length: 100 }, () => leads)).length).toBeLessThan(50);
+  const { length } = found(recorded(), ...Array.from({ length: 100 }, () => leads));
+  expect(length).toBeGreaterThan(0);
+  expect(length).toBeLessThan(50);
 });

@@ -11,8 +11,8 @@ test('an edit is logged as its changed lines', () => {
   expect(formatInputDetails(edit)).toEqual(['  -   helo();', '  +   hello();', '  +   bye();']);
 });
 
-test('a command of several lines is logged whole', () => {
-  expect(formatInputDetails({ command: 'cd web\nnpm test' })).toEqual(['  | npm test']);
+test('the details of a command have every line after its first', () => {
+  expect(formatInputDetails({ command: 'cd web\nnpm ci\nnpm test' })).toEqual(['  | npm ci', '  | npm test']);
 });
 
 test('what is cut is counted', () => {
