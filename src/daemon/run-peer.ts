@@ -35,6 +35,7 @@ import type { StartFlags, StartOptions } from './startup/start-options.ts';
 import { startService } from './startup/start-service.ts';
 import { announceStart, formatAgents, logWarnings, printReady } from './startup/startup-output.ts';
 import { importLegacyEndedPulls } from './watching/ended-pulls.ts';
+import { KnownPulls } from './watching/known-pulls.ts';
 import { type RunningWatcher, startWatching } from './watching/start-watching.ts';
 import { startWebhookListener, webhookPath } from './watching/webhooks.ts';
 
@@ -189,7 +190,9 @@ const saveNameOnRename = (home: Home, service: PeerService): (() => void) =>
 async function startForgeJobs(peer: RunningPeer): Promise<RunningWatcher> {
   const { context, home, service, offer, log, resources } = peer;
   await importLegacyEndedPulls(service, home.legacyPulls);
-  const watcher = startWatching(context, service, offer.catalogue, log, peer.updatedAt);
+  const knownPulls = await KnownPulls.open(home.knownPulls, () => service.view().pulls());
+  resources.defer(knownPulls.keepSaving());
+  const watcher = startWatching(context, service, offer.catalogue, log, peer.updatedAt, knownPulls);
   resources.defer(() => watcher.close());
   resources.defer(startProgressReporter(context, service, watcher.hasQuota));
   return watcher;

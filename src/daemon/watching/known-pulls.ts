@@ -1,7 +1,10 @@
 import { z } from 'zod';
+import { every } from '../../base/supervisor.ts';
 import { tryReadFile, writeAtomically } from '../../peer/home/files.ts';
 import { Limits } from '../../protocol/values/limits.ts';
 import { type PullRequestStatus, pullIdOf, pullStatusSchema } from '../../protocol/watch.ts';
+
+const saveIntervalMs = 10_000;
 
 /**
  * The last status of each pull request, also from before this peer's start. The mesh keeps statuses only in memory.
@@ -34,6 +37,11 @@ export class KnownPulls {
 
   list(): readonly PullRequestStatus[] {
     return [...new Map([...this.#restored, ...this.#listCurrent()].map((pull) => [pullIdOf(pull), pull])).values()];
+  }
+
+  /** Returns a function that stops the saving. */
+  keepSaving(): () => void {
+    return every('saving the statuses of pull requests', saveIntervalMs, () => this.save());
   }
 
   /** Writes the file if more than a status's time has changed. */

@@ -20,6 +20,7 @@ import { submitBacklog } from '../../watch/intake/backlog.ts';
 import { prepareWatch } from '../../watch/intake/prepare-watch.ts';
 import { Watcher } from '../../watch/intake/watcher.ts';
 import { reportBranchStates } from './folder-branches.ts';
+import type { KnownPulls } from './known-pulls.ts';
 import { watchSchedules } from './schedules.ts';
 import { replaceSkippedPlans } from './skipped-plans.ts';
 import { unwatchedPullsPoll } from './unwatched-pulls.ts';
@@ -68,12 +69,13 @@ export function startWatching(
   catalogue: SpecialistCatalogue,
   log: Log,
   updatedAt = wallMs(0),
+  knownPulls?: KnownPulls,
 ): RunningWatcher {
   // Failed polls are not retried: the next one follows soon.
   const server = openForge(context.env, { isPolling: true, retryDelaysMs: [] });
   const hasLogin = (): boolean => server.loginProblem()?.code !== 'no-token';
   const clock = supervisedClock('watching repositories');
-  const watchedIssues = new WatchedIssues(context, service, catalogue, log, updatedAt);
+  const watchedIssues = new WatchedIssues(context, service, catalogue, log, updatedAt, knownPulls);
   const createWatcher = (): Watcher =>
     new Watcher({
       server,
