@@ -55,7 +55,7 @@ export class Drain {
     if (this.#pendingCommand === null) return;
     const id = this.#pendingCommand;
     this.#pendingCommand = null;
-    this.#deps.salvage.onExit(this.#deps.worker.runs, step);
+    this.#deps.salvage.onExit(this.#deps.worker.unconfirmedCosts, step);
     this.#deps.leaders.drain(step);
     step.reply(id, { type: 'drained' });
   }

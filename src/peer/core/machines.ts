@@ -18,7 +18,9 @@ import { Membership } from './mesh/membership.ts';
 import { Pruning } from './pruning.ts';
 import { Requests } from './requests/requests.ts';
 import { Submissions } from './requests/submissions.ts';
+import type { ClaimEvent } from './step/claim-events.ts';
 import type { CoreConfig } from './step/io.ts';
+import type { Step } from './step/step.ts';
 import type { StoredState } from './step/stored.ts';
 import { TaskUpdates } from './task-updates.ts';
 import { Catalogue } from './tasks/catalogue.ts';
@@ -91,9 +93,16 @@ export function createMachines(config: CoreConfig, stored: StoredState, tasks: r
   const watches = new Watches(config, membership, stored);
   const mover = new WorkMover(config, catalogue, membership, watches);
   const salvage = new Salvage(config, catalogue, membership, requests);
-  const worker = new Worker(config, catalogue, funds, mover, salvage);
+  const worker = new Worker({
+    config,
+    catalogue,
+    funds,
+    mover,
+    salvage,
+    onRunClosed: (run, step) => salvage.onRunClosed(run, step),
+  });
   const absences = new Absences(config.timing, membership, members);
-  const claims = new ClaimBook({ config, catalogue, membership, absences, worker });
+  const claims = new ClaimBook({ config, catalogue, membership, absences, runs: worker });
   const bidder = new Bidder({ config, catalogue, membership, worker, availability, mover, claims, salvage, watches });
   const incompatiblePeers = new IncompatiblePeers(config.timing, membership);
   const pollers = new Pollers(config, membership, watches, incompatiblePeers, now.monoMs);
@@ -102,8 +111,9 @@ export function createMachines(config: CoreConfig, stored: StoredState, tasks: r
   const pruning = new Pruning(deps, { seats, leaders, worker, bidder, resolutions }, pulls);
   const taskUpdates = new TaskUpdates(deps, { seats, generations, leaders, worker, bidder, pruning });
   const claimedEnds = new ClaimedEnds({ config, catalogue, membership, absences, claims, taskUpdates });
+  const notify = (event: ClaimEvent, step: Step): void => dispatchClaimEvent(worker, bidder, event, step);
   const claimKeeper = new ClaimKeeper(
-    { config, catalogue, membership, absences, claims, claimedEnds, salvage, worker, bidder },
+    { config, catalogue, membership, absences, claims, claimedEnds, salvage, runs: worker, notify },
     now.monoMs,
   );
   return {
@@ -143,4 +153,17 @@ export function createMachines(config: CoreConfig, stored: StoredState, tasks: r
       drainTimeoutMs: config.timing.drainTimeoutMs,
     }),
   };
+}
+
+function dispatchClaimEvent(worker: Worker, bidder: Bidder, event: ClaimEvent, step: Step): void {
+  switch (event.type) {
+    case 'claim-needed':
+      return worker.onClaimNeeded(event.run.id);
+    case 'may-start':
+      return worker.onMayStart(event.run.id, bidder.termsFor(event.run.task.id, step), step);
+    case 'claim-lost':
+      return worker.onClaimLost(event.run.id, event.why, step);
+    case 'claims-changed':
+      return bidder.scheduleBids(step);
+  }
 }

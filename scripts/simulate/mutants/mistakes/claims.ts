@@ -11,7 +11,7 @@ const mistakes: readonly Mutant[] = [
     edits: edit(
       `${folder}/claim-keeper.ts`,
       'if (claims.needsClaim(run.task, step.monoMs)) {',
-      'if (run.pendingAssignment !== null && claims.needsClaim(run.task, step.monoMs)) {',
+      'if (run.isWaiting && claims.needsClaim(run.task, step.monoMs)) {',
     ),
   },
   {

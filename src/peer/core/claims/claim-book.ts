@@ -10,12 +10,11 @@ import { Limits } from '../../../protocol/values/limits.ts';
 import { isRecheck } from '../../../protocol/values/task-key.ts';
 import { watchKeyOf } from '../../../protocol/watch.ts';
 import type { Membership } from '../mesh/membership.ts';
+import type { Claimant, ClaimQueries, RunQueries } from '../step/claim-events.ts';
 import type { CoreConfig } from '../step/io.ts';
 import type { Step } from '../step/step.ts';
 import type { Catalogue } from '../tasks/catalogue.ts';
 import { isDuplicate } from '../tasks/rounds.ts';
-import type { Run } from '../worker/run.ts';
-import type { Worker } from '../worker/worker.ts';
 import type { Absences } from './absences.ts';
 import { type CachedClaim, ClaimCache } from './claim-cache.ts';
 
@@ -24,11 +23,11 @@ interface ClaimBookDeps {
   readonly catalogue: Catalogue;
   readonly membership: Membership;
   readonly absences: Absences;
-  readonly worker: Pick<Worker, 'findRun'>;
+  readonly runs: RunQueries;
 }
 
 /** Answers what the claims that this peer has read allow. `ClaimKeeper` reads and writes them. */
-export class ClaimBook {
+export class ClaimBook implements ClaimQueries {
   readonly #deps: ClaimBookDeps;
   readonly #caches = new Map<string, ClaimCache>();
   readonly #names = new WeakMap<Task, string>();
@@ -90,14 +89,14 @@ export class ClaimBook {
     return this.#deps.absences.isApart(now) || this.activeHolderOf(this.claimOf(task)) !== null;
   }
 
-  isHeldBy({ task, attempt }: Pick<Run, 'task' | 'attempt'>): boolean {
+  isHeldBy({ task, attempt }: Pick<Claimant, 'task' | 'attempt'>): boolean {
     const holder = this.claimOf(task)?.holder;
     return holder?.peer === this.#deps.config.self && holder.task === task.id && holder.attempt === attempt;
   }
 
   /** C4: returns why this attempt must not run here, or null if it may claim the work. */
   findObstacle(task: Task, attempt: number, step: Step): Cause | null {
-    const { config, catalogue, membership, worker } = this.#deps;
+    const { config, catalogue, membership, runs } = this.#deps;
     const claim = this.claimOf(task);
     if (claim === undefined || isRecheck(task.body) || this.isHeldBy({ task, attempt })) return null;
     if (claim.ends.length > 0 && catalogue.findEndedTwinOf(task.id) !== null) return { code: 'claimed' };
@@ -107,7 +106,7 @@ export class ClaimBook {
     const contender = { peer: config.self, task: task.id, attempt, hasQuorum: this.#hasQuorum(task) };
     const facts = {
       attempts: catalogue.get(holder.task)?.state.attempts ?? [],
-      isRunningHere: worker.findRun(run)?.end === null,
+      isRunningHere: runs.findClaimant(run)?.hasReported === false,
       hasLapsedWhileApart: this.#lapsedWhileApart.get(holder.peer)?.has(run) === true,
     };
     if (mayReplace(holder, contender, facts)) return null;
@@ -129,7 +128,7 @@ export class ClaimBook {
   }
 
   /** Returns the holder that a claim for this run would name now. */
-  describe({ task, attempt }: Run): ClaimHolder {
+  describe({ task, attempt }: Claimant): ClaimHolder {
     const { config, membership } = this.#deps;
     const { key, round } = task.body;
     const sees = membership

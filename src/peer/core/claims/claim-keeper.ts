@@ -6,12 +6,10 @@ import { activePhase } from '../../../protocol/state.ts';
 import type { Repository } from '../../../protocol/task/repository.ts';
 import { type CommandId, type MonoMs, type PeerId, runIdOf } from '../../../protocol/values/ids.ts';
 import type { Membership } from '../mesh/membership.ts';
+import type { Claimant, ClaimEvent, RunQueries } from '../step/claim-events.ts';
 import type { CoreConfig, InputOf } from '../step/io.ts';
 import type { Step } from '../step/step.ts';
 import type { Catalogue } from '../tasks/catalogue.ts';
-import type { Bidder } from '../worker/bidder.ts';
-import type { Run } from '../worker/run.ts';
-import type { Worker } from '../worker/worker.ts';
 import type { Absences } from './absences.ts';
 import type { ClaimBook } from './claim-book.ts';
 import type { CachedClaim, ClaimCache } from './claim-cache.ts';
@@ -26,8 +24,8 @@ interface ClaimKeeperDeps {
   readonly claims: ClaimBook;
   readonly claimedEnds: ClaimedEnds;
   readonly salvage: Salvage;
-  readonly worker: Worker;
-  readonly bidder: Bidder;
+  readonly runs: RunQueries;
+  readonly notify: (event: ClaimEvent, step: Step) => void;
 }
 
 /** What a claim should say next. `delete` removes its ref. */
@@ -39,7 +37,7 @@ interface ClaimChange {
 }
 
 /**
- * Keeps the claims at the git servers in step with this peer's runs. `update` compares the two, starts or stops runs,
+ * Keeps the claims at the git servers in step with this peer's runs. `update` compares the two, notifies the worker,
  * and sends each repository the next request. So a lost response or a restart needs no handling of its own.
  */
 export class ClaimKeeper {
@@ -102,7 +100,7 @@ export class ClaimKeeper {
   }
 
   onResponse({ repository, response }: InputOf<'claim-response'>, step: Step): void {
-    const { membership, claims, claimedEnds, bidder } = this.#deps;
+    const { membership, claims, claimedEnds, notify } = this.#deps;
     const cache = claims.cacheOf(repository);
     for (const { content } of response.type === 'read' ? response.refs : [])
       if (typeof content?.claim === 'object') claimedEnds.apply(content.claim, step);
@@ -111,12 +109,12 @@ export class ClaimKeeper {
       this.#announce(cache, request.name, membership.neighbours(), step);
     // C8: an outage keeps no agent from starting.
     if (response.type === 'unreachable') for (const run of this.#runsIn(cache)) this.#supervise(run, true, step);
-    bidder.scheduleBids(step);
+    notify({ type: 'claims-changed' }, step);
   }
 
   /** With the commit of a neighbour's claim, a failover needs one push and no read. */
   onAnnouncement({ repository, name, commit, holder, ends }: MessageOf<'claim'>, step: Step): void {
-    const { config, claims, claimedEnds, bidder } = this.#deps;
+    const { config, claims, claimedEnds, notify } = this.#deps;
     if (!claims.usesClaims(repository)) return;
     const cache = claims.cacheOf(repository);
     const cached = cache.claims.get(name);
@@ -126,32 +124,32 @@ export class ClaimKeeper {
     const hasAllEnds = ends.every((end) => claimedEnds.isKnown(end));
     const times = { writtenAt: step.wallMs, seenAt: step.monoMs };
     cache.claims.set(name, { ...times, commit: hasAllEnds ? commit : null, holder, ends });
-    bidder.scheduleBids(step);
+    notify({ type: 'claims-changed' }, step);
   }
 
   update(step: Step): void {
-    const { config, claims, claimedEnds, worker } = this.#deps;
+    const { config, claims, claimedEnds, runs } = this.#deps;
     if (config.claimSecret === undefined) return;
     // A running peer ticks every 5 s, so this process was suspended.
     if (step.monoMs - this.#updatedAt >= config.timing.silenceTimeoutMs) this.onWake(step);
     this.#updatedAt = step.monoMs;
     this.#settleSalvage(step);
-    for (const run of worker.runs) this.#supervise(run, false, step);
+    for (const run of runs.claimants) this.#supervise(run, false, step);
     const unwritten = Map.groupBy(claimedEnds.listUnwritten(step), ({ body }) => claims.cacheOf(body.repository));
     for (const cache of claims.caches) if (!cache.isBusy) this.#sendNext(cache, unwritten.get(cache) ?? [], step);
   }
 
-  /** Starts a run once it holds its claim, and stops one whose work is claimed elsewhere. */
-  #supervise(run: Run, hasFailed: boolean, step: Step): void {
-    const { claims, worker, bidder } = this.#deps;
+  /** Tells the worker when a run holds its claim, or when its work is claimed elsewhere. */
+  #supervise(run: Claimant, hasFailed: boolean, step: Step): void {
+    const { claims, notify } = this.#deps;
     if (claims.needsClaim(run.task, step.monoMs)) {
-      run.needsClaim = true;
+      if (!run.needsClaim) notify({ type: 'claim-needed', run }, step);
       const obstacle = claims.findObstacle(run.task, run.attempt, step);
-      if (obstacle !== null) return worker.displace(run, obstacle, step);
+      if (obstacle !== null) return notify({ type: 'claim-lost', run, why: obstacle }, step);
       const isRefused = claims.cacheOf(run.task.body.repository).isRefused(step.monoMs);
       if (!claims.isHeldBy(run) && !isRefused && !hasFailed) return;
     }
-    if (run.pendingAssignment !== null) worker.start(run, bidder.termsFor(run.task.id, step), step);
+    if (run.isWaiting) notify({ type: 'may-start', run }, step);
   }
 
   /** C7: the work of a superseded run is the newest only if no other PC has taken the claim in the meantime. */
@@ -182,9 +180,9 @@ export class ClaimKeeper {
   #findChange(cache: ClaimCache, [endedTask]: readonly Task[], step: Step): ClaimChange | null {
     const { config, absences, claims } = this.#deps;
     const claiming = this.#runsIn(cache).filter((run) => this.#mustWrite(run, step));
-    const run = claiming.find(({ pendingAssignment }) => pendingAssignment !== null) ?? claiming[0];
+    const run = claiming.find(({ isWaiting }) => isWaiting) ?? claiming[0];
     if (run !== undefined)
-      return { name: claims.nameOf(run.task), holder: claims.describe(run), isAwaited: run.pendingAssignment !== null };
+      return { name: claims.nameOf(run.task), holder: claims.describe(run), isAwaited: run.isWaiting };
     if (endedTask !== undefined)
       return { name: claims.nameOf(endedTask), holder: claims.activeHolderOf(claims.claimOf(endedTask)) };
     for (const [name, claim] of cache.claims) if (this.#mustRelease(claim, step)) return { name, holder: null };
@@ -196,22 +194,22 @@ export class ClaimKeeper {
     return null;
   }
 
-  #mustWrite(run: Run, step: Step): boolean {
+  #mustWrite(run: Claimant, step: Step): boolean {
     const { config, claims } = this.#deps;
-    if (run.stopReason !== null || !claims.needsClaim(run.task, step.monoMs)) return false;
+    if (run.isStopped || !claims.needsClaim(run.task, step.monoMs)) return false;
     const claim = claims.claimOf(run.task);
     if (claim?.holder && claims.isHeldBy(run))
       return isRenewalDue(claim.holder, claims.describe(run), step.monoMs - claim.seenAt, config.timing);
     // An ended run needs the claim until its outcome is committed, but must not compete with its successor.
-    if (run.end !== null && claims.activeHolderOf(claim) !== null) return false;
+    if (run.hasReported && claims.activeHolderOf(claim) !== null) return false;
     return claims.findObstacle(run.task, run.attempt, step) === null;
   }
 
   /** A claim outlasts its run for a moment, so that the next attempt starts on the side that has the checkpoint. */
   #mustRelease(claim: CachedClaim, step: Step): boolean {
-    const { config, claims, worker } = this.#deps;
+    const { config, claims, runs } = this.#deps;
     const { holder } = claim;
-    if (holder?.peer !== config.self || worker.findRun(runIdOf(holder.task, holder.attempt)) !== undefined)
+    if (holder?.peer !== config.self || runs.findClaimant(runIdOf(holder.task, holder.attempt)) !== undefined)
       return false;
     const idleSince = this.#idleSince.get(claim) ?? step.monoMs;
     this.#idleSince.set(claim, idleSince);
@@ -227,9 +225,11 @@ export class ClaimKeeper {
     step.sendAll(recipients, { type: 'claim', repository, name, commit, holder, ends });
   }
 
-  #runsIn(cache: ClaimCache): readonly Run[] {
-    const { claims, worker } = this.#deps;
-    return worker.runs.filter(({ needsClaim, task }) => needsClaim && claims.cacheOf(task.body.repository) === cache);
+  #runsIn(cache: ClaimCache): readonly Claimant[] {
+    const { claims, runs } = this.#deps;
+    return runs.claimants.filter(
+      ({ needsClaim, task }) => needsClaim && claims.cacheOf(task.body.repository) === cache,
+    );
   }
 
   get #isLeaving(): boolean {

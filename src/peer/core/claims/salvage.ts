@@ -17,12 +17,12 @@ import { Limits } from '../../../protocol/values/limits.ts';
 import { addUsd, formatUsd } from '../../../protocol/values/money.ts';
 import type { Membership } from '../mesh/membership.ts';
 import type { Requests } from '../requests/requests.ts';
+import type { ClosedRun, RunCost, SalvageQueries } from '../step/claim-events.ts';
 import type { CoreConfig } from '../step/io.ts';
 import type { Step } from '../step/step.ts';
 import type { Catalogue, CatalogueEntry } from '../tasks/catalogue.ts';
 import { isDuplicate } from '../tasks/rounds.ts';
 import { salvagedWorkOf } from '../tasks/saved-work.ts';
-import { finalCostOf, type Run } from '../worker/run.ts';
 
 type Offer = Omit<MessageOf<'salvaged'>, 'type'>;
 type AttemptCost = Pick<AttemptRecord, 'number' | 'costUsd' | 'agent'>;
@@ -36,7 +36,7 @@ const auditDelayMs = 10_000;
  * Keeps the work, notes and costs of this PC's attempts when the sides meet, and their task or its history loses (C7).
  * The surviving task continues from that work, preferably on this PC.
  */
-export class Salvage {
+export class Salvage implements SalvageQueries {
   readonly #config: CoreConfig;
   readonly #catalogue: Catalogue;
   readonly #membership: Membership;
@@ -82,13 +82,12 @@ export class Salvage {
       .reduce(addUsd, discardedUsdOf(entry));
   }
 
-  onRunRemoved(run: Run, costUsd: number | null, step: Step): void {
-    const { task, attempt, agent, end, notes, replicator } = run;
+  onRunClosed(run: ClosedRun, step: Step): void {
+    const { task, attempt, agent, costUsd, notes, checkpoint } = run;
     const cost = { number: attempt, costUsd, agent };
     if (costUsd) this.#unaudited = [...this.#unaudited, { task: task.id, cost, at: step.monoMs }];
-    if (end !== null || run.stopReason !== 'displaced') return;
+    if (!run.isDisplaced) return;
     this.#keepCost(task.id, cost, step);
-    const checkpoint = replicator.latestCheckpoint;
     const saved = checkpoint === null ? run.resumedWork : { task: task.id, checkpoint, holders: [this.#config.self] };
     const { key, round } = task.body;
     const replaces = this.#catalogue.findOpenTaskOf(task.body)?.state.checkpoint?.blob ?? null;
@@ -167,9 +166,9 @@ export class Salvage {
   }
 
   /** The peer exits. No leader has confirmed the ends of these runs, so their costs would be lost. */
-  onExit(runs: readonly Run[], step: Step): void {
+  onExit(runs: readonly RunCost[], step: Step): void {
     for (const run of runs)
-      this.#keepCost(run.task.id, { number: run.attempt, costUsd: finalCostOf(run), agent: run.agent }, step);
+      this.#keepCost(run.task.id, { number: run.attempt, costUsd: run.costUsd, agent: run.agent }, step);
   }
 
   #share(offer: Offer, step: Step): void {

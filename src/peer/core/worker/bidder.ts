@@ -8,9 +8,8 @@ import type { Task } from '../../../protocol/record.ts';
 import { activePhase, type TaskState } from '../../../protocol/state.ts';
 import { isSupportedDraft } from '../../../protocol/task/draft.ts';
 import { type MonoMs, monoMs, type PeerId, type TaskId, type WallMs } from '../../../protocol/values/ids.ts';
-import type { ClaimBook } from '../claims/claim-book.ts';
-import type { Salvage } from '../claims/salvage.ts';
 import type { Membership } from '../mesh/membership.ts';
+import type { ClaimQueries, SalvageQueries } from '../step/claim-events.ts';
 import type { CoreConfig } from '../step/io.ts';
 import type { Step } from '../step/step.ts';
 import type { Catalogue, CatalogueEntry } from '../tasks/catalogue.ts';
@@ -38,8 +37,8 @@ interface BidderDeps {
   readonly worker: Worker;
   readonly availability: Availability;
   readonly mover: WorkMover;
-  readonly claims: ClaimBook;
-  readonly salvage: Salvage;
+  readonly claims: ClaimQueries;
+  readonly salvage: SalvageQueries;
   readonly watches: Watches;
 }
 

@@ -3,7 +3,7 @@ import type { MessageOf } from '../../../protocol/messages.ts';
 import { runIdOf } from '../../../protocol/values/ids.ts';
 import { Limits } from '../../../protocol/values/limits.ts';
 import { addUsd } from '../../../protocol/values/money.ts';
-import type { Salvage } from '../claims/salvage.ts';
+import type { SalvageQueries } from '../step/claim-events.ts';
 import type { Step } from '../step/step.ts';
 import type { CatalogueEntry } from '../tasks/catalogue.ts';
 import { savedWorkOf } from '../tasks/saved-work.ts';
@@ -15,7 +15,7 @@ export interface AssignmentTerms {
   readonly mayStart: boolean;
   readonly mayRunAgent: boolean;
   readonly mustTest: Job['mustTest'];
-  /** If set, `ClaimKeeper` starts the attempt once it holds the claim. */
+  /** If set, the agent starts only once the run holds its claim. */
   readonly needsClaim: boolean;
 }
 
@@ -23,9 +23,9 @@ export interface AssignmentTerms {
 export class Jobs {
   readonly #funds: Funds;
   readonly #mover: WorkMover;
-  readonly #salvage: Salvage;
+  readonly #salvage: SalvageQueries;
 
-  constructor(funds: Funds, mover: WorkMover, salvage: Salvage) {
+  constructor(funds: Funds, mover: WorkMover, salvage: SalvageQueries) {
     this.#funds = funds;
     this.#mover = mover;
     this.#salvage = salvage;

@@ -1,4 +1,3 @@
-import type { PublishStep } from '../../../protocol/agent.ts';
 import { type Checkpoint, isNewerCheckpoint } from '../../../protocol/checkpoint.ts';
 import type { Message, MessageOf } from '../../../protocol/messages.ts';
 import { splitOldFailures } from '../../../protocol/task/old-failures.ts';
@@ -7,16 +6,11 @@ import type { Now, PeerId } from '../../../protocol/values/ids.ts';
 import type { CoreConfig } from '../step/io.ts';
 import type { Step } from '../step/step.ts';
 import type { Catalogue } from '../tasks/catalogue.ts';
-import type { PublishRequest, Run, RunEnd } from './run.ts';
+import type { Run } from './run.ts';
+import type { PublishRequest, RunEnd } from './run-phase.ts';
 
 /** After this many heartbeat intervals without an answer, the worker sends to all electors to find the new leader. */
 const maxMissedHeartbeats = 2.5;
-
-/** The leader's permission for one publish operation (push, or open the pull request), and its remaining validity. */
-export interface PublishPermission {
-  readonly operation: PublishStep;
-  readonly validMs: number;
-}
 
 /** Sends a worker's messages to the leaders of its runs. Unanswered messages are resent with every heartbeat. */
 export class Reporter {
@@ -36,46 +30,44 @@ export class Reporter {
 
   /** Sends the run's current state: its outcome, its publish request, or a heartbeat. */
   sendStatus(run: Run, step: Step): void {
-    const { progress } = run;
-    if (run.end !== null) return this.sendOutcome(run, run.end, step);
-    if (run.publishRequest !== null) return this.#sendPublishRequest(run, run.publishRequest, step);
+    const { phase, progress } = run;
+    if (phase.name === 'reporting') return this.#sendOutcome(run, phase.end, step);
+    if (phase.name === 'asking') return this.#sendPublishRequest(run, phase.request, step);
     this.#sendToLeader(run, { type: 'heartbeat', ...this.#commonFields(run), progress }, step);
   }
 
+  onAck({ link }: Run, leader: PeerId, step: Step): void {
+    link.leader = leader;
+    link.ackedAt = step.monoMs;
+  }
+
   followLeader(run: Run, leader: PeerId, step: Step): void {
-    run.leader = leader;
-    run.ackedAt = step.monoMs;
+    this.onAck(run, leader, step);
     this.sendStatus(run, step);
   }
 
-  /** Asks the leader for a grant (permission) to publish. Replaces any earlier request. */
-  requestGrant(
-    run: Run,
-    { operation: publishOperation, fields }: Pick<PublishRequest, 'operation' | 'fields'>,
-    step: Step,
-  ): void {
-    run.publishRequest = { operation: publishOperation, fields, sentAtByNumber: new Map() };
-    this.#sendPublishRequest(run, run.publishRequest, step);
+  /** Sends the run's state. From now on, a grant for an earlier publish request does not count. */
+  sendFreshStatus(run: Run, step: Step): void {
+    run.link.sentAtByNumber.clear();
+    this.sendStatus(run, step);
   }
 
   /**
-   * Validates a grant from the leader. Returns null if the grant has expired or is no longer wanted. The validity
-   * counts from when the request was sent. It is capped at `publishGrantMs` and shortened to allow for clock drift.
+   * Returns how long a grant is still valid, or null if it has expired or is no longer wanted. The validity counts from
+   * when the request was sent. It is capped at `publishGrantMs` and shortened to allow for clock drift.
    */
-  acceptGrant(run: Run, message: MessageOf<'publish-grant'>, step: Step): PublishPermission | null {
-    const { publishRequest } = run;
+  acceptGrant({ phase, link }: Run, message: MessageOf<'publish-grant'>, step: Step): number | null {
     const { publishGrantMs } = this.#config.timing;
-    const sentAt = publishRequest?.sentAtByNumber.get(message.request);
-    if (publishRequest === null || sentAt === undefined || run.stopReason !== null) return null;
+    const sentAt = link.sentAtByNumber.get(message.request);
+    if (phase.name !== 'asking' || sentAt === undefined) return null;
     const validMs =
       Math.min(message.validMs, publishGrantMs) * this.#config.timing.usableGrantFraction - elapsedMs(sentAt, step.now);
     if (validMs <= 0) return null;
-    run.publishRequest = null;
-    run.ackedAt = step.monoMs;
-    return { operation: publishRequest.operation, validMs };
+    link.ackedAt = step.monoMs;
+    return validMs;
   }
 
-  sendOutcome(run: Run, end: RunEnd, step: Step): void {
+  #sendOutcome(run: Run, end: RunEnd, step: Step): void {
     const { outcome, costUsd, text, oldFailures } = end;
     if (text !== undefined || oldFailures !== undefined) this.#shareTexts(run, end, step);
     const { agent } = run;
@@ -97,18 +89,15 @@ export class Reporter {
     step.broadcast({ type: 'summary', summary });
   }
 
-  #sendPublishRequest(
-    run: Run,
-    { operation: publishOperation, fields, sentAtByNumber }: PublishRequest,
-    step: Step,
-  ): void {
+  #sendPublishRequest(run: Run, request: PublishRequest, step: Step): void {
+    const { sentAtByNumber } = run.link;
     this.#lastRequestNumber += 1;
     const { publishGrantMs } = this.#config.timing;
     for (const [requestNumber, at] of sentAtByNumber)
       if (elapsedMs(at, step.now) > publishGrantMs) sentAtByNumber.delete(requestNumber);
     sentAtByNumber.set(this.#lastRequestNumber, step.now);
     const commonFields = { ...this.#commonFields(run), request: this.#lastRequestNumber };
-    this.#sendToLeader(run, { type: 'publish-request', ...commonFields, step: publishOperation, ...fields }, step);
+    this.#sendToLeader(run, { type: 'publish-request', ...commonFields, ...request }, step);
   }
 
   #commonFields(run: Run): Pick<MessageOf<'heartbeat'>, 'task' | 'attempt' | 'checkpoint' | 'heard'> {
@@ -132,12 +121,10 @@ export class Reporter {
    * because an elector will become the next leader.
    */
   #sendToLeader(run: Run, message: Message, step: Step): void {
-    const silentMs = step.monoMs - run.ackedAt;
+    const { leader, ackedAt } = run.link;
+    const silentMs = step.monoMs - ackedAt;
     const isLeaderSilent = silentMs > maxMissedHeartbeats * this.#config.timing.heartbeatIntervalMs;
-    step.sendAll(
-      isLeaderSilent ? prependUnique(run.leader, this.#catalogue.electorate(run.task.id)) : [run.leader],
-      message,
-    );
+    step.sendAll(isLeaderSilent ? prependUnique(leader, this.#catalogue.electorate(run.task.id)) : [leader], message);
   }
 }
 

@@ -1,64 +1,44 @@
-import type { AgentReport, PublishStep, StopReason } from '../../../protocol/agent.ts';
+import type { AgentReport } from '../../../protocol/agent.ts';
 import type { SavedWork } from '../../../protocol/checkpoint.ts';
 import type { MessageOf } from '../../../protocol/messages.ts';
 import type { Task } from '../../../protocol/record.ts';
-import { activePhase, isTerminal, type Outcome, type TaskState } from '../../../protocol/state.ts';
+import { activePhase, isTerminal, type TaskState } from '../../../protocol/state.ts';
 import type { Progress } from '../../../protocol/summary.ts';
 import type { TestReport } from '../../../protocol/task/findings.ts';
-import type { OldFailures } from '../../../protocol/task/old-failures.ts';
 import type { AttemptDetails } from '../../../protocol/values/attempt/attempt-details.ts';
 import type { Note } from '../../../protocol/values/attempt/notes.ts';
 import { type MonoMs, type Now, type PeerId, type RunId, runIdOf } from '../../../protocol/values/ids.ts';
 import { Limits } from '../../../protocol/values/limits.ts';
+import type { Claimant, RunCost } from '../step/claim-events.ts';
 import type { Step } from '../step/step.ts';
 import { CheckpointReplicator } from './checkpoint-replicator.ts';
+import { type RunEnd, type RunPhase, stopReasonOf } from './run-phase.ts';
 
-/**
- * A run's request for a grant (permission) to publish. The request is resent with every heartbeat until the leader
- * answers.
- */
-export interface PublishRequest {
-  readonly operation: PublishStep;
-  readonly fields: Pick<MessageOf<'publish-request'>, 'commit' | 'expectedTip'>;
+/** A run's contact with its leader. Only `Reporter` changes it. */
+interface LeaderLink {
+  leader: PeerId;
+  /** When a leader last confirmed that this attempt is current. */
+  ackedAt: MonoMs;
   /**
-   * The send time of each copy of the request, by request number. A grant's validity counts from the send time of the
+   * The send time of each copy of the publish request, by its number. A grant's validity counts from the send time of the
    * copy that the leader answered. Older entries are kept because an answer may take longer than a heartbeat interval.
    */
   readonly sentAtByNumber: Map<number, Now>;
 }
 
-/** How a run ended. Resent until the leader confirms that it is committed. */
-export interface RunEnd {
-  readonly outcome: Outcome;
-  readonly costUsd: number | null;
-  /** The agent's plan, or its summary of finished work. */
-  readonly text?: string | undefined;
-  readonly oldFailures?: OldFailures | undefined;
-}
-
-/**
- * A publish request (`ask`) or an outcome (`end`). The worker holds it back until the run's checkpoint is replicated or
- * a timeout expires.
- */
-export type DeferredMessage =
-  | { readonly type: 'ask'; readonly operation: PublishStep; readonly fields: PublishRequest['fields'] }
-  | { readonly type: 'end'; readonly end: RunEnd };
-
+/** The local state of one attempt: its phase, and what its agent was given and has reported. */
 export interface Run {
   readonly id: RunId;
   readonly task: Task;
   readonly attempt: number;
   readonly replicator: CheckpointReplicator;
+  readonly link: LeaderLink;
+  phase: RunPhase;
   agent: string | undefined;
   details: AttemptDetails;
-  leader: PeerId;
-  /** When a leader last confirmed that this attempt is current. */
-  ackedAt: MonoMs;
   progress: Progress | null;
   /** What the checks have shown on this PC. Null until they have run for the last time. */
   testReport: TestReport | null;
-  /** The assignment, while the run waits for its claim and has no agent yet. */
-  pendingAssignment: MessageOf<'assign'> | null;
   /** Set once the run has needed a claim. Another side may then have a task or a history for the same request. */
   needsClaim: boolean;
   /** The saved work that the run began with. */
@@ -67,15 +47,6 @@ export interface Run {
   notes: readonly Note[];
   /** The keys of the user notes that the agent has received, or will receive before it ends. */
   acknowledgedNoteKeys: readonly string[];
-  publishRequest: PublishRequest | null;
-  deferredMessage: (DeferredMessage & { readonly since: MonoMs }) | null;
-  /** True once the git commit exists and only publishing remains. The run then incurs no further cost. */
-  isReadyToPublish: boolean;
-  /** Set once the agent has been told to stop. From then on, only its final report matters. */
-  stopReason: StopReason | null;
-  /** The outcome to report if the run was stopped so that another peer can continue it. */
-  handoverOutcome: Outcome | null;
-  end: RunEnd | null;
 }
 
 export const createRun = (task: Task, assignment: MessageOf<'assign'>, leader: PeerId, step: Step): Run => ({
@@ -83,32 +54,36 @@ export const createRun = (task: Task, assignment: MessageOf<'assign'>, leader: P
   task,
   attempt: assignment.attempt,
   replicator: new CheckpointReplicator(),
+  link: { leader, ackedAt: step.monoMs, sentAtByNumber: new Map() },
+  phase: { name: 'claiming', assignment },
   agent: undefined,
   details: {},
-  leader,
-  ackedAt: step.monoMs,
   progress: null,
   testReport: null,
-  pendingAssignment: assignment,
   needsClaim: false,
   resumedWork: null,
   notes: assignment.notes ?? [],
   acknowledgedNoteKeys: (assignment.notes ?? []).map(({ key }) => key),
-  publishRequest: null,
-  deferredMessage: null,
-  isReadyToPublish: false,
-  stopReason: null,
-  handoverOutcome: null,
-  end: null,
 });
 
-/** Whether the run's agent has ended, even if the leader does not know yet. */
-export const hasEnded = ({ end, deferredMessage }: Run): boolean => end !== null || deferredMessage?.type === 'end';
+export const toClaimant = ({ id, task, attempt, needsClaim, phase }: Run): Claimant => ({
+  id,
+  task,
+  attempt,
+  needsClaim,
+  isWaiting: phase.name === 'claiming',
+  isStopped: stopReasonOf(phase) !== null,
+  hasReported: phase.name === 'reporting',
+});
 
 export const lastCostOf = ({ progress }: Run): number | null => progress?.costUsd ?? null;
 
-export const finalCostOf = ({ end, deferredMessage }: Run): number | null =>
-  (deferredMessage?.type === 'end' ? deferredMessage.end : end)?.costUsd ?? null;
+export const finalCostOf = ({ task, attempt, agent, phase }: Run): RunCost => ({
+  task,
+  attempt,
+  agent,
+  costUsd: 'end' in phase ? phase.end.costUsd : null,
+});
 
 export type EndReport = Extract<AgentReport, { type: 'done' | 'failed' | 'refused' | 'quota' }>;
 

@@ -9,7 +9,7 @@ import type { Note } from '../../../protocol/values/attempt/notes.ts';
 import { type PeerId, type RunId, runIdOf, type TaskId } from '../../../protocol/values/ids.ts';
 import { Limits } from '../../../protocol/values/limits.ts';
 import { isRecheck } from '../../../protocol/values/task-key.ts';
-import type { Salvage } from '../claims/salvage.ts';
+import type { Claimant, ClosedRun, RunCost, RunQueries, SalvageQueries } from '../step/claim-events.ts';
 import type { CoreConfig, InputOf } from '../step/io.ts';
 import type { Step } from '../step/step.ts';
 import type { Catalogue, CatalogueEntry } from '../tasks/catalogue.ts';
@@ -17,31 +17,26 @@ import type { Replication } from './checkpoint-replicator.ts';
 import type { Funds } from './funds.ts';
 import { type AssignmentTerms, Jobs } from './jobs.ts';
 import { Reporter } from './reporter.ts';
-import {
-  checkRunStatus,
-  createRun,
-  type DeferredMessage,
-  finalCostOf,
-  hasEnded,
-  lastCostOf,
-  type Run,
-  type RunEnd,
-  toRunEnd,
-} from './run.ts';
+import { checkRunStatus, createRun, finalCostOf, lastCostOf, type Run, toClaimant, toRunEnd } from './run.ts';
+import { hasAgent, nextPhase, type RunEnd, type RunEvent, type RunPhase, stopReasonOf } from './run-phase.ts';
 import type { WorkMover } from './work-mover.ts';
 
-/**
- * Manages the attempts that run on this peer. A run is the local state of one attempt. A run continues even while no
- * leader answers, and stops when a leader or the task's state shows that its attempt is no longer current.
- *
- *   assigned → (claim) → working → (publish request → grant → publishing)* → ended → reported, until it is confirmed
- */
-export class Worker {
+interface WorkerDeps {
+  readonly config: CoreConfig;
+  readonly catalogue: Catalogue;
+  readonly funds: Funds;
+  readonly mover: WorkMover;
+  readonly salvage: SalvageQueries;
+  readonly onRunClosed: (run: ClosedRun, step: Step) => void;
+}
+
+/** Drives the attempts that run on this peer through the phases in `run-phase.ts`. Only `#apply` changes a phase. */
+export class Worker implements RunQueries {
   readonly #config: CoreConfig;
   readonly #catalogue: Catalogue;
   readonly #funds: Funds;
   readonly #mover: WorkMover;
-  readonly #salvage: Salvage;
+  readonly #onRunClosed: WorkerDeps['onRunClosed'];
   readonly #jobs: Jobs;
   readonly #reporter: Reporter;
   readonly #runs = new Map<RunId, Run>();
@@ -49,19 +44,19 @@ export class Worker {
   readonly #lastAcceptedAttempt = new Map<TaskId, number>();
   #isDraining = false;
 
-  constructor(config: CoreConfig, catalogue: Catalogue, funds: Funds, mover: WorkMover, salvage: Salvage) {
+  constructor({ config, catalogue, funds, mover, salvage, onRunClosed }: WorkerDeps) {
     this.#config = config;
     this.#catalogue = catalogue;
     this.#funds = funds;
     this.#mover = mover;
-    this.#salvage = salvage;
+    this.#onRunClosed = onRunClosed;
     this.#jobs = new Jobs(funds, mover, salvage);
     this.#reporter = new Reporter(config, catalogue);
   }
 
   /** The number of runs that have not ended. Must never exceed this peer's capacity (invariant I7). */
   get runningCount(): number {
-    return [...this.#runs.values()].filter((run) => run.end === null).length;
+    return [...this.#runs.values()].filter(({ phase }) => phase.name !== 'reporting').length;
   }
 
   /** Whether nothing is running and every outcome is confirmed. */
@@ -73,12 +68,17 @@ export class Worker {
     return this.#runs.get(run)?.task ?? null;
   }
 
-  get runs(): readonly Run[] {
-    return [...this.#runs.values()];
+  get unconfirmedCosts(): readonly RunCost[] {
+    return [...this.#runs.values()].map(finalCostOf);
   }
 
-  findRun(id: RunId): Run | undefined {
-    return this.#runs.get(id);
+  get claimants(): readonly Claimant[] {
+    return [...this.#runs.values()].map(toClaimant);
+  }
+
+  findClaimant(id: RunId): Claimant | undefined {
+    const run = this.#runs.get(id);
+    return run && toClaimant(run);
   }
 
   onAssign(from: PeerId, message: MessageOf<'assign'>, terms: AssignmentTerms, step: Step): void {
@@ -97,28 +97,32 @@ export class Worker {
     this.#lastAcceptedAttempt.set(id, attempt);
     const run = createRun(entry.task, message, from, step);
     this.#runs.set(run.id, run);
-    if (!terms.needsClaim) this.start(run, terms, step);
+    if (!terms.needsClaim) this.onMayStart(run.id, terms, step);
     this.#reporter.heartbeat(run, step);
   }
 
   /** Starts the agent of an assigned run. The terms may have changed while the run waited for its claim. */
-  start(run: Run, terms: AssignmentTerms, step: Step): void {
-    const entry = this.#catalogue.get(run.task.id);
-    const assignment = run.pendingAssignment;
-    if (entry === undefined || assignment === null) return;
-    if (!terms.mayStart) return this.displace(run, this.#busyCause, step);
-    const job = this.#jobs.create(entry, assignment, terms, step);
-    run.pendingAssignment = null;
+  onMayStart(id: RunId, terms: AssignmentTerms, step: Step): void {
+    const run = this.#runs.get(id);
+    const entry = run && this.#catalogue.get(run.task.id);
+    if (entry === undefined || run?.phase.name !== 'claiming') return;
+    if (!terms.mayStart) return this.#apply(run, { type: 'unavailable', why: this.#busyCause }, step);
+    const job = this.#jobs.create(entry, run.phase.assignment, terms, step);
     run.agent = job.agent;
     run.resumedWork = job.saved;
     run.notes = job.notes ?? [];
     step.startAgent(job);
-    step.emit({ type: 'attempt-started', task: run.task.id, attempt: run.attempt });
+    this.#apply(run, { type: 'started' }, step);
   }
 
-  /** Saves the run's work, and ends its attempt without a failure. */
-  displace(run: Run, why: Cause, step: Step): void {
-    this.#handOver(run, 'displaced', { type: 'refused', why }, step);
+  onClaimNeeded(id: RunId): void {
+    const run = this.#runs.get(id);
+    if (run !== undefined) run.needsClaim = true;
+  }
+
+  onClaimLost(id: RunId, why: Cause, step: Step): void {
+    const run = this.#runs.get(id);
+    if (run !== undefined) this.#apply(run, { type: 'claim-lost', why }, step);
   }
 
   /**
@@ -151,8 +155,7 @@ export class Worker {
     if (run === undefined) return;
     switch (message.standing) {
       case 'current':
-        run.ackedAt = step.monoMs;
-        run.leader = from;
+        this.#reporter.onAck(run, from, step);
         return this.#forwardNotes(run, message.notes ?? [], step);
       case 'stale':
         return this.#discardRun(run, 'superseded', step);
@@ -163,33 +166,28 @@ export class Worker {
 
   onGrant(message: MessageOf<'publish-grant'>, step: Step): void {
     const run = this.#runs.get(runIdOf(message.task, message.attempt));
-    const grant = run === undefined ? null : this.#reporter.acceptGrant(run, message, step);
-    if (run !== undefined && grant !== null) step.publish(run.id, grant.operation, grant.validMs);
+    const validMs = run === undefined ? null : this.#reporter.acceptGrant(run, message, step);
+    if (run !== undefined && validMs !== null) this.#apply(run, { type: 'granted', validMs }, step);
   }
 
   /**
    * Saves and ends a run because a user takes over the work. The takeover is reported as a final failure, so that a
-   * leader of any version ends the task and keeps its work. A run that only needs publishing is not interrupted.
+   * leader of any version ends the task and keeps its work.
    */
   onTakeover({ task, attempt, by }: MessageOf<'take'>, step: Step): void {
     const run = this.#runs.get(runIdOf(task, attempt));
-    if (run === undefined || run.isReadyToPublish) return;
-    this.#handOver(
-      run,
-      'draining',
-      { type: 'failed', reason: formatUserTakeoverReason(by), final: true, takenBy: by },
-      step,
-    );
+    const outcome: Outcome = { type: 'failed', reason: formatUserTakeoverReason(by), final: true, takenBy: by };
+    if (run !== undefined) this.#apply(run, { type: 'interrupted', reason: 'draining', outcome }, step);
   }
 
   onOutcomeAck(message: MessageOf<'outcome-ack'>, step: Step): void {
     const run = this.#runs.get(runIdOf(message.task, message.attempt));
-    if (run !== undefined && run.end !== null) this.#removeRun(run, step);
+    if (run !== undefined) this.#apply(run, { type: 'outcome-committed' }, step);
   }
 
   onAgentReport(id: RunId, report: AgentReport, step: Step): void {
     const run = this.#runs.get(id);
-    if (run === undefined || hasEnded(run)) return;
+    if (run === undefined || !hasAgent(run.phase)) return;
     switch (report.type) {
       case 'progress':
         return this.#onProgress(run, report, step);
@@ -212,23 +210,17 @@ export class Worker {
         run.testReport = report.report;
         return;
       case 'ready': {
-        if (run.stopReason !== null) return;
-        run.isReadyToPublish = true;
-        const { commit, expectedTip } = report;
-        return this.#deferUntilSaved(
-          run,
-          { type: 'ask', operation: report.step, fields: { commit, expectedTip } },
-          step,
-        );
+        const request = { step: report.step, commit: report.commit, expectedTip: report.expectedTip };
+        return this.#apply(run, { type: 'ready', request }, step);
       }
       case 'stopped':
-        return this.#onStopped(run, report.costUsd ?? lastCostOf(run), step);
+        return this.#apply(run, { type: 'agent-stopped', costUsd: report.costUsd ?? lastCostOf(run) }, step);
       case 'done':
         return this.#onDone(run, toRunEnd(report, lastCostOf(run)), step);
       case 'failed':
       case 'refused':
       case 'quota':
-        return this.#deferUntilSaved(run, { type: 'end', end: toRunEnd(report, lastCostOf(run)) }, step);
+        return this.#apply(run, { type: 'agent-gave-up', end: toRunEnd(report, lastCostOf(run)) }, step);
     }
   }
 
@@ -236,18 +228,12 @@ export class Worker {
   onTimer(id: RunId, step: Step): void {
     const run = this.#runs.get(id);
     if (run === undefined) return;
-    if (
-      run.deferredMessage !== null &&
-      step.monoMs - run.deferredMessage.since >= this.#saveTimeoutMs(run, run.deferredMessage, step)
-    )
-      this.#sendDeferred(run, step);
-    this.#reporter.heartbeat(run, step);
+    if ('since' in run.phase && step.monoMs - run.phase.since >= this.#saveTimeoutMs(run, step))
+      this.#onSaved(run, step);
+    if (run.phase.name !== 'closed') this.#reporter.heartbeat(run, step);
   }
 
-  /**
-   * Handles replication progress. Once a majority of the electors has a checkpoint, notifies the leader immediately and
-   * sends any deferred message.
-   */
+  /** Once a majority of the electors has a checkpoint, the leader hears of it immediately. */
   onReplicated({ run: id, blob, holders, isLast }: InputOf<'replicated'>, step: Step): void {
     const run = this.#runs.get(id);
     if (run === undefined) return;
@@ -257,7 +243,7 @@ export class Worker {
       run.replicator.onProgress(blob, holders, isLast, this.#catalogue.electorate(run.task.id)),
       step,
     );
-    if (run.deferredMessage !== null && !run.replicator.isBusy) return this.#sendDeferred(run, step);
+    if ('since' in run.phase && !run.replicator.isBusy) return this.#onSaved(run, step);
     if (run.replicator.savedCheckpoint !== previousCheckpoint) this.#reporter.sendStatus(run, step);
   }
 
@@ -269,8 +255,8 @@ export class Worker {
     for (const run of this.#runs.values()) {
       if (run.task.id !== task) continue;
       const { isObsolete, isRecorded } = checkRunStatus(run, state, this.#config.self);
-      if (run.end !== null && isRecorded) this.#removeRun(run, step);
-      else if (isObsolete) this.#discardRun(run, state.phase.name === 'cancelled' ? 'cancelled' : 'superseded', step);
+      if (isObsolete) this.#discardRun(run, state.phase.name === 'cancelled' ? 'cancelled' : 'superseded', step);
+      else if (isRecorded) this.#apply(run, { type: 'outcome-committed' }, step);
     }
   }
 
@@ -279,10 +265,7 @@ export class Worker {
    * requests start over.
    */
   onWake(step: Step): void {
-    for (const run of this.#runs.values()) {
-      if (run.publishRequest !== null) this.#reporter.requestGrant(run, run.publishRequest, step);
-      else this.#reporter.sendStatus(run, step);
-    }
+    for (const run of this.#runs.values()) this.#reporter.sendFreshStatus(run, step);
   }
 
   /** Clears the state of a pruned task and stops its runs. */
@@ -293,8 +276,7 @@ export class Worker {
 
   drain(step: Step): void {
     this.#isDraining = true;
-    const outcome: Outcome = { type: 'drained', reason: 'its peer is stopping' };
-    for (const run of this.#runs.values()) this.#handOver(run, 'draining', outcome, step);
+    for (const run of this.#runs.values()) this.#apply(run, { type: 'shutdown' }, step);
   }
 
   /**
@@ -303,20 +285,49 @@ export class Worker {
    */
   handOverRunsAtLimit(step: Step): void {
     for (const run of this.#runs.values()) {
-      const limit = run.isReadyToPublish ? null : this.#funds.stopReason(run.id, step.wallMs);
-      if (limit !== null) this.#handOver(run, 'quota', { type: 'quota', ...limit }, step);
+      const limit = this.#funds.stopReason(run.id, step.wallMs);
+      if (limit !== null)
+        this.#apply(run, { type: 'interrupted', reason: 'quota', outcome: { type: 'quota', ...limit } }, step);
+    }
+  }
+
+  /** Changes the run's phase, and does what the new phase begins with. */
+  #apply(run: Run, event: RunEvent, step: Step): void {
+    const previous = run.phase;
+    const phase = nextPhase(previous, event, step.monoMs);
+    run.phase = phase;
+    if (phase.name === previous.name) return;
+    switch (phase.name) {
+      case 'working':
+        return step.emit({ type: 'attempt-started', task: run.task.id, attempt: run.attempt });
+      case 'saving':
+      case 'ending':
+        return run.replicator.isBusy ? undefined : this.#onSaved(run, step);
+      case 'asking':
+        run.testReport &&= { ...run.testReport, pending: [] };
+        return this.#reporter.sendFreshStatus(run, step);
+      case 'publishing':
+        return step.publish(run.id, phase.operation, phase.validMs);
+      case 'stopping':
+        return step.stopAgent(run.id, phase.stopReason);
+      case 'reporting':
+        return previous.name === 'claiming'
+          ? this.#reporter.sendStatus(run, step)
+          : this.#reportEnd(run, phase.end, step);
+      case 'closed':
+        return this.#close(run, previous, phase.costUsd, step);
     }
   }
 
   /**
-   * Returns how long a deferred message waits for the checkpoint's replication. Runs wait longer if another attempt will
+   * Returns how long a run waits for the checkpoint's replication. Runs wait longer if another attempt will
    * need the checkpoint, unless this peer is shutting down.
    */
-  #saveTimeoutMs(run: Run, deferred: DeferredMessage, step: Step): number {
+  #saveTimeoutMs(run: Run, step: Step): number {
     const { replicationTimeoutMs, failedReplicationTimeoutMs } = this.#config.timing;
     const isContinued =
-      deferred.type === 'end'
-        ? ['failed', 'refused'].includes(deferred.end.outcome.type)
+      run.phase.name === 'ending'
+        ? ['failed', 'refused'].includes(run.phase.end.outcome.type)
         : this.#findMoveOutcome(run, step) !== null;
     return isContinued && !this.#isDraining ? failedReplicationTimeoutMs : replicationTimeoutMs;
   }
@@ -328,23 +339,23 @@ export class Worker {
   }
 
   /** Work moves only once a majority has its finished checkpoint, and only before the first grant (W1). */
-  #moveOrRequestGrant(run: Run, request: Extract<DeferredMessage, { type: 'ask' }>, step: Step): void {
-    const { replicator, task } = run;
+  #onSaved(run: Run, step: Step): void {
+    const { replicator, task, phase } = run;
     const checkpoint = replicator.savedCheckpoint ?? this.#catalogue.get(task.id)?.state.checkpoint;
     const isSaved = replicator.isUpToDate && checkpoint?.finished === true;
-    const move = isSaved && request.operation === 'push' ? this.#findMoveOutcome(run, step) : null;
-    if (move !== null) return this.#handOver(run, 'moved', move, step);
-    run.testReport &&= { ...run.testReport, pending: [] };
-    this.#reporter.requestGrant(run, request, step);
+    const mayMove = isSaved && phase.name === 'saving' && phase.request.step === 'push';
+    const outcome = mayMove ? this.#findMoveOutcome(run, step) : null;
+    this.#apply(run, outcome === null ? { type: 'saved' } : { type: 'moved', outcome }, step);
   }
 
   /** A recheck publishes nothing, so it moves instead of reporting its result. */
   #onDone(run: Run, end: RunEnd, step: Step): void {
     const { testReport, task } = run;
     const move = isRecheck(task.body) ? this.#findMoveOutcome(run, step) : null;
-    if (move !== null) return this.#endRun(run, { outcome: move, costUsd: end.costUsd }, step);
+    if (move !== null)
+      return this.#apply(run, { type: 'agent-done', end: { outcome: move, costUsd: end.costUsd } }, step);
     const findings = testReport && { findings: toFindings(testReport) };
-    this.#endRun(run, { ...end, outcome: { ...end.outcome, ...findings } }, step);
+    this.#apply(run, { type: 'agent-done', end: { ...end, outcome: { ...end.outcome, ...findings } } }, step);
   }
 
   #onProgress(run: Run, report: Extract<AgentReport, { type: 'progress' }>, step: Step): void {
@@ -357,7 +368,7 @@ export class Worker {
   }
 
   #forwardNotes(run: Run, notes: readonly Note[], step: Step): void {
-    if (run.pendingAssignment !== null || run.end !== null) return;
+    if (run.phase.name === 'claiming' || run.phase.name === 'reporting') return;
     for (const note of notes) {
       // Salvaged notes take room too, and a report holds no more keys than a register.
       if (run.notes.some(({ key }) => key === note.key) || run.notes.length >= Limits.notes) continue;
@@ -370,73 +381,33 @@ export class Worker {
     if (replication !== null) step.replicate(run.id, replication.checkpoint.blob, replication.electorate);
   }
 
-  #deferUntilSaved(run: Run, deferred: DeferredMessage, step: Step): void {
-    run.deferredMessage = { ...deferred, since: step.monoMs };
-    if (!run.replicator.isBusy) this.#sendDeferred(run, step);
-  }
-
-  #sendDeferred(run: Run, step: Step): void {
-    const { deferredMessage } = run;
-    run.deferredMessage = null;
-    if (deferredMessage?.type === 'ask') this.#moveOrRequestGrant(run, deferredMessage, step);
-    if (deferredMessage?.type === 'end') this.#endRun(run, deferredMessage.end, step);
-  }
-
-  #endRun(run: Run, end: RunEnd, step: Step): void {
-    run.publishRequest = null;
-    const { outcome } = end;
+  #reportEnd(run: Run, { outcome }: RunEnd, step: Step): void {
     const { type } = outcome;
     const questionField = type === 'failed' && outcome.question !== undefined && { question: outcome.question };
-    run.end = end;
     step.emit({ type: 'attempt-ended', task: run.task.id, attempt: run.attempt, how: type, ...questionField });
-    this.#reporter.sendOutcome(run, end, step);
+    this.#reporter.sendStatus(run, step);
     // An agent may end by itself while it is being stopped. An ended task has no leader that would confirm that.
     const state = this.#catalogue.get(run.task.id)?.state;
-    if (state === undefined || isTerminal(state)) this.#removeRun(run, step);
+    if (state === undefined || isTerminal(state)) this.#discardRun(run, 'superseded', step);
   }
 
-  #handOver(run: Run, reason: StopReason, outcome: Outcome, step: Step): void {
-    if (hasEnded(run) || run.stopReason !== null) return;
-    run.handoverOutcome = outcome;
-    this.#stop(run, reason, step);
-  }
-
-  /**
-   * Handles an agent that has stopped on request. A run that was handed over reports its outcome to the leader. A run
-   * whose attempt is over is closed without a report.
-   */
-  #onStopped(run: Run, costUsd: number | null, step: Step): void {
-    const outcome = run.handoverOutcome;
-    if (outcome !== null) return this.#deferUntilSaved(run, { type: 'end', end: { outcome, costUsd } }, step);
-    step.emit({ type: 'attempt-ended', task: run.task.id, attempt: run.attempt, how: run.stopReason ?? 'stopped' });
-    this.#removeRun(run, step, costUsd);
-  }
-
+  /** If another task continues the request, the agent saves its work for that task (C7). */
   #discardRun(run: Run, reason: StopReason, step: Step): void {
-    if (hasEnded(run)) return this.#removeRun(run, step);
-    // The attempt is over, so there is nothing to hand over.
-    run.handoverOutcome = null;
     const isContinued = run.needsClaim && this.#catalogue.findOpenTaskOf(run.task.body) !== undefined;
-    if (run.stopReason === null) this.#stop(run, isContinued ? 'displaced' : reason, step);
-  }
-
-  #stop(run: Run, reason: StopReason, step: Step): void {
-    run.stopReason = reason;
-    run.publishRequest = null;
-    run.deferredMessage = null;
-    if (run.pendingAssignment === null) return step.stopAgent(run.id, reason);
-    run.pendingAssignment = null;
-    if (run.handoverOutcome === null) return this.#removeRun(run, step);
-    run.end = { outcome: run.handoverOutcome, costUsd: null };
-    this.#reporter.sendOutcome(run, run.end, step);
+    this.#apply(run, { type: 'obsolete', reason: isContinued ? 'displaced' : reason }, step);
   }
 
   get #busyCause(): Cause {
     return { code: 'busy', running: this.runningCount, capacity: this.#config.capacity };
   }
 
-  #removeRun(run: Run, step: Step, costUsd = finalCostOf(run)): void {
-    this.#salvage.onRunRemoved(run, costUsd, step);
+  #close(run: Run, lastPhase: RunPhase, costUsd: number | null, step: Step): void {
+    const { task, attempt, agent, resumedWork, notes } = run;
+    const stopReason = stopReasonOf(lastPhase);
+    if (hasAgent(lastPhase)) step.emit({ type: 'attempt-ended', task: task.id, attempt, how: stopReason ?? 'stopped' });
+    const isDisplaced = stopReason === 'displaced' && lastPhase.name !== 'reporting';
+    const checkpoint = run.replicator.latestCheckpoint;
+    this.#onRunClosed({ task, attempt, agent, costUsd, isDisplaced, checkpoint, resumedWork, notes }, step);
     this.#runs.delete(run.id);
     step.emit({ type: 'task', task: run.task.id });
   }
