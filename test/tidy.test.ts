@@ -303,6 +303,16 @@ describe('the source', () => {
     expect(violations(rules.roomsInOrder, sources)).toEqual([]);
   });
 
+  it.each([
+    ['worker', 'claims'],
+    ['claims', 'worker'],
+  ])('imports nothing into the core’s %s from its %s', (room, other) => {
+    const targets = sources
+      .filter(({ path }) => isUnder(path, [`src/peer/core/${room}`]))
+      .flatMap((source) => source.imports.map((one) => targetOf(source, one)));
+    expect(targets.filter((target) => isUnder(target, [`src/peer/core/${other}`]))).toEqual([]);
+  });
+
   it('imports only from its own and lower layers', () => {
     expect(violations(rules.layered, sources)).toEqual([]);
   });

@@ -1,4 +1,4 @@
-/** Who may run an agent while the PCs cannot reach each other (rules C1 to C8 in docs/internals/protocol.md). */
+/** Who may run an agent while the PCs cannot reach each other (rules C1 to C9 in docs/internals/protocol.md). */
 
 import type { ClaimHolder } from '../protocol/coordination/claim.ts';
 import { generationOf } from '../protocol/coordination/generation.ts';
@@ -16,12 +16,15 @@ export interface HolderFacts {
   /** The attempts of the holder's task, in the history that this PC follows. */
   readonly attempts: readonly AttemptRecord[];
   readonly isRunningHere: boolean;
+  /** Whether the contender would start without the saved work. Only then does a reservation bind it (C9). */
+  readonly lacksWork: boolean;
   /** Whether that history gave up on the attempt while its PC was out of reach. The attempt may be healthy. */
   readonly hasLapsedWhileApart: boolean;
 }
 
 /** C3: whether the contender may replace a holder whose claim has not expired. */
 export function mayReplace(holder: ClaimHolder, contender: Contender, facts: HolderFacts): boolean {
+  if (holder.isReservation) return holder.peer === contender.peer || !holder.hasQuorum || !facts.lacksWork;
   if (holder.peer === contender.peer) return !facts.isRunningHere;
   if (!holder.hasQuorum && contender.hasQuorum) return true;
   if (!holder.sees.includes(contender.peer) || facts.hasLapsedWhileApart) return false;

@@ -57,7 +57,7 @@ export interface Job {
    * of a recheck has proven.
    */
   readonly retest?: { readonly coverage?: Coverage };
-  /** Set if the PC that has finished moved work is there. If this PC cannot restore the work, it must not start afresh. */
+  /** Set if another PC may be able to continue the saved work. If this PC cannot restore the work, it must not start afresh. */
   readonly mustRestore?: true;
   /** Set if a check of the repository fails on this PC, and passes on another one. */
   readonly isUnfit?: true;

@@ -84,8 +84,12 @@ const strictCauseSchema = z.discriminatedUnion('code', [
   extensible({ code: z.literal('draining') }),
   /** A user has paused the peer. */
   extensible({ code: z.literal('paused') }),
-  /** The task requires specialties that the peer does not offer. `missing` lists them. */
-  extensible({ code: z.literal('requires'), missing: z.array(specialtySchema).max(Limits.specialties) }),
+  /** The task or its watch requires specialties that the peer does not offer. `missing` lists them. */
+  extensible({
+    code: z.literal('requires'),
+    missing: z.array(specialtySchema).max(Limits.specialties),
+    isByWatch: z.literal(true).optional(),
+  }),
   /** The peer is configured to run no attempts. It only votes in elections. */
   extensible({ code: z.literal('no-capacity') }),
   /**
@@ -99,6 +103,12 @@ const strictCauseSchema = z.discriminatedUnion('code', [
   extensible({ code: z.literal('outdated') }),
   /** Another attempt has claimed the work, or has done it. `by` names its PC if that is out of reach. */
   extensible({ code: z.literal('claimed'), by: nameSchema.optional() }),
+  /** The task's earlier work is out of reach, on `holder`. A handover never starts without that work. */
+  extensible({
+    code: z.literal('work-elsewhere'),
+    holder: nameSchema.optional(),
+    isHandover: z.literal(true).optional(),
+  }),
   workMovedSchema,
   extensible({ code: z.literal('other') }),
   /** Placeholder for a cause that only newer versions know. */

@@ -71,3 +71,6 @@ export const salvagedWorkSchema = z.object({
   asOf: wallMsSchema,
 });
 export type SalvagedWork = z.infer<typeof salvagedWorkSchema>;
+
+/** The event in a task's history for an attempt that has started without the work of the previous round. */
+export const workMissingEvent = 'afresh';

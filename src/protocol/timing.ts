@@ -90,6 +90,10 @@ export interface Timing {
   readonly claimTtlMs: number;
   /** How long a claim waits for the next attempt on its side. */
   readonly claimReleaseDelayMs: number;
+  /** How long a PC leaves an answer or a retry to the side that has its saved work. */
+  readonly savedWorkWaitMs: number;
+  /** How long that side may claim the task while it has no free slot. */
+  readonly maxReservationMs: number;
   /** How long a lost peer is still shown to the user. */
   readonly lostPeerDisplayMs: number;
   /**
@@ -147,6 +151,8 @@ export const defaultTiming: Timing = {
   claimReadIntervalMs: 30_000,
   claimTtlMs: 5 * 60_000,
   claimReleaseDelayMs: 30_000,
+  savedWorkWaitMs: 5 * 60_000,
+  maxReservationMs: 30 * 60_000,
   lostPeerDisplayMs: 15 * 60_000,
   initialPollDelayMs: 5_000,
   incompatiblePeerStartupMs: 2 * 60_000,

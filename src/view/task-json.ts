@@ -76,7 +76,13 @@ const stallJsonSchema = z.discriminatedUnion('type', [
    * A majority of the task's electors is unreachable, so no decision is possible. `unreachable` and `electors` are
    * counts.
    */
-  z.object({ type: z.literal('unreachable'), unreachable: z.int(), electors: z.int() }),
+  z.object({
+    type: z.literal('unreachable'),
+    unreachable: z.int(),
+    electors: z.int(),
+    /** Set if this PC has finished the work, and only needs the permission to publish it. */
+    isFinishedHere: z.literal(true).exactOptional(),
+  }),
   /**
    * Every peer has declined the task. `declined` groups the peers by cause. Groups whose peers lack the fewest required
    * specialties come first.

@@ -39,3 +39,8 @@ it('`peer remove` names what the PC leaves behind', () => {
   expect(text).toContain('To stop, run `peer unwatch --repo acme/widgets`.');
   expect(text).toContain('laptop installed the version of issue-mesh that runs on this PC (0.2.0)');
 });
+
+it('`peer remove` names the PCs that have not received the new key', () => {
+  const text = describeRemoval({ removed: 'old', outdated: [], members: [], unsaved: null, unreached: ['laptop'] });
+  expect(text).toMatch(/laptop cannot be reached.*may repeat the work/);
+});

@@ -67,7 +67,7 @@ export interface RunOptions {
   readonly onProgress?: (done: number, tasksEnded: number) => void;
 }
 
-/** `invariant` is one of I1 to I33. */
+/** `invariant` is one of I1 to I34. */
 export interface Violation {
   readonly invariant: string;
   readonly atMs: number;

@@ -37,6 +37,7 @@ export const Invariants = [
   'I31',
   'I32',
   'I33',
+  'I34',
 ] as const;
 export type Invariant = (typeof Invariants)[number];
 

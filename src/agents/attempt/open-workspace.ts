@@ -71,7 +71,7 @@ export async function openWorkspace(deps: OpenWorkspaceDeps): Promise<OpenedWork
       return openFrom(deps, { savedWork: await fetchCheckpoint(deps, saved), publishedWork: publishedWork ?? null });
     };
     // If a user handed over their own work, do not fall back to a fresh clone: that would silently drop the work.
-    const opened = await (handoverOf(job.task.body) === null
+    const opened = await (handoverOf(job.task.body) === null || job.mustRestore
       ? tryRestore(deps, 'starting afresh', openFromCheckpoint)
       : openFromCheckpoint());
     if (opened !== null) return opened;

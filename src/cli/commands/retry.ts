@@ -157,6 +157,9 @@ async function startNextRound(
   const task = printSubmission(context, reply, flags, isAnswer ? actionText : undefined);
   if (isAnswer && reply.type === 'submitted' && reply.view !== undefined && flags.json !== true)
     context.err(`note: ${explainNextRound(reply.view)}`);
+  // The warning about repeating was printed before the request.
+  const notes = 'notes' in reply ? reply.notes?.filter((note) => note !== warning) : [];
+  for (const note of notes ?? []) context.err(`note: ${sanitizeLine(note)}`);
   if (task === null) return;
   const { follow } = await import('../follow/follow.ts');
   await follow(context, client, task.id, flags.json === true);

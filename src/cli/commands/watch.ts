@@ -10,6 +10,7 @@ import {
   parseUsdOption,
 } from '../../peer/home/settings/flag-parsers.ts';
 import { Limits } from '../../protocol/values/limits.ts';
+import { warnAboutUnreachedPcs } from '../../view/text/apart-text.ts';
 import { connectToMesh } from '../connection.ts';
 import { type Context, clientOf } from '../context.ts';
 import { resolveHostedRepository } from '../forge/hosted-repository.ts';
@@ -146,6 +147,7 @@ export function addUnwatchCommand(program: Command, context: Context): void {
       if (reply.type === 'not-watched')
         throw usageError(`${name} is not watched. To list the watched repositories, run \`peer watch\`.`);
       context.out(`${reply.repository ?? name} is no longer watched`);
+      for (const warning of warnAboutUnreachedPcs('unwatch', reply.unreached)) context.err(`note: ${warning}`);
     });
 }
 

@@ -1,5 +1,6 @@
 import { formatLocalTime, sanitizeName } from '../../base/console-text.ts';
 import type { MembersJson } from '../../peer/control/mesh-schemas.ts';
+import { warnAboutUnreachedPcs } from '../../view/text/apart-text.ts';
 import type { JsonOutput } from '../output/json-output.ts';
 import { formatTable } from '../output/table.ts';
 
@@ -44,6 +45,7 @@ export function describeRemoval({
   outdated: outdatedPcs,
   members,
   unsaved: saveError,
+  unreached,
   watches = [],
   program: rolledOutVersion = null,
 }: JsonOutput['remove']): string {
@@ -61,6 +63,7 @@ export function describeRemoval({
     ...outdatedPcs.map(
       (entry) => `${sanitizeName(entry)} runs an older version, and cannot connect until you update it`,
     ),
+    ...warnAboutUnreachedPcs('remove', unreached),
     remainingMembers.length === 0
       ? 'no other PC belongs to the mesh now'
       : `remaining members: ${remainingMembers.join(', ')}. If you do not recognize one of them, remove it too.`,

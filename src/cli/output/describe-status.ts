@@ -3,6 +3,7 @@ import type { StatusJson } from '../../peer/control/json.ts';
 import { formatUsd } from '../../protocol/values/money.ts';
 import type { PeerJson } from '../../view/peer-json.ts';
 import type { TaskJson } from '../../view/task-json.ts';
+import { describeClaim } from '../../view/text/apart-text.ts';
 import { causeText, joinWords, serverOf } from '../../view/text/cause-text.ts';
 import { recentExtraUsageText } from '../../view/text/extra-usage-text.ts';
 import { agentsText, isCostUnknown, lostPeerText, versionsText } from '../../view/text/peer-text.ts';
@@ -44,6 +45,7 @@ export function describeStatus(status: StatusJson, nowMs: number, columns: numbe
     agentLines(status.peers, nowMs),
     missingSandboxLines(status.peers),
     duplicateWorkLines(status.tasks),
+    (status.claims ?? []).map(describeClaim),
     [describeGroups(status.tasks, createNameLookup(status), nowMs, columns, alertsOf(status))],
   );
   // Wrapping affects only the prose lines, because the tables already fit.
@@ -54,7 +56,7 @@ export function describeStatus(status: StatusJson, nowMs: number, columns: numbe
  * Returns lines about the local peer's health: that it is not running, which problems it has, or why it sees no other
  * peers.
  */
-function problemLines({ problems, peer, peers, names, lost }: StatusJson): readonly string[] {
+function problemLines({ problems, peer, peers, names, lost, claims }: StatusJson): readonly string[] {
   const whyOff = problems.find(({ type }) => type === 'disk-full')?.text;
   const otherProblems = problems.filter((problem) => !isAlert(problem));
   const toLine = ({ text }: { readonly text: string }): string => `problem: ${sanitizeLine(text)}`;
@@ -64,7 +66,7 @@ function problemLines({ problems, peer, peers, names, lost }: StatusJson): reado
       ...problems.filter(({ type }) => type === 'unfit').map(toLine),
     ];
   if (otherProblems.length > 0) return otherProblems.map(toLine);
-  if (peers.length > 1 || lost.length > 0) return [];
+  if (peers.length > 1 || lost.length > 0 || claims !== undefined) return [];
   const hasKnownOtherPeers = Object.keys(names).some((peerId) => peerId !== peer);
   return hasKnownOtherPeers
     ? ['No other PC is connected. Run `peer start` on your other PCs, or add a PC with `peer invite`.']

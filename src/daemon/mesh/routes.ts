@@ -53,7 +53,16 @@ export const memberHandlers = (service: PeerService, meshFile: MeshFileWriter, r
     const removed = member?.name ?? null;
     const watches = member === null ? [] : service.view().watchesBy(member.peer);
     const program = member && (rollout?.versionIssuedBy(member.peer) ?? null);
-    return { removed, outdated, members, unsaved: saveError, watches, program };
+    const unreached = [...service.view().missingMembers()];
+    return {
+      removed,
+      outdated,
+      members,
+      unsaved: saveError,
+      watches,
+      program,
+      ...(unreached.length > 0 && { unreached }),
+    };
   },
 });
 

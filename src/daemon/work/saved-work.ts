@@ -1,5 +1,5 @@
 import { join } from 'node:path';
-import { formatElapsed, formatLocalTime, sanitizeLine } from '../../base/console-text.ts';
+import { formatElapsed, formatLocalTime, sanitizeLine, sanitizeName } from '../../base/console-text.ts';
 import { failedError } from '../../base/exit.ts';
 import { createTempFolder } from '../../base/files/temp-folder.ts';
 import type { ProcessContext } from '../../base/process-context.ts';
@@ -15,6 +15,7 @@ import { commandScratchOf } from '../../peer/home/scratch.ts';
 import { formatRepository } from '../../protocol/task/repository.ts';
 import type { CommitId } from '../../protocol/values/ids.ts';
 import type { TaskJson } from '../../view/task-json.ts';
+import { describeAbsentWork } from '../../view/text/cause-text.ts';
 import { taskName } from '../../view/text/task-name.ts';
 import { isEnded } from '../../view/text/task-text.ts';
 import { findRemoteFor, isRemoteError, type RepositoryRemote, withRemote } from './repository.ts';
@@ -69,6 +70,9 @@ export const extractPack = (
 /** Explains why a task has no saved work. */
 export function formatNoWorkReason(task: TaskJson): string {
   const name = taskName(task);
+  const why = task.waiting?.type === 'declined' ? task.waiting.declined[0]?.why : undefined;
+  if (why?.code === 'claimed' && why.by !== undefined)
+    return `${name}: ${describeAbsentWork(sanitizeName(why.by))}. Run this command on that PC.`;
   if (!isEnded(task)) return `${name} has saved nothing yet: a working agent's changes are saved every minute`;
   if (task.status === 'cancelled') return `${name} was cancelled, which removes its saved work`;
   return `${name} has no saved work: its agent changed nothing, or the task ended too long ago`;

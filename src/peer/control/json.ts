@@ -291,6 +291,9 @@ export function peersJson(service: PeerService, watchService: WatchService = stu
   const peers = view.peers().map((peer) => peerJson(peer, unfitPcs));
   const names = Object.fromEntries(view.names());
   const nameOf = createNameLookup({ peers, names });
+  const claims = view
+    .remoteHolders()
+    .map(({ task, key, peer, name, isReservation }) => ({ task, key, peer, name, isRunning: !isReservation }));
   return {
     peer: service.self,
     name: service.name,
@@ -301,6 +304,7 @@ export function peersJson(service: PeerService, watchService: WatchService = stu
     versions: Object.fromEntries(view.versions()),
     spend: spendJson(view.spend()),
     lost: view.lostPeers().map(({ peer, name, lostAt }) => ({ peer, name, lostAt: toIsoTime(lostAt) })),
+    ...(claims.length > 0 && { claims }),
     refused: [...service.refusedPeers()],
     problems: [
       ...service.problems().map((problem) => ({ type: problem.type, text: formatProblem(problem) })),

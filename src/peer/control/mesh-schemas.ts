@@ -32,6 +32,8 @@ export const removalResultSchema = z.object({
   removed: z.string().nullable(),
   /** Names of PCs whose release is too old to receive the new mesh key. They are locked out until they are updated. */
   outdated: z.array(z.string()),
+  /** Names of the PCs that have not received the change. Absent if there are none. */
+  unreached: z.array(z.string()).exactOptional(),
   /**
    * The remaining members, except this PC. `by` names the member's inviter. It is null if this PC invited the member,
    * or nobody did.

@@ -39,6 +39,12 @@ export const peersJsonSchema = z.object({
   spend: spendJsonSchema,
   /** Peers that recently disconnected without a goodbye message. */
   lost: z.array(z.object({ peer: peerIdSchema, name: z.string(), lostAt: timestampSchema })),
+  /** The work that PCs out of reach have claimed. `tasks` may lack these tasks. Absent if there is none. */
+  claims: z
+    .array(
+      z.object({ task: z.string(), key: z.string(), peer: peerIdSchema, name: z.string(), isRunning: z.boolean() }),
+    )
+    .exactOptional(),
   /** Peers that were recently refused because of a different protocol version. */
   refused: z.array(z.object({ peer: peerIdSchema, reason: z.string() })),
   /** Problems that a user must fix before the PCs can work together. `text` is a single line that ends with the fix. */

@@ -139,6 +139,8 @@ export type WatchReply = z.infer<typeof watchReplySchema>;
 export const unwatchRequestSchema = z.strictObject({ repo: repoSlugSchema });
 export const unwatchReplySchema = z.object({
   type: z.enum(['unwatched', 'not-watched']),
+  /** Names of the PCs that have not received the change. Absent if there are none. */
+  unreached: z.array(z.string()).exactOptional(),
   /** The repository's current name. Absent if the repository was not watched. */
   repository: z.string().exactOptional(),
 });

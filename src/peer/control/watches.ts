@@ -1,5 +1,6 @@
 import type { Watch, WatchKey } from '../../protocol/watch.ts';
 import { isRestricted, listedLoginsOf, pollsByOlderRules, watchKeyOf } from '../../protocol/watch.ts';
+import { warnAboutUnreachedPcs } from '../../view/text/apart-text.ts';
 import type { WatchView } from '../core/step/io.ts';
 import type { PeerService } from '../service.ts';
 import { waitUntil } from '../wait-until.ts';
@@ -124,7 +125,12 @@ export const watchHandlers = (service: PeerService, watchService: WatchService):
   unwatch: async ({ body: { repo } }) => {
     const existing = findWatch(service, repo);
     const reply = await service.sendCommand({ type: 'unwatch', key: existing?.key ?? parseWatchKey(repo) });
-    return { ...reply, ...(existing && { repository: `${existing.watch.owner}/${existing.watch.name}` }) };
+    const unreached = [...service.view().missingMembers()];
+    return {
+      ...reply,
+      ...(unreached.length > 0 && { unreached }),
+      ...(existing && { repository: `${existing.watch.owner}/${existing.watch.name}` }),
+    };
   },
 });
 
@@ -159,5 +165,6 @@ async function addWatch(service: PeerService, watchService: WatchService, reques
     ...watchJson(service, view, watchService),
     ...(await watchService.nameOthers?.(view.watch)),
   };
-  return { watch: json, ...backlogResult, notes: [...notes, ...backlogResult.notes] };
+  const warnings = warnAboutUnreachedPcs('watch', service.view().missingMembers());
+  return { watch: json, ...backlogResult, notes: [...notes, ...backlogResult.notes, ...warnings] };
 }

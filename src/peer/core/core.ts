@@ -156,10 +156,12 @@ export class Core {
   }
 
   #onAgentReport({ run, report }: InputOf<'agent'>, step: Step): void {
-    const { worker, bidder, funds } = this.#machines;
-    const task = worker.taskOf(run);
-    if (task !== null) bidder.onReport(task, report, step);
-    const explained = task === null ? report : bidder.explainLackOfFunds(task, report, step);
+    const { worker, bidder, funds, locator } = this.#machines;
+    const known = worker.findClaimant(run);
+    if (known !== undefined) bidder.onReport(known.task, report, step);
+    const explained = known
+      ? locator.applyReport(known, bidder.explainLackOfFunds(known.task, report, step), step)
+      : report;
     worker.onAgentReport(run, funds.applyReport(run, explained, step), step);
     worker.handOverRunsAtLimit(step);
     bidder.scheduleBids(step);

@@ -58,7 +58,7 @@ export function dispatchMessage(machines: Machines, from: PeerId, message: Recei
       return leaders.reevaluate(message.task, step);
     case 'assign':
       bidder.clearBids(message.task);
-      return worker.onAssign(from, message, bidder.termsFor(message.task, step), step);
+      return worker.onAssign(from, message, bidder.termsFor(message.task, message.attempt, step), step);
     case 'report':
       return worker.onReportRequest(from, message, step);
     case 'heartbeat':

@@ -5,7 +5,9 @@ import { Absences } from './claims/absences.ts';
 import { ClaimBook } from './claims/claim-book.ts';
 import { ClaimKeeper } from './claims/claim-keeper.ts';
 import { ClaimedEnds } from './claims/claimed-ends.ts';
+import { Reservations } from './claims/reservations.ts';
 import { Salvage } from './claims/salvage.ts';
+import { WorkLocator } from './claims/work-locator.ts';
 import { Drain } from './drain.ts';
 import type { ElectorDeps } from './electors/deps.ts';
 import { ElectorateHealer } from './electors/electorate-healer.ts';
@@ -56,6 +58,7 @@ export interface Machines extends ElectorDeps {
   readonly absences: Absences;
   /** The claims at the git servers, which keep PCs that cannot reach each other from doing the same work. */
   readonly claims: ClaimBook;
+  readonly locator: WorkLocator;
   readonly claimedEnds: ClaimedEnds;
   readonly claimKeeper: ClaimKeeper;
   /** Keeps the work of a task or history that has lost. */
@@ -88,22 +91,35 @@ export function createMachines(config: CoreConfig, stored: StoredState, tasks: r
   const requests = new Requests(config, catalogue, membership);
   const generations = new Generations(deps, seats, requests);
   const leaders = new Leaders(deps, seats, generations.moves);
-  const funds = new Funds(config, stored);
+  const funds = new Funds(config, catalogue, stored);
   const availability = new Availability(config, membership, funds);
   const watches = new Watches(config, membership, stored);
   const mover = new WorkMover(config, catalogue, membership, watches);
   const salvage = new Salvage(config, catalogue, membership, requests);
+  const absences = new Absences(config.timing, membership, members);
+  const locator = new WorkLocator({ config, catalogue, membership, members, absences });
   const worker = new Worker({
     config,
     catalogue,
     funds,
     mover,
     salvage,
+    onRunStarted: (job, step) => locator.onRunStarted(job, step),
     onRunClosed: (run, step) => salvage.onRunClosed(run, step),
   });
-  const absences = new Absences(config.timing, membership, members);
-  const claims = new ClaimBook({ config, catalogue, membership, absences, runs: worker });
-  const bidder = new Bidder({ config, catalogue, membership, worker, availability, mover, claims, salvage, watches });
+  const claims = new ClaimBook({ config, catalogue, membership, absences, locator, runs: worker });
+  const bidder = new Bidder({
+    config,
+    catalogue,
+    membership,
+    worker,
+    availability,
+    mover,
+    claims,
+    salvage,
+    locator,
+    watches,
+  });
   const incompatiblePeers = new IncompatiblePeers(config.timing, membership);
   const pollers = new Pollers(config, membership, watches, incompatiblePeers, now.monoMs);
   const pulls = new PullRequestCache(config.timing, catalogue);
@@ -111,9 +127,10 @@ export function createMachines(config: CoreConfig, stored: StoredState, tasks: r
   const pruning = new Pruning(deps, { seats, leaders, worker, bidder, resolutions }, pulls);
   const taskUpdates = new TaskUpdates(deps, { seats, generations, leaders, worker, bidder, pruning });
   const claimedEnds = new ClaimedEnds({ config, catalogue, membership, absences, claims, taskUpdates });
+  const reservations = new Reservations({ config, catalogue, claims, locator, bids: bidder });
   const notify = (event: ClaimEvent, step: Step): void => dispatchClaimEvent(worker, bidder, event, step);
   const claimKeeper = new ClaimKeeper(
-    { config, catalogue, membership, absences, claims, claimedEnds, salvage, runs: worker, notify },
+    { config, catalogue, membership, absences, claims, claimedEnds, salvage, reservations, runs: worker, notify },
     now.monoMs,
   );
   return {
@@ -128,6 +145,7 @@ export function createMachines(config: CoreConfig, stored: StoredState, tasks: r
     bidder,
     absences,
     claims,
+    locator,
     claimedEnds,
     claimKeeper,
     salvage,
@@ -160,7 +178,7 @@ function dispatchClaimEvent(worker: Worker, bidder: Bidder, event: ClaimEvent, s
     case 'claim-needed':
       return worker.onClaimNeeded(event.run.id);
     case 'may-start':
-      return worker.onMayStart(event.run.id, bidder.termsFor(event.run.task.id, step), step);
+      return worker.onMayStart(event.run.id, bidder.termsFor(event.run.task.id, event.run.attempt, step), step);
     case 'claim-lost':
       return worker.onClaimLost(event.run.id, event.why, step);
     case 'claims-changed':

@@ -51,6 +51,7 @@ export function tick(machines: Machines, step: Step): void {
   membership.prune(step);
   incompatiblePeers.prune(step.monoMs);
   bidder.refresh(step);
+  if (machines.locator.refresh(step)) bidder.scheduleBids(step);
   machines.claimKeeper.onTick(step);
   machines.salvage.onTick(step);
   pruning.collectGarbage(step);

@@ -4,13 +4,10 @@ import { type ClaimHolder, claimSubjectOf } from '../../protocol/coordination/cl
 import { generationOf } from '../../protocol/coordination/generation.ts';
 import { queueRefOf } from '../../protocol/queue.ts';
 import { isTerminal } from '../../protocol/state.ts';
-import { listDiscardedCosts } from '../../protocol/task/discarded-costs.ts';
 import { formatRepository, type Repository } from '../../protocol/task/repository.ts';
 import { handoverOf } from '../../protocol/task/source.ts';
 import type { Tombstone } from '../../protocol/tombstone.ts';
-import { dayOf } from '../../protocol/values/days.ts';
 import type { BlobId, Now, PeerId, TaskId, TaskKey } from '../../protocol/values/ids.ts';
-import { addUsd } from '../../protocol/values/money.ts';
 import { isRecheck } from '../../protocol/values/task-key.ts';
 import type { PullRequestStatus, WatchKey } from '../../protocol/watch.ts';
 import type { ClaimFault } from './claims/claim-cache.ts';
@@ -28,6 +25,7 @@ import type {
   WatchView,
 } from './step/io.ts';
 import type { CatalogueEntry } from './tasks/catalogue.ts';
+import { sumTodayUsd } from './tasks/day-cost.ts';
 import { type Round, retentionStatusOf, roundOf } from './tasks/rounds.ts';
 import { newestWorkOf, shouldKeepWork, workExpiryOf } from './tasks/saved-work.ts';
 import { findKeptSessions } from './tasks/sessions.ts';
@@ -90,24 +88,9 @@ export class CoreView {
    */
   spend(): SpendView {
     const { config, funds, catalogue } = this.#machines;
-    const localSpend = funds.spending.localSpendToday(this.#now.wallMs);
-    const costs = [...catalogue.all()].flatMap(({ state, progress }) =>
-      state.attempts.map(({ endedAt, costUsd }) => {
-        if (endedAt === null) return progress?.costUsd ?? 0;
-        return dayOf(endedAt, config.timing.budgetDayMs) === localSpend.day ? (costUsd ?? 0) : 0;
-      }),
-    );
-    const discardedCosts = catalogue
-      .all()
-      .flatMap(listDiscardedCosts)
-      .flatMap(({ at, costUsd }) => (dayOf(at, config.timing.budgetDayMs) === localSpend.day ? costUsd : []));
-    const prunedCosts = catalogue.tombstones
-      .all()
-      .filter(({ endedAt }) => dayOf(endedAt, config.timing.budgetDayMs) === localSpend.day)
-      .map(({ spentUsd }) => spentUsd);
     return {
-      here: localSpend,
-      meshUsd: [...costs, ...discardedCosts, ...prunedCosts].reduce(addUsd, 0),
+      here: funds.spending.localSpendToday(this.#now.wallMs),
+      meshUsd: sumTodayUsd(catalogue, this.#now.wallMs, config.timing.budgetDayMs),
       budgets: config.budgets,
     };
   }
@@ -180,8 +163,26 @@ export class CoreView {
     return this.#machines.claims.findRemoteHolder(repository, subject, this.#now.monoMs);
   }
 
-  remoteHolders(repository: Repository): readonly ClaimHolder[] {
-    return this.#machines.claims.listRemoteHolders(repository, this.#now.monoMs);
+  /** Without `repository`, returns the holders in all repositories whose claims this peer has read. */
+  remoteHolders(repository?: Repository): readonly ClaimHolder[] {
+    const { claims } = this.#machines;
+    const repositories = repository ? [repository] : claims.caches.map((cache) => cache.repository);
+    return repositories.flatMap((one) => claims.listRemoteHolders(one, this.#now.monoMs));
+  }
+
+  /** Returns the names of the members that are off or out of reach, sorted. */
+  missingMembers(): readonly string[] {
+    const { absences, members, membership } = this.#machines;
+    return absences.missing
+      .flatMap((peer) => (members.statusOf(peer) === 'member' ? membership.nameOf(peer) : []))
+      .sort();
+  }
+
+  /** Returns the name of a PC with the work that the task should continue, if this PC cannot reach that work. */
+  absentWorkHolder(id: TaskId): string | null {
+    const { catalogue, locator } = this.#machines;
+    const entry = catalogue.get(id);
+    return entry && locator.lacksWork(entry) ? (locator.nameAbsentHolders(entry)[0] ?? null) : null;
   }
 
   /** Returns the repositories in which claims have failed. In a complete mesh, that does no harm. */
@@ -290,7 +291,7 @@ function toTaskView(entry: CatalogueEntry, machines: Machines, now: Now): TaskVi
     ...(entry.salvaged && { salvaged: entry.salvaged }),
     pull: pulls.statusOf(entry),
     resolution: resolutions.resolutionOf(entry),
-    stalled: claimStallOf(entry, machines, now) ?? stallOf(entry, electors),
+    stalled: claimStallOf(entry, machines, now) ?? stallOf(entry, electors, machines.worker.awaitsGrant(task.id)),
     cancelPending: requests.isCancelPending(task.id),
     keptWork: savedWork && {
       finished: savedWork.checkpoint.finished,
@@ -315,11 +316,17 @@ function claimStallOf({ task: { body }, state }: CatalogueEntry, { claims }: Mac
 function stallOf(
   { state, stalled }: Pick<CatalogueEntry, 'state' | 'stalled'>,
   electors: TaskView['electors'],
+  isFinishedHere: boolean,
 ): Stall | null {
   if (isTerminal(state)) return null;
   const unreachableCount = electors.filter(({ reachable }) => !reachable).length;
   if (electors.length - unreachableCount < majorityOf(electors.length)) {
-    return { type: 'unreachable', unreachable: unreachableCount, electors: electors.length };
+    return {
+      type: 'unreachable',
+      unreachable: unreachableCount,
+      electors: electors.length,
+      ...(isFinishedHere && { isFinishedHere }),
+    };
   }
   return stalled && { type: 'declined', declined: stalled };
 }

@@ -27,6 +27,8 @@ export const claimHolderSchema = z.object({
   sees: z.array(peerIdSchema).max(Limits.peersPerClaim).readonly(),
   /** False while the worker reaches too few electors to publish its work. */
   hasQuorum: z.boolean(),
+  /** Set while the attempt waits for a free slot. An older PC takes it for a running attempt. */
+  isReservation: z.literal(true).optional(),
 });
 export type ClaimHolder = z.infer<typeof claimHolderSchema>;
 

@@ -74,6 +74,7 @@ function declinedText(groups: readonly DeclineGroupOrJson[], formatTime: TimeFor
 
 function nextTryText({ code }: Cause, until: Timestamp | null, formatTime: TimeFormatter): string | undefined {
   if (until === null || formatTime === null) return undefined;
+  if (code === 'work-elsewhere') return `the task starts without that work at ${formatTime(until)}`;
   // After that time, the PC publishes moved work with its own result.
   return `${code === 'work-moved' ? 'until' : 'next try at'} ${formatTime(until)}`;
 }
@@ -119,7 +120,9 @@ function describeCause(
   const forge = serverOf(cause) === null ? 'GitHub' : 'Gitea';
   switch (cause.code) {
     case 'requires':
-      return { summary: `${name} ${does} not offer ${joinWords(cause.missing, 'or')}` };
+      return {
+        summary: `${name} ${does} not offer ${joinWords(cause.missing, 'or')}${cause.isByWatch ? ", which the repository's watch requires" : ''}`,
+      };
     case 'busy': {
       const hasFreeSlots = cause.running < cause.capacity;
       const detail = hasFreeSlots
@@ -130,6 +133,11 @@ function describeCause(
     case 'claimed':
       return {
         summary: cause.by === undefined ? 'another attempt has claimed this work' : describeRemoteWork(cause.by),
+      };
+    case 'work-elsewhere':
+      return {
+        summary: describeAbsentWork(cause.holder ?? 'another PC'),
+        ...(cause.isHandover && { fix: 'connect the PCs, or cancel the task and hand the work over again' }),
       };
     case 'no-capacity':
       return { summary: `${name} ${has} a capacity of 0` };
@@ -301,3 +309,6 @@ export const serverOf = (cause: Cause): string | null =>
   'server' in cause && typeof cause.server === 'string' ? cause.server : null;
 
 export const describeRemoteWork = (pc: string): string => `${pc} works on this, and cannot be reached from here`;
+
+export const describeAbsentWork = (holder: string): string =>
+  `the saved work is on ${holder}, which cannot be reached from here`;

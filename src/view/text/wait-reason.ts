@@ -26,7 +26,8 @@ const transientCauses: readonly Cause['code'][] = [
   ...(['busy', 'draining', 'usage-limit', 'api-down', 'daily-budget', 'mesh-budget', 'other', 'newer'] as const),
 ];
 
-export const needsUserAction = ({ code }: Cause): boolean => !transientCauses.includes(code);
+export const needsUserAction = (cause: Cause): boolean =>
+  cause.code === 'work-elsewhere' ? cause.isHandover === true : !transientCauses.includes(cause.code);
 
 /** Whether the task can continue only after a user acts. */
 export function isWaitingForUser({ waiting }: Pick<TaskJson, 'waiting'>): boolean {
@@ -38,7 +39,7 @@ export function isWaitingForUser({ waiting }: Pick<TaskJson, 'waiting'>): boolea
 }
 
 /** Explains why a task is waiting and how to fix it. Returns null if it is not waiting. */
-export function explainWait({ id, requires, waiting, electors }: TaskJson): string | null {
+export function explainWait({ id, repository, requires, waiting, electors }: TaskJson): string | null {
   if (waiting === null) return null;
   const reason = formatWaitReason(waiting);
   const shortId = id.slice(0, 8);
@@ -46,6 +47,8 @@ export function explainWait({ id, requires, waiting, electors }: TaskJson): stri
     // With only two electors, the remaining one takes over automatically.
     const isOneOfTwoUnreachable = waiting.electors === 2 && waiting.unreachable === 1;
     if (isOneOfTwoUnreachable) return `${reason}. The other PC will soon continue alone.`;
+    if (waiting.isFinishedHere)
+      return `${reason}. The work is finished on this PC. To publish it from here, run \`peer adopt ${shortId}\`.`;
     const unreachableNames = electors.filter(({ reachable }) => !reachable).map(({ name }) => sanitizeName(name));
     const adoptHint = `If ${waiting.unreachable === 1 ? 'that PC is' : 'those PCs are'} permanently gone, run \`peer adopt ${shortId}\`.`;
     return unreachableNames.length === 0
@@ -56,5 +59,7 @@ export function explainWait({ id, requires, waiting, electors }: TaskJson): stri
   // group lacks a specialty, no PC offers all that the task requires.
   const why = waiting.declined[0]?.why;
   if (why?.code !== 'requires') return reason;
+  if (why.isByWatch)
+    return `${reason}. Start a peer that offers ${joinWords(why.missing, 'and')}, or run \`peer watch --repo ${sanitizeLine(repository)} --no-requires\`.`;
   return `${reason}. ${adviseOnSpecialties(id, requires, why.missing)}`;
 }

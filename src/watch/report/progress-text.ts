@@ -1,6 +1,7 @@
 import { inlineCode, oneLine } from '../../base/lines.ts';
 import { toQuote } from '../../forge/text/replies.ts';
 import { sanitizePlan, sanitizeSummary } from '../../forge/text/summary.ts';
+import { workMissingEvent } from '../../protocol/checkpoint.ts';
 import { decodeCancelCause } from '../../protocol/parts/cancel-causes.ts';
 import type { Draft } from '../../protocol/task/draft.ts';
 import { formatUsd } from '../../protocol/values/money.ts';
@@ -59,6 +60,8 @@ export function formatProgress(work: Work, nameOf: WorkerNameLookup, otherBase: 
     status === 'merged' || status === 'closed'
       ? [formatEnd(work, otherBase)]
       : [...(hasResult && isEnded(current) ? [] : [formatState(current, nameOf)]), ...(hasResult ? published : [])];
+  if (current.history.some(({ event }) => event === workMissingEvent))
+    paragraphs.push('started again without the earlier work, because no PC with a copy could be reached.');
   const text = paragraphs.map((paragraph) => `**issue-mesh** ${paragraph}`).join('\n\n');
   return `${text}\n\n<sub>${details.filter(Boolean).join(', ')}</sub>`;
 }
@@ -223,6 +226,8 @@ function formatWaiting(id: string, waiting: NonNullable<TaskJson['waiting']>): s
   const detailsHint = `For details, run \`peer task ${id.slice(0, 8)}\`.`;
   if (waiting.type === 'unreachable') return `is waiting for more PCs to come online. ${detailsHint}`;
   const declineReasons = waiting.declined.map(({ why: reason }) => reason);
+  if (declineReasons.some(({ code }) => code === 'work-elsewhere'))
+    return `is waiting for the PC that has the saved work. ${detailsHint}`;
   const unmetRequirement = declineReasons.find((reason) => reason.code === 'requires');
   const requirementText = unmetRequirement === undefined ? '' : ` that offers ${unmetRequirement.missing.join(', ')}`;
   // Any reason other than `requires` and `no-capacity` comes from a peer that meets the task's requirements.

@@ -141,6 +141,14 @@ export class FakeService implements PeerService, View {
     return this.holder === null ? [] : [this.holder];
   }
 
+  missingMembers(): readonly string[] {
+    return this.holder === null ? [] : [this.holder.name];
+  }
+
+  absentWorkHolder(): string | null {
+    return null;
+  }
+
   claimFaults(): ReturnType<View['claimFaults']> {
     return [];
   }

@@ -1,6 +1,9 @@
 import { expect, it } from 'vitest';
+import { describeStatus } from '../../../src/cli/output/describe-status.ts';
 import { emptyLedger, updateLedger } from '../../../src/daemon/costs/ledger.ts';
-import { taskJson } from '../../../src/peer/control/json.ts';
+import { formatNoWorkReason } from '../../../src/daemon/work/saved-work.ts';
+import { statusJson, taskJson } from '../../../src/peer/control/json.ts';
+import { adviseOnAbsentWork, describeClaimedIssue } from '../../../src/peer/control/tasks/remote-work.ts';
 import { retryTask } from '../../../src/peer/control/tasks/retry.ts';
 import { splitPlan } from '../../../src/protocol/task/plan.ts';
 import { wallMs } from '../../../src/protocol/values/ids.ts';
@@ -9,7 +12,7 @@ import { watchKeyOf } from '../../../src/protocol/watch.ts';
 import { messages } from '../../protocol/samples.ts';
 import { alpha, beta, endedAs, FakeService, makeView } from './fake-service.ts';
 
-it('refuses a note for a task that runs out of reach, and names the comment that reaches it', async () => {
+function awayFromDesktop() {
   const repository = { type: 'github', owner: 'acme', name: 'shop' } as const;
   const key = issueKey(repository, 7);
   const view = makeView('Add an invoice', {}, { key, repository });
@@ -18,10 +21,43 @@ it('refuses a note for a task that runs out of reach, and names the comment that
     watches: () => [{ key: watchKeyOf(watch), watch, poller: null, isOurs: true }],
   });
   service.holder = messages.claim.holder && { ...messages.claim.holder, key, name: 'desktop' };
+  return { service, view };
+}
+
+it('refuses a note for a task that runs out of reach, and names the comment that reaches it', async () => {
+  const { service, view } = awayFromDesktop();
   await expect(retryTask(service, view, { words: 'In euros.', allowWorkflows: false })).rejects.toThrow(
     'desktop works on this, and cannot be reached from here: comment `/peer` with your message on acme/shop#7',
   );
   expect(service.commands).toEqual([]);
+});
+
+it.each([
+  [{ answer: 'Euros' }, '`/peer Euros`'],
+  [{ answer: 'Two\nlines' }, '`/peer` with your message'],
+  [{ approve: true }, '`/peer approve`'],
+  [{}, '`/peer retry`'],
+])('names the comment that brings %j to the saved work', (request, comment) => {
+  const { service, view } = awayFromDesktop();
+  expect(adviseOnAbsentWork(service, view.task.id, request)).toEqual([]);
+  service.absentWorkHolder = () => 'desktop';
+  expect(adviseOnAbsentWork(service, view.task.id, request).join()).toContain(`comment ${comment} on acme/shop#7`);
+});
+
+it('names the PC for an issue that is known only from its claim', () => {
+  const { service } = awayFromDesktop();
+  service.views.clear();
+  const status = statusJson(service);
+  expect(status).toMatchObject({ tasks: [], claims: [{ name: 'desktop', isRunning: true }] });
+  expect(describeStatus(status, 0)).toContain('acme/shop#7 is running on desktop');
+  for (const reference of ['7', 'Acme/shop#7']) expect(describeClaimedIssue(service, reference)).toContain('desktop');
+  for (const reference of ['17', 'acme/blog#7']) expect(describeClaimedIssue(service, reference)).toBeNull();
+});
+
+it('`peer diff` names the PC that has the work', () => {
+  const declined = [{ why: { code: 'claimed', by: 'desktop' } as const, until: null, count: 1, names: [] }];
+  const task = taskJson(makeView('Fix', { stalled: { type: 'declined', declined } }));
+  expect(formatNoWorkReason(task)).toContain('the saved work is on desktop');
 });
 
 const state = endedAs({ type: 'done', result: { branch: 'peer/x', commit: null, pullRequest: null } }, 0.1);

@@ -48,6 +48,8 @@ export interface AgentTraits {
   readonly quotas: number;
   /** The share that ends with a question to a person. */
   readonly questions: number;
+  /** How much of the remaining work an agent does before it asks. By default, that is random. */
+  readonly shareBeforeQuestion?: number;
   /** The share of milestones at which an agent's work is saved. */
   readonly checkpoints: number;
   /** What the work costs in USD. Each task has its own value. */
@@ -220,7 +222,10 @@ export class Workers implements VirtualAgents {
     if (isSpent(work)) return failed('nothing is left of what the task may cost', true);
     work.hears = 'now';
     sayHeard(work);
-    yield* this.#work(work, workMs, random, luck === null ? 1 : random.between(work.share, 1));
+    const share = luck === 'question' ? this.#traits.shareBeforeQuestion : undefined;
+    const endsAt = (): number =>
+      share === undefined ? random.between(work.share, 1) : work.share + share * (1 - work.share);
+    yield* this.#work(work, workMs, random, luck === null ? 1 : endsAt());
     if (isSpent(work) && work.share < 1) {
       this.#save(work);
       return failed('it has cost what it may');

@@ -3,6 +3,7 @@ import type { Observation, Observer } from '../observers/observation.ts';
 import type { Violation } from '../result.ts';
 import { peerIdOf, type World } from '../world.ts';
 import { RunningAgents } from './claims/agents.ts';
+import { AnswersFindWork } from './claims/answers.ts';
 import { HealthyHolders, SalvagedWork } from './claims/kept-work.ts';
 import { OneFinisher, ShortOverlaps } from './claims/one-agent.ts';
 import { TakenOverAlone } from './election/alone.ts';
@@ -84,11 +85,13 @@ export class Judge implements Observer {
     ];
   }
 
-  /** Adds I30 to I33, which hold only while every PC uses claims and the git server answers. */
+  /** Adds I30 to I34, which hold only while every PC uses claims and the git server answers. */
   watchClaims(): void {
     const report = (finding: Finding): void => this.#note(finding);
     const agents = new RunningAgents();
-    const oracles = [ShortOverlaps, HealthyHolders, SalvagedWork].map((Oracle) => new Oracle(report, agents));
+    const oracles = [ShortOverlaps, HealthyHolders, SalvagedWork, AnswersFindWork].map(
+      (Oracle) => new Oracle(report, agents),
+    );
     this.#oracles.push(agents, new OneFinisher(report), ...oracles);
   }
 

@@ -42,6 +42,12 @@ const mistakes: readonly Mutant[] = [
     breaks: ['I33'],
     edits: edit(`${folder}/claim-keeper.ts`, 'salvage.onPeerReturned(peer, step);', ''),
   },
+  {
+    id: 'saved-work-not-awaited',
+    mistake: 'C9: a PC without the saved work starts an answer at once',
+    breaks: ['I34'],
+    edits: edit(`${folder}/work-locator.ts`, 'since + timing.savedWorkWaitMs', 'since'),
+  },
 ];
 
 /** Mistakes of PCs that cannot reach each other. */

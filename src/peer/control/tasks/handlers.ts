@@ -21,7 +21,7 @@ import type { TaskRequest } from '../schemas.ts';
 import { describeIgnoredOptions, listDifferingOptions } from './ignored-options.ts';
 import { followOrder, sendOrder } from './parts.ts';
 import { changePriority, hasPriority } from './priority.ts';
-import { readClaims, requireWithinReach } from './remote-work.ts';
+import { adviseOnAbsentWork, describeClaimedIssue, readClaims, requireWithinReach } from './remote-work.ts';
 import { type ConversationReader, type RetryResult, retryTask } from './retry.ts';
 import { bindLocalPathToThisPc, type CreateDraft, submitReplyJson, waitForTask } from './submission.ts';
 
@@ -70,7 +70,11 @@ export function taskHandlers(
     retry: async ({ id, body }, c) => {
       await readClaimsOf(service, id);
       const found = requireTask(service, id, body.answer === undefined && !body.approve ? findTaskToRetry : findTask);
-      if (found.type === 'found') return respond(c, await retryTask(service, found.view, body, reader), found);
+      if (found.type === 'found') {
+        const { reply, notices = [] } = await retryTask(service, found.view, body, reader);
+        const advice = reply.type === 'submitted' ? adviseOnAbsentWork(service, reply.task, body) : [];
+        return respond(c, { reply, notices: [...notices, ...advice] }, found);
+      }
       const reason = 'it ended too long ago, and its prompt is no longer stored';
       throw new ControlError('conflict', `${reason}: submit it with --again`);
     },
@@ -144,7 +148,11 @@ function findDismissRefusal({ status, pruned, retriedAs, result, repository }: T
 /** Finds the task that a request names. @throws ControlError */
 function requireTask(service: PeerService, reference: string, find = findTask): FoundTask {
   const found = find(service.view(), reference);
-  if (found.type === 'none') throw new ControlError('not-found', describeMissingTask(service.view(), reference));
+  if (found.type === 'none')
+    throw new ControlError(
+      'not-found',
+      describeClaimedIssue(service, reference) ?? describeMissingTask(service.view(), reference),
+    );
   if (found.type !== 'several') return found;
   const list = describeCandidates(service.view(), found.candidates, reference);
   const error = new ControlError('ambiguous', `${reference} matches several tasks: ${list}: give one of these ids`);

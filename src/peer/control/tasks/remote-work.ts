@@ -1,12 +1,16 @@
 import { setTimeout as sleep } from 'node:timers/promises';
+import { parseReference } from '../../../base/user-input/reference.ts';
 import { claimSubjectOf } from '../../../protocol/coordination/claim.ts';
 import { requestOf } from '../../../protocol/record.ts';
 import { isTerminal } from '../../../protocol/state.ts';
 import type { Repository } from '../../../protocol/task/repository.ts';
+import { handoverOf } from '../../../protocol/task/source.ts';
+import { defaultTiming } from '../../../protocol/timing.ts';
 import type { TaskId } from '../../../protocol/values/ids.ts';
 import { formatTaskKey } from '../../../protocol/values/task-key.ts';
 import { findWatchOf } from '../../../protocol/watch.ts';
-import { describeRemoteWork } from '../../../view/text/cause-text.ts';
+import { describeClaim } from '../../../view/text/apart-text.ts';
+import { describeAbsentWork, describeRemoteWork } from '../../../view/text/cause-text.ts';
 import type { PeerService } from '../../service.ts';
 import { ControlError } from '../errors.ts';
 
@@ -32,4 +36,49 @@ export function requireWithinReach(service: PeerService, id: TaskId, comment: '/
     ? `comment \`${comment}\`${comment === '/peer' ? ' with your message' : ''} on ${place}, or `
     : '';
   throw new ControlError('conflict', `${describeRemoteWork(holder.name)}: ${onForge}run this command on that PC`);
+}
+
+const maxQuotedLength = 200;
+
+/** Only a comment reaches the side that has the saved work. Returns a notice if the new task `id` lacks that work (C9). */
+export function adviseOnAbsentWork(
+  service: PeerService,
+  id: TaskId,
+  request: {
+    readonly answer?: string | undefined;
+    readonly words?: string | undefined;
+    readonly approve?: boolean | undefined;
+  },
+): readonly string[] {
+  const view = service.view();
+  const [holder, body] = [view.absentWorkHolder(id), view.task(id)?.task.body];
+  if (holder === null || body === undefined) return [];
+  const text = request.answer ?? request.words;
+  const isQuotable = text === undefined || (text.length <= maxQuotedLength && !/[`\n]/.test(text));
+  const verb = request.approve ? 'approve' : text === undefined && 'retry';
+  const command = ['/peer', verb, isQuotable && text].filter(Boolean).join(' ');
+  const place = findWatchOf(body.repository, view.watches()) && formatTaskKey(body.key);
+  const advice = place
+    ? `comment \`${command}\`${isQuotable ? '' : ' with your message'} on ${place}`
+    : 'run this command on that PC';
+  const fallback =
+    handoverOf(body) === null
+      ? `starts without that work in ${defaultTiming.savedWorkWaitMs / 60_000} minutes`
+      : 'waits until the PCs connect';
+  return [`${describeAbsentWork(holder)}. To continue that work, ${advice}. Otherwise, the task ${fallback}.`];
+}
+
+/** Explains a reference to an issue that this PC knows only from another PC's claim. Null if there is no such claim. */
+export function describeClaimedIssue(service: PeerService, reference: string): string | null {
+  const { owner, name, number } = parseReference(reference) ?? {};
+  const holder = service
+    .view()
+    .remoteHolders()
+    .find(({ key }) => {
+      const place = formatTaskKey(key)?.toLowerCase();
+      return owner ? place === `${owner}/${name}#${number}`.toLowerCase() : place?.endsWith(`#${number}`);
+    });
+  return holder
+    ? `${describeClaim({ ...holder, isRunning: !holder.isReservation })}: run this command on that PC`
+    : null;
 }

@@ -18,6 +18,10 @@ export class Absences {
     this.#members = members;
   }
 
+  get missing(): readonly PeerId[] {
+    return [...this.#missing];
+  }
+
   /** Whether other PCs may be working out of reach. After a sleep, a dead connection looks open until it times out. */
   isApart(now: MonoMs): boolean {
     const mayHaveDeadConnections = now - this.#wokeAt < detectionMs(this.#timing);

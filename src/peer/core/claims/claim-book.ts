@@ -17,12 +17,14 @@ import type { Catalogue } from '../tasks/catalogue.ts';
 import { isDuplicate } from '../tasks/rounds.ts';
 import type { Absences } from './absences.ts';
 import { type CachedClaim, ClaimCache } from './claim-cache.ts';
+import type { WorkLocator } from './work-locator.ts';
 
 interface ClaimBookDeps {
   readonly config: CoreConfig;
   readonly catalogue: Catalogue;
   readonly membership: Membership;
   readonly absences: Absences;
+  readonly locator: WorkLocator;
   readonly runs: RunQueries;
 }
 
@@ -91,12 +93,13 @@ export class ClaimBook implements ClaimQueries {
 
   isHeldBy({ task, attempt }: Pick<Claimant, 'task' | 'attempt'>): boolean {
     const holder = this.claimOf(task)?.holder;
+    if (holder?.isReservation) return false;
     return holder?.peer === this.#deps.config.self && holder.task === task.id && holder.attempt === attempt;
   }
 
   /** C4: returns why this attempt must not run here, or null if it may claim the work. */
   findObstacle(task: Task, attempt: number, step: Step): Cause | null {
-    const { config, catalogue, membership, runs } = this.#deps;
+    const { config, catalogue, membership, locator, runs } = this.#deps;
     const claim = this.claimOf(task);
     if (claim === undefined || isRecheck(task.body) || this.isHeldBy({ task, attempt })) return null;
     if (claim.ends.length > 0 && catalogue.findEndedTwinOf(task.id) !== null) return { code: 'claimed' };
@@ -104,7 +107,9 @@ export class ClaimBook implements ClaimQueries {
     if (holder === null) return null;
     const run = runIdOf(holder.task, holder.attempt);
     const contender = { peer: config.self, task: task.id, attempt, hasQuorum: this.#hasQuorum(task) };
+    const entry = catalogue.get(task.id);
     const facts = {
+      lacksWork: entry !== undefined && locator.lacksWork(entry, attempt),
       attempts: catalogue.get(holder.task)?.state.attempts ?? [],
       isRunningHere: runs.findClaimant(run)?.hasReported === false,
       hasLapsedWhileApart: this.#lapsedWhileApart.get(holder.peer)?.has(run) === true,
@@ -128,7 +133,7 @@ export class ClaimBook implements ClaimQueries {
   }
 
   /** Returns the holder that a claim for this run would name now. */
-  describe({ task, attempt }: Claimant): ClaimHolder {
+  describe({ task, attempt }: Pick<Claimant, 'task' | 'attempt'>): ClaimHolder {
     const { config, membership } = this.#deps;
     const { key, round } = task.body;
     const sees = membership

@@ -14,6 +14,7 @@ import type { Absences } from './absences.ts';
 import type { ClaimBook } from './claim-book.ts';
 import type { CachedClaim, ClaimCache } from './claim-cache.ts';
 import type { ClaimedEnds } from './claimed-ends.ts';
+import type { Reservations } from './reservations.ts';
 import type { Salvage } from './salvage.ts';
 
 interface ClaimKeeperDeps {
@@ -24,6 +25,7 @@ interface ClaimKeeperDeps {
   readonly claims: ClaimBook;
   readonly claimedEnds: ClaimedEnds;
   readonly salvage: Salvage;
+  readonly reservations: Reservations;
   readonly runs: RunQueries;
   readonly notify: (event: ClaimEvent, step: Step) => void;
 }
@@ -82,6 +84,7 @@ export class ClaimKeeper {
   onTick(step: Step): void {
     const { config, catalogue, membership, claims } = this.#deps;
     this.onPeersChanged(step);
+    this.#deps.reservations.refresh(step);
     for (const { task, state } of catalogue.unendedTasks()) {
       const worker = activePhase(state)?.worker ?? config.self;
       const { repository } = task.body;
@@ -176,7 +179,7 @@ export class ClaimKeeper {
     );
   }
 
-  /** Returns the most urgent write: a claim for a run, the end of a task, a release, or a deletion. */
+  /** Returns the most urgent write: a claim for a run, the end of a task, a release, a reservation, or a deletion. */
   #findChange(cache: ClaimCache, [endedTask]: readonly Task[], step: Step): ClaimChange | null {
     const { config, absences, claims } = this.#deps;
     const claiming = this.#runsIn(cache).filter((run) => this.#mustWrite(run, step));
@@ -187,6 +190,8 @@ export class ClaimKeeper {
       return { name: claims.nameOf(endedTask), holder: claims.activeHolderOf(claims.claimOf(endedTask)) };
     for (const [name, claim] of cache.claims) if (this.#mustRelease(claim, step)) return { name, holder: null };
     if (!absences.isApart(step.monoMs) || this.#isLeaving) return null;
+    const reservation = this.#deps.reservations.findDue(cache, step.monoMs);
+    if (reservation !== null) return reservation;
     for (const [name, claim] of cache.claims) {
       const isOld = step.wallMs - claim.writtenAt >= config.timing.endedTaskRetentionMs;
       if (isOld && claims.activeHolderOf(claim) === null) return { name, holder: 'delete' };
@@ -211,6 +216,10 @@ export class ClaimKeeper {
     const { holder } = claim;
     if (holder?.peer !== config.self || runs.findClaimant(runIdOf(holder.task, holder.attempt)) !== undefined)
       return false;
+    if (this.#deps.reservations.includes(holder) && !this.#isLeaving) {
+      this.#idleSince.delete(claim);
+      return false;
+    }
     const idleSince = this.#idleSince.get(claim) ?? step.monoMs;
     this.#idleSince.set(claim, idleSince);
     const isOverdue = step.monoMs - idleSince >= config.timing.claimReleaseDelayMs;

@@ -1,8 +1,11 @@
 /**
  * All that `worker/` and `claims/` know of each other: events, and read-only queries. `machines.ts` connects the two.
  */
+
+import type { Job } from '../../../protocol/agent.ts';
 import type { Cause } from '../../../protocol/causes.ts';
 import type { Checkpoint, SalvagedWork, SavedWork } from '../../../protocol/checkpoint.ts';
+import type { Decline } from '../../../protocol/coordination/bids.ts';
 import type { Task } from '../../../protocol/record.ts';
 import type { Note } from '../../../protocol/values/attempt/notes.ts';
 import type { MonoMs, RunId } from '../../../protocol/values/ids.ts';
@@ -60,4 +63,14 @@ export interface SalvageQueries {
   findFor(entry: CatalogueEntry): SalvagedWork | null;
   isHere(entry: CatalogueEntry): boolean;
   otherCostsOf(entry: CatalogueEntry): number;
+}
+
+export interface BidQueries {
+  lacksOnlySlot(entry: CatalogueEntry, step: Step): boolean;
+}
+
+export interface EarlierWorkQueries {
+  goesFirst(entry: CatalogueEntry, now: MonoMs): boolean;
+  findDecline(entry: CatalogueEntry, attempt: number, step: Step): Decline | null;
+  jobFieldsFor(entry: CatalogueEntry, attempt: number, now: MonoMs): Pick<Job, 'mustRestore'>;
 }

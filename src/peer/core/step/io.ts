@@ -445,7 +445,12 @@ export interface WatchView {
  * are counts.
  */
 export type Stall =
-  | { readonly type: 'unreachable'; readonly unreachable: number; readonly electors: number }
+  | {
+      readonly type: 'unreachable';
+      readonly unreachable: number;
+      readonly electors: number;
+      readonly isFinishedHere?: true;
+    }
   | { readonly type: 'declined'; readonly declined: readonly DeclineGroup[] };
 
 /** The saved work of a failed task. */

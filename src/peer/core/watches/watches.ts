@@ -59,7 +59,8 @@ export class Watches {
   /** Returns a decline if the repository's watch requires a specialty that the PC lacks. */
   findDecline(repository: Repository, pc: { readonly specialties: readonly string[] }): Decline | null {
     const isAnyRestricted = [...this.#entries.values()].some(({ watch }) => watch?.requires !== undefined);
-    return isAnyRestricted ? findMissingSpecialties(requiredSpecialtiesOf(repository, this.all()), pc) : null;
+    const found = isAnyRestricted ? findMissingSpecialties(requiredSpecialtiesOf(repository, this.all()), pc) : null;
+    return found?.why.code === 'requires' ? { ...found, why: { ...found.why, isByWatch: true } } : null;
   }
 
   /** Returns the active watches, sorted by key. */

@@ -9,7 +9,7 @@ import { activePhase, type TaskState } from '../../../protocol/state.ts';
 import { isSupportedDraft } from '../../../protocol/task/draft.ts';
 import { type MonoMs, monoMs, type PeerId, type TaskId, type WallMs } from '../../../protocol/values/ids.ts';
 import type { Membership } from '../mesh/membership.ts';
-import type { ClaimQueries, SalvageQueries } from '../step/claim-events.ts';
+import type { BidQueries, ClaimQueries, EarlierWorkQueries, SalvageQueries } from '../step/claim-events.ts';
 import type { CoreConfig } from '../step/io.ts';
 import type { Step } from '../step/step.ts';
 import type { Catalogue, CatalogueEntry } from '../tasks/catalogue.ts';
@@ -39,6 +39,7 @@ interface BidderDeps {
   readonly mover: WorkMover;
   readonly claims: ClaimQueries;
   readonly salvage: SalvageQueries;
+  readonly locator: EarlierWorkQueries;
   readonly watches: Watches;
 }
 
@@ -47,7 +48,7 @@ interface BidderDeps {
  * ends, it bids without a new call, in queue order. The rules are in `src/election/`: `eligibility.ts` says whether this
  * peer may bid, `score.ts` how much, and `queue.ts` for which tasks.
  */
-export class Bidder {
+export class Bidder implements BidQueries {
   readonly #deps: BidderDeps;
   readonly #waiting: WaitingTasks;
   /**
@@ -82,18 +83,27 @@ export class Bidder {
   }
 
   /** Returns the terms on which this peer accepts an assignment. Its bid may be old, so they are checked again. */
-  termsFor(task: TaskId, step: Step): AssignmentTerms {
+  termsFor(task: TaskId, attempt: number, step: Step): AssignmentTerms {
     const now = step.wallMs;
-    const { config, catalogue, availability, mover, claims, watches } = this.#deps;
+    const { config, catalogue, availability, mover, claims, locator, watches } = this.#deps;
     const entry = catalogue.get(task);
     if (entry === undefined) return { mayStart: false, mayRunAgent: false, mustTest: false, needsClaim: false };
-    const refusal = watches.findDecline(entry.task.body.repository, config) ?? mover.findDecline(entry, now);
+    const refusal =
+      watches.findDecline(entry.task.body.repository, config) ??
+      mover.findDecline(entry, now) ??
+      locator.findDecline(entry, attempt, step);
     return {
       mayStart: availability.unavailability(now, needsAgent(entry)) === null && refusal === null,
       mayRunAgent: availability.unavailability(now) === null,
       mustTest: availability.mustTest(entry.task),
       needsClaim: claims.needsClaim(entry.task, step.monoMs),
+      ...locator.jobFieldsFor(entry, attempt, step.monoMs),
     };
+  }
+
+  lacksOnlySlot(entry: CatalogueEntry, step: Step): boolean {
+    const answer = this.#computeAnswer(entry, step);
+    return answer.type === 'decline' && answer.why.code === 'busy';
   }
 
   onLocalRequest(task: TaskId, step: Step): void {
@@ -231,7 +241,7 @@ export class Bidder {
   /** Computes this peer's bid or decline for a task, ignoring other waiting tasks. */
   #computeAnswer(entry: CatalogueEntry, step: Step): BidAnswer {
     const now = step.wallMs;
-    const { config, worker, availability, mover, claims, salvage, watches } = this.#deps;
+    const { config, worker, availability, mover, claims, locator, salvage, watches } = this.#deps;
     const { capacity, specialties } = config;
     const { id, body } = entry.task;
     if (!isSupportedDraft(body)) return decline({ code: 'outdated' });
@@ -243,7 +253,8 @@ export class Bidder {
       watches.findDecline(body.repository, config) ??
       availability.findObstacle(entry, now) ??
       (noAccess && decline(noAccess)) ??
-      mover.findDecline(entry, now);
+      mover.findDecline(entry, now) ??
+      locator.findDecline(entry, entry.state.attemptsStarted + 1, step);
     const refusal = findDecline(body.requires, { specialties, capacity, running: worker.runningCount }, obstacle);
     if (refusal !== null) return refusal;
     const bid = createBid(body.requires.specialties, {
@@ -261,9 +272,12 @@ export class Bidder {
       .otherAdverts()
       .filter(({ running, capacity }) => running < capacity)
       .map((advert) => ({ advert, specialties: advert.specialties, freeSlots: advert.capacity - advert.running }));
+    const { salvage, locator } = this.#deps;
+    // Like moved work, salvaged work has had its turn in the queue. And another side waits only so long (C9).
+    const goesFirst = ({ entry }: WaitingTask): boolean =>
+      salvage.isHere(entry) || locator.goesFirst(entry, step.monoMs);
     return shortlist({
-      // Like moved work, salvaged work has had its turn in the queue.
-      tasks: tasks.map((task) => (this.#deps.salvage.isHere(task.entry) ? { ...task, isMoved: true } : task)),
+      tasks: tasks.map((task) => (goesFirst(task) ? { ...task, isMoved: true } : task)),
       self: { specialties: this.#deps.config.specialties, freeSlots: this.#freeSlots },
       others,
       mayBid: ({ entry }) => this.#computeAnswer(entry, step).type === 'bid',

@@ -9,6 +9,8 @@ import { isRecheck } from '../../../protocol/values/task-key.ts';
 import type { CoreConfig } from '../step/io.ts';
 import type { Step } from '../step/step.ts';
 import type { StoredState } from '../step/stored.ts';
+import type { Catalogue } from '../tasks/catalogue.ts';
+import { sumTodayUsd } from '../tasks/day-cost.ts';
 import { AgentLimits, longerLimit, type Unavailability } from './agent-limits.ts';
 import { sessionExecutorOf } from './earlier-work.ts';
 import { isFinalReport, Spending, sanitizeCost } from './spending.ts';
@@ -25,15 +27,18 @@ export type RunFunding = Pick<Job, 'agent' | 'spendableUsd' | 'leftTodayUsd' | '
 export class Funds {
   readonly spending: Spending;
   readonly #config: CoreConfig;
+  readonly #catalogue: Catalogue;
   /** The limits of each local agent, in order of preference. */
   readonly #agentLimits: readonly AgentLimits[];
   readonly #agentByRun = new Map<RunId, AgentLimits>();
   /** The cap in USD of each run that is limited by the daily budget, not by the task's budget. */
   readonly #dailyCapUsdByRun = new Map<RunId, number>();
   #wasUnavailable = false;
+  #cachedTaskCost: { readonly revision: number; readonly day: number; readonly usd: number } | null = null;
 
-  constructor(config: CoreConfig, stored: Pick<StoredState, 'spend' | 'quotas'>) {
+  constructor(config: CoreConfig, catalogue: Catalogue, stored: Pick<StoredState, 'spend' | 'quotas'>) {
     this.#config = config;
+    this.#catalogue = catalogue;
     this.spending = new Spending(config, stored);
     const { executor } = config;
     const agents = 'name' in executor ? [executor, ...(executor.next ?? [])] : [];
@@ -128,6 +133,7 @@ export class Funds {
    * seconds and after a sleep.
    */
   refresh(step: Step): boolean {
+    this.#cachedTaskCost = null;
     this.spending.prune(step.wallMs);
     for (const agent of this.#agentLimits) agent.removeExpired(step);
     const isUnavailable = this.unavailability(step.wallMs) !== null;
@@ -176,10 +182,19 @@ export class Funds {
   #checkMeshBudget(now: WallMs): Unavailability | null {
     const { meshDailyUsd } = this.#config.budgets;
     if (meshDailyUsd === null) return null;
-    const spentUsd = this.spending.meshTotalUsd(now);
+    const spentUsd = Math.max(this.spending.meshTotalUsd(now), this.#taskCostTodayUsd(now));
     if (spentUsd < meshDailyUsd) return null;
     const { day } = this.spending.localSpendToday(now);
     return this.#unavailableUntilTomorrow(day, { code: 'mesh-budget', budgetUsd: meshDailyUsd, spentUsd });
+  }
+
+  /** A PC that is out of reach sends no adverts. Nearly every step asks for this sum, so it is cached. */
+  #taskCostTodayUsd(now: WallMs): number {
+    const { revision } = this.#catalogue;
+    const { day } = this.spending.localSpendToday(now);
+    if (this.#cachedTaskCost?.revision !== revision || this.#cachedTaskCost.day !== day)
+      this.#cachedTaskCost = { revision, day, usd: sumTodayUsd(this.#catalogue, now, this.#config.timing.budgetDayMs) };
+    return this.#cachedTaskCost.usd;
   }
 
   #unavailableUntilTomorrow(day: number, why: Cause): Unavailability {

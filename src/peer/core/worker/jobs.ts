@@ -11,7 +11,7 @@ import type { Funds } from './funds.ts';
 import type { WorkMover } from './work-mover.ts';
 
 /** Whether a newly assigned attempt may start, may run an agent, and must be able to run the tests. */
-export interface AssignmentTerms {
+export interface AssignmentTerms extends Pick<Job, 'mustRestore'> {
   readonly mayStart: boolean;
   readonly mayRunAgent: boolean;
   readonly mustTest: Job['mustTest'];
@@ -51,6 +51,7 @@ export class Jobs {
       ...this.#funds.allocate(run, task, earlierCostUsd, terms.mayRunAgent, step),
       earlierCostUsd,
       mustTest: terms.mustTest,
+      ...(terms.mustRestore && { mustRestore: true }),
       ...this.#mover.jobFieldsFor(assignedEntry, step.wallMs),
       ...(failures !== undefined && { failures }),
       ...(earlierModels.length > 0 && { earlierModels }),

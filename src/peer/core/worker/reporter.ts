@@ -111,7 +111,11 @@ export class Reporter {
   }
 
   /** Returns the run's newest saved checkpoint, or null once the task's committed state contains it. */
-  #checkpointToReport({ task, replicator: { savedCheckpoint } }: Run): Checkpoint | null {
+  #checkpointToReport({ task, replicator }: Run): Checkpoint | null {
+    // Right after a cut, a checkpoint reaches no majority. Once this PC continues alone, its own copy is one.
+    const isOnlyElector = this.#catalogue.electorate(task.id).every((peer) => peer === this.#config.self);
+    const savedCheckpoint =
+      isOnlyElector && !replicator.isBusy ? replicator.latestCheckpoint : replicator.savedCheckpoint;
     const committedCheckpoint = this.#catalogue.get(task.id)?.state.checkpoint ?? null;
     return savedCheckpoint !== null && isNewerCheckpoint(savedCheckpoint, committedCheckpoint) ? savedCheckpoint : null;
   }

@@ -1,7 +1,6 @@
-import type { AgentReport, StopReason } from '../../../protocol/agent.ts';
+import type { AgentReport, Job, StopReason } from '../../../protocol/agent.ts';
 import type { Cause } from '../../../protocol/causes.ts';
 import type { MessageOf } from '../../../protocol/messages.ts';
-import type { Task } from '../../../protocol/record.ts';
 import { formatUserTakeoverReason } from '../../../protocol/resolution.ts';
 import { activePhase, isTerminal, type Outcome, type TaskState } from '../../../protocol/state.ts';
 import { toFindings } from '../../../protocol/task/findings.ts';
@@ -27,6 +26,7 @@ interface WorkerDeps {
   readonly funds: Funds;
   readonly mover: WorkMover;
   readonly salvage: SalvageQueries;
+  readonly onRunStarted: (job: Job, step: Step) => void;
   readonly onRunClosed: (run: ClosedRun, step: Step) => void;
 }
 
@@ -36,6 +36,7 @@ export class Worker implements RunQueries {
   readonly #catalogue: Catalogue;
   readonly #funds: Funds;
   readonly #mover: WorkMover;
+  readonly #onRunStarted: WorkerDeps['onRunStarted'];
   readonly #onRunClosed: WorkerDeps['onRunClosed'];
   readonly #jobs: Jobs;
   readonly #reporter: Reporter;
@@ -44,11 +45,12 @@ export class Worker implements RunQueries {
   readonly #lastAcceptedAttempt = new Map<TaskId, number>();
   #isDraining = false;
 
-  constructor({ config, catalogue, funds, mover, salvage, onRunClosed }: WorkerDeps) {
+  constructor({ config, catalogue, funds, mover, salvage, onRunStarted, onRunClosed }: WorkerDeps) {
     this.#config = config;
     this.#catalogue = catalogue;
     this.#funds = funds;
     this.#mover = mover;
+    this.#onRunStarted = onRunStarted;
     this.#onRunClosed = onRunClosed;
     this.#jobs = new Jobs(funds, mover, salvage);
     this.#reporter = new Reporter(config, catalogue);
@@ -64,8 +66,9 @@ export class Worker implements RunQueries {
     return this.#runs.size === 0;
   }
 
-  taskOf(run: RunId): Task | null {
-    return this.#runs.get(run)?.task ?? null;
+  /** Whether the task's work is finished on this PC, and waits for a grant. */
+  awaitsGrant(id: TaskId): boolean {
+    return [...this.#runs.values()].some(({ task, phase }) => task.id === id && phase.name === 'asking');
   }
 
   get unconfirmedCosts(): readonly RunCost[] {
@@ -113,6 +116,7 @@ export class Worker implements RunQueries {
     run.notes = job.notes ?? [];
     step.startAgent(job);
     this.#apply(run, { type: 'started' }, step);
+    this.#onRunStarted(job, step);
   }
 
   onClaimNeeded(id: RunId): void {

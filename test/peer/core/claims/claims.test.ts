@@ -1,5 +1,7 @@
 import { describe, expect, it } from 'vitest';
+import { taskJson } from '../../../../src/peer/control/json.ts';
 import { type TaskId, wallMs } from '../../../../src/protocol/values/ids.ts';
+import { explainWait } from '../../../../src/view/text/wait-reason.ts';
 import { endlessAgent } from '../../../sim/pc/script.ts';
 import { run } from '../../../sim/run.ts';
 import { World } from '../../../sim/world.ts';
@@ -182,7 +184,7 @@ describe('a laptop that is away', () => {
     expect(home.agents).toBe('desktop');
     expect(stateAt(home.world, 'laptop', twin)?.phase).toMatchObject({ duplicateOf: asked });
     home.world.command('laptop', { type: 'retry', task: asked, answer: 'Euros.' });
-    home.wait(0.2);
+    home.wait(5.3);
     expect(home.agents).toBe('desktop laptop');
   });
 });
@@ -373,8 +375,10 @@ it("keeps a watch's tasks on the PCs with its specialty", () => {
   home.wait(0.5);
   expect(second && declinesAt(home.world, 'laptop', second)).toContainEqual([
     1,
-    { code: 'requires', missing: ['work'] },
+    { code: 'requires', missing: ['work'], isByWatch: true },
   ]);
+  const waiting = second && home.world.task('laptop', second);
+  expect(waiting && explainWait(taskJson(waiting))).toContain("work, which the repository's watch requires");
   expect(home.agents).toBe('desktop');
   home.world.command('desktop', { type: 'watch', watch });
   home.wait(0.1);

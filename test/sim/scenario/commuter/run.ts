@@ -27,7 +27,13 @@ const issueMs = 10 * 60_000;
 const retiredShare = 0.3;
 
 const { calm } = traitsOf;
-const agents: AgentTraits = { ...calm.agents, workMs: [60_000, 420_000], failures: 0.03, questions: 0.2 };
+const agents: AgentTraits = {
+  ...calm.agents,
+  workMs: [60_000, 420_000],
+  failures: 0.03,
+  questions: 0.2,
+  shareBeforeQuestion: 0.5,
+};
 
 /**
  * The profile `commuter`: a week of a laptop that leaves home, and of PCs that stay there. A day lasts `durationMs`.
