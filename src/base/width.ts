@@ -4,7 +4,7 @@ import { graphemesOf } from './lines.ts';
  * Whether every character takes exactly one column in any terminal. Enables a fast path: measuring other text is a
  * hundred times slower.
  */
-export const isSingleWidth = (text: string): boolean => /^[\x20-\x7e\u00c0-\u024f·–…─│↑↓←→]*$/.test(text);
+export const isSingleWidth = (text: string): boolean => /^[\x20-\x7e\u00c0-\u024f·–−…─│↑↓←→]*$/.test(text);
 
 /** Returns the width in terminal columns: 2 for `漢` and for most emoji. */
 export const widthOf = (text: string): number =>

@@ -1,15 +1,18 @@
 import { render } from 'preact';
-import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks';
+import { useEffect, useLayoutEffect, useMemo, useRef, useState } from 'preact/hooks';
 import { pluralize } from '../base/console-text.ts';
 import { formatUsd } from '../protocol/values/money.ts';
+import { filterGroups } from '../view/filter.ts';
 import { workTitleOf } from '../view/follow-ups.ts';
+import { groupWork } from '../view/groups.ts';
 import { createNameLookup } from '../view/text/task-text.ts';
 import { piecesOfWork, workWithStep } from '../view/work.ts';
 import { canAct, signIn } from './api.ts';
 import { NewTask, useAction } from './forms.tsx';
+import { useKeys } from './keys.ts';
 import { useMesh } from './live.ts';
 import { useNews } from './news.ts';
-import { Peers, WorkList } from './overview.tsx';
+import { Filter, NextResult, Peers, WorkList } from './overview.tsx';
 import { WorkPage } from './task.tsx';
 
 /** The part of the address after `#`: `/`, `/new` or `/tasks/ID`. */
@@ -36,10 +39,12 @@ function App() {
   const { status, connection } = useMesh();
   const path = usePath();
   const task = status?.tasks.find(({ id }) => path === `/tasks/${id}`);
-  const pieces = status && piecesOfWork(status.tasks);
+  const pieces = useMemo(() => status && piecesOfWork(status.tasks), [status]);
+  const [filter, setFilter] = useState('');
   const work = task && workWithStep(pieces ?? [], task.duplicateOf ?? task.id);
   const news = useNews(pieces, work);
   useFocus(path, work?.id);
+  useKeys(pieces ?? [], work);
   document.title = (work && workTitleOf(work.origin)) ?? status?.mesh ?? 'issue-mesh';
   if (status === null || pieces === null)
     return (
@@ -55,6 +60,8 @@ function App() {
       </main>
     );
   const { mesh, peers, spend } = status;
+  const nameOf = createNameLookup(status);
+  const groups = filterGroups(groupWork(pieces, Date.now()), filter, nameOf, Date.now());
   return (
     <>
       <header class="row">
@@ -75,14 +82,17 @@ function App() {
         {connection === 'lost' && <p role="alert">No connection to the PC. Showing the last known state.</p>}
       </header>
       <div class={path === '/' ? 'panes' : 'panes opened'}>
-        <WorkList status={status} pieces={pieces} news={news} openId={work?.id} />
+        <WorkList status={status} groups={groups} isFiltered={filter.trim() !== ''} news={news} openId={work?.id}>
+          {pieces.length > 0 && <Filter value={filter} onChange={setFilter} />}
+        </WorkList>
         <main>
           {path === '/' ? (
             <Peers status={status} />
           ) : (
-            <a href="#/" class="back">
-              ‹ All work
-            </a>
+            <div class="row pager">
+              <a href="#/">‹ All work</a>
+              {work && <NextResult groups={groups} openId={work.id} />}
+            </div>
           )}
           {path === '/new' && canAct() && <NewTask status={status} />}
           {work && (
@@ -90,7 +100,7 @@ function App() {
               key={work.id}
               work={work}
               parent={pieces?.find(({ parts }) => parts?.some((part) => part.work?.id === work.id))}
-              nameOf={createNameLookup(status)}
+              nameOf={nameOf}
             />
           )}
           {path.startsWith('/tasks/') && !work && <p>This PC does not know the task yet.</p>}

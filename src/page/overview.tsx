@@ -1,21 +1,24 @@
+import type { ComponentChildren } from 'preact';
 import { formatElapsed } from '../base/console-text.ts';
 import type { StatusJson } from '../peer/control/schemas.ts';
 import { formatUsd } from '../protocol/values/money.ts';
 import { workSubjectOf, workTitleOf } from '../view/follow-ups.ts';
-import { groupHeadings, groupWork, rowsOf, type WorkRow } from '../view/groups.ts';
+import { type Group, groupHeadings, groupNotes, rowsOf, type WorkRow } from '../view/groups.ts';
 import { isInParts, totalCostOf } from '../view/parts.ts';
 import type { PeerJson } from '../view/peer-json.ts';
 import type { Status } from '../view/statuses.ts';
+import { describeClaim } from '../view/text/apart-text.ts';
 import { joinWords } from '../view/text/cause-text.ts';
 import { rowOf } from '../view/text/merge/merge-table.ts';
 import { findEndedPart, parentTexts } from '../view/text/parts-text.ts';
 import { lostPeerText, peerActivity, slotsText, titlesByWorker } from '../view/text/peer-text.ts';
 import { formatWaitingCount } from '../view/text/queue-text.ts';
-import { isUpForReview, listRowFacts, rowLabel, stateTexts } from '../view/text/status-label.ts';
+import { isUpForReview, listRowFacts, pullNameTexts, rowLabel, stateTexts } from '../view/text/status-label.ts';
 import { createNameLookup, failureText, type PeerNameLookup } from '../view/text/task-text.ts';
 import type { Tone } from '../view/text/tone.ts';
 import { cannotTestText } from '../view/text/unfit-text.ts';
-import { findMergeReason, removesTests, type Work } from '../view/work.ts';
+import { findMergeReason, isMerging, removesTests, type Work } from '../view/work.ts';
+import { filterId, hrefOf } from './keys.ts';
 import { Line } from './text.tsx';
 
 /** Enough for the work of one night. */
@@ -44,9 +47,11 @@ function badgeOf(work: Work): readonly [string, Tone] {
   if (waitsFor === 'help') return ['Blocked', 'act'];
   if (waitsFor === 'fix' && head && removesTests(head)) return ['Removes tests', 'act'];
   if (waitsFor === 'fix') return [head?.verdict === 'failed' ? 'Checks fail' : 'CI fails', 'act'];
+  if (isMerging(work)) return ['Merging', 'plain'];
   const wait = waitsFor === 'review' ? findMergeReason(work) : null;
   if (wait !== null) return [rowOf(wait).label, 'warn'];
   if (waitsFor === 'review' && head?.verdict === 'unverified') return ['Not verified', 'warn'];
+  if (waitsFor === 'review' && head?.isOld) return ['Outdated', 'warn'];
   return current.result?.nothingToDo ? ['Nothing to do', 'good'] : badges[status];
 }
 
@@ -67,15 +72,14 @@ export function Facts({ work }: { work: Work }) {
 }
 
 export function stateLineOf(work: Work, nameOf: PeerNameLookup): string {
-  const { waitsFor, status, current, pull } = work;
+  const { waitsFor, status, current } = work;
   if (waitsFor === 'approval') return 'The plan is waiting for your approval.';
   if (work.parts && (isInParts(current) || current.result?.nothingToDo)) return parentTexts(work).join(' · ');
   if (waitsFor === null && status === 'cancelled') return failureText(current) ?? '';
   const progress = waitsFor === 'agent' && current.progress?.text;
-  return [pull && `PR #${pull.number}`, ...stateTexts(work, nameOf, Date.now()), progress].filter(Boolean).join(' · ');
+  return [...pullNameTexts(work), ...stateTexts(work, nameOf, Date.now()), progress].filter(Boolean).join(' · ');
 }
 
-/** They wrap, because each of them may be what sets this pull request apart. */
 const ReviewFacts = ({ work, nameOf }: { work: Work; nameOf: PeerNameLookup }) => (
   <span class="review">
     {listRowFacts(work, nameOf, Date.now()).map(({ text, tone }) => (
@@ -113,7 +117,7 @@ export function PartList({ parent, nameOf, openId }: PartListProps) {
         {work === null ? (
           <p class="card">{content}</p>
         ) : (
-          <a href={`#/tasks/${work.id}`} class="card" aria-current={work.id === openId}>
+          <a href={hrefOf(work)} class="card" aria-current={work.id === openId}>
             {content}
           </a>
         )}
@@ -127,17 +131,45 @@ export function PartList({ parent, nameOf, openId }: PartListProps) {
   );
 }
 
+export const Filter = ({ value, onChange }: { value: string; onChange: (value: string) => void }) => (
+  <search class="row">
+    <input
+      id={filterId}
+      type="search"
+      aria-label="Filter"
+      placeholder="Filter by title, number or status"
+      value={value}
+      onInput={(event) => onChange(event.currentTarget.value)}
+    />
+    <span class="keys quiet">
+      <kbd>j</kbd> <kbd>k</kbd> move · <kbd>o</kbd> open the pull request · <kbd>/</kbd> filter
+    </span>
+  </search>
+);
+
+/** Leads through the results that wait for a person. After an approval has moved this one away, it leads to the first. */
+export function NextResult({ groups, openId }: { groups: readonly Group[]; openId: string }) {
+  const results = groups
+    .flatMap(({ rows }) => rows)
+    .filter(({ group, work }) => (group === 'person' || group === 'review') && isUpForReview(work));
+  const next = results[results.findIndex(({ id }) => id === openId) + 1];
+  return next ? <a href={hrefOf(next.work)}>Next result ›</a> : null;
+}
+
 interface WorkListProps {
   readonly status: StatusJson;
-  readonly pieces: readonly Work[];
+  readonly groups: readonly Group[];
+  readonly isFiltered: boolean;
+  /** Stands above the list. */
+  readonly children: ComponentChildren;
   readonly news: ReadonlySet<string>;
   readonly openId: string | undefined;
 }
 
-export function WorkList({ status, pieces, news, openId }: WorkListProps) {
+export function WorkList({ status, groups, isFiltered, news, openId, children }: WorkListProps) {
   const nameOf = createNameLookup(status);
   const toCard = (work: Work) => (
-    <a key={work.id} id={work.id} href={`#/tasks/${work.id}`} class="card" aria-current={work.id === openId}>
+    <a key={work.id} id={work.id} href={hrefOf(work)} class="card work" aria-current={work.id === openId}>
       <strong>
         {news.has(work.id) && <span class="new">New</span>}
         <Line text={workTitleOf(work.origin)} />
@@ -168,13 +200,20 @@ export function WorkList({ status, pieces, news, openId }: WorkListProps) {
           {queue.repository}: {formatWaitingCount(queue.waiting)}.
         </p>
       ))}
-      {pieces.length === 0 && <p class="quiet">No work yet.</p>}
-      {groupWork(pieces, Date.now()).flatMap(({ name, pieces: members }) => {
+      {status.claims?.map((claim) => (
+        <p key={claim.key} class="quiet">
+          <Line text={`${describeClaim(claim)}.`} />
+        </p>
+      ))}
+      {children}
+      {groups.length === 0 && <p class="quiet">{isFiltered ? 'No work matches the filter.' : 'No work yet.'}</p>}
+      {groups.flatMap(({ name, pieces: members }) => {
         const newCount = members.filter(({ id }) => news.has(id)).length;
-        const isFolded = name === 'merged' || name === 'ended';
+        const isFolded = !isFiltered && (name === 'merged' || name === 'ended');
         const heading = (
           <h2 key={name}>
             {groupHeadings[name]} <span class="quiet">{members.length}</span>
+            {groupNotes[name] && <small class="quiet"> · {groupNotes[name]}</small>}
             {isFolded && newCount > 0 && <span class="new">{newCount} new</span>}
           </h2>
         );

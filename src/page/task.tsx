@@ -3,35 +3,28 @@ import type { ComponentChildren } from 'preact';
 import { useEffect, useMemo, useState } from 'preact/hooks';
 import { messageOf } from '../base/exit.ts';
 import type { RouteReply } from '../peer/control/routes.ts';
-import type { CheckRow } from '../protocol/checks.ts';
 import { formatUsd } from '../protocol/values/money.ts';
 import { latestShownNumberOf } from '../view/attempts.ts';
 import { followUpGoalOf, workTitleOf } from '../view/follow-ups.ts';
+import { reportOn } from '../view/report/report.ts';
+import { type ReportRow, withoutRepeatedLabels } from '../view/report/row.ts';
 import type { TaskJson } from '../view/task-json.ts';
-import {
-  checkResultText,
-  describeOldFailures,
-  emptyDatabaseText,
-  foldChecks,
-  oldTestsTexts,
-  proofText,
-} from '../view/text/checks/check-text.ts';
-import { testProblemText } from '../view/text/checks/test-problem-text.ts';
-import { verdictText } from '../view/text/checks/verdict-text.ts';
 import { describeProposal, findEndedPart, steeringHint } from '../view/text/parts-text.ts';
-import { isEnded, type PeerNameLookup, stepStatusWord, unchangedText } from '../view/text/task-text.ts';
-import { findOpeningStep, type Head, lastChangeTimeOf, summaryOf, type Work } from '../view/work.ts';
+import { isEnded, type PeerNameLookup, stepStatusWord } from '../view/text/task-text.ts';
+import { lastChangeTimeOf, summaryOf, type Work } from '../view/work.ts';
 import { call, canAct } from './api.ts';
 import { TaskActions } from './forms.tsx';
+import { isWebUrl } from './keys.ts';
 import { pause } from './live.ts';
 import { ago, Facts, PartList, stateLineOf } from './overview.tsx';
 import { Line, Prose, visible } from './text.tsx';
 
 export function WorkPage({ work, parent, nameOf }: { work: Work; parent: Work | undefined; nameOf: PeerNameLookup }) {
   const { origin, current, steps, status, published, pull, head } = work;
-  const question = status === 'needs-answer' ? (current.plan ?? current.summary ?? current.question) : null;
-  const summary = summaryOf(work);
-  const changed = commitOf(current) ? current : published;
+  const isAsking = status === 'needs-answer';
+  const report = Map.groupBy(reportOn({ work }, nameOf, Date.now()), ({ topic }) => topic);
+  // A plan saves its conversation, but changes no file.
+  const changed = commitOf(current) && current.plan === undefined ? current : published;
   const commit = changed && commitOf(changed);
   return (
     <>
@@ -47,7 +40,7 @@ export function WorkPage({ work, parent, nameOf }: { work: Work; parent: Work | 
           </a>
         </p>
       )}
-      <p class={status === 'working' ? 'clipped' : ''}>{!question && <Line text={stateLineOf(work, nameOf)} />}</p>
+      <p class={status === 'working' ? 'clipped' : ''}>{!isAsking && <Line text={stateLineOf(work, nameOf)} />}</p>
       <p class="row">
         <WebLink url={pull?.url} isMain={status === 'in-review'}>
           Pull request #{pull?.number}
@@ -56,7 +49,7 @@ export function WorkPage({ work, parent, nameOf }: { work: Work; parent: Work | 
       </p>
       {work.parts && <PartList parent={work} nameOf={nameOf} />}
       {findEndedPart(work) && <p>{steeringHint(work)}</p>}
-      {question && current.parts && (
+      {isAsking && current.parts && (
         <AgentText
           title="If you approve"
           text={describeProposal(current.parts)
@@ -64,33 +57,31 @@ export function WorkPage({ work, parent, nameOf }: { work: Work; parent: Work | 
             .join('\n')}
         />
       )}
-      {question && <AgentText title={current.plan ? 'The plan' : 'The agent asks'} text={question} />}
-      {question && unchangedText(current) && <p>{unchangedText(current)}</p>}
-      {summary && (
-        <AgentText
-          title={
-            !published
-              ? 'The answer'
-              : summary === findOpeningStep(work)?.summary
-                ? 'What it does'
-                : 'The latest change'
-          }
-          text={summary}
-        />
+      {report.get('message')?.map(({ label, text }) => (
+        <AgentText key={label} title={messageTitles[label] ?? label} text={text} />
+      ))}
+      {report.has('evidence') && (
+        <section class="card" aria-label="Checks">
+          <Rows rows={report.get('evidence')} />
+        </section>
       )}
-      {head && <Checks head={head} />}
       {commit && status !== 'cancelled' && (
         <Fold title={head?.verdict === 'unchecked' ? 'Changes by the mesh' : 'Changes'} isOpen={status === 'in-review'}>
-          <Diff id={changed.id} commit={commit} summary={summary ?? ''} />
+          <Diff id={changed.id} commit={commit} summary={summaryOf(work) ?? ''} />
         </Fold>
       )}
       {canAct() && (
         <TaskActions task={work.waitsFor === 'request' ? current : { ...current, status }} workId={work.id} />
       )}
-      {!canAct() && status === 'needs-answer' && (
+      {!canAct() && isAsking && (
         <p class="quiet">
           To answer here, sign in with a link from <code>peer status --link --write</code>.
         </p>
+      )}
+      {report.has('state') && (
+        <Fold title="Details" isOpen={false}>
+          <Rows rows={report.get('state')} />
+        </Fold>
       )}
       <h3 class="quiet">Steps</h3>
       {steps
@@ -106,6 +97,14 @@ const commitOf = ({ result, attempts }: TaskJson): string | undefined =>
   result?.nothingToDo
     ? undefined
     : (result?.commit ?? attempts.flatMap(({ checkpoints }) => checkpoints).at(-1)?.commit);
+
+const messageTitles: Readonly<Record<string, string>> = {
+  plan: 'The plan',
+  question: 'The agent asks',
+  answer: 'The answer',
+  summary: 'What it does',
+  update: 'The latest change',
+};
 
 const AgentText = ({ title, text }: { title: string; text: string }) => (
   <section class="card">
@@ -152,7 +151,7 @@ const WebLink = ({
   isMain?: boolean;
   children: ComponentChildren;
 }) =>
-  url && /^https?:\/\//.test(url) ? (
+  isWebUrl(url) ? (
     <a href={url} target="_blank" rel="noreferrer" class={isMain ? 'button primary' : 'button'}>
       {children}
     </a>
@@ -170,41 +169,39 @@ function Fold(props: { title: ComponentChildren; isOpen: boolean; children: Comp
   );
 }
 
-const checkTones: Readonly<Record<string, string>> = { passed: 'good', failed: 'act', removed: 'act' };
-
-function Checks({ head }: { head: Head }) {
-  const { checks = [], omittedChecks, testProblem, oldTests, hasEmptyDatabase } = head.checkedBy?.result ?? {};
-  const proof = proofText(head.checkedBy?.result ?? {});
-  const { shown, folded, summary } = foldChecks(checks, omittedChecks);
-  const toRow = ({ command, ...check }: CheckRow) => (
-    <p key={command} class="row check">
-      <code>{visible(command)}</code>
-      <span class={checkTones[check.result] ?? 'quiet'}>{checkResultText(check)}</span>
-    </p>
-  );
+function Rows({ rows = [] }: { rows: readonly ReportRow[] | undefined }) {
   return (
-    <section class="card">
-      <h3>
-        <span class={`verdict ${checkTones[head.verdict] ?? 'warn'}`}>{verdictText(head)}</span>{' '}
-        <code class="quiet">{head.commit?.slice(0, 7)}</code>
-      </h3>
-      {shown.map(toRow)}
-      {oldTests && <p>{oldTestsTexts[oldTests]}</p>}
-      {proof && <p>{proof}</p>}
-      {hasEmptyDatabase && <p>{emptyDatabaseText}</p>}
-      {testProblem && <Line text={testProblemText(testProblem)} />}
-      {describeOldFailures(head.checkedBy?.result?.oldFailures).map((line) => (
-        <p key={line}>
-          <Line text={line} />
-        </p>
-      ))}
-      {summary && (
-        <Fold title={summary} isOpen={false}>
-          {folded.map(toRow)}
-          {omittedChecks && <p class="quiet">The log has {omittedChecks} more.</p>}
-        </Fold>
-      )}
-    </section>
+    <div class="report">
+      {withoutRepeatedLabels(rows).map((row, index) => [
+        <span key={`label ${index}`} class="quiet">
+          {row.label}
+        </span>,
+        <RowText key={index} row={row} />,
+      ])}
+    </div>
+  );
+}
+
+function RowText({ row: { subject, text, tone, folded } }: { row: ReportRow }) {
+  if (folded)
+    return (
+      <Fold title={text} isOpen={false}>
+        {folded.map((row, index) => (
+          <RowText key={index} row={row} />
+        ))}
+      </Fold>
+    );
+  if (subject === undefined)
+    return (
+      <p class={tone}>
+        <Line text={text} />
+      </p>
+    );
+  return (
+    <p class="row check">
+      <code>{visible(subject)}</code>
+      <span class={tone}>{text}</span>
+    </p>
   );
 }
 

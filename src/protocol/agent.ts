@@ -1,6 +1,7 @@
 import type { Cause } from './causes.ts';
 import type { Checkpoint, SavedWork } from './checkpoint.ts';
 import type { Task } from './record.ts';
+import type { ResultDetails } from './result-details.ts';
 import type { Publication, TaskResult } from './state.ts';
 import type { Coverage, TestReport } from './task/findings.ts';
 import type { OldFailures } from './task/old-failures.ts';
@@ -131,6 +132,7 @@ export type AgentReport =
       /** What the change does, in the agent's words. */
       readonly summary?: string;
       readonly oldFailures?: OldFailures;
+      readonly resultDetails?: ResultDetails;
     }
   | {
       readonly type: 'failed';

@@ -28,7 +28,9 @@ export type MergeWait = (typeof MergeWaits)[number];
 /** Why a commit must not be merged: the `change` fails, the checks fail on the `base` too, or tests were `removed`. */
 export type HoldCause = 'change' | 'base' | 'removed';
 
+/** A rule that reads `checks` needs its rows in `listDecidingChecks` of `agents/testing/with-verdict.ts`. */
 interface Findings {
+  readonly isUpdateBuilt?: boolean | undefined;
   readonly verified?: boolean | null;
   readonly testProblem?: { readonly code: string } | null;
   readonly checks?: readonly { readonly result: string; readonly reason?: string | null }[];
@@ -54,3 +56,9 @@ export const addsNoFailure = (findings: Findings): boolean =>
   findHoldCause(findings) === 'base' &&
   hasProblemWith(findings, 'fails-on-base') &&
   !findings.checks?.some(({ result }) => result === 'failed' || result === 'not-comparable');
+
+export const harmlessResults: readonly string[] = ['passed', 'no-tests', 'ci-only', 'untouched'];
+
+/** In a project without tests, a passing build is enough, provided that no other check has failed. */
+export const isBuiltWithoutTests = ({ isUpdateBuilt, checks = [] }: Findings): boolean =>
+  isUpdateBuilt === true && checks.every(({ result }) => harmlessResults.includes(result));

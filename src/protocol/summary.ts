@@ -22,6 +22,8 @@ export const historyEventSchema = extensible({
   /** See `discarded-costs.ts`. */
   costUsd: costSchema.optional(),
   agent: nameSchema.optional(),
+  /** The attempt that a part of `result-details.ts` belongs to. */
+  detailsOf: z.int().positive().optional(),
   /** The counts of `old-failures.ts`. */
   tests: extensible({
     passed: z.int().nonnegative().nullable(),

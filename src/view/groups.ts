@@ -1,20 +1,24 @@
 import { type QueuedTask, queueOrderOf } from '../election/placement/queue.ts';
 import { findPendingMove } from './attempts.ts';
 import type { TaskJson } from './task-json.ts';
-import type { Work } from './work.ts';
+import { isMerging, type Work } from './work.ts';
 
 /** The groups of `peer status` and of the page, most urgent first. `person` is "Needs you". */
-export const GroupNames = ['person', 'review', 'working', 'waiting', 'merged', 'ended'] as const;
+export const GroupNames = ['person', 'review', 'merging', 'working', 'waiting', 'merged', 'ended'] as const;
 export type GroupName = (typeof GroupNames)[number];
 
 export const groupHeadings: Readonly<Record<GroupName, string>> = {
   person: 'Needs you',
   review: 'To review',
+  merging: 'Merging',
   working: 'Working',
   waiting: 'Waiting',
   merged: 'Merged',
   ended: 'Ended',
 };
+
+/** Stands beside a heading that does not explain itself. */
+export const groupNotes: Readonly<Partial<Record<GroupName, string>>> = { merging: 'approved, will merge without you' };
 
 export interface Group {
   readonly name: GroupName;
@@ -72,10 +76,12 @@ export function rowsOf(parent: Work, nowMs: number): readonly WorkRow[] {
   return [own, ...parts];
 }
 
-function groupOf({ status, waitsFor, pull, changedAt, current }: Work, nowMs: number): GroupName {
+function groupOf(work: Work, nowMs: number): GroupName {
+  const { status, waitsFor, pull, changedAt, current } = work;
   if (current.afterParts && current.result?.nothingToDo) return 'merged';
   if (waitsFor === null) return status === 'merged' ? 'merged' : 'ended';
   if (waitsFor === 'help') return 'person';
+  if (isMerging(work)) return 'merging';
   if (waitsFor === 'agent') return 'working';
   if (waitsFor === 'pc' || waitsFor === 'parts') return 'waiting';
   if (nowMs - Date.parse(changedAt) < attentionPeriodMs && waitsFor !== 'request')
@@ -89,6 +95,9 @@ const byId = (a: Work, b: Work): number => (a.id < b.id ? -1 : 1);
 const byLatestChange = (a: Work, b: Work): number => Date.parse(b.changedAt) - Date.parse(a.changedAt) || byId(a, b);
 const byOldest = (a: Work, b: Work): number =>
   Date.parse(a.current.createdAt) - Date.parse(b.current.createdAt) || byId(a, b);
+
+const placeInLineOf = ({ pull }: Work): number => pull?.placeInLine ?? Number.MAX_SAFE_INTEGER;
+const byPlaceInLine = (a: Work, b: Work): number => placeInLineOf(a) - placeInLineOf(b) || byOldest(a, b);
 
 /** Orders waiting work as it will start. A request has no task yet, so it comes last. */
 const byStartOrder = (a: Work, b: Work): number =>
@@ -110,6 +119,7 @@ const sortOrders: Readonly<Partial<Record<GroupName, (a: Work, b: Work) => numbe
   // Oldest first, so a row keeps its position when other work starts.
   working: byOldest,
   waiting: byStartOrder,
+  merging: byPlaceInLine,
 };
 
 interface AllocationStep {
@@ -121,9 +131,9 @@ interface AllocationStep {
 /** The order in which groups get screen lines when space is short. Groups within one step get equal shares. */
 const allocationSteps: readonly AllocationStep[] = [
   // First give each active group one line, so that a long "Needs you" list cannot crowd out the other groups.
-  { groupNames: ['person', 'working', 'review', 'waiting'], maxRows: 1 },
+  { groupNames: ['person', 'working', 'review', 'merging', 'waiting'], maxRows: 1 },
   { groupNames: ['person', 'working'] },
-  { groupNames: ['review', 'waiting'] },
+  { groupNames: ['review', 'merging', 'waiting'] },
   { groupNames: ['merged', 'ended'] },
 ];
 

@@ -4,6 +4,7 @@ import { OldTestResults, ProofObstacles, Proofs } from '../protocol/checks.ts';
 import { MergeWaits } from '../protocol/merging.ts';
 import { PartStates } from '../protocol/parts/status.ts';
 import { ResolutionStates } from '../protocol/resolution.ts';
+import { checkRowSchema, resultDetailsSchema } from '../protocol/result-details.ts';
 import { commitIdSchema, peerIdSchema, taskIdSchema } from '../protocol/values/ids.ts';
 import { Priorities, TriggerEvents } from '../protocol/values/names.ts';
 import { Statuses } from './statuses.ts';
@@ -254,19 +255,11 @@ export const taskJsonSchema = z.object({
       /**
        * The checks, those that did not pass first. The OpenAPI document lists the results and the reasons.
        */
-      checks: z
-        .array(
-          z.object({
-            command: z.string(),
-            result: z.string(),
-            reason: z.string().nullable(),
-            tests: z.int().exactOptional(),
-            skipped: z.int().exactOptional(),
-          }),
-        )
-        .exactOptional(),
+      checks: z.array(checkRowSchema).exactOptional(),
       /** The number of further checks. The pull request and the task's log have them all. */
       omittedChecks: z.int().exactOptional(),
+      /** What the result has no room for. It is only shown, and no rule may decide on it. */
+      details: resultDetailsSchema.exactOptional(),
       /** How many tests fail in the first failed command that counts them, and the name of one. */
       failedTests: z.object({ count: z.int(), name: z.string().nullable() }).exactOptional(),
       /**

@@ -222,10 +222,21 @@ export function findMergeReason({ pull, head }: Work): MergeReasonType | null {
   return review === null && needsApproval(head?.checkedBy?.result?.oldTests) ? 'edited-tests' : null;
 }
 
+/** A poller of an older version sends no place in line. Only an approved pull request gets these reasons. */
+const reasonsInLine: readonly (MergeReasonType | null)[] = ['other-pull-first', 'updating', 'in-queue'];
+
+/** Whether the pull request will be merged without a person, if need be after a repair. */
+export function isMerging({ pull, waitsFor }: Work): boolean {
+  if (pull === null || pull.stopped || pull.unknownSince !== undefined) return false;
+  if (waitsFor !== 'review' && waitsFor !== 'agent' && waitsFor !== 'pc') return false;
+  return pull.placeInLine !== undefined || reasonsInLine.includes(polledReasonOf(pull));
+}
+
 function needOf(status: Status, current: TaskJson, headFails: boolean): Need | null {
   switch (status) {
     case 'waiting':
-      return isWaitingForUser(current) ? 'help' : current.state === 'open' ? 'pc' : 'agent';
+      if (isWaitingForUser(current)) return 'help';
+      return current.state === 'open' || current.waiting?.type === 'unreachable' ? 'pc' : 'agent';
     case 'working':
     case 'newer':
       return 'agent';

@@ -126,3 +126,19 @@ it('a PC with several agents shows which one takes new work, and until when the 
   );
   expect(describeStatus(status, 0)).not.toContain('agents of');
 });
+
+it('healthy watches share one line, and one that nobody polls has its own', () => {
+  const watches = Array.from({ length: 30 }, (_, index) => ({
+    repository: `acme/shop${index}`,
+    label: 'peer',
+    since: new Date(0).toISOString(),
+    bots: [],
+    budgetUsd: null,
+    poller: index === 7 ? null : { peer: beta, name: 'beta' },
+    here: null,
+  }));
+  expect(describeStatus({ ...statusJson(new FakeService()), watches }, 0).match(/^watching.*/gm)).toEqual([
+    'watching 29 repositories; to list them, run `peer watch`',
+    'watching acme/shop7 for the label peer, not polled by any PC yet',
+  ]);
+});

@@ -349,7 +349,7 @@ describe('a task whose work has more steps', () => {
   it('gives the verdict of the head, not that of its own commit', () => {
     expect(shown(draft({ head: commit(1) }))).toContain('not ready');
     const fixed = shown(draft({ head: commit(2) }), followUp('review:9', 2, pushed(2, true)));
-    expect(fixed).toMatch(/^result +\S+pull\/2\nhead +2222222222: its checks pass$/m);
+    expect(fixed).toMatch(/^head +2222222222: its checks pass$.*^result +\S+pull\/2$/ms);
     expect(shown(draft({ head: commit(7) }))).toMatch(/^head +7777777777: not checked by the mesh$/m);
     expect(describeTasks([draft({ head: commit(7) })], nameOf, 0)).toContain('done, has newer commits');
   });
@@ -358,7 +358,7 @@ describe('a task whose work has more steps', () => {
     const checks = [{ command: 'npm test', result: 'failed' }];
     const { result } = draft({ head: commit(1) });
     const first = { ...draft(), result: { ...result, checks, proof: 'fails-without' } } as TaskJson;
-    expect(shown(first)).toMatch(/not ready.*\nproof .*\nCHECK +RESULT/s);
+    expect(shown(first)).toMatch(/not ready.*\ncheck +npm test: fails\nproof /s);
     const fixed = shown(first, followUp('review:9', 2, pushed(2, true)));
     expect(fixed).not.toContain('npm test');
     expect(fixed).not.toMatch(/not ready|^proof/m);
@@ -412,12 +412,12 @@ it('what happened to a task is shown on the reader’s clock, with the date if t
   ]);
 });
 
-it('shows the checks of a result as a table, also those that only a later version knows', () => {
+it('shows the checks of a result, also those that only a later version knows', () => {
   const checks: PackedChecks = [packCheck('npm run lint', 'failed'), packCheck('scan', 'ci-only', 'action'), ['x', 99]];
   const result = { branch: 'b', commit: null, pullRequest: null, verified: false, checks, omittedChecks: 2 };
   const task = taskJson(makeView('Fix it', { state: endedAs({ type: 'done', result }) }));
   expect(task.result?.checks?.[1]).toEqual({ command: 'scan', result: 'ci-only', reason: 'action' });
   expect(describeTask(task, nameOf)).toMatch(
-    /^CHECK +RESULT\nnpm run lint +fails\nx +only a later version.*\nscan +only CI can run it: it is an action\n2 more +see `peer logs/m,
+    /^check +npm run lint: fails\n +x: only a later version.*\n +scan: only CI can run it: it is an action\n +2 more in the task's log/m,
   );
 });

@@ -130,6 +130,7 @@ describe('following a task', () => {
         '          its connection closed, and it did not',
         '          answer within a second',
       ].join('\n'),
+      'HH:MM:SS  attempt 2 on alpha',
       expect.stringMatching(/^HH:MM:SS {2}attempt 1 on beta: /),
       ['done: branch peer/task-1, not tested; see it with', '  `git -C /repos/greeting show peer/task-1`'].join('\n'),
     ]);

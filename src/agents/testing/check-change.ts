@@ -1,5 +1,6 @@
 import { createVerdict, skipsOldTests, type Verdict } from '../../project/judge/verdict.ts';
 import { addOtherRepositories } from '../../project/read/needed-repositories.ts';
+import { findNotableChanges } from '../../project/read/notable-changes.ts';
 import type { Deadline } from '../../project/run/shell/shell.ts';
 import type { CommitId } from '../../protocol/values/ids.ts';
 import { findForeignLines } from './agent-setup/foreign-lines.ts';
@@ -33,7 +34,13 @@ export async function checkChange(
   const failedSuiteIds = new Set(history.failedSuiteIds);
   const own = await checkout.withFreePorts(() => verifier.verify(change, hookJobs, failedSuiteIds, deadline), deadline);
   const { task, others, workspace, isUnfit } = context;
-  const verdict = await addOtherRepositories(isUnfit ? { ...own, isFromUnfitPc: true } : own, {
+  const notableChanges = findNotableChanges(change.changedPaths);
+  const annotated: Verdict = {
+    ...own,
+    ...(isUnfit && { isFromUnfitPc: true }),
+    ...(notableChanges && { notableChanges }),
+  };
+  const verdict = await addOtherRepositories(annotated, {
     ...change,
     repository: task.body.repository,
     url: workspace.remoteUrl,

@@ -8,6 +8,7 @@ import { describeEnvironment } from '../../project/judge/environment.ts';
 import {
   type CheckReport,
   type FailureReport,
+  failedTestsOf,
   isChangeAtFault,
   oldFailuresOf,
   type Tally,
@@ -18,13 +19,8 @@ import { formatWithFolder } from '../../project/pipeline.ts';
 import { type CheckRow, needsApproval } from '../../protocol/checks.ts';
 import { addsNoFailure } from '../../protocol/merging.ts';
 import { formatRepository, type Repository } from '../../protocol/task/repository.ts';
-import {
-  checkResultText,
-  describeOldFailures,
-  formatCheckTable,
-  oldTestsTexts,
-  proofText,
-} from '../../view/text/checks/check-text.ts';
+import { formatCheckTable } from '../../view/report/check-table.ts';
+import { checkResultText, describeOldFailures, oldTestsTexts, proofText } from '../../view/text/checks/check-text.ts';
 import { allowHostsText, hasWayOut, testProblemText, wayOutText } from '../../view/text/checks/test-problem-text.ts';
 import { questionPrefix } from '../prompt/last-message.ts';
 
@@ -239,21 +235,23 @@ export function formatVerdictSection(
     ...describeOthers(verdict),
     ...(oldTests?.result === 'pass' ? namePaths('Edited tests:', oldTests.paths) : []),
   ];
-  const extras = {
+  const checkFacts = {
+    checks: rows,
+    failedTests: failedTestsOf(verdict),
+    oldFailures: oldFailuresOf(verdict),
     oldTests: oldTests?.result,
     proof,
     whyNoProof,
     hasEmptyDatabase,
-    notes: notes.flatMap((note) => note ?? []),
   };
   const output = formatFailures(verdict.failures);
   const findings = { verified: toVerifiedFlag(verdict), testProblem: verdict.problem, checks: rows };
   const parts = [
     formatWarning(listWarnings(verdict)) + [...heading, ...listGaps(verdict)].filter(Boolean).join(' '),
-    describeOldFailures(oldFailuresOf(verdict))
-      .map((line) => `- ${line}`)
-      .join('\n'),
-    formatCheckTable(rows, 0, extras),
+    formatCheckTable(
+      checkFacts,
+      notes.flatMap((note) => note ?? []),
+    ),
     ...(output.length === 0 ? [] : ['<details><summary>Output</summary>', ...output, '</details>']),
     !mustPass && addsNoFailure(findings) && acceptFailuresText,
     verdict.removedTests && !hasEarlierResults && acceptRemovalText,

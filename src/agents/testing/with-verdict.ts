@@ -1,6 +1,12 @@
-import { clipMiddle } from '../../base/lines.ts';
+/**
+ * Packs a verdict into a result, of which older peers pass on only 256 bytes. Names are shortened first. Then checks are
+ * left out, and last the other fields that are only shown. What a rule decides on always stays. People still see
+ * everything, because the full form travels beside the result.
+ */
+import { isDeepStrictEqual } from 'node:util';
+import { clip, clipMiddle } from '../../base/lines.ts';
 import { secrets } from '../../base/secrets/secrets.ts';
-import { oldFailuresOf, type Verdict } from '../../project/judge/verdict.ts';
+import { type CheckReport, failedTestsOf, oldFailuresOf, type Verdict } from '../../project/judge/verdict.ts';
 import {
   baseDigits,
   CheckResults,
@@ -12,13 +18,15 @@ import {
   ProofObstacles,
   Proofs,
   packCheck,
+  unpackChecks,
 } from '../../protocol/checks.ts';
+import type { ResultDetails } from '../../protocol/result-details.ts';
 import type { TaskResult } from '../../protocol/state.ts';
 import { maxOldFailureNameLength, maxOldFailureNames, type OldFailures } from '../../protocol/task/old-failures.ts';
 import { encodeCbor } from '../../protocol/values/cbor.ts';
 import { Limits } from '../../protocol/values/limits.ts';
 import { type AttemptResult, cannotTestCause } from '../attempt-result.ts';
-import { listHostsToAllow, nameCheck } from './verdict-text.ts';
+import { listHostsToAllow, nameCheck, toCheckRows } from './verdict-text.ts';
 
 /**
  * Adds the checks, and the reason why they did not pass, to an attempt's result. If the tests need an executable that
@@ -26,34 +34,16 @@ import { listHostsToAllow, nameCheck } from './verdict-text.ts';
  */
 export function withVerdict(attemptResult: AttemptResult, verdict: Verdict): AttemptResult {
   if (attemptResult.type !== 'done') return attemptResult;
-  const { problem, checks, failures, proof, oldTests, base, hasEmptyDatabase } = verdict;
+  const { problem } = verdict;
+  const sorted = { ...verdict, checks: verdict.checks.toSorted(byResult) };
+  const result = packToFit(attemptResult.result, sorted);
+  const resultDetails = collectDetails(result, sorted);
   const oldFailures = oldFailuresOf(verdict);
-  const { whyNoProof, removedTests, untestedPaths: [untested] = [] } = verdict;
-  const blocked =
-    problem?.code !== 'blocked-host' && listHostsToAllow(verdict).find((host) => secrets.redact(host) === host);
-  const { forkPoint, size, ...required } = {
-    ...attemptResult.result,
-    ...(problem !== null && { testProblem: problem }),
-    ...(removedTests && { removed: removedTests }),
-    ...(verdict.isUpdateBuilt && { built: verdict.isUpdateBuilt }),
-    ...(base && { base: base.commit.slice(0, baseDigits) }),
-    ...(oldTests && { oldTests: OldTestResults.indexOf(oldTests.result) }),
-  };
-  const complete = {
-    ...required,
-    ...(forkPoint !== undefined && { forkPoint }),
-    ...(size && { size }),
-    ...(hasEmptyDatabase && { emptyDb: hasEmptyDatabase }),
-    ...(proof !== undefined && { proof: Proofs.indexOf(proof) }),
-    ...(whyNoProof && { noProof: ProofObstacles.indexOf(whyNoProof) }),
-    ...(untested && { untested: clipMiddle(secrets.redact(untested), maxCommandLength) }),
-    ...(problem && blocked && { blocked }),
-  };
-  const result = withChecks(complete, checks) ?? (fits(complete) ? complete : shortenProblem(required));
   const cannotTest = problem?.code === 'missing-program' && { cannotTest: cannotTestCause(problem.subject) };
   return {
     ...attemptResult,
-    result: withFailedTests(result, failures),
+    result,
+    ...(Object.keys(resultDetails).length > 0 && { resultDetails }),
     ...cannotTest,
     ...(oldFailures && { oldFailures: toSharedForm(oldFailures) }),
   };
@@ -76,50 +66,131 @@ function toSharedForm({ passed, failed, names, omittedNames, firstError }: OldFa
 const fits = ({ branch: _, commit: __, pullRequest: ___, ...newerFields }: TaskResult): boolean =>
   encodeCbor(newerFields).length <= Limits.unknownFields;
 
-/** The other required fields decide about merging. The subject is only shown. */
-function shortenProblem(result: TaskResult): TaskResult {
-  const { testProblem } = result;
-  if (fits(result) || testProblem === undefined || testProblem.subject.length < 2) return result;
-  const subject = `${[...testProblem.subject].slice(0, -2).join('')}…`;
-  return shortenProblem({ ...result, testProblem: { ...testProblem, subject } });
-}
-
-/** Nothing is decided by them, so they get only the room that is left. */
-function withFailedTests(result: TaskResult, failures: Verdict['failures']): TaskResult {
-  const { count, name } = failures.find(({ failedTests }) => failedTests)?.failedTests ?? {};
-  if (count === undefined || !Number.isSafeInteger(count)) return result;
-  const names = name ? [maxTestNameLength, 60, 30].map((length) => clipMiddle(secrets.redact(name), length)) : [];
-  const choices = [...names.map((name) => ({ count, name })), { count }];
-  return choices.map((failedTests) => ({ ...result, failedTests })).find(fits) ?? result;
-}
-
 /** What has run comes before what is left to CI. */
 const resultOrder = CheckResults.toSorted(
   (a, b) => Number(leftToCiResults.includes(a)) - Number(leftToCiResults.includes(b)),
 );
 
-/** Shortens the commands, and then leaves out the checks that matter least, until the result fits. */
-function withChecks(result: TaskResult, checks: Verdict['checks']): TaskResult | undefined {
-  const sorted = checks.toSorted((a, b) => resultOrder.indexOf(a.result) - resultOrder.indexOf(b.result));
-  for (let count = Math.min(sorted.length, maxPackedChecks); count > 0; count -= 1) {
-    const listCounts = (key: 'passedCount' | 'skippedCount'): number[] => {
-      const counts = sorted.slice(0, count).map((check) => check[key] ?? 0);
-      return counts.slice(0, counts.findLastIndex((one) => one > 0) + 1);
-    };
-    const [testCounts, skips] = [listCounts('passedCount'), listCounts('skippedCount')];
-    for (const maxLength of [maxCommandLength, 40, 24]) {
-      const packed = sorted
-        .slice(0, count)
-        .map((one) => packCheck(clipMiddle(nameCheck(one), maxLength), one.result, one.cause?.code));
-      const candidate = {
-        ...result,
-        checks: packed,
-        ...(testCounts.length > 0 && { testCounts }),
-        ...(skips.length > 0 && { skips }),
-        ...(count < sorted.length && { omittedChecks: sorted.length - count }),
-      };
-      if (fits(candidate)) return candidate;
-    }
+const byResult = (a: CheckReport, b: CheckReport): number =>
+  resultOrder.indexOf(a.result) - resultOrder.indexOf(b.result);
+
+/** How much of a verdict a result gets. */
+interface Room {
+  readonly checks: readonly CheckReport[];
+  /** For the names of checks, tests and files. */
+  readonly nameLength: number;
+  /** For the subject of the problem, which people may have to copy, and for the reviewer's name. */
+  readonly subjectLength: number;
+  readonly hasExtras: boolean;
+}
+
+function packToFit(published: TaskResult, verdict: Verdict): TaskResult {
+  const deciding = listDecidingChecks(verdict);
+  for (const room of shrinkingRooms(verdict.checks, deciding)) {
+    const result = pack(published, verdict, room);
+    if (fits(result)) return result;
   }
-  return undefined;
+  return pack(published, verdict, { checks: deciding, nameLength: 0, subjectLength: 1, hasExtras: false });
+}
+
+/** The merge rules ask whether any check has one of these results, also together with the problem as its reason. */
+function listDecidingChecks({ checks, problem, isUpdateBuilt }: Verdict): readonly CheckReport[] {
+  const results = ['failed', 'removed', 'not-comparable', 'fails-on-base', ...(isUpdateBuilt ? ['not-run'] : [])];
+  return results.flatMap((result) => {
+    const alike = checks.filter((check) => check.result === result);
+    return alike.find(({ cause }) => problem !== null && cause?.code === problem.code) ?? alike.slice(0, 1);
+  });
+}
+
+function* shrinkingRooms(all: readonly CheckReport[], deciding: readonly CheckReport[]): Generator<Room> {
+  const byImportance = [...new Set([...deciding, ...all])].slice(0, maxPackedChecks);
+  for (let count = byImportance.length; count >= deciding.length; count -= 1) {
+    const kept = new Set(byImportance.slice(0, count));
+    const checks = all.filter((check) => kept.has(check));
+    for (const nameLength of [maxTestNameLength, maxCommandLength, 40, 24])
+      yield { checks, nameLength, subjectLength: Number.POSITIVE_INFINITY, hasExtras: true };
+  }
+  for (const hasExtras of [true, false])
+    for (const subjectLength of [120, 80, 40, 24, 12])
+      yield { checks: deciding, nameLength: Math.min(subjectLength, 24), subjectLength, hasExtras };
+}
+
+const toName = (text: string, maxLength: number): string =>
+  maxLength === 0 ? '' : clipMiddle(secrets.redact(text), maxLength);
+
+function pack({ forkPoint, size, secondLook, ...published }: TaskResult, verdict: Verdict, room: Room): TaskResult {
+  const { problem, proof, whyNoProof, oldTests, base, removedTests, untestedPaths: [untested] = [] } = verdict;
+  const { checks, nameLength, subjectLength } = room;
+  const commandLength = Math.min(nameLength, maxCommandLength);
+  const failedTests = failedTestsOf(verdict);
+  const testName = toName(failedTests?.name ?? '', nameLength);
+  const essentials = {
+    ...published,
+    ...(problem && { testProblem: { code: problem.code, subject: clip(problem.subject, subjectLength) } }),
+    ...(removedTests && { removed: removedTests }),
+    ...(verdict.isUpdateBuilt && { built: verdict.isUpdateBuilt }),
+    ...(base && { base: base.commit.slice(0, baseDigits) }),
+    ...(oldTests && { oldTests: OldTestResults.indexOf(oldTests.result) }),
+    ...(failedTests && { failedTests: { count: failedTests.count, ...(testName && { name: testName }) } }),
+    ...(verdict.checks.length > 0 && {
+      checks: checks.map((check) =>
+        packCheck(toName(nameCheck(check), commandLength), check.result, check.cause?.code),
+      ),
+    }),
+    ...(checks.length < verdict.checks.length && { omittedChecks: verdict.checks.length - checks.length }),
+    ...(proof && { proof: Proofs.indexOf(proof) }),
+    ...(whyNoProof && { noProof: ProofObstacles.indexOf(whyNoProof) }),
+    ...(verdict.hasEmptyDatabase && { emptyDb: verdict.hasEmptyDatabase }),
+    ...(secondLook && { secondLook: { ...secondLook, by: clip(secondLook.by, subjectLength) } }),
+  };
+  if (!room.hasExtras) return essentials;
+  const testCounts = listCounts(checks, 'passedCount');
+  const skips = listCounts(checks, 'skippedCount');
+  const blocked =
+    problem &&
+    problem.code !== 'blocked-host' &&
+    listHostsToAllow(verdict).find((host) => secrets.redact(host) === host);
+  return {
+    ...essentials,
+    ...(forkPoint && { forkPoint }),
+    ...(size && { size }),
+    ...(testCounts.length > 0 && { testCounts }),
+    ...(skips.length > 0 && { skips }),
+    ...(untested && { untested: toName(untested, commandLength) }),
+    ...(blocked && { blocked }),
+  };
+}
+
+function listCounts(checks: readonly CheckReport[], key: 'passedCount' | 'skippedCount'): number[] {
+  const counts = checks.map((check) => check[key] ?? 0);
+  return counts.slice(0, counts.findLastIndex((count) => count > 0) + 1);
+}
+
+/** Together with the agent's message, the details must fit into `Limits.historyEventsPerSummary` events. */
+const maxDetailedChecks = 100;
+const maxDetailedNameLength = 120;
+
+/** Returns what `result` lacks, which for most results is nothing. */
+function collectDetails(result: TaskResult, verdict: Verdict): ResultDetails {
+  const { problem, notableChanges, untestedPaths: [untested] = [] } = verdict;
+  // JSON would spell a control character with six.
+  const toFullName = (text: string): string => toName(text, maxDetailedNameLength).replaceAll(/[\p{Cc}\p{Cs}]/gu, ' ');
+  const checks = toCheckRows(verdict)
+    .slice(0, maxDetailedChecks)
+    .map((check) => ({ ...check, command: toFullName(check.command) }));
+  const { count = 0, name } = failedTestsOf(verdict) ?? {};
+  const changes = Object.entries(notableChanges ?? {}).map(([kind, paths]) => [
+    kind,
+    { ...paths, first: toFullName(paths.first) },
+  ]);
+  return {
+    ...(notableChanges && { notableChanges: Object.fromEntries(changes) }),
+    ...(!isDeepStrictEqual(checks, unpackChecks(result)) && {
+      checks,
+      omittedChecks: verdict.checks.length - checks.length,
+    }),
+    ...(name && name !== result.failedTests?.name && { failedTests: { count, name: toFullName(name) } }),
+    ...(problem && problem.subject !== result.testProblem?.subject && { testProblem: problem }),
+    ...(untested && untested !== result.untested && { untestedFile: toFullName(untested) }),
+  };
 }

@@ -23,7 +23,9 @@ export function formatTaskEvent(
       return null;
     case 'assigned': {
       // Explain the choice of worker only for the latest assignment: the task stores no bids for earlier assignments.
-      const isLatestAssignment = entry === task.history.findLast((candidate) => candidate.event === 'assigned');
+      const isLatestAssignment =
+        (attemptNumber ?? task.attempt) === task.attempt &&
+        entry === task.history.findLast((candidate) => candidate.event === 'assigned');
       return `attempt ${ordinalOf(task, attemptNumber ?? task.attempt)} on ${(isLatestAssignment ? explainPlacement(task, nameOf) : null) ?? nameOf(attempt?.worker ?? null)}`;
     }
     case 'checkpoint':

@@ -1,16 +1,11 @@
 import { sanitizeLine } from '../../base/console-text.ts';
 import { clip } from '../../base/lines.ts';
 import { currentProgressOf } from '../../view/attempts.ts';
+import { reportOn } from '../../view/report/report.ts';
+import { rowText } from '../../view/report/row.ts';
+import { shownResultOf } from '../../view/report/shown-result.ts';
 import type { TaskJson } from '../../view/task-json.ts';
-import {
-  checkResultText,
-  describeFailedTests,
-  emptyDatabaseText,
-  foldChecks,
-  oldTestsTexts,
-  passText,
-  proofText,
-} from '../../view/text/checks/check-text.ts';
+import { passText } from '../../view/text/checks/check-text.ts';
 import { extraUsageNotice } from '../../view/text/extra-usage-text.ts';
 import {
   answerHint,
@@ -19,9 +14,8 @@ import {
   type PeerNameLookup,
   resultText,
   savedWorkText,
-  splitQuestion,
   statusWord,
-  unchangedText,
+  withMissedFailovers,
 } from '../../view/text/task-text.ts';
 import { explainWait } from '../../view/text/wait-reason.ts';
 import type { Context } from '../context.ts';
@@ -107,7 +101,7 @@ export function createTextPrinter(context: Context): TaskPrinter {
       followedId = task.id;
       lastPrintedMs = 0;
     }
-    const newEventLines = task.history.flatMap((entry): readonly TimedLine[] => {
+    const newEventLines = withMissedFailovers(task, nameOf).flatMap((entry): readonly TimedLine[] => {
       const text =
         recordIfNew(task, entry) && !isCurrentStall(entry, task) ? formatTaskEvent(entry, task, nameOf) : null;
       // Skip repeated texts: a task saves a checkpoint every minute, but one line is enough.
@@ -122,9 +116,12 @@ export function createTextPrinter(context: Context): TaskPrinter {
       print(context, `${time}  ${text}`, time.length + 2);
     }
     if (!isFinal(task)) return;
-    const agentText = task.plan ?? task.summary;
-    if (agentText !== undefined) context.out(planLines(agentText, context.columns).join('\n'));
-    for (const line of formatResultLines(task)) print(context, line, 2);
+    // The lines above have told the task's state as it changed.
+    for (const row of reportOn({ work: null, step: task }, nameOf, Date.now())) {
+      if (row.topic === 'message') context.out(planLines(row.text, context.columns).join('\n'));
+      if (row.topic === 'evidence') print(context, `${row.label}: ${rowText(row)}`, 2);
+    }
+    for (const line of formatResultLines({ ...task, result: shownResultOf(task) })) print(context, line, 2);
     // `peer run` prints this step itself, after the commands that start a peer.
     if (context.isPeerTemporary && canBeContinued(task)) return;
     const nextStepHint = task.question === null ? savedWorkText(task, nameOf) : answerHint(task);
@@ -141,28 +138,10 @@ const listAgentLines = ({ attempts }: TaskJson): readonly TimedLine[] =>
 
 function formatResultLines(task: TaskJson): readonly string[] {
   const reason = failureText(task);
-  const unchanged = unchangedText(task);
-  const { introLines: agentMessageLines } = splitQuestion(task.summary === undefined ? (task.question ?? '') : '');
   return [
-    ...agentMessageLines.map((line) => `said: ${line}`),
-    ...(unchanged === null ? [] : [unchanged]),
-    ...formatEvidence(task),
     // The next line of progress often replaces the verdict before it is sent.
     ...(task.result?.verified === true ? [`verified: the ${passText(task.result.checks)}`] : []),
     `${hasCheckProblem(task) ? needsAttentionWord : statusWord(task)}: ${reason === null ? resultText(task) : truncateWithHint(reason, task)}`,
-  ];
-}
-
-function formatEvidence({ result }: TaskJson): readonly string[] {
-  const { shown, summary } = foldChecks(result?.checks ?? [], result?.omittedChecks);
-  const proof = proofText(result ?? {});
-  return [
-    ...shown.map((check) => `check: ${check.command}: ${checkResultText(check)}`),
-    ...(summary === null ? [] : [`checks: ${summary}`]),
-    ...describeFailedTests(result ?? {}).map((line) => `tests: ${line}`),
-    ...(result?.oldTests ? [`old tests: ${oldTestsTexts[result.oldTests]}`] : []),
-    ...(proof ? [`proof: ${proof}`] : []),
-    ...(result?.hasEmptyDatabase ? [`data: ${emptyDatabaseText}`] : []),
   ];
 }
 

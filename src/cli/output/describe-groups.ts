@@ -1,21 +1,22 @@
 import { sanitizeLine } from '../../base/console-text.ts';
 import { shorten, widthOf } from '../../base/width.ts';
 import type { PeersJson } from '../../peer/control/schemas.ts';
+import { followUpGoalOf } from '../../view/follow-ups.ts';
 import { allocateLines, type GroupName, groupHeadings, groupWork, type WorkRow } from '../../view/groups.ts';
 import type { TaskJson } from '../../view/task-json.ts';
 import { queueTexts } from '../../view/text/queue-text.ts';
-import { isUpForReview, rowLabel } from '../../view/text/status-label.ts';
+import { isUpForReview, joinFacts, pullNameTexts, rowLabel } from '../../view/text/status-label.ts';
 import { type PeerNameLookup, splitQuestion } from '../../view/text/task-text.ts';
 import { createTitleFormatter, rowTitle } from '../../view/text/titles.ts';
 import { explainWait } from '../../view/text/wait-reason.ts';
-import { piecesOfWork } from '../../view/work.ts';
+import { piecesOfWork, type Work } from '../../view/work.ts';
 import { taskFootnotes } from './describe-tasks.ts';
-import { fitFacts, reviewTitleWidthOf } from './fit-facts.ts';
+import { fitFacts, maxTitleWidthOf, reviewTitleWidthOf } from './fit-facts.ts';
 import { formatTable, joinSections } from './table.ts';
 
 /** Maximum number of lines for rows and group headings. Further rows are omitted. */
 const maxLines = 40;
-/** Titles take at most this fraction of the terminal's width, to leave room for the status column. */
+/** Beside unfinished work, titles take at most this fraction of the terminal's width. */
 const titleWidthRatio = 0.5;
 /** A task's id, and two gaps between the columns. */
 const idAndGapsWidth = 12;
@@ -40,17 +41,18 @@ export function describeGroups(
   const visibleWork = groups.flatMap((group, index) => group.rows.slice(0, rowsPerGroup[index]));
   const sharedWidth = (terminalWidth ?? Number.POSITIVE_INFINITY) - idAndGapsWidth;
   const maxTitleWidth = Math.min(
-    Math.floor((terminalWidth ?? Number.POSITIVE_INFINITY) * titleWidthRatio),
-    visibleWork.some(({ work }) => isUpForReview(work)) ? reviewTitleWidthOf(sharedWidth) : Number.POSITIVE_INFINITY,
+    maxTitleWidthOf(sharedWidth),
+    ...visibleWork.map((row) =>
+      isUpForReview(row.work)
+        ? reviewTitleWidthOf(rowLabel(row, nameOf, nowMs).facts, sharedWidth)
+        : Math.floor((terminalWidth ?? Number.POSITIVE_INFINITY) * titleWidthRatio),
+    ),
   );
   const titles = visibleWork.map((row) => shorten(sanitizeLine(rowTitle(row, titleOf)), maxTitleWidth));
   const stateWidth = sharedWidth - Math.max(...titles.map(widthOf));
   const stateOf = (row: WorkRow): string => {
-    const { text } = rowLabel(row, nameOf, nowMs);
-    if (isUpForReview(row.work)) return fitFacts(text, stateWidth);
-    return (
-      (terminalWidth === null && isBlockedGroup(row.group) ? questionOrWaitReason(row.work.current) : null) ?? text
-    );
+    const fullText = terminalWidth === null && isBlockedGroup(row.group) ? questionOrWaitReason(row.work) : null;
+    return fullText ?? joinFacts(fitFacts(row.work, rowLabel(row, nameOf, nowMs).facts, stateWidth));
   };
   const rows = visibleWork.map((row, index) => [
     row.part?.work === null ? '' : row.work.current.id.slice(0, 8),
@@ -81,10 +83,12 @@ export function describeGroups(
 const isBlockedGroup = (group: GroupName): boolean => group === 'person' || group === 'waiting';
 
 /** Returns the task's question or wait reason without truncation, or null if it has neither. */
-function questionOrWaitReason(task: TaskJson): string | null {
-  if (task.question !== null) return `asks: ${splitQuestion(task.question).questionText}`;
-  const reason = explainWait(task);
-  return reason && [...queueTexts(task), reason].join(' · ');
+function questionOrWaitReason(work: Work): string | null {
+  const { current } = work;
+  const names = [...pullNameTexts(work), followUpGoalOf(current)].filter(Boolean);
+  if (current.question !== null) return [...names, `asks: ${splitQuestion(current.question).questionText}`].join(' · ');
+  const reason = explainWait(current);
+  return reason && [...names, ...queueTexts(current), reason].join(' · ');
 }
 
 /** Returns a hint about the commands for tasks that need the user. */

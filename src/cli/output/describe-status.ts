@@ -111,8 +111,18 @@ const agentLines = (peers: StatusJson['peers'], nowMs: number): readonly string[
     .filter(({ agents }) => agents.length > 1)
     .map((peer) => `agents of ${sanitizeName(peer.name)}: ${sanitizeLine(agentsText(peer, nowMs))}`);
 
+/** Healthy watches share one line, so that they do not push the work off the screen. */
+function summarizeWatches(watches: StatusJson['watches']): readonly string[] {
+  const healthy = watches.filter(({ poller, pollerProblem }) => poller !== null && pollerProblem === undefined);
+  if (healthy.length < 2) return watches.map(formatWatchSummary);
+  return [
+    `${healthy.length} repositories; to list them, run \`peer watch\``,
+    ...watches.filter((watch) => !healthy.includes(watch)).map(formatWatchSummary),
+  ];
+}
+
 const watchLines = ({ watches, rateLimit, queues = [] }: StatusJson): readonly string[] => [
-  ...watches.map((watch) => `watching ${formatWatchSummary(watch)}`),
+  ...summarizeWatches(watches).map((text) => `watching ${text}`),
   ...queues.map(describeQueue),
   ...(rateLimit === null || watches.length === 0 ? [] : [formatRateLimit(rateLimit)]),
 ];

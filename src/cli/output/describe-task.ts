@@ -9,50 +9,35 @@ import {
   wasRefusedBeforeStart,
 } from '../../view/attempts.ts';
 import { rowsOf } from '../../view/groups.ts';
+import { reportOn } from '../../view/report/report.ts';
+import { rowText, unfoldRows, withoutRepeatedLabels } from '../../view/report/row.ts';
 import type { BidJson, TaskJson } from '../../view/task-json.ts';
 import { causeText } from '../../view/text/cause-text.ts';
-import {
-  checkResultText,
-  describeFailedTests,
-  emptyDatabaseText,
-  foldChecks,
-  oldTestsTexts,
-  proofText,
-} from '../../view/text/checks/check-text.ts';
 import { verdictText } from '../../view/text/checks/verdict-text.ts';
 import { rowOf } from '../../view/text/merge/merge-table.ts';
 import { priorityText } from '../../view/text/queue-text.ts';
-import { rowLabel, stateTexts } from '../../view/text/status-label.ts';
-import { type DetailRow, taskDetails } from '../../view/text/task-details.ts';
+import { rowLabel } from '../../view/text/status-label.ts';
 import {
   costText,
   displayHistory,
   failureText,
-  hasNewerCommits,
   outcomeText,
   type PeerNameLookup,
   peersText,
-  splitQuestion,
   statusWord,
   stepStatusWord,
   submitterText,
   triggerText,
-  unchangedText,
 } from '../../view/text/task-text.ts';
 import { rowTitle } from '../../view/text/titles.ts';
-import {
-  findMergeReason,
-  isBad,
-  piecesOfWork,
-  summaryOf,
-  type Work,
-  withHeadOf,
-  workWithStep,
-} from '../../view/work.ts';
+import { findMergeReason, isBad, piecesOfWork, type Work, withHeadOf, workWithStep } from '../../view/work.ts';
 import { formatTable, joinSections, wrapLines } from './table.ts';
 
+/** `text` is null if the row does not apply to the task. */
+type DetailRow = readonly [label: string, text: string | null];
+
 /**
- * Formats the output of `peer task`, starting with the outcome and the next step. `allTasks` has the other steps
+ * Formats the output of `peer task`: the report, and then the task's own record. `allTasks` has the other steps
  * of its work. `isVerbose` adds its key, bids, checkpoints and electors. `firstStep` must precede the next step. Pure.
  */
 export function describeTask(
@@ -65,15 +50,13 @@ export function describeTask(
 ): string {
   const work = workWithStep(piecesOfWork(allTasks), step.id) ?? null;
   const task = withHeadOf(work, step);
-  const checked = withHeadOf(work, work?.head?.checkedBy ?? task);
   const steps = work !== null && work.steps.length > 1 ? work.steps : [];
-  const agentText = task.plan ?? (task.id === work?.origin.id && task.result ? summaryOf(work) : task.summary);
+  const report = reportOn({ work, step }, nameOf, Date.now());
+  const rows = withoutRepeatedLabels(isVerbose ? unfoldRows(report) : report).filter(
+    ({ topic }) => topic !== 'message',
+  );
   const details: readonly DetailRow[] = [
-    ...(task.summary === undefined ? agentMessageRows(task) : []),
-    ['files', unchangedText(task)],
-    latestStepRow(task, work, nameOf),
-    ...taskDetails(task, work, nameOf).map((row) => withFirstStep(row, firstStep)),
-    ...testRows(checked),
+    ...rows.map((row) => withFirstStep([row.label, rowText(row)], firstStep)),
     savedWorkRow(task),
     logsRow(task),
     ...submissionRows(task, nameOf, isVerbose),
@@ -83,13 +66,9 @@ export function describeTask(
   const wrapWithIndent = (indent: number) => (line: string) => wrapLines(sanitizeLine(line), columns, indent);
   return joinSections(
     [`${task.id.slice(0, 16)}  ${headingOf(task, work)}`, task.title].map(wrapWithIndent(0)),
+    report.flatMap(({ topic, text }) => (topic === 'message' ? planLines(text, columns) : [])),
     details.flatMap(([label, text]) => (text === null ? [] : [`${label.padEnd(10)} ${text}`])).map(wrapWithIndent(11)),
     formatTableSection(['PART', 'TASK', 'STATE', 'COST'], work === null ? [] : partRows(work, nameOf)),
-    agentText === undefined ? [] : planLines(agentText, columns),
-    formatTableSection(
-      [hasNewerCommits(checked) ? 'CHECK OF AN EARLIER COMMIT' : 'CHECK', 'RESULT'],
-      checkRows(checked, isVerbose),
-    ),
     formatTableSection(
       ['ATTEMPT', 'WORKER', 'OUTCOME', 'COST', ''],
       listShownAttempts(task).map(attemptRow(task, nameOf, work?.published ? work.current : task)),
@@ -100,7 +79,7 @@ export function describeTask(
       ['ATTEMPT', 'SAVED', 'AT', 'COMMIT', ''],
       isVerbose ? task.attempts.flatMap(checkpointRows(task)) : [],
     ),
-    historyWithoutReasons(task)
+    historyWithoutReasons(task, nameOf)
       .filter(({ event }) => isVerbose || (event !== 'checkpoint' && event !== 'moved'))
       .map(({ at, event, detail }) => `${formatExactTaskTime(task, at).padEnd(12)}  ${event.padEnd(10)} ${detail}`)
       .map(wrapWithIndent(25)),
@@ -128,8 +107,8 @@ export const planLines = (plan: string, columns: number | null): readonly string
   plan.split('\n').map((line) => wrapLines(`| ${sanitizeLine(line)}`.trimEnd(), columns, 2));
 
 /** Returns the task's history without the reasons why attempts ended. The attempt table already shows those reasons. */
-const historyWithoutReasons = (task: TaskJson): TaskJson['history'] =>
-  displayHistory(task).map((entry) => {
+const historyWithoutReasons = (task: TaskJson, nameOf: PeerNameLookup): TaskJson['history'] =>
+  displayHistory(task, nameOf).map((entry) => {
     const reason =
       entry.event === 'ended' ? task.attempts.find(({ number }) => number === entry.attempt)?.reason : null;
     return reason == null ? entry : { ...entry, detail: entry.detail.replace(`: ${reason}`, '') };
@@ -146,29 +125,6 @@ function formatTaskTime({ createdAt }: TaskJson, at: string): string {
 /** Like `formatTaskTime`, with milliseconds (`07:30:00.123`), because many events fall within one second. */
 const formatExactTaskTime = (task: TaskJson, at: string): string =>
   formatTaskTime(task, at).replace(/:\d\d:\d\d$/, `$&${at.slice(19, 23)}`);
-
-/** If the agent asked a question, returns the text that it wrote before the question, one row per line. */
-const agentMessageRows = ({ question, answered }: TaskJson): readonly DetailRow[] =>
-  splitQuestion(question ?? answered ?? '').introLines.map((line, index) => [index === 0 ? 'said' : '', line]);
-
-function testRows(task: TaskJson): readonly DetailRow[] {
-  const result = hasNewerCommits(task) ? null : task.result;
-  const { oldTests, hasEmptyDatabase } = result ?? {};
-  return [
-    ...describeFailedTests(result ?? {}).map((line, index): DetailRow => [index === 0 ? 'tests' : '', line]),
-    ['old tests', oldTests ? oldTestsTexts[oldTests] : null],
-    ['proof', proofText(result ?? {})],
-    ['data', hasEmptyDatabase ? emptyDatabaseText : null],
-  ];
-}
-
-/** An issue's number names its own task, also when the work has gone on in a follow-up. */
-function latestStepRow({ id }: TaskJson, work: Work | null, nameOf: PeerNameLookup): DetailRow {
-  if (work === null || work.waitsFor === null) return ['', null];
-  const hints = work.current.id === id ? [] : [`see \`peer task ${work.current.id.slice(0, 8)}\``];
-  const isNews = hints.length > 0 || work.waitsFor === 'request';
-  return ['latest', isNews ? [...stateTexts(work, nameOf, Date.now()), ...hints].join(' · ') : null];
-}
 
 /** Returns a row that tells the user how to view or check out the task's saved work. */
 function savedWorkRow({ id, status, attempts, keptWork }: TaskJson): DetailRow {
@@ -206,13 +162,6 @@ function submissionRows(task: TaskJson, nameOf: PeerNameLookup, isVerbose: boole
       : [requiresExplicit ? 'requires' : 'prefers', task.order ? null : `${requires.join(', ')} (${requiresReason})`],
     ['stored by', isVerbose ? peersText(task.electors) : null],
   ];
-}
-
-function checkRows({ id, result }: TaskJson, isVerbose: boolean): readonly (readonly string[])[] {
-  const { shown, folded, summary } = foldChecks(result?.checks ?? [], result?.omittedChecks);
-  const rows = (isVerbose ? [...shown, ...folded] : shown).map((check) => [check.command, checkResultText(check)]);
-  const rest = isVerbose ? result?.omittedChecks && `${result.omittedChecks} more` : summary;
-  return rest ? [...rows, [rest, `see \`peer logs ${id.slice(0, 8)}\``]] : rows;
 }
 
 function partRows(parent: Work, nameOf: PeerNameLookup): readonly (readonly string[])[] {

@@ -1,27 +1,31 @@
+/** Shares one line between the title of a row and its facts. */
 import { widthOf } from '../../base/width.ts';
+import { isSpecial } from '../../view/text/review-text.ts';
+import { isUpForReview, joinFacts } from '../../view/text/status-label.ts';
+import type { StatusLabel } from '../../view/text/tone.ts';
+import type { Work } from '../../view/work.ts';
 
-const separator = ' · ';
+/** Enough for `PR #123 · +1,912 −340 · verified`. The titles get all further room, as far as they need it. */
+const mainFactsWidth = 33;
+const minReviewTitleWidth = 18;
 
-/** Enough for `PR #23 · +912 −340 · verified · new tests fail without it`. */
-const reviewFactsWidth = 58;
-/** Enough for `PR #23 · +912 −340 · verified`, or for a warning in its place. A readable title comes before the proof. */
-const mainFactsWidth = 40;
-const readableTitleWidth = 36;
-export const minReviewTitleWidth = 18;
+export const maxTitleWidthOf = (sharedWidth: number): number =>
+  Math.max(sharedWidth - mainFactsWidth, minReviewTitleWidth);
 
-/** Returns the width of the titles under "To review". It is the same for all rows, so that their facts can be compared. */
-export const reviewTitleWidthOf = (sharedWidth: number): number =>
-  Math.max(
-    sharedWidth - reviewFactsWidth,
-    Math.min(sharedWidth - mainFactsWidth, readableTitleWidth),
-    minReviewTitleWidth,
-  );
+/** A title gives way to the facts that set its row apart. */
+export function reviewTitleWidthOf(facts: readonly StatusLabel[], sharedWidth: number): number {
+  const specialWidth = widthOf(joinFacts(facts.slice(0, facts.findLastIndex(isSpecial) + 1)));
+  return Math.max(sharedWidth - specialWidth, minReviewTitleWidth);
+}
 
-/** Leaves out the last facts of a row until it fits. Half a fact may say the opposite, as in `new tests fail with…`. */
-export function fitFacts(text: string, width: number): string {
-  if (widthOf(text) <= width) return text;
-  const facts = text.split(separator);
-  while (facts.length > 1 && widthOf(facts.join(separator)) > width) facts.pop();
-  const shown = facts.join(separator);
-  return widthOf(shown) + 2 <= width ? `${shown} …` : shown;
+/**
+ * Leaves out the last facts of a row until it fits. Half a fact may say the opposite, as in `new tests fail with…`. A
+ * question, an error or the reason for a wait stays, because its start says more than nothing.
+ */
+export function fitFacts(work: Work, facts: readonly StatusLabel[], width: number): readonly StatusLabel[] {
+  if (!isUpForReview(work) && work.waitsFor !== 'agent' && work.waitsFor !== null) return facts;
+  const minCount = isUpForReview(work) ? Math.max(1, facts.findIndex(isSpecial) + 1) : 1;
+  const shown = [...facts];
+  while (shown.length > minCount && widthOf(joinFacts(shown)) > width) shown.pop();
+  return shown;
 }

@@ -1,9 +1,11 @@
 import { formatElapsed, formatLocalTime } from '../../base/console-text.ts';
-import { wrap } from '../../base/width.ts';
+import { shorten, wrap } from '../../base/width.ts';
 import { formatUsd } from '../../protocol/values/money.ts';
 import { listShownAttempts } from '../../view/attempts.ts';
 import { taskSubjectOf } from '../../view/follow-ups.ts';
 import type { PeerJson } from '../../view/peer-json.ts';
+import { reportOn } from '../../view/report/report.ts';
+import { type ReportRow, rowMakerFor, rowText, withoutRepeatedLabels } from '../../view/report/row.ts';
 import type { TaskJson } from '../../view/task-json.ts';
 import {
   agentsText,
@@ -14,7 +16,6 @@ import {
   unavailableText,
 } from '../../view/text/peer-text.ts';
 import { priorityText } from '../../view/text/queue-text.ts';
-import { type DetailRow, taskDetails } from '../../view/text/task-details.ts';
 import {
   attemptText,
   displayHistory,
@@ -24,69 +25,56 @@ import {
   submitterText,
 } from '../../view/text/task-text.ts';
 import { describeUnfitPc } from '../../view/text/unfit-text.ts';
+import type { Work } from '../../view/work.ts';
 import type { PeerRow } from './rows.ts';
-import { type ScreenState, selectedWork } from './state.ts';
-import { type Line, type Style, span } from './terminal/text.ts';
+import type { ScreenState } from './state.ts';
+import { type Line, span, toneStyles } from './terminal/text.ts';
 
 const minLabelWidth = 10;
 
-/** Highlights for the fields that need the user's attention, by label. */
-const stylesByLabel: Readonly<Record<string, readonly Style[]>> = {
-  failed: ['red'],
-  limit: ['red'],
-  next: ['bold'],
-  problem: ['bold'],
-  stalled: ['bold'],
-};
+const field = rowMakerFor('state');
 
 /** Renders labelled fields, each wrapped to at most `maxLinesPerField` lines. */
-function fieldLines(fields: readonly DetailRow[], width: number, maxLinesPerField: number): readonly Line[] {
+export function fieldLines(fields: readonly ReportRow[], width: number, maxLinesPerField: number): readonly Line[] {
   // Widen the label column for long labels, such as `cancelled` or a time with a date.
-  const labelColumnWidth = Math.max(
-    minLabelWidth,
-    ...fields.map(([label, text]) => (text === null ? 0 : label.length + 2)),
+  const labelColumnWidth = Math.max(minLabelWidth, ...fields.map(({ label }) => label.length + 2));
+  const textWidth = Math.max(10, width - labelColumnWidth - 1);
+  return withoutRepeatedLabels(fields).flatMap((row) =>
+    wrapField(row, textWidth, maxLinesPerField).map((text, index) => [
+      span(` ${(index === 0 ? row.label : '').padEnd(labelColumnWidth - 1)}`, 'dim'),
+      { text, styles: toneStyles[row.tone] },
+    ]),
   );
-  return fields.flatMap(([label, text]) => {
-    if (text === null) return [];
-    const styledText = span(text, ...(stylesByLabel[label] ?? []));
-    const lines = wrap(styledText.text, Math.max(10, width - labelColumnWidth - 1));
-    // Join the excess lines onto the last allowed line, which the screen then truncates with an ellipsis. Never
-    // truncate text that contains a command in backticks.
-    const isTruncated = lines.length > maxLinesPerField && !text.includes('`');
-    const visibleLines = isTruncated
-      ? [...lines.slice(0, maxLinesPerField - 1), lines.slice(maxLinesPerField - 1).join(' ')]
-      : lines;
-    return visibleLines.map((line, index) => [
-      span(` ${(index === 0 ? label : '').padEnd(labelColumnWidth - 1)}`, 'dim'),
-      { text: line, styles: styledText.styles },
-    ]);
-  });
 }
 
-/** Renders a task's details, most important first, because the pane may cut off the last lines. */
-export const taskDetailLines = (
-  state: ScreenState,
-  task: TaskJson,
-  width: number,
-  maxLinesPerField: number,
-): readonly Line[] =>
-  fieldLines(
-    [
-      ['task', formatTaskOrigin(task, state.nameOf, state.nowMs)],
-      [statusWord(task), failureText(task)],
-      ...taskDetails(task, selectedWork(state), state.nameOf, state.nowMs),
-      ...listShownAttempts(task)
-        .toReversed()
-        .map(
-          (attempt, index): DetailRow => [
-            index === 0 ? 'attempt' : '',
-            attemptText(attempt, task, state.nameOf, state.nowMs),
-          ],
-        ),
-    ],
-    width,
-    maxLinesPerField,
-  );
+function wrapField(row: ReportRow, width: number, maxLines: number): readonly string[] {
+  const isMessage = row.topic === 'message';
+  // A pane shows only the start of a message, which may be pages long, and has no room for blank lines.
+  const paragraphs = isMessage
+    ? row.text.slice(0, 2 * width * maxLines).split(Number.isFinite(maxLines) ? /\n+/ : '\n')
+    : [rowText(row)];
+  const lines = paragraphs.flatMap((text) => wrap(span(text).text, width));
+  // Never cut off a command to run, or the result behind the name of a check.
+  const staysWhole = !isMessage && (row.text.includes('`') || row.subject !== undefined);
+  if (lines.length <= maxLines || staysWhole) return lines;
+  return [...lines.slice(0, maxLines - 1), shorten(lines.slice(maxLines - 1).join(' '), width)];
+}
+
+/** Returns the report, together with the origin and the attempts of the current task. */
+export function workFields({ nameOf, nowMs }: ScreenState, work: Work): readonly ReportRow[] {
+  const task = work.current;
+  const failure = failureText(task);
+  // A short question is the agent's whole message.
+  const report = reportOn({ work }, nameOf, nowMs).filter(({ text }) => text !== failure);
+  const heading = [
+    ...field('task', formatTaskOrigin(task, nameOf, nowMs)),
+    ...field(statusWord(task), failure, task.status === 'failed' ? 'act' : 'plain'),
+  ];
+  const attempts = listShownAttempts(task)
+    .toReversed()
+    .flatMap((attempt) => field('attempt', attemptText(attempt, task, nameOf, nowMs)));
+  return task.result === null ? [...heading, ...report, ...attempts] : [...report, ...heading, ...attempts];
+}
 
 function formatTaskOrigin(task: TaskJson, nameOf: PeerNameLookup, nowMs: number): string {
   const { id, createdAt } = task;
@@ -95,11 +83,11 @@ function formatTaskOrigin(task: TaskJson, nameOf: PeerNameLookup, nowMs: number)
 }
 
 /** Renders a task's history, newest first. */
-export const historyLines = (task: TaskJson, width: number): readonly Line[] =>
+export const historyLines = (task: TaskJson, nameOf: PeerNameLookup, width: number): readonly Line[] =>
   fieldLines(
-    displayHistory(task)
+    displayHistory(task, nameOf)
       .toReversed()
-      .map(({ at, event, detail }) => [formatLocalTime(at), `${event}: ${detail}`]),
+      .flatMap(({ at, event, detail }) => field(formatLocalTime(at), `${event}: ${detail}`)),
     width,
     4,
   );
@@ -112,26 +100,26 @@ export function peerDetailLines(
 ): readonly Line[] {
   if ('peer' in row) return fieldLines(peerFields(state, row.peer), width, maxLinesPerField);
   if ('refused' in row) return [[span(row.refused)]];
-  const fields: readonly DetailRow[] = [
-    ['now', `unexpectedly ${lostPeerText(row.lost, state.nowMs)}`],
-    ['why', 'the PC was switched off, went to sleep, crashed or lost its network'],
-    ['next', 'other PCs continue its tasks'],
+  const fields = [
+    ...field('now', `unexpectedly ${lostPeerText(row.lost, state.nowMs)}`),
+    ...field('why', 'the PC was switched off, went to sleep, crashed or lost its network'),
+    ...field('next', 'other PCs continue its tasks', 'note'),
   ];
   return fieldLines(fields, width, maxLinesPerField);
 }
 
-function peerFields({ nowMs, tasks, titleOf, nameOf }: ScreenState, peer: PeerJson): readonly DetailRow[] {
+function peerFields({ nowMs, tasks, titleOf, nameOf }: ScreenState, peer: PeerJson): readonly ReportRow[] {
   const activeTasks = [...tasks.values()].filter((task) => task.worker === peer.peer && hasActiveWorker(task));
   return [
-    ['load', slotsText(peer)],
-    ['limit', unavailableText(peer, nowMs)],
-    ...describeUnfitPc(peer, nameOf).map((text): DetailRow => ['problem', text]),
-    ...activeTasks.map((task, index): DetailRow => [index === 0 ? 'works on' : '', titleOf(task)]),
-    ['agent', agentsText(peer, nowMs)],
-    ['sandbox', peer.executor === null ? null : (peer.sandbox ?? 'none: agents there can read all your files')],
-    ['best at', peer.specialties.join(', ') || null],
-    ['today', isCostUnknown(peer) ? null : formatUsd(peer.spentTodayUsd ?? 0)],
-    ['seen', peer.connected ? 'now' : `${formatElapsed(peer.lastSeenMs)} ago`],
-    ['version', `${peer.version}, ${peer.peer}`],
+    ...field('load', slotsText(peer)),
+    ...field('limit', unavailableText(peer, nowMs), 'act'),
+    ...describeUnfitPc(peer, nameOf).flatMap((text) => field('problem', text, 'warn')),
+    ...activeTasks.flatMap((task) => field('works on', titleOf(task))),
+    ...field('agent', agentsText(peer, nowMs)),
+    ...field('sandbox', peer.executor === null ? null : (peer.sandbox ?? 'none: agents there can read all your files')),
+    ...field('best at', peer.specialties.join(', ') || null),
+    ...field('today', isCostUnknown(peer) ? null : formatUsd(peer.spentTodayUsd ?? 0)),
+    ...field('seen', peer.connected ? 'now' : `${formatElapsed(peer.lastSeenMs)} ago`),
+    ...field('version', `${peer.version}, ${peer.peer}`),
   ];
 }

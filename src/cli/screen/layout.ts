@@ -21,6 +21,8 @@ export interface OverviewLayout {
 const minColumnsForWideLayout = 130;
 /** Wide enough for a task's title and its status note. */
 const minListWidth = 80;
+/** The details wrap, but a title that lacks room is cut. */
+const listWidthRatio = 0.63;
 /** Rows that are always in use: the header, the PC table's headings, the line below that table, and the footer. */
 const fixedRows = 4;
 /**
@@ -40,7 +42,7 @@ export function layoutOf({ columns, rows, focusedPane, peerRows, taskRows, mesh 
   const peersHeight = Math.min(Math.max(1, peerRows.length), maxPeersHeight);
   const rowsBelowPeers = Math.max(1, availableRows - peersHeight);
   if (columns >= minColumnsForWideLayout) {
-    const listWidth = Math.max(minListWidth, Math.floor(columns / 2));
+    const listWidth = Math.max(minListWidth, Math.floor(columns * listWidthRatio));
     const detailsWidth = columns - listWidth - 3;
     return {
       isWide: true,

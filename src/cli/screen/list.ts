@@ -24,10 +24,11 @@ export function reconcileCursor(cursor: Cursor, rows: readonly ListRow[], height
     : cursorAt(cursor, rows, findNearestSelectable(rows, cursor.index, 1), height);
 }
 
-/** Moves the cursor by `delta` rows, clamped to the list. */
+/** Moves the cursor by `delta` rows, clamped to the list. A jump, as by a page, scrolls the list just as far. */
 export function moveCursor(cursor: Cursor, rows: readonly ListRow[], delta: number, height: number): Cursor {
   const index = Math.min(rows.length - 1, Math.max(0, cursor.index + delta));
-  return cursorAt(cursor, rows, findNearestSelectable(rows, index, Math.sign(delta)), height);
+  const scrollTop = cursor.scrollTop + (Math.abs(delta) > 1 ? index - cursor.index : 0);
+  return cursorAt({ ...cursor, scrollTop }, rows, findNearestSelectable(rows, index, Math.sign(delta)), height);
 }
 
 /** Returns the index of the selectable row nearest to `index`, searching in `direction` first. */

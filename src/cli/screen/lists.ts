@@ -1,16 +1,17 @@
 import { widthOf } from '../../base/width.ts';
 import { formatUsd } from '../../protocol/values/money.ts';
-import { groupHeadings } from '../../view/groups.ts';
+import { groupHeadings, groupNotes } from '../../view/groups.ts';
 import type { PeerJson } from '../../view/peer-json.ts';
 import { isCostUnknown, lostPeerText, peerActivity, titlesByWorker } from '../../view/text/peer-text.ts';
-import { isUpForReview, rowLabel } from '../../view/text/status-label.ts';
+import { isSpecial } from '../../view/text/review-text.ts';
+import { factSeparator, isUpForReview, rowLabel } from '../../view/text/status-label.ts';
 import { rowTitle } from '../../view/text/titles.ts';
-import type { StatusLabel, Tone } from '../../view/text/tone.ts';
+import type { StatusLabel } from '../../view/text/tone.ts';
 import { cannotTestText } from '../../view/text/unfit-text.ts';
-import { fitFacts, minReviewTitleWidth, reviewTitleWidthOf } from '../output/fit-facts.ts';
+import { fitFacts, maxTitleWidthOf, reviewTitleWidthOf } from '../output/fit-facts.ts';
 import { type PeerRow, type TaskRow, taskRows } from './rows.ts';
 import type { ScreenState } from './state.ts';
-import { fitSpan, highlightLine, type Line, type Span, type Style, span } from './terminal/text.ts';
+import { fitSpan, highlightLine, type Line, type Span, span, toneStyles } from './terminal/text.ts';
 
 /** Formats a scroll position such as `1–10 of 25`. Returns an empty string if all rows fit. */
 const formatVisibleRange = (top: number, height: number, count: number): string =>
@@ -131,8 +132,13 @@ export function renderTaskList(state: ScreenState, width: number, height: number
     return [
       [span(filters.tasks === '' ? ' No tasks yet. To create one, run `peer submit`.' : ' no task matches', 'dim')],
     ];
+  // The first rows count too, so that the column stays in place while a short list scrolls.
+  const titleWidths = [...new Set([...rows.slice(0, 2 * height), ...visibleRows])].map((row) =>
+    row.id === null ? 0 : widthOf(rowTitle(row, state.titleOf)),
+  );
+  const titleColumnWidth = Math.min(Math.max(...titleWidths) + 1, maxTitleWidthOf(width - marginsWidth));
   return highlightSelected(
-    visibleRows.map((row) => renderTaskLine(state, row, width)),
+    visibleRows.map((row) => renderTaskLine(state, row, width - marginsWidth, titleColumnWidth)),
     visibleRows,
     focusedPane === 'tasks' ? cursors.tasks.id : null,
     width,
@@ -150,43 +156,31 @@ const highlightSelected = (
     return id !== null && id === selectedId ? highlightLine(line, width) : line;
   });
 
-/** The fraction of a task line that the title takes, if its state leaves that much. */
-const titleWidthRatio = 0.55;
+/** The indent of a row, and the gap after its title. */
+const marginsWidth = 4;
 /** Enough to recognize a task. */
 const minTitleWidth = 12;
 /** For a title next to a question or an error, which may be too long for any line. */
 const readableTitleWidth = 24;
 
-function renderTaskLine(state: ScreenState, row: TaskRow, width: number): Line {
+function renderTaskLine(state: ScreenState, row: TaskRow, sharedWidth: number, titleColumnWidth: number): Line {
   if (row.id === null)
     return [
       span(` ${groupHeadings[row.group]}`, 'bold', ...(row.group === 'person' ? (['red'] as const) : [])),
-      span(` ${row.count}`, 'dim'),
+      span(` ${[row.count, groupNotes[row.group]].filter(Boolean).join(factSeparator)}`, 'dim'),
     ];
-  const statusLabel = rowLabel(row, state.nameOf, state.nowMs);
-  const sharedWidth = width - 4;
-  const leftByState = sharedWidth - widthOf(statusSpan(statusLabel).text);
-  const { current, waitsFor } = row.work;
-  const hasFreeText = current.question !== null || waitsFor === 'retry';
-  const isReview = isUpForReview(row.work);
-  const reviewTitleWidth =
-    waitsFor === 'fix' ? Math.max(leftByState, minReviewTitleWidth) : reviewTitleWidthOf(sharedWidth);
-  const titleWidth = Math.min(
-    Math.floor(sharedWidth * titleWidthRatio),
-    isReview ? reviewTitleWidth : Math.max(leftByState, hasFreeText ? readableTitleWidth : minTitleWidth),
-  );
-  const text = isReview ? fitFacts(statusLabel.text, sharedWidth - titleWidth) : statusLabel.text;
-  const title = fitSpan(span(rowTitle(row, state.titleOf)), titleWidth);
-  return [span('   '), title, span(' '), statusSpan({ ...statusLabel, text })];
+  const { text, tone, facts } = rowLabel(row, state.nameOf, state.nowMs);
+  const { work } = row;
+  const hasFreeText = work.current.question !== null || work.waitsFor === 'retry';
+  const leftByFacts = isUpForReview(work)
+    ? reviewTitleWidthOf(facts, sharedWidth)
+    : Math.max(sharedWidth - widthOf(span(text).text), hasFreeText ? readableTitleWidth : minTitleWidth);
+  const titleWidth = Math.min(titleColumnWidth, leftByFacts);
+  const factSpans = fitFacts(work, facts, sharedWidth - titleWidth).flatMap((fact, index) => [
+    statusSpan({ text: index === 0 ? ' ' : factSeparator, tone }),
+    statusSpan(isSpecial(fact) ? fact : { ...fact, tone }),
+  ]);
+  return [span('   '), fitSpan(span(rowTitle(row, state.titleOf)), titleWidth), ...factSpans];
 }
-
-/** Styles for each tone of a status label. `act` means that the user must act. */
-const toneStyles: Readonly<Record<Tone, readonly Style[]>> = {
-  act: ['red'],
-  warn: ['bold'],
-  good: [],
-  plain: [],
-  quiet: ['dim'],
-};
 
 const statusSpan = ({ text, tone }: StatusLabel): Span => span(text, ...toneStyles[tone]);

@@ -1,12 +1,15 @@
 import type { PeersJson, StatusJson } from '../../peer/control/schemas.ts';
+import { filterGroups } from '../../view/filter.ts';
+import { groupWork } from '../../view/groups.ts';
 import type { TaskJson } from '../../view/task-json.ts';
 import { createNameLookup } from '../../view/text/task-text.ts';
 import { createTitleFormatter } from '../../view/text/titles.ts';
+import { piecesOfWork } from '../../view/work.ts';
 import { applyKey } from './keys.ts';
 import { layoutOf } from './layout.ts';
 import { initialCursor, reconcileCursor } from './list.ts';
 import { appendToLog, emptyLog, type LogBuffer } from './log-buffer.ts';
-import { autoSelectedTaskId, filterTaskGroups, peerRows, taskRows } from './rows.ts';
+import { autoSelectedTaskId, peerRows, taskRows } from './rows.ts';
 import type { ScreenState } from './state.ts';
 
 /**
@@ -143,7 +146,9 @@ function withDerivedRows(state: ScreenState, previous?: ScreenState): ScreenStat
   const areTasksSame =
     tasks === previous?.tasks && filters.tasks === previous.filters.tasks && hourOf(state) === hourOf(previous);
   const arePeersSame = mesh === previous?.mesh && filters.peers === previous.filters.peers;
-  const groups = areTasksSame ? state.groups : filterTaskGroups(tasks.values(), filters.tasks, nameOf, nowMs);
+  const groups = areTasksSame
+    ? state.groups
+    : filterGroups(groupWork(piecesOfWork(tasks.values()), nowMs), filters.tasks, nameOf, nowMs);
   return {
     ...state,
     titleOf: tasks === previous?.tasks ? state.titleOf : createTitleFormatter(tasks.values()),

@@ -1,6 +1,7 @@
 import { wrap } from '../../base/width.ts';
-import { historyLines, peerDetailLines, taskDetailLines } from './details.ts';
-import { type ScreenState, selectedPeer, selectedTask } from './state.ts';
+import { unfoldRows } from '../../view/report/row.ts';
+import { fieldLines, historyLines, peerDetailLines, workFields } from './details.ts';
+import { type ScreenState, selectedPeer, selectedTask, selectedWork } from './state.ts';
 import { type Line, type Style, span } from './terminal/text.ts';
 
 /** Renders the full-screen views that scroll from the top: the details of a task or PC, a diff, and the help. */
@@ -12,11 +13,15 @@ export function renderPageLines(state: ScreenState): readonly Line[] {
     const row = selectedPeer(state);
     return row === null ? [] : peerDetailLines(state, row, state.columns, maxLinesPerField);
   }
-  const task = selectedTask(state);
-  if (task === null) return [];
-  const history = historyLines(task, state.columns);
+  const work = selectedWork(state);
+  if (work === null) return [];
+  const fields = workFields(state, work);
+  // Up to 100 further checks would push the next step off the screen.
+  const folded = fieldLines(unfoldRows(fields.filter((row) => row.folded)), state.columns, maxLinesPerField);
+  const history = historyLines(work.current, state.nameOf, state.columns);
   return [
-    ...taskDetailLines(state, task, state.columns, maxLinesPerField),
+    ...fieldLines(fields, state.columns, maxLinesPerField),
+    ...(folded.length === 0 ? [] : [[], [span(' Other checks', 'bold')], ...folded]),
     ...(history.length === 0 ? [] : [[], [span(' History, newest first', 'bold')], ...history]),
   ];
 }

@@ -61,8 +61,10 @@ export interface ScreenState {
   readonly peerRows: readonly PeerRow[];
 }
 
-export const selectedWork = ({ cursors, groups }: ScreenState): Work | null =>
-  groups.flatMap(({ rows }) => rows).find(({ id }) => id === cursors.tasks.id)?.work ?? null;
+export function selectedWork({ cursors, taskRows }: ScreenState): Work | null {
+  const row = taskRows.find(({ id }) => id === cursors.tasks.id);
+  return row === undefined || row.id === null ? null : row.work;
+}
 
 export const selectedTask = (state: ScreenState): TaskJson | null => selectedWork(state)?.current ?? null;
 

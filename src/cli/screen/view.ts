@@ -4,7 +4,7 @@ import { formatUsd } from '../../protocol/values/money.ts';
 import { latestShownNumberOf } from '../../view/attempts.ts';
 import { formatWaitingCount } from '../../view/text/queue-text.ts';
 import { attemptName } from '../../view/text/task-text.ts';
-import { peerDetailLines, taskDetailLines } from './details.ts';
+import { fieldLines, peerDetailLines, workFields } from './details.ts';
 import { layoutOf } from './layout.ts';
 import { renderPeerTable, renderTaskList, renderTaskScrollIndicator } from './lists.ts';
 import { renderPageLines } from './pages.ts';
@@ -15,6 +15,7 @@ import {
   type ScreenView,
   selectedPeer,
   selectedTask,
+  selectedWork,
   visibleLog,
 } from './state.ts';
 import { highlightLine, type Line, plainText, span, truncateLine } from './terminal/text.ts';
@@ -174,11 +175,14 @@ function renderDetailsPane(state: ScreenState, width: number, height: number): r
       ? []
       : renderToFit(height, (maxLinesPerField) => peerDetailLines(state, row, width, maxLinesPerField));
   }
-  const task = selectedTask(state);
-  if (task === null) return [];
+  const work = selectedWork(state);
+  if (work === null) return [];
   const hasLog = visibleLog(state) !== null;
-  const details = renderToFit(hasLog ? Math.ceil(height / 2) : height, (maxLinesPerField) =>
-    taskDetailLines(state, task, width, maxLinesPerField),
+  const fields = workFields(state, work);
+  // The log of finished work gets only the room that its report leaves.
+  const detailsHeight = hasLog && work.current.result === null ? Math.ceil(height / 2) : height;
+  const details = renderToFit(detailsHeight, (maxLinesPerField) =>
+    fieldLines(fields.slice(0, height), width, maxLinesPerField),
   );
   const visibleDetails = details.slice(0, height);
   const logHeight = height - visibleDetails.length - 1;
@@ -187,12 +191,15 @@ function renderDetailsPane(state: ScreenState, width: number, height: number): r
 }
 
 /**
- * Calls `render` with the largest per-field line limit (5, 3 or 2) whose result fits in `height`. Falls back to one
+ * Calls `render` with the largest per-field line limit whose result fits in `height`. Falls back to one
  * line per field.
  */
 function renderToFit(height: number, render: (maxLinesPerField: number) => readonly Line[]): readonly Line[] {
-  const bestFit = [5, 3, 2].map(render).find(({ length }) => length <= height);
-  return bestFit ?? render(1);
+  for (const maxLinesPerField of [15, 5, 3, 2]) {
+    const lines = render(maxLinesPerField);
+    if (lines.length <= height) return lines;
+  }
+  return render(1);
 }
 
 /** Renders as many log lines as fit, ending at the scroll position. */

@@ -1,6 +1,7 @@
 import { watchdogOrOwnPid } from '../../base/process-context.ts';
 import { OldTestResults, ProofObstacles, Proofs, unpackChecks } from '../../protocol/checks.ts';
 import type { Advert } from '../../protocol/mesh/hello.ts';
+import { findResultDetails } from '../../protocol/result-details.ts';
 import {
   type AttemptRecord,
   activePhase,
@@ -64,6 +65,7 @@ export function taskJson(
   const plan = findPlan(view);
   const summary = findSummary(view);
   const oldFailures = findOldFailures(view);
+  const details = findResultDetails(view);
   const discardedCosts = listDiscardedCosts(view).map((cost) => ({ ...cost, at: toIsoTime(cost.at) }));
   const existing = existingBranchOf(body);
   const { resolution } = view;
@@ -112,6 +114,7 @@ export function taskJson(
         ? {
             ...resultJson(phase.result, endTimeOf(body, view.state), view.pull),
             ...branchStateJson(view),
+            ...(details && { details }),
             ...(oldFailures && { oldFailures: { ...oldFailures, names: [...oldFailures.names] } }),
           }
         : null,

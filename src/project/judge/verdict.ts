@@ -10,6 +10,7 @@ import {
   Proofs,
 } from '../../protocol/checks.ts';
 import { findHoldCause, type HoldCause } from '../../protocol/merging.ts';
+import { notableChangesSchema } from '../../protocol/result-details.ts';
 import type { OldFailures } from '../../protocol/task/old-failures.ts';
 import { commitIdSchema } from '../../protocol/values/ids.ts';
 
@@ -113,6 +114,7 @@ export const verdictSchema = z.object({
   incidentalHosts: texts.optional(),
   /** What the starting commit's tests do on a change that edits `paths`. */
   oldTests: z.object({ result: z.enum(OldTestResults), paths: texts, failureLines: texts }).optional(),
+  notableChanges: notableChangesSchema.optional(),
   /** The files in which the change edits the settings of a linter. */
   lintSettings: texts.optional(),
   /** The files of a verified change that no check has run, such as a Dockerfile. */
@@ -147,6 +149,12 @@ export function oldFailuresOf({ oldFailures }: Pick<Verdict, 'oldFailures'>): Ol
   if (oldFailures === undefined) return undefined;
   const { errors, ...tests } = oldFailures;
   return { ...tests, firstError: errors[0] ?? null };
+}
+
+/** Returns the failed tests of the first command that counts them. The count comes from the repository's own output. */
+export function failedTestsOf({ failures }: Verdict): { count: number; name: string | null } | undefined {
+  const { count = 0, name } = failures.find(({ failedTests }) => failedTests)?.failedTests ?? {};
+  return count >= 1 ? { count: Math.min(Math.floor(count), 2 ** 31), name: name || null } : undefined;
 }
 
 export const isChangeAtFault = ({ type, problem }: Verdict): boolean => type === 'failed' && problem === null;

@@ -1,13 +1,15 @@
 /** The row of published work. It holds what helps a reviewer to choose, and no advice that every row would repeat. */
+
 import { sanitizeLine } from '../../base/console-text.ts';
 import type { Proof } from '../../protocol/checks.ts';
+import type { NotableChanges } from '../../protocol/result-details.ts';
 import type { MergeReasonType } from '../merge-reason.ts';
 import type { ChangeSize, PullJson } from '../task-json.ts';
-import { findMergeReason, findOpeningStep, type Head, isBad, type Work } from '../work.ts';
-import { findingText } from './checks/verdict-text.ts';
+import { findMergeReason, findOpeningStep, type Head, isBad, isMerging, type Work } from '../work.ts';
+import { findingText, verdictToneOf } from './checks/verdict-text.ts';
 import { rowOf } from './merge/merge-table.ts';
 import { polledReasonOf } from './merge/merge-text.ts';
-import type { StatusLabel } from './tone.ts';
+import type { StatusLabel, Tone } from './tone.ts';
 
 type Fact = StatusLabel | false | null | undefined;
 
@@ -27,47 +29,81 @@ export const formatSize = ({ additions, deletions }: ChangeSize): string =>
 /** Returns the size of the whole change: the forge's count for a pull request, or the worker's for a plain branch. */
 export const sizeOf = ({ pull, published }: Work): ChangeSize | undefined => pull?.size ?? published?.result?.size;
 
-/** Most important first, such as `+12 −3`, `verified` and `new tests fail without it`. */
+/** A recheck adds a result for the same commit, which may say less than the first. */
+const listHeadResults = ({ steps, head }: Work) =>
+  steps.flatMap(({ result }) => (result?.commit === head?.commit && result) || []);
+
+export const proofOf = (work: Work): Proof | null =>
+  (work.head?.verdict === 'passed' && listHeadResults(work).findLast(({ proof }) => proof)?.proof) || null;
+
+/** After a person's push, those of the mesh's last commit are the best that is known. */
+export const notableChangesOf = (work: Work): NotableChanges | undefined =>
+  (listHeadResults(work).findLast(({ details }) => details?.notableChanges) ?? work.published?.result)?.details
+    ?.notableChanges;
+
+const notableNouns = [
+  ['dependencies', 'dependencies'],
+  ['migrations', 'migrations'],
+  ['instructions', 'agent instructions'],
+] as const;
+
+export const listNotableChanges = (changes: NotableChanges = {}) =>
+  notableNouns.flatMap(([kind, noun]) => (changes[kind] ? [{ noun, ...changes[kind] }] : []));
+
+/** As in `next to merge` and `number 2 in line`. Null unless the work is merging, and the poller has sent its place. */
+export function placeInLineText(work: Work): string | null {
+  const place = work.pull?.placeInLine;
+  if (place === undefined || !isMerging(work)) return null;
+  return place === 1 ? 'next to merge' : `number ${place} in line`;
+}
+
+/** A narrow screen drops the last facts. So problems come first, then notable changes, and then what most rows say. */
 export function listReviewFacts(work: Work): readonly StatusLabel[] {
-  const { pull, head, published, steps } = work;
+  const { pull, head, published } = work;
   const size = sizeOf(work);
   const wait = findMergeReason(work);
   // The mesh itself makes a bad pull request a draft, and the result says why.
   const row = wait === null || (wait === 'draft' && isBad(head)) ? null : rowOf(wait);
-  const results = steps.flatMap(({ result }) => (result?.commit === head?.commit && result) || []);
-  const proof = head?.verdict === 'passed' && results.findLast((result) => result.proof)?.proof;
+  const results = listHeadResults(work);
+  const proof = proofOf(work);
   const agentReview = results[0]?.secondLook;
   const isOthers = findOpeningStep(work) === null && !published?.result?.branch.startsWith('peer/');
-  const sizeFact = size && plain(formatSize(size));
-  // A narrow screen drops the last facts. Whoever must fix the work needs the reason more than the size.
-  const needsFix = work.waitsFor === 'fix';
-  const facts: readonly Fact[] = [
-    !needsFix && sizeFact,
+  const candidates: readonly Fact[] = [
     row?.inRow === 'first' && warn(row.label.toLowerCase()),
     pull?.checks === 'failed' && { text: 'CI failed', tone: 'act' },
     results.some(({ incomplete }) => incomplete) && warn('incomplete'),
-    head && resultOf(head),
-    needsFix && sizeFact,
+    ...listNotableChanges(notableChangesOf(work)).map(({ noun }): Fact => ({ text: `changes ${noun}`, tone: 'note' })),
+    size && plain(formatSize(size)),
+    ...(head ? listResultFacts(head, work) : []),
     proof && proofs[proof],
     ...(pull === null ? [plain(`branch ${published?.result?.branch}`)] : listPullFacts(pull)),
     agentReview && plain(agentReview.remarks === null ? 'not reviewed' : `reviewed by ${agentReview.by}`),
     pull !== null && isOthers && plain('not opened by the mesh'),
   ];
-  return facts.flatMap((fact) => fact || []);
+  return candidates.filter((fact) => !!fact).sort((a, b) => toneRanks[a.tone] - toneRanks[b.tone]);
 }
 
-const resultOf = (head: Head): StatusLabel =>
-  head.verdict === 'passed' && !isBad(head)
-    ? { text: 'verified', tone: 'good' }
-    : { text: findingText(head), tone: isBad(head) ? 'act' : 'warn' };
+const toneRanks: Readonly<Record<Tone, number>> = { act: 0, warn: 1, note: 2, good: 3, plain: 3, quiet: 3 };
+
+/** Whether the fact sets its row apart from the others. */
+export const isSpecial = ({ tone }: StatusLabel): boolean => toneRanks[tone] < toneRanks.plain;
+
+function listResultFacts(head: Head, work: Work): readonly Fact[] {
+  if (head.verdict !== 'passed' || isBad(head)) return [{ text: findingText(head), tone: verdictToneOf(head) }];
+  if (!head.isOld) return [{ text: 'verified', tone: 'good' }];
+  // The mesh checks again before its own merge, so only a person who merges by hand needs the warning.
+  return [!isMerging(work) && warn('outdated'), plain('checked with an older base')];
+}
 
 function listPullFacts(pull: PullJson): readonly Fact[] {
   const { waitsFor, review, checks, unknownSince } = pull;
   if (unknownSince !== undefined) return [];
+  const reason = polledReasonOf(pull);
+  const isSaidByPlace = reason === 'other-pull-first' && pull.placeInLine !== undefined;
   return [
     review === 'approved' && plain('approved'),
     (checks === 'running' || checks === 'passed') && plain(`CI ${checks}`),
-    reasonFactOf(polledReasonOf(pull), waitsFor),
+    !isSaidByPlace && reasonFactOf(reason, waitsFor),
   ];
 }
 

@@ -8,7 +8,7 @@ import { isBad, lastChangeTimeOf, type Work } from '../work.ts';
 import { verdictText } from './checks/verdict-text.ts';
 import { parentTexts, partText } from './parts-text.ts';
 import { queueTexts } from './queue-text.ts';
-import { listReviewFacts } from './review-text.ts';
+import { listReviewFacts, placeInLineText } from './review-text.ts';
 import { nextRoundText, type PeerNameLookup, pullStateOrUnknownText, splitQuestion, statusWord } from './task-text.ts';
 import type { StatusLabel, Tone } from './tone.ts';
 import { formatWaitReason } from './wait-reason.ts';
@@ -16,21 +16,37 @@ import { formatWaitReason } from './wait-reason.ts';
 const groupTones: Readonly<Record<GroupName, Tone>> = {
   person: 'act',
   review: 'plain',
+  merging: 'plain',
   working: 'good',
   waiting: 'quiet',
   merged: 'quiet',
   ended: 'quiet',
 };
 
-/** Returns the short status that stands next to the title of a piece of work in the given group. */
-export function workLabel(work: Work, group: GroupName, nameOf: PeerNameLookup, nowMs: number): StatusLabel {
-  const { waitsFor, changedAt } = work;
-  const isPast = group === 'merged' || group === 'ended';
-  const parts = isPast
-    ? [endText(work), formatLocalTime(changedAt, nowMs)]
-    : listRowFacts(work, nameOf, nowMs).map(({ text }) => text);
-  return { text: parts.filter(Boolean).join(' · '), tone: waitsFor === 'fix' && !isPast ? 'act' : groupTones[group] };
+/** The short status beside a title. `text` joins its facts. */
+export interface RowLabel extends StatusLabel {
+  readonly facts: readonly StatusLabel[];
 }
+
+export const factSeparator = ' · ';
+
+export const joinFacts = (facts: readonly StatusLabel[]): string => facts.map(({ text }) => text).join(factSeparator);
+
+const toFact = (text: string): StatusLabel => ({ text, tone: 'plain' });
+const toLabel = (facts: readonly StatusLabel[], tone: Tone): RowLabel => ({ text: joinFacts(facts), tone, facts });
+
+export function workLabel(work: Work, group: GroupName, nameOf: PeerNameLookup, nowMs: number): RowLabel {
+  if (group === 'merged' || group === 'ended')
+    return toLabel(
+      [endText(work), formatLocalTime(work.changedAt, nowMs)].filter(Boolean).map(toFact),
+      groupTones[group],
+    );
+  return toLabel(listRowFacts(work, nameOf, nowMs), work.waitsFor === 'fix' ? 'act' : groupTones[group]);
+}
+
+/** Names the pull request, and its place in line. */
+export const pullNameTexts = (work: Work): readonly string[] =>
+  [work.pull && `PR #${work.pull.number}`, placeInLineText(work)].filter((text) => text !== null);
 
 /** Whether the work is published, and the mesh has nothing left to do for it. */
 export const isUpForReview = ({ current, waitsFor }: Work): boolean =>
@@ -39,20 +55,19 @@ export const isUpForReview = ({ current, waitsFor }: Work): boolean =>
 /** Returns what the row of open work says, most important first. */
 export function listRowFacts(work: Work, nameOf: PeerNameLookup, nowMs: number): readonly StatusLabel[] {
   const { pull } = work;
-  const toFact = (text: string): StatusLabel => ({ text, tone: 'plain' });
-  const name = pull === null ? [] : [toFact(`PR #${pull.number}`)];
+  const name = pullNameTexts(work).map(toFact);
   if (!isUpForReview(work)) return [...name, ...stateTexts(work, nameOf, nowMs).map(toFact)];
   const doubt = pull?.unknownSince === undefined ? [] : [toFact(pullText(work, pull, nowMs))];
   return [...name, ...listReviewFacts(work), ...doubt];
 }
 
 /** Like `workLabel`, for a row that may be that of a part. */
-export function rowLabel({ work, group, part }: WorkRow, nameOf: PeerNameLookup, nowMs: number): StatusLabel {
+export function rowLabel({ work, group, part }: WorkRow, nameOf: PeerNameLookup, nowMs: number): RowLabel {
   const text = part && partText(part, part.parent);
-  if (text) return { text, tone: groupTones[group] };
+  if (text) return toLabel([toFact(text)], groupTones[group]);
   const label = workLabel(work, group, nameOf, nowMs);
   // No heading says so above a part.
-  return part && work.status === 'merged' ? { ...label, text: `merged · ${label.text}` } : label;
+  return part && work.status === 'merged' ? toLabel([toFact('merged'), ...label.facts], label.tone) : label;
 }
 
 /** Says what open work waits for, most important first, such as `approved, CI passed` and `reviewed by codex`. */
@@ -66,8 +81,8 @@ export function stateTexts(work: Work, nameOf: PeerNameLookup, nowMs: number): r
   if (waitsFor !== 'review' && waitsFor !== 'fix') {
     const texts = [
       followUpGoalOf(current) ?? (current.afterParts && 'checking the finished parts'),
-      ...(waitsFor === 'pc' ? queueTexts(current) : []),
-      stepText(work, nameOf, nowMs),
+      ...(waitsFor === 'pc' && current.state === 'open' ? queueTexts(current) : []),
+      ...(waitsFor === 'agent' ? runningTaskTexts(current, nameOf, nowMs) : [stepText(work)]),
       // Whoever must help needs the reason first.
       ...(waitsFor === 'help' && current.state === 'open' ? queueTexts(current) : []),
       pull?.requestWaiting && 'a request is waiting',
@@ -90,16 +105,15 @@ const pullText = (work: Work, pull: PullJson, nowMs: number): string =>
 const isUnfollowed = ({ pull, origin }: Work, nowMs: number): boolean =>
   pull?.unknownSince !== undefined && nowMs - Date.parse(lastChangeTimeOf(origin)) > pullTrackingMs;
 
-function stepText({ current, waitsFor }: Work, nameOf: PeerNameLookup, nowMs: number): string {
+function stepText({ current, waitsFor }: Work): string {
   if (current.question !== null && current.parts) return `has a plan in ${current.parts.list.length} parts`;
   if (current.question !== null) return `asks: ${splitQuestion(current.question).questionText}`;
   if (waitsFor === 'retry') return `failed: ${current.reason}`;
-  if (waitsFor === 'agent') return runningTaskText(current, nameOf, nowMs);
   if (findPendingMove(current) && current.waiting?.type !== 'unreachable') return 'waits for another PC to test it';
   return current.waiting === null ? 'looking for a PC' : formatWaitReason(current.waiting, true);
 }
 
-function runningTaskText(task: TaskJson, nameOf: PeerNameLookup, nowMs: number): string {
+function runningTaskTexts(task: TaskJson, nameOf: PeerNameLookup, nowMs: number): readonly string[] {
   const startedAt = task.attempts.at(-1)?.startedAt;
   const elapsed = startedAt === undefined ? null : formatElapsed(nowMs - Date.parse(startedAt));
   const attempt = countTries(task);
@@ -110,9 +124,7 @@ function runningTaskText(task: TaskJson, nameOf: PeerNameLookup, nowMs: number):
     task.state === 'publishing' ? 'publishing' : elapsed,
     move && move.worker !== task.worker && `tests the work of ${nameOf(move.worker)}`,
     attempt > 1 && `attempt ${attempt}`,
-  ]
-    .filter(Boolean)
-    .join(' · ');
+  ].filter((text) => typeof text === 'string');
 }
 
 function endText(work: Work): string {

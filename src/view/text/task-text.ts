@@ -173,7 +173,7 @@ export const peersText = (peers: TaskJson['electors']): string =>
   peers.map(({ name, reachable }) => `${sanitizeName(name)}${reachable ? '' : ' (unreachable)'}`).join(', ');
 
 /** Describes the result: the pull request, or else the branch and a command that shows it. */
-export function resultText(task: TaskJson): string {
+export function resultText(task: TaskJson, { omitsMergeWait = false } = {}): string {
   const { id, repository, result, attempts } = task;
   if (isInParts(task)) return `to list the parts, run \`peer task ${id.slice(0, 8)}\``;
   if (result === null) return '-';
@@ -194,7 +194,7 @@ export function resultText(task: TaskJson): string {
     : '';
   const suffix = `${hasNewerCommits({ result }) ? '' : testsSuffix + reviewSuffix}${lossSuffix}`;
   if (pullRequest === null) return `branch ${branch}${suffix}; see it with \`${gitShowCommand(repository, branch)}\``;
-  const statusText = pullStateOrUnknownText(pullRequest);
+  const statusText = omitsMergeWait && mergeWaitText(pullRequest) !== null ? '' : pullStateOrUnknownText(pullRequest);
   return `${pullRequest.url}${statusText === '' ? '' : ` (${statusText})`}${suffix}`;
 }
 
@@ -204,10 +204,10 @@ type Result = Pick<NonNullable<TaskJson['result']>, 'untestedFile' | 'removedTes
 export const unverifiedWord = ({ untestedFile, removedTests, checks }: Result): string =>
   untestedFile || removedTests || checks?.some(({ tests }) => tests) ? 'not verified' : 'not tested';
 
+export const untestedText = (path: string): string => `the tests pass, but none were found for ${inlineCode(path)}`;
+
 const unverifiedText = (result: Result): string =>
-  result.untestedFile === undefined
-    ? unverifiedWord(result)
-    : `not verified: the tests pass, but none were found for ${inlineCode(result.untestedFile)}`;
+  result.untestedFile === undefined ? unverifiedWord(result) : `not verified: ${untestedText(result.untestedFile)}`;
 
 /** No change of the repository helps a PC on which a check fails that passes elsewhere. */
 function describeWayOut({ id, repository, result }: TaskJson, problem: TestProblem): string {
@@ -270,12 +270,12 @@ export const pullStateOrUnknownText = (pull: PullJson): string =>
  * Returns the task's history for display. Omits leader changes and the refusals of busy PCs. An attempt that ended with
  * a question is shown as "asked", not as failed.
  */
-export function displayHistory(task: TaskJson): TaskJson['history'] {
-  const { history, attempts, question, answered, order } = task;
+export function displayHistory(task: TaskJson, nameOf: PeerNameLookup): TaskJson['history'] {
+  const { attempts, question, answered, order } = task;
   // The poller ends an order by cancelling it, but the work goes on.
   if (order !== undefined) return [];
   const finalQuestion = question ?? answered ?? null;
-  return history
+  return withMissedFailovers(task, nameOf)
     .filter((entry) => entry.event !== 'leader' && !isAboutBusyRefusal(entry, task))
     .map((entry) => {
       const { event, attempt, detail } = entry;
@@ -286,6 +286,27 @@ export function displayHistory(task: TaskJson): TaskJson['history'] {
       const text = isQuestion ? `${name} asked: ${finalQuestion}` : detail.replace(`attempt ${attempt}`, name);
       return { ...entry, event: eventWord(event), detail: text };
     });
+}
+
+/**
+ * Returns the history with each lost attempt, and the start of the next. A leader announces events only with a commit,
+ * so they are gone if the lost PC was its only other elector. The attempts are always known.
+ */
+export function withMissedFailovers({ history, attempts }: TaskJson, nameOf: PeerNameLookup): TaskJson['history'] {
+  const expected = attempts.flatMap(({ number: attempt, worker: by, startedAt, endedAt, outcome, reason }, index) => {
+    const start = { at: startedAt, by, attempt, event: 'assigned', detail: `attempt ${attempt} to ${nameOf(by)}` };
+    const loss = {
+      ...start,
+      at: endedAt ?? startedAt,
+      event: 'lapsed',
+      detail: `attempt ${attempt} of ${nameOf(by)}: ${reason}`,
+    };
+    return [...(attempts[index - 1]?.outcome === 'lapsed' ? [start] : []), ...(outcome === 'lapsed' ? [loss] : [])];
+  });
+  const missed = expected.filter(
+    (one) => !history.some(({ event, attempt }) => event === one.event && attempt === one.attempt),
+  );
+  return [...missed, ...history].sort((a, b) => Date.parse(a.at) - Date.parse(b.at));
 }
 
 /** Names an attempt by the protocol's `number`: `attempt 2`, or `an attempt` for one that did not start. */

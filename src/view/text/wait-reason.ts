@@ -29,9 +29,13 @@ const transientCauses: readonly Cause['code'][] = [
 export const needsUserAction = (cause: Cause): boolean =>
   cause.code === 'work-elsewhere' ? cause.isHandover === true : !transientCauses.includes(cause.code);
 
+/** With only two electors, the remaining one takes over automatically. */
+const isFailingOver = (waiting: TaskJson['waiting']): boolean =>
+  waiting?.type === 'unreachable' && waiting.electors === 2 && waiting.unreachable === 1;
+
 /** Whether the task can continue only after a user acts. */
 export function isWaitingForUser({ waiting }: Pick<TaskJson, 'waiting'>): boolean {
-  if (waiting?.type !== 'declined') return waiting !== null;
+  if (waiting?.type !== 'declined') return waiting !== null && !isFailingOver(waiting);
   return (
     waiting.declined.length > 0 &&
     waiting.declined.every(({ why, until }) => needsUserAction(why) && (why.code !== 'paused' || until === null))
@@ -44,9 +48,7 @@ export function explainWait({ id, repository, requires, waiting, electors }: Tas
   const reason = formatWaitReason(waiting);
   const shortId = id.slice(0, 8);
   if (waiting.type === 'unreachable') {
-    // With only two electors, the remaining one takes over automatically.
-    const isOneOfTwoUnreachable = waiting.electors === 2 && waiting.unreachable === 1;
-    if (isOneOfTwoUnreachable) return `${reason}. The other PC will soon continue alone.`;
+    if (isFailingOver(waiting)) return `${reason}. The other PC will soon continue alone.`;
     if (waiting.isFinishedHere)
       return `${reason}. The work is finished on this PC. To publish it from here, run \`peer adopt ${shortId}\`.`;
     const unreachableNames = electors.filter(({ reachable }) => !reachable).map(({ name }) => sanitizeName(name));

@@ -2,11 +2,13 @@ import { inlineCode } from '../../base/lines.ts';
 import { formatWarning } from '../../forge/text/warning.ts';
 import { needsApproval } from '../../protocol/checks.ts';
 import { isRecheck } from '../../protocol/values/task-key.ts';
-import { describeOldFailures, formatCheckTable, oldTestsTexts, passText } from '../../view/text/checks/check-text.ts';
+import { formatCheckTable } from '../../view/report/check-table.ts';
+import { shownResultOf } from '../../view/report/shown-result.ts';
+import { oldTestsTexts, passText } from '../../view/text/checks/check-text.ts';
 import type { Head } from '../../view/work.ts';
 
 function toHeadline({ verdict, checkedBy }: Head): string {
-  const { checks, untestedFile, removedTests } = checkedBy?.result ?? {};
+  const { checks, untestedFile, removedTests } = shownResultOf(checkedBy) ?? {};
   if (removedTests) return 'Not verified: the change removes or skips tests. The tests that still run pass.';
   if (untestedFile) return `Not verified: the tests pass, but none were found for ${inlineCode(untestedFile)}.`;
   return {
@@ -21,9 +23,8 @@ function toHeadline({ verdict, checkedBy }: Head): string {
 export function describeHead(head: Head): string {
   const { checkedBy } = head;
   if (checkedBy?.summary && isRecheck(checkedBy)) return checkedBy.summary;
-  const { checks = [], omittedChecks, proof, whyNoProof, oldTests, hasEmptyDatabase } = checkedBy?.result ?? {};
+  const result = shownResultOf(checkedBy);
+  const oldTests = result?.oldTests;
   const warning = formatWarning(needsApproval(oldTests) ? [oldTestsTexts[oldTests]] : []);
-  const table = formatCheckTable(checks, omittedChecks, { proof, whyNoProof, oldTests, hasEmptyDatabase });
-  const oldFailures = describeOldFailures(checkedBy?.result?.oldFailures).map((line) => `- ${line}`);
-  return [warning + toHeadline(head), oldFailures.join('\n'), table].filter(Boolean).join('\n\n');
+  return [warning + toHeadline(head), formatCheckTable(result ?? {})].filter(Boolean).join('\n\n');
 }

@@ -1,14 +1,20 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { z } from 'zod';
+import { toCheckRows } from '../../../src/agents/testing/verdict-text.ts';
 import { withVerdict } from '../../../src/agents/testing/with-verdict.ts';
-import { createVerdict } from '../../../src/project/judge/verdict.ts';
+import { type CheckReport, createVerdict, toVerifiedFlag, type Verdict } from '../../../src/project/judge/verdict.ts';
 import { maxSubjectBytes } from '../../../src/protocol/causes.ts';
 import { CheckResults, OldTestResults, unpackChecks } from '../../../src/protocol/checks.ts';
+import { addsNoFailure, findHoldCause, hasOldFailures, isBuiltWithoutTests } from '../../../src/protocol/merging.ts';
 import { resultSchema } from '../../../src/protocol/state.ts';
 import { extensible } from '../../../src/protocol/values/bounds.ts';
 import { decodeCbor, encodeCbor } from '../../../src/protocol/values/cbor.ts';
 import type { CommitId } from '../../../src/protocol/values/ids.ts';
+import type { TaskJson } from '../../../src/view/task-json.ts';
+import { piecesOfWork } from '../../../src/view/work.ts';
+import { isHeld } from '../../../src/watch/follow-up/plan/merge/holds.ts';
+import { failureWith, finishedWith, verdicts } from '../../view/results.ts';
 
 const commit = 'a'.repeat(40) as CommitId;
 const firstReleaseSchema = extensible({
@@ -72,4 +78,69 @@ test.each([
   expect(rows.map(({ command }) => command)).toEqual(
     ends.map((end) => expect.stringMatching(`^(Integration|npm test).*….*${end}`)),
   );
+});
+
+test('packing keeps what the rules decide on, with up to 100 checks', () => {
+  const published = {
+    forkPoint: commit,
+    incomplete: true,
+    sameTests: true,
+    secondLook: { by: 'claude-code', remarks: 99 },
+  } as const;
+  fc.assert(
+    fc.property(verdicts, (verdict) => {
+      const result = { branch: 'b', commit, pullRequest: null, verified: false, ...published };
+      const done = withVerdict({ type: 'done', result, costUsd: null }, verdict);
+      resultSchema.parse(firstReleaseSchema.parse(done.type === 'done' && done.result));
+
+      const packed = finishedWith(verdict, { published }).result ?? expect.unreachable();
+      const full = {
+        ...verdict,
+        verified: toVerifiedFlag(verdict),
+        testProblem: verdict.problem,
+        checks: toCheckRows(verdict),
+      };
+      for (const rule of [findHoldCause, hasOldFailures, addsNoFailure, isBuiltWithoutTests])
+        expect(rule(packed), rule.name).toBe(rule(full));
+      expect(packed).toMatchObject({ incomplete: true, hasSameTests: true, base: '9'.repeat(12) });
+      expect(packed.failedTests?.count).toBe(verdict.failures[0]?.failedTests?.count);
+      expect(packed.testProblem?.code).toBe(verdict.problem?.code);
+      expect(packed.removedTests).toBe(verdict.removedTests);
+      expect(packed.oldTests).toBe(verdict.oldTests?.result);
+    }),
+    { numRuns: 50 },
+  );
+});
+
+const jobs = (count: number, result: CheckReport['result'], name = 'job'): CheckReport[] =>
+  Array.from({ length: count }, (_, index) => ({ name: `${name} number ${index}`, folder: '', result }));
+
+test.each<[string, boolean, Partial<Verdict>, Partial<Verdict>]>([
+  [
+    'one failure among 100 checks is fixed',
+    false,
+    { checks: [...jobs(1, 'failed'), ...jobs(99, 'passed', 'other')] },
+    { checks: jobs(100, 'passed') },
+  ],
+  [
+    'tests have failed beside 11 other checks',
+    true,
+    { checks: [...jobs(1, 'failed'), ...jobs(11, 'passed', 'other')], failures: [failureWith({ count: 1 })] },
+    { checks: jobs(12, 'passed') },
+  ],
+  ['only the failures that had room are fixed', true, { checks: jobs(100, 'failed') }, { checks: jobs(99, 'passed') }],
+  [
+    'the failed check no longer runs, and has no room',
+    true,
+    { checks: jobs(1, 'failed') },
+    { checks: [...jobs(99, 'passed', 'other'), ...jobs(1, 'ci-only')], isUpdateBuilt: true },
+  ],
+])('if %s, the packed results block the merge: %s', (_, isBlocked, before, after) => {
+  const steps = [createVerdict('failed', before), createVerdict('not-run', after)].map(
+    (verdict, index): TaskJson => ({
+      ...finishedWith(verdict, { endedAtMs: 1e12 + index }),
+      key: `github:acme/shop!101:recheck:${index}`,
+    }),
+  );
+  expect(isHeld({ work: piecesOfWork(steps)[0] ?? null })).toBe(isBlocked);
 });

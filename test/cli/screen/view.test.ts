@@ -374,12 +374,12 @@ it.each([80, 160])('at %i columns the title gives way to the state', (columns) =
     result,
   } as TaskJson);
   const lines = renderScreen(stateOf({ ...statusJson(new FakeService()), tasks: [task] }, columns, 24)).map(plainText);
-  expect(lines.join('\n')).toMatch(/Fix the greeting.*… +its checks fail · branch peer\/task-3f9a1b2c/);
+  expect(lines.join('\n')).toMatch(/Fix the greeting.*… +its checks fail *(?:│|$)/m);
 });
 
 it.each([
-  [100, 'new tests fail without it'],
-  [80, 'verified …'],
+  [110, 'new tests fail without it'],
+  [80, 'verified'],
 ])('at %i columns a row to review ends after a whole fact, and the waiting issues are counted', (columns, end) => {
   const { state, result } = pushed(1, true, { size: { additions: 912, deletions: 340 }, checks: 'passed' });
   const task = step('Rewrite the checkout as a state machine', 1, {
@@ -391,5 +391,5 @@ it.each([
   const lines = renderScreen(stateOf(status, columns, 24)).map(plainText);
   expect(lines[0]).toContain('5 issues waiting for a free slot');
   expect(lines.join()).toContain('Rewrite the checkout as a state');
-  expect(lines.find((line) => line.includes('PR #2'))).toMatch(new RegExp(`PR #2 · \\+912 −340 · .*${end}( …)? *$`));
+  expect(lines.find((line) => line.includes('PR #2'))).toMatch(new RegExp(`PR #2 · \\+912 −340 · .*${end} *$`));
 });

@@ -2,12 +2,16 @@ import { once } from 'node:events';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
 import axe from 'axe-core';
+import fc from 'fast-check';
 import { type Browser, type BrowserContext, chromium, type Locator, type Page } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import type { TaskJson } from '../../../src/view/task-json.ts';
 import { makeBareRepository } from '../../support/git/repository.ts';
 import { Mesh, type PeerProcess } from '../../support/mesh.ts';
 import { browserIn } from '../../support/system/browser.ts';
 import { waitFor } from '../../support/wait.ts';
+import { morningStatus } from '../../view/morning.ts';
+import { finishedWith, listMissingFacts, verdicts } from '../../view/results.ts';
 
 const program = browserIn(process.env.PATH);
 const phone = { width: 390, height: 844 };
@@ -79,6 +83,14 @@ async function signIn(context: BrowserContext, link: string): Promise<Page> {
   return page;
 }
 
+/** Shows these tasks in place of the mesh's own, which has no forge. */
+async function signInWith(context: BrowserContext, tasks: readonly TaskJson[]): Promise<Page> {
+  await context.route(/\/api\/cluster\/status\?/, async (route) =>
+    route.fulfill({ json: { ...(await (await route.fetch()).json()), tasks } }),
+  );
+  return signIn(context, await linkOf());
+}
+
 /** Reaches an element with the Tab key alone. */
 async function tabTo(element: Locator): Promise<void> {
   const focused = element.and(element.page().locator(':focus'));
@@ -142,6 +154,55 @@ async function forwarded(link: string) {
 describe.skipIf(program === null)('the page, in Chromium if it is on the PATH', () => {
   beforeAll(start);
   afterAll(() => Promise.all([browser?.close(), mesh?.[Symbol.asyncDispose]()]));
+
+  // The first two tests need a mesh in which no task changes.
+  it('shows 15 results without scrolling, and leads through them by keyboard', async () => {
+    await using context = await browser.newContext({ viewport: { width: 1_440, height: 900 } });
+    await context.route('https://forge.test/**', (route) => route.fulfill({ body: 'A pull request' }));
+    const page = await signInWith(context, morningStatus(Date.now()).tasks);
+    const rows = page.getByRole('navigation').getByRole('link');
+    const opened = (name: string) => page.getByRole('main').getByRole('heading', { name }).waitFor();
+    expect(await rows.count()).toBe(15);
+    expect(await rows.last().evaluate((row) => row.getBoundingClientRect().bottom)).toBeLessThan(900);
+    await inspect(page, 'results');
+
+    await page.keyboard.type('jjk\n');
+    await opened('Apply vouchers');
+    await page.getByRole('link', { name: 'Next result' }).click();
+    await opened('Link the logo');
+    await page.keyboard.press('j');
+    await opened('Show the stock');
+    await page.keyboard.press('Escape');
+    await opened('PCs');
+
+    await page.keyboard.type('/outdated\n');
+    expect(await rows.allInnerTexts()).toEqual([expect.stringMatching(/^Accept postcodes(?!.*(?:verified|Ready))/s)]);
+    const [tab] = await Promise.all([context.waitForEvent('page'), page.keyboard.press('o')]);
+    await tab.waitForURL('https://forge.test/acme/shop/pull/110');
+  });
+
+  it('shows the checks, the failing tests and the proof of generated results', async () => {
+    await using context = await browser.newContext({ viewport: phone });
+    const results = fc
+      .sample(verdicts, { numRuns: 10, seed: 1 })
+      .map((verdict, index) => ({ verdict, task: finishedWith(verdict, { issue: index + 1 }) }));
+    const page = await signInWith(
+      context,
+      results.map(({ task }) => task),
+    );
+    const checks = page.getByRole('region', { name: 'Checks' });
+    for (const { verdict, task } of results) {
+      await page.goto(new URL(`/#/tasks/${task.id}`, page.url()).href);
+      await page.getByRole('heading', { name: task.title, exact: true }).waitFor();
+      for (const fold of await checks.locator('details').all()) {
+        await fold.locator('summary').click();
+        await fold.locator('p').first().waitFor();
+      }
+      const text = await checks.innerText();
+      expect(listMissingFacts(verdict, text)).toEqual([]);
+      expect(text).toContain(verdict.problem?.subject ?? verdict.untestedPaths?.[0] ?? '');
+    }
+  });
 
   it.each([phone, desktop])('steers the mesh by keyboard at $width pixels', async (viewport) => {
     await using context = await browser.newContext({ viewport });

@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
 import { type CheckRow, packCheck, unpackChecks } from '../../../src/protocol/checks.ts';
-import { foldChecks, formatCheckTable } from '../../../src/view/text/checks/check-text.ts';
+import { formatCheckTable } from '../../../src/view/report/check-table.ts';
+import { foldChecks } from '../../../src/view/text/checks/check-text.ts';
 
 const rows = (count: number, result: string): CheckRow[] =>
   Array.from({ length: count }, (_, index) => ({ command: `${result} ${index}`, result, reason: null }));
@@ -12,7 +13,9 @@ test('the table has the tests with their number, each job that ran, and one fold
     packCheck('docs', 'passed', 'action'),
     packCheck('fuzz', 'not-run', 'too-slow'),
   ];
-  expect(formatCheckTable(unpackChecks({ checks, testCounts: [0, 212] }), 2).split('\n')).toEqual([
+  expect(
+    formatCheckTable({ checks: unpackChecks({ checks, testCounts: [0, 212] }), omittedChecks: 2 }).split('\n'),
+  ).toEqual([
     '| check | result |',
     '| --- | --- |',
     '| `a \\| b` | **fails** |',
@@ -26,7 +29,7 @@ test('the table has the tests with their number, each job that ran, and one fold
     '',
     '</details>',
   ]);
-  expect(formatCheckTable([])).toBe('');
+  expect(formatCheckTable({})).toBe('');
 });
 
 test('no more than ten rows show before the fold, and a failure is among them', () => {

@@ -15,31 +15,34 @@ const rowOf = (...steps: TaskJson[]): string =>
   workLabel(piecesOfWork(steps)[0] ?? expect.unreachable(), 'review', () => 'pc', 0).text;
 
 test.each<[Findings, Partial<PullJson>, string]>([
-  [{ proof: 'fails-without' }, {}, 'verified · new tests fail without it'],
-  [{ proof: 'passes-without' }, { checks: 'passed' }, 'verified · new tests pass without it · CI passed'],
-  [{ proof: 'no-new-tests' }, { base: 'b', waitsFor: 'a `/peer merge`' }, 'verified · no new tests'],
-  [{ verified: null }, { merge: 'review' }, 'not verified'],
-  [{ incomplete: true }, { merge: 'conflict' }, 'conflict · incomplete · verified'],
+  [{ proof: 'fails-without' }, {}, 'SIZE · verified · new tests fail without it'],
+  [{ proof: 'passes-without' }, { checks: 'passed' }, 'new tests pass without it · SIZE · verified · CI passed'],
+  [
+    { proof: 'no-new-tests' },
+    { base: 'b', waitsFor: 'a `/peer merge`' },
+    'outdated · SIZE · checked with an older base · no new tests',
+  ],
+  [{ verified: null }, { merge: 'review' }, 'not verified · SIZE'],
+  [{ incomplete: true }, { merge: 'conflict' }, 'conflict · incomplete · SIZE · verified'],
   [
     {},
     { merge: 'rules', review: 'approved', waitsFor: 'a review by @web' },
-    'verified · approved · needs a review by @web',
+    'SIZE · verified · approved · needs a review by @web',
   ],
-  [{ proof: 'fails-without' }, { head: commit(2) }, 'not checked by the mesh'],
+  [{ proof: 'fails-without' }, { head: commit(2) }, 'not checked by the mesh · SIZE'],
   [
     {},
     { head: commit(2), merge: 'recheck', mergeReason: 'unapproved-untested', waitsFor: 'a `/peer merge`' },
-    'not checked by the mesh · comment `/peer merge` to test and merge it',
+    'not checked by the mesh · SIZE · comment `/peer merge` to test and merge it',
+  ],
+  [{ verified: false }, { merge: 'draft' }, 'its checks fail · SIZE'],
+  [
+    { details: { notableChanges: { migrations: { first: 'a.sql', count: 1 } } } },
+    { checks: 'failed' },
+    'CI failed · changes migrations · SIZE · verified',
   ],
 ])('the row of %o and %o says: %s', (findings, pull, text) => {
-  expect(rowOf(step('Fix it', 1, checked(findings, pull)))).toBe(`PR #2 · +1,204 −37 · ${text}`);
-});
-
-test.each<[Findings, Partial<PullJson>, string]>([
-  [{ verified: false }, { merge: 'draft' }, 'its checks fail'],
-  [{}, { checks: 'failed' }, 'CI failed · verified'],
-])('the row of %o and %o needs a fix, and says why before the size: %s', (findings, pull, text) => {
-  expect(rowOf(step('Fix it', 1, checked(findings, pull)))).toBe(`PR #2 · ${text} · +1,204 −37`);
+  expect(rowOf(step('Fix it', 1, checked(findings, pull)))).toBe(`PR #2 · ${text.replace('SIZE', '+1,204 −37')}`);
 });
 
 test('a recheck without a proof keeps that of the same commit', () => {

@@ -2,6 +2,7 @@ import { styleText } from 'node:util';
 import { sanitizeLine } from '../../../base/console-text.ts';
 import { graphemesOf } from '../../../base/lines.ts';
 import { isSingleWidth, shorten, widthOf } from '../../../base/width.ts';
+import type { Tone } from '../../../view/text/tone.ts';
 
 /**
  * Red is the UI's only colour. Most other ANSI colours, especially yellow and green, are hard to read on a white
@@ -9,6 +10,15 @@ import { isSingleWidth, shorten, widthOf } from '../../../base/width.ts';
  */
 const accentColour = 'red';
 export type Style = typeof accentColour | 'bold' | 'dim' | 'inverse';
+
+export const toneStyles: Readonly<Record<Tone, readonly Style[]>> = {
+  act: [accentColour],
+  warn: ['bold'],
+  note: ['bold'],
+  good: [],
+  plain: [],
+  quiet: ['dim'],
+};
 
 export interface Span {
   readonly text: string;

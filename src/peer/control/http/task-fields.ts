@@ -50,8 +50,11 @@ export const taskFieldDescriptions: Readonly<Record<string, string>> = {
   'result.checks.tests': 'The number of passing tests, if the output reports it.',
   'result.checks.skipped': 'The number of skipped tests, if any.',
   'result.omittedChecks': 'The number of checks that did not fit into `checks`.',
-  'result.failedTests':
-    'How many tests of one command have failed, and the name of one. Absent if it would exceed the size limit of the result.',
+  'result.details':
+    'For display only, and absent on a PC that has missed it. If the result was shortened to fit its size limit, this object has the full form of the fields with the same names, with up to 100 checks.',
+  'result.details.notableChanges':
+    'The changed files that declare dependencies, are database migrations, or instruct agents: the `first` path and the `count` of each kind. They are recognized by their paths, and block nothing.',
+  'result.failedTests': 'How many tests of one command have failed, and the name of one.',
   'result.oldFailures':
     'Set if the tests also fail on the base commit. `names` has up to ten tests that fail on both commits, and `omittedNames` counts the others. A count or `firstError` is null if the output does not have it.',
   'result.proof': withList('What the new tests do on the old code. Null if the peer cannot tell.', [

@@ -1,5 +1,6 @@
 import { type Checkpoint, isNewerCheckpoint } from '../../../protocol/checkpoint.ts';
 import type { Message, MessageOf } from '../../../protocol/messages.ts';
+import { splitResultDetails } from '../../../protocol/result-details.ts';
 import { splitOldFailures } from '../../../protocol/task/old-failures.ts';
 import { isAttachedText, splitPlan } from '../../../protocol/task/plan.ts';
 import type { Now, PeerId } from '../../../protocol/values/ids.ts';
@@ -68,22 +69,27 @@ export class Reporter {
   }
 
   #sendOutcome(run: Run, end: RunEnd, step: Step): void {
-    const { outcome, costUsd, text, oldFailures } = end;
-    if (text !== undefined || oldFailures !== undefined) this.#shareTexts(run, end, step);
+    const { outcome, costUsd, text, oldFailures, resultDetails } = end;
+    if ((text ?? oldFailures ?? resultDetails) !== undefined) this.#shareTexts(run, end, step);
     const { agent } = run;
     const commonFields = { ...this.#commonFields(run), ...(agent !== undefined && { agent }) };
     this.#sendToLeader(run, { type: 'outcome', ...commonFields, ...run.details, outcome, costUsd }, step);
   }
 
   /** Adds the texts that no outcome has room for to the history, and tells all peers. This needs no leader. */
-  #shareTexts({ task: { id }, attempt }: Run, { text = '', oldFailures }: RunEnd, step: Step): void {
+  #shareTexts({ task: { id }, attempt }: Run, { text = '', oldFailures, resultDetails }: RunEnd, step: Step): void {
     const known = this.#catalogue.summaryOf(id);
     if (known === null) return;
     const sharedParts = known.story.filter(
-      (event) => isAttachedText(event) && event.attempt === attempt && event.by === this.#config.self,
+      (event) =>
+        isAttachedText(event) && (event.attempt ?? event.detailsOf) === attempt && event.by === this.#config.self,
     );
     const origin = { at: step.wallMs, by: this.#config.self, attempt };
-    const parts = [...splitPlan(text, origin), ...(oldFailures ? splitOldFailures(oldFailures, origin) : [])];
+    const parts = [
+      ...splitPlan(text, origin),
+      ...(oldFailures ? splitOldFailures(oldFailures, origin) : []),
+      ...(resultDetails ? splitResultDetails(resultDetails, origin) : []),
+    ];
     const summary = { ...known, story: sharedParts.length > 0 ? sharedParts : parts };
     this.#catalogue.applySummary(summary, step);
     step.broadcast({ type: 'summary', summary });

@@ -11,9 +11,11 @@
  * answers. Only `asking` and `reporting` wait for that answer. If the new leader has given up on the attempt, the
  * event is `obsolete`.
  */
+
 import type { PublishStep, StopReason } from '../../../protocol/agent.ts';
 import type { Cause } from '../../../protocol/causes.ts';
 import type { MessageOf } from '../../../protocol/messages.ts';
+import type { ResultDetails } from '../../../protocol/result-details.ts';
 import type { Outcome } from '../../../protocol/state.ts';
 import type { OldFailures } from '../../../protocol/task/old-failures.ts';
 import type { MonoMs } from '../../../protocol/values/ids.ts';
@@ -29,6 +31,7 @@ export interface RunEnd {
   /** The agent's plan, or its summary of finished work. */
   readonly text?: string | undefined;
   readonly oldFailures?: OldFailures | undefined;
+  readonly resultDetails?: ResultDetails | undefined;
 }
 
 export type RunPhase =

@@ -96,6 +96,7 @@ export function toRunEnd(report: EndReport, fallbackCostUsd: number | null): Run
         costUsd: report.costUsd ?? fallbackCostUsd,
         text: report.summary,
         oldFailures: report.oldFailures,
+        resultDetails: report.resultDetails,
       };
     case 'failed': {
       const { type, reason, final, costUsd, keptIn, question, plan } = report;

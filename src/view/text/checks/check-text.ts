@@ -2,6 +2,7 @@ import { inlineCode } from '../../../base/lines.ts';
 import {
   type CheckReason,
   type CheckResult,
+  CheckResults,
   type CheckRow,
   leftToCiResults,
   type OldTestResult,
@@ -57,11 +58,6 @@ export function checkResultText({ result, reason, tests, skipped }: Omit<CheckRo
   return reasonText === undefined ? text : `${text}${leftToCiResults.includes(result) ? ':' : ', and'} ${reasonText}`;
 }
 
-function failedTestsText({ count, name }: { readonly count: number; readonly name: string | null }): string {
-  if (name === null) return count === 1 ? '1 fails' : `${count} fail`;
-  return count === 1 ? `1 fails: ${name}` : `${count} fail, such as ${name}`;
-}
-
 function describeCounts({ passed, failed }: OldFailures): string | null {
   const counts = [
     passed !== null && (passed === 1 ? '1 test passes' : `${passed} tests pass`),
@@ -86,15 +82,6 @@ export function describeOldFailures(facts: OldFailures | undefined): readonly st
   ].filter((line) => typeof line === 'string');
 }
 
-/** What a terminal says about the failed tests of a result. */
-export function describeFailedTests(result: {
-  readonly oldFailures?: OldFailures;
-  readonly failedTests?: Parameters<typeof failedTestsText>[0];
-}): readonly string[] {
-  const { oldFailures, failedTests } = result;
-  return oldFailures === undefined && failedTests ? [failedTestsText(failedTests)] : describeOldFailures(oldFailures);
-}
-
 const proofTexts: Readonly<Record<Proof, string>> = {
   'fails-without': 'The new tests fail on the old code, and pass on the new.',
   'passes-without': 'The new tests pass on the old code too.',
@@ -110,8 +97,13 @@ const proofObstacleTexts: Readonly<Record<ProofObstacle, string>> = {
   'not-run': 'the test command did not run them there',
 };
 
+export interface ProofFacts {
+  readonly proof?: Proof | null | undefined;
+  readonly whyNoProof?: ProofObstacle | undefined;
+}
+
 /** Says what the new tests do on the old code, or why that is not known. */
-export function proofText({ proof, whyNoProof }: Pick<TableExtras, 'proof' | 'whyNoProof'>): string | null {
+export function proofText({ proof, whyNoProof }: ProofFacts): string | null {
   if (proof) return proofTexts[proof];
   if (whyNoProof === undefined) return null;
   return `It is not known whether the new tests fail on the old code, because ${proofObstacleTexts[whyNoProof]}.`;
@@ -131,6 +123,12 @@ export const oldTestsTexts: Readonly<Record<OldTestResult, string>> = {
 
 const maxShownRows = 9;
 
+/** The worst result comes first, so that no failure is folded away behind a lesser problem. */
+const rankOf = ({ result }: CheckRow): number => {
+  const rank = (CheckResults as readonly string[]).indexOf(result);
+  return result === 'passed' ? CheckResults.length + 1 : rank < 0 ? CheckResults.length : rank;
+};
+
 /**
  * Splits the checks of a result into the rows that people see at once, and those behind one folded line. `summary` is
  * the text of that line, or null if there is none. Together they are ten rows at most.
@@ -140,9 +138,7 @@ export function foldChecks(checks: readonly CheckRow[], omittedCount = 0) {
   const ran = checks.filter(
     ({ result, reason }) => !leftToCiResults.includes(result) || reason === 'blocked-host' || reason === 'download',
   );
-  const shown = ran
-    .toSorted((a, b) => Number(a.result === 'passed') - Number(b.result === 'passed'))
-    .slice(0, maxShownRows);
+  const shown = ran.toSorted((a, b) => rankOf(a) - rankOf(b)).slice(0, maxShownRows);
   const folded = checks.filter((check) => !shown.includes(check));
   const count = folded.length + omittedCount;
   // A result that is too large loses what is left to CI first.
@@ -150,43 +146,4 @@ export function foldChecks(checks: readonly CheckRow[], omittedCount = 0) {
   // Only a workflow has `ci-only` rows. With any other, the repository may have no CI.
   const word = folded.every(({ result }) => result === 'ci-only') ? 'left to CI' : 'not run';
   return { shown, folded, summary: count === 0 ? null : `${count} ${hasNoneRun ? word : 'more'}` };
-}
-
-export const emptyDatabaseText = 'The tests began with an empty database.';
-
-/** What else the table of checks says. `notes` are folded. */
-export interface TableExtras {
-  readonly oldTests?: OldTestResult | undefined;
-  readonly proof?: Proof | null | undefined;
-  readonly whyNoProof?: ProofObstacle | undefined;
-  readonly hasEmptyDatabase?: boolean | undefined;
-  readonly notes?: readonly string[];
-}
-
-/** Formats the checks of a result as Markdown for a forge. Returns an empty string if there are none. */
-export function formatCheckTable(checks: readonly CheckRow[], omittedCount = 0, extras: TableExtras = {}): string {
-  const { oldTests, hasEmptyDatabase, notes = [] } = extras;
-  const proof = proofText(extras);
-  const { shown, folded, summary } = foldChecks(checks, omittedCount);
-  // A pipe ends a cell even inside a code span. A backslash before it would undo its escape.
-  const toRow = (...cells: readonly string[]): string =>
-    `| ${cells.map((cell) => cell.replaceAll(/\\*\|/g, '\\|')).join(' | ')} |`;
-  const rows = shown.map((check) => {
-    const text = checkResultText(check);
-    return toRow(inlineCode(check.command), check.result === 'failed' ? `**${text}**` : text);
-  });
-  if (oldTests) rows.push(toRow('old tests', oldTestsTexts[oldTests]));
-  if (proof) rows.push(toRow('proof', proof));
-  if (hasEmptyDatabase) rows.push(toRow('data', emptyDatabaseText));
-  const title = notes.length === 0 ? summary : summary === null ? 'Details' : `${summary}, and details`;
-  const items = [
-    ...folded.map((check) => `- ${inlineCode(check.command)}: ${checkResultText(check)}`),
-    ...(omittedCount > 0 ? [`- ${omittedCount} more in the task's log`] : []),
-  ];
-  return [
-    ...(rows.length === 0 ? [] : [[toRow('check', 'result'), toRow('---', '---'), ...rows].join('\n')]),
-    ...(title === null ? [] : [`<details><summary>${title}</summary>`, items.join('\n'), ...notes, '</details>']),
-  ]
-    .filter(Boolean)
-    .join('\n\n');
 }

@@ -1,4 +1,5 @@
 /** What the results of a piece of work, also those of its earlier commits, have against a merge. */
+import { harmlessResults } from '../../../../protocol/merging.ts';
 import { isRecheck, parsePullKey } from '../../../../protocol/values/task-key.ts';
 import type { TaskJson } from '../../../../view/task-json.ts';
 import { hasRunChecks, holdCauseOf, type Work } from '../../../../view/work.ts';
@@ -18,16 +19,25 @@ export function isHeld({ work }: Pick<PollInput, 'work'>): boolean {
 function isFixedOnHead(step: TaskJson, { head, steps }: Work): boolean {
   const failed = step.result?.checks?.filter(({ result }) => result === 'failed') ?? [];
   if (holdCauseOf(step) !== 'change' || step.result?.failedTests !== undefined || failed.length === 0) return false;
-  const { checks = [], isUpdateBuilt } = head?.checkedBy?.result ?? {};
+  if (mayOmitFailures(step)) return false;
+  const { checks = [], omittedChecks, isUpdateBuilt } = head?.checkedBy?.result ?? {};
   // A command that failed earlier may be missing from `checks`. Either it is an install command, which is listed only
   // when it fails, or an agent has deleted the check. So a missing command counts as fixed only if the build has passed
   // (so the install worked) and no agent has pushed (so no agent deleted the check).
   const hasInstalled = isUpdateBuilt === true && steps.filter(hasRunChecks).every(isRecheck);
+  // A command may also be missing because a result had no room for it, or for its whole name.
+  const isAbridged = omittedChecks !== undefined || [...failed, ...checks].some(({ command }) => /^$|…/.test(command));
   return failed.every(({ command }) => {
     const onHead = checks.filter((check) => check.command === command);
-    return onHead.length === 0 ? hasInstalled : onHead.every(({ result, tests }) => result === 'passed' && !tests);
+    return onHead.length === 0
+      ? hasInstalled && !isAbridged
+      : onHead.every(({ result, tests }) => result === 'passed' && !tests);
   });
 }
+
+/** A result that is short of room lists a harmless check only after all that have failed. */
+const mayOmitFailures = ({ result }: TaskJson): boolean =>
+  result?.omittedChecks !== undefined && !result.checks?.some((check) => harmlessResults.includes(check.result));
 
 export const removedTestsOf = (step: TaskJson | null | undefined): number => step?.result?.removedTests ?? 0;
 

@@ -1,5 +1,7 @@
 /** The merge label lets a bot's dependency update merge without a person's review, so extra conditions apply. */
+
 import type { RelatedUpdate } from '../../../../forge/updates/history.ts';
+import { isBuiltWithoutTests } from '../../../../protocol/merging.ts';
 import type { MergeReason } from '../../../../view/merge-reason.ts';
 import type { TaskJson } from '../../../../view/task-json.ts';
 import type { Rule } from '../../facts/fact.ts';
@@ -51,8 +53,3 @@ type Result = NonNullable<TaskJson['result']>;
 
 const lacksTests = ({ verified, testProblem }: Result): boolean =>
   verified === null && (testProblem?.code ?? 'no-tests') === 'no-tests';
-
-/** In a project without tests, a passing build is enough, provided that no other check has failed. */
-const isBuiltWithoutTests = ({ isUpdateBuilt, checks = [] }: Result): boolean =>
-  isUpdateBuilt === true &&
-  checks.every(({ result }) => ['passed', 'no-tests', 'ci-only', 'untouched'].includes(result));

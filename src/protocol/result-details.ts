@@ -1,0 +1,59 @@
+/**
+ * What a result has no room for. Details are only shown: a PC may miss them, so no rule decides on them.
+ *
+ * They travel as JSON in the same history events as a plan, which older peers forward and keep out of sight. These events
+ * have `detailsOf` in place of `attempt`, so that no version takes them for the agent's message.
+ */
+import { z } from 'zod';
+import type { TaskState } from './state.ts';
+import type { TaskHistoryEvent } from './summary.ts';
+import { splitPlan } from './task/plan.ts';
+
+const pathsSchema = z.object({ first: z.string(), count: z.int() }).exactOptional();
+
+/** The changed files that deserve a closer look, by kind. `instructions` are those for agents. */
+export const notableChangesSchema = z.object({
+  dependencies: pathsSchema,
+  migrations: pathsSchema,
+  instructions: pathsSchema,
+});
+export type NotableChanges = z.infer<typeof notableChangesSchema>;
+
+export const checkRowSchema = z.object({
+  command: z.string(),
+  result: z.string(),
+  reason: z.string().nullable(),
+  tests: z.int().exactOptional(),
+  skipped: z.int().exactOptional(),
+});
+
+/** Except for `notableChanges`, each field is the full form of the result's field with the same name. */
+export const resultDetailsSchema = z.object({
+  notableChanges: notableChangesSchema.exactOptional(),
+  checks: z.array(checkRowSchema).exactOptional(),
+  omittedChecks: z.int().exactOptional(),
+  failedTests: z.object({ count: z.int(), name: z.string().nullable() }).exactOptional(),
+  testProblem: z.object({ code: z.string(), subject: z.string() }).exactOptional(),
+  untestedFile: z.string().exactOptional(),
+});
+export type ResultDetails = z.infer<typeof resultDetailsSchema>;
+
+export const splitResultDetails = (
+  details: ResultDetails,
+  { attempt, ...origin }: Pick<TaskHistoryEvent, 'at' | 'by' | 'attempt'>,
+): TaskHistoryEvent[] => splitPlan(JSON.stringify(details), origin).map((part) => ({ ...part, detailsOf: attempt }));
+
+/** Returns those of the last attempt. Null if it has sent none, or if this peer lacks a part. */
+export function findResultDetails(task: {
+  state: TaskState;
+  story: readonly TaskHistoryEvent[];
+}): ResultDetails | null {
+  const { number, worker } = task.state.attempts.at(-1) ?? {};
+  const parts = task.story.filter(({ detailsOf, by }) => detailsOf === number && by === worker);
+  if (parts.length === 0) return null;
+  try {
+    return resultDetailsSchema.parse(JSON.parse(parts.map(({ detail }) => detail).join('')));
+  } catch {
+    return null;
+  }
+}

@@ -1,0 +1,44 @@
+import { type Group, groupHeadings, type WorkRow } from './groups.ts';
+import { rowLabel } from './text/status-label.ts';
+import type { PeerNameLookup } from './text/task-text.ts';
+import type { Work } from './work.ts';
+
+export const splitFilterWords = (filter: string): readonly string[] =>
+  filter.toLowerCase().split(/\s+/).filter(Boolean);
+
+export function matchesAllWords(words: readonly string[], texts: readonly string[]): boolean {
+  if (words.length === 0) return true;
+  const haystack = texts.join('\n').toLowerCase();
+  return words.every((word) => haystack.includes(word));
+}
+
+const parentOf = ({ part, work }: WorkRow): Work => part?.parent ?? work;
+
+/** Keeps the work that has every word of the filter, such as `cart outdated`. A parent and its parts stay together. */
+export function filterGroups(
+  groups: readonly Group[],
+  filter: string,
+  nameOf: PeerNameLookup,
+  nowMs: number,
+): readonly Group[] {
+  const words = splitFilterWords(filter);
+  if (words.length === 0) return groups;
+  const isMatch = (row: WorkRow): boolean => {
+    const { steps, current } = row.work;
+    return matchesAllWords(words, [
+      ...steps.flatMap(({ id, title, key }) => [id, title, key]),
+      current.repository,
+      current.state,
+      nameOf(current.worker),
+      groupHeadings[row.group],
+      // The row of other work has a running time, which would match a number only now and then.
+      row.work.published ? rowLabel(row, nameOf, nowMs).text : '',
+    ]);
+  };
+  return groups.flatMap(({ name, rows }) => {
+    const pieces = new Set(rows.filter(isMatch).map(parentOf));
+    return pieces.size === 0
+      ? []
+      : [{ name, pieces: [...pieces], rows: rows.filter((row) => pieces.has(parentOf(row))) }];
+  });
+}

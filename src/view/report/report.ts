@@ -1,0 +1,87 @@
+/** The report on a piece of work. `peer task`, `--follow`, the live screen and the web page only lay out its rows. */
+import { pluralize } from '../../base/console-text.ts';
+import { inlineCode } from '../../base/lines.ts';
+import type { TaskJson } from '../task-json.ts';
+import { testProblemText } from '../text/checks/test-problem-text.ts';
+import { verdictText, verdictToneOf } from '../text/checks/verdict-text.ts';
+import { listNotableChanges, notableChangesOf, proofOf } from '../text/review-text.ts';
+import { hasNewerCommits, type PeerNameLookup, splitQuestion, unchangedText, untestedText } from '../text/task-text.ts';
+import { findOpeningStep, type Head, summaryOf, type Work, withHeadOf } from '../work.ts';
+import { listCheckRows } from './check-rows.ts';
+import { type ReportRow, rowMakerFor } from './row.ts';
+import { shownResultOf } from './shown-result.ts';
+import { listStateRows } from './state-rows.ts';
+
+/** The work as it is now, or the step that a person has named. `work` is null if the other steps are not known. */
+type Subject =
+  | { readonly work: Work; readonly step?: undefined }
+  | { readonly work: Work | null; readonly step: TaskJson };
+
+const message = rowMakerFor('message');
+const evidence = rowMakerFor('evidence');
+
+/** Finished work starts with what it does and whether it works. Other work starts with what it waits for. */
+export function reportOn(subject: Subject, nameOf: PeerNameLookup, nowMs: number): readonly ReportRow[] {
+  const { work, step } = subject;
+  const task = withHeadOf(work, subject.step === undefined ? subject.work.current : subject.step);
+  const isAboutWork = work !== null && (step === undefined || (step.id === work.origin.id && step.result !== null));
+  const summary = isAboutWork ? listSummary(work) : message('summary', task.result && task.summary);
+  const findings = [...summary, ...listEvidence(task, work)];
+  const state = listStateRows(task, work, nameOf, nowMs);
+  if (task.result !== null) return [...findings, ...state];
+  const question = step === undefined ? listOpenQuestion(task) : listLastWords(step);
+  return [...question, ...evidence('files', unchangedText(task)), ...state, ...findings];
+}
+
+function listSummary(work: Work): readonly ReportRow[] {
+  const summary = summaryOf(work);
+  if (work.published === null) return message('answer', summary);
+  return message(summary === findOpeningStep(work)?.summary ? 'summary' : 'update', summary);
+}
+
+const listOpenQuestion = ({ status, plan, summary, question }: TaskJson): readonly ReportRow[] =>
+  message(plan ? 'plan' : 'question', status === 'needs-answer' && (plan ?? summary ?? question));
+
+/** A step's status already has its question. Without the whole message, only the lines before that are missing. */
+function listLastWords({ plan, summary, question, answered }: TaskJson): readonly ReportRow[] {
+  if ((plan ?? summary) !== undefined) return message(plan ? 'plan' : 'question', plan ?? summary);
+  return splitQuestion(question ?? answered ?? '').introLines.flatMap((line) => evidence('said', line));
+}
+
+function listEvidence(task: TaskJson, work: Work | null): readonly ReportRow[] {
+  const checked = withHeadOf(work, work?.head?.checkedBy ?? task);
+  const result = shownResultOf(checked);
+  const checks = listCheckRows({ ...result, proof: result?.proof ?? (work && proofOf(work)) });
+  const changes = listNotableChanges(work ? notableChangesOf(work) : result?.details?.notableChanges);
+  return [
+    ...(work?.head ? listHeadRows(work.head) : []),
+    ...(hasNewerCommits(checked) ? foldEarlierChecks(checks) : checks),
+    ...changes.flatMap(({ noun, first, count }) => {
+      const others = count > 1 ? ` and ${pluralize(count - 1, 'other file')}` : '';
+      return evidence('changes', `${noun}, in ${inlineCode(first)}${others}`, 'note');
+    }),
+  ];
+}
+
+function listHeadRows(head: Head): readonly ReportRow[] {
+  const { testProblem, untestedFile } = shownResultOf(head.checkedBy) ?? {};
+  return [
+    ...evidence('head', [head.commit?.slice(0, 10), verdictText(head)].filter(Boolean).join(': '), verdictToneOf(head)),
+    ...evidence(
+      'cause',
+      testProblem ? testProblemText(testProblem) : untestedFile && untestedText(untestedFile),
+      'warn',
+    ),
+  ];
+}
+
+/** They say nothing about the head, so none of them may look like a pass or a failure of it. */
+function foldEarlierChecks(rows: readonly ReportRow[]): readonly ReportRow[] {
+  const folded = rows
+    .filter(({ subject }) => subject !== undefined)
+    .map((row): ReportRow => ({ ...row, text: `${row.text} (on an earlier commit)`, tone: 'quiet' }));
+  return evidence('checks', folded.length > 0 && 'ran only on an earlier commit', 'quiet').map((row) => ({
+    ...row,
+    folded,
+  }));
+}

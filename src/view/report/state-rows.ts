@@ -1,0 +1,125 @@
+import { formatElapsed, formatLocalTime, sanitizeName } from '../../base/console-text.ts';
+import { formatUsd } from '../../protocol/values/money.ts';
+import { parsePullKey } from '../../protocol/values/task-key.ts';
+import { currentProgressOf } from '../attempts.ts';
+import { totalCostOf } from '../parts.ts';
+import type { TaskJson } from '../task-json.ts';
+import { mergeWaitText } from '../text/merge/merge-text.ts';
+import { describeProposal, parentTexts, steeringHint } from '../text/parts-text.ts';
+import { explainPlacement } from '../text/placement-reason.ts';
+import { formatSize, sizeOf } from '../text/review-text.ts';
+import { stateTexts } from '../text/status-label.ts';
+import {
+  checkpointsText,
+  hasLostMajority,
+  isEnded,
+  mayRunTwice,
+  modelsText,
+  nextRoundWord,
+  nextStepText,
+  type PeerNameLookup,
+  resultText,
+  statusWord,
+} from '../text/task-text.ts';
+import { explainWait, isWaitingForUser } from '../text/wait-reason.ts';
+import { isBad, type Work } from '../work.ts';
+import { type ReportRow, rowMakerFor } from './row.ts';
+import { shownResultOf } from './shown-result.ts';
+
+const state = rowMakerFor('state');
+const terminal = rowMakerFor('terminal');
+
+/** Says how far a step of `work` is, and what comes next. A small pane shows only the first rows. */
+export function listStateRows(
+  task: TaskJson,
+  work: Work | null,
+  nameOf: PeerNameLookup,
+  nowMs: number,
+): readonly ReportRow[] {
+  const { id, result, cancelPending, retriedAs, retryOf, duplicateOf } = task;
+  const progress = !isEnded(task) && currentProgressOf(task);
+  const size = work && sizeOf(work);
+  const cost = state('cost', describeCost(task, work));
+  const review = reviewHint(task, work);
+  return [
+    ...(result ? cost : []),
+    ...terminal('latest', work && latestStepText(task, work, nameOf, nowMs)),
+    ...terminal(
+      'next',
+      nextStepText(task, nameOf) ?? fixHint(task, work) ?? review ?? (work && steeringHint(work)),
+      'note',
+    ),
+    ...terminal(
+      'result',
+      result && resultText({ ...task, result: shownResultOf(task) }, { omitsMergeWait: review !== null }),
+    ),
+    ...state('lines', size && formatSize(size)),
+    ...listResolutionRows(task, nowMs),
+    ...state('parts', work?.parts ? parentTexts(work).join(' · ') : proposalText(task)),
+    ...state('part', task.part && `${task.part.number} of issue #${task.part.parent}`),
+    ...state(statusWord(task), explainWait(task), isWaitingForUser(task) ? 'warn' : 'plain'),
+    ...state(
+      'cancel',
+      cancelPending &&
+        `pending until most of the PCs that store the task are online. To withdraw the cancellation, run \`peer adopt ${id.slice(0, 8)}\`.`,
+    ),
+    ...state(nextRoundWord(task), retriedAs && `as ${retriedAs.slice(0, 8)}`),
+    ...state('now', progress && `${progress.text} · ${formatElapsed(nowMs - Date.parse(progress.at))} ago`),
+    ...state('why', explainPlacement(task, nameOf)),
+    ...state('saved', checkpointsText(task, nowMs)),
+    ...(result ? [] : cost),
+    ...state('model', modelsText(task)),
+    ...state(
+      'warning',
+      mayRunTwice(task) && !hasLostMajority(task) && 'a disconnected PC may also be working on this task',
+      'warn',
+    ),
+    ...state('follows', retryOf?.slice(0, 8)),
+    ...state('duplicate', duplicateOf && `of ${duplicateOf.slice(0, 8)}`),
+  ];
+}
+
+/** An issue's number names its own task, also when the work has gone on in a follow-up. */
+function latestStepText({ id }: TaskJson, work: Work, nameOf: PeerNameLookup, nowMs: number): string | null {
+  if (work.waitsFor === null) return null;
+  const hints = work.current.id === id ? [] : [`see \`peer task ${work.current.id.slice(0, 8)}\``];
+  const isNews = hints.length > 0 || work.waitsFor === 'request';
+  return isNews ? [...stateTexts(work, nameOf, nowMs), ...hints].join(' · ') : null;
+}
+
+function reviewHint({ id }: TaskJson, work: Work | null): string | null {
+  if (work?.current.id !== id || work.waitsFor !== 'review' || work.pull?.unknownSince !== undefined) return null;
+  if (work.pull === null) return 'Review the branch, and merge it.';
+  return mergeWaitText(work.pull) ?? 'Review the pull request, and merge it.';
+}
+
+function describeCost(task: TaskJson, work: Work | null): string | null {
+  if (work?.parts) return totalCostText(work);
+  const costUsd = work?.costUsd ?? task.costUsd;
+  // The first task's budget covers its follow-ups.
+  const { budgetUsd } = work?.origin ?? task;
+  return costUsd === null && budgetUsd === null ? null : formatUsd(costUsd ?? 0, budgetUsd);
+}
+
+function totalCostText(work: Work): string | null {
+  const usd = totalCostOf(work);
+  return usd === null ? null : `${formatUsd(usd)}, including the plan and all parts`;
+}
+
+const proposalText = ({ parts, status }: TaskJson): string | null =>
+  parts && status === 'needs-answer' ? describeProposal(parts).join(' ') : null;
+
+/** The mesh fixes failed CI by itself. A head that failed the mesh's own checks waits for a person. */
+function fixHint({ id }: TaskJson, work: Work | null): string | null {
+  if (work?.current.id !== id || work.waitsFor !== 'fix' || !isBad(work.head)) return null;
+  // A person's pull request may come from a fork, which only a follow-up can push to.
+  if (parsePullKey(work.origin.key) !== null)
+    return 'To ask an agent for a fix, comment `/peer TEXT` on the pull request. You can also fix the branch yourself.';
+  return `To ask the agent for a fix, run \`peer answer ${id.slice(0, 8)} TEXT\`. You can also fix the branch yourself.`;
+}
+
+function listResolutionRows({ resolution }: TaskJson, nowMs: number): readonly ReportRow[] {
+  if (resolution === undefined) return [];
+  const { at, by } = resolution;
+  return state(resolution.state, `${formatLocalTime(at, nowMs)}${by === null ? '' : ` by ${sanitizeName(by)}`}`);
+}

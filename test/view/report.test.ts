@@ -1,0 +1,133 @@
+import fc from 'fast-check';
+import { describe, expect, test } from 'vitest';
+import { formatVerdictSection, toCheckRows } from '../../src/agents/testing/verdict-text.ts';
+import type { Context } from '../../src/cli/context.ts';
+import { createTextPrinter } from '../../src/cli/follow/follow-printers.ts';
+import { describeGroups } from '../../src/cli/output/describe-groups.ts';
+import { describeTask } from '../../src/cli/output/describe-task.ts';
+import { initialState, reduceScreen } from '../../src/cli/screen/model.ts';
+import { plainText } from '../../src/cli/screen/terminal/text.ts';
+import { renderScreen } from '../../src/cli/screen/view.ts';
+import { taskJson } from '../../src/peer/control/json.ts';
+import { createVerdict } from '../../src/project/judge/verdict.ts';
+import { groupWork } from '../../src/view/groups.ts';
+import { reportOn } from '../../src/view/report/report.ts';
+import type { PullJson, TaskJson } from '../../src/view/task-json.ts';
+import { foldChecks } from '../../src/view/text/checks/check-text.ts';
+import { piecesOfWork } from '../../src/view/work.ts';
+import { describeHead } from '../../src/watch/report/head-text.ts';
+import { firstTask, five, others, phaseAt, workerOf } from '../peer/core/support.ts';
+import { endlessAgent } from '../sim/pc/script.ts';
+import { World } from '../sim/world.ts';
+import { morningStatus } from './morning.ts';
+import { finishedWith, listMissingFacts, verdicts } from './results.ts';
+import { at, commit, failed, followUp, pushed, step } from './steps.ts';
+
+const nowMs = Date.parse(at(9));
+const morning = morningStatus(nowMs);
+const nameOf = () => 'pc';
+const workOf = (task: TaskJson) => piecesOfWork([task])[0] ?? expect.unreachable();
+const groupOf = (...tasks: TaskJson[]) => groupWork(piecesOfWork(tasks), nowMs)[0]?.name;
+
+function screenOf(columns: number, rows: number, keys: readonly string[] = [], tasks = morning.tasks): string {
+  const start = initialState({ ...morning, tasks }, { columns, rows }, nowMs);
+  const state = keys.reduce((before, key) => reduceScreen(before, { type: 'key', key }), start);
+  return renderScreen(state).map(plainText).join('\n');
+}
+
+test('every text shows the checks, the failing tests and the proof of the verdict', () => {
+  fc.assert(
+    fc.property(verdicts, (verdict) => {
+      const task = finishedWith(verdict);
+      const texts = {
+        task: describeTask(task, nameOf, null, [task]),
+        screen: screenOf(300, 200, ['enter'], [task]),
+        pull: formatVerdictSection(verdict, commit(1), { type: 'github', owner: 'acme', name: 'shop' }) ?? '',
+        pullByPoller: describeHead(workOf(task).head ?? expect.unreachable()),
+      };
+      for (const [place, text] of Object.entries(texts)) expect(listMissingFacts(verdict, text), place).toEqual([]);
+      const lines: string[] = [];
+      createTextPrinter({ columns: null, out: (line: string): void => void lines.push(line) } as Context)(task, nameOf);
+      expect(listMissingFacts(verdict, lines.join(), foldChecks(toCheckRows(verdict)).shown)).toEqual([]);
+    }),
+    { numRuns: 20 },
+  );
+});
+
+test('the evidence names a file that no test covers', () => {
+  const work = workOf(finishedWith(createVerdict('not-run', { untestedPaths: ['count.rb'] })));
+  expect(reportOn({ work }, nameOf, nowMs)).toContainEqual(
+    expect.objectContaining({ topic: 'evidence', text: 'the tests pass, but none were found for `count.rb`' }),
+  );
+});
+
+describe('a morning of 15 results', () => {
+  test.each([
+    ['80×24 with one scroll', () => `${screenOf(80, 24)}\n${screenOf(80, 24, ['pagedown'])}`],
+    ['160×50', () => screenOf(160, 50)],
+    ['80 columns, printed', () => describeGroups(morning.tasks, nameOf, nowMs, 80)],
+  ])('shows all, and the six special ones, at %s', (_, render) => {
+    const text = render();
+    expect(new Set(text.match(/PR #\d+/g)).size).toBe(15);
+    expect(text).toMatch(/Needs you 1.*\n.*PR #106 · its checks fail/);
+    expect(text).toMatch(/PR #110 · outdated(?!.*verified)/);
+    expect(text).toContain('PR #103 · changes dependencies');
+    expect(text).toMatch(
+      /Merging 3.*\n.*#108 · next to merge.*\n.*#102 · number 2 in line.*\n.*#113 · number 3 in line/,
+    );
+    expect(text).not.toMatch(/PR #[^│\n]*…/);
+  });
+
+  test('has whole titles in a wide terminal', () => {
+    const text = screenOf(160, 50);
+    for (const { title } of morning.tasks) expect(text).toContain(title);
+  });
+
+  test('is filtered by what the rows say, and the details start with the report', () => {
+    const details = screenOf(80, 24, [...'/dependencies', 'enter', 'enter']);
+    const labels = details.match(/(?<=^ )\w+/gm);
+    expect(labels?.slice(0, 7)).toEqual(['summary', 'head', 'check', 'proof', 'changes', 'cost', 'next']);
+    expect(details).toMatch(/dependencies, in `package.json`.*History/s);
+  });
+});
+
+test.each<[Partial<PullJson>, Partial<TaskJson> | null, string]>([
+  [{ placeInLine: 1 }, { state: 'assigned' }, 'merging'],
+  [{ placeInLine: 1 }, failed, 'person'],
+  [{ placeInLine: 1, unknownSince: at(2) }, null, 'review'],
+  [{ merge: 'turn' }, null, 'merging'],
+  [{ merge: 'person', review: 'approved' }, null, 'review'],
+])('a pull request with %o and the repair %o is listed under %s', (pull, repair, group) => {
+  const repairs = repair ? [followUp(`conflict:${commit(1)}`, 2, repair)] : [];
+  expect(groupOf(step('Fix it', 1, pushed(1, true, pull)), ...repairs)).toBe(group);
+});
+
+test('a queued repair names its pull request, also in a pipe', () => {
+  const repair = followUp(`conflict:${commit(1)}`, 2, { waiting: { type: 'declined', declined: [] } });
+  expect(describeGroups([step('Fix it', 1, pushed(1, true)), repair], nameOf, nowMs, null)).toContain(
+    'PR #2 · resolving a conflict',
+  );
+});
+
+test('a failover between two PCs needs nobody, and is in the history', () => {
+  const world = new World(five.slice(0, 2), { agent: endlessAgent });
+  const id = firstTask(world);
+  world.runFor(1_000);
+  const worker = workerOf(world, id);
+  const [survivor = ''] = others(world, worker);
+  const read = () => taskJson(world.task(survivor, id) ?? expect.unreachable());
+  world.kill(worker);
+  const groups = new Set<string | undefined>();
+  const hasResumed = (): boolean => {
+    groups.add(groupOf(read()));
+    return read().attempt === 2 && phaseAt(world, survivor, id) === 'assigned';
+  };
+  world.until('the second attempt', hasResumed, 60_000);
+  expect([...groups].toSorted()).toEqual(['waiting', 'working']);
+  // A PC that has restarted meanwhile lacks the events.
+  for (const task of [read(), { ...read(), history: [] }])
+    expect(describeTask(task, nameOf).match(/(?<=lost +)attempt 1|(?<=assigned +)attempt 2/g)).toEqual([
+      'attempt 1',
+      'attempt 2',
+    ]);
+});
