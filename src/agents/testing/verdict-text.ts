@@ -88,14 +88,17 @@ export function listHostsToAllow({ checks, blockedHosts = [], incidentalHosts = 
 
 export function describeBlockedHosts(verdict: Verdict): string | null {
   const hosts = listHostsToAllow(verdict);
-  if (hosts.length === 0) return null;
-  return `The sandbox blocked ${shortList(hosts).join(', ')} during a failed command. If the checks need that access, ${allowHostsText(hosts)}.`;
+  const named = hosts.length > 0 ? hosts : (verdict.incidentalHosts ?? []);
+  if (named.length === 0) return null;
+  const advice = hosts.length > 0 ? ` If the checks need that access, ${allowHostsText(hosts)}.` : '';
+  return `The sandbox blocked ${shortList(named).join(', ')} during a failed command.${advice}`;
 }
 
 /** Says what to do if the tests do not work on the starting commit. */
 function describeWayOut(verdict: Verdict, repository: Repository): readonly string[] {
   const { type, problem, checks } = verdict;
-  const advice = describeNeededRepositories(verdict) ?? describeBlockedHosts(verdict);
+  const hostAdvice = listHostsToAllow(verdict).length > 0 ? describeBlockedHosts(verdict) : null;
+  const advice = describeNeededRepositories(verdict) ?? hostAdvice;
   if (advice !== null) return [advice];
   const hasOnlyCi = type === 'not-run' && checks.length > 0 && !checks.some(hasPassed);
   if (!(problem === null ? hasOnlyCi : hasWayOut(problem))) return [];

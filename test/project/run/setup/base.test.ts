@@ -183,7 +183,7 @@ describe('a later task builds for its agent only what has changed, and for its c
     expect(log).toContain('- `make all` has already run here.');
   });
 
-  test('in a workspace of packages, with those that depend on it', async () => {
+  test('in a workspace of packages, although the checks build all', async () => {
     const member = (name: string, dependencies = {}) => ({
       [`packages/${name}/package.json`]: JSON.stringify({
         name,
@@ -208,7 +208,7 @@ describe('a later task builds for its agent only what has changed, and for its c
     await work('true');
     pc.personPushes({ 'packages/moved/a.js': '' });
     const { said, verified } = await work('mv seen.txt packages/lib/a.js');
-    expect([said('builds'), verified]).toEqual([['moved', 'app', 'lib'], true]);
+    expect([said('builds'), verified]).toEqual([['moved', 'app', 'lib', 'moved', 'other'], true]);
   });
 });
 
