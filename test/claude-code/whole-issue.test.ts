@@ -14,7 +14,7 @@ import { claudePath } from './support.ts';
 const commits = (command: string) => claudeTools.bash(`${command} && git add -A && git commit -qm Work`);
 const textOf = (call?: Call): string => JSON.stringify(call?.messages);
 const pictureIn = (call: Call): string => /\[image: (\S+\.png)]/.exec(textOf(call))?.[1] ?? 'none';
-const costly = { usage: { input: 2_000_000, output: 10, cacheWrite: 0, cacheRead: 0 } };
+const costly = { usage: { input: 10, output: 110_000, cacheWrite: 0, cacheRead: 0 } };
 
 /** The CLI moves its cache marks to the last message, and writes a single text with or without a block. */
 const blocksOf = ({ messages }: Call): readonly object[] =>
@@ -77,7 +77,7 @@ describe.skipIf(lacksGitea)(onGitea('one issue with the real Claude Code'), () =
     await repository.edit(issue, { body: 'Round to five centimes.' });
     await repository.comment(issue, '/peer approve');
     await untilSaid('Which error');
-    const url = await repository.attach(
+    const upload = await repository.attach(
       await repository.openIssue('Uploads'),
       'shot.png',
       Buffer.from('\x89PNG\r\n\x1a\nSHOT', 'latin1'),
@@ -86,7 +86,10 @@ describe.skipIf(lacksGitea)(onGitea('one issue with the real Claude Code'), () =
       { length: 400 },
       (_, line) => `at handleRequest (/srv/shop/src/server.js:${line}:17) [frame]`,
     );
-    await repository.comment(issue, `/peer This one:\n\n\`\`\`\n${trace.join('\n')}\n\`\`\`\n\n![shot](${url})`);
+    await repository.comment(
+      issue,
+      `/peer This one:\n\n\`\`\`\n${trace.join('\n')}\n\`\`\`\n\n![shot](/attachments/${upload})`,
+    );
     await untilSaid('/peer retry');
     await repository.comment(issue, '/peer retry');
     const { number, head } = await until('the pull request', async () => (await repository.pulls())[0]);
