@@ -141,11 +141,19 @@ function decide(suites: readonly SuiteJudgement[], input: JudgeInput): Verdict {
   }
   const skippedInstall = listPartialInstalls(change).find(({ skipsChange }) => skipsChange);
   if (skippedInstall !== undefined) return createVerdict('not-run', { reason: describeSkippedInstall(skippedInstall) });
+  if (pipeline.jobs.some((job) => lacksDependencyProof(job, input)))
+    return createVerdict('not-run', { reason: 'the tests could not run with only the packages that CI installs' });
   const leftRuns = suites.flatMap(({ suite, way }) =>
     way === suite.firstWay ? [] : suite.secondWay.filter((run) => isLeftToCi(run, input)),
   );
   const testsLeftToCi = jobsOf(pipeline, leftRuns).map(({ name }) => name);
   return { ...judgeUnrunFiles(input), ...(testsLeftToCi.length > 0 && { testsLeftToCi }) };
+}
+
+/** Whether the run with CI's own install has failed on the change, and not on the base commit. */
+function lacksDependencyProof({ id, purpose }: Job, { change, start }: JudgeInput): boolean {
+  const hasFailed = (results: Results): boolean => results[id]?.steps.some(({ type }) => type === 'failed') === true;
+  return purpose === 'dependencies' && hasFailed(change) && !hasFailed(start);
 }
 
 function describeNoTests(suites: readonly SuiteJudgement[], input: JudgeInput): Verdict {
@@ -197,7 +205,8 @@ function listJobRows(job: Job, testIds: readonly string[], input: JudgeInput): r
   const [worst] = ran.toSorted((a, b) => rank(a) - rank(b));
   const row = { name: job.name, folder: '' };
   // If CI's own install does not work on either commit, the result with the peer's packages stands.
-  if (job.purpose === 'dependencies' && worst?.result !== 'failed' && worst?.result !== 'passed') return [];
+  const isUnjudged = worst?.result !== 'failed' && worst?.result !== 'passed';
+  if (job.purpose === 'dependencies' && isUnjudged && !lacksDependencyProof(job, input)) return [];
   if (ended.cause !== null && worst?.result !== 'failed')
     return [
       ...stepRows,
