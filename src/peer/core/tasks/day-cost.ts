@@ -10,7 +10,8 @@ export function sumTodayUsd(catalogue: Catalogue, now: WallMs, dayMs: number): n
   const entries = catalogue.all();
   const costs = entries.flatMap(({ state, progress }) =>
     state.attempts.map(({ endedAt, costUsd }) => {
-      if (endedAt === null) return progress?.costUsd ?? 0;
+      // An attempt that has lost its electors may stay open for days, and must not use up each day's budget.
+      if (endedAt === null) return progress !== null && isToday(progress.at) ? (progress.costUsd ?? 0) : 0;
       return isToday(endedAt) ? (costUsd ?? 0) : 0;
     }),
   );
