@@ -106,6 +106,6 @@ it('docs/internals/decisions.md says why each library is there', () => {
   expect(libraries.length).toBeGreaterThan(20);
 });
 
-it('the README gives subscribers on Ubuntu and macOS a working sandbox without a billed key', () => {
-  expect(textOf('README.md')).toMatch(/#apparmor-on-ubuntu.*`claude setup-token`/s);
+it('the installation guide gives subscribers on Ubuntu and macOS a working sandbox without a billed key', () => {
+  expect(textOf('docs/getting-started/installation.md')).toMatch(/#apparmor-on-ubuntu.*`claude setup-token`/s);
 });

@@ -92,8 +92,7 @@ function formatHistory({ id, body }: Task, text: string): string {
 const followUpInstructions: Readonly<Partial<Record<PullSource['why'], string>>> = {
   reviews: `Reviewers have commented on it. ${replyFormatPrompt}`,
   checks: 'Its checks have failed. Find out why, and fix the cause. Do not weaken or remove tests to get there.',
-  conflict:
-    "Bring it up to date with its base branch. In a change log, keep this pull request's entries out of the versions that were released meanwhile, even if git has merged that file.",
+  conflict: 'Bring it up to date with its base branch.',
 };
 
 function formatPullRequest({ id, body }: Task, { number, url, why }: PullSource, text: string): string {

@@ -8,7 +8,7 @@ export interface Versions {
 }
 
 export const isChangeLog = (path: string): boolean =>
-  /(?:^|\/)(?:change[-_]?log|changes|history|news|release[-_]?notes|releases)(?:\.(?:md|mdx|markdown|rst|adoc|txt))?$/i.test(
+  /(?:^|\/)(?:change[-_]?log|changes|history|news|release[-_]?notes|releases|whats[-_]?new)(?:(?:[-_.](?:v?\d[\dx.]*|[a-z]{2}(?:[-_][a-z]{2})?))?\.(?:md|mdx|markdown|rst|adoc|txt))?$/i.test(
     path,
   );
 
@@ -24,6 +24,7 @@ const isBlank = (line: string): boolean => /^[ \t\r\n]*$/.test(line);
 const indentOf = (line: string): number => line.search(/[^ \t]/);
 const isItem = (block: Block | undefined): boolean => block?.type === 'item';
 const keyOf = ({ text }: Block): string => text.replaceAll('\r\n', '\n');
+const firstLineOf = (block: Block): string | undefined => keyOf(block).split('\n', 1)[0];
 
 function parseBlocks(text: string, lineBreak: string): readonly Block[] {
   const blocks: Block[] = [];
@@ -65,14 +66,14 @@ export function mergeChangeLog({ ancestor, ours, theirs }: Versions): string | n
   const oldBlocks = parse(ancestor).filter(({ type }) => type !== 'blank');
   const [ourGaps, theirGaps] = [ours, theirs].map((text) => findGaps(oldBlocks, parse(text)));
   if (!ourGaps || !theirGaps) return null;
-  const theirItems = new Set(theirGaps.flatMap(({ blocks }) => blocks.filter(isItem).map(keyOf)));
+  const theirItems = new Set(theirGaps.flatMap(({ blocks }) => blocks.filter(isItem).map(firstLineOf)));
   const texts = [theirs.startsWith('\uFEFF') ? '\uFEFF' : ''];
   for (const [index, { blocks, next }] of theirGaps.entries()) {
     const ourBlocks = ourGaps[index]?.blocks ?? [];
     const known = new Set(blocks.map(keyOf));
     const added = ourBlocks.filter((block) => isItem(block) && !known.has(keyOf(block)));
-    // The same words in two places may be one entry or two.
-    if (added.some((item) => theirItems.has(keyOf(item)))) return null;
+    // The same words in two places may be one entry or two. With other nested items, they are a heading.
+    if (added.some((item) => theirItems.has(firstLineOf(item)))) return null;
     const merged =
       added.length === 0
         ? blocks

@@ -11,7 +11,16 @@ const versionsOf = (ancestor: string, ours: string, theirs: string, save = toTex
 });
 
 test('a change log is known by its name', () => {
-  const names = ['CHANGELOG.md', 'packages/ui/Changelog.md', 'CHANGES.rst', 'NEWS', 'docs/release-notes.md'];
+  const names = [
+    'CHANGELOG.md',
+    'packages/ui/Changelog.md',
+    'CHANGES.rst',
+    'NEWS',
+    'docs/release-notes.md',
+    'CHANGELOG-2.x.md',
+    'CHANGELOG.en.md',
+    'docs/whatsnew.rst',
+  ];
   expect([...names, 'src/changelog.ts', 'changelog.yml', 'README.md', 'exchanges.md'].filter(isChangeLog)).toEqual(
     names,
   );
@@ -40,6 +49,7 @@ test.each([
   ['edits an entry', '# U|- O|- p|'],
   ['continues an entry', '# U|- o|  more|- p|'],
   ['removes an entry', '# U|- p|'],
+  ['nests entries below the same new item', '# U|- o|- p|- a|  - x|'],
   ['adds the same entry elsewhere', '# U|- a|- o|- p|'],
 ])('does not merge if one side %s', (_, side) => {
   const [ancestor, other] = ['# U|- o|- p|', '# U|- o|- p|- a|'];

@@ -82,3 +82,16 @@ test.each([
     { watch },
   ),
 );
+
+test("a bot's review leaves a conflict to the line", () =>
+  inWorld(
+    async (world) => {
+      await openPull(world);
+      Object.assign(world.pull ?? {}, { hasConflict: true });
+      world.commentOnLine(critic, 'A point.');
+      world.review(critic, 'A summary.');
+      await world.waitForAgent();
+      expect(world.agent.turn?.job.task.body.source).toMatchObject({ why: 'conflict' });
+    },
+    { watch },
+  ));

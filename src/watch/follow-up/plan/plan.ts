@@ -101,6 +101,8 @@ function planRemarkNote(input: PlanInput): PullAction | null {
 function* planBotReview(input: PlanInput): Rule<PullStep | null> {
   const need = findBotReviewNeed(input);
   if (need === null || hasOpenTask(input) || input.queueState.type === 'queued') return null;
+  // Only a person's request may resolve a conflict out of turn.
+  if (input.conflictSeenAt !== undefined) return null;
   if (buildFollowUpContext(input).isHandled(need.key) || (findWaitingRequest(input) ?? findFailedWork(input)) !== null)
     return null;
   const writtenAt = Math.max(...need.threads.map(({ comments }) => comments[0]?.at ?? 0));
