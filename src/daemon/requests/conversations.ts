@@ -75,7 +75,7 @@ export class Conversations implements ConversationReader {
       forge,
       writersOf(forge, () => watch),
       draft,
-      { ...request, earlierPulls: this.#listPulls(draft) },
+      { ...request, restriction: watch ?? undefined, earlierPulls: this.#listPulls(draft) },
     );
   }
 

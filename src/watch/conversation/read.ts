@@ -12,6 +12,7 @@ import type { Issue } from '../../forge/tracker.ts';
 import { isPost, type Passage, PassageIds, toPassage } from '../../protocol/task/passages.ts';
 import type { Trigger } from '../../protocol/task/source.ts';
 import { Limits } from '../../protocol/values/limits.ts';
+import { isListedAt, type Restriction } from '../commands/access/restriction.ts';
 import type { Writers } from '../commands/access/writers.ts';
 import { hasPeerCommand, isOnlyCommand } from '../commands/syntax/grammar.ts';
 import { maxComments, unadmittedId } from './fit.ts';
@@ -27,6 +28,8 @@ export interface ReadRequest {
   readonly trigger?: Trigger | null | undefined;
   /** Whether a post counts, although its author has no write access. */
   readonly admits?: ((post: Post) => boolean) | undefined;
+  /** Says whom `--only-from` lists. */
+  readonly restriction?: Restriction | undefined;
   /** What else the agent should know to be missing. */
   readonly remarks?: readonly string[];
 }
@@ -51,7 +54,7 @@ export async function readConversation(
 ): Promise<Reading> {
   const { issue, known, remarks = [] } = request;
   const { posts, unlistedCount } = await listPosts(forge, request);
-  const { admitted, strangers } = await sortByAuthor(posts, writers, request);
+  const { admitted, strangers } = await sortByAuthor(withoutWaitingReviews(posts, request), writers, request);
   const newest = selectNewest(admitted);
   const plainText = known.find(({ id }) => id === PassageIds.plain)?.text;
   const isInPlainText = (passage: Passage): boolean => `${plainText}\n`.includes(`---\n${bodyOf(passage)}\n`);
@@ -99,6 +102,17 @@ async function listPosts(forge: ForgeRepository, { issue, pulls }: ReadRequest) 
     posts: posts.sort((a, b) => a.at - b.at),
     unlistedCount: Math.max(0, (issue?.commentCount ?? 0) - comments.length),
   };
+}
+
+/** With `--only-from`, a colleague's post on a pull request waits for a listed user's next `/peer`. */
+function withoutWaitingReviews(posts: readonly Post[], { known, restriction }: ReadRequest): readonly Post[] {
+  if (restriction === undefined) return posts;
+  const isListed = ({ by, at }: Post): boolean => isListedAt(restriction, by, at);
+  const passedOnAt = posts.findLast((post) => isListed(post) && hasPeerCommand(post.body))?.at ?? 0;
+  const knownIds = new Set(known.map(({ id }) => id));
+  return posts.filter(
+    (post) => post.place === 'issue' || isListed(post) || post.editedAt < passedOnAt || knownIds.has(idOfPost(post)),
+  );
 }
 
 interface Admitted {

@@ -18,7 +18,7 @@ import { type ReadRequest, readConversation } from './read.ts';
 
 export const maxClosedPulls = 3;
 
-export interface RereadRequest extends Pick<ReadRequest, 'known' | 'trigger' | 'admits'> {
+export interface RereadRequest extends Pick<ReadRequest, 'known' | 'trigger' | 'admits' | 'restriction'> {
   /** The pull requests of earlier rounds, oldest first. The agent reads why they were closed. */
   readonly earlierPulls?: readonly number[];
 }
