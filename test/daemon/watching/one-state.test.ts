@@ -257,7 +257,11 @@ describe('after a question', () => {
     const comment = mesh.github.comment(7, 'anna', '/peer approve');
     await mesh.poll();
     expect(mesh.commands('retry')).toMatchObject([
-      { approve: true, answer: 'keep the importer', trigger: { comment } },
+      {
+        approve: true,
+        answer: expect.stringMatching(/^--- Comment by anna, .* ---\nkeep the importer$/),
+        trigger: { comment },
+      },
     ]);
   });
 

@@ -145,7 +145,9 @@ it('a blocked issue becomes a merged pull request, and its agent hears the corre
   expect(scene.fileAt('main', 'greeting.txt')).toBe('Bonjour à tous\n');
   expect(scene.fileAt('main', 'prompt-1.txt')).not.toContain('French');
   expect(scene.fileAt('main', 'prompt-2.txt')).toContain('use French');
-  expect(scene.fileAt('main', 'prompt-3.txt')).toMatch(/style\[bot\]: Too short\.\nacme: please fix\n/);
+  expect(scene.fileAt('main', 'prompt-3.txt')).toMatch(
+    /style\[bot\] \(no write access\): Too short\.\nacme: please fix\n/,
+  );
   const repeated = github.requests.filter(({ operation }) => operation === 'actions/re-run-workflow-failed-jobs');
   expect(repeated.map(({ path }) => path)).toEqual([expect.stringMatching(/\/runs\/3\//)]);
 

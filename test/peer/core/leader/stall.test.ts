@@ -146,7 +146,12 @@ describe('a task whose electors are gone', () => {
     for (const name of gone) world.kill(name);
     world.runFor(60_000);
     for (const name of others(world, ...gone)) {
-      expect(stallAt(world, name, task)).toEqual({ type: 'unreachable', unreachable: lost, electors: size });
+      expect(stallAt(world, name, task)).toEqual({
+        type: 'unreachable',
+        unreachable: lost,
+        electors: size,
+        ...(name === worker && { isFinishedHere: true }),
+      });
       expect(phaseAt(world, name, task)).toBe('assigned');
     }
     for (const name of gone) world.start(name);
