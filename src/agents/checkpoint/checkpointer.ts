@@ -5,6 +5,7 @@ import type { AgentReport } from '../../protocol/agent.ts';
 import type { Checkpoint } from '../../protocol/checkpoint.ts';
 import { type CommitId, wallMs } from '../../protocol/values/ids.ts';
 import type { SavePoint } from '../attempt/progress/resume.ts';
+import { containsSession } from '../executors/cli/session-files.ts';
 import type { CheckpointFiles } from './files.ts';
 import { type CheckpointPlace, writeForOlderVersions } from './older-versions.ts';
 import { circumstancesOf, signProgress, toProgressJson } from './saved-progress.ts';
@@ -106,7 +107,7 @@ export class Checkpointer {
       if (finished) await writeForOlderVersions(this.#deps, progress);
       const json = toProgressJson(progress, circumstancesOf(job.task.body, workspace.others));
       const options: SaveOptions = {
-        hasSession: sessionFormat !== null,
+        hasSession: sessionFormat !== null && (await containsSession(workspace.sessionDir)),
         commit: change?.commit ?? null,
         isFinished: change !== null,
         progress: {

@@ -25,6 +25,10 @@ type SessionOfTask = Pick<ExecutorContext, 'sessionDir' | 'task'>;
 export const readSessionFile = async (sessionDir: string, name: keyof typeof SessionFiles): Promise<string> =>
   (await readRegularFile(join(sessionDir, SessionFiles[name]), 200))?.trim() ?? '';
 
+/** The mesh writes `heard` also for an agent that saves no conversation, so that file alone is no session. */
+export const containsSession = async (sessionDir: string): Promise<boolean> =>
+  (await readdir(sessionDir).catch(() => [])).some((name) => name !== SessionFiles.heard);
+
 /** The name is validated, because it is used in command lines. */
 export const parseSavedModel = (text: string): string | null => (modelPattern.test(text.trim()) ? text.trim() : null);
 
