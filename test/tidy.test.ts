@@ -2,6 +2,7 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { posix } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { describe, expect, it } from 'vitest';
+import { AgentNames } from '../src/base/agents/profiles.ts';
 
 const root = fileURLToPath(new URL('..', import.meta.url));
 
@@ -347,6 +348,15 @@ describe('the source', () => {
 
   it('knows a kind of forge only in src/forge', () => {
     expect(violations(rules.forgeNeutral, sources)).toEqual([]);
+  });
+
+  it('imports the code of a kind of agent only through the registry', () => {
+    const executors = 'src/agents/executors';
+    const folders = AgentNames.map((name) => `${executors}/${name}`);
+    const importers = sources
+      .filter(({ path }) => !isUnder(path, folders))
+      .filter((source) => source.imports.some((one) => isOurs(one) && isUnder(targetOf(source, one), folders)));
+    expect(importers.map(({ path }) => path)).toEqual([`${executors}/registry.ts`]);
   });
 
   it('has no test that depends on the speed of the machine', () => {

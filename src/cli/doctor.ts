@@ -2,6 +2,7 @@ import { existsSync } from 'node:fs';
 import { lstat, readdir, statfs } from 'node:fs/promises';
 import { homedir, networkInterfaces } from 'node:os';
 import { basename, dirname, join } from 'node:path';
+import { cliProfiles } from '../base/agents/profiles.ts';
 import { pluralize, sanitizeLine, sanitizeName, shellQuote } from '../base/console-text.ts';
 import { messageOf } from '../base/exit.ts';
 import { describeUndeletable, listUndeletable } from '../base/files/remove.ts';
@@ -108,7 +109,8 @@ export async function describeWhatIsMissing(
     const credentialsHint = hasPassed(name)
       ? ''
       : ` To work on issues, you also need ${name} credentials: ${loginAdvice}.`;
-    return `This PC cannot work on tasks yet, because it has no agent. Log in to \`claude\` or \`codex\`, set ANTHROPIC_API_KEY, or pass your own agent with --command.${credentialsHint}${restartHint}`;
+    const programs = cliProfiles.map(({ program }) => `\`${program}\``).join(' or ');
+    return `This PC cannot work on tasks yet, because it has no agent. Log in to ${programs}, set ANTHROPIC_API_KEY, or pass your own agent with --command.${credentialsHint}${restartHint}`;
   }
   if (hasPassed(name)) return null;
   return `This PC cannot work on ${name} issues yet, because it has no ${name} credentials. To add them, ${loginAdvice}.${restartHint} To work without ${name}, run \`peer run --prompt "…" --repo .\``;

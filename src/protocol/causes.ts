@@ -17,6 +17,9 @@ const verbatimMessageSchema = z.string().max(Limits.line);
  */
 export const CredentialKinds = ['api-key', 'auth-token', 'oauth-token', 'plan', 'openai-key', 'codex-login'] as const;
 
+/** Whether an agent's CLI has stored this kind of login, on one PC only. */
+export const isStoredLogin = (kind: string): boolean => kind === 'plan' || kind === 'codex-login';
+
 /** Why a model API rejects this PC's requests. `said` holds the API's error message. */
 export const apiRefusalSchema = z.discriminatedUnion('code', [
   extensible({ code: z.literal('login-rejected'), login: openEnum(CredentialKinds), said: verbatimMessageSchema }),

@@ -1,6 +1,7 @@
 import { access, readdir } from 'node:fs/promises';
 import { homedir } from 'node:os';
 import { basename, dirname, join } from 'node:path';
+import { cliProfiles } from '../base/agents/profiles.ts';
 import { isFile } from '../base/files/inspect.ts';
 import type { Environment } from '../base/process-context.ts';
 import { secretsInVariable } from '../base/secrets/values.ts';
@@ -80,9 +81,8 @@ const credentialPaths = [
   '.azure',
   '.kube',
   '.config/gcloud',
-  '.claude',
-  '.claude.json',
-  '.codex',
+  ...cliProfiles.map(({ configFolder }) => configFolder),
+  ...cliProfiles.flatMap((cli) => (cli.isMcpServersFileInHome ? cli.mcpServersFile : [])),
   '.issue-mesh',
 ];
 

@@ -8,7 +8,7 @@ import type { NoExecutor } from '../../src/agents/executors/choose.ts';
 import { CommandExecutor } from '../../src/agents/executors/command.ts';
 import type { Executor } from '../../src/agents/executors/executor.ts';
 import { noSpecialists } from '../../src/agents/specialists/specialist.ts';
-import { claudeIdentity } from '../../src/git/commit/commit.ts';
+import { claudeCodeProfile } from '../../src/base/agents/profiles.ts';
 import type { Job } from '../../src/protocol/agent.ts';
 import type { Checkpoint } from '../../src/protocol/checkpoint.ts';
 import type { Task, TaskBody } from '../../src/protocol/record.ts';
@@ -41,7 +41,7 @@ export function asModel(command: string): Executor {
   return {
     name: 'claude-code',
     sessionFormat: 'claude-code',
-    coAuthor: claudeIdentity,
+    coAuthor: claudeCodeProfile.coAuthor,
     checkUsability: () => executor.checkUsability(),
     run: (context, onEvent) => executor.run(context, onEvent),
   };

@@ -1,32 +1,17 @@
-import type { Environment } from '../../base/process-context.ts';
+import { type AgentName, modelNameVariables } from '../../base/agents/profiles.ts';
 import type { Confine } from '../../sandbox/sandbox.ts';
 import { type PersonalConfig, readPersonalConfig } from '../specialists/personal.ts';
-import { AcpExecutor } from './acp/executor.ts';
-import { AnthropicExecutor } from './anthropic/executor.ts';
-import { anthropicSettings } from './anthropic/settings.ts';
-import type { PriceList } from './api-proxy/prices.ts';
-import { ClaudeCodeExecutor } from './claude-code/executor.ts';
-import { modelNameVariables } from './claude-code/model.ts';
-import { readClaudeCodeSettings } from './claude-code/settings.ts';
-import { CodexExecutor } from './codex/executor.ts';
-import { readCodexSettings } from './codex/settings.ts';
-import { CommandExecutor } from './command.ts';
+import type { AgentDescriptor, ExecutorOptions } from './descriptor.ts';
 import type { Executor, LaunchContext, UnusableReason } from './executor.ts';
+import { agentDescriptors, agentRegistry } from './registry.ts';
 import { selfHostedModelFromEnv } from './self-hosted-model.ts';
 
-export type ExecutorName = 'auto' | 'claude-code' | 'anthropic' | 'codex' | 'command' | 'acp';
+export type ExecutorName = 'auto' | AgentName;
 
-export interface ExecutorConfig {
+export interface ExecutorConfig extends ExecutorOptions {
   readonly executor: ExecutorName;
-  /** The shell command line of the executors `command` and `acp`. */
-  readonly command: string | null;
-  readonly env: Environment;
-  /** Defaults to Anthropic's published prices. */
-  readonly prices?: PriceList;
   /** Which parts of the user's personal agent setup to load, such as `skills`. Defaults to none. */
   readonly personal?: readonly string[];
-  /** The CLI command that started this peer. Error messages tell the user to pass `--command` to it. */
-  readonly startCommand?: 'peer start' | 'peer run';
 }
 
 /** Explains why no agent can run on this PC. */
@@ -65,24 +50,6 @@ export interface ChosenAgents {
   /** One failure for each requested executor that cannot run on this PC. */
   readonly unavailable: readonly ExecutorChoiceFailure[];
 }
-
-type ExecutorFactory = (config: ExecutorConfig) => Executor | UnusableReason;
-
-const commandFactory =
-  (ExecutorClass: new (command: string) => Executor): ExecutorFactory =>
-  ({ command, startCommand = 'peer start' }) =>
-    command === null
-      ? { problem: 'no command', fixes: [`give \`${startCommand}\` a --command CMD`] }
-      : new ExecutorClass(command);
-
-/** The executors that `auto` tries, in order. */
-const autoCandidates: Readonly<Record<Exclude<ExecutorName, 'auto' | 'acp'>, ExecutorFactory>> = {
-  command: commandFactory(CommandExecutor),
-  'claude-code': ({ env, prices }) => new ClaudeCodeExecutor(readClaudeCodeSettings(env), prices),
-  anthropic: ({ env, prices }) => new AnthropicExecutor(anthropicSettings(env), prices),
-  // Codex is last, so that an issue-mesh update never switches an existing user from Anthropic to OpenAI.
-  codex: ({ env, prices }) => new CodexExecutor(readCodexSettings(env), prices),
-};
 
 /**
  * Chooses the agents of this PC, in order of preference. A later agent is a fallback for when all earlier agents have
@@ -157,10 +124,7 @@ async function chooseAgent(
 export async function chooseExecutor(config: ExecutorConfig): Promise<ChosenExecutor | ExecutorChoiceFailure> {
   const { executor: requested } = config;
   if (requested !== 'auto') {
-    const choice = await createIfUsable(
-      requested === 'acp' ? commandFactory(AcpExecutor) : autoCandidates[requested],
-      config,
-    );
+    const choice = await createIfUsable(agentRegistry[requested], config);
     if (!('problem' in choice)) return { ...choice, choiceReason: 'as asked' };
     return {
       reason: `${requested}: ${formatUnusable(choice)}`,
@@ -169,10 +133,10 @@ export async function chooseExecutor(config: ExecutorConfig): Promise<ChosenExec
     };
   }
   const skipped: SkippedExecutor[] = [];
-  for (const [name, factory] of Object.entries(autoCandidates)) {
-    const choice = await createIfUsable(factory, config);
+  for (const descriptor of agentDescriptors.filter(({ isAutoCandidate }) => isAutoCandidate)) {
+    const choice = await createIfUsable(descriptor, config);
     if (!('problem' in choice)) return { ...choice, choiceReason: explainAutoChoice(skipped) };
-    skipped.push({ name, ...choice });
+    skipped.push({ name: descriptor.name, ...choice });
   }
   const fixes = [...new Set(skipped.flatMap((candidate) => candidate.fixes))];
   return { reason: `no agent to run: ${fixes.join(', or ')}`, fixes, isFatal: false };
@@ -196,10 +160,10 @@ export const formatUnusable = ({ problem, fixes, fixCommand }: UnusableReason): 
   `${problem}: ${fixes.join(', or ')}${fixCommand === undefined ? '' : ` (${fixCommand})`}`;
 
 async function createIfUsable(
-  factory: ExecutorFactory,
+  descriptor: AgentDescriptor,
   config: ExecutorConfig,
 ): Promise<Omit<ChosenExecutor, 'choiceReason'> | UnusableReason> {
-  const baseExecutor = factory(config);
+  const baseExecutor = descriptor.createExecutor(config);
   if ('problem' in baseExecutor) return baseExecutor;
   const usability = await baseExecutor.checkUsability();
   if (!usability.isUsable) return usability;

@@ -1,5 +1,6 @@
 import { homedir } from 'node:os';
 import { join } from 'node:path';
+import { commandProfile } from '../../base/agents/profiles.ts';
 import { writeFreshFile } from '../../base/files/fresh-file.ts';
 import { clip, oneLine, stripControlCharacters, TailBuffer } from '../../base/lines.ts';
 import { findBlocks } from '../../forge/text/markdown/blocks.ts';
@@ -13,6 +14,7 @@ import { describeTimeout, runWithTimeLimits, type TimedCommandExit } from '../..
 import { buildAgentEnvironment } from '../../sandbox/processes/environment.ts';
 import { explainHiddenSiblings, explainUnsharedHomePath } from '../../sandbox/sharing.ts';
 import { answerPrefix, readLastMessage, withoutMarkers } from '../prompt/last-message.ts';
+import { type AgentDescriptor, requireCommand } from './descriptor.ts';
 import type { Executor, ExecutorContext, ExecutorEvent, ExecutorOutcome, RunLimits, Usability } from './executor.ts';
 
 const maxTailLines = 10;
@@ -233,3 +235,9 @@ export const buildTaskFile = ({
     disallowedTools: specialist.disallowedTools,
   },
 });
+
+export const commandDescriptor: AgentDescriptor = {
+  ...commandProfile,
+  isAutoCandidate: true,
+  createExecutor: requireCommand((command) => new CommandExecutor(command)),
+};

@@ -3,6 +3,8 @@ import { homedir } from 'node:os';
 import { basename, join } from 'node:path';
 import { getProxyForUrl } from 'proxy-from-env';
 import { z } from 'zod';
+import { configFolderOf, mcpServersFileOf } from '../../base/agents/config-paths.ts';
+import { cliProfiles, findAgentProfile } from '../../base/agents/profiles.ts';
 import { parseJson } from '../../base/parse-json.ts';
 import type { Environment } from '../../base/process-context.ts';
 import { registerFileSecrets, registerTokens } from '../../base/secrets/private-text.ts';
@@ -62,8 +64,8 @@ const serverMapSchema = z.record(z.string(), z.unknown()).default({});
 const configSchema = z.object({ mcpServers: serverMapSchema, mcp_servers: serverMapSchema });
 
 /**
- * Reads the requested items of the user's configuration: `instructions`, `skills` or `mcp:<name>`. Prefers Codex's
- * files if `agent` is `codex`, and Claude Code's files otherwise.
+ * Reads the requested items of the user's configuration: `instructions`, `skills` or `mcp:<name>`. Prefers the files
+ * of `agent`'s own CLI.
  */
 export async function readPersonalConfig(
   requestedItems: readonly string[],
@@ -72,25 +74,21 @@ export async function readPersonalConfig(
 ): Promise<PersonalConfig> {
   if (requestedItems.length === 0) return emptyPersonalConfig;
   const home = env.HOME || homedir();
-  const claudeDir = env.CLAUDE_CONFIG_DIR || join(home, '.claude');
-  const codexDir = env.CODEX_HOME || join(home, '.codex');
-  const inPreferredOrder = <T>(claudeValue: T, codexValue: T): readonly T[] =>
-    agent === 'codex' ? [codexValue, claudeValue] : [claudeValue, codexValue];
+  const ownCli = findAgentProfile(agent)?.cli;
+  const clis = cliProfiles.toSorted((a, b) => Number(b === ownCli) - Number(a === ownCli));
   const instructionFiles = requestedItems.includes('instructions')
-    ? inPreferredOrder(join(claudeDir, 'CLAUDE.md'), join(codexDir, 'AGENTS.md'))
+    ? clis.map((cli) => join(configFolderOf(cli, env), cli.instructionsFile))
     : [];
   const texts = await Promise.all(
     instructionFiles.map((file) => readText(file, { maxBytes: 256 * 1024 }).catch(() => null)),
   );
   const instructions = texts.find((entry) => entry !== null)?.text.trim() ?? '';
-  const skillRoots = [...inPreferredOrder(claudeDir, codexDir), join(home, '.agents')].map((folder) =>
+  const skillRoots = [...clis.map((cli) => configFolderOf(cli, env)), join(home, '.agents')].map((folder) =>
     join(folder, 'skills'),
   );
   const skillDirs = requestedItems.includes('skills') ? await findSkills(skillRoots) : [];
-  const configs = inPreferredOrder(
-    parseJson(await readFile(join(env.CLAUDE_CONFIG_DIR || home, '.claude.json'), 'utf8').catch(() => '')),
-    await readToml(join(codexDir, 'config.toml')),
-  ).flatMap((config) => configSchema.safeParse(config).data ?? []);
+  const files = await Promise.all(clis.map((cli) => readSettingsFile(mcpServersFileOf(cli, env))));
+  const configs = files.flatMap((config) => configSchema.safeParse(config).data ?? []);
   const namedServers = requestedItems.flatMap((item) => {
     const name = item.startsWith('mcp:') ? item.slice('mcp:'.length) : null;
     const candidates =
@@ -121,6 +119,9 @@ export async function readPersonalConfig(
     missingItems: requestedItems.filter((item) => !availableItems.includes(item)),
   };
 }
+
+const readSettingsFile = async (file: string): Promise<unknown> =>
+  file.endsWith('.toml') ? readToml(file) : parseJson(await readFile(file, 'utf8').catch(() => ''));
 
 /** Only a host with a port may be on the local network, but only one without goes through the user's proxy. */
 const toAllowedHost = ({ href, host, port, protocol }: URL): string =>

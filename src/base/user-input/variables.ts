@@ -1,21 +1,19 @@
 import { existsSync, readFileSync, statSync } from 'node:fs';
 import { homedir } from 'node:os';
+import { agentVariables, type VariableKind } from '../agents/profiles.ts';
 import type { Environment } from '../process-context.ts';
 import { decodeText } from './text-file.ts';
 
-/**
- * Variables that hold a token, key or id, none of which can contain a space. The Claude subscription token is not
- * listed, because only Claude Code reads it.
- */
+const agentVariablesOf = (kind: VariableKind): readonly string[] =>
+  [...agentVariables.keys()].filter((name) => agentVariables.get(name) === kind);
+
+/** Variables that hold a token, key or id, none of which can contain a space. */
 const tokenVariables: readonly string[] = [
   'GH_TOKEN',
   'GITHUB_TOKEN',
   'GITHUB_APP_ID',
   'GITEA_TOKEN',
-  'ANTHROPIC_API_KEY',
-  'ANTHROPIC_AUTH_TOKEN',
-  'CODEX_API_KEY',
-  'OPENAI_API_KEY',
+  ...agentVariablesOf('token'),
   'PEER_MESH_KEY',
   'PEER_API_TOKEN',
 ];
@@ -24,10 +22,9 @@ const urlVariables: readonly string[] = [
   'GITHUB_API_URL',
   'GITHUB_SERVER_URL',
   'GITEA_SERVER_URL',
-  'ANTHROPIC_BASE_URL',
-  'OPENAI_BASE_URL',
+  ...agentVariablesOf('url'),
 ];
-const pathVariables: readonly string[] = ['GITHUB_APP_PRIVATE_KEY_FILE', 'CLAUDE_CODE_PATH', 'CODEX_PATH'];
+const pathVariables: readonly string[] = ['GITHUB_APP_PRIVATE_KEY_FILE', ...agentVariablesOf('path')];
 
 /** Maximum size of a secret file. The longest real secret is a token of a few hundred bytes. */
 const maxSecretBytes = 16 * 1024;
@@ -51,7 +48,7 @@ export function normalizeEnv(env: Environment): Environment {
     // Anthropic's clients append `/v1` themselves, unlike OpenAI's.
     ...mapVariables(['ANTHROPIC_BASE_URL'], (value) => withProtocol(value).replace(/(?:\/v1(?:\/messages)?)?\/*$/, '')),
     ...mapVariables(pathVariables, expandTilde),
-    ...mapVariables(['ANTHROPIC_MODEL'], (value) => value),
+    ...mapVariables(agentVariablesOf('text'), (value) => value),
   };
 }
 

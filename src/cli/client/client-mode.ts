@@ -18,6 +18,7 @@ import { createSignatureVerifier, createTemporaryIdentity, readIdentity } from '
 import type { MeshCredentials } from '../../peer/home/join-code.ts';
 import { allKeysOf, createMeshCredentials, firstKeyOf } from '../../peer/home/mesh.ts';
 import { defaultPeerName, readSavedName } from '../../peer/home/name.ts';
+import { settings } from '../../peer/home/settings/table.ts';
 import { readStoreLoss } from '../../peer/home/store-loss.ts';
 import { createLibp2pNetwork } from '../../peer/network/libp2p.ts';
 import { createSoloNetwork } from '../../peer/network/solo.ts';
@@ -151,7 +152,7 @@ async function startClient(context: Context, origin: TaskOrigin, folder: string)
             // A client accepts no connections.
             listen: [],
             dial: [...(config.peers ?? []).map(toMultiaddr), ...mesh.addresses],
-            mdns: config.mdns ?? true,
+            mdns: config.mdns ?? settings.mdns.default,
           }),
     store,
     restoredState: await withLocalPeerName(

@@ -1,4 +1,5 @@
 import type { Command } from 'commander';
+import { formatCliNames } from '../../base/agents/profiles.ts';
 import {
   createChoiceParser,
   createTextParser,
@@ -70,7 +71,10 @@ export const addTaskOptions = (command: Command): Command =>
 export function addSubmitCommand(program: Command, context: Context): void {
   addTaskOptions(program.command('submit').description('submit issues or a prompt, and print the ids of the tasks'))
     .option('--here', 'continue the work in this clone: send its unpushed commits, changes and new files')
-    .option('--session [id]', 'with --here, also send a Claude Code or Codex conversation (default: the last one here)')
+    .option(
+      '--session [id]',
+      `with --here, also send a ${formatCliNames('or')} conversation (default: the last one here)`,
+    )
     .option('--requires <list>', 'run the task only on a PC that has all these specialties', parseSpecialties)
     .option(...followOption)
     .option('--json', 'print JSON; with --follow, one event per line, and the task on the last line')

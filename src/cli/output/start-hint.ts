@@ -1,3 +1,4 @@
+import { AgentNames, runsCommand } from '../../base/agents/profiles.ts';
 import { quoteIfNeeded } from '../../base/console-text.ts';
 import type { StartFlags } from '../../daemon/startup/start-options.ts';
 import { locateHome } from '../../peer/home/home.ts';
@@ -28,8 +29,8 @@ async function listStartCommands({ env }: Context, agentFlags: AgentFlags): Prom
 /** `peer run` does not save its `--command`, so a peer that is started later would have no agent, or another one. */
 async function findUnsavedAgentFlags(context: Context, tasks: readonly TaskJson[]): Promise<AgentFlags> {
   const executor = tasks
-    .map(({ attempts }) => attempts.at(-1)?.agent)
-    .find((agent) => agent === 'command' || agent === 'acp');
+    .flatMap(({ attempts }) => AgentNames.filter((name) => name === attempts.at(-1)?.agent))
+    .find(runsCommand);
   if (executor === undefined) return {};
   const { loadConfig } = await import('../../peer/home/config.ts');
   const config = await loadConfig(locateHome(context.env)).catch(() => null);

@@ -1,4 +1,4 @@
-import { modelNameVariables } from '../../agents/executors/claude-code/model.ts';
+import { agentVariables } from '../../base/agents/profiles.ts';
 import { shellQuote } from '../../base/console-text.ts';
 import { usageError } from '../../base/exit.ts';
 import { registryLocationVariables, registryVariablePattern } from '../../sandbox/files/registry-settings.ts';
@@ -23,21 +23,7 @@ const SavedVariables: readonly string[] = [
   'GITEA_SERVER_URL',
   'GITEA_TOKEN',
   'GIT_SSH_COMMAND',
-  'ANTHROPIC_API_KEY',
-  'ANTHROPIC_AUTH_TOKEN',
-  'ANTHROPIC_BASE_URL',
-  'ANTHROPIC_MODEL',
-  ...modelNameVariables,
-  'CLAUDE_CODE_OAUTH_TOKEN',
-  'CLAUDE_CODE_PATH',
-  'CLAUDE_CONFIG_DIR',
-  'CLAUDE_CODE_MAX_CONTEXT_TOKENS',
-  'ENABLE_TOOL_SEARCH',
-  'CODEX_API_KEY',
-  'CODEX_PATH',
-  'CODEX_HOME',
-  'OPENAI_API_KEY',
-  'OPENAI_BASE_URL',
+  ...agentVariables.keys(),
   'CONDARC',
   'MAMBARC',
   ...['HTTPS_PROXY', 'HTTP_PROXY', 'ALL_PROXY', 'NO_PROXY'].flatMap((name) => [name, name.toLowerCase()]),

@@ -1,5 +1,7 @@
+import { cliProfiles } from '../../base/agents/profiles.ts';
 import { sanitizeLine } from '../../base/console-text.ts';
 import { failedError, usageError } from '../../base/exit.ts';
+import { escapeRegExp } from '../../base/lines.ts';
 import { findRemoteFor } from '../../daemon/work/repository.ts';
 import {
   createScratchFolder,
@@ -186,7 +188,15 @@ async function warnAboutToolConfig({ err }: Context, clone: LocalClone, { base, 
   const { options, namedPaths, skippedFilters } = clone;
   const range = [...(base === null ? ['--no-commit-id'] : [base]), commit];
   const paths = await gitList(['diff-tree', '-r', '-z', '--name-only', ...range], options);
-  const configPattern = /^(?:.*?\/)??(?:\.claude|\.codex|\.mcp\.json|\.envrc|\.husky|\.githooks|\.vscode)(?=\/|$)/s;
+  const configNames = [
+    ...cliProfiles.map((cli) => cli.configFolder),
+    '.mcp.json',
+    '.envrc',
+    '.husky',
+    '.githooks',
+    '.vscode',
+  ];
+  const configPattern = new RegExp(`^(?:.*?/)??(?:${configNames.map(escapeRegExp).join('|')})(?=/|$)`, 's');
   const configPaths = paths.flatMap(
     (path) => configPattern.exec(path)?.[0] ?? namedPaths.find((named) => `${path}/`.startsWith(`${named}/`)) ?? [],
   );

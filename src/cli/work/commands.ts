@@ -1,4 +1,5 @@
 import type { Command } from 'commander';
+import { formatCliNames } from '../../base/agents/profiles.ts';
 import { sanitizeLine } from '../../base/console-text.ts';
 import type { ControlClient } from '../../peer/control/client.ts';
 import type { TaskJson } from '../../view/task-json.ts';
@@ -88,7 +89,7 @@ export function addCheckoutCommand(program: Command, context: Context): void {
     .addHelpText(
       'after',
       `
-This command never overwrites your changes or commits. If a Claude Code or Codex
+This command never overwrites your changes or commits. If a ${formatCliNames('or')}
 conversation was saved, it also prints the command to resume the conversation.
 
 Examples:

@@ -99,7 +99,7 @@ export async function submitHere(
   const handover = await createCheckpoint(packed.file, {
     base,
     commit: packed.commit,
-    session: conversation?.cli.executor ?? null,
+    session: conversation?.store.executor ?? null,
   });
   const { localBranch } = plan;
   const body = {
@@ -246,7 +246,7 @@ function formatHandoverSummary(
   ];
   const conversationText =
     conversation &&
-    `your ${conversation.cli.displayName} conversation ${conversation.id} (last used ${formatElapsed(Date.now() - conversation.modifiedAtMs)} ago)`;
+    `your ${conversation.store.displayName} conversation ${conversation.id} (last used ${formatElapsed(Date.now() - conversation.modifiedAtMs)} ago)`;
   return [
     ...(workLines.length === 0 ? [] : ['sending your work, which will be published with the result:', ...workLines]),
     ...(conversationText === null ? [] : [`sending ${conversationText}, which stays on your PCs`]),

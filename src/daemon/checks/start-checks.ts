@@ -16,6 +16,7 @@ import {
 } from '../../agents/specialists/catalogue.ts';
 import { readPersonalConfig } from '../../agents/specialists/personal.ts';
 import { formatSpecialistProblem } from '../../agents/specialists/specialist.ts';
+import { formatCliNames } from '../../base/agents/profiles.ts';
 import { findClosestWord } from '../../base/closest-word.ts';
 import { sanitizeLine, sanitizeName } from '../../base/console-text.ts';
 import { CliError } from '../../base/exit.ts';
@@ -150,7 +151,7 @@ async function checkConfig({ context, home }: CheckContext): Promise<CheckResult
   if (missingItems.length > 0)
     warnings.push(
       warningFinding(
-        `"personal" lists ${missingItems.join(', ')}, which your configuration of Claude Code and Codex does not have`,
+        `"personal" lists ${missingItems.join(', ')}, which your configuration of ${formatCliNames('and')} does not have`,
       ),
     );
   return [warnings.length > 0 ? warnings : [goodFinding(names.join(', ') || 'empty: the defaults apply')], config];

@@ -1,3 +1,4 @@
+import { runsCommand } from '../../base/agents/profiles.ts';
 import { parseDurationMs } from '../../base/duration.ts';
 import { usageError } from '../../base/exit.ts';
 import { type HttpAddress, parseHttpAddress, toMultiaddr } from '../../peer/home/address.ts';
@@ -45,7 +46,7 @@ export interface StartOptionsStore {
 const gib = 1024 ** 3;
 
 export const acceptsCommandOption = (executors: readonly string[]): boolean =>
-  executors.some((name) => ['command', 'acp', 'auto'].includes(name));
+  executors.some((name) => name === 'auto' || runsCommand(name));
 
 export type StartOptions = ReturnType<typeof resolveStartOptions>;
 
@@ -53,7 +54,7 @@ export type StartOptions = ReturnType<typeof resolveStartOptions>;
 export function resolveStartOptions(flags: StartFlags, config: Config, savedName: string | null = null) {
   const executors = [...new Set(flags.executor ?? config.executors ?? [config.executor ?? settings.executor.default])];
   const command = flags.command ?? config.command ?? null;
-  const [commandExecutor, secondCommandExecutor] = executors.filter((name) => name === 'command' || name === 'acp');
+  const [commandExecutor, secondCommandExecutor] = executors.filter(runsCommand);
   if (secondCommandExecutor !== undefined)
     throw usageError('command and acp cannot both use the one --command: omit one of the two');
   if (commandExecutor !== undefined && command === null) {
@@ -81,7 +82,7 @@ export function resolveStartOptions(flags: StartFlags, config: Config, savedName
     },
     model: config.model ?? null,
     effort: config.effort ?? null,
-    /** The parts of the user's personal Claude Code or Codex configuration that agents may use. */
+    /** The parts of the user's personal agent configuration that agents may use. */
     personal: config.personal ?? [],
     planReservePercent: config.planReservePercent ?? settings.planReservePercent.default,
     modelPrices: config.modelPrices ?? {},
@@ -93,8 +94,8 @@ export function resolveStartOptions(flags: StartFlags, config: Config, savedName
     setup: {
       commands: config.setup ?? {},
       lend: config.lend ?? {},
-      network: config.setupNetwork ?? 'public',
-      installTools: config.installTools ?? true,
+      network: config.setupNetwork ?? settings.setupNetwork.default,
+      installTools: config.installTools ?? settings.installTools.default,
     },
     sandbox: flags.sandbox ?? config.sandbox ?? settings.sandbox.default,
     allowHosts: config.allowHosts ?? [],

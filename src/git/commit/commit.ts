@@ -1,3 +1,4 @@
+import { agentProfiles } from '../../base/agents/profiles.ts';
 import { clip, escapeRegExp } from '../../base/lines.ts';
 import { sanitizeCommitText, sanitizeLineForForge } from '../../base/sanitize-for-forge.ts';
 import { type CommitId, commitIdSchema, type TaskId } from '../../protocol/values/ids.ts';
@@ -37,12 +38,9 @@ export function withAttribution(agent: CoAuthor | null, attribution: boolean | r
 /** The fallback author, used if the user has no name and email in git. */
 export const meshIdentity: GitIdentity = { name: 'issue-mesh', email: 'issue-mesh@localhost' };
 
-/** The co-author that Claude Code adds to its commits. GitHub shows it next to the author. */
-export const claudeIdentity: GitIdentity = { name: 'Claude', email: 'noreply@anthropic.com' };
-/** The co-author that Codex adds to its commits. */
-export const codexIdentity: GitIdentity = { name: 'Codex', email: 'noreply@openai.com' };
+const agentIdentities: readonly GitIdentity[] = agentProfiles.flatMap(({ coAuthor }) => coAuthor ?? []);
 const formatCoAuthor = ({ name, email }: GitIdentity): string => `Co-authored-by: ${name} <${email}>`;
-const agentAddresses = [claudeIdentity, codexIdentity].map(({ email }) => escapeRegExp(email)).join('|');
+const agentAddresses = agentIdentities.map(({ email }) => escapeRegExp(email)).join('|');
 /** Only the address is fixed: Claude Code puts its model into the name. */
 const agentCoAuthorPattern = new RegExp(`^[ \\t]*Co-authored-by:.*<(?:${agentAddresses})>[ \\t]*$\\n?`, 'gim');
 
@@ -139,7 +137,7 @@ export const coAuthorTrailers = (coAuthor: CoAuthor | null): readonly string[] =
 
 /** Returns the metadata for rewriting a commit that a peer has made. Another PC's agent may have done that work. */
 export function keepCoAuthor(metadata: CommitMetadata, message: string): CommitMetadata {
-  const agents = metadata.identity.creditsAgent === false ? [] : [claudeIdentity, codexIdentity];
+  const agents = metadata.identity.creditsAgent === false ? [] : agentIdentities;
   return { ...metadata, coAuthor: agents.find((agent) => message.includes(formatCoAuthor(agent))) ?? null };
 }
 

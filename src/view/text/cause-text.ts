@@ -1,3 +1,4 @@
+import { loginHints } from '../../base/agents/profiles.ts';
 import type { Cause, DeclineGroup } from '../../protocol/causes.ts';
 import type { TaskHistoryEvent } from '../../protocol/summary.ts';
 import { formatUsd } from '../../protocol/values/money.ts';
@@ -279,25 +280,10 @@ function describeLogin(
   login: Extract<Cause, { code: 'login-rejected' }>['login'],
   locationSuffix: ' there' | '',
 ): readonly [name: string, fix: string] {
-  switch (login) {
-    case 'api-key':
-      return ['API key', formatEnvVariableHint('a valid ANTHROPIC_API_KEY', locationSuffix)];
-    case 'auth-token':
-      return ['API token', formatEnvVariableHint('a valid ANTHROPIC_AUTH_TOKEN', locationSuffix)];
-    case 'oauth-token':
-      return [
-        'Claude Code token',
-        formatEnvVariableHint('a new CLAUDE_CODE_OAUTH_TOKEN from `claude setup-token`', locationSuffix),
-      ];
-    case 'plan':
-      return ['Claude Code login', `run \`claude\`${locationSuffix} and /login`];
-    case 'openai-key':
-      return ['OpenAI key', formatEnvVariableHint('a valid CODEX_API_KEY', locationSuffix)];
-    case 'codex-login':
-      return ['Codex login', `run \`codex login\`${locationSuffix}`];
-    default:
-      return ['login', `log in again${locationSuffix}`];
-  }
+  const hint = loginHints.get(login);
+  if (hint === undefined) return ['login', `log in again${locationSuffix}`];
+  if ('set' in hint) return [hint.label, formatEnvVariableHint(hint.set, locationSuffix)];
+  return [hint.label, `run \`${hint.run}\`${locationSuffix}${hint.andType ? ` and ${hint.andType}` : ''}`];
 }
 
 /** Joins words as `a, b and c`. */

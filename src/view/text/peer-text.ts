@@ -1,3 +1,4 @@
+import { runsCommand } from '../../base/agents/profiles.ts';
 import { formatElapsed, formatLocalTime, pluralize } from '../../base/console-text.ts';
 import type { PeerJson } from '../peer-json.ts';
 import type { TaskJson } from '../task-json.ts';
@@ -16,7 +17,7 @@ interface LostPeer {
  * nothing for them.
  */
 export const isCostUnknown = ({ executor, spentTodayUsd }: PeerJson): boolean =>
-  spentTodayUsd === null || ((executor === 'command' || executor === 'acp') && spentTodayUsd === 0);
+  spentTodayUsd === null || (runsCommand(executor) && spentTodayUsd === 0);
 
 /** As in `1 of 2 slots`. */
 export const slotsText = ({ running, capacity }: PeerJson): string => `${running} of ${pluralize(capacity, 'slot')}`;

@@ -6,8 +6,8 @@ import { createServer } from 'node:https';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { CommandExecutor } from '../../../src/agents/executors/command.ts';
+import { claudeCodeProfile } from '../../../src/base/agents/profiles.ts';
 import { GitForge } from '../../../src/forge/git/git-forge.ts';
-import { claudeIdentity } from '../../../src/git/commit/commit.ts';
 import type { Task } from '../../../src/protocol/record.ts';
 import { answerGit, gitRequestOf } from '../../support/git/git-server.ts';
 import { git } from '../../support/git/repository.ts';
@@ -152,7 +152,7 @@ describe('the author of the commit', () => {
     setting('user.email', 'ann@example.test');
     const task = pc.task();
     const claude = Object.assign(new CommandExecutor(`${writes}; git add .; ${commitOfClaude}`), {
-      coAuthor: claudeIdentity,
+      coAuthor: claudeCodeProfile.coAuthor,
     });
     await pc.start(claude, jobFor(task)).published();
     expect(author(task)).toMatch(/^Ann Author /);

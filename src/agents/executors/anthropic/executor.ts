@@ -2,9 +2,9 @@ import { realpath } from 'node:fs/promises';
 import { findPackageJSON } from 'node:module';
 import { dirname, join, sep } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
+import { anthropicProfile } from '../../../base/agents/profiles.ts';
 import { writeFreshFile } from '../../../base/files/fresh-file.ts';
 import { findNodeExecutable } from '../../../base/processes/node-executable.ts';
-import { claudeIdentity } from '../../../git/commit/commit.ts';
 import {
   createStderrTail,
   describeTimeout,
@@ -42,9 +42,9 @@ const agentScriptPath = fileURLToPath(
  * runner and tools.
  */
 export class AnthropicExecutor implements Executor {
-  readonly name = 'anthropic';
+  readonly name = anthropicProfile.name;
   readonly sessionFormat = 'anthropic';
-  readonly coAuthor = claudeIdentity;
+  readonly coAuthor = anthropicProfile.coAuthor;
   readonly #settings: AnthropicSettings;
   readonly #prices: PriceList;
 

@@ -1,5 +1,6 @@
 import { symlink } from 'node:fs/promises';
 import { join } from 'node:path';
+import { claudeCodeProfile } from '../../../base/agents/profiles.ts';
 import { followEntry } from '../../../sandbox/files/login-mounts.ts';
 import type { SandboxNeeds } from '../../../sandbox/sandbox.ts';
 import type { ApiProxy } from '../api-proxy/server.ts';
@@ -55,7 +56,7 @@ export async function setUpProxyAccess(
 
 /** Tells the sandbox which file and variables hold the subscription login. */
 const sandboxLogin = {
-  credentialsFileName: '.credentials.json',
+  credentialsFileName: claudeCodeProfile.cli.credentialsFile,
   variables: ['CLAUDE_CODE_OAUTH_TOKEN', 'ANTHROPIC_CUSTOM_HEADERS'],
   names: {
     program: 'Claude Code',

@@ -1,6 +1,6 @@
 import { randomUUID } from 'node:crypto';
 import { join } from 'node:path';
-import { claudeIdentity } from '../../../git/commit/commit.ts';
+import { claudeCodeProfile } from '../../../base/agents/profiles.ts';
 import { wallMs } from '../../../protocol/values/ids.ts';
 import { formatUsd } from '../../../protocol/values/money.ts';
 import { createStderrTail, runWithTimeLimits } from '../../../sandbox/limits/time-limits.ts';
@@ -61,9 +61,9 @@ interface RunState extends InstalledCli {
  * With a subscription plan, the CLI uses its own login and bypasses the peer.
  */
 export class ClaudeCodeExecutor implements Executor {
-  readonly name = 'claude-code';
+  readonly name = claudeCodeProfile.name;
   readonly sessionFormat = 'claude-code';
-  readonly coAuthor = claudeIdentity;
+  readonly coAuthor = claudeCodeProfile.coAuthor;
   readonly #settings: ClaudeCodeSettings;
   readonly #prices: PriceList;
   readonly #capabilityProbe: ClaudeCapabilityProbe;

@@ -1,18 +1,10 @@
+import { claudeFamilies, modelNameVariableOf } from '../../../base/agents/profiles.ts';
 import { unknownModelWarning } from '../../specialists/known-names.ts';
 import type { Specialist } from '../../specialists/specialist.ts';
 import { type SelfHostedModel, selectModel } from '../self-hosted-model.ts';
 
 /** The user's own `model` setting is not used: it is often Opus, which would raise the bill of unattended work. */
 const defaultModel = 'sonnet';
-
-const families = ['opus', 'sonnet', 'haiku', 'fable'];
-const nameVariableOf = (family: string): string => `ANTHROPIC_DEFAULT_${family.toUpperCase()}_MODEL`;
-
-/** With these variables, users tell the CLI what their gateway calls the models behind its aliases, and what they can do. */
-export const modelNameVariables: readonly string[] = [
-  ...families.map(nameVariableOf).flatMap((name) => [name, `${name}_SUPPORTED_CAPABILITIES`]),
-  'ANTHROPIC_SMALL_FAST_MODEL',
-];
 
 interface ModelSettings {
   readonly selfHostedModel: SelfHostedModel | null;
@@ -26,7 +18,9 @@ export function chooseClaudeModel(
   { selfHostedModel, modelNames }: ModelSettings,
   keptModel: string | null = null,
 ): string {
-  const renamedFamily = families.find((family) => model?.includes(family) && nameVariableOf(family) in modelNames);
+  const renamedFamily = claudeFamilies.find(
+    (family) => model?.includes(family) && modelNameVariableOf(family) in modelNames,
+  );
   const requested = keptModel ?? (isModelBuiltIn ? renamedFamily : null) ?? model;
   const selected = selectModel(requested, selfHostedModel);
   return selected === null || selected === 'inherit' ? defaultModel : selected;
@@ -34,14 +28,15 @@ export function chooseClaudeModel(
 
 /** Returns the name that the API gets for a model, as far as the peer knows it. */
 export const resolveAlias = (model: string, { modelNames }: ModelSettings): string =>
-  modelNames[nameVariableOf(model)] ?? model;
+  modelNames[modelNameVariableOf(model)] ?? model;
 
 /**
  * Returns the variables that say what the CLI's aliases stand for. Subagents and the CLI's internal jobs request models
  * by alias. A self-hosted model stands in for each alias that the user has not named.
  */
 export const modelAliasEnv = ({ selfHostedModel, modelNames }: ModelSettings): Readonly<Record<string, string>> => ({
-  ...(selfHostedModel && Object.fromEntries(families.map((family) => [nameVariableOf(family), selfHostedModel.name]))),
+  ...(selfHostedModel &&
+    Object.fromEntries(claudeFamilies.map((family) => [modelNameVariableOf(family), selfHostedModel.name]))),
   ...modelNames,
 });
 
@@ -52,6 +47,6 @@ export function findGatewayModelWarning(
 ): string | null {
   const { baseUrl, terminalModel } = settings;
   const hasOwnNames = baseUrl !== null && terminalModel !== null && unknownModelWarning(terminalModel) !== null;
-  if (!hasOwnNames || !families.includes(resolveAlias(model, settings))) return null;
+  if (!hasOwnNames || !claudeFamilies.includes(resolveAlias(model, settings))) return null;
   return `\`claude\` asks your gateway for ${terminalModel}, but tasks ask for ${model}: if the gateway has no such model, set "model" in config.json`;
 }

@@ -1,6 +1,8 @@
 import { homedir, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { z } from 'zod';
+import { configFolderOf } from '../../../base/agents/config-paths.ts';
+import { claudeCodeProfile, modelNameVariables } from '../../../base/agents/profiles.ts';
 import { parseJsonAs } from '../../../base/parse-json.ts';
 import type { Environment } from '../../../base/process-context.ts';
 import { secrets } from '../../../base/secrets/secrets.ts';
@@ -9,7 +11,6 @@ import { buildAgentEnvironment } from '../../../sandbox/processes/environment.ts
 import type { BilledLogin } from '../api-proxy/api-proxy.ts';
 import { customHeadersFromEnv } from '../api-proxy/headers.ts';
 import { selfHostedModelFromEnv } from '../self-hosted-model.ts';
-import { modelNameVariables } from './model.ts';
 
 /**
  * The login of a Claude subscription plan. Under Anthropic's terms (code.claude.com/docs/en/legal-and-compliance), only
@@ -129,11 +130,10 @@ function loginFromEnv(env: Environment): ClaudeLogin {
 
 function userCliFromEnv(env: Environment): UserClaudeCli {
   const home = env.HOME || homedir();
-  const customConfigDir = env.CLAUDE_CONFIG_DIR || null;
   return {
     home,
-    configDir: customConfigDir ?? join(home, '.claude'),
-    isDefaultConfigDir: customConfigDir === null,
+    configDir: configFolderOf(claudeCodeProfile.cli, env),
+    isDefaultConfigDir: !env.CLAUDE_CONFIG_DIR,
     env: {
       ...buildAgentEnvironment(tmpdir(), env),
       ...pickVariables(env, passthroughVariables),

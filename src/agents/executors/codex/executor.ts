@@ -1,5 +1,5 @@
+import { codexProfile } from '../../../base/agents/profiles.ts';
 import { run as runProgram } from '../../../base/processes/run.ts';
-import { codexIdentity } from '../../../git/commit/commit.ts';
 import { wallMs } from '../../../protocol/values/ids.ts';
 import { createStderrTail, runWithTimeLimits } from '../../../sandbox/limits/time-limits.ts';
 import { PriceList } from '../api-proxy/prices.ts';
@@ -59,9 +59,9 @@ interface RunState extends InstalledCli {
  * a ChatGPT plan, the CLI uses its own login and bypasses the API proxy.
  */
 export class CodexExecutor implements Executor {
-  readonly name = 'codex';
+  readonly name = codexProfile.name;
   readonly sessionFormat = 'codex';
-  readonly coAuthor = codexIdentity;
+  readonly coAuthor = codexProfile.coAuthor;
   /** True if runs cost nothing extra. `#detectCli` sets it from the login. */
   isPrepaid = false;
   selfHostedModel: SelfHostedModel | null = null;

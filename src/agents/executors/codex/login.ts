@@ -1,6 +1,7 @@
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { z } from 'zod';
+import { codexProfile } from '../../../base/agents/profiles.ts';
 import { oneLine } from '../../../base/lines.ts';
 import { parseJsonAs } from '../../../base/parse-json.ts';
 import { run } from '../../../base/processes/run.ts';
@@ -11,7 +12,7 @@ import { type ModelConfig, ownModelSchema } from './model.ts';
 import { type CodexLogin, type CodexSettings, type OpenAiKey, openAiUrl } from './settings.ts';
 
 /** The file in which the CLI stores and refreshes its login. */
-export const loginFile = 'auth.json';
+export const loginFile = codexProfile.cli.credentialsFile;
 
 /** The placeholder key for local servers, which need none. */
 export const placeholderKey = 'none';

@@ -1,5 +1,6 @@
 import { homedir, tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { configFolderOf } from '../../../base/agents/config-paths.ts';
+import { codexProfile } from '../../../base/agents/profiles.ts';
 import type { Environment } from '../../../base/process-context.ts';
 import { buildAgentEnvironment } from '../../../sandbox/processes/environment.ts';
 
@@ -64,7 +65,7 @@ function keyFromEnv(env: Environment, variable: string): OpenAiKey | null {
 
 function userCliFromEnv(env: Environment): UserCodexCli {
   const home = env.HOME || homedir();
-  const configDir = env.CODEX_HOME || join(home, '.codex');
+  const configDir = configFolderOf(codexProfile.cli, env);
   return { home, configDir, env: { ...buildAgentEnvironment(tmpdir(), env), CODEX_HOME: configDir } };
 }
 

@@ -1,17 +1,17 @@
 import { readdir, stat } from 'node:fs/promises';
 import { join } from 'node:path';
+import type { ConversationStore, ShellContext } from '../../../agents/executors/cli/conversation-store.ts';
 import { findRepositoryRoot } from '../../../agents/executors/guidance.ts';
+import { agentDescriptors } from '../../../agents/executors/registry.ts';
+import { formatCliNames } from '../../../base/agents/profiles.ts';
 import { sanitizeLine } from '../../../base/console-text.ts';
 import { usageError } from '../../../base/exit.ts';
 import { gitOutput } from '../../../git/git-queries.ts';
-import type { AgentCli, ShellContext } from './agent-cli.ts';
-import { claudeCodeCli } from './claude-code.ts';
-import { codexCli } from './codex.ts';
 
-export const agentClis: readonly AgentCli[] = [claudeCodeCli, codexCli];
+const stores = agentDescriptors.flatMap(({ conversations }) => conversations ?? []);
 
 export interface LocalConversation {
-  readonly cli: AgentCli;
+  readonly store: ConversationStore;
   readonly id: string;
   readonly folder: string;
   readonly path: string;
@@ -21,13 +21,13 @@ export interface LocalConversation {
 /** Lists the local conversations of all agent CLIs, newest first. */
 export async function listConversations(shell: ShellContext): Promise<readonly LocalConversation[]> {
   const conversations: LocalConversation[] = [];
-  for (const cli of agentClis) {
-    const folder = cli.folderOf(shell);
+  for (const store of stores) {
+    const folder = store.folderOf(shell);
     for (const path of await readdir(folder, { recursive: true }).catch(() => [])) {
-      const id = cli.transcriptPattern.exec(path)?.[1];
+      const id = store.transcriptPattern.exec(path)?.[1];
       if (id === undefined) continue;
       const { mtimeMs: modifiedAtMs } = await stat(join(folder, path));
-      conversations.push({ cli, id, folder, path, modifiedAtMs });
+      conversations.push({ store, id, folder, path, modifiedAtMs });
     }
   }
   return conversations.sort((a, b) => b.modifiedAtMs - a.modifiedAtMs);
@@ -44,14 +44,14 @@ export async function findConversation(
   requestedId: string | null,
 ): Promise<LocalConversation> {
   const conversations = await listConversations(shell);
-  const id = requestedId ?? agentClis.map(({ sessionIdVariable }) => shell.env[sessionIdVariable]).find(Boolean);
+  const id = requestedId ?? stores.map(({ sessionIdVariable }) => shell.env[sessionIdVariable]).find(Boolean);
   const conversation = await (id === undefined
     ? findNewestInClone(conversations, shell.cwd, root)
     : findMainConversation(conversations, id.toLowerCase()));
   if (conversation !== null) return conversation;
   const description = id === undefined ? 'in this clone' : sanitizeLine(id).slice(0, 60);
   throw usageError(
-    `Claude Code and Codex have no conversation ${description} on this PC. To find the ID for --session, run /status in Claude Code or Codex.`,
+    `${formatCliNames('and')} have no conversation ${description} on this PC. To find the ID for --session, run /status in ${formatCliNames('or')}.`,
   );
 }
 
@@ -62,7 +62,7 @@ async function findMainConversation(
 ): Promise<LocalConversation | null> {
   const conversation = conversations.find((candidate) => candidate.id === id);
   if (conversation === undefined) return null;
-  const { parentId } = await conversation.cli.readOrigin(join(conversation.folder, conversation.path), []);
+  const { parentId } = await conversation.store.readOrigin(join(conversation.folder, conversation.path), []);
   if (parentId === null) return conversation;
   const others = conversations.filter((candidate) => candidate.id !== id);
   return findMainConversation(others, parentId);
@@ -76,8 +76,8 @@ async function findNewestInClone(
   const listing = await gitOutput(['worktree', 'list', '--porcelain'], { cwd: root, loadsUserConfig: true });
   const worktrees = [root, ...Array.from(listing.matchAll(/^worktree (.+)$/gm), ([, path = '']) => path)];
   for (const conversation of conversations) {
-    const { cli, folder, path } = conversation;
-    const { cwd, parentId } = await cli.readOrigin(join(folder, path), [currentFolder, ...worktrees]);
+    const { store, folder, path } = conversation;
+    const { cwd, parentId } = await store.readOrigin(join(folder, path), [currentFolder, ...worktrees]);
     if (cwd === null || parentId !== null) continue;
     // Comparing paths is not enough: a subfolder may be another repository.
     if (worktrees.includes(await findRepositoryRoot(cwd).catch(() => ''))) return conversation;

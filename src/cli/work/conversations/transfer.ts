@@ -2,27 +2,32 @@ import { isUtf8 } from 'node:buffer';
 import { createHash } from 'node:crypto';
 import { mkdir, writeFile } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
-import { toolResultsFolderOf } from '../../../agents/executors/claude-code/tool-results.ts';
+import { toolResultsFolderOf } from '../../../agents/executors/cli/tool-results.ts';
+import {
+  type Conversation,
+  parseEntries,
+  type ShellContext,
+} from '../../../agents/executors/cli/conversation-store.ts';
 import { parseSavedModel, SessionFiles } from '../../../agents/executors/cli/session-files.ts';
+import { findAgentDescriptor } from '../../../agents/executors/registry.ts';
 import { withoutMeshRules } from '../../../agents/prompt/mesh-rules.ts';
 import { secrets } from '../../../base/secrets/secrets.ts';
 import type { GitOptions } from '../../../git/git.ts';
 import { gitBytes, gitList } from '../../../git/git-queries.ts';
-import { type Conversation, parseEntries, type ShellContext } from './agent-cli.ts';
-import { agentClis, type LocalConversation, listConversations } from './find.ts';
+import { type LocalConversation, listConversations } from './find.ts';
 
-/** Copies conversations between the user's own Claude Code or Codex and a task's checkpoint. */
+/** Copies conversations between the user's own agent CLI and a task's checkpoint. */
 
 /**
  * Writes the conversation to `sessionDir` in its executor's layout, with all secrets redacted.
  * @throws CliError if a part of the conversation is missing.
  */
 export async function exportConversation(
-  { cli, id, folder, path }: LocalConversation,
+  { store, id, folder, path }: LocalConversation,
   sessionDir: string,
 ): Promise<void> {
-  const conversation = await cli.read(folder, path);
-  const target = join(sessionDir, basename(folder), cli.transcriptPathFor(path, 'clone'));
+  const conversation = await store.read(folder, path);
+  const target = join(sessionDir, basename(folder), store.transcriptPathFor(path, 'clone'));
   // No key is exempt: even a `url` may contain a token.
   await writeConversation(target, conversation, (text) => secrets.redact(text));
   await writeFile(join(sessionDir, SessionFiles.id), `${id}\n`);
@@ -43,21 +48,21 @@ export interface SavedSession {
  * Copies only the transcript and its tool results: settings or memories that the agent wrote next to them are untrusted.
  */
 export async function importConversation(shell: ShellContext, session: SavedSession): Promise<string | null> {
-  const cli = agentClis.find(({ executor }) => executor === session.executor);
-  if (cli === undefined) return null;
-  const folder = cli.folderOf(shell);
-  const saved = await readSavedConversation(session, `${basename(folder)}/`, cli.transcriptPattern);
+  const store = findAgentDescriptor(session.executor)?.conversations;
+  if (store === undefined) return null;
+  const folder = store.folderOf(shell);
+  const saved = await readSavedConversation(session, `${basename(folder)}/`, store.transcriptPattern);
   if (saved === null) return null;
   const localIds = new Set((await listConversations(shell)).map(({ id }) => id));
   // If the user already has a conversation with this id, import under a new id. Deriving the new id from the content
   // keeps the import idempotent.
   const id = localIds.has(saved.id) ? deriveUuid(session.commit + shell.cwd) : saved.id;
   if (!localIds.has(id)) {
-    const target = join(folder, cli.transcriptPathFor(saved.path.replace(saved.id, id), shell.cwd));
-    const conversation = { ...saved, entries: cli.adopt(saved, target, shell.cwd) };
+    const target = join(folder, store.transcriptPathFor(saved.path.replace(saved.id, id), shell.cwd));
+    const conversation = { ...saved, entries: store.adopt(saved, target, shell.cwd) };
     await writeConversation(target, conversation, (text) => withoutMeshRules(text).replaceAll(saved.id, id));
   }
-  return cli.formatResumeCommand(id, saved.model);
+  return store.formatResumeCommand(id, saved.model);
 }
 
 async function readSavedConversation(

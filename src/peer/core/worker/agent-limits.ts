@@ -1,5 +1,5 @@
 import type { AgentReport } from '../../../protocol/agent.ts';
-import type { Cause } from '../../../protocol/causes.ts';
+import { type Cause, isStoredLogin } from '../../../protocol/causes.ts';
 import type { Advert } from '../../../protocol/mesh/hello.ts';
 import { type PeerId, type WallMs, wallMs } from '../../../protocol/values/ids.ts';
 import type { Agent, CoreConfig } from '../step/io.ts';
@@ -162,8 +162,7 @@ export class AgentLimits {
  * has its own network path and its own login.
  */
 const isAccountWide = (cause: Cause): boolean =>
-  cause.code !== 'api-down' &&
-  !(cause.code === 'login-rejected' && (cause.login === 'plan' || cause.login === 'codex-login'));
+  cause.code !== 'api-down' && !(cause.code === 'login-rejected' && isStoredLogin(cause.login));
 
 export const longerLimit = (a: Unavailability | null, b: Unavailability | null): Unavailability | null =>
   a === null || (b !== null && b.until > a.until) ? b : a;

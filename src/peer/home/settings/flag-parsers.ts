@@ -1,4 +1,5 @@
 import { InvalidArgumentError } from 'commander';
+import { AgentNames } from '../../../base/agents/profiles.ts';
 import { sanitizeLine } from '../../../base/console-text.ts';
 import { invalidDurationMessage, parseDurationMs } from '../../../base/duration.ts';
 import { clip } from '../../../base/lines.ts';
@@ -7,7 +8,7 @@ import { parseList } from '../../../base/user-input/list.ts';
 import { Limits } from '../../../protocol/values/limits.ts';
 import { namePattern, specialtyPattern } from '../../../protocol/values/names.ts';
 import { parseHttpAddress } from '../address.ts';
-import { type ExecutorSetting, Executors, NamedExecutors } from '../choices.ts';
+import { type ExecutorSetting, Executors } from '../choices.ts';
 
 /** Creates a parser that throws an error with `errorMessage` when `parse` returns null. */
 export const createParser =
@@ -80,7 +81,7 @@ export const parseExecutorList = Object.assign(
     const names = parseList(text, { spaces: true });
     if (names.length === 0) return [createChoiceParser(Executors)(text)];
     return names.map((name) =>
-      names.length === 1 ? createChoiceParser(Executors)(name) : createChoiceParser(NamedExecutors)(name),
+      names.length === 1 ? createChoiceParser(Executors)(name) : createChoiceParser(AgentNames)(name),
     );
   },
   { words: Executors },

@@ -1,6 +1,7 @@
+import { AgentNames } from '../../../base/agents/profiles.ts';
 import { Efforts } from '../../../protocol/values/attempt/effort.ts';
 import { Limits } from '../../../protocol/values/limits.ts';
-import { Executors, NamedExecutors, SandboxModes } from '../choices.ts';
+import { Executors, SandboxModes } from '../choices.ts';
 import { parseExecutorList, parseSpecialties, parseWordList } from './flag-parsers.ts';
 import * as t from './types.ts';
 
@@ -71,7 +72,7 @@ export const settings = {
     description: 'Which [agent](../guides/agents.md) runs the tasks.',
   },
   executors: {
-    type: t.list(t.oneOf(NamedExecutors), 'a list such as ["claude-code", "anthropic"]', {
+    type: t.list(t.oneOf(AgentNames), 'a list such as ["claude-code", "anthropic"]', {
       min: 1,
       max: 20,
       ...lowerCaseWords,
@@ -196,7 +197,7 @@ export const settings = {
     description: 'Labels for the pull requests of the tasks that you submit here.',
   },
   review: {
-    type: t.oneOf(NamedExecutors),
+    type: t.oneOf(AgentNames),
     ifUnset: 'none',
     description:
       'Which agent [reviews each change](../guides/agents.md#have-a-second-agent-review-each-change) before it is published.',

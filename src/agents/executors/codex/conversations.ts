@@ -1,16 +1,17 @@
 import { readdir, readFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { z } from 'zod';
+import { configFolderOf } from '../../../base/agents/config-paths.ts';
+import { codexProfile } from '../../../base/agents/profiles.ts';
 import { usageError } from '../../../base/exit.ts';
 import {
-  type AgentCli,
+  type ConversationStore,
   type Entry,
-  homeOf,
   parseEntries,
   readFirstEntry,
   uuidPattern,
   withFields,
-} from './agent-cli.ts';
+} from '../cli/conversation-store.ts';
 
 /** The first line of a transcript. */
 const headerSchema = z.object({
@@ -42,15 +43,15 @@ const instructionsSchema = z.object({
   }),
 });
 
-export const codexCli: AgentCli = {
-  executor: 'codex',
-  displayName: 'Codex',
+export const codexConversations: ConversationStore = {
+  executor: codexProfile.name,
+  displayName: codexProfile.cli.displayName,
   sessionIdVariable: 'CODEX_THREAD_ID',
   // A conversation that was rewound goes on in a file with a second id.
   transcriptPattern: new RegExp(
     `^\\d{4}/\\d\\d/\\d\\d/rollout-[\\dT-]{19}-(${uuidPattern})(?:_${uuidPattern})?\\.jsonl$`,
   ),
-  folderOf: (shell) => join(shell.env.CODEX_HOME || join(homeOf(shell), '.codex'), 'sessions'),
+  folderOf: ({ env }) => join(configFolderOf(codexProfile.cli, env), 'sessions'),
   transcriptPathFor: (path) => path.replace(/_.*/, '.jsonl'),
   // Without `--cd`, Codex returns to the folder in which the conversation began.
   formatResumeCommand: (id, model) => `codex --cd . ${model === null ? '' : `--model ${model} `}resume ${id}`,

@@ -1,18 +1,19 @@
 import { readdir, readFile } from 'node:fs/promises';
 import { basename, dirname, join, relative } from 'node:path';
 import { z } from 'zod';
-import { relocateToolResults, toolResultsFolderOf } from '../../../agents/executors/claude-code/tool-results.ts';
-import { unknownModelWarning } from '../../../agents/specialists/known-names.ts';
+import { configFolderOf } from '../../../base/agents/config-paths.ts';
+import { claudeCodeProfile } from '../../../base/agents/profiles.ts';
+import { unknownModelWarning } from '../../specialists/known-names.ts';
 import {
-  type AgentCli,
   type Conversation,
+  type ConversationStore,
   type Entry,
-  homeOf,
   parseEntries,
   readFirstEntry,
   uuidPattern,
   withFields,
-} from './agent-cli.ts';
+} from '../cli/conversation-store.ts';
+import { relocateToolResults, toolResultsFolderOf } from '../cli/tool-results.ts';
 
 const originSchema = z.object({ cwd: z.string(), isSidechain: z.boolean().optional() });
 
@@ -28,12 +29,12 @@ const planSchema = z.object({ slug: z.string().regex(/^[\w-]+$/) });
 
 const projectNameOf = (cwd: string): string => cwd.replaceAll(/[^a-zA-Z0-9]/g, '-').slice(0, 200);
 
-export const claudeCodeCli: AgentCli = {
-  executor: 'claude-code',
-  displayName: 'Claude Code',
+export const claudeCodeConversations: ConversationStore = {
+  executor: claudeCodeProfile.name,
+  displayName: claudeCodeProfile.cli.displayName,
   sessionIdVariable: 'CLAUDE_CODE_SESSION_ID',
   transcriptPattern: new RegExp(`^[^/]+/(${uuidPattern})\\.jsonl$`),
-  folderOf: (shell) => join(shell.env.CLAUDE_CONFIG_DIR || join(homeOf(shell), '.claude'), 'projects'),
+  folderOf: ({ env }) => join(configFolderOf(claudeCodeProfile.cli, env), 'projects'),
   transcriptPathFor: (path, cwd) => join(projectNameOf(cwd), basename(path)),
   formatResumeCommand: (id) => `claude --resume ${id}`,
 

@@ -1,10 +1,9 @@
 import { open } from 'node:fs/promises';
-import { homedir } from 'node:os';
 import { z } from 'zod';
 import { parseJsonAs } from '../../../base/parse-json.ts';
-import type { Context } from '../../context.ts';
+import type { ProcessContext } from '../../../base/process-context.ts';
 
-export type ShellContext = Pick<Context, 'env' | 'cwd'>;
+export type ShellContext = Pick<ProcessContext, 'env' | 'cwd'>;
 
 const entrySchema = z.record(z.string(), z.unknown());
 /** One line of a transcript. */
@@ -19,7 +18,7 @@ export interface Conversation {
 }
 
 /** How the user's own agent CLI stores conversations. */
-export interface AgentCli {
+export interface ConversationStore {
   /** The executor that resumes these conversations in the mesh. */
   readonly executor: string;
   readonly displayName: string;
@@ -53,8 +52,6 @@ export interface AgentCli {
 }
 
 export const uuidPattern = '[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}';
-
-export const homeOf = ({ env }: ShellContext): string => env.HOME || homedir();
 
 /** Skips invalid lines: the agent may still be writing the last one. */
 export const parseEntries = (transcript: string): Entry[] =>

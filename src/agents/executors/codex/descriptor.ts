@@ -1,0 +1,14 @@
+import { codexProfile } from '../../../base/agents/profiles.ts';
+import type { AgentDescriptor } from '../descriptor.ts';
+import { findCodexAccount } from './account.ts';
+import { codexConversations } from './conversations.ts';
+import { CodexExecutor } from './executor.ts';
+import { readCodexSettings } from './settings.ts';
+
+export const codexDescriptor: AgentDescriptor = {
+  ...codexProfile,
+  isAutoCandidate: true,
+  createExecutor: ({ env, prices }) => new CodexExecutor(readCodexSettings(env), prices),
+  findAccount: findCodexAccount,
+  conversations: codexConversations,
+};
