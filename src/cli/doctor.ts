@@ -18,7 +18,7 @@ import type { StartFlags } from '../daemon/startup/start-options.ts';
 import { forgeAddress } from '../forge/http/address.ts';
 import { freeBytesOf, minFreeGibToKeepWarm, requireWritableDisk } from '../git/disk-space.ts';
 import { git } from '../git/git.ts';
-import { listRetainedWorkspaces, retainedSizeBytes } from '../git/workspace/retained.ts';
+import { listRetainedWorkspaces, retainedSizeBytes } from '../git/workspace/retained/retained.ts';
 import type { ControlClient } from '../peer/control/client.ts';
 import type { RouteReply } from '../peer/control/routes.ts';
 import { findExistingAncestor, type Home, inspectHome, locateHome } from '../peer/home/home.ts';

@@ -1,3 +1,4 @@
+import { TokenBucket } from '../base/token-bucket.ts';
 import type { PeerId } from '../protocol/values/ids.ts';
 import { setBounded } from '../protocol/values/set-bounded.ts';
 
@@ -34,21 +35,20 @@ const throttleWarningDurationMs = 10 * 60_000;
 /** Bounds memory use. A real mesh has far fewer members. */
 const maxTrackedMembers = 1_024;
 
-interface Bucket {
-  readonly usage: number;
-  readonly updatedAt: number;
+interface MemberUsage {
+  readonly bucket: TokenBucket;
   /** When the member was last throttled. */
   readonly throttledAt: number;
 }
 
 /**
- * Leaky-bucket rate limiter for incoming messages, with one bucket per member. The peer reads more slowly from a member
+ * Rate limiter for incoming messages, with one token bucket per member. The peer reads more slowly from a member
  * that floods it, so that other members are not delayed. Direct messages are only delayed, never dropped.
  */
 export class MemberRateLimiter {
   readonly #limit: MemberLimit;
   readonly #now: () => number;
-  readonly #buckets = new Map<PeerId, Bucket>();
+  readonly #members = new Map<PeerId, MemberUsage>();
 
   constructor(limit: MemberLimit = defaultMemberLimit, now: () => number = () => performance.now()) {
     this.#limit = limit;
@@ -84,20 +84,20 @@ export class MemberRateLimiter {
 
   recentlyThrottled(): readonly PeerId[] {
     const cutoff = this.#now() - throttleWarningDurationMs;
-    return [...this.#buckets].flatMap(([member, { throttledAt }]) => (throttledAt > cutoff ? [member] : []));
+    return [...this.#members].flatMap(([member, { throttledAt }]) => (throttledAt > cutoff ? [member] : []));
   }
 
   #charge(member: PeerId, units: number): void {
     const at = this.#now();
-    const usage = this.#currentUsage(member) + units;
-    const previousThrottledAt = this.#buckets.get(member)?.throttledAt ?? Number.NEGATIVE_INFINITY;
-    const throttledAt = usage > this.#limit.burstUnits ? at : previousThrottledAt;
-    setBounded(this.#buckets, member, { usage, updatedAt: at, throttledAt }, maxTrackedMembers);
+    const previous = this.#members.get(member);
+    const bucket = previous?.bucket ?? new TokenBucket(this.#limit.unitsPerSecond, this.#limit.burstUnits);
+    bucket.take(units, at);
+    const throttledAt = bucket.tokensAt(at) < 0 ? at : (previous?.throttledAt ?? Number.NEGATIVE_INFINITY);
+    setBounded(this.#members, member, { bucket, throttledAt }, maxTrackedMembers);
   }
 
   #currentUsage(member: PeerId): number {
-    const bucket = this.#buckets.get(member);
-    if (bucket === undefined) return 0;
-    return Math.max(0, bucket.usage - ((this.#now() - bucket.updatedAt) / 1_000) * this.#limit.unitsPerSecond);
+    const bucket = this.#members.get(member)?.bucket;
+    return bucket === undefined ? 0 : this.#limit.burstUnits - bucket.tokensAt(this.#now());
   }
 }

@@ -87,12 +87,6 @@ export const packCheck = (command: string, result: CheckResult, reason?: CheckRe
 
 export const maxTestNameLength = 100;
 
-/** How many tests fail in one command, and the name of one if the output has it. */
-export interface FailedTests {
-  readonly count: number;
-  readonly name?: string | undefined;
-}
-
 /** One row of a result: the project's tests, another of its commands, or a job of its CI. */
 export interface CheckRow {
   /** The command, or the name of the job. */

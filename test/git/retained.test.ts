@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { beforeEach, describe, expect, test } from 'vitest';
 import type { AgentRunnerOptions } from '../../src/agents/attempt/runner-options.ts';
 import type { CheckpointFiles } from '../../src/agents/checkpoint/files.ts';
-import { listRetainedWorkspaces, retainedSizeBytes } from '../../src/git/workspace/retained.ts';
+import { listRetainedWorkspaces, retainedSizeBytes } from '../../src/git/workspace/retained/retained.ts';
 import type { Job, RetentionStatus, StopReason } from '../../src/protocol/agent.ts';
 import type { Checkpoint } from '../../src/protocol/checkpoint.ts';
 import type { PeerId, TaskId } from '../../src/protocol/values/ids.ts';

@@ -3,8 +3,9 @@ import { join } from 'node:path';
 import { beforeEach } from 'vitest';
 import type { SnapshotCommit } from '../../src/git/commit/snapshot.ts';
 import { Mirrors } from '../../src/git/mirror.ts';
+import type { OpenWorkspaceRequest } from '../../src/git/workspace/open-request.ts';
 import type { Workspace } from '../../src/git/workspace/workspace.ts';
-import { type OpenWorkspaceRequest, Workspaces } from '../../src/git/workspace/workspaces.ts';
+import { Workspaces } from '../../src/git/workspace/workspaces.ts';
 import type { TaskBody } from '../../src/protocol/record.ts';
 import { makeRepository, person, taskFor, useFolder } from '../agents/support.ts';
 

@@ -2,7 +2,7 @@
 import { limitList } from '../../base/console-text.ts';
 import { inlineCode } from '../../base/lines.ts';
 import { toCodeBlock } from '../../forge/text/markdown/code-block.ts';
-import type { PendingMerge } from '../../git/workspace/target-branch.ts';
+import type { PendingMerge } from '../../git/workspace/merging/target-branch.ts';
 import type { Task } from '../../protocol/record.ts';
 import { existingBranchOf, isPlanning, scheduledRunOf } from '../../protocol/task/source.ts';
 import { Limits } from '../../protocol/values/limits.ts';

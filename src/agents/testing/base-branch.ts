@@ -4,7 +4,7 @@ import { inlineCode } from '../../base/lines.ts';
 import { createCommand } from '../../ecosystems/ecosystem.ts';
 import { toCodeBlock } from '../../forge/text/markdown/code-block.ts';
 import type { Base } from '../../git/mirror.ts';
-import { listNewCommits } from '../../git/workspace/trial-merge.ts';
+import { listNewCommits } from '../../git/workspace/merging/trial-merge.ts';
 import { createVerdict, type Verdict } from '../../project/judge/verdict.ts';
 import type { Deadline } from '../../project/run/shell/shell.ts';
 import type { CommitId } from '../../protocol/values/ids.ts';

@@ -1,5 +1,6 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { messageOf } from '../../base/exit.ts';
+import { createIdleCoresSampler } from '../../base/systems/idle-cores.ts';
 import { isInSideFolder } from '../../ecosystems/folders.ts';
 import { mayHoldTests } from '../../ecosystems/table.ts';
 import type { Tree } from '../../ecosystems/tree.ts';
@@ -12,7 +13,6 @@ import type { Checkout } from '../../project/run/checkout.ts';
 import { createDownloader } from '../../project/run/downloads.ts';
 import type { Target } from '../../project/run/job.ts';
 import { listUnknownJobs, rehearse } from '../../project/run/rehearse.ts';
-import { measureIdleCores } from '../../project/run/scheduler.ts';
 import type { FindInstallCommand } from '../../project/run/setup/installer.ts';
 import { createTestDeadline, type Deadline } from '../../project/run/shell/shell.ts';
 import { openStartingCommit, type StartingCommit } from '../../project/run/starting-commit.ts';
@@ -146,7 +146,7 @@ export class Verifier {
         open(await workspace.target.withOnlyPaths(target, paths, deadline.signal), 'with only the tests, '),
       withoutEdits: async (undone) =>
         open(await this.#reader.commitWithoutEdits(target, changedPaths, undone), 'with the old tests, '),
-      idleMeter: this.#canRunBeside ? measureIdleCores : null,
+      idleMeter: this.#canRunBeside ? createIdleCoresSampler : null,
       onNotice: reportProgress,
       deadline,
     });

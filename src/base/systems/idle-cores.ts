@@ -1,18 +1,35 @@
 import { execFile } from 'node:child_process';
 import { readdir, readFile } from 'node:fs/promises';
-import { availableParallelism, loadavg } from 'node:os';
+import { availableParallelism, cpus, loadavg } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { spawnJob } from '../supervisor.ts';
 import { isMac } from './macos.ts';
 
+/** Returns the number of idle cores, such as 1.5. */
+export type IdleCoresMeter = () => number;
+
+/**
+ * Measures the time since the meter's last call. The scheduler of checks needs this short window, because the load
+ * average would show a job that has just started or ended only a minute later.
+ */
+export function createIdleCoresSampler(): IdleCoresMeter {
+  const sample = () => ({ atMs: performance.now(), idleMs: cpus().reduce((sum, { times }) => sum + times.idle, 0) });
+  let last = sample();
+  return () => {
+    const before = last;
+    last = sample();
+    return (last.idleMs - before.idleMs) / (last.atMs - before.atMs);
+  };
+}
+
 const batteryMaxAgeMs = 60_000;
 
 /**
- * Returns a function that says how many cores have been idle in the last minute, or 0 on battery. The
- * function uses the last reading of the battery, and starts the next one if that is old.
+ * Measures the last minute, for bids, and is accurate from a peer's start. Gives 0 on battery. The
+ * meter uses the last reading of the battery, and starts the next one if that is old.
  */
-export function createIdleCoresMeter(readIsOnBattery = isOnBattery): () => number {
+export function createIdleCoresMeter(readIsOnBattery = isOnBattery): IdleCoresMeter {
   let isDischarging = false;
   let readAtMs = -Infinity;
   const meter = (): number => {

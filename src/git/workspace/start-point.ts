@@ -15,7 +15,7 @@ import { WorkspaceError } from '../errors.ts';
 import { type GitOptions, git } from '../git.ts';
 import { fetchById, gitList, gitOutput, gitSucceeds, hasCommit, isAncestor } from '../git-queries.ts';
 import { type Base, findForcePushedTip, type Mirror } from '../mirror.ts';
-import { noMerge, resolveRoutineConflicts, type StartingMerge } from './routine-merge.ts';
+import { noMerge, resolveRoutineConflicts, type StartingMerge } from './merging/routine-merge.ts';
 
 /**
  * Where an attempt starts, and what its commits build on. It is decided once, when the workspace opens:

@@ -11,80 +11,40 @@ import { onlyResolvesConflict } from '../../protocol/task/conflict.ts';
 import { type CommitId, shortTaskId, type TaskId } from '../../protocol/values/ids.ts';
 import { type BaseKey, type BaseLease, Bases, withAccess } from '../base/bases.ts';
 import { openView } from '../base/view.ts';
-import { readSavedProgress, type SavedCheckpoint, unpackCheckpoint } from '../bundle.ts';
 import { cloneFolderName, resolveTaskFolder } from '../clone.ts';
 import { isAttributesFile, usesLfs } from '../commit/checks/lfs.ts';
-import { readCheckTrailers, withAttribution } from '../commit/commit.ts';
-import { rethrowAsBadResult } from '../commit/import.ts';
+import { withAttribution } from '../commit/commit.ts';
 import { readCommitConventions } from '../commit/sign-off.ts';
-import { changedPaths, type GitFileEntry, listTreeFiles } from '../commit/staging/index-files.ts';
+import { type GitFileEntry, listTreeFiles } from '../commit/staging/index-files.ts';
 import { freeBytesOf } from '../disk-space.ts';
 import { attemptPaths, removeFolderInBackground } from '../folders.ts';
-import { GitError, type GitOptions, type GitRemote } from '../git.ts';
+import { GitError, type GitRemote } from '../git.ts';
 import { findMergeBase, isAncestor, readCommitFile } from '../git-queries.ts';
-import { fetchCommit, type Mirror, type Mirrors, readRemoteBranches } from '../mirror.ts';
+import { type Mirror, type Mirrors, readRemoteBranches } from '../mirror.ts';
 import { copiesKeyOf } from '../other-repositories.ts';
 import { readArtifacts, readAttemptRecord } from './attempt-record.ts';
-import { type Baseline, withPristineClone } from './baseline.ts';
-import { packRetainedWork } from './pack-retained.ts';
-import { listRetainedWorkspaces, pruneRetainedWorkspaces, retainWorkspace } from './retained.ts';
-import { noMerge } from './routine-merge.ts';
-import { checkOutStartPoint, findStartPoint, hasMerge, type StartPoint } from './start-point.ts';
-import { hasUnsavedWork } from './unsaved.ts';
+import { withPristineClone } from './baseline.ts';
+import { restoreEarlierWork } from './earlier-work.ts';
+import { noMerge, type StartingMerge } from './merging/routine-merge.ts';
+import type { BasePurpose, OpenWorkspaceRequest } from './open-request.ts';
+import { listRetainedWorkspaces, pruneRetainedWorkspaces, retainWorkspace } from './retained/retained.ts';
+import { hasUnsavedWork } from './retained/unsaved.ts';
+import { hasMerge, type StartPoint } from './start-point.ts';
 import { createVisibleFolder, findVisibleFolder, removeVisibleFolderIfEmpty } from './visible-folder.ts';
 import { Workspace } from './workspace.ts';
-import type { Attempt, RestoredWork, WorkspaceContext } from './workspace-context.ts';
-
-/** How a task uses its repository's base. */
-export interface BasePolicy extends Pick<BaseKey, 'fingerprint'> {
-  /** Whether a commit with these files needs a base. A few files without a setup are quicker to check out again. */
-  readonly isNeededFor: (files: readonly GitFileEntry[]) => boolean;
-  /** The task's base branch, if a watch names it. It is then trusted, in place of the default branch. */
-  readonly watchedBranch: string | null;
-  /** Whether to leave out what the base has installed and built. */
-  readonly isCold: boolean;
-  /** False for the user's own setup command, which may need the ports or the database that the agent uses. */
-  readonly canBuildBesideAgent: boolean;
-  /** Runs the setup in a view of the trusted branch. Null if no agent will run. */
-  readonly build:
-    | ((withView: WorkspaceContext['withView'], at: Baseline, branch: string, purpose: BasePurpose) => Promise<void>)
-    | null;
-}
-
-/** An agent needs a base that is built. The checks need only its packages. */
-type BasePurpose = 'agent' | 'checks';
-
-export interface OpenWorkspaceRequest extends Attempt {
-  readonly remote: GitRemote;
-  /** The work that an earlier attempt saved. Null means a fresh start. */
-  readonly savedWork: SavedCheckpoint | null;
-  /**
-   * An earlier task that left its workspace, with unsaved work, on this PC. If set, that workspace is used instead of
-   * `savedWork`.
-   */
-  readonly retainedTaskId: TaskId | null;
-  /**
-   * Earlier, already published work on the same pull request. Only the agent's session and output are
-   * restored from it.
-   */
-  readonly publishedWork: SavedCheckpoint | null;
-  /** Returns the default commit subject, in the style of the repository's recent commit subjects. */
-  readonly formatSubject: (subjects: readonly string[]) => string;
-  /** Whether `coAuthor` is credited, or with which trailers. `readFile` reads the branch that the attempt starts from. */
-  readonly readAttribution?: (
-    readFile: (path: string) => Promise<string | null>,
-  ) => Promise<boolean | readonly string[]>;
-  /** Without it, the workspace gets a fresh clone. */
-  readonly basePolicy?: BasePolicy;
-  /** Called after the fetch and before the clone. Throw to skip the clone. */
-  readonly onFetched?: (mirror: Mirror) => Promise<void>;
-  readonly signal: AbortSignal;
-}
+import type { WorkspaceContext } from './workspace-context.ts';
 
 interface BaseUse extends Pick<WorkspaceContext, 'withView' | 'commitConventions'> {
   /** The files of the branch that the attempt starts from. */
   readonly tipFiles: readonly GitFileEntry[];
   readonly trusted: BaseKey | null;
+}
+
+interface CloneStart extends Pick<BaseUse, 'trusted'> {
+  readonly point: StartPoint;
+  /** The files of the start point's base commit. */
+  readonly files: readonly GitFileEntry[];
+  readonly checkOut: (clone: string) => Promise<StartingMerge>;
 }
 
 /** A folder in which a view can be opened. */
@@ -292,114 +252,114 @@ export class Workspaces {
     folder: ViewFolder,
     mirror: Mirror,
     request: OpenWorkspaceRequest,
-    { tipFiles, commitConventions, trusted, withView }: BaseUse,
+    baseUse: BaseUse,
   ): Promise<Workspace> {
-    const { task, identity, remote, signal } = request;
-    const { root, lease } = folder;
-    const { clone, executorDir, sessionDir, outputDir, savedWorkDir } = attemptPaths(root);
+    const { task, remote, signal } = request;
+    const { tipFiles, commitConventions, trusted } = baseUse;
+    const { root } = folder;
+    const { executorDir, sessionDir, outputDir } = attemptPaths(root);
     for (const dir of [executorDir, sessionDir, outputDir]) mkdirSync(dir);
     const title = request.formatSubject(commitConventions.recentSubjects);
-    const readFile = async (path: string) =>
-      tipFiles.some((file) => file.path === path)
-        ? readCommitFile(mirror.base.commit, path, { gitDir: mirror.dir, signal })
-        : null;
-    const coAuthor = withAttribution(request.coAuthor, (await request.readAttribution?.(readFile)) ?? true);
-    const retainedScratch = join(root, 'kept');
-    const savedWork = await this.#findEarlierWork(retainedScratch, mirror, title, { ...request, coAuthor });
-    if (savedWork !== null) await fetchCommit(mirror.dir, remote, savedWork.base, signal);
-    const restoredWork = savedWork === null ? null : await restoreCheckpoint(root, mirror.dir, savedWork, signal);
-    const startRequest = { task, mirror, savedWork, savedWorkDir, scratch: join(root, 'restored'), identity, signal };
-    const point = await findStartPoint(startRequest);
+    const coAuthor = await resolveCoAuthor(request, mirror, tipFiles);
+    const restoreRequest = { ...request, coAuthor, root, workFolder: this.#workFolder, mirror, title };
+    const { checkOut, ...earlierWork } = await restoreEarlierWork(restoreRequest);
+    const { point, hasEarlierWork } = earlierWork;
     const { base } = point;
-    const { publishedWork } = request;
-    const filesChangedSinceSession =
-      publishedWork === null
-        ? await listChangesSinceSaved(savedWork, point, { gitDir: savedWorkDir, signal })
-        : await restoreSession(root, mirror, publishedWork, signal);
-    await cleanUp(retainedScratch);
     const files = base === mirror.base.commit ? tipFiles : await listTreeFiles(base, { gitDir: mirror.dir, signal });
     const hasLfs = files.some(isAttributesFile) && (await usesLfs(mirror.dir, base, signal));
+    const { view, cwd, merge } = await this.#openClone(folder, mirror, request, { point, files, trusted, checkOut });
+    const isResolvedByPeer = merge.isRoutine && !hasEarlierWork && onlyResolvesConflict(task.body);
+    return new Workspace({
+      ...request,
+      ...earlierWork,
+      ...this.#createViewPreparation(folder, request, baseUse),
+      coAuthor: isResolvedByPeer ? null : coAuthor,
+      root,
+      mirror,
+      refreshMirror: (refreshSignal) => this.#tryRefreshMirror(remote, refreshSignal),
+      submodules: view.submodules,
+      usesLfs: hasLfs,
+      title,
+      commitConventions,
+      conflicts: merge.conflicts,
+      isResolvedByPeer,
+      files,
+      view,
+      cwd,
+    });
+  }
+
+  /** Opens the agent's view at the base commit, and applies the earlier work to it. */
+  async #openClone(
+    { root, lease }: ViewFolder,
+    mirror: Mirror,
+    { task, identity, remote, others, basePolicy, signal }: OpenWorkspaceRequest,
+    { point, files, trusted, checkOut }: CloneStart,
+  ) {
+    const { clone } = attemptPaths(root);
     let merge = noMerge;
     const apply = async (): Promise<void> => {
-      merge = await checkOutStartPoint(clone, point, startRequest);
+      merge = await checkOut(clone);
     };
     const work = { hasMerge: hasMerge(point), apply };
     const view = await openView({
       root,
       lease,
-      isCold: request.basePolicy?.isCold ?? false,
+      isCold: basePolicy?.isCold ?? false,
       trustedTip: trusted?.tip ?? null,
       mirrorDir: mirror.dir,
       mirrors: this.#mirrors,
       remote,
       identity,
-      others: request.others,
+      others,
       isInPlace: !this.#sandboxRemapsClones,
       branch: resultBranchOf(task),
-      commit: base,
+      commit: point.base,
       files,
-      work: point.saved !== base || work.hasMerge ? work : undefined,
+      work: point.saved !== point.base || work.hasMerge ? work : undefined,
       signal,
     });
-    const { submodules } = view;
     const cwd = await resolveTaskFolder(clone, task.body.path).catch((error: unknown) => {
-      for (const { release } of submodules.mirrors) release();
+      for (const { release } of view.submodules.mirrors) release();
       throw error;
     });
-    const refreshMirror = async (signal: AbortSignal): Promise<boolean> => {
-      const handle = await this.#mirrors.acquire(remote, signal).catch(() => null);
-      handle?.release();
-      return handle !== null;
-    };
-    let prepared = Promise.resolve();
-    const prepareView = (): void => {
-      if (trusted === null) return;
-      this.bases.prepare(trusted);
-      // After a failure, `withView` tries again.
-      if (request.basePolicy?.canBuildBesideAgent)
-        prepared = this.#catchUpBase(trusted, withView, request).catch(() => {});
-    };
-    const isResolvedByPeer = merge.isRoutine && savedWork === null && onlyResolvesConflict(task.body);
-    return new Workspace({
-      ...request,
-      coAuthor: isResolvedByPeer ? null : coAuthor,
-      root,
-      closeFolder: (fate) => prepared.then(() => folder.close(fate)),
-      mirror,
-      refreshMirror,
-      submodules,
-      usesLfs: hasLfs,
-      title,
-      commitConventions,
-      filesChangedSinceSession,
-      conflicts: merge.conflicts,
-      isResolvedByPeer,
-      point,
-      files,
-      view,
-      withView: (at, action) => prepared.then(() => withView(at, action)),
-      prepareView,
-      cwd,
-      hasEarlierWork: savedWork !== null,
-      savedProgress: savedWork && (await readSavedProgress({ gitDir: savedWorkDir, signal })),
-      restoredWork: request.retainedTaskId === null && point.isAsSaved ? restoredWork : null,
-    });
+    return { view, cwd, merge };
   }
 
-  /** Returns the saved work to continue from. A retained workspace is first packed into `scratch`. */
-  async #findEarlierWork(
-    scratch: string,
-    { dir }: Mirror,
-    title: string,
+  /** The view for the checks is prepared while the agent works. Using a view or closing the folder waits for that. */
+  #createViewPreparation(
+    folder: ViewFolder,
     request: OpenWorkspaceRequest,
-  ): Promise<SavedCheckpoint | null> {
-    const { retainedTaskId, savedWork } = request;
-    if (retainedTaskId === null) return savedWork;
-    const paths = { workFolder: this.#workFolder, mirrorDir: dir, scratch };
-    // A git failure here means that the retained workspace is corrupt. Do not throw a GitError: `open` would blame the
-    // mirror and delete it.
-    return packRetainedWork(retainedTaskId, { ...request, ...paths, title }).catch(rethrowAsBadResult);
+    { trusted, withView }: BaseUse,
+  ): Pick<WorkspaceContext, 'prepareView' | 'withView' | 'closeFolder'> {
+    let prepared = Promise.resolve();
+    return {
+      prepareView: () => {
+        if (trusted === null) return;
+        this.bases.prepare(trusted);
+        // After a failure, `withView` tries again.
+        if (request.basePolicy?.canBuildBesideAgent)
+          prepared = this.#catchUpBase(trusted, withView, request).catch(() => {});
+      },
+      withView: (at, action) => prepared.then(() => withView(at, action)),
+      closeFolder: (fate) => prepared.then(() => folder.close(fate)),
+    };
   }
+
+  async #tryRefreshMirror(remote: GitRemote, signal: AbortSignal): Promise<boolean> {
+    const handle = await this.#mirrors.acquire(remote, signal).catch(() => null);
+    handle?.release();
+    return handle !== null;
+  }
+}
+
+/** Applies the attribution settings of the branch that the attempt starts from. */
+async function resolveCoAuthor(request: OpenWorkspaceRequest, mirror: Mirror, tipFiles: readonly GitFileEntry[]) {
+  const readFile = async (path: string) =>
+    tipFiles.some((file) => file.path === path)
+      ? readCommitFile(mirror.base.commit, path, { gitDir: mirror.dir, signal: request.signal })
+      : null;
+  return withAttribution(request.coAuthor, (await request.readAttribution?.(readFile)) ?? true);
 }
 
 /** Names the base that the task uses. Returns null if it needs none, or if no branch can be trusted. */
@@ -425,43 +385,4 @@ async function findDefaultBranch({ base, branches }: Mirror, { task, remote, sig
   const found = await readRemoteBranches(remote, signal).catch(() => null);
   if (found === null || !isCheckout) return found?.defaultBranch;
   return found.originDefaultBranch ?? ['main', 'master'].find((name) => branches.has(name)) ?? found.defaultBranch;
-}
-
-/** Returns the files that differ from the saved work because it has moved to a newer commit. Null if it has not. */
-const listChangesSinceSaved = async (savedWork: SavedCheckpoint | null, { saved }: StartPoint, options: GitOptions) =>
-  savedWork === null || savedWork.commit === saved ? null : changedPaths(savedWork.commit, saved, options);
-
-/** Restores the session and the output of published work. Returns the files that changed since that session. */
-async function restoreSession(
-  root: string,
-  { dir, base }: Mirror,
-  publishedWork: SavedCheckpoint,
-  signal: AbortSignal,
-) {
-  await restoreCheckpoint(root, dir, publishedWork, signal);
-  if (!publishedWork.hasSession) return null;
-  const { savedWorkDir: gitDir } = attemptPaths(root);
-  return changedPaths(publishedWork.commit, base.commit, { gitDir, signal });
-}
-
-async function restoreCheckpoint(
-  root: string,
-  mirrorDir: string,
-  savedWork: SavedCheckpoint,
-  signal: AbortSignal,
-): Promise<RestoredWork> {
-  const scratch = join(root, 'restored');
-  await mkdir(scratch, { recursive: true });
-  const { savedWorkDir: gitDir, sessionDir, outputDir } = attemptPaths(root);
-  const unpackRequest = {
-    ...savedWork,
-    gitDir,
-    mirrorDir,
-    sessionDir: savedWork.hasSession ? sessionDir : null,
-    outputDir,
-    scratch,
-    signal,
-  };
-  const contents = await unpackCheckpoint(unpackRequest);
-  return { ...contents, ...(await readCheckTrailers(savedWork.commit, { gitDir, signal })) };
 }

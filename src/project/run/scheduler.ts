@@ -1,4 +1,4 @@
-import { availableParallelism, cpus } from 'node:os';
+import { availableParallelism } from 'node:os';
 import { setTimeout as delay } from 'node:timers/promises';
 
 export interface ScheduledTask {
@@ -9,20 +9,7 @@ export interface ScheduledTask {
   readonly run: (signal: AbortSignal, isBeside: boolean) => Promise<void>;
 }
 
-/** Returns a function that tells whether there was room for one more job since its last call. */
-export type IdleMeter = () => () => boolean;
-
 const sampleMs = 200;
-
-export const measureIdleCores: IdleMeter = () => {
-  const sample = () => ({ atMs: performance.now(), idleMs: cpus().reduce((sum, { times }) => sum + times.idle, 0) });
-  let last = sample();
-  return () => {
-    const before = last;
-    last = sample();
-    return last.idleMs - before.idleMs > (last.atMs - before.atMs) / 2;
-  };
-};
 
 interface ScheduleRequest {
   /** Returns the tasks that have not ended, in their order. It is asked again whenever one ends. */

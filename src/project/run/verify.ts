@@ -1,4 +1,6 @@
 /** Performs the runs that `plan/plan.ts` asks for. */
+
+import type { IdleCoresMeter } from '../../base/systems/idle-cores.ts';
 import { isTestFile, mayHoldTests } from '../../ecosystems/table.ts';
 import type { Verdict } from '../judge/verdict.ts';
 import { withDependencyJobs } from '../pipeline.ts';
@@ -9,7 +11,7 @@ import type { EndedRun, PlanInput, PlannedJob, PlannedWay, Run } from '../plan/s
 import type { CheckEdits, TestEdit } from '../read/test-edits.ts';
 import { isTimeout, type JobResult } from '../results.ts';
 import { runJob, runWay, type Target } from './job.ts';
-import { type IdleMeter, type ScheduledTask, schedule } from './scheduler.ts';
+import { type ScheduledTask, schedule } from './scheduler.ts';
 import { type Deadline, limitDeadline } from './shell/shell.ts';
 import type { StartingCommit } from './starting-commit.ts';
 
@@ -26,7 +28,7 @@ export interface VerifyRequest extends Pick<PlanInput, 'mustPass'> {
   /** The suites in which an earlier commit of this attempt has failed a test. */
   readonly failedSuiteIds: Set<string>;
   /** Null if two jobs would share their ports or their database. */
-  readonly idleMeter: IdleMeter | null;
+  readonly idleMeter: (() => IdleCoresMeter) | null;
   readonly deadline: Deadline;
   readonly onNotice: (text: string) => void;
 }
@@ -56,11 +58,11 @@ class Verification {
 
   async run(): Promise<Verdict> {
     const { start, failedSuiteIds, idleMeter, deadline } = this.#request;
-    const isIdle = idleMeter?.();
+    const idleCores = idleMeter?.();
     await schedule({
       plan: () => planRuns(this.#input).map((run) => this.#toTask(run)),
       // An install leaves cores idle too. The other jobs get its result if they wait.
-      hasIdleCore: isIdle ? () => isIdle() && this.#isInstalled : null,
+      hasIdleCore: idleCores ? () => idleCores() > 0.5 && this.#isInstalled : null,
       signal: deadline.signal,
     });
     const input = this.#input;

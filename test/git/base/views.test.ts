@@ -5,7 +5,8 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { Mirrors } from '../../../src/git/mirror.ts';
 import type { PristineClone } from '../../../src/git/workspace/baseline.ts';
-import { type BasePolicy, Workspaces } from '../../../src/git/workspace/workspaces.ts';
+import type { BasePolicy } from '../../../src/git/workspace/open-request.ts';
+import { Workspaces } from '../../../src/git/workspace/workspaces.ts';
 import { agent, check, committed, requestFor, runAgent, signal, useWorkspaces } from '../support.ts';
 
 const peer = useWorkspaces();

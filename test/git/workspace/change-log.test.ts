@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { isChangeLog, keepsEntries, mergeChangeLog } from '../../../src/git/workspace/change-log.ts';
+import { isChangeLog, keepsEntries, mergeChangeLog } from '../../../src/git/workspace/merging/change-log.ts';
 
 /** In these tests, `|` ends a line. */
 const toText = (lines: string): string => lines.replaceAll('|', '\n');

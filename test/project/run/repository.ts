@@ -3,12 +3,12 @@ import { mkdtempSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeEach, vi } from 'vitest';
 import { formatVerdictSection, toCheckRows } from '../../../src/agents/testing/verdict-text.ts';
+import type { IdleCoresMeter } from '../../../src/base/systems/idle-cores.ts';
 import { findCheckEdits, type TestEdit } from '../../../src/project/read/test-edits.ts';
 import { Checkout } from '../../../src/project/run/checkout.ts';
 import type { Target } from '../../../src/project/run/job.ts';
 import { CheckMemory } from '../../../src/project/run/memory.ts';
 import { listUnknownJobs, rehearse } from '../../../src/project/run/rehearse.ts';
-import type { IdleMeter } from '../../../src/project/run/scheduler.ts';
 import { StartingCommit } from '../../../src/project/run/starting-commit.ts';
 import { verifyChange } from '../../../src/project/run/verify.ts';
 import { noSandbox } from '../../../src/sandbox/sandbox.ts';
@@ -30,7 +30,7 @@ interface VerifyOptions {
   readonly failedSuiteIds?: Set<string>;
   /** What the PC has installed. */
   readonly tools?: string;
-  readonly idleMeter?: IdleMeter;
+  readonly idleMeter?: () => IdleCoresMeter;
 }
 
 /** Checks commits with real commands, but without a sandbox or an agent. Each call is a task of a restarted peer. */

@@ -49,7 +49,7 @@ test('idle cores never change a verdict', async ({ skip }) => {
     };
     const verifyWith = async (isIdle: boolean) => {
       // Other tools give each verdict an empty memory.
-      const options = { idleMeter: () => () => isIdle, tools: crypto.randomUUID() };
+      const options = { idleMeter: () => () => (isIdle ? 1 : 0), tools: crypto.randomUUID() };
       const { type, problem, failures, rows } = await verify(files, { 'a.c': 'int a;' }, options);
       return { type, problem, failed: failures.map(({ command }) => command), rows };
     };

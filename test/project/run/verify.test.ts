@@ -339,7 +339,7 @@ test('a job runs beside the tests where a core is idle, and a failure is repeate
     ...withJob(['[ -e "$HOME/tested" ] || { touch "$HOME/beside"; [ ! -s a.c ]; }']),
     'run.sh': 'until [ -e "$HOME/beside" ]; do sleep 0.05; done; touch "$HOME/tested"; echo ok 1',
   };
-  const { type, rows } = await verify(files, harmless, { idleMeter: () => () => true });
+  const { type, rows } = await verify(files, harmless, { idleMeter: () => () => 1 });
   expect([type, rows]).toEqual(['passed', ['make test passed 1', 'check passed']]);
 });
 
@@ -349,7 +349,7 @@ test('tests that fail on both commits only while they run side by side are repea
   const hasMet = '[ "$(wc -l < "$HOME/runs")" -ge 2 ]';
   const meet = `echo >> "$HOME/runs"; [ "$(wc -l < "$HOME/runs")" -gt 2 ] || { until ${hasMet}; do sleep 0.05; done; false; }`;
   const files = { ...suite, 'run.sh': `if ${meet}; then echo ok 1; else echo not ok 1; exit 1; fi` };
-  expect((await verify(files, harmless, { idleMeter: () => () => true })).type).toBe('passed');
+  expect((await verify(files, harmless, { idleMeter: () => () => 1 })).type).toBe('passed');
 });
 
 test('a count that runs beside failing tests also serves to compare them', async ({ skip }) => {
@@ -359,7 +359,7 @@ test('a count that runs beside failing tests also serves to compare them', async
   const onChange = `${waitFor('counting')}; touch "$HOME/failed"; echo not ok 1; exit 1`;
   const onStart = `touch "$HOME/counting"; ${waitFor('failed')}; sleep 0.5; echo ok 1`;
   const files = { ...suite, 'run.sh': `if [ -s a.c ]; then ${onChange}; else ${onStart}; fi` };
-  const { type, ran } = await verify(files, harmless, { idleMeter: () => () => true });
+  const { type, ran } = await verify(files, harmless, { idleMeter: () => () => 1 });
   expect([type, ran.toSorted()]).toEqual(['failed', ['change: make test', 'change: make test', 'start: make test']]);
 });
 

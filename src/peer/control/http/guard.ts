@@ -4,11 +4,11 @@ import type { HttpBindings } from '@hono/node-server';
 import type { Context, MiddlewareHandler } from 'hono';
 import { getCookie } from 'hono/cookie';
 import { isSameToken } from '../../../base/secrets/values.ts';
+import { TokenBucket } from '../../../base/token-bucket.ts';
 import { errorResponse } from '../errors.ts';
 import { type Access, AccessLevels } from '../routes.ts';
 import { isEncrypted } from './encryption.ts';
 import type { PageAuthenticator } from './sign-in.ts';
-import { TokenBucket } from './token-bucket.ts';
 
 /**
  * Middleware that rejects requests from the web pages of other sites. The `Host` check stops DNS rebinding, and the

@@ -1,11 +1,11 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { TokenBucket } from '../../../../src/base/token-bucket.ts';
 import type { ControlAppDeps } from '../../../../src/peer/control/app.ts';
 import type { HttpRateLimiters } from '../../../../src/peer/control/http/guard.ts';
 import { type HttpApi, openHttpApi } from '../../../../src/peer/control/http/server.ts';
 import type { PageAccess } from '../../../../src/peer/control/http/sign-in.ts';
-import { TokenBucket } from '../../../../src/peer/control/http/token-bucket.ts';
 import { type ControlServer, serveControl } from '../../../../src/peer/control/server.ts';
 import type { FakeService } from '../fake-service.ts';
 

@@ -5,10 +5,10 @@
 import { isUtf8 } from 'node:buffer';
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import type { CommitId } from '../../protocol/values/ids.ts';
-import { addToIndex, blobIdOf, diffTrees, filterByAttribute } from '../commit/staging/index-files.ts';
-import { type GitOptions, git } from '../git.ts';
-import { findMergeBase, gitBytes, gitOutput } from '../git-queries.ts';
+import type { CommitId } from '../../../protocol/values/ids.ts';
+import { addToIndex, blobIdOf, diffTrees, filterByAttribute } from '../../commit/staging/index-files.ts';
+import { type GitOptions, git } from '../../git.ts';
+import { findMergeBase, gitBytes, gitOutput } from '../../git-queries.ts';
 import { isChangeLog, keepsEntries, mergeChangeLog, type Versions } from './change-log.ts';
 
 /** The merge that a clone's files hold at the start of an attempt. */

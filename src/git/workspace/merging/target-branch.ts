@@ -1,14 +1,14 @@
-import { awaitAll } from '../../base/await-all.ts';
-import type { CommitId } from '../../protocol/values/ids.ts';
-import { type GitFileEntry, isGitlink, listTreeFiles } from '../commit/staging/index-files.ts';
-import { attemptPaths } from '../folders.ts';
-import { hasCommit, isAncestor } from '../git-queries.ts';
-import { type Base, readBranchTip, readDefaultBase } from '../mirror.ts';
-import { type Baseline, findBaseline, type ViewTarget } from './baseline.ts';
+import { awaitAll } from '../../../base/await-all.ts';
+import type { CommitId } from '../../../protocol/values/ids.ts';
+import { type GitFileEntry, isGitlink, listTreeFiles } from '../../commit/staging/index-files.ts';
+import { attemptPaths } from '../../folders.ts';
+import { hasCommit, isAncestor } from '../../git-queries.ts';
+import { type Base, readBranchTip, readDefaultBase } from '../../mirror.ts';
+import { type Baseline, findBaseline, type ViewTarget } from '../baseline.ts';
+import type { WorkCommits } from '../work-commits.ts';
+import type { WorkingTree } from '../working-tree.ts';
+import type { FetchResult, WorkspaceContext } from '../workspace-context.ts';
 import { buildMergeScript, commitOnlyPaths, createTrialMerge, listNewCommits, type TrialMerge } from './trial-merge.ts';
-import type { WorkCommits } from './work-commits.ts';
-import type { WorkingTree } from './working-tree.ts';
-import type { FetchResult, WorkspaceContext } from './workspace-context.ts';
 
 export interface PendingMerge extends Base {
   readonly conflicts: readonly string[];

@@ -1,15 +1,15 @@
 /** Commits that only the checks see. They are never published. */
 
 import { join } from 'node:path';
-import { shellQuote } from '../../base/console-text.ts';
-import type { CommitId } from '../../protocol/values/ids.ts';
-import { commitTree } from '../commit/commit.ts';
-import { type MergeContext, tryMerge } from '../commit/merge.ts';
-import { addToIndex, removeFromIndex, withWorkTree } from '../commit/staging/index-files.ts';
-import { git } from '../git.ts';
-import { findMergeBases, gitList, gitOutput } from '../git-queries.ts';
-import type { ViewTarget } from './baseline.ts';
-import { mergeMessageOf } from './start-point.ts';
+import { shellQuote } from '../../../base/console-text.ts';
+import type { CommitId } from '../../../protocol/values/ids.ts';
+import { commitTree } from '../../commit/commit.ts';
+import { type MergeContext, tryMerge } from '../../commit/merge.ts';
+import { addToIndex, removeFromIndex, withWorkTree } from '../../commit/staging/index-files.ts';
+import { git } from '../../git.ts';
+import { findMergeBases, gitList, gitOutput } from '../../git-queries.ts';
+import type { ViewTarget } from '../baseline.ts';
+import { mergeMessageOf } from '../start-point.ts';
 
 export type TrialMerge =
   /** The work contains the base branch's tip already. */

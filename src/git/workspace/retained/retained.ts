@@ -1,10 +1,10 @@
 import { mkdir, readdir, rename } from 'node:fs/promises';
 import { basename, join } from 'node:path';
-import { cleanUp } from '../../base/files/remove.ts';
-import { compareStrings } from '../../protocol/values/compare-strings.ts';
-import type { TaskId } from '../../protocol/values/ids.ts';
-import { sizeOnDisk } from '../folders.ts';
-import { readAttemptRecord } from './attempt-record.ts';
+import { cleanUp } from '../../../base/files/remove.ts';
+import { compareStrings } from '../../../protocol/values/compare-strings.ts';
+import type { TaskId } from '../../../protocol/values/ids.ts';
+import { sizeOnDisk } from '../../folders.ts';
+import { readAttemptRecord } from '../attempt-record.ts';
 
 /** The folder of a finished attempt whose work exists nowhere else: `work/kept-<task>-<attempt>-<timestamp>`. */
 export interface RetainedWorkspace {

@@ -1,13 +1,13 @@
 import { join } from 'node:path';
-import { shortTaskId, type TaskId } from '../../protocol/values/ids.ts';
-import type { SavedCheckpoint } from '../bundle.ts';
-import { WorkspaceError } from '../errors.ts';
-import { attemptPaths } from '../folders.ts';
-import { isStillGranted } from '../other-repositories.ts';
-import { readArtifacts, readAttemptRecord } from './attempt-record.ts';
-import { bundleWork } from './bundle-work.ts';
+import { shortTaskId, type TaskId } from '../../../protocol/values/ids.ts';
+import type { SavedCheckpoint } from '../../bundle.ts';
+import { WorkspaceError } from '../../errors.ts';
+import { attemptPaths } from '../../folders.ts';
+import { isStillGranted } from '../../other-repositories.ts';
+import { readArtifacts, readAttemptRecord } from '../attempt-record.ts';
+import { bundleWork } from '../bundle-work.ts';
+import { commitMetadataOf, type TitledAttempt } from '../workspace-context.ts';
 import { listRetainedWorkspaces } from './retained.ts';
-import { commitMetadataOf, type TitledAttempt } from './workspace-context.ts';
 
 /** A request to continue from a retained workspace: a folder with unsaved work that an earlier task left on this PC. */
 export interface PackRetainedRequest extends TitledAttempt {

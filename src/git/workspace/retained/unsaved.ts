@@ -1,12 +1,12 @@
 import { randomUUID } from 'node:crypto';
 import { mkdir, stat } from 'node:fs/promises';
 import { join } from 'node:path';
-import { cleanUp } from '../../base/files/remove.ts';
-import type { ReadWorkRequest } from '../commit/import.ts';
-import { findNestedRepositories } from '../commit/repositories.ts';
-import { readWork } from '../commit/snapshot.ts';
-import { findStrandedWork } from '../commit/stranded-work.ts';
-import { attemptPaths, makeReadableForGit } from '../folders.ts';
+import { cleanUp } from '../../../base/files/remove.ts';
+import type { ReadWorkRequest } from '../../commit/import.ts';
+import { findNestedRepositories } from '../../commit/repositories.ts';
+import { readWork } from '../../commit/snapshot.ts';
+import { findStrandedWork } from '../../commit/stranded-work.ts';
+import { attemptPaths, makeReadableForGit } from '../../folders.ts';
 
 export interface UnsavedWorkRequest
   extends Pick<ReadWorkRequest, 'mirrorDir' | 'base' | 'artifacts' | 'submodules' | 'setUpAtMs'> {
