@@ -42,7 +42,12 @@ export interface CliProfile {
 
 export const anthropicProfile = {
   name: 'anthropic',
-  variables: { ANTHROPIC_API_KEY: 'token', ANTHROPIC_BASE_URL: 'url', ANTHROPIC_MODEL: 'text' },
+  variables: {
+    ANTHROPIC_API_KEY: 'token',
+    ANTHROPIC_BASE_URL: 'url',
+    ANTHROPIC_MODEL: 'text',
+    ANTHROPIC_WORKSPACE_ID: 'text',
+  },
   loginHints: { 'api-key': { label: 'API key', set: 'a valid ANTHROPIC_API_KEY' } },
   coAuthor: { name: 'Claude', email: 'noreply@anthropic.com' },
 } as const satisfies AgentProfile;
