@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { says, stalledStream, turn, uses } from '../../support/messages-api/script.ts';
 import { MessagesApi } from '../../support/messages-api/server.ts';
+import { isLongRun } from '../../support/vitest/long-run.ts';
 import { waitFor } from '../../support/wait.ts';
 import { generalists, Scene, slug } from '../support.ts';
 
@@ -64,12 +65,16 @@ async function interrupt(scene: Scene, id: string, how: 'kill -9' | 'peer stop')
   await scene.task('alpha', id, 'the next attempt', hasGoneOn);
 }
 
-it.each([
-  ['kill -9', 1],
+const interruptions = [
   ['peer stop', 1],
   ['kill -9', 2],
+  ['kill -9', 1],
   ['peer stop', 2],
-] as const)('%s during the checks, a repair and a review repeats no ended turn, with %d PCs', async (how, count) => {
+] as const;
+/** The first two cases have each way to stop, and each size of the mesh. */
+const cases = isLongRun ? interruptions : interruptions.slice(0, 2);
+
+it.each(cases)('%s during the checks, a repair and a review repeats no ended turn, with %d PCs', async (how, count) => {
   await using model = await startModel('hallo');
   await using scene = await startScene(model.api, count, { review: 'anthropic', maxFixes: 1 });
   const id = await submit(scene);

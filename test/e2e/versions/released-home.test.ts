@@ -18,7 +18,7 @@ import { beginWork, cloneIn, commitSchedules, inClone } from '../person.ts';
 import { Scene, slug } from '../support.ts';
 
 /** The second release was the first with members and costs. */
-const updatingReleases = isLongRun ? releases.slice(1) : (['second', latestRelease] as const);
+const updatingReleases = isLongRun ? releases.slice(1) : [latestRelease];
 
 it.skipIf(whyNotReleased !== null).each(updatingReleases)(
   whyNotReleased ?? 'the %s release updates itself to this version, and members, costs and dismissals remain',

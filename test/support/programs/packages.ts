@@ -27,11 +27,19 @@ export const packFolder = (folder: string, built: string): Promise<string> =>
     for (const name of ['dist', 'package.json']) cpSync(join(built, name), join(unpacked, name), { recursive: true });
   });
 
+async function packBuild(folder: string): Promise<Buffer> {
+  await run('npm', ['pack', '--ignore-scripts', '--pack-destination', folder], { cwd: root });
+  return readFileSync(join(folder, readdirSync(folder)[0] ?? ''));
+}
+
+/** `npm pack` reads the whole tree of dependencies, which takes seconds, so the tests of a file share its result. */
+let packedBuild: Promise<Buffer> | undefined;
+
 async function repack(folder: string, change: (unpacked: string) => void): Promise<string> {
   const made = mkdtempSync(join(folder, 'pack-'));
-  await run('npm', ['pack', '--ignore-scripts', '--pack-destination', made], { cwd: root });
-  const [packed = ''] = readdirSync(made);
-  await run('tar', ['-xzf', packed], { cwd: made });
+  packedBuild ??= packBuild(made);
+  writeFileSync(join(made, 'build.tgz'), await packedBuild);
+  await run('tar', ['-xzf', 'build.tgz'], { cwd: made });
   change(join(made, 'package'));
   const { version } = JSON.parse(readFileSync(join(made, 'package', 'package.json'), 'utf8'));
   mkdirSync(join(folder, 'packages'), { recursive: true });

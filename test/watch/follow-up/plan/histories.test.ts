@@ -3,6 +3,7 @@
 
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
+import { isLongRun } from '../../../support/vitest/long-run.ts';
 import { PullWorld } from './world.ts';
 
 const minute = 60_000;
@@ -88,7 +89,7 @@ test('in any history, each request gets one answer, each event one run, and the 
     await leaveAlone(world);
     expect([world.isResting, world.tasks.length]).toEqual([true, tasks]);
   });
-  await fc.assert(property, { numRuns: 1_000 });
+  await fc.assert(property, { numRuns: isLongRun ? 1_000 : 200 });
   expect([...seen].sort()).toEqual(['comment', 'rerun', 'submit', 'update-branch', 'warn']);
 });
 
