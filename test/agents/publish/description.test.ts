@@ -11,6 +11,7 @@ import { findLinks } from '../../../src/forge/text/markdown/rewrite.ts';
 import { defaultSetup } from '../../../src/project/settings.ts';
 import type { TaskBody } from '../../../src/protocol/record.ts';
 import { resultBranchOf } from '../../../src/protocol/task/branch-names.ts';
+import { promptKey } from '../../../src/protocol/values/task-key.ts';
 import { noSandboxFactory } from '../../../src/sandbox/sandbox.ts';
 import { withSharedAccess } from '../../../src/sandbox/sharing.ts';
 import { sandboxesFor, whyNoSandbox } from '../../sandbox/support.ts';
@@ -129,7 +130,11 @@ describe('a follow-up', () => {
     await first.published();
   });
 
-  function followUp(command: string, why: 'reviews' | 'checks' = 'reviews', changes: Partial<TaskBody> = {}): Attempt {
+  function followUp(
+    command: string,
+    why: 'reviews' | 'checks' | 'conflict' = 'reviews',
+    changes: Partial<TaskBody> = {},
+  ): Attempt {
     const { task } = first.job;
     const source = { type: 'pull', number: 1, url: 'u', branch: resultBranchOf(task), why } as const;
     const savedSession = savedWork(task, first.reports.lastCheckpoint) ?? undefined;
@@ -143,6 +148,17 @@ describe('a follow-up', () => {
   }
   const personEdits = () =>
     pc.forge.updatePullText(1, { body: pull().body.replace('blue.', 'navy.<!-- unseen -->').replaceAll('\n', '\r\n') });
+
+  test("that merges without an agent does not repeat the last agent's change of the text", async () => {
+    const review = followUp(`echo ours >> a.txt; ${describes('# Show the basket\n\nIt is still blue.')}`);
+    await review.answered();
+    await personEdits();
+    pc.personPushes({ '.gitattributes': 'a.txt merge=union\n', 'a.txt': 'a\ntheirs\n' });
+    const replies = [...pc.forge.replies];
+    const savedSession = savedWork(review.job.task, review.reports.lastCheckpoint) ?? undefined;
+    await followUp('exit 1', 'conflict', { key: promptKey('conflict'), base: 'main', savedSession }).answered();
+    expect(pc.forge.replies).toEqual(replies);
+  });
 
   test('gets the present text, and changes it without a commit or a second upload', async () => {
     await followUp(`cp ${file} ${pc.folder}/given; ${describes('# Show the basket\n\n![New](cart.png)')}`).answered();

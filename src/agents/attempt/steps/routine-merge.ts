@@ -1,4 +1,5 @@
 import { toFiles } from '../../checkpoint/restore-progress.ts';
+import { writePresentText } from '../../description/present-text.ts';
 import { noProgress, type Progress } from '../progress/progress.ts';
 import { recommitted } from '../progress/transitions.ts';
 import type { OpenAttempt } from './open-attempt.ts';
@@ -12,6 +13,8 @@ export async function commitRoutineMerge({ context }: OpenAttempt): Promise<Prog
   if (!workspace.target.isResolvedByPeer) return null;
   const files = toFiles(await workspace.commits.takeSnapshot(signal));
   if (files.type !== 'change') return null;
+  // The restored output may hold the last agent's change of the description, which is published already.
+  await writePresentText(workspace.outputDir, null, false);
   reportProgress('the conflict needs no agent: the lines of both sides are kept');
   return recommitted(noProgress, files);
 }
