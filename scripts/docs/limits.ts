@@ -146,7 +146,7 @@ limit only if its row names a setting.
 | Allowed bots for each watched repository | ${Limits.botsPerWatch} |
 | Largest value of \`--max-open\` | ${Limits.maxOpen} |
 | Other repositories that a task can read with \`--with\` | ${Limits.otherRepositories} |
-| Size of the options of one watched repository | ${Limits.unknownFields} bytes. The values of \`--base\`, \`--with\`, \`--ignore-check\` and \`--only-from\` share about 150 of these bytes. Each login for \`--only-from\` takes its own length, plus up to 12 bytes. |
+| Size of the options of one watched repository | ${Limits.unknownFields} bytes. The values of \`--base\`, \`--with\`, \`--requires\`, \`--ignore-check\`, \`--review-bot\` and \`--only-from\` share about 150 of these bytes. Each login for \`--only-from\` takes its own length, plus up to 12 bytes. |
 | Length of the branch name for \`peer watch --base\` | ${Limits.baseBranchName} bytes, if the name also fits into the size of the options |
 | Time between two polls of a repository | [${duration(pollIntervalMs)}, or ${duration(activePollIntervalMs)}](../guides/github.md#polling) after activity |
 | Age of a label or a comment that can still start work | [${duration(maxCommandAgeMs)}](comments-and-labels.md#old-commands), or less if [${count(Limits.tombstones)} tasks](comments-and-labels.md#old-commands) end in that time |

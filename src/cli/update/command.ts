@@ -13,7 +13,7 @@ export function addUpdateCommand(program: Command, context: Context): void {
   program
     .command('update')
     .description('update issue-mesh; a running peer hands over its tasks and restarts')
-    .argument('<source>', 'a package file, a checkout, an unpacked package, or a version in the npm registry')
+    .argument('<source>', 'a package file, a checkout, or an unpacked package')
     .option('--all', 'update all PCs of the mesh, one at a time; offline PCs update when they come back')
     .option('--yes', 'with --all: do not ask for confirmation')
     .option('--json', 'as JSON')
