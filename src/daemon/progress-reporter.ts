@@ -110,7 +110,7 @@ export function toReportedTask(view: TaskView, watches: Watches = []): ReportedT
   const isApproved = order === 'approve' || (source.type !== 'pull' && source.plan === 'approved');
   const phase = terminalPhaseOf(view.state);
   const question = phase?.name === 'failed' ? phase.question : null;
-  const { hasUnreadEdit } = conversationOf(view.task.body);
+  const { hasUnreadEdit, hasUnreadReply } = conversationOf(view.task.body);
   const task = taskJson({ ...view, progress: null }, noRoundLinks, watches);
-  return { task, base, answers, isApproved, question, hasUnreadEdit };
+  return { task, base, answers, isApproved, question, hasUnreadEdit, hasUnreadReply };
 }

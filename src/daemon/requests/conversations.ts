@@ -92,8 +92,7 @@ export class Conversations implements ConversationReader {
     const timer = setTimeout(() => timeout.reject(lateError), readTimeoutMs);
     try {
       const { draft } = await Promise.race([this.reread(earlier, { known }), timeout.promise]);
-      const notice = `somebody without write access may have edited ${name}, so the agent keeps the earlier description: to pass the new text on, send it yourself`;
-      return { draft, notices: conversationOf(draft).hasUnreadEdit ? [notice] : [] };
+      return { draft, notices: listUnreadNotices(draft, name) };
     } catch (error) {
       if (!(error instanceof ForgeError)) throw error;
       const reason = `the agent gets the earlier text of ${name}, which could not be read again: ${error.message}`;
@@ -103,4 +102,11 @@ export class Conversations implements ConversationReader {
       clearTimeout(timer);
     }
   }
+}
+
+function listUnreadNotices(draft: Draft, name: string): readonly string[] {
+  const { hasUnreadEdit, hasUnreadReply } = conversationOf(draft);
+  const edit = `somebody without write access may have edited ${name}, so the agent keeps the earlier description: to pass the new text on, send it yourself`;
+  const reply = `the author of ${name} has no write access, so the agent does not get their later comments: to pass one on, send it yourself`;
+  return [...(hasUnreadEdit ? [edit] : []), ...(hasUnreadReply ? [reply] : [])];
 }

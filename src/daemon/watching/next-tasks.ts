@@ -75,20 +75,21 @@ export class NextTasks {
     return reply.type === 'refused' && !reply.full ? null : reply;
   }
 
-  /** A person may have raised the budget after a failure, or may ask for another specialty. */
+  /** After a failure, a person may have changed the budget, the labels, a specialist's file or `allowWorkflows`. */
   async #withPresentOptions(
     draft: Draft,
     { budgetUsd }: WatchedRepository,
     { specialties }: StartRequest,
     labels: readonly string[] = [],
   ): Promise<Draft> {
-    const { requires } =
-      specialties.length === 0
-        ? draft
-        : await buildDraft(this.#requestOrigin, { requires: specialties }, contentFromPrompt(draft));
+    const earlier = draft.requires.explicit ? draft.requires.specialties : [];
+    const named = specialties.length > 0 ? specialties : earlier;
+    const content = { ...contentFromPrompt(draft), title: draft.title, labels };
+    const flags = named.length > 0 ? { requires: named } : {};
+    const { requires, allowWorkflows } = await buildDraft(this.#requestOrigin, flags, content);
     const limits = { ...draft.limits, budgetUsd: budgetUsd ?? draft.limits.budgetUsd };
     const priority = priorityOfLabels(labels) ?? draft.priority;
-    return withConversation({ ...draft, requires, limits, priority }, conversationOf(draft));
+    return withConversation({ ...draft, requires, allowWorkflows, limits, priority }, conversationOf(draft));
   }
 
   /** Gives a follow-up the conversation and the options of the original task, and what is left of its budget. That may be 0. */
@@ -113,7 +114,7 @@ export class NextTasks {
     );
     const joined = joinWithHistory({ ...base, ...followUp, limits }, passages, [original ?? [], onPull].flat());
     const { draft } = await this.#conversations.reread(joined.draft, joined);
-    return withWorkOf(draft, resumes === undefined ? null : findLatestTask(lookup, resumes));
+    return withWorkOf(draft, resumes === undefined ? null : findLatestTask(lookup, resumes), passages);
   }
 
   async retryFollowUp(
@@ -128,7 +129,7 @@ export class NextTasks {
     const pull = last && existingBranchOf(last.task.body)?.pull;
     if (last?.state.phase.name !== 'failed' || !pull) return 'done';
     const original = originalId && lookup.task(originalId);
-    const wholeBudgetUsd = repository.budgetUsd ?? original?.task.body.limits.budgetUsd ?? null;
+    const wholeBudgetUsd = original ? original.task.body.limits.budgetUsd : repository.budgetUsd;
     const budgetUsd = findUnspentBudget(lookup, original, pullKeyPrefix(repository, pull.number), wholeBudgetUsd);
     if (budgetUsd === 0) return 'budget-spent';
     const { draft } = await this.#conversations.reread(requestToRetry(last), { known: passagesWithNotes(last) });

@@ -43,6 +43,8 @@ export const conversationSchema = z.object({
   admittedAt: wallMsSchema.optional(),
   /** Set if a stranger may have edited the issue since then, so that the task has the earlier description. */
   hasUnreadEdit: z.boolean().optional(),
+  /** Set if the issue's author is a stranger, and has commented since then. The task lacks those comments. */
+  hasUnreadReply: z.boolean().optional(),
   /** The failed task on the same pull request whose saved work a follow-up continues. */
   resumes: taskIdSchema.optional(),
   /** Why the round before this one has failed. */

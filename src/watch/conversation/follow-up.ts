@@ -1,7 +1,7 @@
 import { failureOf } from '../../protocol/state.ts';
 import { conversationOf, withConversation } from '../../protocol/task/conversation.ts';
 import type { Draft } from '../../protocol/task/draft.ts';
-import type { Passage } from '../../protocol/task/passages.ts';
+import { isPost, joinPassages, type Passage } from '../../protocol/task/passages.ts';
 import { withAnswer } from '../../protocol/task/replies.ts';
 import { handoverOf } from '../../protocol/task/source.ts';
 import { toForgeNews } from '../../protocol/task/untrusted.ts';
@@ -15,12 +15,13 @@ export function joinWithHistory(draft: Draft, news: readonly Passage[], earlier:
   // An older peer's follow-up has no outline, so it cannot tell which description was admitted.
   const last = earlier.findLast(({ task }) => task.body.requires.conversation !== undefined) ?? first;
   const history = last === undefined ? [] : historyOf(last).filter(({ id }) => !news.some((one) => one.id === id));
-  const { admittedAt, pulls, hasUnreadEdit } = last === undefined ? {} : conversationOf(last.task.body);
+  const { admittedAt, pulls, hasUnreadEdit, hasUnreadReply } = last === undefined ? {} : conversationOf(last.task.body);
   const conversation = {
     issue: first && issueNumberOf(first.task.body),
     pulls,
     admittedAt,
     hasUnreadEdit,
+    hasUnreadReply,
     replies: [],
   };
   return {
@@ -29,12 +30,16 @@ export function joinWithHistory(draft: Draft, news: readonly Passage[], earlier:
   };
 }
 
+const isRequest = ({ id }: Passage): boolean => /^(?:request|thread)-/.test(id);
+
 /** Lets the follow-up continue the saved work of a failed task. A person's commits stay with their own task. */
-export function withWorkOf(draft: Draft, failed: KnownTask | null): Draft {
+export function withWorkOf(draft: Draft, failed: KnownTask | null, news: readonly Passage[]): Draft {
   if (failed?.state.phase.name !== 'failed' || failed.resolution !== null || handoverOf(failed.task.body) !== null)
     return draft;
   const { id } = failed.task;
-  return withConversation(withAnswer(draft, toForgeNews(draft.prompt, id)), {
+  // An older worker's agent reads only this excerpt, so it leaves out the context, such as linked issues.
+  const words = joinPassages(news.filter((passage) => isRequest(passage) || isPost(passage)));
+  return withConversation(withAnswer(draft, toForgeNews(words, id)), {
     resumes: id,
     lastFailure: failureOf(failed.state),
   });

@@ -12,7 +12,7 @@ import type { Issue } from '../../forge/tracker.ts';
 import { isPost, type Passage, PassageIds, toPassage } from '../../protocol/task/passages.ts';
 import type { Trigger } from '../../protocol/task/source.ts';
 import { Limits } from '../../protocol/values/limits.ts';
-import { isListedAt, type Restriction } from '../commands/access/restriction.ts';
+import { isListedAt, isPassedOn, type Restriction } from '../commands/access/restriction.ts';
 import type { Writers } from '../commands/access/writers.ts';
 import { hasPeerCommand, isOnlyCommand } from '../commands/syntax/grammar.ts';
 import { maxComments, unadmittedId } from './fit.ts';
@@ -21,6 +21,8 @@ import { bodyOf, idOfPost, listPullPosts, type Post, passageOfPost, toPost } fro
 
 export interface ReadRequest {
   readonly issue: Issue | null;
+  /** Set if the issue was deleted or transferred. Its known comments then stay. */
+  readonly isIssueGone?: boolean;
   readonly pulls: readonly number[];
   /** The title and the description as admitted, followed by the passages of the last round. */
   readonly known: readonly Passage[];
@@ -54,7 +56,9 @@ export async function readConversation(
 ): Promise<Reading> {
   const { issue, known, remarks = [] } = request;
   const { posts, unlistedCount } = await listPosts(forge, request);
-  const { admitted, strangers } = await sortByAuthor(withoutWaitingReviews(posts, request), writers, request);
+  const waitingIds = new Set(listWaitingReviews(posts, request).map(idOfPost));
+  const ready = posts.filter((post) => !waitingIds.has(idOfPost(post)));
+  const { admitted, strangers } = await sortByAuthor(ready, writers, request);
   const newest = selectNewest(admitted);
   const plainText = known.find(({ id }) => id === PassageIds.plain)?.text;
   const isInPlainText = (passage: Passage): boolean => `${plainText}\n`.includes(`---\n${bodyOf(passage)}\n`);
@@ -63,13 +67,15 @@ export async function readConversation(
     .filter((passage) => passage.text !== '' && !isInPlainText(passage));
 
   const listedIds = new Set(posts.map(idOfPost));
-  const deleted = known.filter((passage) => unlistedCount === 0 && isPost(passage) && !listedIds.has(passage.id));
+  const missing = known.filter((passage) => unlistedCount === 0 && isPost(passage) && !listedIds.has(passage.id));
+  const deleted = request.isIssueGone ? [] : missing;
+  const unchanged = [...(request.isIssueGone ? missing : []), ...known.filter(({ id }) => waitingIds.has(id))];
   // What somebody wrote before they lost write access stays as it was.
   const strangerIds = new Set(strangers.map(idOfPost));
   const frozen = known.map(
     (passage): Passage => (strangerIds.has(passage.id) ? { ...passage, kind: 'kept' } : passage),
   );
-  const current = merge(frozen, [...read, ...deleted.map(toDeletion)]);
+  const current = merge(frozen, [...unchanged, ...read, ...deleted.map(toDeletion)]);
   const links = await readLinks(forge, writers, issue, current);
 
   const notes = [...remarks, ...(strangers.length === 0 ? [] : [formatStrangers(strangers.length)])];
@@ -104,14 +110,12 @@ async function listPosts(forge: ForgeRepository, { issue, pulls }: ReadRequest) 
   };
 }
 
-/** With `--only-from`, a colleague's post on a pull request waits for a listed user's next `/peer`. */
-function withoutWaitingReviews(posts: readonly Post[], { known, restriction }: ReadRequest): readonly Post[] {
-  if (restriction === undefined) return posts;
+/** With `--only-from`, a colleague's post on a pull request, or its edit, waits for a listed user's next `/peer`. */
+function listWaitingReviews(posts: readonly Post[], { restriction = {} }: ReadRequest): readonly Post[] {
   const isListed = ({ by, at }: Post): boolean => isListedAt(restriction, by, at);
-  const passedOnAt = posts.findLast((post) => isListed(post) && hasPeerCommand(post.body))?.at ?? 0;
-  const knownIds = new Set(known.map(({ id }) => id));
+  const peerComment = posts.findLast((post) => isListed(post) && hasPeerCommand(post.body));
   return posts.filter(
-    (post) => post.place === 'issue' || isListed(post) || post.editedAt < passedOnAt || knownIds.has(idOfPost(post)),
+    (post) => post.place !== 'issue' && !isListed(post) && !(peerComment && isPassedOn(post, peerComment)),
   );
 }
 

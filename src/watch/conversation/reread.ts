@@ -45,6 +45,8 @@ export async function rereadConversation(
 ): Promise<Rereading> {
   const number = issueNumberOf(draft);
   const found = number === undefined ? null : await nullIfNotFound(forge.tracker.fetchIssue(number));
+  // A forge also answers 404 if this PC's token cannot see the repository. This request then throws.
+  if (found === null) await forge.host.fetchInfo();
   // The repository to which an issue was transferred has other writers.
   const isHere =
     found !== null &&
@@ -66,7 +68,9 @@ export async function rereadConversation(
   const updates = [...(isCurrent ? passagesOfIssue(issue) : []), ...closed.map(passageOfClosing)];
   const known = [...new Map([...request.known, ...updates].map((passage) => [passage.id, passage])).values()];
   const remarks = hasUnreadEdit ? [unreadEditRemark] : [];
-  const reading = await readConversation(forge, writers, { ...request, issue, pulls, known, remarks });
+  const isIssueGone = number !== undefined && issue === null;
+  const reading = await readConversation(forge, writers, { ...request, issue, isIssueGone, pulls, known, remarks });
+  const hasUnreadReply = reading.strangers.some(({ by, at }) => by === issue?.author && at >= admittedAt);
 
   const passages = reading.passages.map((passage) => ({
     ...passage,
@@ -74,7 +78,7 @@ export async function rereadConversation(
   }));
   const fitted = withFittedPassages(draft, passages, reading.unreadCount);
   return {
-    draft: withConversation(fitted, { issue: number, pulls, hasUnreadEdit }),
+    draft: withConversation(fitted, { issue: number, pulls, hasUnreadEdit, hasUnreadReply }),
     issue,
     isRewritten: isEdited || reading.hasLostComment,
   };

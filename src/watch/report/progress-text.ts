@@ -26,6 +26,8 @@ export interface ReportedTask {
   readonly isApproved?: boolean;
   /** Whether its agent has an earlier description of the issue, because a stranger may have made the present one. */
   readonly hasUnreadEdit?: boolean | undefined;
+  /** Whether its agent lacks a comment by the issue's author, who is a stranger. */
+  readonly hasUnreadReply?: boolean | undefined;
   /** What the agent has asked. `task` loses that when a person dismisses it. */
   readonly question?: string | null | undefined;
 }
@@ -146,8 +148,16 @@ function formatProblem(task: TaskJson): string {
   return `${failure}: ${sanitizeLine(reason ?? '')}`;
 }
 
-export const unreadEditText =
+const unreadEditText =
   'This issue was edited after the work was requested, possibly by somebody without write access, so the agent has the earlier description. To pass the new text on, quote it in a `/peer` comment.';
+const unreadReplyText =
+  'The author of this issue has no write access, so the agent does not get their later comments. To pass one on, quote it in a `/peer` comment.';
+
+/** Returns a paragraph for each kind of text that the agent lacks. */
+export const listUnreadTexts = (task: ReportedTask | undefined): readonly string[] => [
+  ...(task?.hasUnreadEdit ? [unreadEditText] : []),
+  ...(task?.hasUnreadReply ? [unreadReplyText] : []),
+];
 
 const restartHint = 'To try again, comment `/peer` or re-add the label.';
 

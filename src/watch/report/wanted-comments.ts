@@ -19,8 +19,8 @@ import {
   formatNotice,
   formatPastNotice,
   formatProgress,
+  listUnreadTexts,
   type ReportedTask,
-  unreadEditText,
 } from './progress-text.ts';
 
 export type WatchedRepository = RepositoryName & Pick<Watch, 'since'> & Restriction;
@@ -56,12 +56,11 @@ export function listWantedComments(
     if (issue?.repository !== watchKeyOf(repository) || !isAsked || !isActive) return [];
     // The mesh closes a part on any base branch.
     const base = origin.part ? null : byId.get(origin.id)?.base;
-    const editNote =
-      work.status !== 'merged' && work.status !== 'closed' && byId.get(current.id)?.hasUnreadEdit
-        ? `\n\n${unreadEditText}`
-        : '';
-    const formatBody: WantedComment['formatBody'] = ({ isPrivate, defaultBranch }) =>
-      `${progressMarker}\n${formatProgress(work, isPrivate ? nameOf : null, base === defaultBranch ? null : base)}${editNote}`;
+    const unread = work.status === 'merged' || work.status === 'closed' ? [] : listUnreadTexts(byId.get(current.id));
+    const formatBody: WantedComment['formatBody'] = ({ isPrivate, defaultBranch }) => {
+      const progress = formatProgress(work, isPrivate ? nameOf : null, base === defaultBranch ? null : base);
+      return [`${progressMarker}\n${progress}`, ...unread].join('\n\n');
+    };
     return [{ issue: issue.number, marker: progressMarker, work, formatBody }];
   };
 

@@ -1,9 +1,11 @@
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { formatTaskText } from '../../../src/agents/prompt/prompt.ts';
+import { loadNormalizedConfig } from '../../../src/daemon/startup/config.ts';
 import { ForgeError } from '../../../src/forge/errors.ts';
 import { orderOf, toOrder } from '../../../src/protocol/parts/orders.ts';
 import { initialState } from '../../../src/protocol/state.ts';
 import { scheduleBranchOf } from '../../../src/protocol/task/branch-names.ts';
+import { wallMs } from '../../../src/protocol/values/ids.ts';
 import { Limits } from '../../../src/protocol/values/limits.ts';
 import { Writers } from '../../../src/watch/commands/access/writers.ts';
 import { listClosedRuns, withClosedRuns } from '../../../src/watch/conversation/closed-runs.ts';
@@ -99,6 +101,95 @@ test('an answer from a terminal starts with the last text if the forge is out of
     ]);
     expect(world.story).toContainEqual(expect.stringMatching(/^logs: the agent gets the earlier text/));
   }));
+
+const notFound = () => Promise.reject(new ForgeError('not-found', 'it was not found', 'check the token', 404));
+
+test.each([
+  ['the repository', [expect.stringContaining('the earlier text')]],
+  ['the issue', []],
+])('a 404 for %s withdraws no comment', (subject, notices) =>
+  inWorld(async (world) => {
+    const started = world.start();
+    world.forge.comment(1, bert, 'Use cents.');
+    await started;
+    await world.endTurn('asks');
+    const { host, tracker } = world.server.repository(repository);
+    tracker.fetchIssue = notFound;
+    if (subject === 'the repository') host.fetchInfo = notFound;
+    expect(await world.useTerminal({ answer: 'Down.' })).toEqual(notices);
+    expect(world.tasks.at(-1)?.task.body.prompt).toContain('Use cents.');
+  }),
+);
+
+test('people learn that the agent has not got the reply of a reporter without write access', () =>
+  inWorld(async (world) => {
+    await world.start('Round the sum.', mallory);
+    await world.endTurn('asks');
+    world.forge.comment(1, mallory, 'Round down.');
+    expect(await world.useTerminal({})).toEqual([expect.stringContaining('does not get their later comments')]);
+    await world.pass();
+    expect(await world.waitForAgent()).not.toContain('Round down.');
+    expect(commentsOf(world)).toContain('does not get their later comments');
+  }));
+
+test('a retry by comment follows the present labels and `allowWorkflows`', () =>
+  inWorld(async (world) => {
+    await world.start();
+    world.forge.setLabel(1, 'specialty:hard', true, anna);
+    for (const allowWorkflows of [true, false]) {
+      await world.endTurn('quits');
+      vi.mocked(loadNormalizedConfig).mockResolvedValue({ allowWorkflows: { 'acme/widgets': allowWorkflows } });
+      await world.ask('/peer retry');
+      expect(world.tasks.at(-1)?.task.body).toMatchObject({ allowWorkflows, requires: { specialties: ['hard'] } });
+      expect(hasSavedWork(world)).toBe(true);
+    }
+  }));
+
+test("a retry on a pull request has the issue's budget, also if the watch has a smaller one", () =>
+  inWorld(
+    async (world) => {
+      await world.start();
+      await world.endTurn('quits');
+      await world.useTerminal({ budgetUsd: 20 });
+      await world.endTurn('passed');
+      await world.ask('/peer Rename it.');
+      await world.endTurn('quits');
+      await world.ask('/peer retry');
+      expect(world.tasks.map(({ task }) => task.body.limits.budgetUsd)).toEqual([2, 20, 20, 20]);
+    },
+    { watch: { budgetUsd: 2 } },
+  ));
+
+test("the excerpt for an older PC has the person's words, however much text surrounds them", () =>
+  inWorld(async (world) => {
+    await world.start();
+    await world.endTurn('passed');
+    await world.ask(`/peer ${'Rename it. '.repeat(100)}`);
+    await world.endTurn('asks');
+    const spec = world.forge.openIssue(anna, 'A spec', 'Details. '.repeat(300));
+    await world.ask(`/peer Take the second name, as in #${spec}.`);
+    expect(world.tasks.at(-1)?.task.body.answers?.at(-1)?.answer).toContain('Take the second name');
+  }));
+
+test("with --only-from, a colleague's edit of a comment that was passed on waits for the next `/peer`", () =>
+  inWorld(
+    async (world) => {
+      const { forge } = world;
+      await world.start();
+      await world.endTurn('passed');
+      forge.comment(2, bert, '/peer Use cents.');
+      await world.pass();
+      expect(await world.ask('/peer')).toContain('Use cents.');
+      await world.endTurn('quits');
+      const comment = forge.commentsOn(2).find(({ body }) => body === '/peer Use cents.') ?? expect.unreachable();
+      forge.editComment(comment, bert, '/peer Use pennies.');
+      await world.useTerminal({});
+      expect(await world.waitForAgent()).not.toContain('pennies');
+      await world.endTurn('quits');
+      expect(await world.ask('/peer Go on with that.')).toContain('pennies');
+    },
+    { watch: { from: [[anna.login, wallMs(0)]] } },
+  ));
 
 test('a terminal refuses text that cannot fit', () =>
   inWorld(async (world) => {

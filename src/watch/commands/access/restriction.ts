@@ -27,6 +27,19 @@ export function listedSince(restriction: Restriction, login: string): number {
 export const isListedAt = (restriction: Restriction, login: string, at: number): boolean =>
   at >= listedSince(restriction, login);
 
+interface Posted {
+  readonly id: number;
+  readonly at: number;
+  readonly editedAt?: number;
+}
+
+/**
+ * Whether a listed user's `/peer` comment came after the present text of an unlisted user's post. Timestamps have whole
+ * seconds, so within one second the ids give the order.
+ */
+export const isPassedOn = ({ id, at, editedAt = at }: Posted, peerComment: Posted): boolean =>
+  editedAt < peerComment.at || (at === peerComment.at && editedAt === at && id < peerComment.id);
+
 /** Returns the repository with an `isOwnAccount` that follows the current restriction. */
 export function withOwnAccounts(forge: ForgeRepository, restriction: () => Restriction): Required<ForgeRepository> {
   let tokenLogin: string | undefined;

@@ -3,7 +3,7 @@
  * after it. Without that flag, every user with write access may start an agent.
  */
 
-import { isListedAt } from '../../commands/access/restriction.ts';
+import { isListedAt, isPassedOn } from '../../commands/access/restriction.ts';
 import { hasPeerCommand } from '../../commands/syntax/grammar.ts';
 import type { Post } from '../open-pull.ts';
 import type { PullSnapshot } from './input.ts';
@@ -12,15 +12,11 @@ export type Written = Pick<Post, 'id' | 'by' | 'at' | 'body' | 'issue'> & Partia
 
 /** Whether the post may start an agent, provided that its author has write access. */
 export function isAdmitted({ restriction, lastPeerComment, pull, trackedPull }: PullSnapshot, post: Written): boolean {
-  const { id, by, at, body, editedAt = at, issue = pull.number } = post;
+  const { by, at, body, issue = pull.number } = post;
   if (isListedAt(restriction, by, at)) return true;
   // A listed user's `/peer` does not admit an unlisted user's comment on the issue, or their command on a pull request
   // that the mesh did not open. The unlisted user may run a mesh too, and may have meant that mesh.
   const isOwnPull = trackedPull.task !== null || trackedPull.expiredAt !== undefined;
   if (lastPeerComment === null || issue !== pull.number || (!isOwnPull && hasPeerCommand(body))) return false;
-  // Timestamps have whole seconds, so within one second the comment ids give the order.
-  return (
-    editedAt < lastPeerComment.at ||
-    (at === lastPeerComment.at && editedAt === at && id < (lastPeerComment.comment ?? 0))
-  );
+  return isPassedOn(post, { id: lastPeerComment.comment ?? 0, at: lastPeerComment.at });
 }

@@ -11,6 +11,7 @@ import {
   listExhaustedThreads,
   maxRepliesPerThread,
 } from '../pull-to-task.ts';
+import { isAdmitted } from './admission.ts';
 import { areRepairsPaused, isLeftToBot, planPausedRepairsComment, planRebaseComment } from './bot-updates.ts';
 import { findQueueNeed, planQueueRemovalComment, triageFailedChecks } from './checks.ts';
 import { planColleagueComment } from './colleagues.ts';
@@ -86,7 +87,8 @@ function planRemarkNote(input: PlanInput): PullAction | null {
   // A task that a person started on the web page or in a terminal may lack the older comments, so send it
   // those too. A task that the poller started already has those.
   const isByPoller = parsePullKey(key) !== null && input.tasks.filter((one) => one.key === key).length === 1;
-  for (const remark of listRemarks(input)) {
+  // A note can change the task, so a post that waits for a listed user is not sent.
+  for (const remark of listRemarks(input).filter((post) => isAdmitted(input, post))) {
     const { at, issue = input.pull.number } = remark;
     const note = toPostNote(remark, issue);
     const isLeftOut = at <= startedAt && (!isByPoller || at > createdAt) && note.text !== '';
