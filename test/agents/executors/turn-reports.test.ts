@@ -108,13 +108,21 @@ test('Codex reports running commands, unfinished steps, created files and a miss
   });
 });
 
-test('what Codex says after it has ended with a question does not replace that question', () => {
+test.each([
+  ['a question', 'QUESTION: Cents?', 'QUESTION: Cents?'],
+  ['a plan', 'PLAN: Use cents.', 'PLAN: Use cents.'],
+  ['a reply', 'Renamed.\n\nREPLY 5\nDone.', 'Renamed.\n\nNo entry yet.\n\nREPLY 5\nDone.'],
+])('what Codex says after it has ended with %s does not replace that', (_, ending, summary) => {
   const transcript = new CodexTranscript('/clone');
-  for (const text of ['QUESTION: Cents?', 'No entry yet.']) {
-    const item = { id: text, type: 'agent_message', text, phase: 'final_answer' };
+  for (const [text, phase] of [
+    [ending, 'final_answer'],
+    ['I look at the change log.', 'commentary'],
+    ['No entry yet.', 'final_answer'],
+  ]) {
+    const item = { id: text, type: 'agent_message', text, phase };
     transcript.push(JSON.stringify({ type: 'item.completed', item }), 'stdout');
   }
-  expect(transcript.report).toEqual({ summary: 'QUESTION: Cents?' });
+  expect(transcript.report).toEqual({ summary });
 });
 
 test('an ACP agent reports its plan and the files that it edits, but not those that it reads', () => {

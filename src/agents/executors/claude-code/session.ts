@@ -4,8 +4,8 @@ import { writeFreshFile } from '../../../base/files/fresh-file.ts';
 import { isFolder } from '../../../base/files/inspect.ts';
 import { readRegularFile } from '../../../base/files/regular-file.ts';
 import { readSessionFile, SessionFiles } from '../cli/session-files.ts';
-import type { ExecutorContext } from '../executor.ts';
 import { relocateToolResults, toolResultsFolderOf } from '../cli/tool-results.ts';
+import type { ExecutorContext } from '../executor.ts';
 
 /**
  * Returns the folder of the saved conversations, which Claude Code calls `projects`. The CLI searches all projects for

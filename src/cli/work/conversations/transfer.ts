@@ -2,13 +2,13 @@ import { isUtf8 } from 'node:buffer';
 import { createHash } from 'node:crypto';
 import { mkdir, writeFile } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
-import { toolResultsFolderOf } from '../../../agents/executors/cli/tool-results.ts';
 import {
   type Conversation,
   parseEntries,
   type ShellContext,
 } from '../../../agents/executors/cli/conversation-store.ts';
 import { parseSavedModel, SessionFiles } from '../../../agents/executors/cli/session-files.ts';
+import { toolResultsFolderOf } from '../../../agents/executors/cli/tool-results.ts';
 import { findAgentDescriptor } from '../../../agents/executors/registry.ts';
 import { withoutMeshRules } from '../../../agents/prompt/mesh-rules.ts';
 import { secrets } from '../../../base/secrets/secrets.ts';

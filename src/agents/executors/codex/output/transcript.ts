@@ -1,7 +1,7 @@
 import { firstLine } from '../../../../base/lines.ts';
 import { setBounded } from '../../../../protocol/values/set-bounded.ts';
 import type { OutputStream } from '../../../../sandbox/processes/supervised.ts';
-import { readLastMessage } from '../../../prompt/last-message.ts';
+import { readLastMessage, withHookReplies } from '../../../prompt/last-message.ts';
 import { JsonLineReader } from '../../cli/json-lines.ts';
 import { deniedEvent, maxProgressLength, outputEvent, progressEvents } from '../../cli/output.ts';
 import { type ExecutorEvent, maxReportedItems, type TurnReport } from '../../executor.ts';
@@ -25,6 +25,8 @@ export class CodexTranscript {
   #lastMessage: string | null = null;
   #isOnlyCommentary = false;
   #hasAsked = false;
+  /** Whether the agent has ended with a plan or with replies. Any other final answer may have been sent midway, by a tool. */
+  #hasEnded = false;
   #openSteps: readonly string[] | undefined;
   /** By the item's id. The CLI reports no end for a command that outlives the turn. */
   readonly #runningCommands = new Map<string, string>();
@@ -97,10 +99,16 @@ export class CodexTranscript {
   }
 
   #onMessage({ text, phase }: CodexItem): void {
-    const isQuestion = readLastMessage(text ?? null).question !== null;
+    const { question, plan, replies } = readLastMessage(text ?? null);
+    const isQuestion = question !== null;
     // Nobody can answer during a launch. So a question stands, even if a hook or a subagent makes the agent go on.
     if (this.#hasAsked && !isQuestion) return;
+    if (this.#hasEnded && !isQuestion) {
+      if (phase !== 'commentary' && text) this.#lastMessage = withHookReplies(this.#lastMessage, [text], true);
+      return;
+    }
     this.#isOnlyCommentary = phase === 'commentary';
+    this.#hasEnded = phase === 'final_answer' && (plan !== null || replies.size > 0);
     this.#hasAsked ||= isQuestion && !this.#isOnlyCommentary;
     // A question may refer to options that the model has sent with a tool. Only the log has those.
     this.#lastMessage = isQuestion ? [...this.#sentToUser, text].join('\n\n') : (text ?? null);
