@@ -1,6 +1,9 @@
+import { isDeepStrictEqual } from 'node:util';
+import { settingFor } from '../../agents/intake/repository.ts';
 import { openForge } from '../../forge/open.ts';
 import type { Reply } from '../../peer/core/step/io.ts';
 import type { Log } from '../../peer/driver.ts';
+import { locateHome } from '../../peer/home/home.ts';
 import type { PeerService } from '../../peer/service.ts';
 import { failureOf } from '../../protocol/state.ts';
 import { noAgentBudgetUsd, onlyResolvesConflict } from '../../protocol/task/conflict.ts';
@@ -22,6 +25,7 @@ import { findTaskToContinue, readNewTask, toRetryOptions } from '../../watch/int
 import { findLatestTask } from '../../watch/tasks/known-task.ts';
 import { Conversations, requestToRetry } from '../requests/conversations.ts';
 import { buildDraft, contentFromIssue, contentFromPrompt, type SubmissionContext } from '../requests/draft.ts';
+import { loadNormalizedConfig } from '../startup/config.ts';
 import type { TaskLookup } from './renamed-view.ts';
 
 const closedIssueReply: Reply = { type: 'refused', reason: 'the issue is closed: reopen it first' };
@@ -82,14 +86,26 @@ export class NextTasks {
     { specialties }: StartRequest,
     labels: readonly string[] = [],
   ): Promise<Draft> {
-    const earlier = draft.requires.explicit ? draft.requires.specialties : [];
-    const named = specialties.length > 0 ? specialties : earlier;
-    const content = { ...contentFromPrompt(draft), title: draft.title, labels };
-    const flags = named.length > 0 ? { requires: named } : {};
-    const { requires, allowWorkflows } = await buildDraft(this.#requestOrigin, flags, content);
+    const { env } = this.#requestOrigin;
+    const config = await loadNormalizedConfig(env, locateHome(env));
+    const allowWorkflows = settingFor(draft.repository, config.allowWorkflows ?? {}) ?? draft.allowWorkflows;
+    const requires = await this.#findPresentRequirements(draft, specialties, labels);
     const limits = { ...draft.limits, budgetUsd: budgetUsd ?? draft.limits.budgetUsd };
     const priority = priorityOfLabels(labels) ?? draft.priority;
     return withConversation({ ...draft, requires, allowWorkflows, limits, priority }, conversationOf(draft));
+  }
+
+  async #findPresentRequirements(
+    draft: Draft,
+    requested: readonly string[],
+    labels: readonly string[],
+  ): Promise<Draft['requires']> {
+    const earlier = draft.requires;
+    const named = requested.length === 0 && earlier.explicit ? earlier.specialties : requested;
+    const content = { ...contentFromPrompt(draft), title: draft.title, labels };
+    const { requires } = await buildDraft(this.#requestOrigin, named.length > 0 ? { requires: named } : {}, content);
+    // The specialist's file may be only on the PC that has submitted the task.
+    return isDeepStrictEqual(requires.specialties, earlier.specialties) ? { ...earlier, ...requires } : requires;
   }
 
   /** Gives a follow-up the conversation and the options of the original task, and what is left of its budget. That may be 0. */

@@ -1,5 +1,6 @@
 import { expect, test, vi } from 'vitest';
 import { formatTaskText } from '../../../src/agents/prompt/prompt.ts';
+import { requestToRetry } from '../../../src/daemon/requests/conversations.ts';
 import { loadNormalizedConfig } from '../../../src/daemon/startup/config.ts';
 import { ForgeError } from '../../../src/forge/errors.ts';
 import { orderOf, toOrder } from '../../../src/protocol/parts/orders.ts';
@@ -143,6 +144,22 @@ test('a retry by comment follows the present labels and `allowWorkflows`', () =>
       expect(world.tasks.at(-1)?.task.body).toMatchObject({ allowWorkflows, requires: { specialties: ['hard'] } });
       expect(hasSavedWork(world)).toBe(true);
     }
+  }));
+
+test("a retry by comment keeps `--allow-workflows`, and the file of another PC's specialist", () =>
+  inWorld(async (world) => {
+    await world.start();
+    await world.endTurn('quits');
+    const last = world.tasks.at(-1) ?? expect.unreachable();
+    const earlier = requestToRetry(last);
+    const specialist = { name: 'db', file: 'Mind the indexes.' };
+    const requires = { ...earlier.requires, specialties: ['db'], explicit: false, specialist };
+    world.forge.setLabel(1, 'specialty:db', true, anna);
+    const draft = { ...earlier, requires, allowWorkflows: true };
+    await Promise.all([world.service.sendCommand({ type: 'retry', task: last.task.id, draft }), world.waitForAgent()]);
+    await world.endTurn('quits');
+    await world.ask('/peer retry');
+    expect(world.tasks.at(-1)?.task.body).toMatchObject({ round: 3, allowWorkflows: true, requires: { specialist } });
   }));
 
 test("a retry on a pull request has the issue's budget, also if the watch has a smaller one", () =>
