@@ -1,4 +1,5 @@
 // @module-tag slow
+// @module-tag longest
 
 import { expect, test } from 'vitest';
 import { retryTask } from '../../../src/peer/control/tasks/retry.ts';

@@ -1,4 +1,5 @@
 // @module-tag slow
+// @module-tag longest
 
 import { expect, test } from 'vitest';
 import { Random } from '../../../sim/random.ts';
