@@ -97,6 +97,27 @@ it('words for a task that was retried reach the agent that works on it now', asy
   expect(world.stderr.at(-1)).toContain('the task has not ended: there is nothing to retry');
 });
 
+describe('`peer retry` with the ID of an earlier failure', () => {
+  it.each([[[]], [['Look again.']]])('continues the last round, which has all answers so far: %j', async (words) => {
+    service.change({ ...second, state: failed });
+    await world.run(['retry', old, ...words]);
+    expect(service.commands).toMatchObject([{ type: 'retry', task: second.task.id }]);
+  });
+
+  it('continues the draft that a later round has published', async () => {
+    service.change({ ...second, state: published(false) });
+    await world.run(['retry', old]);
+    expect(service.commands).toMatchObject([{ type: 'submit', draft: { source: { continues: { pull } } } }]);
+  });
+
+  it('warns before it repeats the work that a later round has finished', async () => {
+    service.change({ ...second, state: published() });
+    service.reply = () => ({ type: 'submitted', task: second.task.id });
+    await world.run(['retry', old]);
+    expect(world.stderr.join()).toContain('pull request #12 stays as it is');
+  });
+});
+
 it('`peer retry` says beforehand that it opens another pull request', async () => {
   service.change({ ...first, state: published() });
   await world.run(['retry', old]);

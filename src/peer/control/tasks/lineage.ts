@@ -1,3 +1,4 @@
+import { isTerminal } from '../../../protocol/state.ts';
 import { type ContinuedBranch, existingBranchOf } from '../../../protocol/task/source.ts';
 import { isRecheck } from '../../../protocol/values/task-key.ts';
 import type { TaskView } from '../../core/step/io.ts';
@@ -35,6 +36,15 @@ export function findLineage(view: Pick<View, 'tasks'>, found: TaskView): Lineage
   const tasks = [...unpublished.filter((task) => idOf(task) === null), ...published];
   const newest = tasks.findLast(({ state }) => state.phase.name !== 'cancelled') ?? found;
   return { tasks, newest, openBranch: findOpenBranch(published) };
+}
+
+/** A task without published work stands for its last ended round, which has every answer so far (B5). */
+export function findRoundToRetry(view: Pick<View, 'tasks'>, named: TaskView): TaskView {
+  const { phase } = named.state;
+  if (phase.name === 'done' && !phase.result.nothingToDo) return named;
+  const { key, round } = named.task.body;
+  const isLaterRound = ({ task: { body } }: TaskView): boolean => body.key === key && body.round > round;
+  return findLineage(view, named).tasks.findLast((task) => isLaterRound(task) && isTerminal(task.state)) ?? named;
 }
 
 function findOpenBranch(tasks: readonly TaskView[]): ContinuedBranch | null {

@@ -17,7 +17,7 @@ import type { PeerService } from '../../service.ts';
 import { ControlError } from '../errors.ts';
 import { foundTaskJson } from '../json.ts';
 import type { retryRequestSchema } from '../schemas.ts';
-import { findLineage, type Lineage } from './lineage.ts';
+import { findLineage, findRoundToRetry, type Lineage } from './lineage.ts';
 import { followOrder, sendOrder } from './parts.ts';
 import { requireWithinReach } from './remote-work.ts';
 import type { NoteSentReply } from './submission.ts';
@@ -60,7 +60,7 @@ export async function retryTask(
   request: RetryRequest,
   reader?: ConversationReader,
 ): Promise<RetryResult> {
-  const found = followOrder(service.view(), named);
+  const found = findRoundToRetry(service.view(), followOrder(service.view(), named));
   const { answer, words, allowWorkflows, model, budgetUsd, timeoutMs } = request;
   const approve = request.approve || (isApproval(answer ?? '') && planLengthOf(found.state) !== null);
   const text = words ?? answer;
