@@ -421,3 +421,13 @@ it('shows the checks of a result, also those that only a later version knows', (
     /^check +npm run lint: fails\n +x: only a later version.*\n +scan: only CI can run it: it is an action\n +2 more in the task's log/m,
   );
 });
+
+it('asks to start a peer before a retry, but not before the review of a verified branch', () => {
+  const result = { branch: 'b', commit: null, pullRequest: null, verified: true };
+  const describeOffline = (state: TaskView['state']): string => {
+    const task = taskJson(makeView('Fix it', { state }));
+    return describeTask(task, nameOf, null, [task], false, 'first start a peer');
+  };
+  expect(describeOffline(endedAs({ type: 'failed', reason: 'no way', final: true }))).toMatch(/^next +First start/m);
+  expect(describeOffline(endedAs({ type: 'done', result }))).toMatch(/^next +Review the branch/m);
+});

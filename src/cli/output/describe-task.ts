@@ -55,8 +55,9 @@ export function describeTask(
   const rows = withoutRepeatedLabels(isVerbose ? unfoldRows(report) : report).filter(
     ({ topic }) => topic !== 'message',
   );
+  const needsOnlyGit = work?.waitsFor === 'review' && work.pull === null && task.result?.verified === true;
   const details: readonly DetailRow[] = [
-    ...rows.map((row) => withFirstStep([row.label, rowText(row)], firstStep)),
+    ...rows.map((row) => withFirstStep([row.label, rowText(row)], needsOnlyGit ? null : firstStep)),
     savedWorkRow(task),
     logsRow(task),
     ...submissionRows(task, nameOf, isVerbose),
