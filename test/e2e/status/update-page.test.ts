@@ -45,7 +45,9 @@ describe.skipIf(lacksGitea || program === null)(onGitea('a repaired update, in C
     await page.getByRole('button', { name: 'Sign in' }).click();
     await page.getByRole('link', { name: /^Update vendor to v2/ }).click();
     const main = page.getByRole('main');
-    await main.getByText('Cargo.lock').waitFor();
+    // The report names the file too, before the diff has loaded.
+    const fileTitles = main.locator('details details > summary');
+    await fileTitles.getByText('Cargo.lock').waitFor();
     if (process.env.SCREENSHOTS)
       await page.screenshot({ path: `${process.env.SCREENSHOTS}/update.png`, fullPage: true });
 
@@ -53,7 +55,7 @@ describe.skipIf(lacksGitea || program === null)(onGitea('a repaired update, in C
     expect((await main.getByText('The price is now called cents.').first().boundingBox())?.y).toBeLessThan(
       phone.height / 2,
     );
-    expect((await main.locator('details details > summary').allInnerTexts()).at(-1)).toContain('Cargo.lock');
+    expect((await fileTitles.allInnerTexts()).at(-1)).toContain('Cargo.lock');
     expect((await main.getByRole('cell').first().boundingBox())?.height).toBeLessThan(50);
     expect(await page.evaluate('document.documentElement.scrollWidth')).toBeLessThanOrEqual(phone.width);
   });
