@@ -21,6 +21,7 @@ export const OtherVersions = [
   'ninth-release',
   'tenth-release',
   'eleventh-release',
+  'twelfth-release',
   'later',
 ] as const;
 export type OtherVersion = (typeof OtherVersions)[number];

@@ -55,6 +55,7 @@ export const releaseOf = {
   'ninth-release': 'ninth',
   'tenth-release': 'tenth',
   'eleventh-release': 'eleventh',
+  'twelfth-release': 'twelfth',
 } as const;
 
 const loaded = new Map<OtherVersion, Program>();
@@ -82,6 +83,7 @@ const lacking: Readonly<Record<Release, readonly string[]>> = {
   ninth: [],
   tenth: [],
   eleventh: [],
+  twelfth: [],
 };
 
 const addedInTenth = ['prioritize', 'tested'];

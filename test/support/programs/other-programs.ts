@@ -21,6 +21,7 @@ const commits = {
   ninth: 'eb9a04c308164f43ba04b187107bbc7241590fb6',
   tenth: '5f5ed4092788053714cfe1ea947c8568309228c1',
   eleventh: 'ea233dea5019535bc7714a157ea9e794a8fadcd0',
+  twelfth: 'd83aed53f16e12f7019cf9d928cbf4527d18513e',
 } as const;
 export type Release = keyof typeof commits;
 export const releases = Object.keys(commits) as readonly Release[];
