@@ -139,7 +139,7 @@ limit only if its row names a setting.
 
 | Limit | Value |
 | --- | --- |
-| PCs that store each task | [${Limits.electors}](../getting-started/several-pcs.md#what-happens-when-a-pc-goes-offline) |
+| PCs that store each task | [${Limits.electors}](../guides/managing-pcs.md#what-happens-when-a-pc-goes-offline) |
 | PCs in a mesh, including removed PCs | ${Limits.members} |
 | Specialties of one PC | ${Limits.specialties} |
 | Watched repositories | ${Limits.watches} |
