@@ -7,6 +7,7 @@ import type { Draft } from '../../protocol/task/draft.ts';
 import { wallMs } from '../../protocol/values/ids.ts';
 import { pullKeyPrefix } from '../../protocol/values/task-key.ts';
 import { findWatchOf } from '../../protocol/watch.ts';
+import { ignoredChecksOf } from '../../watch/commands/access/bots.ts';
 import { writersOf } from '../../watch/commands/access/writers.ts';
 import { Follower } from '../../watch/follow-up/follower.ts';
 import { findPushObstacle } from '../../watch/follow-up/open-pull.ts';
@@ -46,7 +47,7 @@ export async function findWaitingWork(
     mesh,
     now,
     commands: requestsOnly({ forge, mesh, writers: writersOf(forge, () => watch) }),
-    listIgnoredChecks: () => watch?.ignored ?? [],
+    listIgnoredChecks: () => ignoredChecksOf(watch ?? {}),
     listAdoptedPulls: () => [],
   });
   const { followUps, notes } = await follower.listWaiting(tracked, pull);

@@ -2,6 +2,7 @@ import { z } from 'zod';
 import { stripControlCharacters } from '../../base/lines.ts';
 import { type WallMs, wallMs } from '../../protocol/values/ids.ts';
 import { nullIfInaccessible, nullIfNotFound, nullOn } from '../errors.ts';
+import { isReviewCheck } from '../review-bots.ts';
 import type { CheckAddress, CommitChecks, FailureDetails, PullCheck } from '../reviews.ts';
 import { visibleText } from '../text/issue-text.ts';
 import { extractStepLog } from '../text/step-log.ts';
@@ -15,14 +16,7 @@ import {
   type WorkflowRun,
   workflowRunSchema,
 } from './schemas.ts';
-import {
-  copilotReviewName,
-  hasRunPassed,
-  isAuxiliaryRun,
-  keepNewestRuns,
-  listPassedOverRuns,
-  toRunCheck,
-} from './workflow-runs.ts';
+import { hasRunPassed, isAuxiliaryRun, keepNewestRuns, listPassedOverRuns, toRunCheck } from './workflow-runs.ts';
 
 /** How long to wait before retrying a request that GitHub denied. The user may grant the permission in the meantime. */
 const forbiddenRetryMs = 3_600_000;
@@ -53,8 +47,7 @@ const fromCheckRun = (run: CheckRun, workflowId?: number): PullCheck => ({
   ...(run.conclusion === 'skipped' && { isSkipped: true }),
   ...(run.conclusion === 'cancelled' && { isCancelled: true }),
   ...(workflowId !== undefined && { workflowId }),
-  // A token that may not read workflow runs knows Copilot's review only by this name.
-  ...(run.name === copilotReviewName && { isAuxiliary: true }),
+  ...(isReviewCheck(run.name) && { isAuxiliary: true }),
   jobId: (run.app?.slug ?? actionsAppSlug) === actionsAppSlug ? run.id : null,
   annotatedRunId: run.output?.annotations_count ? run.id : null,
   outputText: [run.output?.title, run.output?.summary, run.output?.text]
@@ -71,6 +64,7 @@ const fromStatus = (status: z.infer<typeof statusSchema>): PullCheck => ({
     ? { state: 'running', pendingSince: status.updated_at }
     : { state: status.state === 'success' ? 'passed' : 'failed' }),
   heardAt: status.updated_at,
+  ...(isReviewCheck(status.context) && { isAuxiliary: true }),
   jobId: null,
   annotatedRunId: null,
   outputText: status.description,

@@ -3,17 +3,16 @@
  * `needs` gets its check run only when it starts. So a commit's check runs alone do not show whether CI has finished.
  * Check suites are no substitute: those of some apps stay queued for ever.
  */
+import { copilotReviewName, isReviewCheck } from '../review-bots.ts';
 import type { PullCheck } from '../reviews.ts';
 import type { CheckRun, WorkflowRun } from './schemas.ts';
 
 const isStartedByComment = ({ event }: WorkflowRun): boolean => /_(?:comment|review)$/.test(event);
 
-/** The name of the job of Copilot's review, and the end of the path of its workflow. */
-export const copilotReviewName = 'copilot-pull-request-reviewer';
-
-/** Whether a run belongs to a review: Copilot's own, or one that a comment or a review has started, until it runs a job. */
+/** Whether a run belongs to a review: a review bot's own, or one that a comment or a review has started, until it runs a job. */
 export function isAuxiliaryRun(run: WorkflowRun, jobs: readonly CheckRun[]): boolean {
   if (run.event === 'dynamic') return run.path.includes(copilotReviewName);
+  if (isReviewCheck(run.name) && jobs.every(({ name }) => isReviewCheck(name))) return true;
   // A job that was cancelled in the queue looks like one that was cancelled later.
   const hasRun = ({ status, conclusion }: CheckRun): boolean =>
     status === 'in_progress' ||

@@ -1,3 +1,4 @@
+import { mentionsOf } from '../../forge/review-bots.ts';
 import type { LineComment, PullCheck } from '../../forge/reviews.ts';
 import { isMeshPullComment } from '../../forge/text/replies.ts';
 import type { TaskSource } from '../../protocol/task/source.ts';
@@ -136,11 +137,11 @@ const botSuffix = '[bot]';
 const isTrustedComment = ({ by, body }: AuthoredComment, { canRequestWork }: FollowUpContext): boolean =>
   canRequestWork(by) || (by.endsWith(botSuffix) && isMeshPullComment(body));
 
-/** Returns the mention names of other bots that reviewed the pull request: `coderabbitai` for `coderabbitai[bot]`. */
+/** Returns the mention names of other bots that reviewed the pull request, such as `codex`. */
 const otherBotNames = ({ comments, reviews }: OpenPull): ReadonlySet<string> =>
   new Set(
     [...comments, ...reviews].flatMap(({ by, body }) =>
-      by.endsWith(botSuffix) && !isMeshPullComment(body) ? [by.slice(0, -botSuffix.length).toLowerCase()] : [],
+      by.endsWith(botSuffix) && !isMeshPullComment(body) ? mentionsOf(by) : [],
     ),
   );
 

@@ -2,6 +2,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { ForgeError, nullIfRefused } from '../../forge/errors.ts';
 import { type RepositoryName, slugOf } from '../../forge/names.ts';
 import { resolveOtherRepositories } from '../../forge/other-repositories.ts';
+import { findReviewBot } from '../../forge/review-bots.ts';
 import type { ForgeRepository, ForgeServer } from '../../forge/server.ts';
 import { wallMs } from '../../protocol/values/ids.ts';
 import {
@@ -191,9 +192,8 @@ async function resolveBot(
 
 /** Returns the login that the bot's reviews have. */
 async function resolveReviewBot(forge: ForgeRepository, input: string): Promise<string> {
-  if (!forge.server.lacksBotAccounts && /^@?copilot(?:-pull-request-reviewer)?(?:\[bot\])?$/i.test(input))
-    return 'copilot-pull-request-reviewer[bot]';
-  return (await resolveBot(forge, input, '--review-bot')).login;
+  const known = forge.server.lacksBotAccounts ? undefined : findReviewBot(input);
+  return known?.login ?? (await resolveBot(forge, input, '--review-bot')).login;
 }
 
 async function resolvePeople(

@@ -9,6 +9,7 @@ import { encodeQueueLength } from '../../protocol/queue.ts';
 import type { WallMs } from '../../protocol/values/ids.ts';
 import { issueKey } from '../../protocol/values/task-key.ts';
 import { serverHashOf, type Watch, watchKeyOf } from '../../protocol/watch.ts';
+import { ignoredChecksOf } from '../commands/access/bots.ts';
 import { requireWriteAccess } from '../commands/access/writers.ts';
 import { withoutText } from '../commands/command.ts';
 import { feedStartOf } from '../commands/horizon.ts';
@@ -60,7 +61,7 @@ export class RepositoryWatcher {
       mesh,
       now,
       commands: watchedCommands(sources),
-      listIgnoredChecks: () => this.watch.ignored ?? [],
+      listIgnoredChecks: () => ignoredChecksOf(this.watch),
       listAdoptedPulls: () => this.#reconciler.listAdoptedPulls(),
       mayStillMerge: (numbers, repository) =>
         this.#mayStillMerge([...numbers, ...sources.families.parentsOf(numbers)], repository),

@@ -171,6 +171,16 @@ describe('an open pull request needs', () => {
       null,
     ],
     [
+      'no answer to a request to a bot whose mention differs from its login',
+      {
+        comments: [
+          comment(1, { by: 'chatgpt-codex-connector[bot]', body: 'This may be null.' }),
+          comment(2, { thread: 1, body: '@codex fix this' }),
+        ],
+      },
+      null,
+    ],
+    [
       'an answer to a person who has also spoken to another bot, or names somebody else',
       {
         comments: [

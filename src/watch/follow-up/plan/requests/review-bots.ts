@@ -33,8 +33,7 @@ export function sortOthersPosts(
 ): Pick<FollowUpFacts, 'opinions' | 'unadmittedCount'> {
   const { pull, writers, restriction } = input;
   const requestedAt = Math.max(...pull.posts.filter((post) => isQuotedIn(need, post)).map(({ at }) => at));
-  const isBot = (login: string): boolean =>
-    login.endsWith('[bot]') || isAllowedBot({ bots: [], ...restriction }, login);
+  const isBot = (login: string): boolean => login.endsWith('[bot]') || isAllowedBot(restriction, login);
   const isOpinion = (post: Post): boolean => {
     if (need.isFromBot) return post.place === 'review' && isByReviewBot(input, post);
     const isHeard = isByReviewBot(input, post)
