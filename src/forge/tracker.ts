@@ -8,7 +8,7 @@ export interface Account {
 }
 
 /** Returns a login that ends in `[bot]` if the account is a bot. GitHub omits that suffix for `Copilot`. */
-export function loginOf(account: Account | null): string {
+export function loginOf(account: Pick<Account, 'login' | 'isBot'> | null): string {
   const { login = 'ghost', isBot } = account ?? {};
   return isBot && !login.endsWith('[bot]') ? `${login}[bot]` : login;
 }
@@ -98,6 +98,8 @@ export interface Tracker {
    * the forge shows every edit. A person must then confirm the text of a stranger's issue: see `watch/conversation/approval.ts`.
    */
   listEditorsSince?(issue: number, since: WallMs): Promise<readonly (string | null)[]>;
+  /** Whether somebody without write access can edit other people's texts, on a forge that does not show who has. */
+  hasUnseenEditors?(): Promise<boolean>;
   /** Throws `forbidden` if this login may not know. An unknown account has no access. */
   hasWriteAccess(login: string): Promise<boolean>;
   findAccount(login: string): Promise<Account | null>;

@@ -24,6 +24,8 @@ const teamsSchema = listOf(
 const allowsWriting = (access = ''): boolean => ['write', 'admin', 'owner'].includes(access);
 type Team = z.infer<typeof teamsSchema>[number];
 const mayPush = ({ units_map }: Team): boolean => allowsWriting(units_map?.['repo.code']);
+const mayEditTexts = ({ units_map }: Team): boolean =>
+  ['repo.issues', 'repo.pulls'].some((unit) => allowsWriting(units_map?.[unit]));
 
 export class GiteaTracker implements Tracker {
   readonly #api: GiteaApi;
@@ -105,8 +107,7 @@ export class GiteaTracker implements Tracker {
       this.#api.get(permissionSchema, `${this.#path}/collaborators/${user}/permission`),
     );
     if (allowsWriting(answer?.permission)) return true;
-    // Gitea refuses this request for the repository of a person, which has no teams.
-    const teams = (await nullOn(['invalid'], this.#api.get(teamsSchema, `${this.#path}/teams`))) ?? [];
+    const teams = await this.#listTeams();
     const readers = teams.find((team) => !mayPush(team));
     const isAssignable = (await this.#api.get(listOf(loginSchema), `${this.#path}/assignees`)).some(
       (assignee) => assignee.toLowerCase() === login.toLowerCase(),
@@ -122,6 +123,23 @@ export class GiteaTracker implements Tracker {
     if (!isAssignable && (await this.findAccount(login)) === null) return false;
     const problem = `Gitea does not show this account who has write access, because the team ${readers.name} has only read access`;
     throw new ForgeError('forbidden', problem, 'make the account an administrator of the repository', null);
+  }
+
+  /** A team that may write issues or pull requests can edit every description and comment there. */
+  async hasUnseenEditors(): Promise<boolean> {
+    const teams = (await nullIfInaccessible(this.#listTeams())) ?? [];
+    for (const { id } of teams.filter((team) => mayEditTexts(team) && !mayPush(team))) {
+      // This needs the scope read:organization.
+      const members = await nullIfInaccessible(this.#api.list(listOf(loginSchema), `/teams/${id}/members`));
+      if (members === null) return true;
+      for (const member of members) if (!(await nullIfInaccessible(this.hasWriteAccess(member)))) return true;
+    }
+    return false;
+  }
+
+  /** Gitea refuses this request for the repository of a person, which has no teams. */
+  async #listTeams(): Promise<readonly Team[]> {
+    return (await nullOn(['invalid'], this.#api.get(teamsSchema, `${this.#path}/teams`))) ?? [];
   }
 
   findAccount(login: string): Promise<Account | null> {

@@ -1,6 +1,7 @@
 /** What the REST API cannot do. Unlike a conditional REST request, every query counts against a rate limit. */
 import { z } from 'zod';
 import { commitIdSchema } from '../../protocol/values/ids.ts';
+import { loginOf } from '../tracker.ts';
 import { loginSchema, timeSchema } from './schemas.ts';
 
 export interface GraphqlQuery<T> {
@@ -41,24 +42,30 @@ function queryAbout<T>(
   };
 }
 
+/** GraphQL omits `[bot]` from the login of an app, so a person may have the same login. Null for a deleted account. */
+const editorSchema = loginSchema
+  .extend({ __typename: z.string() })
+  .transform(({ login, __typename }) => loginOf({ login, isBot: __typename === 'Bot' }))
+  .nullable();
+
 export const editsQuery = queryAbout(
   'issue',
   {
     name: 'Edits',
     variables: ', $since: DateTime!',
-    fields: `lastEditedAt editor { login }
-      userContentEdits(first: 100) { nodes { editedAt editor { login } } }
+    fields: `lastEditedAt editor { __typename login }
+      userContentEdits(first: 100) { nodes { editedAt editor { __typename login } } }
       timelineItems(itemTypes: [RENAMED_TITLE_EVENT], since: $since, first: 100) {
-        nodes { ... on RenamedTitleEvent { createdAt actor { login } } }
+        nodes { ... on RenamedTitleEvent { createdAt actor { __typename login } } }
       }`,
     problem: 'who edited the issue',
   },
   z
     .object({
       lastEditedAt: timeSchema.nullable(),
-      editor: loginSchema.nullable(),
-      userContentEdits: nodes(z.object({ editedAt: timeSchema, editor: loginSchema.nullable() })),
-      timelineItems: nodes(z.object({ createdAt: timeSchema, actor: loginSchema.nullable() })),
+      editor: editorSchema,
+      userContentEdits: nodes(z.object({ editedAt: timeSchema, editor: editorSchema })),
+      timelineItems: nodes(z.object({ createdAt: timeSchema, actor: editorSchema })),
     })
     .transform(({ lastEditedAt, editor, userContentEdits, timelineItems }) => [
       ...(lastEditedAt === null ? [] : [{ editedAt: lastEditedAt, editor }]),

@@ -45,7 +45,7 @@ export const createTracker = (client: RepositoryClient): Tracker => ({
     }),
   async listEditorsSince(number, since) {
     const edits = await client.query(editsQuery, { number, since: new Date(since).toISOString() });
-    return edits.filter(({ editedAt }) => editedAt >= since).map(({ editor }) => editor?.login ?? null);
+    return edits.filter(({ editedAt }) => editedAt >= since).map(({ editor }) => editor);
   },
   // GitHub answers only if our own token has write access.
   async hasWriteAccess(username) {

@@ -6,8 +6,7 @@ import type { Timeline } from './timeline.ts';
 
 /** A person may set the label on any bot's pull request, and a bot only on its own. */
 export const mayCarryMergeLabel = ({ by }: Command, botAuthor: string | null): boolean =>
-  botAuthor !== null &&
-  (!by?.isBot || loginOf({ id: 0, login: by.login, isBot: botAuthor.endsWith('[bot]') }) === botAuthor);
+  botAuthor !== null && (!by?.isBot || loginOf({ login: by.login, isBot: botAuthor.endsWith('[bot]') }) === botAuthor);
 
 /**
  * Returns the event that has set the label, however old it is. Returns null if the label is gone, if the mesh has refused

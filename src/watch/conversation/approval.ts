@@ -7,6 +7,7 @@ import { visibleText, visibleTitle } from '../../forge/text/issue-text.ts';
 import { toCodeBlock } from '../../forge/text/markdown/code-block.ts';
 import { onceMarker, quoteMarker, quoteMarkerPrefix } from '../../forge/text/marker.ts';
 import type { Issue } from '../../forge/tracker.ts';
+import type { Passage } from '../../protocol/task/passages.ts';
 import type { Trigger } from '../../protocol/task/source.ts';
 import type { WallMs } from '../../protocol/values/ids.ts';
 import { Limits } from '../../protocol/values/limits.ts';
@@ -28,31 +29,43 @@ export async function assertApproved(
   const again = trigger.event === 'label' ? 'label it again' : 'write `/peer` again';
   const editors = await forge.tracker.listEditorsSince?.(issue.number, trigger.at);
   for (const editor of editors ?? []) {
-    if (await writers.hasKnown(editor)) continue;
+    if (await writers.mayEdit(editor)) continue;
     const problem = `${editor ?? 'somebody'}, who has no write access, changed ${name} after work on it was requested`;
     throw new ForgeError('invalid', problem, `read it, then ${again}`, null);
   }
-  // Only its author and writers can edit an issue.
-  if (editors !== undefined || (await writers.hasKnown(issue.author))) return;
+  // The trigger admits the text of a trusted author as it is now, because no earlier text is known.
+  if (editors !== undefined || (await writers.mayEdit(issue.author))) return;
   if (await confirmByQuote(forge, issue, trigger)) return;
   const problem = `the author of ${name} has no write access, and ${forge.server.name} does not show edits`;
   throw new ForgeError('invalid', problem, `read the text that the mesh has quoted there, then ${again}`, null);
 }
 
 /**
- * Returns a user with write access who has made the issue's present text, or null if anybody else may have changed it
+ * Returns the writer or allowed bot that has made the issue's present text, or null if anybody else may have changed it
  * since `admittedAt`. Call it after reading the issue.
  */
 export async function findTrustedEditor(
   forge: ForgeRepository,
   issue: Issue,
   admittedAt: WallMs,
-  writers: Pick<Writers, 'hasKnown'>,
+  writers: Pick<Writers, 'mayEdit'>,
 ): Promise<string | null> {
   const listed = (await forge.tracker.listEditorsSince?.(issue.number, admittedAt)) ?? [];
+  if (await forge.tracker.hasUnseenEditors?.()) return null;
   const editors = listed.length > 0 ? listed : [issue.author];
-  for (const editor of editors) if (!(await writers.hasKnown(editor))) return null;
+  for (const editor of editors) if (!(await writers.mayEdit(editor))) return null;
   return editors[0] ?? null;
+}
+
+/** Returns the passages, but with their known text if somebody without write access may have edited them unseen. */
+export async function withoutUnseenEdits(
+  { tracker }: ForgeRepository,
+  passages: readonly Passage[],
+  known: readonly Passage[],
+): Promise<readonly Passage[]> {
+  const findEarlier = ({ id, digest }: Passage) => known.find((other) => other.id === id && other.digest !== digest);
+  const keepsOldText = passages.some(findEarlier) && (await tracker.hasUnseenEditors?.());
+  return keepsOldText ? passages.map((passage) => findEarlier(passage) ?? passage) : passages;
 }
 
 /**

@@ -67,7 +67,9 @@ export class LaterChanges {
       await this.#mesh.tellAgent(key, toRemarkNote(id, 'Somebody', requestedAt, `I withdraw this request:\n\n${text}`));
     for (const comment of comments) {
       const note = findNote(comment, round, task, now);
-      if (note !== null && (await this.#writers.has(note.by ?? ''))) await this.#mesh.tellAgent(key, note);
+      if (note === null || !(await this.#writers.has(note.by ?? ''))) continue;
+      const isEditorUnknown = comment.editedAt > comment.at && (await this.#forge.tracker.hasUnseenEditors?.());
+      if (!isEditorUnknown) await this.#mesh.tellAgent(key, note);
     }
   }
 

@@ -1,4 +1,4 @@
-import { nullIfInaccessible } from '../../forge/errors.ts';
+import { nullIfInaccessible, nullIfRefused } from '../../forge/errors.ts';
 import { type IssueName, isSameRepository, referenceTo, slugOf } from '../../forge/names.ts';
 import type { ForgeRepository } from '../../forge/server.ts';
 import { visibleProse, visibleText, visibleTitle } from '../../forge/text/issue-text.ts';
@@ -6,8 +6,10 @@ import type { Issue } from '../../forge/tracker.ts';
 import { cutMiddle } from '../../protocol/task/excerpt.ts';
 import { isPost, type Passage, PassageIds, toPassage } from '../../protocol/task/passages.ts';
 import { digestOf } from '../../protocol/values/attempt/passage-version.ts';
+import { wallMs } from '../../protocol/values/ids.ts';
 import { Writers } from '../commands/access/writers.ts';
 import { canQuote } from '../comments.ts';
+import { withoutUnseenEdits } from './approval.ts';
 import { bodyOf } from './posts.ts';
 
 /** How many issues to fetch of those that the description mentions, and again of those in comments. */
@@ -28,6 +30,7 @@ export async function readLinks(
   writers: Writers,
   issue: Issue | null,
   passages: readonly Passage[],
+  earlier: readonly Passage[] = [],
 ): Promise<readonly Passage[]> {
   const parent = issue?.parent;
   const mentionsIn = (texts: readonly string[], known: readonly (IssueName | null | undefined)[]) =>
@@ -44,17 +47,18 @@ export async function readLinks(
   const mentions = [...first, ...mentionsIn(comments.toReversed(), [issue, parent, ...first]).slice(0, maxMentions)];
   // Of a private parent of a public issue, not even the name may leak.
   const parents = parent !== undefined && (await canQuote(forge, parent.repository)) ? [parent] : [];
-  const read = async (label: string, link: IssueName): Promise<Passage> =>
-    toPassage(
-      `link-${digestOf(referenceTo(link, forge.name))}`,
-      (await fetchIssueText(forge, writers, label, link)) ?? '',
-    );
+  const read = async (label: string, link: IssueName): Promise<readonly Passage[]> => {
+    const text = await fetchIssueText(forge, writers, label, link);
+    if (text === null) return [];
+    const passage = toPassage(`link-${digestOf(referenceTo(link, forge.name))}`, text);
+    return withoutUnseenEdits(forge.server.repository(link.repository), [passage], earlier);
+  };
   const links = await Promise.all([
     ...parents.map((one) => read('Parent issue', one)),
     ...mentions.map((one) => read('Linked issue', one)),
   ]);
   const subIssues = issue?.hasSubIssues ? await fetchSubIssueList(forge, writers, issue) : null;
-  return [...links, toPassage('link-sub-issues', subIssues ?? '')].filter(({ text }) => text !== '');
+  return [...links.flat(), ...(subIssues === null ? [] : [toPassage('link-sub-issues', subIssues)])];
 }
 
 async function fetchIssueText(
@@ -72,11 +76,28 @@ async function fetchIssueText(
   // Check the issue's current repository: it may have been transferred.
   if (!(await canQuote(forge, issue.repository)))
     return omissionNote('it is in a private repository, and this one is public');
-  const isTrusted =
-    (await writers.hasKnown(issue.author)) || (!isLocal && (await new Writers(source).hasKnown(issue.author)));
-  if (!isTrusted) return omissionNote('its author has no write access');
+  const distrust = await findDistrust(forge, writers, issue);
+  if (distrust !== null) return omissionNote(distrust);
   const heading = `--- ${issue.isPull ? 'Linked pull request' : label} ${name} (${issue.state}): ${visibleTitle(issue.title, 200)} ---`;
   return `${heading}\n${cutMiddle(visibleText(issue.body), maxBodyBytes)}`;
+}
+
+/** Returns why a linked issue stays out, or null. Anybody can create a repository, and then edit all issues in it. */
+async function findDistrust(forge: ForgeRepository, writers: Writers, issue: Issue): Promise<string | null> {
+  const { repository, number, author, isPull } = issue;
+  const source = forge.server.repository(repository);
+  const hasSameOwner = repository.owner.toLowerCase() === forge.name.owner.toLowerCase();
+  const isSibling = hasSameOwner && !isSameRepository(repository, forge.name);
+  const isByWriter = (await writers.hasKnown(author)) || (isSibling && (await new Writers(source).hasKnown(author)));
+  if (!isByWriter) return 'its author has no write access';
+  if (hasSameOwner) return null;
+  // If the forge lists no editors, the repository's owner stands for them.
+  const editors = isPull
+    ? null
+    : await nullIfRefused(Promise.resolve(source.tracker.listEditorsSince?.(number, wallMs(0))));
+  for (const editor of new Set(editors ?? [repository.owner]))
+    if (!(await writers.hasKnown(editor))) return 'somebody without write access may have edited it';
+  return null;
 }
 
 async function fetchSubIssueList(forge: ForgeRepository, writers: Writers, { number }: Issue): Promise<string | null> {

@@ -10,7 +10,8 @@ import { type TaskKey, wallMs } from '../../protocol/values/ids.ts';
 import { Limits } from '../../protocol/values/limits.ts';
 import { issueKey } from '../../protocol/values/task-key.ts';
 import { listOpenBlockers, toReferences } from '../blocked/blocked-issues.ts';
-import { Writers } from '../commands/access/writers.ts';
+import type { Bots } from '../commands/access/bots.ts';
+import { writersOf } from '../commands/access/writers.ts';
 import { assertApproved } from './approval.ts';
 import { fitPassages } from './fit.ts';
 import { type Post, passagesOfIssue, titleOf } from './posts.ts';
@@ -48,6 +49,8 @@ export interface IssueReadOptions {
   readonly trigger?: Trigger | null;
   /** Whether to include comments by users without write access. */
   readonly allComments?: boolean;
+  /** The bots that the repository's watch names. */
+  readonly bots?: Bots;
 }
 
 /**
@@ -59,7 +62,7 @@ export interface IssueReadOptions {
 export async function fetchIssue(
   requested: ForgeRepository,
   number: number,
-  { trigger = null, allComments = false }: IssueReadOptions = {},
+  { trigger = null, allComments = false, bots = {} }: IssueReadOptions = {},
 ): Promise<IssueSnapshot> {
   const issue = await requested.tracker.fetchIssue(number).catch((error) => rethrowNotFound(error, requested, number));
   const { repository } = issue;
@@ -74,7 +77,7 @@ export async function fetchIssue(
   // Start this request now, to run concurrently. Await it last, so that errors about the issue take precedence.
   const branchPromise = forge.host.findAlternativeBranch?.(issue.number);
   branchPromise?.catch(() => {});
-  const writers = new Writers(forge);
+  const writers = writersOf(forge, () => bots);
   if (trigger !== null) await assertApproved(forge, issue, trigger, writers);
   const admits = (post: Post): boolean =>
     post.id === trigger?.comment ||

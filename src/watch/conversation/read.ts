@@ -15,6 +15,7 @@ import { Limits } from '../../protocol/values/limits.ts';
 import { isListedAt, isPassedOn, type Restriction } from '../commands/access/restriction.ts';
 import type { Writers } from '../commands/access/writers.ts';
 import { hasPeerCommand, isOnlyCommand } from '../commands/syntax/grammar.ts';
+import { withoutUnseenEdits } from './approval.ts';
 import { maxComments, unadmittedId } from './fit.ts';
 import { readLinks } from './linked-issues.ts';
 import { bodyOf, idOfPost, listPullPosts, type Post, passageOfPost, toPost } from './posts.ts';
@@ -75,8 +76,9 @@ export async function readConversation(
   const frozen = known.map(
     (passage): Passage => (strangerIds.has(passage.id) ? { ...passage, kind: 'kept' } : passage),
   );
-  const current = merge(frozen, [...unchanged, ...read, ...deleted.map(toDeletion)]);
-  const links = await readLinks(forge, writers, issue, current);
+  const vetted = await withoutUnseenEdits(forge, read, known);
+  const current = merge(frozen, [...unchanged, ...vetted, ...deleted.map(toDeletion)]);
+  const links = await readLinks(forge, writers, issue, current, known);
 
   const notes = [...remarks, ...(strangers.length === 0 ? [] : [formatStrangers(strangers.length)])];
   const unadmitted = notes.length === 0 ? [] : [toPassage(unadmittedId, notes.map((note) => `[${note}]`).join('\n'))];

@@ -83,7 +83,7 @@ export async function readNewTask(
   const issue = await fetchIssue(
     withOwnAccounts(forge, () => watch),
     request.issue,
-    { trigger: toTrigger(request) },
+    { trigger: toTrigger(request), bots: watch },
   );
   if (issue.state === 'closed') return null;
   const lastTask = findLatestTask(lookup, issueKey(forge.name, request.issue));

@@ -230,4 +230,6 @@ const closedEvents = ({ issueEvents, slug }: RepositoryState, issue: number): un
       },
     }));
 
-const actor = ({ by }: FakeEdit): unknown => by && { __typename: 'User', login: by };
+/** Unlike the REST API, GraphQL omits `[bot]`. */
+const actor = ({ by }: FakeEdit): unknown =>
+  by && { __typename: by.endsWith('[bot]') ? 'Bot' : 'User', login: by.replace('[bot]', '') };

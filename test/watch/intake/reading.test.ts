@@ -121,6 +121,26 @@ describe('what an issue refers to is read too:', () => {
       expect(await readFrom({ isPrivate: true }, { isPrivate: true })).toContain(hinges);
     });
 
+    const strangers = { owner: 'stranger', people: { friend: 'write' } } as const;
+    const byFriend = { number: 5, title: 'Hinges', body: 'Made of brass.', author: 'friend' };
+    const byMaintainer = { ...byFriend, author: 'maintainer' };
+    const body = 'Part of stranger/api#5.';
+
+    test('if its author may write there, but only if the repositories have the same owner', async () => {
+      expect(await readFrom({}, { people: strangers.people, issues: [byFriend] })).toContain('brass');
+      for (const author of ['friend', 'stranger'])
+        expect(await readFrom({}, { ...strangers, issues: [{ ...byFriend, author }] }, { body })).toBe(
+          `${body}\n\n--- Linked issue stranger/api#5: left out, because its author has no write access ---`,
+        );
+    });
+
+    test("if a maintainer has written it in a stranger's repository, until the stranger edits it", async () => {
+      const readAfterEditBy = (by: string) =>
+        readFrom({}, { ...strangers, issues: [{ ...byMaintainer, edits: [{ by, at: at(1) }] }] }, { body });
+      expect(await readAfterEditBy('admin')).toContain('brass');
+      expect(await readAfterEditBy('stranger')).toMatch(/left out, because .* may have edited it ---$/);
+    });
+
     test('by its address', async () => {
       const own = { issues: [issue()], people };
       const other = { name: 'api', issues: [{ number: 5, title: 'Hinges', author: 'admin' }], people };
@@ -164,6 +184,14 @@ describe('what an issue refers to is read too:', () => {
       `[image ${id}] [image ${id}] [image]\n\n--- Sub-issues ---\n- #4 (open): The Hinge<Left>`,
     );
   });
+});
+
+test("a bot's edit after the request counts as that bot's, and not as that of a person with its name", async () => {
+  const trigger = { event: 'label', by: 'maintainer', at: wallMs(Date.parse(at(1))) } as const;
+  const edited = { edits: [{ by: 'admin[bot]', at: at(2) }] };
+  await expect(read(edited, { trigger })).rejects.toThrow('admin[bot], who has no write access, changed');
+  const bots = { bots: [{ login: 'admin[bot]', id: 9 }] };
+  expect(await read(edited, { trigger, bots })).toMatchObject({ text: 'It squeaks.' });
 });
 
 describe('the branch for an issue', () => {

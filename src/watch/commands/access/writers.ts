@@ -2,22 +2,21 @@ import { ForgeError } from '../../../forge/errors.ts';
 import { slugOf } from '../../../forge/names.ts';
 import type { ForgeRepository } from '../../../forge/server.ts';
 import { setBounded } from '../../../protocol/values/set-bounded.ts';
-import type { Watch } from '../../../protocol/watch.ts';
-import { isAllowedBot, isReviewBot } from './bots.ts';
+import { type Bots, isAllowedBot, isReviewBot } from './bots.ts';
 
 const cacheTtlMs = 5 * 60_000;
 const maxCachedLogins = 1_000;
 
-/** Knows which people have write access to a repository. On Gitea, `isBot` tells their accounts from those of bots. */
+/** Knows which people have write access to a repository. On Gitea, `bots` tells their accounts from those of bots. */
 export class Writers {
   readonly #forge: ForgeRepository;
   readonly #now: () => number;
   readonly #cache = new Map<string, { readonly isWriter: boolean; readonly at: number }>();
-  readonly #isBot: (login: string) => boolean;
+  readonly #bots: () => Bots | null;
   #isDenied = false;
 
-  constructor(forge: ForgeRepository, now: () => number = Date.now, isBot: (login: string) => boolean = () => false) {
-    this.#isBot = isBot;
+  constructor(forge: ForgeRepository, now: () => number = Date.now, bots: () => Bots | null = () => null) {
+    this.#bots = bots;
     this.#forge = forge;
     this.#now = now;
   }
@@ -44,15 +43,21 @@ export class Writers {
       return false;
     });
   }
+
+  /** Whether an agent may get an issue's text after this account has edited it. */
+  async mayEdit(login: string | null): Promise<boolean> {
+    return (login !== null && isAllowedBot(this.#bots() ?? {}, login)) || this.hasKnown(login);
+  }
+
+  /** On Gitea, an account that the watch names as a bot does not count as a person, whatever its rights. */
+  #isBot(login: string): boolean {
+    const bots = this.#forge.server.lacksBotAccounts ? this.#bots() : null;
+    return bots !== null && (isAllowedBot(bots, login) || isReviewBot(bots, login));
+  }
 }
 
-/** On Gitea, an account that the watch names as a bot does not count as a person, whatever its rights. */
-export function writersOf(forge: ForgeRepository, watch: () => Watch | null, now?: () => number): Writers {
-  return new Writers(forge, now, (login) => {
-    const bots = forge.server.lacksBotAccounts ? watch() : null;
-    return bots !== null && (isAllowedBot(bots, login) || isReviewBot(bots, login));
-  });
-}
+export const writersOf = (forge: ForgeRepository, watch: () => Bots | null, now?: () => number): Writers =>
+  new Writers(forge, now, watch);
 
 /** @throws ForgeError unless this PC's login has write access, without which it cannot learn who else has. */
 export async function requireWriteAccess({ server, tracker, name }: ForgeRepository, mayPush: boolean): Promise<void> {
