@@ -92,9 +92,10 @@ Examples:
   git log -1 | peer submit --prompt -
 
 A task gets up to three attempts, each on a different PC if one is free. An
-attempt also fails if the agent changes nothing or runs out of time. With an API
-key, each attempt can cost up to $5. To limit the total, use --budget-usd. The
-peer stops an agent that prints nothing for 10 minutes.
+attempt also fails if the agent runs out of time, or prints nothing for 10
+minutes. If the agent changes nothing and says why, you get its answer instead
+of another attempt. With an API key, each attempt can cost up to $5. To limit
+the total, use --budget-usd.
 
 To open a pull request, the peer that does the work needs GitHub credentials.
 Set GITHUB_TOKEN or GH_TOKEN before you start the peer, or run \`gh auth login\`.
