@@ -1,5 +1,6 @@
 import { isInForeignFolder } from '../../ecosystems/folders.ts';
 import { ecosystems, isManifestOf, isTestFile } from '../../ecosystems/table.ts';
+import { isManifest } from '../../git/manifests.ts';
 import type { NotableChanges } from '../../protocol/result-details.ts';
 import { isProse } from '../pipeline.ts';
 
@@ -23,7 +24,9 @@ const matchers: Readonly<Record<keyof NotableChanges, (path: string) => boolean>
 export function findNotableChanges(changedPaths: readonly string[]): NotableChanges | null {
   const entries = Object.entries(matchers).flatMap(([kind, matches]) => {
     const paths = changedPaths.filter(matches);
-    return paths.length === 0 ? [] : [[kind, { first: paths[0], count: paths.length }]];
+    // People read the manifest, and its lock file often sorts before it.
+    const first = paths.find(isManifest) ?? paths[0];
+    return paths.length === 0 ? [] : [[kind, { first, count: paths.length }]];
   });
   return entries.length === 0 ? null : Object.fromEntries(entries);
 }

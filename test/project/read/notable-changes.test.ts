@@ -23,3 +23,9 @@ test('files that only look alike are not notable', () => {
     ]),
   ).toBeNull();
 });
+
+test('a change of dependencies is named after its manifest, and not its lock file', () => {
+  expect(findNotableChanges(['package-lock.json', 'package.json'])).toEqual({
+    dependencies: { first: 'package.json', count: 2 },
+  });
+});
