@@ -102,6 +102,7 @@ const messageTitles: Readonly<Record<string, string>> = {
   plan: 'The plan',
   question: 'The agent asks',
   answer: 'The answer',
+  'last words': 'Why the checks still fail',
   summary: 'What it does',
   update: 'The latest change',
 };

@@ -27,9 +27,10 @@ export const checkRowSchema = z.object({
   skipped: z.int().exactOptional(),
 });
 
-/** Except for `notableChanges`, each field is the full form of the result's field with the same name. */
+/** Except for the first two, each field is the full form of the result's field with the same name. */
 export const resultDetailsSchema = z.object({
   notableChanges: notableChangesSchema.exactOptional(),
+  lastWords: z.string().exactOptional(),
   checks: z.array(checkRowSchema).exactOptional(),
   omittedChecks: z.int().exactOptional(),
   failedTests: z.object({ count: z.int(), name: z.string().nullable() }).exactOptional(),

@@ -80,6 +80,8 @@ export const resultSchema = extensible({
   conflicts: z.literal(true).optional(),
   /** See `isUpdateBuilt` in `project/judge/verdict.ts`. */
   built: z.literal(true).optional(),
+  /** See `entryInRelease` in `project/judge/verdict.ts`. */
+  inRelease: z.literal(true).optional(),
   /** Set if the tests had a database, which began without rows. */
   emptyDb: z.literal(true).optional(),
   /**

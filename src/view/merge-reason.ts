@@ -41,7 +41,13 @@ export type EndOfApproval =
 /** What a person must have seen before the merge. */
 export type Warning =
   | WithoutDetails<
-      'old-failures' | 'removed-tests' | 'tests-not-run' | 'edited-tests' | 'work-left-out' | 'checks-expired'
+      | 'old-failures'
+      | 'entry-in-release'
+      | 'removed-tests'
+      | 'tests-not-run'
+      | 'edited-tests'
+      | 'work-left-out'
+      | 'checks-expired'
     >
   | WithChecks<'check-missing' | 'check-stalled' | 'run-needs-approval' | 'run-without-jobs'>;
 

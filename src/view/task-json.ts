@@ -295,6 +295,8 @@ export const taskJsonSchema = z.object({
       hasConflict: z.literal(true).exactOptional(),
       /** Set if there are no tests, the change only updates dependencies, and the build or type check has passed. */
       isUpdateBuilt: z.literal(true).exactOptional(),
+      /** Set if the merge puts a new entry of a change log under a released version. */
+      hasEntryInRelease: z.literal(true).exactOptional(),
       /** Set if the tests had a database. It began empty, so no migration has met a row. */
       hasEmptyDatabase: z.literal(true).exactOptional(),
       /** Set if the agent left work unfinished or outside its commit. The merge then needs a person's approval. */

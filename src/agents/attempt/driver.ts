@@ -4,7 +4,7 @@ import type { ExecutorOutcome } from '../executors/executor.ts';
 import type { Review } from '../review/review.ts';
 import type { CheckHistory } from '../testing/check-history.ts';
 import { type Ending, type NextStep, nextStep } from './progress/next-step.ts';
-import type { At, Change, Check, Facts, Progress, Turn, TurnRequest, Work } from './progress/progress.ts';
+import type { At, Change, Check, Facts, Files, Progress, Turn, TurnRequest, Work } from './progress/progress.ts';
 import type { Clone } from './progress/read-turn.ts';
 import { type SavePoint, toSavePoint } from './progress/resume.ts';
 import {
@@ -13,6 +13,7 @@ import {
   ended,
   inspected,
   ready,
+  recommitted,
   restarted,
   reviewed,
   turnEnded,
@@ -43,11 +44,12 @@ export interface AttemptPorts {
     progress: At<'turn-ended'>,
     saveBeforeHook: (clone: Clone) => Promise<void>,
   ): Promise<{ clone: Clone; checkHistory: CheckHistory }>;
+  /** Returns `mergedFiles` if the peer has resolved a conflict by itself. Those files are checked next. */
   check(
     progress: Progress,
     change: Change,
     saveFirst: SaveFirst,
-  ): Promise<{ check: Check | null; checkHistory: CheckHistory }>;
+  ): Promise<{ check: Check | null; checkHistory: CheckHistory } | { mergedFiles: Files }>;
   review(work: Work): Promise<Review>;
   /** Accepts no further note, saves the clone's edits since `work` for a retry, and returns their paths. */
   setAside(work: Work): Promise<readonly string[]>;
@@ -87,8 +89,9 @@ export async function drive(first: Progress, ports: AttemptPorts): Promise<Attem
         return committed({ ...step.from, checkHistory }, clone, ports.readFacts());
       }
       case 'check': {
-        const { check, checkHistory } = await ports.check(progress, step.change, save);
-        return checked({ ...progress, checkHistory }, step.change, check);
+        const outcome = await ports.check(progress, step.change, save);
+        if ('mergedFiles' in outcome) return recommitted(progress, outcome.mergedFiles);
+        return checked({ ...progress, checkHistory: outcome.checkHistory }, step.change, outcome.check);
       }
       case 'review':
         await save();

@@ -3,6 +3,7 @@ import { limitList } from '../../base/console-text.ts';
 import { inlineCode } from '../../base/lines.ts';
 import { createCommand } from '../../ecosystems/ecosystem.ts';
 import { toCodeBlock } from '../../forge/text/markdown/code-block.ts';
+import type { GitFileEntry } from '../../git/commit/staging/index-files.ts';
 import type { Base } from '../../git/mirror.ts';
 import { listNewCommits } from '../../git/workspace/merging/trial-merge.ts';
 import { createVerdict, type Verdict } from '../../project/judge/verdict.ts';
@@ -22,9 +23,20 @@ export const createConflictVerdict = (base: Base, conflicts: readonly string[]):
     reason: `it conflicts with ${describeBase(base)}, in ${listPaths(conflicts, 5)}`,
   });
 
+/** Merges the base branch into the agent's files. Returns false if the files are as before. */
+export function mergeBaseIntoFiles(
+  { context: { workspace }, checkout }: Project,
+  deadline: Deadline,
+  resolved?: readonly GitFileEntry[],
+): Promise<boolean> {
+  const run = async (script: string): Promise<boolean> =>
+    (await checkout.shell.run('check', createCommand({ folder: '' }, 'git merge', script), deadline)) === null;
+  return workspace.target.mergeIntoFiles(run, deadline.signal, resolved);
+}
+
 /** Merges the base branch into the agent's files, and returns the words that tell it so. */
 export async function bringInBaseBranch(
-  { context: { workspace }, checkout }: Project,
+  project: Project,
   {
     commit,
     base,
@@ -32,13 +44,12 @@ export async function bringInBaseBranch(
   }: { readonly commit: CommitId; readonly base: Base; readonly conflicts: readonly string[] },
   deadline: Deadline,
 ): Promise<string> {
+  const { workspace } = project.context;
   const { signal } = deadline;
   // The checks may have run in an earlier attempt.
   await workspace.target.advanceBaseline({ isCurrent: true }, signal, base.commit);
   const newCommits = await listNewCommits({ publishDir: workspace.publishDir, signal }, commit, base.commit, conflicts);
-  const run = async (script: string): Promise<boolean> =>
-    (await checkout.shell.run('check', createCommand({ folder: '' }, 'git merge', script), deadline)) === null;
-  const isMerged = await workspace.target.mergeIntoFiles(run, signal);
+  const isMerged = await mergeBaseIntoFiles(project, deadline);
   return [
     `The base branch has moved. Your change must work together with ${describeBase(base)}.`,
     isMerged

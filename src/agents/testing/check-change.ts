@@ -1,3 +1,4 @@
+import { findEntryInRelease } from '../../git/workspace/merging/released-entry.ts';
 import { createVerdict, skipsOldTests, type Verdict } from '../../project/judge/verdict.ts';
 import { addOtherRepositories } from '../../project/read/needed-repositories.ts';
 import { findNotableChanges } from '../../project/read/notable-changes.ts';
@@ -30,15 +31,26 @@ export async function checkChange(
 ): Promise<{ readonly verdict: Verdict; readonly history: CheckHistory }> {
   const failures = await findForeignLines(history.foreignLines, change.tree, change.changedPaths);
   if (failures.length > 0) return { verdict: createVerdict('failed', { failures }), history };
+  const { task, others, workspace, isUnfit } = context;
+  // The checks could write to this repository, so it is read first.
+  const entryInRelease = await findEntryInRelease(
+    {
+      base: (await reader.readStart()).commit,
+      merge: change.target.commit,
+      start: workspace.remoteBase,
+      changedPaths: change.changedPaths,
+    },
+    { gitDir: workspace.publishDir, signal: deadline.signal },
+  );
   const hookJobs = history.hasHookFailed ? [createHookJob((await reader.readStart()).commit)] : [];
   const failedSuiteIds = new Set(history.failedSuiteIds);
   const own = await checkout.withFreePorts(() => verifier.verify(change, hookJobs, failedSuiteIds, deadline), deadline);
-  const { task, others, workspace, isUnfit } = context;
   const notableChanges = findNotableChanges(change.changedPaths);
   const annotated: Verdict = {
     ...own,
     ...(isUnfit && { isFromUnfitPc: true }),
     ...(notableChanges && { notableChanges }),
+    ...(entryInRelease && { entryInRelease }),
   };
   const verdict = await addOtherRepositories(annotated, {
     ...change,

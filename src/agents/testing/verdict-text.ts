@@ -2,6 +2,7 @@ import { pluralize } from '../../base/console-text.ts';
 import { inlineCode } from '../../base/lines.ts';
 import { mayBeDatabase } from '../../base/service-address.ts';
 import { toCodeBlock } from '../../forge/text/markdown/code-block.ts';
+import { sanitizeText } from '../../forge/text/summary.ts';
 import { formatWarning } from '../../forge/text/warning.ts';
 import type { Base } from '../../git/mirror.ts';
 import { describeEnvironment } from '../../project/judge/environment.ts';
@@ -20,7 +21,13 @@ import { type CheckRow, needsApproval } from '../../protocol/checks.ts';
 import { addsNoFailure } from '../../protocol/merging.ts';
 import { formatRepository, type Repository } from '../../protocol/task/repository.ts';
 import { formatCheckTable } from '../../view/report/check-table.ts';
-import { checkResultText, describeOldFailures, oldTestsTexts, proofText } from '../../view/text/checks/check-text.ts';
+import {
+  checkResultText,
+  describeOldFailures,
+  entryInReleaseText,
+  oldTestsTexts,
+  proofText,
+} from '../../view/text/checks/check-text.ts';
 import { allowHostsText, hasWayOut, testProblemText, wayOutText } from '../../view/text/checks/test-problem-text.ts';
 import { questionPrefix } from '../prompt/last-message.ts';
 
@@ -134,8 +141,17 @@ const describeOldTests = ({ oldTests }: Verdict): readonly string[] =>
         ...shortList(oldTests.failureLines).map((line) => `- ${line}`),
       ];
 
+const describeEntryInRelease = ({ entryInRelease: entry }: Verdict): readonly string[] =>
+  entry === undefined
+    ? []
+    : [
+        `${entryInReleaseText} In ${inlineCode(entry.path, 120)}, the entry is under ${inlineCode(entry.heading, 120)}.`,
+      ];
+
 /** What a reviewer must know before anything else. */
 export const listWarnings = (verdict: Verdict): readonly string[] => [
+  ...(verdict.lastWords ? [`The checks still fail. The agent’s last message: ${sanitizeText(verdict.lastWords)}`] : []),
+  ...describeEntryInRelease(verdict),
   ...(needsApproval(verdict.oldTests?.result) ? describeOldTests(verdict) : []),
   ...namePaths(
     'The number of passing tests has not grown with these new test files, so the test command may not run them:',
@@ -246,6 +262,7 @@ export function formatVerdictSection(
     proof,
     whyNoProof,
     hasEmptyDatabase,
+    notableChanges: verdict.notableChanges,
   };
   const output = formatFailures(verdict.failures);
   const findings = { verified: toVerifiedFlag(verdict), testProblem: verdict.problem, checks: rows };

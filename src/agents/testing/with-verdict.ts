@@ -129,6 +129,7 @@ function pack({ forkPoint, size, secondLook, ...published }: TaskResult, verdict
     ...(problem && { testProblem: { code: problem.code, subject: clip(problem.subject, subjectLength) } }),
     ...(removedTests && { removed: removedTests }),
     ...(verdict.isUpdateBuilt && { built: verdict.isUpdateBuilt }),
+    ...(verdict.entryInRelease && { inRelease: true as const }),
     ...(base && { base: base.commit.slice(0, baseDigits) }),
     ...(oldTests && { oldTests: OldTestResults.indexOf(oldTests.result) }),
     ...(failedTests && { failedTests: { count: failedTests.count, ...(testName && { name: testName }) } }),
@@ -185,6 +186,7 @@ function collectDetails(result: TaskResult, verdict: Verdict): ResultDetails {
   ]);
   return {
     ...(notableChanges && { notableChanges: Object.fromEntries(changes) }),
+    ...(verdict.lastWords && { lastWords: verdict.lastWords }),
     ...(!isDeepStrictEqual(checks, unpackChecks(result)) && {
       checks,
       omittedChecks: verdict.checks.length - checks.length,

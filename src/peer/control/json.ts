@@ -445,6 +445,7 @@ const resultJson = (
     sameTests,
     conflicts,
     emptyDb,
+    inRelease,
     built,
     secondLook,
   }: TaskResult,
@@ -472,6 +473,7 @@ const resultJson = (
   ...(sameTests && { hasSameTests: sameTests }),
   ...(conflicts && { hasConflict: conflicts }),
   ...(built && { isUpdateBuilt: built }),
+  ...(inRelease && { hasEntryInRelease: inRelease }),
   ...(emptyDb && { hasEmptyDatabase: emptyDb }),
   ...(secondLook !== undefined && { secondLook: { by: secondLook.by, remarks: secondLook.remarks } }),
 });

@@ -115,6 +115,10 @@ export const verdictSchema = z.object({
   /** What the starting commit's tests do on a change that edits `paths`. */
   oldTests: z.object({ result: z.enum(OldTestResults), paths: texts, failureLines: texts }).optional(),
   notableChanges: notableChangesSchema.optional(),
+  /** Set if the merge puts a new entry of a change log under a released version. A person must accept that. */
+  entryInRelease: z.object({ path: z.string(), heading: z.string() }).optional(),
+  /** What the agent said after its last try to fix the failures. Set only when the failing change is published. */
+  lastWords: z.string().optional(),
   /** The files in which the change edits the settings of a linter. */
   lintSettings: texts.optional(),
   /** The files of a verified change that no check has run, such as a Dockerfile. */

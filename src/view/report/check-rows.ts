@@ -1,4 +1,7 @@
+import { pluralize } from '../../base/console-text.ts';
+import { inlineCode } from '../../base/lines.ts';
 import { type CheckRow, leftToCiResults, needsApproval, type OldTestResult } from '../../protocol/checks.ts';
+import type { NotableChanges } from '../../protocol/result-details.ts';
 import type { OldFailures } from '../../protocol/task/old-failures.ts';
 import {
   checkResultText,
@@ -8,6 +11,7 @@ import {
   type ProofFacts,
   proofText,
 } from '../text/checks/check-text.ts';
+import { listNotableChanges } from '../text/review-text.ts';
 import type { Tone } from '../text/tone.ts';
 import { type ReportRow, rowMakerFor } from './row.ts';
 
@@ -19,6 +23,7 @@ export interface CheckFacts extends ProofFacts {
   readonly oldFailures?: OldFailures | undefined;
   readonly oldTests?: OldTestResult | undefined;
   readonly hasEmptyDatabase?: boolean | undefined;
+  readonly notableChanges?: NotableChanges | undefined;
 }
 
 const evidence = rowMakerFor('evidence');
@@ -42,6 +47,13 @@ export function listCheckRows(facts: CheckFacts, quote = (name: string) => name)
     ...evidence('data', hasEmptyDatabase && 'The tests began with an empty database.'),
   ];
 }
+
+/** Names the changed files whose effects passing tests say little about. */
+export const listNotableRows = (changes: NotableChanges | undefined): readonly ReportRow[] =>
+  listNotableChanges(changes).flatMap(({ noun, first, count }) => {
+    const others = count > 1 ? ` and ${pluralize(count - 1, 'other file')}` : '';
+    return evidence('changes', `${noun}, in ${inlineCode(first)}${others}`, 'note');
+  });
 
 const tones: Readonly<Record<string, Tone>> = { passed: 'good', failed: 'act' };
 

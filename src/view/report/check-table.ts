@@ -1,5 +1,5 @@
 import { inlineCode } from '../../base/lines.ts';
-import { type CheckFacts, listCheckRows } from './check-rows.ts';
+import { type CheckFacts, listCheckRows, listNotableRows } from './check-rows.ts';
 import type { ReportRow } from './row.ts';
 
 /** A pipe ends a cell even inside a code span. A backslash before it would undo its escape. */
@@ -16,7 +16,7 @@ const toList = (rows: readonly ReportRow[]): string =>
 
 /** Lays out the rows of the checks as Markdown for a forge. `notes` are folded. Empty if there is nothing to say. */
 export function formatCheckTable(facts: CheckFacts, notes: readonly string[] = []): string {
-  const rows = listCheckRows(facts, (name) => inlineCode(name, 120));
+  const rows = [...listCheckRows(facts, (name) => inlineCode(name, 120)), ...listNotableRows(facts.notableChanges)];
   const fold = rows.find(({ folded }) => folded);
   // The sentences about old failures are too long for a cell.
   const listed = rows.filter(({ label }) => facts.oldFailures && label === 'tests');

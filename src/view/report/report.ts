@@ -1,13 +1,12 @@
 /** The report on a piece of work. `peer task`, `--follow`, the live screen and the web page only lay out its rows. */
-import { pluralize } from '../../base/console-text.ts';
-import { inlineCode } from '../../base/lines.ts';
 import type { TaskJson } from '../task-json.ts';
+import { entryInReleaseText } from '../text/checks/check-text.ts';
 import { testProblemText } from '../text/checks/test-problem-text.ts';
 import { verdictText, verdictToneOf } from '../text/checks/verdict-text.ts';
-import { listNotableChanges, notableChangesOf, proofOf } from '../text/review-text.ts';
+import { notableChangesOf, proofOf } from '../text/review-text.ts';
 import { hasNewerCommits, type PeerNameLookup, splitQuestion, unchangedText, untestedText } from '../text/task-text.ts';
-import { findOpeningStep, type Head, summaryOf, type Work, withHeadOf } from '../work.ts';
-import { listCheckRows } from './check-rows.ts';
+import { findOpeningStep, type Head, isBad, summaryOf, type Work, withHeadOf } from '../work.ts';
+import { listCheckRows, listNotableRows } from './check-rows.ts';
 import { type ReportRow, rowMakerFor } from './row.ts';
 import { shownResultOf } from './shown-result.ts';
 import { listStateRows } from './state-rows.ts';
@@ -26,7 +25,9 @@ export function reportOn(subject: Subject, nameOf: PeerNameLookup, nowMs: number
   const task = withHeadOf(work, subject.step === undefined ? subject.work.current : subject.step);
   const isAboutWork = work !== null && (step === undefined || (step.id === work.origin.id && step.result !== null));
   const summary = isAboutWork ? listSummary(work) : message('summary', task.result && task.summary);
-  const findings = [...summary, ...listEvidence(task, work)];
+  const lastWords = shownResultOf(isAboutWork ? work.published : task)?.details?.lastWords;
+  const stillFails = work?.head ? isBad(work.head) : true;
+  const findings = [...message('last words', stillFails && lastWords, 'act'), ...summary, ...listEvidence(task, work)];
   const state = listStateRows(task, work, nameOf, nowMs);
   if (task.result !== null) return [...findings, ...state];
   const question = step === undefined ? listOpenQuestion(task) : listLastWords(step);
@@ -52,14 +53,11 @@ function listEvidence(task: TaskJson, work: Work | null): readonly ReportRow[] {
   const checked = withHeadOf(work, work?.head?.checkedBy ?? task);
   const result = shownResultOf(checked);
   const checks = listCheckRows({ ...result, proof: result?.proof ?? (work && proofOf(work)) });
-  const changes = listNotableChanges(work ? notableChangesOf(work) : result?.details?.notableChanges);
   return [
     ...(work?.head ? listHeadRows(work.head) : []),
     ...(hasNewerCommits(checked) ? foldEarlierChecks(checks) : checks),
-    ...changes.flatMap(({ noun, first, count }) => {
-      const others = count > 1 ? ` and ${pluralize(count - 1, 'other file')}` : '';
-      return evidence('changes', `${noun}, in ${inlineCode(first)}${others}`, 'note');
-    }),
+    ...evidence('warning', result?.hasEntryInRelease && entryInReleaseText, 'warn'),
+    ...listNotableRows(work ? notableChangesOf(work) : result?.details?.notableChanges),
   ];
 }
 

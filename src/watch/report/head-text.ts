@@ -4,7 +4,7 @@ import { needsApproval } from '../../protocol/checks.ts';
 import { isRecheck } from '../../protocol/values/task-key.ts';
 import { formatCheckTable } from '../../view/report/check-table.ts';
 import { shownResultOf } from '../../view/report/shown-result.ts';
-import { oldTestsTexts, passText } from '../../view/text/checks/check-text.ts';
+import { entryInReleaseText, oldTestsTexts, passText } from '../../view/text/checks/check-text.ts';
 import type { Head } from '../../view/work.ts';
 
 function toHeadline({ verdict, checkedBy }: Head): string {
@@ -25,6 +25,9 @@ export function describeHead(head: Head): string {
   if (checkedBy?.summary && isRecheck(checkedBy)) return checkedBy.summary;
   const result = shownResultOf(checkedBy);
   const oldTests = result?.oldTests;
-  const warning = formatWarning(needsApproval(oldTests) ? [oldTestsTexts[oldTests]] : []);
+  const warning = formatWarning([
+    ...(result?.hasEntryInRelease ? [entryInReleaseText] : []),
+    ...(needsApproval(oldTests) ? [oldTestsTexts[oldTests]] : []),
+  ]);
   return [warning + toHeadline(head), formatCheckTable(result ?? {})].filter(Boolean).join('\n\n');
 }

@@ -51,6 +51,8 @@ async function work({ first, later = ':', meanwhile, body, maxFixes = 1 }: Story
   return {
     verified: result.verified ?? null,
     proof: Proofs[result.proof ?? -1] ?? null,
+    result,
+    details: attempt.reports.of('done')[0]?.resultDetails,
     task,
     log,
     main,
@@ -82,8 +84,38 @@ describe('if the base branch moves while the agent works', () => {
     expect(pc.onBranch(done.task, 'diff', '--name-only', 'main')).toBe('test/twice.sh');
   });
 
-  test('such a failure is never verified if the agent does not fix it', async () => {
-    expect(await work({ first: callsAdd('add'), meanwhile: renamesAdd })).toMatchObject({ verified: false });
+  test('such a failure is never verified if the agent does not fix it, and its last words come first', async () => {
+    const done = await work({ first: callsAdd('add'), meanwhile: renamesAdd, later: 'echo "I give up, @anna."' });
+    expect(done).toMatchObject({ verified: false, details: { lastWords: expect.stringContaining('I give up') } });
+    expect(done.body).toMatch(/> \[!WARNING\]\n> The checks still fail.*I give up.*issue-mesh:text /s);
+    expect(done.body).not.toContain(' @anna');
+  });
+
+  const changeLog = (...lines: readonly string[]): Files => ({
+    'NEWS.md': `${['## Unreleased', ...lines].join('\n')}\n`,
+  });
+  const addsEntry = `${callsAdd('add')}; echo '- ours' >> NEWS.md`;
+
+  test('a conflict in the change log costs no turn of the agent', async () => {
+    pc.personPushes(changeLog('- old'));
+    const done = await work({ first: addsEntry, meanwhile: changeLog('- old', '- theirs') });
+    expect(done).toMatchObject({ verified: true, reruns: 0, hasMain: true });
+    expect(pc.fileOf(done.task, 'NEWS.md')).toBe('## Unreleased\n- old\n- theirs\n- ours');
+    expect(done.result.inRelease).toBeUndefined();
+  });
+
+  test('an entry that a clean merge puts under a released version is a warning, and starts no agent', async () => {
+    pc.personPushes(changeLog('- a', '- b'));
+    const done = await work({ first: addsEntry, meanwhile: changeLog('## 1.1.0', '- a', '- b') });
+    expect(done).toMatchObject({ verified: true, reruns: 0, result: { inRelease: true } });
+    expect(done.body).toMatch(/\[!WARNING\]\n> .*In `NEWS.md`, the entry is under `## 1.1.0`/);
+  });
+
+  test('that warning stays once the branch has merged the release', async () => {
+    pc.personPushes(changeLog('- a', '- b'));
+    const meanwhile = { ...renamesAdd, ...changeLog('## 1.1.0', '- a', '- b') };
+    const done = await work({ first: addsEntry, meanwhile, later: callsAdd('plus') });
+    expect(done).toMatchObject({ verified: true, hasMain: true, result: { inRelease: true } });
   });
 
   test.each([

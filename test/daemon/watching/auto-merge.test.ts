@@ -96,6 +96,20 @@ describe('the merge', () => {
     expect(await mesh.settle()).toBe('merged');
   });
 
+  test('asks again, and starts no agent, if the recheck finds a change log entry in a release', async () => {
+    await using mesh = await start({}, false);
+    mesh.passCi();
+    mesh.push('main');
+    await mesh.say('/peer merge');
+    expect(await mesh.reason()).toBe('rechecking');
+    await mesh.clock.pass(1_000);
+    mesh.endStep({ inRelease: true });
+    expect([await mesh.reason(), mesh.openStep()]).toEqual(['entry-in-release', undefined]);
+    expect(mesh.notices().at(-1)).toContain('change log entry under a released version');
+    await mesh.say('/peer merge');
+    expect(await mesh.reason()).toBe('merged');
+  });
+
   test('gives up its turn if the forge accepts an update and does nothing, and asks again later', async () => {
     await using mesh = await start({ isStrict: true });
     mesh.passCi();

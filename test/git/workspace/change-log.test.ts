@@ -1,6 +1,11 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { isChangeLog, keepsEntries, mergeChangeLog } from '../../../src/git/workspace/merging/change-log.ts';
+import {
+  findReleaseWithNewEntry,
+  isChangeLog,
+  keepsEntries,
+  mergeChangeLog,
+} from '../../../src/git/workspace/merging/change-log.ts';
 
 /** In these tests, `|` ends a line. */
 const toText = (lines: string): string => lines.replaceAll('|', '\n');
@@ -86,4 +91,32 @@ test('after any series of merges, each entry is there once, between the same old
       expect(merged).toBe(withEntries(inOrder));
     }),
   );
+});
+
+test.each([
+  ['a release has put its heading above the entries', '## Unreleased|- a|- n', '## Unreleased|## 1.1|- a', '## 1.1'],
+  [
+    'a release has renamed the heading',
+    '## [Unreleased]|- a|- n',
+    '## [1.1.0] - 2026-05-01|- a',
+    '## [1.1.0] - 2026-05-01',
+  ],
+  ['the next version has begun above it', '## 1.1|- a|- n', '## 1.2|- b|## 1.1|- a', '## 1.1'],
+  ['the headings are underlined', 'Next|----|- a|- n', 'Version 1.1|-----|- a', 'Version 1.1'],
+  ['the headings are list items', '- a|- n', '* 1.1.0|- a', '* 1.1.0'],
+  ['the upcoming version has a number all along', '## 1.1|- a|- n', '## 1.1|- b|- a', null],
+  ['the new heading is not released yet', '## Unreleased|- a|- n', '## 1.1 (unreleased)|- a', null],
+  ['new prose mentions a version', '## Unreleased|- a|- n', '## Unreleased|Needs Node 22.1.|- a', null],
+  ['the release is further down', '## Unreleased|- a|- n|- b', '## Unreleased|- a|## 1.1|- b', null],
+])('a new entry is in a release, or not, if %s', (_, written, base, heading) => {
+  const merged = base.replace('- a', '- a|- n');
+  for (const lineBreak of ['\n', '\r\n']) {
+    const save = (lines: string): string => lines.replaceAll('|', lineBreak);
+    expect(findReleaseWithNewEntry({ written: save(written), base: save(base), merged: save(merged) })).toBe(heading);
+  }
+});
+
+test('a pull request that cuts the release itself adds no late entry', () => {
+  const written = toText('## Unreleased|## 1.1|- a');
+  expect(findReleaseWithNewEntry({ written, base: toText('## Unreleased|- a'), merged: written })).toBeNull();
 });

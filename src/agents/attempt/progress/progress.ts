@@ -93,6 +93,8 @@ export type Check = z.infer<typeof checkSchema>;
 const accountSchema = z.object({
   /** The agent's messages so far, joined for people. */
   summary: z.string().nullable(),
+  /** The message after the last repair, which `summary` usually lacks. People need it only if the checks still fail. */
+  lastWords: z.string().optional(),
   omissions: omissionsSchema,
   /** The keys of the notes that the agent had received at the end of its last turn. */
   heardKeys: texts,

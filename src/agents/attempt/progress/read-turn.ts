@@ -28,7 +28,7 @@ export interface Clone extends Pick<Omissions, 'strandedWork' | 'ignoredPaths'> 
   readonly newTextFiles: readonly TextFile[];
 }
 
-type Reading = Pick<At<'committed'>, 'answer' | 'summary' | 'discrepancies'>;
+type Reading = Pick<At<'committed'>, 'answer' | 'summary' | 'lastWords' | 'discrepancies'>;
 
 export function readTurn(progress: At<'turn-ended'>, clone: Clone, facts: Facts): Reading {
   const { turn, answer, summary } = progress;
@@ -66,8 +66,9 @@ function readMessage(progress: At<'turn-ended'>, turn: Turn, clone: Clone): Read
   }
 
   const summary = joinMessages(earlier, text, !isForPerson && isOnlyForPeer(request, hasDeclined));
+  const lastWords = request.reason === 'repair' ? (readLastMessage(text).summary ?? undefined) : undefined;
   const discrepancies: Discrepancy[] = nothingToDo !== null && isForPerson ? [{ type: 'late-marker' }] : [];
-  return { answer: { type: 'done' }, summary, discrepancies };
+  return { answer: { type: 'done' }, summary, lastWords, discrepancies };
 }
 
 /** Reviewers never saw what a repair fixes. They must hear why it was declined, and of files that had to go. */

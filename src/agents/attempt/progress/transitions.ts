@@ -75,7 +75,7 @@ export const inspected = (progress: At<'turn-ended'>, clone: Clone): At<'turn-en
 
 /** turn-ended → committed */
 export function committed(progress: At<'turn-ended'>, clone: Clone, facts: Facts): At<'committed'> {
-  const { answer, summary, discrepancies } = readTurn(progress, clone, facts);
+  const { answer, summary, lastWords = progress.lastWords, discrepancies } = readTurn(progress, clone, facts);
   const omissions = findOmissions(progress, clone);
   const mayBeDone = answer.type === 'done' || (answer.type === 'question' && discrepancies.length > 0);
   const leftOut = mayBeDone && clone.files.type !== 'problem' ? listLeftOut(progress, clone, omissions) : [];
@@ -89,6 +89,7 @@ export function committed(progress: At<'turn-ended'>, clone: Clone, facts: Facts
     files: clone.files,
     answer,
     summary,
+    ...(lastWords !== undefined && { lastWords }),
     omissions,
     openSteps,
     discrepancies: points,
@@ -106,8 +107,8 @@ export const recommitted = (memory: Memory, files: Files): At<'committed'> => ({
 /** committed → checked, and unjudged → checked | ready. `check` is null if the base branch has the same change by now. */
 export function checked(progress: Progress, change: Change, check: Check | null): Progress {
   if (check === null) return recommitted(progress, { type: 'unchanged' });
-  const { summary, omissions, heardKeys, work: earlier } = progress;
-  const work = { change, check, summary, omissions, heardKeys };
+  const { summary, lastWords, omissions, heardKeys, work: earlier } = progress;
+  const work = { change, check, summary, ...(lastWords !== undefined && { lastWords }), omissions, heardKeys };
   if (progress.stage !== 'unjudged')
     return {
       ...progress,

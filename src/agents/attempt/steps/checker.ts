@@ -4,11 +4,13 @@ import type { Verdict } from '../../../project/judge/verdict.ts';
 import { existingBranchOf } from '../../../protocol/task/source.ts';
 import type { CommitId } from '../../../protocol/values/ids.ts';
 import type { Checkpointer } from '../../checkpoint/checkpointer.ts';
-import { createConflictVerdict } from '../../testing/base-branch.ts';
+import { toFiles } from '../../checkpoint/restore-progress.ts';
+import { createConflictVerdict, mergeBaseIntoFiles } from '../../testing/base-branch.ts';
 import { checkChange, readChange } from '../../testing/check-change.ts';
 import { listLogLines } from '../../testing/verdict-text.ts';
 import type { AttemptPorts, SaveFirst } from '../driver.ts';
-import type { Change, Progress } from '../progress/progress.ts';
+import type { Change, Files, Progress } from '../progress/progress.ts';
+import { routineMergeText } from './routine-merge.ts';
 import type { Workbench } from './workbench.ts';
 
 /** Merges a change with the base branch, and runs the repository's checks on that merge. */
@@ -16,6 +18,7 @@ export class Checker {
   /** The last verdict that this PC has made. */
   ownVerdict: Verdict | null = null;
   #baseCommit: CommitId | undefined;
+  #hasMerged = false;
   readonly #bench: Workbench;
   readonly #checkpointer: Checkpointer;
 
@@ -40,6 +43,8 @@ export class Checker {
     this.#baseCommit = base.commit;
     const merge = await workspace.target.mergeWithBaseline(commit, signal);
     if (merge.type === 'conflict') {
+      const mergedFiles = isRetest ? null : await this.#mergeRoutinely(commit, merge.paths);
+      if (mergedFiles !== null) return { mergedFiles };
       const verdict = createConflictVerdict(base, merge.paths);
       this.#log(verdict);
       return {
@@ -70,6 +75,20 @@ export class Checker {
       check: { verdict, base, merge: merge.type, conflicts: [], content: merged.contentHash, isFutileMerge },
       checkHistory: result.history,
     };
+  }
+
+  /** Commits the merge with the base branch, if its conflicts need no judgement. Returns null if they need the agent. */
+  async #mergeRoutinely(commit: CommitId, conflicts: readonly string[]): Promise<Files | null> {
+    const bench = this.#bench;
+    const { workspace, reportProgress } = bench.context;
+    const resolved = this.#hasMerged ? null : await workspace.target.resolveRoutinely(commit, conflicts, bench.signal);
+    if (resolved === null) return null;
+    this.#hasMerged = true;
+    // A later setup would take the merged files for its own changes, and leave them out of the commit.
+    await bench.getAgentSetup();
+    if (!(await mergeBaseIntoFiles(await bench.getProject(), bench.createDeadline(), resolved))) return null;
+    reportProgress(routineMergeText);
+    return toFiles(await workspace.commits.takeSnapshot(bench.signal));
   }
 
   #log(verdict: Verdict): void {

@@ -1,6 +1,8 @@
+import { clipMiddle } from '../../../base/lines.ts';
+import { secrets } from '../../../base/secrets/secrets.ts';
 import type { FetchResult } from '../../../git/workspace/workspace-context.ts';
 import { toTestReport } from '../../../project/judge/retest.ts';
-import { createVerdict, toVerifiedFlag, type Verdict } from '../../../project/judge/verdict.ts';
+import { createVerdict, isChangeAtFault, toVerifiedFlag, type Verdict } from '../../../project/judge/verdict.ts';
 import { leftUnfunded } from '../../../protocol/task/findings.ts';
 import { planQuestion } from '../../../protocol/task/plan.ts';
 import { type AttemptResult, askedResult, failedResult, refusedResult, withSummary } from '../../attempt-result.ts';
@@ -16,6 +18,14 @@ import type { AttemptPorts } from '../driver.ts';
 import type { At, Change, Work } from '../progress/progress.ts';
 import { confirmReadAccess } from '../read-access.ts';
 import type { OpenAttempt } from './open-attempt.ts';
+
+const maxLastWordsLength = 1_000;
+
+/** The summary is from before the repairs, and may claim that all is well. */
+function withLastWords({ check: { verdict }, lastWords }: Work): Verdict {
+  if (!isChangeAtFault(verdict) || lastWords === undefined) return verdict;
+  return { ...verdict, lastWords: clipMiddle(secrets.redact(lastWords), maxLastWordsLength) };
+}
 
 /** Turns work, or an ending without a commit, into the attempt's result. */
 export class Delivery {
@@ -38,7 +48,7 @@ export class Delivery {
     const { context, forge, publisher, preflight } = this.#attempt;
     const { task, workspace, signal, reportProgress } = context;
     const { summary, omissions } = work;
-    const { verdict } = work.check;
+    const verdict = withLastWords(work);
     const commit = await workspace.commits.select(work.change, signal);
     await confirmReadAccess(context, forge, workspace.others);
     const outcome = await publishWork(

@@ -4,6 +4,8 @@ import { noProgress, type Progress } from '../progress/progress.ts';
 import { recommitted } from '../progress/transitions.ts';
 import type { OpenAttempt } from './open-attempt.ts';
 
+export const routineMergeText = 'the conflict needs no agent: the lines of both sides are kept';
+
 /**
  * If the peer has resolved the task's conflict by itself, commits that merge, and returns a progress that goes on with
  * the checks. An agent then starts only if they fail, or if a person sends a message.
@@ -15,6 +17,6 @@ export async function commitRoutineMerge({ context }: OpenAttempt): Promise<Prog
   if (files.type !== 'change') return null;
   // The restored output may hold the last agent's change of the description, which is published already.
   await writePresentText(workspace.outputDir, null, false);
-  reportProgress('the conflict needs no agent: the lines of both sides are kept');
+  reportProgress(routineMergeText);
   return recommitted(noProgress, files);
 }

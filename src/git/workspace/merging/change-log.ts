@@ -120,3 +120,42 @@ export function keepsEntries({ ancestor, ours, theirs }: Versions, merged: strin
       return after === (isAddedByBoth ? inOurs : inOurs + inTheirs - before);
     });
 }
+
+const unreleasedPattern = /unreleased|upcoming|not (?:yet )?released|in (?:development|progress)|\b(?:next|tbd|dev)\b/i;
+const plainVersionPattern = /^[*_[ ]*(?:v|version |release )?\d+(?:\.\d|-\d\d-\d\d)/i;
+
+/** Whether the line starts the entries of a version. Prose that only mentions a version does not. */
+function isVersionHeading(line: string, nextLine = ''): boolean {
+  const isMarked = /^(?:#+|=+) /.test(line) || /^([-=~^*+#])\1{2,}\s*$/.test(nextLine);
+  if (indentOf(line) !== 0 || itemPattern.test(line)) return false;
+  return isMarked ? /\d\.\d|\d{4}|\bv\d|unreleased/i.test(line) : plainVersionPattern.test(line);
+}
+
+/**
+ * Finds an entry that a merge adds under a version which was released after the entry was written. The signs of that
+ * release are a new heading right above the entry, or the next version's heading further up. Returns the version's heading.
+ */
+export function findReleaseWithNewEntry(texts: Record<'written' | 'base' | 'merged', string>): string | null {
+  const toLines = (text: string): readonly string[] => text.replace(/^\uFEFF/, '').split(/\r?\n/);
+  const writtenLines = new Set(toLines(texts.written));
+  const baseLines = toLines(texts.base);
+  const baseEntries = new Set(listEntries(baseLines).map(({ key }) => key));
+  const misplaced = listEntries(toLines(texts.merged)).find(
+    ({ key, headings }) =>
+      !baseEntries.has(key) &&
+      !unreleasedPattern.test(headings.at(-1) ?? '') &&
+      headings.some((heading) => !writtenLines.has(heading) && baseLines.includes(heading)),
+  );
+  return misplaced?.headings.at(-1) ?? null;
+}
+
+/** Lists each item with all version headings above it. Its `key` names the item within its version. */
+function listEntries(lines: readonly string[]) {
+  const entries: { readonly key: string; readonly headings: readonly string[] }[] = [];
+  let headings: readonly string[] = [];
+  for (const [index, line] of lines.entries()) {
+    if (isVersionHeading(line, lines[index + 1])) headings = [...headings, line];
+    else if (itemPattern.test(line)) entries.push({ key: `${headings.at(-1)}\n${line}`, headings });
+  }
+  return entries;
+}

@@ -6,7 +6,13 @@ import { isUtf8 } from 'node:buffer';
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { CommitId } from '../../../protocol/values/ids.ts';
-import { addToIndex, blobIdOf, diffTrees, filterByAttribute } from '../../commit/staging/index-files.ts';
+import {
+  addToIndex,
+  blobIdOf,
+  diffTrees,
+  filterByAttribute,
+  type GitFileEntry,
+} from '../../commit/staging/index-files.ts';
 import { type GitOptions, git } from '../../git.ts';
 import { findMergeBase, gitBytes, gitOutput } from '../../git-queries.ts';
 import { isChangeLog, keepsEntries, mergeChangeLog, type Versions } from './change-log.ts';
@@ -24,17 +30,43 @@ const maxFileBytes = 8 * 1024 ** 2;
 
 type Options = GitOptions & { readonly scratch: string };
 
+interface ConflictingMerge extends Pick<StartingMerge, 'conflicts'> {
+  readonly ours: CommitId;
+  readonly theirs: CommitId;
+}
+
+interface ResolvedFile {
+  readonly path: string;
+  readonly mode: string;
+  readonly text: string;
+}
+
 /** Completes git's merge of `theirs` into `ours` as far as possible, in a clone that no agent has touched. */
-export async function resolveRoutineConflicts(
-  {
-    ours,
-    theirs,
-    conflicts,
-  }: { readonly ours: CommitId; readonly theirs: CommitId } & Pick<StartingMerge, 'conflicts'>,
+export async function resolveRoutineConflicts(merge: ConflictingMerge, options: Options): Promise<StartingMerge> {
+  const { files, ...rest } = await planRoutineMerge(merge, options);
+  for (const file of files) {
+    await addToIndex([await storeResolvedFile(file, options)], options);
+    await git(['checkout-index', '--force', '--index', '--', file.path], options);
+  }
+  return rest;
+}
+
+export async function storeResolvedFile(
+  { path, mode, text }: ResolvedFile,
+  options: GitOptions,
+): Promise<GitFileEntry> {
+  const id = await gitOutput(['hash-object', '-w', '--no-filters', '--stdin'], { ...options, input: text });
+  return { path, modeAndId: `${mode} ${id}` };
+}
+
+/** Returns the files that need no judgement, and the conflicts that remain. Changes no repository. */
+export async function planRoutineMerge(
+  { ours, theirs, conflicts }: ConflictingMerge,
   options: Options,
-): Promise<StartingMerge> {
+): Promise<StartingMerge & { readonly files: readonly ResolvedFile[] }> {
+  const files: ResolvedFile[] = [];
   const ancestor = await findMergeBase(ours, theirs, options);
-  if (ancestor === null) return { conflicts, isRoutine: false };
+  if (ancestor === null) return { files, conflicts, isRoutine: false };
   const theirFiles = new Map((await diffTrees(ancestor, theirs, options)).map(({ path, after }) => [path, after]));
   const shared = (await diffTrees(ancestor, ours, options)).filter(({ path }) => theirFiles.has(path));
   const paths = shared.map(({ path }) => path);
@@ -49,13 +81,11 @@ export async function resolveRoutineConflicts(
     const text = versions && (await mergeText(path, versions, unions.has(path) || !unresolved.has(path), options));
     if (text === null) doubtful.add(path);
     else {
-      const id = await gitOutput(['hash-object', '-w', '--no-filters', '--stdin'], { ...options, input: text });
-      await addToIndex([{ path, modeAndId: `${modeOf(after)} ${id}` }], options);
-      await git(['checkout-index', '--force', '--index', '--', path], options);
+      files.push({ path, mode: modeOf(after) ?? '100644', text });
       unresolved.delete(path);
     }
   }
-  return { conflicts: [...unresolved], isRoutine: unresolved.size + doubtful.size === 0 };
+  return { files, conflicts: [...unresolved], isRoutine: unresolved.size + doubtful.size === 0 };
 }
 
 const modeOf = (modeAndId: string | null | undefined): string | undefined => modeAndId?.split(' ')[0];

@@ -8,6 +8,7 @@ import { type Baseline, findBaseline, type ViewTarget } from '../baseline.ts';
 import type { WorkCommits } from '../work-commits.ts';
 import type { WorkingTree } from '../working-tree.ts';
 import type { FetchResult, WorkspaceContext } from '../workspace-context.ts';
+import { planRoutineMerge, storeResolvedFile } from './routine-merge.ts';
 import { buildMergeScript, commitOnlyPaths, createTrialMerge, listNewCommits, type TrialMerge } from './trial-merge.ts';
 
 export interface PendingMerge extends Base {
@@ -94,17 +95,40 @@ export class TargetBranch {
   }
 
   /**
+   * Resolves the conflicts of a commit in `publishDir` with the baseline, for `mergeIntoFiles`. Returns null unless all of
+   * them are routine.
+   */
+  async resolveRoutinely(
+    commit: CommitId,
+    conflicts: readonly string[],
+    signal: AbortSignal,
+  ): Promise<readonly GitFileEntry[] | null> {
+    const { commit: tip } = await this.getBaseline(signal);
+    const { files, isRoutine } = await this.#deps.commits.withMergeContext(signal, ({ publishDir, scratch }) =>
+      planRoutineMerge({ ours: commit, theirs: tip, conflicts }, { gitDir: publishDir, scratch, signal }),
+    );
+    // The clone borrows the mirror's objects.
+    const options = { gitDir: this.#context.mirror.dir, signal };
+    return isRoutine ? awaitAll(files.map((file) => storeResolvedFile(file, options))) : null;
+  }
+
+  /**
    * Merges the baseline into the clone's files, so that the work's next commit contains it. `runInSandbox` says whether
    * its script has succeeded. Returns false if the files are as before.
    */
-  async mergeIntoFiles(runInSandbox: (script: string) => Promise<boolean>, signal: AbortSignal): Promise<boolean> {
+  async mergeIntoFiles(
+    runInSandbox: (script: string) => Promise<boolean>,
+    signal: AbortSignal,
+    resolved: readonly GitFileEntry[] = [],
+  ): Promise<boolean> {
     const { tree, commits, onMerged } = this.#deps;
     const { merged } = tree.pending;
     // The clone can hold only one merge, and the baseline does not contain a colleague's push.
     if (merged !== null && merged !== this.#context.point.target?.commit) return false;
     const { commit: tip } = await this.getBaseline(signal);
     const head = await tree.readHeadCommit();
-    const isMerged = head !== null && (await runInSandbox(buildMergeScript(tip, merged, commits.excludedLeftovers)));
+    const isMerged =
+      head !== null && (await runInSandbox(buildMergeScript(tip, merged, commits.excludedLeftovers, resolved)));
     await tree.makeReadable();
     if (!isMerged) return false;
     // `start` marks the agent's commits so far. If it has only fast-forwarded, HEAD is somebody else's.

@@ -5,7 +5,7 @@ import { shellQuote } from '../../../base/console-text.ts';
 import type { CommitId } from '../../../protocol/values/ids.ts';
 import { commitTree } from '../../commit/commit.ts';
 import { type MergeContext, tryMerge } from '../../commit/merge.ts';
-import { addToIndex, removeFromIndex, withWorkTree } from '../../commit/staging/index-files.ts';
+import { addToIndex, type GitFileEntry, removeFromIndex, withWorkTree } from '../../commit/staging/index-files.ts';
 import { git } from '../../git.ts';
 import { findMergeBases, gitList, gitOutput } from '../../git-queries.ts';
 import type { ViewTarget } from '../baseline.ts';
@@ -60,8 +60,14 @@ export function listNewCommits(
 /**
  * Returns a shell script that merges `tip` into the files of an agent's clone, conflicts included, and leaves HEAD where
  * it is. It must run in the agent's sandbox, because the clone's config can run code. `merged` is in the files already.
+ * The `resolved` files replace git's own result.
  */
-export function buildMergeScript(tip: CommitId, merged: CommitId | null, strayPaths: readonly string[]): string {
+export function buildMergeScript(
+  tip: CommitId,
+  merged: CommitId | null,
+  strayPaths: readonly string[],
+  resolved: readonly GitFileEntry[],
+): string {
   const exclusions = strayPaths.map((path) => shellQuote(`:(exclude,literal)${path}`));
   return [
     'set -e',
@@ -75,6 +81,10 @@ export function buildMergeScript(tip: CommitId, merged: CommitId | null, strayPa
     'git update-ref HEAD "$work"',
     `git merge --quiet --no-commit --no-ff ${tip} || git rev-parse --quiet --verify MERGE_HEAD`,
     'git merge --quit',
+    ...resolved.flatMap(({ path, modeAndId }) => [
+      `git update-index --add --cacheinfo ${modeAndId} ${shellQuote(path)}`,
+      `git checkout-index --force --index -- ${shellQuote(path)}`,
+    ]),
     `echo ${shellQuote(mergeMessageOf(tip))} > "$(git rev-parse --git-path MERGE_MSG)"`,
   ].join('\n');
 }

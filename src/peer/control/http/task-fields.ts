@@ -69,6 +69,8 @@ export const taskFieldDescriptions: Readonly<Record<string, string>> = {
   'result.blockedHost': 'A host that the sandbox has blocked during a failed command, unless `testProblem` names one.',
   'result.oldTests':
     'What the tests of the base commit do on a change that edits them. With `fail` or `unknown`, a person must accept a warning before the merge.',
+  'result.hasEntryInRelease':
+    'Set if the merge puts a new entry of a change log under a released version. A person must accept that warning.',
   'result.hasEmptyDatabase': 'Set if the tests used a database, which always starts empty.',
   'result.incomplete':
     "Set if the agent left work in a stash, a branch or a worktree. The merge then needs a person's approval.",

@@ -147,3 +147,5 @@ export function foldChecks(checks: readonly CheckRow[], omittedCount = 0) {
   const word = folded.every(({ result }) => result === 'ci-only') ? 'left to CI' : 'not run';
   return { shown, folded, summary: count === 0 ? null : `${count} ${hasNoneRun ? word : 'more'}` };
 }
+
+export const entryInReleaseText = 'The merge puts a new change log entry under a released version.';

@@ -279,6 +279,15 @@ export const mergeTable: MergeTable = {
     needs: () => 'a `/peer merge`, because the agent left some of its work out',
     explain: () => 'An agent left some of its work out. The description or the agent’s reply says what is missing.',
   },
+  'entry-in-release': {
+    ...warning,
+    label: 'Change log entry in a release',
+    text: 'the merge puts a new change log entry under a released version',
+    needs: () => 'its change log entry moved out of a released version, or `/peer merge`',
+    explain: () =>
+      'The merge puts a new change log entry under a released version. The test result names the file. To have an agent move the entry, comment `/peer Move the change log entry`.',
+    inRow: 'first',
+  },
   'check-missing': {
     ...ciWarning,
     text: 'a check of an earlier commit has not started after 5 minutes',

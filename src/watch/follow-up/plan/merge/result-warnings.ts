@@ -24,6 +24,7 @@ export function* listResultWarnings(input: PlanInput, state: ApprovalState): Rul
     hasUnseenOmission(input, state) && 'work-left-out',
     hasUnseenTestEdits(input, state) && 'edited-tests',
     !isFailureAccepted && 'old-failures',
+    hasUnseenEntryInRelease(input, state) && 'entry-in-release',
     isUntestedUnseen(input, state) && 'tests-not-run',
   ] as const;
   const warnings = types
@@ -109,6 +110,15 @@ function hasUnseenTestEdits(input: PlanInput, state: ApprovalState): boolean {
   // the last result that has it.
   if (!needsApproval(input.work?.steps.findLast(({ result }) => result?.oldTests)?.result?.oldTests)) return false;
   return given === null || isAutomatic(given.approval) || repairs.some((result) => !result?.verified);
+}
+
+/** A release moves the base branch, so the recheck before the merge finds this, often after the approval. */
+function hasUnseenEntryInRelease({ work, baseTip }: PlanInput, state: ApprovalState): boolean {
+  if (!isVerdictCurrent(work, baseTip) || !work?.head?.checkedBy?.result?.hasEntryInRelease) return false;
+  if (state.type !== 'given' || isAutomatic(state.approval)) return true;
+  const steps = work.steps.filter(hasRunChecks);
+  const first = steps[steps.findLastIndex(({ result }) => !result?.hasEntryInRelease) + 1];
+  return first !== findOpeningStep(work) && state.approval.at < endOf(first);
 }
 
 const couldNotRun = ({ result }: TaskJson): boolean =>
