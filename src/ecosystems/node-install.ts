@@ -98,7 +98,7 @@ const prismaCommand = {
 const hasImplicitAddon = ({ tree, manifest: { scripts } }: NodePackage): boolean =>
   tree.has('binding.gyp') && !scripts.install && !scripts.preinstall;
 
-function listCommands(workspace: Workspace, pkg: NodePackage) {
+function listScriptCommands(workspace: Workspace, pkg: NodePackage) {
   const { manager, isModernYarn } = workspace;
   const { scripts } = pkg.manifest;
   // `run install` also runs `preinstall` and `postinstall`.
@@ -108,7 +108,6 @@ function listCommands(workspace: Workspace, pkg: NodePackage) {
   const names = findInstallScripts(pkg.manifest).filter((name) => !isLeftOut(name));
   if (runsPrepublish) names.splice(names.includes('prepare') ? -1 : names.length, 0, 'prepublish');
   return [
-    ...(usesPrisma(pkg) ? [prismaCommand] : []),
     ...(hasImplicitAddon(pkg) ? [{ name: 'node-gyp rebuild', line: "npm exec --call 'node-gyp rebuild'" }] : []),
     ...names.map((name) => ({ name: `${manager} run ${name}`, line: `${manager} run ${name}` })),
     ...listLinkCommands(workspace, pkg),
@@ -126,9 +125,42 @@ function listLinkCommands({ root, isModernYarn }: Workspace, { tree, manifest: {
   });
 }
 
+/** Returns where npm may have linked the members and the folders that a manifest names, relative to the root. */
+function listLinkPaths({ root, members }: Workspace): readonly string[] {
+  // npm names a member without a name after its folder.
+  const names = members.map(({ tree, manifest }) => manifest.name || /(?:@[^/]+\/)?[^/]+$/.exec(tree.folder)?.[0]);
+  const namedPaths = [root, ...members].flatMap(({ tree, manifest }) =>
+    Object.entries(dependenciesOf(manifest))
+      .filter(([, range]) => toFolders(tree, [range]).length > 0)
+      .flatMap(([name]) =>
+        ['', posix.relative(root.tree.folder, tree.folder)].map((folder) => posix.join(folder, 'node_modules', name)),
+      ),
+  );
+  return [...new Set([...names.map((name) => `node_modules/${name}`), ...namedPaths])];
+}
+
+/**
+ * npm runs the scripts of all links phase by phase, and not in the order of their dependencies. Only `rebuild` with the
+ * links' own paths does the same. Without any path, it would run the scripts of every third-party package.
+ */
+function toRebuildCommand(workspace: Workspace) {
+  const paths = listLinkPaths(workspace).map((path) => shellQuote(`./${path}`));
+  const keepLinks = `set -- && for link in ${paths.join(' ')}; do [ ! -L "$link" ] || set -- "$@" "$link"; done`;
+  return { name: 'npm rebuild', line: `${keepLinks} && { [ $# = 0 ] || npm rebuild "$@"; }`, pkg: workspace.root };
+}
+
+function listCommands(workspace: Workspace, packages: readonly NodePackage[]) {
+  const { root, manager } = workspace;
+  const generate = (pkg: NodePackage) => (usesPrisma(pkg) ? [{ ...prismaCommand, pkg }] : []);
+  const runScripts = (pkg: NodePackage) => listScriptCommands(workspace, pkg).map((one) => ({ ...one, pkg }));
+  if (manager !== 'npm') return packages.flatMap((pkg) => [...generate(pkg), ...runScripts(pkg)]);
+  const needsRebuild = packages.some((pkg) => pkg !== root && runScripts(pkg).length > 0);
+  return [...packages.flatMap(generate), ...(needsRebuild ? [toRebuildCommand(workspace)] : []), ...runScripts(root)];
+}
+
 async function findOwnScripts(workspace: Workspace, packages: readonly NodePackage[]) {
   const { root } = workspace;
-  const commands = packages.flatMap((pkg) => listCommands(workspace, pkg).map((one) => ({ ...one, pkg })));
+  const commands = listCommands(workspace, packages);
   if (commands.length === 0) return null;
   const name = [...new Set(commands.map((one) => one.name))].join(' && ');
   const line = commands.map((one) => inPackage(root, one.pkg, one.line)).join(' && ');

@@ -301,9 +301,7 @@ describe('the install', () => {
       'package.json': manifest({ prepare: 'node a.js' }, { workspaces: ['lib'] }),
       'lib/package.json': manifest({ postinstall: 'node b.js' }),
     });
-    expect(install?.ownScripts?.command.line).toBe(
-      "(cd './lib' && npm run postinstall) && (cd './' && npm run prepare)",
-    );
+    expect(install?.ownScripts?.command.name).toBe('npm rebuild && npm run prepare');
   });
 
   test('covers the projects around the task’s folder', async () => {
