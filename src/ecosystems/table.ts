@@ -392,7 +392,16 @@ export const sharedCacheFolders: readonly string[] = ['.cache', 'Library/Caches'
 export const isManifestOf = ({ inputs }: Ecosystem, path: string): boolean =>
   inputs.test(path) && !/\.(?:c|cc|cpp|h|hpp|pyx|pxd|rs)$/.test(path);
 
-export const isTestFile = (path: string): boolean => ecosystems.some(({ testFiles }) => testFiles.test(path));
+/** Among sources and documents, as in `src/spec/parser.ts`, the folder holds a specification. */
+const specificationFolderPattern = /((?:^|\/)(?:src|lib|docs?)\/(?:.*\/)?)spec\//;
+const documentPattern = /\.(?:mdx?|rst|adoc|pdf)$|(?:^|[/._-])specs?\.(?:json|ya?ml|txt|html)$/;
+const testDataPattern = /(?:^|\/)(?:tests?|__tests__|testdata|fixtures)\//;
+
+export function isTestFile(path: string): boolean {
+  if (documentPattern.test(path) && !testDataPattern.test(path)) return false;
+  const name = path.replace(specificationFolderPattern, '$1');
+  return ecosystems.some(({ testFiles }) => testFiles.test(name));
+}
 
 /** Also true for a source file of a language that keeps tests beside the code. */
 export const mayHoldTests = (path: string): boolean =>

@@ -40,3 +40,19 @@ test('a new setting and an edited snapshot alter the tests', async () => {
   const { tests } = await findEdits({ 'src/a.snap': '1' }, { 'src/a.snap': '2', 'conftest.py': '' });
   expect(tests.map(({ editsOldTests }) => editsOldTests)).toEqual([true, true]);
 });
+
+test.each([
+  ['src/spec/parser.ts', false],
+  ['packages/api/src/openapi/spec/paths.py', false],
+  ['docs/api-spec.md', false],
+  ['docs/test_plan.rst', false],
+  ['spec/protocol.md', false],
+  ['openapi.spec.yaml', false],
+  ['src/spec/parser.spec.ts', true],
+  ['src/test/java/spec/Helper.java', true],
+  ['spec/support/helper.rb', true],
+  ['spec/fixtures/page.md', true],
+  ['test/cases/api-spec.json', true],
+])('whether %s is a test file: %s', async (path, isTest) => {
+  expect((await findEdits({}, { [path]: '' })).addedTestFiles).toEqual(isTest ? [path] : []);
+});
