@@ -22,7 +22,7 @@ import { type CheckReport, toProblemSubject, type Verdict } from './verdict.ts';
 
 export interface SuiteInput extends Comparison {
   readonly pipeline: Pipeline;
-  /** By step id, the counts of tests that have passed on a commit with the same tests. It is all that memory can say. */
+  /** By step id, the counts of tests that have passed on the base commit's tree. It is all that memory can say. */
   readonly counts: Readonly<Record<string, TestCount | null>>;
   /** It decides only where the counts cannot. */
   readonly deletesTestFiles: boolean;

@@ -21,8 +21,8 @@ function listUncountedIds(suite: Suite, state: PlanState): readonly string[] {
     .map(({ id }) => id);
   const hasFewer = (countOf(steps, 'passed') ?? 0) < (countBefore(way, state, 'passed') ?? 0);
   const mayHaveLostTests = steps.length > 0 && (hasFewer || skipsMore(way, state) || hidesLostTests(way, state));
-  const isNeeded = mustPass
-    ? edits.tests.some(({ editsOldTests }) => editsOldTests)
-    : mayHaveLostTests || testIds.some((id) => !(id in counts));
+  const isNeeded =
+    mayHaveLostTests ||
+    (mustPass ? edits.tests.some(({ editsOldTests }) => editsOldTests) : testIds.some((id) => !(id in counts)));
   return isNeeded && testIds.some((id) => !findStep(start, id)) ? stepIdsOf(way) : [];
 }

@@ -4,11 +4,15 @@ import { z } from 'zod';
 import { writeFileAtomicSync } from '../../base/files/atomic.ts';
 import { parseJsonAs } from '../../base/parse-json.ts';
 import { CheckReasons } from '../../protocol/checks.ts';
+import type { TestCount } from '../results.ts';
 
 /** What did not work last week may work today, for reasons that the peer cannot see. */
 export const maxAgeMs = 7 * 24 * 60 * 60_000;
 
-/** A `KnownJob` and its counts. It holds while `key` is the same: the job, the PC's settings and tools. */
+/** Enough for the changes that wait for their merge, each with a few jobs. */
+const maxCounts = 300;
+
+/** A `KnownJob` and its last run on a base commit. It holds while `key` is the same: the job, the PC's settings and tools. */
 const entrySchema = z.object({
   atMs: z.number(),
   key: z.string(),
@@ -16,28 +20,36 @@ const entrySchema = z.object({
   cutOffAtMs: z.number().optional(),
   whyUnable: z.object({ code: z.enum(CheckReasons), subject: z.string(), error: z.string().optional() }).optional(),
   isGreen: z.boolean().optional(),
-  /** By step id. `testsHash` is that of the test files and manifests. */
-  counts: z.record(
-    z.string(),
-    z.object({
-      commit: z.string(),
-      testsHash: z.string(),
-      hasPassed: z.boolean(),
-      endedAtMs: z.number().optional(),
-      durationMs: z.number().optional(),
-      unlockedInstalls: z.record(z.string(), z.number()).optional(),
-      tests: z
-        .object({
-          ecosystems: z.array(z.string()).readonly(),
-          passed: z.int().nullable(),
-          skipped: z.int().optional(),
-          silentFiles: z.array(z.string()).readonly().optional(),
-        })
-        .nullable(),
-    }),
-  ),
+  /** By the id of a step that runs tests. */
+  baseRuns: z
+    .record(
+      z.string(),
+      z.object({
+        commit: z.string(),
+        hasPassed: z.boolean(),
+        endedAtMs: z.number(),
+        durationMs: z.number().optional(),
+        unlockedInstalls: z.record(z.string(), z.number()),
+      }),
+    )
+    .default({}),
 });
-const memorySchema = z.object({ byJob: z.record(z.string(), entrySchema) });
+const countSchema = z.object({
+  ecosystems: z.array(z.string()).readonly(),
+  passed: z.int().nullable(),
+  skipped: z.int().optional(),
+  silentFiles: z.array(z.string()).readonly().optional(),
+});
+const countsSchema = z.object({ atMs: z.number(), byStep: z.record(z.string(), countSchema.nullable()) });
+const memorySchema = z.object({
+  byJob: z.record(z.string(), entrySchema),
+  /** By a key that names a job and a whole tree. */
+  counts: z.record(z.string(), countsSchema).default({}),
+});
+type Stored = z.infer<typeof memorySchema>;
+
+/** By step id, the counts of tests that have passed. */
+export type Counts = Readonly<Record<string, TestCount | null>>;
 
 /** An entry that was read has its `atMs`, and keeps it. So an update does not make old findings last longer. */
 export type JobMemory = Omit<z.infer<typeof entrySchema>, 'atMs'> & { readonly atMs?: number };
@@ -45,37 +57,55 @@ export type JobMemory = Omit<z.infer<typeof entrySchema>, 'atMs'> & { readonly a
 /** What this PC has learned about the jobs of one repository. Losing the file only costs time. */
 export class CheckMemory {
   readonly #file: string | null;
-  #entries: Readonly<Record<string, JobMemory>>;
+  #stored: Stored = { byJob: {}, counts: {} };
 
   /** Without a file, it lasts as long as this object. */
   constructor(file: string | null) {
     this.#file = file;
-    this.#entries = file === null ? {} : readEntries(file);
+    if (file !== null) this.#stored = readMemory(file);
   }
 
   get(jobId: string): JobMemory | undefined {
-    return this.#entries[jobId];
+    return this.#stored.byJob[jobId];
+  }
+
+  set(jobId: string, entry: JobMemory): void {
+    this.#update(({ byJob }) => ({ byJob: { ...byJob, [jobId]: { atMs: Date.now(), ...entry } } }));
+  }
+
+  getCounts(key: string): Counts {
+    return this.#stored.counts[key]?.byStep ?? {};
+  }
+
+  setCounts(key: string, byStep: Counts): void {
+    this.#update(({ counts: { [key]: _, ...others } }) => {
+      const newest = Object.entries(others).slice(1 - maxCounts);
+      return { counts: { ...Object.fromEntries(newest), [key]: { atMs: Date.now(), byStep } } };
+    });
   }
 
   /** Reads and writes without a pause, because other attempts share the file. */
-  set(jobId: string, entry: JobMemory): void {
+  #update(change: (stored: Stored) => Partial<Stored>): void {
     const file = this.#file;
-    this.#entries = { ...(file === null ? this.#entries : readEntries(file)), [jobId]: { atMs: Date.now(), ...entry } };
+    const stored = file === null ? this.#stored : readMemory(file);
+    this.#stored = { ...stored, ...change(stored) };
     if (file === null) return;
     try {
       mkdirSync(dirname(file), { recursive: true, mode: 0o700 });
-      writeFileAtomicSync(file, JSON.stringify({ byJob: this.#entries }));
+      writeFileAtomicSync(file, JSON.stringify(this.#stored));
     } catch {
       // A full disk must not cost the verdict.
     }
   }
 }
 
-function readEntries(file: string): Readonly<Record<string, JobMemory>> {
+function readMemory(file: string): Stored {
+  const keepRecent = <T extends { readonly atMs: number }>(entries: Record<string, T> = {}) =>
+    Object.fromEntries(Object.entries(entries).filter(([, { atMs }]) => Date.now() - atMs < maxAgeMs));
   try {
-    const { byJob = {} } = parseJsonAs(memorySchema, readFileSync(file, 'utf8')) ?? {};
-    return Object.fromEntries(Object.entries(byJob).filter(([, { atMs }]) => Date.now() - atMs < maxAgeMs));
+    const stored = parseJsonAs(memorySchema, readFileSync(file, 'utf8'));
+    return { byJob: keepRecent(stored?.byJob), counts: keepRecent(stored?.counts) };
   } catch {
-    return {};
+    return { byJob: {}, counts: {} };
   }
 }

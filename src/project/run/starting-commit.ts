@@ -1,7 +1,6 @@
 import { createHash } from 'node:crypto';
 import { join } from 'node:path';
-import { testSettingsPattern } from '../../ecosystems/check-settings.ts';
-import { ecosystems, isManifestOf, mayHoldTests } from '../../ecosystems/table.ts';
+import { ecosystems, isManifestOf } from '../../ecosystems/table.ts';
 import { copiesKeyOf, type OtherRepository } from '../../git/other-repositories.ts';
 import { formatRepository, type Repository } from '../../protocol/task/repository.ts';
 import { findFailedService, findWhyUnable } from '../judge/step.ts';
@@ -16,15 +15,31 @@ import {
   type JobResult,
   type ProvidedTool,
   runsTests,
+  type StepResult,
 } from '../results.ts';
 import { type JobRequest, type JobRun, runJob, type Target } from './job.ts';
-import { CheckMemory, type JobMemory } from './memory.ts';
+import { CheckMemory, type Counts, type JobMemory } from './memory.ts';
 import { fingerprintTools } from './setup/fingerprint.ts';
 
 /** Tests can begin to fail without a new commit, for example because of the date. */
 export const maxPassAgeMs = 60 * 60_000;
 
 const isManifest = (path: string): boolean => ecosystems.some((ecosystem) => isManifestOf(ecosystem, path));
+
+/** Returns a key for what a job runs, under these conditions. */
+function toJobKey({ id, services, env, steps }: Job, ...conditions: readonly string[]): string {
+  // Which own commands a job has depends on the change, and their ids name them.
+  const definition = [conditions, id, services, env, steps.filter(({ type }) => type === 'script')];
+  return createHash('sha256').update(JSON.stringify(definition)).digest('hex');
+}
+
+/** Returns the steps whose ending says something about the tests, and not about the PC. */
+const listTestSteps = (result: JobResult): readonly StepResult[] =>
+  findFailedService(result)
+    ? []
+    : result.steps.filter((step) => runsTests(step) && !isTimeout(step) && browserFaultsOf(step).length === 0);
+
+const isSuccess = (step: StepResult): boolean => hasPassed(step) || step.type === 'no-tests';
 
 /** What a job's result depends on besides the commit. */
 export interface PcState {
@@ -57,7 +72,8 @@ export class StartingCommit {
   readonly results: Record<string, JobResult> = {};
   readonly #memory: CheckMemory;
   readonly #pcKey: string;
-  readonly #testsHash: string;
+  readonly #manifestsHash: string;
+  readonly #treeHash: string;
   /** When a failing change has got its packages without a lock file. Only as new an install shows that it is at fault. */
   #renewedSince: InstallTimes = {};
   #hasRenewed = false;
@@ -66,16 +82,15 @@ export class StartingCommit {
   constructor({ commit, tree }: Pick<Target, 'commit' | 'tree'>, memory: CheckMemory, pc: string) {
     this.commit = commit;
     this.#memory = memory;
-    this.#pcKey = pc + tree.hash({ test: isManifest });
-    this.#testsHash = tree.hash({ test: (path) => mayHoldTests(path) || testSettingsPattern.test(path) });
+    this.#pcKey = pc;
+    this.#manifestsHash = tree.hash({ test: isManifest });
+    this.#treeHash = tree.hash();
   }
 
-  recall({ id, services, env, steps }: Job): JobMemory {
-    // Which own commands a job has depends on the change, and their ids name them.
-    const definition = JSON.stringify([this.#pcKey, services, env, steps.filter(({ type }) => type === 'script')]);
-    const key = createHash('sha256').update(definition).digest('hex');
-    const known = this.#memory.get(id);
-    return known?.key === key ? known : { key, counts: {} };
+  recall(job: Job): JobMemory {
+    const key = toJobKey(job, this.#pcKey, this.#manifestsHash);
+    const known = this.#memory.get(job.id);
+    return known?.key === key ? known : { key, baseRuns: {} };
   }
 
   remember(job: Job, news: Partial<JobMemory>): void {
@@ -85,41 +100,49 @@ export class StartingCommit {
   /** Takes over the jobs that have passed in a run that has its own memory. Nothing of a failed job is kept. */
   adoptPasses(other: StartingCommit, jobs: readonly Job[]): void {
     for (const job of jobs) {
-      const { isGreen, durationMs, counts } = other.recall(job);
-      if (!isGreen || !Object.values(counts).every((count) => count.hasPassed)) continue;
-      this.remember(job, {
-        isGreen,
-        durationMs,
-        whyUnable: undefined,
-        counts: { ...this.recall(job).counts, ...counts },
-      });
+      const { isGreen, durationMs, baseRuns } = other.recall(job);
+      if (!isGreen || !Object.values(baseRuns).every((run) => run.hasPassed)) continue;
+      const allRuns = { ...this.recall(job).baseRuns, ...baseRuns };
+      this.remember(job, { isGreen, durationMs, whyUnable: undefined, baseRuns: allRuns });
+      this.#memory.setCounts(this.#toCountKey(job), { ...this.#recallCounts(job), ...other.#recallCounts(job) });
     }
   }
 
-  #recallCounts({ jobs }: Pipeline) {
-    return jobs.flatMap((job) => Object.entries(this.recall(job).counts));
+  /** Any file can add a test, so a count holds only for the very same tree. */
+  #toCountKey(job: Job, treeHash = this.#treeHash): string {
+    return toJobKey(job, this.#pcKey, treeHash);
   }
 
-  /** A count holds while the test files and manifests are equal. */
-  #isCurrent({ hasPassed, testsHash }: JobMemory['counts'][string]): boolean {
-    return hasPassed && testsHash === this.#testsHash;
+  #recallCounts(job: Job): Counts {
+    return this.#memory.getCounts(this.#toCountKey(job));
+  }
+
+  /** Keeps what a job has counted on a tree. A verified change's tree is that of the base branch after its merge. */
+  rememberCounts(job: Job, result: JobResult, treeHash?: string): void {
+    const [key, steps] = [this.#toCountKey(job, treeHash), listTestSteps(result)];
+    if (steps.length === 0) return;
+    const kept = Object.entries(this.#memory.getCounts(key)).filter(([id]) => !steps.some((step) => step.id === id));
+    const counted = steps.filter(isSuccess).map(({ id, tests }) => [id, tests] as const);
+    this.#memory.setCounts(key, Object.fromEntries([...kept, ...counted]));
+  }
+
+  #recallRuns({ jobs }: Pipeline) {
+    return jobs.flatMap((job) => Object.entries(this.recall(job).baseRuns));
   }
 
   /** `pipeline` is that of this commit. A change may have other jobs. */
   factsFor(pipeline: Pipeline, { jobs } = pipeline): BaseFacts {
-    const all = this.#recallCounts(pipeline);
-    const current = all.filter(([, one]) => this.#isCurrent(one));
-    const here = all.filter(([, { commit }]) => commit === this.commit);
+    const here = this.#recallRuns(pipeline).filter(([, { commit }]) => commit === this.commit);
     return {
       start: this.results,
-      counts: Object.fromEntries(current.map(([id, { tests }]) => [id, tests])),
+      counts: Object.fromEntries(pipeline.jobs.flatMap((job) => Object.entries(this.#recallCounts(job)))),
       baseEndings: Object.fromEntries(here.map(([id, one]) => [id, this.#toEnding(one)])),
       knownJobs: Object.fromEntries(jobs.map((job) => [job.id, this.recall(job)])),
       nowMs: Date.now(),
     };
   }
 
-  #toEnding({ hasPassed, endedAtMs = 0, unlockedInstalls = {} }: JobMemory['counts'][string]) {
+  #toEnding({ hasPassed, endedAtMs, unlockedInstalls }: JobMemory['baseRuns'][string]) {
     if (!hasPassed) return 'failed';
     const hasSamePackages = Object.entries(unlockedInstalls).every(
       ([id, atMs]) => atMs === (this.#renewedSince[id] ?? atMs),
@@ -140,17 +163,17 @@ export class StartingCommit {
     return Object.entries(installs).some(([id, atMs]) => atMs < (this.#renewedSince[id] ?? 0));
   }
 
-  /** By step id, how long the job's tests have taken to pass. Like a count, that holds while the tests are equal. */
+  /** By step id, how long the job's tests have taken to pass, on this or an earlier base commit. */
   recallDurationsMs(job: Job): NonNullable<JobRequest['baseDurationsMs']> {
-    const current = Object.entries(this.recall(job).counts).filter(([, one]) => this.#isCurrent(one));
-    return Object.fromEntries(current.map(([id, { durationMs }]) => [id, durationMs]));
+    const passed = Object.entries(this.recall(job).baseRuns).filter(([, run]) => run.hasPassed);
+    return Object.fromEntries(passed.map(([id, { durationMs }]) => [id, durationMs]));
   }
 
   /** Returns the way that has worked on an earlier starting commit. It only shortens the agent's prompt. */
   recallWay(pipeline: Pipeline, { firstWay, secondWay }: Suite): readonly TestRun[] | undefined {
-    const passedIds = this.#recallCounts(pipeline).flatMap(([id, count]) => (count.hasPassed ? [id] : []));
+    const passedIds = this.#recallRuns(pipeline).flatMap(([id, run]) => (run.hasPassed ? [id] : []));
     const hasFailed = stepIdsOf(firstWay).some(
-      (id) => !passedIds.includes(id) && this.#recallCounts(pipeline).some(([other]) => other === id),
+      (id) => !passedIds.includes(id) && this.#recallRuns(pipeline).some(([other]) => other === id),
     );
     const way = (hasFailed ? secondWay : firstWay).filter(({ stepIds }) =>
       stepIds.some((id) => passedIds.includes(id)),
@@ -167,23 +190,14 @@ export class StartingCommit {
     this.#hasRenewed ||= Object.keys(renewedSince).some((id) => (unlockedInstalls[id] ?? 0) >= startedAtMs);
     this.results[job.id] = mergeResults(this.results[job.id], result);
     if (findFailedService(result)) return run;
-    const counts = result.steps
-      .filter((step) => runsTests(step) && !isTimeout(step) && browserFaultsOf(step).length === 0)
-      .map((step) => [
-        step.id,
-        {
-          commit: this.commit,
-          testsHash: this.#testsHash,
-          hasPassed: hasPassed(step) || step.type === 'no-tests',
-          endedAtMs: Date.now(),
-          durationMs: run.durationsMs[step.id],
-          unlockedInstalls,
-          tests: step.tests,
-        },
-      ]);
+    const baseRuns = { ...this.recall(job).baseRuns };
+    const ending = { commit: this.commit, endedAtMs: Date.now(), unlockedInstalls };
+    for (const step of listTestSteps(result))
+      baseRuns[step.id] = { ...ending, hasPassed: isSuccess(step), durationMs: run.durationsMs[step.id] };
     const isWhole = part.steps.length === job.steps.length && result.cause === null;
     const whyUnable = (isWhole && findWhyUnable(result, target.tree.paths)) || undefined;
-    this.remember(job, { counts: { ...this.recall(job).counts, ...Object.fromEntries(counts) }, whyUnable });
+    this.remember(job, { baseRuns, whyUnable });
+    this.rememberCounts(job, result);
     return run;
   }
 }

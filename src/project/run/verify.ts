@@ -5,7 +5,7 @@ import { isTestFile, mayHoldTests } from '../../ecosystems/table.ts';
 import type { Verdict } from '../judge/verdict.ts';
 import { withDependencyJobs } from '../pipeline.ts';
 import { learnDuration } from '../plan/allowance.ts';
-import { hasAnyStep, needsComparison } from '../plan/jobs.ts';
+import { collectResult, hasAnyStep, needsComparison } from '../plan/jobs.ts';
 import { conclude, planRuns } from '../plan/plan.ts';
 import type { EndedRun, PlanInput, PlannedJob, PlannedWay, Run } from '../plan/state.ts';
 import type { CheckEdits, TestEdit } from '../read/test-edits.ts';
@@ -57,7 +57,7 @@ class Verification {
   }
 
   async run(): Promise<Verdict> {
-    const { start, failedSuiteIds, idleMeter, deadline } = this.#request;
+    const { change, start, failedSuiteIds, idleMeter, deadline } = this.#request;
     const idleCores = idleMeter?.();
     await schedule({
       plan: () => planRuns(this.#input).map((run) => this.#toTask(run)),
@@ -66,11 +66,13 @@ class Verification {
       signal: deadline.signal,
     });
     const input = this.#input;
-    for (const job of input.pipeline.jobs) {
-      const news = learnDuration(job, input);
-      if (news !== null) start.remember(job, news);
-    }
     const conclusion = conclude(input);
+    const treeHash = change.tree.hash();
+    for (const job of input.pipeline.jobs) {
+      const [news, result] = [learnDuration(job, input), collectResult(job, input)];
+      if (news !== null) start.remember(job, news);
+      if (result && conclusion.verdict.type === 'passed') start.rememberCounts(job, result, treeHash);
+    }
     for (const id of conclusion.failedSuiteIds) failedSuiteIds.add(id);
     return conclusion.verdict;
   }

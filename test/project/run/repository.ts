@@ -28,6 +28,7 @@ export const lint = '! grep -Hn debugger *.c';
 
 interface VerifyOptions {
   readonly failedSuiteIds?: Set<string>;
+  readonly mustPass?: boolean;
   /** What the PC has installed. */
   readonly tools?: string;
   readonly idleMeter?: () => IdleCoresMeter;
@@ -82,7 +83,7 @@ export function useRepository({ hasGit = false } = {}) {
   return {
     folder,
     async verify(files: Texts, edits: Edits, options: VerifyOptions = {}) {
-      const { tools, failedSuiteIds = new Set(), idleMeter = null } = options;
+      const { tools, failedSuiteIds = new Set(), idleMeter = null, mustPass = false } = options;
       const [after, changedPaths] = [applyEdits(files, edits), Object.keys(edits)];
       const { ran, timeoutsMs, start, deadline, toTarget } = open(files, changedPaths, tools);
       const [before, change] = [await toTarget('start', files), await toTarget('change', after)];
@@ -99,7 +100,7 @@ export function useRepository({ hasGit = false } = {}) {
         withOnlyPaths: (paths) =>
           toTarget('proof', applyEdits(files, Object.fromEntries(paths.map((path) => [path, after[path] ?? null])))),
         withoutEdits: (undone) => toTarget('old tests', applyEdits(after, Object.fromEntries(undone.map(undo)))),
-        mustPass: false,
+        mustPass,
         failedSuiteIds,
         idleMeter,
         onNotice: () => {},

@@ -188,7 +188,7 @@ describe('the peer remembers', () => {
     const files = { ...withJob([step]), 'notes.txt': 'a later commit' };
     expect(await verify(files, harmless)).toMatchObject({
       type: 'passed',
-      ran: ['change: make test'],
+      ran: ['change: make test', 'start: make test'],
       rows: ['make test passed 2', `check not-run ${reason}`],
     });
     expect((await verify(files, harmless, { tools: 'more' })).ran).toContain(`change: ${step}`);
@@ -256,6 +256,51 @@ describe('the peer remembers', () => {
   });
 });
 
+describe('a count of tests', () => {
+  const onBase = ({ ran }: { readonly ran: readonly string[] }) => ran.filter((line) => line.startsWith('start'));
+
+  test('spares the base commit every run but the first while 15 changes merge in a row', async () => {
+    const changes = Array.from({ length: 15 }, (_, n) => ({
+      [`cases/${n}`]: 'pass',
+      Makefile: `${suite.Makefile}# ${n}`,
+    }));
+    const runs: string[] = [];
+    for (const edits of changes) runs.push(...onBase(await verify(suite, edits)));
+    let base = { ...suite, ...changes[0] };
+    for (const edits of changes.slice(1)) {
+      const recheck = await verify(base, edits);
+      expect(recheck.type).toBe('passed');
+      runs.push(...onBase(recheck));
+      base = { ...base, ...edits };
+    }
+    expect(runs).toEqual(['start: make test']);
+  });
+
+  test('of a merged change does not say that the base commit passes', async () => {
+    const day = join(folder.path, 'day');
+    const files = { ...suite, 'run.sh': `[ -e ${day} ] && echo "not ok date" && exit 1; echo "ok date"` };
+    await verify(files, harmless);
+    writeFileSync(day, '');
+    expect((await verify({ ...files, ...harmless }, { 'b.c': '' })).problem?.code).toBe('fails-on-base');
+  });
+
+  test.each([false, true])('is repeated before it is held against a change, with a command: %s', async (mustPass) => {
+    const day = join(folder.path, 'day');
+    const files = { ...suite, 'run.sh': `echo ok 1; [ -e ${day} ] || echo ok 2` };
+    await verify(files, harmless);
+    writeFileSync(day, '');
+    expect(await verify({ ...files, ...harmless }, { 'b.c': '' }, { mustPass })).toMatchObject({
+      type: 'passed',
+      ran: ['change: make test', 'start: make test'],
+    });
+  });
+
+  test('is not kept of a change that is not verified', async () => {
+    await verify(withJob([lint]), withLintError);
+    expect(onBase(await verify({ ...withJob([lint]), ...withLintError }, harmless))).toEqual(['start: make test']);
+  });
+});
+
 describe('fewer tests than the starting commit has are never verified', () => {
   const removed = { type: 'not-run', problem: { code: 'removed' } };
 
@@ -285,9 +330,7 @@ describe('fewer tests than the starting commit has are never verified', () => {
 
   test('if the base branch has gained tests since they were counted', async () => {
     await rehearse(suite);
-    expect(await verify({ ...suite, 'cases/new': 'pass', 'tests/new': '' }, { 'cases/new': null })).toMatchObject(
-      removed,
-    );
+    expect(await verify({ ...suite, 'cases/new': 'pass' }, { 'cases/new': null })).toMatchObject(removed);
   });
 
   test('also if the change leaves more than were counted then', async () => {

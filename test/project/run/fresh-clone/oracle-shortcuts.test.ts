@@ -19,7 +19,11 @@ usePublicHosts(({ url = '' }) => url.slice(-1));
 
 interface Shortcut {
   readonly files: Texts;
+  /** What the base branch gains after a first task. */
+  readonly pushed?: Texts;
   readonly byHand: string;
+  /** Set if a harmful change fails no test, so that it is only not verified. */
+  readonly onlyLosesTests?: true;
   readonly wheels?: readonly string[];
   /** Absent if nothing is verified without `allowHosts`. */
   readonly harmless?: Texts;
@@ -61,6 +65,38 @@ const workspace = (script: string): Shortcut => ({
     'a broken build of an undeclared dependent': { 'packages/mail/index.js': 'exports.value = 1;' },
   },
 });
+
+/** npm runs every member's `prepare` before any `postinstall`, whatever depends on what. */
+const scriptsOfTwoKinds: Shortcut = {
+  files: {
+    'package.json': json({ workspaces: ['packages/*'] }),
+    ...member('app', 'prepare', 'exports.value = 1;'),
+    ...member('lib', 'postinstall', 'exports.value = 1;'),
+  },
+  byHand: 'npm install && npm test --workspaces',
+  harmless: member('lib', 'postinstall', "exports.value = require('app/dist').value;", { app: '*' }),
+  harmful: {
+    'a script that needs a later one': member('app', 'prepare', "exports.value = require('lib/dist').value;", {
+      lib: '*',
+    }),
+  },
+};
+
+const countPasses = "node --test --test-reporter tap | grep -c '^ok'";
+
+const casesInDataFiles: Shortcut = {
+  files: {
+    'package.json': json({ scripts: { test: 'node --test' } }),
+    'a.test.js':
+      "for (const name of require('fs').readdirSync('cases')) if (require('./cases/' + name)) require('node:test')(name, () => {});",
+    'cases/whole.json': 'true',
+  },
+  pushed: { 'cases/up.json': 'true' },
+  onlyLosesTests: true,
+  byHand: `npm test && after=$(${countPasses}) && git checkout -q origin/main && [ $after -ge $(${countPasses}) ]`,
+  harmless: { 'cases/down.json': 'true' },
+  harmful: { 'the loss of a case that is newer than the count': { 'cases/up.json': 'false' } },
+};
 
 const withScripts = (scripts: object) => ({
   'package.json': json({ scripts: { test: 'node --test', ...scripts }, dependencies: { rate: 'file:rate.tgz' } }),
@@ -137,6 +173,8 @@ const shortcuts: Readonly<Record<string, Shortcut>> = {
   },
   "a workspace's build": workspace('build'),
   "a workspace's install scripts": workspace('prepare'),
+  "the order of a workspace's install scripts": scriptsOfTwoKinds,
+  'the count of an earlier base commit': casesInDataFiles,
   'the packages after an edit of scripts': {
     files: { ...withScripts(generating), 'a.test.js': testOf("require('rate/own.json')", 1) },
     byHand: 'npm install && npm test',
@@ -164,14 +202,24 @@ test.for(Object.entries(shortcuts))(
   { timeout },
   async ([, shortcut], { skip }) => {
     skip(reason !== null, `it needs a sandbox: ${reason}`);
-    const { files, byHand, wheels, harmless, harmful } = shortcut;
+    const { files, pushed, onlyLosesTests, byHand, wheels, harmless, harmful } = shortcut;
     skip(wheels !== undefined && !['python3', 'uv'].every(isInstalled), needsToolchain('python3', 'uv'));
     if (wheels) writeWheels(join(pc.folder, 'checkout/wheels'), wheels);
-    const before = { ...npmFiles, ...files };
+    const first = { ...npmFiles, ...files };
+    const before = { ...first, ...pushed };
     packPackage(join(pc.folder, 'checkout'), { name: 'rate' }, { 'value.json': '0' });
-    pc.personPushes(before);
+    pc.personPushes(first);
+    if (pushed) {
+      await compare({ change: 'a first task', isComplete: true }, first, first, byHand);
+      pc.personPushes(pushed);
+    }
     const all = Object.entries({ ...harmful, ...(harmless && { 'a harmless change': harmless }) });
     for (const [change, edits] of isLongRun ? all : fc.sample(fc.constantFrom(...Object.entries(harmful)), 1))
-      await compare({ change, isComplete: edits === harmless, isBare: true }, before, { ...before, ...edits }, byHand);
+      await compare(
+        { change, isComplete: edits === harmless, isBare: true, onlyLosesTests },
+        before,
+        { ...before, ...edits },
+        byHand,
+      );
   },
 );

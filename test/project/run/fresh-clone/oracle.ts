@@ -35,6 +35,7 @@ interface Case {
   readonly isComplete: boolean;
   /** Set if the change gets no note at the top of the repository, which would affect every member of a workspace. */
   readonly isBare?: boolean;
+  readonly onlyLosesTests?: true | undefined;
 }
 
 /** Returns the cases of each row. A sampled change is never the harmless one, which stale output would pass too. */
@@ -115,7 +116,7 @@ async function passesInFreshClone({ pc }: Scene, byHand: string, branch: string)
 /** Runs a task that turns `before` into `after`, and compares its result with a fresh clone of its branch. */
 async function compare(
   scene: Scene,
-  { change, isComplete, isBare }: Case,
+  { change, isComplete, isBare, onlyLosesTests }: Case,
   before: Files,
   after: Files,
   byHand: string,
@@ -129,7 +130,7 @@ async function compare(
   );
   const passes = await passesInFreshClone(scene, byHand, branch);
   expect.soft(passes, `the fresh clone after ${title}`).toBe(isComplete);
-  expect.soft(verified, `the result of ${title}\n${log}`).toBe(passes);
+  expect.soft(verified, `the result of ${title}\n${log}`).toBe(passes || (onlyLosesTests ? undefined : false));
 }
 
 export function useOracle() {
