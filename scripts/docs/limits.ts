@@ -15,7 +15,7 @@ import { maxImageBytes } from '../../src/forge/pull-request-forge.ts';
 import { maxWholeLogLength } from '../../src/forge/text/step-log.ts';
 import { maxBaseBytes } from '../../src/git/base/base.ts';
 import { maxTotalBytes as maxTotalBaseBytes, maxUnusedMs } from '../../src/git/base/bases.ts';
-import { maxFileBytes as maxPublishedFileBytes } from '../../src/git/commit/checks/lfs.ts';
+import { maxFileBytes as maxPublishedFileBytes } from '../../src/git/commit/checks/large-files.ts';
 import { maxCommits } from '../../src/git/commit/history.ts';
 import { minFreeBytesToRun, minFreeBytesToStart } from '../../src/git/disk-space.ts';
 import { codeTtlMs as signInLinkTtlMs, signInTtlMs } from '../../src/peer/control/http/sign-in.ts';

@@ -4,7 +4,7 @@ import { basename, dirname, join, relative, resolve, sep } from 'node:path';
 import { readFileOrEmpty } from '../base/files/inspect.ts';
 import { formatRepository, type Repository } from '../protocol/task/repository.ts';
 import type { CommitId } from '../protocol/values/ids.ts';
-import { lfsDisabledConfig } from './commit/checks/lfs.ts';
+import { lfsDisabledConfig } from './commit/checks/filters.ts';
 import type { GitIdentity } from './commit/commit.ts';
 import { WorkspaceError } from './errors.ts';
 import { type GitOptions, type GitRemote, git, redactUrlCredentials } from './git.ts';

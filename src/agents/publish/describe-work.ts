@@ -1,6 +1,7 @@
 import { awaitAll } from '../../base/await-all.ts';
 import { isTestFile } from '../../ecosystems/table.ts';
 import { findDeletedTests } from '../../git/commit/checks/deleted-tests.ts';
+import { findFilteredChanges, isAttributesFile } from '../../git/commit/checks/filters.ts';
 import { isUnfinishedCommit } from '../../git/commit/commit.ts';
 import { listCommits } from '../../git/commit/history.ts';
 import { isSignedOff } from '../../git/commit/sign-off.ts';
@@ -53,6 +54,8 @@ export async function describeWork(workspace: Workspace, commit: CommitId, task:
       : toRepositoryStyleTitle({ title: subject, labels: labelsOf(task) }, commitConventions.recentSubjects);
   // `excludedLeftovers` lists stray files that were excluded from the work. Ignore any that the agent committed later.
   const strayPaths = excludedLeftovers.filter((path) => !files.some((file) => file.startsWith(path)));
+  const hasAttributes = [...workspace.view.files, ...files.map((path) => ({ path }))].some(isAttributesFile);
+  const scanOptions = { ...options, scratch: options.gitDir };
   // A merge also brings in what its other parent did to the tests.
   const isOwnChange = (path: string): boolean => forkPoint !== null || files.includes(path);
   return {
@@ -63,5 +66,6 @@ export async function describeWork(workspace: Workspace, commit: CommitId, task:
     lacksSignOff,
     rebasedOntoBranch: rewrittenBranch,
     strayPaths,
+    unfilteredFiles: hasAttributes ? await findFilteredChanges({ commit, parents }, scanOptions) : [],
   };
 }

@@ -2,6 +2,7 @@ import { firstLine, oneLine } from '../../base/lines.ts';
 import { formatSection, type VerdictSection } from '../../forge/text/description.ts';
 import { fenceFor, toCodeBlock } from '../../forge/text/markdown/code-block.ts';
 import { withWarningOf } from '../../forge/text/warning.ts';
+import type { FilteredFile } from '../../git/commit/checks/filters.ts';
 import type { ExcludedChanges } from '../../git/commit/workflows.ts';
 import { holdCauseOfVerdict, type Verdict } from '../../project/judge/verdict.ts';
 import type { Task } from '../../protocol/record.ts';
@@ -44,6 +45,8 @@ export interface WorkDescription {
   readonly lacksSignature?: boolean;
   /** Files and folders that are not published, because a tool generated them or the agent did not commit them. */
   readonly strayPaths?: readonly string[];
+  /** The changed files whose git filter has not run. */
+  readonly unfilteredFiles?: readonly FilteredFile[];
   /** Work that the agent has left outside its commit. */
   readonly omissions?: Omissions;
   /** Whether this commit lacks the `Signed-off-by` trailer that most of the repository's commits have. */
@@ -148,11 +151,12 @@ export function toVerdictSection({ body }: Task, commit: CommitId, description: 
 /** Lists the tests that the work takes away, and the changes that are not published. */
 export const formatOmissions = (
   { id }: Task,
-  { omissions, deletedTests, strayPaths, leftOut }: WorkDescription,
+  { omissions, deletedTests, strayPaths, unfilteredFiles, leftOut }: WorkDescription,
 ): string[] => [
   ...(omissions ? describeOmissions(omissions, id) : []),
   ...(deletedTests?.length ? [formatDeletedTests(deletedTests)] : []),
   ...(strayPaths?.length ? [formatUnpublishedPaths(strayPaths)] : []),
+  ...(unfilteredFiles?.length ? [formatUnfilteredFiles(unfilteredFiles)] : []),
   ...(leftOut ? [formatExcludedWorkflows(leftOut, shortTaskId(id))] : []),
 ];
 
@@ -180,6 +184,13 @@ const missingSignatureText = [
 
 const formatUnpublishedPaths = (paths: readonly string[]): string =>
   `**Not included:** files that a tool generated, or that the agent did not commit.\n\n${toCodeBlock(paths.join('\n'), 2_000)}`;
+
+const formatUnfilteredFiles = (files: readonly FilteredFile[]): string =>
+  [
+    '**Their git filter has not run,** so these files are committed as the agent wrote them.',
+    toCodeBlock(files.map(({ path, filter }) => `${path} (${filter})`).join('\n'), 2_000),
+    'To run the filter, check out this branch, run `git add --renormalize .`, and commit the result.',
+  ].join('\n\n');
 
 const missingSignOffText = [
   '**Not signed off**, although most commits in this repository are. Only you can certify that you may contribute this change.',

@@ -3,8 +3,9 @@ import { limitList } from '../../base/console-text.ts';
 import { oneLine } from '../../base/lines.ts';
 import type { CommitId } from '../../protocol/values/ids.ts';
 import { findMergeBase, hasCommit } from '../git-queries.ts';
+import { findFilteredChanges, isAttributesFile, isEncryption, isLfs } from './checks/filters.ts';
+import { findLargeFiles } from './checks/large-files.ts';
 import { describeLeak, findLeaks, type Leak } from './checks/leaks.ts';
-import { findLargeFiles, findLfsChanges, isAttributesFile } from './checks/lfs.ts';
 import { findLocksWithMirror } from './checks/registry-mirrors.ts';
 import { findConflicts, type TextChange } from './checks/text-changes.ts';
 import { type GitOperation, readUnfinishedOperation } from './clone-refs.ts';
@@ -29,7 +30,9 @@ export type WorkProblem =
   | { readonly code: 'other-commit'; readonly commit: CommitId; readonly branch: string }
   /** These files need Git LFS, which the peer does not use. */
   | { readonly code: 'lfs-changes'; readonly files: readonly string[] }
-  /** These files exceed GitHub's size limit. */
+  /** A git filter encrypts these files, and the peer has no key. */
+  | { readonly code: 'encrypted-changes'; readonly files: readonly string[] }
+  /** These files exceed the size limit. */
   | { readonly code: 'large-files'; readonly files: readonly string[] }
   /** These lock files name a registry that only this PC's settings have. */
   | { readonly code: 'registry-mirror'; readonly files: readonly string[] }
@@ -80,17 +83,22 @@ async function findUndoneMerge(request: SnapshotRequest, { tree }: Work): Promis
 /** Checks a new commit for secrets, and for files that cannot be pushed. */
 export async function findContentProblem(
   request: SnapshotRequest,
-  { commit, parents }: CommittedWork,
-  { baseFiles, files }: Pick<StagedWork, 'baseFiles' | 'files'>,
+  work: CommittedWork,
+  staged: StagedWork,
 ): Promise<WorkProblem | null> {
-  const { publishDir: gitDir, scratch, lentFiles, limitsFileSize, signal } = request;
-  const commitToCheck = { gitDir, commit, parents, scratch, signal };
-  const [leaks, lfsFiles, oversizedFiles] = await awaitAll([
-    findLeaks({ gitDir, commit, remoteCommits: parents, lentFiles, signal }),
-    baseFiles.some(isAttributesFile) || files.some(isAttributesFile) ? findLfsChanges(commitToCheck) : [],
-    limitsFileSize ? findLargeFiles(commitToCheck) : [],
+  const { publishDir: gitDir, scratch, lentFiles, signal } = request;
+  const hasAttributes = staged.baseFiles.some(isAttributesFile) || staged.files.some(isAttributesFile);
+  const [leaks, filteredFiles, oversizedFiles] = await awaitAll([
+    findLeaks({ gitDir, commit: work.commit, remoteCommits: work.parents, lentFiles, signal }),
+    hasAttributes ? findFilteredChanges(work, { gitDir, scratch, signal }) : [],
+    findLargeFiles(work, { gitDir, signal }),
   ]);
+  const pathsWith = (isKind: (filter: string) => boolean) => [
+    ...new Set(filteredFiles.filter(({ filter }) => isKind(filter)).map(({ path }) => path)),
+  ];
+  const [encryptedFiles, lfsFiles] = [pathsWith(isEncryption), pathsWith(isLfs)];
   if (leaks.length > 0) return { code: 'secrets', leaks };
+  if (encryptedFiles.length > 0) return { code: 'encrypted-changes', files: encryptedFiles };
   if (lfsFiles.length > 0) return { code: 'lfs-changes', files: lfsFiles };
   return oversizedFiles.length > 0 ? { code: 'large-files', files: oversizedFiles } : null;
 }
@@ -114,8 +122,10 @@ export function describeWorkProblem(problem: WorkProblem): string {
       return `the agent left the files of ${problem.commit.slice(0, 10)}, a commit that it did not make`;
     case 'lfs-changes':
       return `the agent changed files that are stored in Git LFS: ${formatPaths(problem.files)}`;
+    case 'encrypted-changes':
+      return `the agent added, changed or moved files that a git filter encrypts: ${formatPaths(problem.files)}`;
     case 'large-files':
-      return `the agent added files of more than 100 MiB, which GitHub refuses: ${formatPaths(problem.files)}`;
+      return `the agent added files of more than 100 MiB: ${formatPaths(problem.files)}`;
     case 'registry-mirror':
       return `the agent left the address of this PC's own package registry in ${formatPaths(problem.files)}`;
     case 'secrets':
@@ -156,6 +166,7 @@ function adviceFor(problem: WorkProblem): string {
     case 'other-commit':
       return `Run \`git switch ${problem.branch}\`, and leave your change in the files there.`;
     case 'lfs-changes':
+    case 'encrypted-changes':
       return [
         'They cannot be published from here. Undo these changes with `git restore`, and delete new files.',
         'In your summary, say what a person has to add.',

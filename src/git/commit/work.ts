@@ -26,7 +26,6 @@ export interface SnapshotRequest extends ReadWorkRequest, CommitMetadata {
   readonly branch: string;
   /** Whether changes to CI workflow files may be published. */
   readonly allowWorkflows: boolean;
-  readonly limitsFileSize: boolean;
   /** Whether the agent's commits say which new files belong to its work. Otherwise the peer guesses. */
   readonly trustsCommits?: boolean;
   /** The task's title and prompt. */

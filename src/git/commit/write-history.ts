@@ -1,7 +1,8 @@
 import type { CommitId } from '../../protocol/values/ids.ts';
 import { gitList, gitOutput, independentCommits, isAncestor } from '../git-queries.ts';
+import { isEncryption, isLfs, readFilters } from './checks/filters.ts';
+import { findLargeFiles } from './checks/large-files.ts';
 import { findLeaks } from './checks/leaks.ts';
-import { findLargeFiles } from './checks/lfs.ts';
 import { buildCommitMessage, coAuthorTrailers, keepCoAuthor, trailersOf, unfinishedTrailer } from './commit.ts';
 import { importTrees, publishGitOptions } from './import.ts';
 import { commitWithPureMerge } from './merge.ts';
@@ -102,19 +103,23 @@ async function writeCommits(request: SnapshotRequest, plan: readonly PlannedComm
 
 /**
  * Whether any of the commits holds a file that must stay out. A checkpoint goes to other PCs, so it must hold no secret.
- * A result must also hold no file that is too large, a workflow, or left out of the last commit.
+ * A result must also hold no file that is too large, encrypted, in Git LFS, a workflow, or left out of the last commit.
  */
 async function hasUnwantedFiles(request: SnapshotRequest, work: Work, history: CommittedWork, isFinished: boolean) {
-  const { publishDir: gitDir, lentFiles, allowWorkflows, signal } = request;
+  const { publishDir: gitDir, scratch, lentFiles, allowWorkflows, signal } = request;
   const { commit, parents } = history;
   if ((await findLeaks({ gitDir, commit, remoteCommits: parents, lentFiles, signal })).length > 0) return true;
-  if ((await findLargeFiles({ gitDir, commit, parents, signal })).length > 0) return true;
+  if ((await findLargeFiles(history, { gitDir, signal })).length > 0) return true;
   if (!isFinished) return false;
   const options = publishGitOptions(request);
   // For a merge commit, `-c` lists only the files that differ from all parents.
   const logArgs = ['log', '-c', '-z', '--name-only', '--no-renames', '--format=', commit, '--not', ...parents];
   const touchedPaths = await gitList(logArgs, options);
   if (!allowWorkflows && touchedPaths.some(isWorkflow)) return true;
+  const filters = (await readFilters(history, touchedPaths, { ...options, scratch })).flatMap((one) => [
+    ...one.values(),
+  ]);
+  if (filters.some((filter) => isEncryption(filter) || isLfs(filter))) return true;
   const publishedPaths = new Set(await pathsChangedFromAllParents(parents, commit, options));
   const unpublishedPaths = touchedPaths.filter((path) => !publishedPaths.has(path));
   if (unpublishedPaths.length === 0) return false;

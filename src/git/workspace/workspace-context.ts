@@ -50,7 +50,6 @@ export const commitMetadataOf = ({ task, title, attempt, eventId, identity, coAu
   review: null,
   branch: resultBranchOf(task),
   allowWorkflows: task.body.allowWorkflows ?? false,
-  limitsFileSize: task.body.repository.type === 'github' && task.body.repository.server === undefined,
   taskText: `${task.body.title}\n${task.body.prompt}`,
 });
 
@@ -85,7 +84,8 @@ export interface WorkspaceContext extends TitledAttempt {
   /** Fetches the remote into the mirror. Returns false if the fetch failed. */
   readonly refreshMirror: (signal: AbortSignal) => Promise<boolean>;
   readonly submodules: ClonedSubmodules;
-  readonly usesLfs: boolean;
+  /** The git filters that the base commit's attributes name. */
+  readonly filters: readonly string[];
   /** The agent's working folder. */
   readonly cwd: string;
   /** Whether the clone contains the work of an earlier attempt. */

@@ -102,9 +102,9 @@ export class Workspace {
     };
   }
 
-  /** Hints for the agent about submodules and Git LFS in this clone. */
+  /** Hints for the agent about submodules, Git LFS and encrypted files in this clone. */
   get agentHints(): readonly string[] {
-    return describeCloneLimitations(this.#context.submodules, this.#context.usesLfs);
+    return describeCloneLimitations(this.#context.submodules, this.#context.filters);
   }
 
   get others(): readonly OtherRepository[] {

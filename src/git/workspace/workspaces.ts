@@ -12,7 +12,7 @@ import { type CommitId, shortTaskId, type TaskId } from '../../protocol/values/i
 import { type BaseKey, type BaseLease, Bases, withAccess } from '../base/bases.ts';
 import { openView } from '../base/view.ts';
 import { cloneFolderName, resolveTaskFolder } from '../clone.ts';
-import { isAttributesFile, usesLfs } from '../commit/checks/lfs.ts';
+import { isAttributesFile, listFilters } from '../commit/checks/filters.ts';
 import { withAttribution } from '../commit/commit.ts';
 import { readCommitConventions } from '../commit/sign-off.ts';
 import { type GitFileEntry, listTreeFiles } from '../commit/staging/index-files.ts';
@@ -266,7 +266,7 @@ export class Workspaces {
     const { point, hasEarlierWork } = earlierWork;
     const { base } = point;
     const files = base === mirror.base.commit ? tipFiles : await listTreeFiles(base, { gitDir: mirror.dir, signal });
-    const hasLfs = files.some(isAttributesFile) && (await usesLfs(mirror.dir, base, signal));
+    const filters = files.some(isAttributesFile) ? await listFilters([base], { gitDir: mirror.dir, signal }) : [];
     const { view, cwd, merge } = await this.#openClone(folder, mirror, request, { point, files, trusted, checkOut });
     const isResolvedByPeer = merge.isRoutine && !hasEarlierWork && onlyResolvesConflict(task.body);
     return new Workspace({
@@ -278,7 +278,7 @@ export class Workspaces {
       mirror,
       refreshMirror: (refreshSignal) => this.#tryRefreshMirror(remote, refreshSignal),
       submodules: view.submodules,
-      usesLfs: hasLfs,
+      filters,
       title,
       commitConventions,
       conflicts: merge.conflicts,

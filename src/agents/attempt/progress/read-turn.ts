@@ -75,7 +75,9 @@ function readMessage(progress: At<'turn-ended'>, turn: Turn, clone: Clone): Read
 function isOnlyForPeer(request: TurnRequest, hasDeclined: boolean): boolean {
   if (request.reason === 'clarify') return isOnlyScratchFiles(request.discrepancies);
   return (
-    request.reason === 'repair' && !hasDeclined && !['lfs-changes', 'large-files'].includes(request.problem?.code ?? '')
+    request.reason === 'repair' &&
+    !hasDeclined &&
+    !['lfs-changes', 'encrypted-changes', 'large-files'].includes(request.problem?.code ?? '')
   );
 }
 

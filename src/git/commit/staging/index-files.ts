@@ -103,17 +103,27 @@ export async function diffTrees(
 
 const toModeAndId = (mode = '', id = ''): string | null => (mode === '000000' ? null : `${mode} ${id}`);
 
+/** Maps each path to the value that the tree's `.gitattributes` files give an attribute. */
+export async function readTreeAttribute(
+  tree: string,
+  name: string,
+  paths: readonly string[],
+  { scratch, ...options }: GitOptions & { readonly scratch: string },
+): Promise<ReadonlyMap<string, string>> {
+  if (paths.length === 0) return new Map();
+  const indexOptions = { ...options, env: { GIT_INDEX_FILE: join(scratch, 'attributes-index') } };
+  await git(['read-tree', tree], indexOptions);
+  return readAttribute(name, paths, indexOptions, ['--cached']);
+}
+
 /** Returns those of the paths for which the tree's `.gitattributes` files give an attribute this value. */
 export async function filterByAttribute(
   tree: string,
   [name, value]: readonly [name: string, value: string],
   paths: readonly string[],
-  { scratch, ...options }: GitOptions & { readonly scratch: string },
+  options: GitOptions & { readonly scratch: string },
 ): Promise<readonly string[]> {
-  if (paths.length === 0) return [];
-  const indexOptions = { ...options, env: { GIT_INDEX_FILE: join(scratch, 'attributes-index') } };
-  await git(['read-tree', tree], indexOptions);
-  const values = await readAttribute(name, paths, indexOptions, ['--cached']);
+  const values = await readTreeAttribute(tree, name, paths, options);
   return paths.filter((path) => values.get(path) === value);
 }
 

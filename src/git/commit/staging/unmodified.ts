@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { withoutContentConversion } from '../../bundle.ts';
 import { type GitOptions, git } from '../../git.ts';
 import { gitOutputOrNull, joinNul } from '../../git-queries.ts';
-import { isAttributesFile } from '../checks/lfs.ts';
+import { isAttributesFile } from '../checks/filters.ts';
 import { type GitFileEntry, listModifiedFiles, refreshIndex } from './index-files.ts';
 
 /** A sentinel mtime for untouched files that git wrongly reports as modified. No agent would set this date. */

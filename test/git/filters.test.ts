@@ -4,10 +4,12 @@ import { execFileSync } from 'node:child_process';
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeEach, describe, expect, test } from 'vitest';
-import { usesLfs } from '../../src/git/commit/checks/lfs.ts';
+import { describeWork } from '../../src/agents/publish/describe-work.ts';
+import { formatOmissions } from '../../src/agents/publish/pull-request-text.ts';
 import type { Workspace } from '../../src/git/workspace/workspace.ts';
+import { createVerdict } from '../../src/project/judge/verdict.ts';
 import { type Files, makeRepository, taskFor, useFolder } from '../agents/support.ts';
-import { requestFor, signal, workspacesIn } from './support.ts';
+import { committed, requestFor, show, signal, workspacesIn } from './support.ts';
 
 const folder = useFolder();
 const pointer = `version https://git-lfs.github.com/spec/v1\noid sha256:${'a'.repeat(64)}\nsize 12345\n`;
@@ -34,7 +36,6 @@ describe('a repository with files in Git LFS', () => {
   );
 
   test('is recognized', async () => {
-    expect(await usesLfs(origin, workspace.base.commit, signal)).toBe(true);
     expect(workspace.agentHints).toEqual([expect.stringContaining('Git LFS are only pointers')]);
   });
 
@@ -48,7 +49,6 @@ describe('a repository with files in Git LFS', () => {
     ['does not touch them', 'echo b > b.txt'],
     ['moves one', 'git mv assets/logo.png assets/mark.png'],
     ['removes one', 'rm assets/logo.png'],
-    ['takes one out of LFS', 'rm assets/.gitattributes; echo plain > assets/logo.png'],
   ])('can be changed by an agent that %s', async (_, script) => {
     agent(script);
     expect(await workspace.commits.takeSnapshot(signal)).toMatchObject({ type: 'commit' });
@@ -58,6 +58,9 @@ describe('a repository with files in Git LFS', () => {
     ['is overwritten', 'echo image > assets/logo.png'],
     ['is new', 'echo image > "assets/a new.png"; git add -A; git commit -qm new'],
     ['points to another object', 'sed -i s/aaa/bbb/ assets/logo.png'],
+    ['loses its attribute', 'rm assets/.gitattributes; echo plain > assets/logo.png'],
+    ['moves out of its folder', 'git mv assets/logo.png logo.png'],
+    ['is a plain file that has moved there', 'git mv a.txt assets/a.png'],
     ['was a plain file before', 'echo "*.txt filter=lfs" > .gitattributes; echo b > a.txt'],
   ])('is not published if a file in LFS %s', async (_, script) => {
     agent(script);
@@ -68,16 +71,56 @@ describe('a repository with files in Git LFS', () => {
   });
 });
 
+describe.each(['git-crypt', 'git-crypt-staging', 'crypt'])('a folder with the filter %s', (filter) => {
+  const ciphertext = 'c2VjcmV0\n'.repeat(20);
+  beforeEach(() => open({ '.gitattributes': `private/** filter=${filter}\n`, 'private/live.conf': ciphertext }));
+
+  test('is named to the agent, and gets no new file', async () => {
+    expect(workspace.agentHints).toEqual([expect.stringContaining('encrypted')]);
+    agent('echo key > private/new.conf');
+    const complaint = { code: 'encrypted-changes', files: ['private/new.conf'] };
+    expect(await workspace.commits.takeSnapshot(signal)).toMatchObject({ complaint });
+  });
+
+  if (filter !== 'crypt') return;
+
+  test.each([
+    ['changes', 'echo key >> private/live.conf'],
+    ['moves', 'mv private/live.conf private/old.conf'],
+    ['moves out of the folder, and changes', 'mv private/live.conf live.conf; echo key >> live.conf'],
+    ['changes, and loses its attribute', 'rm .gitattributes; echo key > private/live.conf'],
+    ['gets its attribute from the change', 'echo "*.key filter=crypt" >> .gitattributes; echo key > a.key'],
+  ])('is not published if a file %s', async (_, script) => {
+    agent(script);
+    expect(await workspace.commits.takeSnapshot(signal)).toMatchObject({ complaint: { code: 'encrypted-changes' } });
+  });
+});
+
+test.each([
+  ['lfs', 'git checkout HEAD~ -- data'],
+  ['git-crypt', 'git checkout HEAD~ -- data'],
+  ['git-crypt', 'git rm -q data'],
+])('an inner commit that changes a file with the filter %s is squashed after `%s`', async (filter, undo) => {
+  await open({ '.gitattributes': `data filter=${filter}\n`, data: pointer });
+  agent(`echo plain > data; echo b > b.txt; git add -A; git commit -qm Add; ${undo}; git commit -qm Undo`);
+  expect(show(workspace, 'rev-list', '--count', `${workspace.base.commit}..${await committed(workspace)}`)).toBe('1');
+});
+
+test('the pull request names the files whose filter has not run', async () => {
+  await open({ '.gitattributes': '*.ipynb filter=nbstripout\n' });
+  agent('echo {} > a.ipynb; echo b > b.txt');
+  const work = await describeWork(workspace, await committed(workspace), taskFor(origin), signal);
+  const texts = formatOmissions(taskFor(origin), { ...work, summary: null, verdict: createVerdict('passed') });
+  expect(texts).toEqual([expect.stringMatching(/filter has not run.*\n```\w*\na\.ipynb \(nbstripout\)\n```/s)]);
+});
+
 test('a repository is not taken for one with Git LFS because a file contains `filter=lfs`', async () => {
   await open({ 'a.txt': 'filter=lfs\n', '.gitattributes': '* text\n' });
-  expect(await usesLfs(origin, workspace.base.commit, signal)).toBe(false);
   expect(workspace.agentHints).toEqual([]);
 });
 
-test('a file that is too large for GitHub goes back to the agent, and may be removed in a later commit', async () => {
-  origin = makeRepository(folder.path, { 'a.txt': 'a\n' });
-  const task = taskFor(origin, { repository: { type: 'github', owner: 'acme', name: 'widgets' } });
-  workspace = await workspacesIn(join(folder.path, 'home')).open(requestFor(origin, { task }));
+test('a file that is too large goes back to the agent, and may be removed in a later commit', async () => {
+  await open({ 'a.txt': 'a\n' });
   agent('truncate -s 101M model.bin; echo b > b.txt; git add -A; git commit -qm "Add b"');
   const complaint = { code: 'large-files', files: ['model.bin'] };
   expect(await workspace.commits.takeSnapshot(signal)).toMatchObject({ type: 'complaint', complaint });
